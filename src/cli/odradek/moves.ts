@@ -2,8 +2,8 @@ import { InvalidArgumentError, type Command } from "commander";
 import type { Admin } from "../../admin/admin.ts";
 import { counted, sizeText } from "../../admin/doctor/wording.ts";
 import { Mover } from "../../admin/rebalance/execute.ts";
-import type { Goal, Move, Plan } from "../../admin/rebalance/plan.ts";
-import { planFor, type Survey } from "../../admin/rebalance/survey.ts";
+import type { Goal } from "../../admin/rebalance/plan.ts";
+import { moveToGoal, THROTTLE_DEFAULT, THROTTLE_MIN, type Executed } from "../../admin/rebalance/reach.ts";
 import type { AdminIo } from "../admin-session.ts";
 import { planLines } from "../print/plan.ts";
 import type { ClusterOptions } from "./cluster-command.ts";
@@ -16,15 +16,6 @@ export interface MoveOptions extends ClusterOptions {
   readonly throttle?: number | false;
   readonly ignoreRacks?: boolean;
 }
-
-export interface Executed extends Plan {
-  /** The moves that were in progress at the start. */
-  readonly inProgress: readonly Move[];
-  readonly leadersElected: number;
-}
-
-const THROTTLE_DEFAULT = 50 * 1024 ** 2;
-const THROTTLE_MIN = 1024;
 
 export function addMoveOptions(command: Command): Command {
   return command
@@ -72,38 +63,19 @@ export async function withMover<T>(
 export function reachGoal(admin: Admin, goal: Goal, options: MoveOptions, io: AdminIo): Promise<Executed> {
   const { throttle = THROTTLE_DEFAULT, ignoreRacks = false } = options;
   return withMover(admin, options, io, async (mover, say) => {
-    let survey = await mover.survey();
-    const inProgress = survey.moving;
-    while (survey.moving.length > 0) {
-      say(`Waiting for ${counted(survey.moving.length, "move")} in progress. odradek rebalance --cancel cancels.`);
-      await mover.resume(survey.moving);
-      survey = await mover.survey();
-    }
-    const planOrGiveUp = async (from: Survey): Promise<Plan> => {
-      try {
-        return planFor(from, goal, { ignoreRacks });
-      } catch (error) {
-        await mover.removeThrottle();
-        throw error;
-      }
-    };
-    const plan = await planOrGiveUp(survey);
-    if (options.json !== true) for (const line of planLines(plan)) say(line);
-    if (plan.moves.length > 0) {
-      say(throttle === false ? "Moving without a throttle." : `Moving at up to ${sizeText(throttle)}/s per broker.`);
-      say("The moves go on if this command stops: run it again to finish, or odradek rebalance --cancel.");
-    }
-    const done: Move[] = [];
-    for (let { moves } = plan; moves.length > 0;) {
-      await mover.run(moves);
-      done.push(...moves);
-      // A topic that was created meanwhile may have replicas on a drained broker.
-      moves = goal.kind === "drain" ? (await planOrGiveUp(await mover.survey())).moves : [];
-      if (moves.length > 0) say(`Also moving ${counted(moves.length, "new partition")}.`);
-    }
-    await mover.removeThrottle();
-    const leadersElected = await mover.electLeaders(goal.kind === "replication-factor" ? goal.topic : undefined);
-    if (leadersElected > 0) say(`Elected ${counted(leadersElected, "preferred leader")}.`);
-    return { ...plan, moves: done, inProgress, leadersElected };
+    const executed = await moveToGoal(mover, goal, {
+      ignoreRacks,
+      onWaiting: (moves) =>
+        say(`Waiting for ${counted(moves.length, "move")} in progress. odradek rebalance --cancel cancels.`),
+      onPlan: (plan) => {
+        if (options.json !== true) for (const line of planLines(plan)) say(line);
+        if (plan.moves.length === 0) return;
+        say(throttle === false ? "Moving without a throttle." : `Moving at up to ${sizeText(throttle)}/s per broker.`);
+        say("The moves go on if this command stops: run it again to finish, or odradek rebalance --cancel.");
+      },
+      onMore: (moves) => say(`Also moving ${counted(moves.length, "new partition")}.`),
+    });
+    if (executed.leadersElected > 0) say(`Elected ${counted(executed.leadersElected, "preferred leader")}.`);
+    return executed;
   });
 }

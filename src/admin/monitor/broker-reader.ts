@@ -1,0 +1,109 @@
+import { perTopic } from "../../kafka/client/group-offsets.ts";
+import type { ClusterMetadata, Endpoint, KafkaClient, TopicPartition } from "../../kafka/client/kafka-client.ts";
+import { logDirsOf } from "../../kafka/client/log-dirs.ts";
+import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
+import { listOffsets } from "../../kafka/protocol/messages/list-offsets.ts";
+import { metadata } from "../../kafka/protocol/messages/metadata.ts";
+import { partitionName } from "../partitions.ts";
+
+export interface LogDirectory {
+  readonly path: string;
+  /** The name of the error of a directory that is offline. */
+  readonly error: string | null;
+  readonly replicas: readonly (TopicPartition & { readonly bytes: number; readonly isFuture: boolean })[];
+}
+
+export interface StorageReading {
+  /** On the monotonic clock. */
+  readonly atMs: number;
+  /** The high watermarks of the partitions that the broker leads, by partition name. */
+  readonly offsets: ReadonlyMap<string, number>;
+  readonly directories: readonly LogDirectory[];
+}
+
+/** Makes a client with these timeouts for the cluster that is being watched. */
+export type Connect = (bootstrap: readonly Endpoint[], timeoutMs: number) => KafkaClient;
+
+const LATEST = -1;
+const STORAGE = { channel: "storage", timeoutMs: 10_000, retryTimeoutMs: 0 };
+
+/** Reads from one broker, where a KafkaClient would turn to another. A failure resolves with undefined. */
+export class BrokerReader {
+  readonly address: Endpoint;
+  readonly #connect: () => KafkaClient;
+  #client: KafkaClient | undefined;
+
+  constructor(connect: Connect, address: Endpoint, timeoutMs: number) {
+    this.address = address;
+    this.#connect = () => connect([address], timeoutMs);
+  }
+
+  /** Without an id, and on a new connection, the request goes to the address. */
+  async metadata(id: number | undefined, topics: null | []): Promise<ClusterMetadata | undefined> {
+    try {
+      if (this.#client === undefined || id === undefined || this.#client.endpointOf(id) === undefined) {
+        await this.close();
+        this.#client = this.#connect();
+        return await this.#client.metadata(topics);
+      }
+      const request = {
+        topics,
+        allowAutoTopicCreation: false,
+        includeClusterAuthorizedOperations: false,
+        includeTopicAuthorizedOperations: false,
+      };
+      return (await this.#client.send(id, metadata, () => request, { versions: { first: 1 } })).response;
+    } catch {
+      await this.close();
+      return undefined;
+    }
+  }
+
+  async storage(id: number, led: readonly TopicPartition[]): Promise<StorageReading | undefined> {
+    const client = this.#client;
+    if (client === undefined) return undefined;
+    const topics = perTopic(led, ({ partition }) => ({
+      partitionIndex: partition,
+      currentLeaderEpoch: -1,
+      timestamp: LATEST,
+    }));
+    try {
+      const [{ response }, directories] = await Promise.all([
+        client.send(id, listOffsets, () => ({ replicaId: -1, isolationLevel: 0, topics }), {
+          ...STORAGE,
+          versions: { first: 1 },
+        }),
+        // A user who may not describe the cluster still gets record rates.
+        logDirsOf(client, id, STORAGE).catch(() => []),
+      ]);
+      const offsets = new Map<string, number>();
+      for (const { name: topic, partitions } of response.topics)
+        for (const { partitionIndex: partition, errorCode, offset } of partitions)
+          if (errorCode === ErrorCode.NONE) offsets.set(partitionName({ topic, partition }), offset);
+      return {
+        atMs: client.host.clock.monotonicMs(),
+        offsets,
+        directories: directories.map(({ logDir, errorCode, topics: stored }) => ({
+          path: logDir,
+          error: errorCode === ErrorCode.NONE ? null : errorName(errorCode),
+          replicas: stored.flatMap(({ name, partitions }) =>
+            partitions.map((one) => ({
+              topic: name,
+              partition: one.partitionIndex,
+              bytes: one.partitionSize,
+              isFuture: one.isFutureKey,
+            })),
+          ),
+        })),
+      };
+    } catch {
+      return undefined;
+    }
+  }
+
+  async close(): Promise<void> {
+    const client = this.#client;
+    this.#client = undefined;
+    await client?.close();
+  }
+}

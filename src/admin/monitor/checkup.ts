@@ -1,0 +1,59 @@
+import type { Host } from "../../host/host.ts";
+import { diagnose } from "../doctor/diagnose.ts";
+import { isUp, type MemberFacts } from "../doctor/facts.ts";
+import type { Finding } from "../doctor/finding.ts";
+import { BrokerProbes } from "../doctor/survey-brokers.ts";
+import { surveyCluster, type ClusterTarget } from "../doctor/survey.ts";
+import { healthOf, type Sample } from "./sample.ts";
+
+export interface CheckupResult {
+  readonly atMs: number;
+  /** Problems first. */
+  readonly findings: readonly Finding[];
+  /** Those of the target, or else those that the brokers name. */
+  readonly members: readonly MemberFacts[];
+}
+
+const TIMEOUT_MS = 2500;
+const AGE_MS_MAX = 60_000;
+
+/** The doctor's findings, renewed when the cluster's state has changed or they are a minute old. */
+export class Checkup {
+  readonly #host: Host;
+  readonly #target: ClusterTarget;
+  #last: { readonly state: string; readonly result: CheckupResult } | undefined;
+  #running: Promise<CheckupResult> | undefined;
+
+  constructor(host: Host, target: ClusterTarget) {
+    this.#host = host;
+    this.#target = target;
+  }
+
+  async resultFor(sample: Sample): Promise<CheckupResult> {
+    const state = JSON.stringify([
+      healthOf(sample),
+      sample.partitions.length,
+      sample.brokers.map((broker) => broker.state),
+      sample.members.map(({ role }) => role),
+    ]);
+    const last = this.#last;
+    if (last?.state === state && this.#host.clock.wallMs() - last.result.atMs < AGE_MS_MAX) return last.result;
+    this.#running ??= this.#examine(state, sample).finally(() => (this.#running = undefined));
+    return await this.#running;
+  }
+
+  /** A thorough survey would also try the quorum and election ports, which members log as warnings. */
+  async #examine(state: string, { brokers }: Sample): Promise<CheckupResult> {
+    const live = brokers.flatMap((broker) => (broker.state === "up" && broker.address ? [broker.address] : []));
+    const target = { ...this.#target, bootstrap: live.length > 0 ? live : this.#target.bootstrap };
+    const cluster = await surveyCluster(this.#host, target, { timeoutMs: TIMEOUT_MS, thorough: false });
+    const source = cluster.brokers.find(isUp)?.advertised?.address;
+    const topics = source && (await new BrokerProbes(this.#host, TIMEOUT_MS).topics(source, { withConfigs: true }));
+    const findings = diagnose({ nodes: [], cluster: { ...cluster, topics: topics ?? cluster.topics } })
+      .flatMap((check) => check.findings)
+      .toSorted((a, b) => a.severity.localeCompare(b.severity));
+    const result = { atMs: this.#host.clock.wallMs(), findings, members: cluster.members };
+    this.#last = { state, result };
+    return result;
+  }
+}

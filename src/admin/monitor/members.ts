@@ -1,0 +1,64 @@
+import type { Host } from "../../host/host.ts";
+import type { Endpoint } from "../../kafka/client/kafka-client.ts";
+import { errorCode } from "../../lib/error.ts";
+import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
+import { fourLetterWord } from "../../zookeeper/client/four-letter-word.ts";
+import { addressText } from "../doctor/wording.ts";
+import { leads, type MemberSample } from "./sample.ts";
+
+export type MemberReading = Pick<MemberSample, "role" | "stats">;
+
+const MODES = ["leader", "follower", "observer", "standalone"] as const;
+
+/** Asks with `srvr`, the only four-letter word that members allow by default. Never rejects. */
+export async function readMember(host: Host, at: Endpoint, timeoutMs: number): Promise<MemberReading> {
+  try {
+    return parseSrvr(await fourLetterWord(host, at, "srvr", timeoutMs));
+  } catch (error) {
+    return { role: errorCode(error) === "ERR_NO_ANSWER" ? "silent" : "down", stats: null };
+  }
+}
+
+export function parseSrvr(text: string): MemberReading {
+  const field = (pattern: RegExp): string | undefined => pattern.exec(text)?.[1];
+  const role = MODES.find((mode) => mode === field(/^Mode: (\S+)$/m));
+  if (role === undefined)
+    return { role: /not currently serving|^Mode: read-only$/m.test(text) ? "electing" : "silent", stats: null };
+  return {
+    role,
+    stats: {
+      version: field(/^Zookeeper version: ([\w.]{1,20})/m) ?? "",
+      zxid: BigInt(field(/^Zxid: (0x[\da-f]{1,16})$/m) ?? 0),
+      znodes: Number(field(/^Node count: (\d+)$/m) ?? 0),
+      connections: Number(field(/^Connections: (\d+)$/m) ?? 0),
+      outstanding: Number(field(/^Outstanding: (\d+)$/m) ?? 0),
+      latencyMs: Number(field(/^Latency min\/avg\/max: [\d.]+\/(\d+(?:\.\d+)?)/m) ?? 0),
+    },
+  };
+}
+
+/** `srvr` does not tell a member's id, but the first byte of each session id that it grants does. Never rejects. */
+export async function readMemberId(host: Host, at: Endpoint, timeoutMs: number): Promise<number | null> {
+  const client = new ZooKeeperClient(host, { connect: addressText(at), sessionTimeoutMs: 2 * timeoutMs });
+  const limit = host.timers.after(timeoutMs, () => void client.abandon());
+  client.start();
+  const session = (await client.whenConnected()) ? client.session : undefined;
+  await client.close();
+  limit.cancel();
+  return session === undefined ? null : Number(BigInt.asUintN(64, session.id) >> 56n);
+}
+
+export function epochOf(zxid: bigint): number {
+  return Number(zxid >> 32n);
+}
+
+/**
+ * How many transactions the member is behind the leader; null if either does not serve. A serving member has all
+ * earlier epochs, although it reports the last zxid of one until the new epoch's first transaction.
+ */
+export function lagOf({ stats }: MemberSample, members: readonly MemberSample[]): number | null {
+  const head = members.find(leads)?.stats?.zxid;
+  if (stats === null || head === undefined) return null;
+  const epochStart = (head >> 32n) << 32n;
+  return Math.max(0, Number(head - (stats.zxid > epochStart ? stats.zxid : epochStart)));
+}

@@ -1,0 +1,177 @@
+import { expect, test } from "vitest";
+import { movingCluster } from "../../../test/support/moving-cluster.ts";
+import { PrintedToolIo } from "../../../test/support/tool-io.ts";
+import { producerPerfTest } from "../../cli/kafka/producer-perf-test.ts";
+import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
+import { RebalanceJobs } from "../rebalance/job.ts";
+import { Checkup } from "./checkup.ts";
+import { changesBetween, withChanges } from "./events.ts";
+import { lagOf, parseSrvr } from "./members.ts";
+import { ClusterMonitor } from "./monitor.ts";
+import { loadOf, nodesOf, representatives, skewOf } from "./nodes.ts";
+import { healthOf } from "./sample.ts";
+
+async function watched() {
+  const cluster = await movingCluster(3);
+  const { brokers, world } = cluster;
+  const { host } = brokers.clientNode;
+  const bootstrap = brokers.ids.map((id) => ({ host: `kafka${id}`, port: 9092 }));
+  const connect = (at, ms) => brokers.client({ bootstrap: at, requestTimeoutMs: ms, retryTimeoutMs: ms });
+  const zookeeper = parseConnectString("zookeeper:2181");
+  const monitor = new ClusterMonitor({ host, connect, bootstrap, members: zookeeper.servers, intervalMs: 500 });
+  const until = async (holds) => {
+    for (let round = 0; round < 200; round++) {
+      const observed = await world.settle(monitor.observe());
+      if (holds(observed)) return observed;
+      await world.settle(cluster.admin.client.pause(250));
+    }
+    throw new Error("the monitor never saw it");
+  };
+  const level = (wanted) => until(({ sample }) => healthOf(sample).level === wanted);
+  const checkup = new Checkup(host, { bootstrap, zookeeper });
+  return { ...cluster, host, monitor, until, level, checkup, jobs: new RebalanceJobs((ms) => connect(bootstrap, ms)) };
+}
+
+test("follows traffic, a failover, the loss of every broker, and their return", async () => {
+  const { brokers, world, create, monitor, until, level, checkup, host, bootstrap } = await watched();
+  await create("orders", "1:2:3,2:3:1,3:1:2");
+  const first = await level("healthy");
+  expect(first.sample.members).toMatchObject([{ role: "standalone", id: expect.any(Number) }]);
+  expect(first.sample.controller).toBe(1);
+
+  await create("busy", "2:3");
+  await until(({ storage }) => storage.get(2).offsets.has("busy-0"));
+  const load = `--topic busy --num-records 50 --record-size 1000 --throughput -1 --producer-props bootstrap.servers=${bootstrap}`;
+  await world.settle(producerPerfTest(load.split(" "), new PrintedToolIo(host)));
+  const busy = await until(({ storage }) => storage.get(2).offsets.get("busy-0") === 50);
+  const [rate, ...others] = busy.history.flatMap(({ rates }) => rates).filter((one) => one.recordsPerSecond > 0);
+  expect([rate.broker, others]).toEqual([2, []]);
+  expect(rate.recordsPerSecond).toBeCloseTo(24.5, 0);
+  expect(rate.bytesPerSecond / rate.recordsPerSecond).toBeCloseTo(1010, -2);
+  expect(loadOf(busy, 2)).toMatchObject({ replicas: 4, leaders: 2, outOfSync: 0 });
+
+  brokers.kill(1);
+  await level("unavailable");
+  const { timeline, sample } = await level("degraded");
+  expect(timeline.toReversed()).toMatchObject([
+    { kind: "broker", broker: 1, state: "unreachable" },
+    { kind: "broker", broker: 1, state: "down" },
+    { kind: "controller" },
+    { kind: "isr-left", broker: 1, count: 3 },
+    { kind: "leaders-moved", broker: 1, to: [2], partitions: [{ topic: "orders", partition: 0 }] },
+  ]);
+  const { findings } = await world.settle(checkup.resultFor(sample));
+  expect(findings.map(({ code }) => code)).toEqual(expect.arrayContaining(["broker-down", "under-replicated"]));
+
+  for (const id of [2, 3]) brokers.kill(id);
+  expect((await level("unreachable")).sample.partitions).toHaveLength(4);
+  for (const id of brokers.ids) brokers.launch(id);
+  expect((await level("healthy")).timeline[0].kind).toBe("healthy");
+  await world.settle(monitor.close());
+});
+
+test("a broker that hangs holds back neither the samples nor the others", async () => {
+  const { brokers, create, level, until } = await watched();
+  await create("orders", "1:2:3,2:3:1,3:1:2");
+  const before = await level("healthy");
+  brokers.node(1).pause();
+  const next = await until(({ sample }) => sample.atMs > before.sample.atMs);
+  expect(next.sample.atMs - before.sample.atMs).toBeLessThan(1500);
+  const { sample } = await level("degraded");
+  expect(sample.brokers.map(({ state }) => state)).toEqual(["down", "up", "up"]);
+});
+
+test("a rebalance job reports its progress, can be cancelled, and leaves no throttle", async () => {
+  const { world, create, admin, jobs, moving, partitions, until } = await watched();
+  await create("skewed", "1,1,1", 300);
+  const throttles = async () =>
+    (
+      await world.settle(admin.cluster.describeConfigs([{ type: "topic", name: "skewed" }], { synonyms: false }))
+    )[0].entries.filter(({ name, value }) => name.includes("throttled") && value !== "");
+  const request = { goal: { kind: "balance" }, bytesPerSecond: 1024, ignoreRacks: false };
+  jobs.start(request);
+  expect(() => jobs.start(request)).toThrow("already running");
+  await world.run({ until: () => jobs.status.bytes > 0, withinMs: 60_000 });
+  expect(jobs.status).toMatchObject({ state: "moving", moves: 2 });
+  expect(await throttles()).not.toEqual([]);
+  await world.settle(jobs.cancel());
+  expect(jobs.status.state).toBe("cancelled");
+  expect(await moving()).toEqual([]);
+
+  jobs.start({ ...request, bytesPerSecond: 1024 ** 2 });
+  await world.run({ until: () => jobs.status.state === "done", withinMs: 60_000 });
+  expect((await partitions()).map(({ leader }) => leader).toSorted((a, b) => a - b)).toEqual([1, 2, 3]);
+  await until(({ sample }) => healthOf(sample).level === "healthy");
+  expect(await throttles()).toEqual([]);
+});
+
+const broker = (id, host = "localhost") => ({ id, address: { host, port: 9091 + id }, rack: null, state: "up" });
+const member = (id, role, zxid, host = "127.0.0.1") => ({
+  id,
+  address: { host, port: 2180 + id },
+  ...parseSrvr(`Zookeeper version: 3.5.9-83df\nLatency min/avg/max: 0/2/9\nZxid: ${zxid}\nMode: ${role}\n`),
+});
+const many = (leaderOf) =>
+  Array.from({ length: 6000 }, (_, partition) => ({
+    topic: "t",
+    partition,
+    leader: leaderOf((partition % 3) + 1),
+    replicas: [(partition % 3) + 1, ((partition + 1) % 3) + 1],
+    isr: [1, 2, 3],
+  }));
+
+test("thousands of changes are one event, also across samples, and the timeline is bounded", () => {
+  const before = {
+    controller: 2,
+    brokers: [1, 2, 3].map((id) => broker(id)),
+    members: [],
+    partitions: many((id) => id),
+  };
+  const changes = changesBetween(before, { ...before, partitions: many((id) => (id === 1 ? 2 : id)) });
+  expect(changes).toMatchObject([{ kind: "leaders-moved", broker: 1, to: [2], count: 2000 }]);
+  let timeline = withChanges(withChanges([], changes, 0), changes, 1000);
+  expect(timeline).toMatchObject([{ count: 4000, partitions: { length: 3 } }]);
+  for (let round = 1; round <= 300; round++) timeline = withChanges(timeline, changes, round * 10_000);
+  expect(timeline).toHaveLength(200);
+});
+
+test("a ZooKeeper leader that is elected again is an event", () => {
+  const at = (zxid) => ({ controller: null, brokers: [], partitions: [], members: [member(1, "leader", zxid)] });
+  expect(changesBetween(at("0x100000005"), at("0x100000009"))).toEqual([]);
+  expect(changesBetween(at("0x100000005"), at("0x200000000"))).toMatchObject([{ role: "leader", epoch: 2 }]);
+});
+
+test("lag counts transactions, also across an election", () => {
+  const members = [
+    member(1, "leader", "0x200000007"),
+    member(2, "follower", "0x200000004"),
+    member(3, "follower", "0x1000000ff"),
+  ];
+  const electing = parseSrvr("This ZooKeeper instance is not currently serving requests\n");
+  expect(electing.role).toBe("electing");
+  expect([...members, electing].map((one) => lagOf(one, members))).toEqual([0, 3, 7, null]);
+});
+
+test("pairs brokers with members by machine, or by id on one machine", () => {
+  const pairs = (brokers, members) => nodesOf({ brokers, members }).map((node) => [node.broker?.id, node.member?.id]);
+  const follower = (id, host) => member(id, "follower", "0x1", host);
+  expect(pairs([broker(1), broker(2)], [follower(2), follower(1)])).toEqual([
+    [1, 1],
+    [2, 2],
+  ]);
+  expect(pairs([broker(0, "a"), broker(1, "b")], [follower(1, "a"), follower(2, "c")])).toEqual([
+    [0, 1],
+    [1, undefined],
+    [undefined, 2],
+  ]);
+});
+
+test("representatives cover every leader, and an even split has no skew", () => {
+  const shown = representatives(
+    many((id) => id),
+    100,
+  );
+  expect(shown).toHaveLength(100);
+  expect(new Set(shown.map(({ leader }) => leader)).size).toBe(3);
+  expect([skewOf(2, [2, 1, 1]), skewOf(6, [6, 3, 0]), skewOf(0, [0, 0])]).toEqual([0, 1, 0]);
+});

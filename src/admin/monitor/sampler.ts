@@ -1,0 +1,232 @@
+import type { Host } from "../../host/host.ts";
+import type { ClusterMetadata, Endpoint } from "../../kafka/client/kafka-client.ts";
+import { sameAddress } from "../doctor/facts.ts";
+import { comparePartitions } from "../partitions.ts";
+import { BrokerReader, type Connect, type StorageReading } from "./broker-reader.ts";
+import { readMember, readMemberId, type MemberReading } from "./members.ts";
+import { Probe, within } from "./probe.ts";
+import type { BrokerSample, PartitionSample, Sample } from "./sample.ts";
+
+export interface SamplerOptions {
+  readonly host: Host;
+  readonly connect: Connect;
+  readonly bootstrap: readonly Endpoint[];
+  /** The members' client addresses, with their ids if these are known. */
+  readonly members: readonly (Endpoint & { readonly id?: number })[];
+}
+
+interface WatchedBroker {
+  readonly reader: BrokerReader;
+  readonly view: Probe<ClusterMetadata>;
+  readonly storage: Probe<StorageReading>;
+  rack: string | null;
+  listedAtMs: number;
+}
+
+interface WatchedMember {
+  readonly address: Endpoint;
+  readonly reading: Probe<MemberReading>;
+  readonly id: Probe<number | null>;
+}
+
+/** After this long a server counts as not responding. */
+const TIMEOUT_MS = 2500;
+/** How long a sample waits for a server before it uses the server's last answer. */
+const PATIENCE_MS = 400;
+/** How long a broker that has left, and holds no replicas, is still shown. */
+const FORGET_MS = 600_000;
+
+/** Takes samples over the wire protocols. Servers that are down or hang delay a sample by PATIENCE_MS at most. */
+export class Sampler {
+  readonly #options: SamplerOptions;
+  readonly #seeds: readonly { readonly reader: BrokerReader; readonly view: Probe<ClusterMetadata> }[];
+  readonly #brokers = new Map<number, WatchedBroker>();
+  #members: readonly WatchedMember[] = [];
+  /** The broker that is asked for the partitions. */
+  #source: number | undefined;
+  #known: ClusterMetadata | undefined;
+  #partitions: readonly PartitionSample[] = [];
+  #isFirst = true;
+
+  constructor(options: SamplerOptions) {
+    this.#options = options;
+    this.#seeds = options.bootstrap.map((at) => ({ reader: this.#reader(at), view: new Probe() }));
+    this.useMembers(options.members);
+  }
+
+  /** Replaces the members with a longer list of them. */
+  useMembers(members: SamplerOptions["members"]): void {
+    if (members.length <= this.#members.length) return;
+    this.#members = members.map(({ host, port, id }) => {
+      const member = { address: { host, port }, reading: new Probe<MemberReading>(), id: new Probe<number | null>() };
+      member.id.value = id;
+      return this.#members.find(({ address }) => sameAddress(address, member.address)) ?? member;
+    });
+  }
+
+  async sample(): Promise<Sample> {
+    const { host } = this.#options;
+    const members = within(host, PATIENCE_MS, Promise.all(this.#members.map((member) => this.#askMember(member))));
+    if (!this.#anyResponds()) await this.#askSeeds();
+    await within(host, PATIENCE_MS, Promise.all([...this.#brokers].map(([id, broker]) => this.#askBroker(id, broker))));
+    await this.#chooseSource();
+    await members;
+    this.#isFirst = false;
+    const controller = this.#anyResponds() ? (this.#known?.controllerId ?? -1) : -1;
+    return {
+      atMs: host.clock.wallMs(),
+      clusterId: this.#known?.clusterId ?? null,
+      controller: controller < 0 ? null : controller,
+      brokers: this.#brokerSamples(),
+      members: this.#members.map(({ address, reading, id }) => ({
+        id: id.value ?? null,
+        address,
+        ...(reading.value ?? { role: "silent", stats: null }),
+      })),
+      partitions: this.#partitions,
+    };
+  }
+
+  /** The last offsets and log sizes of each broker that responds. */
+  async storage(): Promise<Map<number, StorageReading>> {
+    const live = [...this.#brokers].filter(([, { view }]) => view.value !== undefined);
+    const asked = live.map(([id, { reader, storage }]) =>
+      storage.refresh(() =>
+        reader.storage(
+          id,
+          this.#partitions.filter(({ leader }) => leader === id),
+        ),
+      ),
+    );
+    await within(this.#options.host, PATIENCE_MS, Promise.all(asked));
+    return new Map(live.flatMap(([id, { storage }]) => (storage.value === undefined ? [] : [[id, storage.value]])));
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#seeds, ...this.#brokers.values()].map(({ reader }) => reader.close()));
+  }
+
+  #reader(at: Endpoint): BrokerReader {
+    return new BrokerReader(this.#options.connect, at, TIMEOUT_MS);
+  }
+
+  #anyResponds(): boolean {
+    return [...this.#brokers.values()].some(({ view }) => view.value !== undefined);
+  }
+
+  async #askMember({ address, reading, id }: WatchedMember): Promise<void> {
+    const { host } = this.#options;
+    await reading.refresh(() => readMember(host, address, TIMEOUT_MS));
+    if ((id.value ?? null) === null && (reading.value?.stats ?? null) !== null)
+      await id.refresh(() => readMemberId(host, address, TIMEOUT_MS));
+  }
+
+  #askBroker(id: number, { reader, view }: WatchedBroker): Promise<void> {
+    return view.refresh(() => reader.metadata(id, id === this.#source ? null : []));
+  }
+
+  /** The first sample waits longer, so that a slow cluster does not begin as an unreachable one. */
+  async #askSeeds(): Promise<void> {
+    const asked = this.#seeds.map(async ({ reader, view }) => {
+      await view.refresh(() => reader.metadata(undefined, []));
+      if (view.value === undefined) throw new Error("no response");
+      return view.value;
+    });
+    const first = Promise.any(asked).catch(() => undefined);
+    const found = await within(this.#options.host, this.#isFirst ? TIMEOUT_MS : PATIENCE_MS, first);
+    if (found === undefined) return;
+    await this.#register(found);
+    await Promise.all(this.#seeds.map(({ reader }) => reader.close()));
+  }
+
+  /** A broker that has lost ZooKeeper still responds with what it last knew, so the majority names the source. */
+  async #chooseSource(): Promise<void> {
+    const views = [...this.#brokers].flatMap(([id, { view }]) => (view.value ? [{ id, view: view.value }] : []));
+    const rank = ({ id, view }: (typeof views)[number]): number =>
+      4 * views.filter((other) => other.view.controllerId === view.controllerId).length +
+      (view.controllerId === id ? 2 : 0) +
+      (id === this.#source ? 1 : 0);
+    const best = views.filter(({ view }) => view.brokers.length > 0).toSorted((a, b) => rank(b) - rank(a))[0];
+    const broker = best && this.#brokers.get(best.id);
+    if (best === undefined || broker === undefined) return;
+    if (best.id !== this.#source) {
+      const { host } = this.#options;
+      const full = await within(host, this.#isFirst ? TIMEOUT_MS : PATIENCE_MS, this.#askInFull(best.id, broker));
+      if (full !== true) return;
+    }
+    const { value } = broker.view;
+    if (value === undefined || value === this.#known) return;
+    this.#known = value;
+    this.#partitions = partitionsOf(value);
+    const added = await this.#register(value);
+    const asked = [...this.#brokers].filter(([id]) => added.includes(id)).map(([id, one]) => this.#askBroker(id, one));
+    await within(this.#options.host, PATIENCE_MS, Promise.all(asked));
+  }
+
+  async #askInFull(id: number, broker: WatchedBroker): Promise<boolean> {
+    await broker.view.settled();
+    // The source changes only with its full answer, because an answer without topics reads as an empty cluster.
+    this.#source = undefined;
+    await broker.view.refresh(async () => {
+      const view = await broker.reader.metadata(id, null);
+      this.#source = id;
+      return view;
+    });
+    return this.#source === id;
+  }
+
+  /** Returns the ids of the brokers that are new, or at a new address. */
+  async #register({ brokers }: ClusterMetadata): Promise<number[]> {
+    const listedAtMs = this.#options.host.clock.monotonicMs();
+    const added: number[] = [];
+    const replaced: BrokerReader[] = [];
+    for (const { nodeId: id, host, port, rack } of brokers) {
+      const known = this.#brokers.get(id);
+      if (known !== undefined && sameAddress(known.reader.address, { host, port })) {
+        Object.assign(known, { rack, listedAtMs });
+        continue;
+      }
+      const reader = this.#reader({ host, port });
+      this.#brokers.set(id, { reader, view: new Probe(), storage: new Probe(), rack, listedAtMs });
+      added.push(id);
+      if (known !== undefined) replaced.push(known.reader);
+    }
+    for (const [id, broker] of this.#brokers) {
+      const isGone = listedAtMs - broker.listedAtMs > FORGET_MS;
+      if (!isGone || this.#partitions.some(({ replicas }) => replicas.includes(id))) continue;
+      this.#brokers.delete(id);
+      replaced.push(broker.reader);
+    }
+    await Promise.all(replaced.map((reader) => reader.close()));
+    return added;
+  }
+
+  #brokerSamples(): BrokerSample[] {
+    const listed = new Set(this.#anyResponds() ? this.#known?.brokers.map(({ nodeId }) => nodeId) : []);
+    const ids = new Set(this.#brokers.keys());
+    for (const { replicas } of this.#partitions) for (const id of replicas) ids.add(id);
+    return [...ids]
+      .toSorted((a, b) => a - b)
+      .map((id) => {
+        const broker = this.#brokers.get(id);
+        const states =
+          broker?.view.value === undefined ? (["unreachable", "down"] as const) : (["up", "joining"] as const);
+        const state = states[listed.has(id) ? 0 : 1];
+        return { id, address: broker?.reader.address ?? null, rack: broker?.rack ?? null, state };
+      });
+  }
+}
+
+function partitionsOf({ topics }: ClusterMetadata): PartitionSample[] {
+  return topics
+    .flatMap(({ name, partitions }) =>
+      partitions.map(({ partitionIndex, leaderId, replicaNodes, isrNodes }) => ({
+        topic: name ?? "",
+        partition: partitionIndex,
+        leader: leaderId,
+        replicas: replicaNodes,
+        isr: isrNodes,
+      })),
+    )
+    .toSorted(comparePartitions);
+}

@@ -1,0 +1,180 @@
+import { isUtf8 } from "node:buffer";
+import type { Timer } from "../../host/clock.ts";
+import type { Host } from "../../host/host.ts";
+import { checkPath } from "../../kafka/znodes/names.ts";
+import { OperationalError } from "../../lib/error.ts";
+import { ZooKeeperClient, type Outcome } from "../../zookeeper/client/client.ts";
+import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
+import { ErrorCode, type Stat } from "../../zookeeper/client/vocabulary.ts";
+import { within } from "../monitor/probe.ts";
+import { factsOf, meaningOf, type Fact, type Meaning } from "./meaning.ts";
+import { aclIdText, withoutSecrets } from "./secrets.ts";
+
+export interface Znode {
+  readonly stat: Stat;
+  readonly meaning: Meaning | null;
+  /** Null if the data is not what Kafka writes there. */
+  readonly facts: readonly Fact[] | null;
+  /** `denied` if the ACL forbids reading. `content` is in hex for `binary`. */
+  readonly format: "empty" | "text" | "binary" | "denied";
+  readonly content: string;
+  readonly isTruncated: boolean;
+  readonly hasHiddenSecrets: boolean;
+  readonly acl: readonly { readonly id: string; readonly permissions: string }[];
+}
+
+export interface ChildrenPage {
+  /** The number of children that match the filter. */
+  readonly total: number;
+  readonly children: readonly {
+    readonly name: string;
+    readonly meaning: Meaning | null;
+    readonly children: number;
+    readonly bytes: number;
+    readonly isEphemeral: boolean;
+  }[];
+}
+
+export interface PageRequest {
+  /** A part of the name, in any case. */
+  readonly filter: string;
+  readonly offset: number;
+  readonly limit: number;
+}
+
+const TIMEOUT_MS = 4000;
+const SESSION_TIMEOUT_MS = 10_000;
+const IDLE_MS = 60_000;
+const TEXT_BYTES_MAX = 256 * 1024;
+const BINARY_BYTES_MAX = 16 * 1024;
+/** Only long lists are worth keeping, and only a few fit. */
+const CACHED_CHILDREN_MIN = 1000;
+const CACHED_LISTS_MAX = 4;
+/** In the order of the permission bits. */
+const PERMISSIONS = ["read", "write", "create", "delete", "admin"];
+
+/**
+ * Reads znodes, over a session that it keeps only while it is used. Methods throw ERR_ZNODE_NAME, ERR_NO_ZNODE,
+ * ERR_ZNODE_DENIED, or ERR_NO_SESSION if ZooKeeper does not respond in time.
+ */
+export class ZnodeBrowser {
+  readonly #host: Host;
+  readonly #connect: string;
+  readonly #lists = new Map<string, { readonly pzxid: bigint; readonly names: readonly string[] }>();
+  #client: ZooKeeperClient | undefined;
+  #idle: Timer | undefined;
+
+  constructor(host: Host, connect: string) {
+    this.#host = host;
+    this.#connect = connect;
+  }
+
+  read(path: string): Promise<Znode> {
+    return this.#with(path, async (client) => {
+      const [node, acl] = await Promise.all([client.getData(path), client.getACL(path)]);
+      const isDenied = !node.ok && node.code === ErrorCode.noAuth;
+      const { data: stored, stat } = isDenied
+        ? { data: null, stat: valueOf(path, await client.exists(path)) }
+        : valueOf(path, node);
+      const data = withoutSecrets(parseConnectString(this.#connect).chroot + path, stored);
+      const meaning = meaningOf(path);
+      return {
+        stat,
+        meaning,
+        facts: meaning === null ? [] : factsOf(path, meaning, data),
+        ...(isDenied ? { format: "denied", content: "", isTruncated: false } : contentOf(data)),
+        hasHiddenSecrets: data !== stored,
+        acl: (acl.ok ? (acl.value.acl ?? []) : []).map(({ perms, id }) => ({
+          id: aclIdText(id.scheme ?? "", id.id ?? ""),
+          permissions: PERMISSIONS.filter((_name, bit) => (perms & (1 << bit)) !== 0).join(", "),
+        })),
+      };
+    });
+  }
+
+  /** Numbers come first, by value; then the other names. */
+  children(path: string, { filter, offset, limit }: PageRequest): Promise<ChildrenPage> {
+    return this.#with(path, async (client) => {
+      const all = await this.#names(client, path);
+      const wanted = filter.toLowerCase();
+      const names = wanted === "" ? all : all.filter((name) => name.toLowerCase().includes(wanted));
+      const children = names.slice(offset, offset + limit).map(async (name) => {
+        const child = `${path === "/" ? "" : path}/${name}`;
+        const found = await client.exists(child);
+        const { numChildren = 0, dataLength = 0, ephemeralOwner = 0n } = found.ok ? found.value : {};
+        const isEphemeral = BigInt(ephemeralOwner) !== 0n;
+        return { name, meaning: meaningOf(child), children: numChildren, bytes: dataLength, isEphemeral };
+      });
+      return { total: names.length, children: await Promise.all(children) };
+    });
+  }
+
+  async close(): Promise<void> {
+    const client = this.#client;
+    this.#client = undefined;
+    this.#idle?.cancel();
+    this.#lists.clear();
+    await client?.close();
+  }
+
+  async #names(client: ZooKeeperClient, path: string): Promise<readonly string[]> {
+    const cached = this.#lists.get(path);
+    if (cached !== undefined && valueOf(path, await client.exists(path)).pzxid === cached.pzxid) return cached.names;
+    const { children, stat } = valueOf(path, await client.getChildren(path));
+    const isNumber = /^\d+$/;
+    const names = [
+      ...children.filter((name) => isNumber.test(name)).toSorted((a, b) => a.length - b.length || (a < b ? -1 : 1)),
+      ...children.filter((name) => !isNumber.test(name)).toSorted(),
+    ];
+    this.#lists.delete(path);
+    if (names.length >= CACHED_CHILDREN_MIN) this.#lists.set(path, { pzxid: stat.pzxid, names });
+    for (const oldest of [...this.#lists.keys()].slice(0, -CACHED_LISTS_MAX)) this.#lists.delete(oldest);
+    return names;
+  }
+
+  async #with<T>(path: string, work: (client: ZooKeeperClient) => Promise<T>): Promise<T> {
+    if (path !== "/") checkPath(path);
+    if (!path.startsWith("/"))
+      throw new OperationalError("ERR_ZNODE_NAME", `${JSON.stringify(path)} is not a znode path: begin it with /`);
+    if (this.#client === undefined) {
+      this.#client = new ZooKeeperClient(this.#host, { connect: this.#connect, sessionTimeoutMs: SESSION_TIMEOUT_MS });
+      this.#client.start();
+    }
+    const client = this.#client;
+    this.#idle?.cancel();
+    this.#idle = this.#host.timers.after(IDLE_MS, () => void this.close());
+    const result = await within(this.#host, TIMEOUT_MS, work(client));
+    if (result !== undefined) return result;
+    // Otherwise requests would pile up in the client for as long as there is no quorum.
+    const reason = client.state === "connected" ? "its member does not respond" : client.failures;
+    if (this.#client === client) this.#client = undefined;
+    await client.abandon();
+    throw noSession(path, reason);
+  }
+}
+
+function valueOf<T>(path: string, outcome: Outcome<T>): T {
+  if (outcome.ok) return outcome.value;
+  if (outcome.code === ErrorCode.noNode) throw new OperationalError("ERR_NO_ZNODE", `znode ${path} does not exist`);
+  if (outcome.code === ErrorCode.noAuth)
+    throw new OperationalError("ERR_ZNODE_DENIED", `the ACL of znode ${path} does not allow reading it`);
+  throw noSession(path, `error ${outcome.code}`);
+}
+
+function noSession(path: string, reason: string): OperationalError {
+  return new OperationalError(
+    "ERR_NO_SESSION",
+    `failed to read ${path} from ZooKeeper (${reason}); check that more than half of the members run`,
+  );
+}
+
+function contentOf(data: Buffer | null): Pick<Znode, "format" | "content" | "isTruncated"> {
+  if (data === null || data.length === 0) return { format: "empty", content: "", isTruncated: false };
+  const isText = isUtf8(data) && !data.some((byte) => byte < 9 || (byte > 13 && byte < 32));
+  const bytesMax = isText ? TEXT_BYTES_MAX : BINARY_BYTES_MAX;
+  return {
+    format: isText ? "text" : "binary",
+    content: data.toString(isText ? "utf8" : "hex", 0, bytesMax),
+    isTruncated: data.length > bytesMax,
+  };
+}
