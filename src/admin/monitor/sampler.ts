@@ -202,7 +202,7 @@ export class Sampler {
   }
 
   #brokerSamples(): BrokerSample[] {
-    const listed = new Set(this.#anyResponds() ? this.#known?.brokers.map(({ nodeId }) => nodeId) : []);
+    const listed = new Set<number>(this.#anyResponds() ? this.#known?.brokers.map(({ nodeId }) => nodeId) : []);
     const ids = new Set(this.#brokers.keys());
     for (const { replicas } of this.#partitions) for (const id of replicas) ids.add(id);
     return [...ids]

@@ -60,7 +60,7 @@ const PERMISSIONS = ["read", "write", "create", "delete", "admin"];
 export class ZnodeBrowser {
   readonly #host: Host;
   readonly #connect: string;
-  readonly #lists = new Map<string, { readonly pzxid: bigint; readonly names: readonly string[] }>();
+  readonly #lists = new Map<string, { readonly pzxid: Stat["pzxid"]; readonly names: readonly string[] }>();
   #client: ZooKeeperClient | undefined;
   #idle: Timer | undefined;
 
