@@ -4,13 +4,7 @@ import { partitionName } from "../partitions.ts";
 import { epochOf } from "./members.ts";
 import { healthOf, responds, type BrokerState, type MemberRole, type Sample } from "./sample.ts";
 
-export const PARTITION_CHANGES = [
-  "leaders-moved",
-  "leaders-lost",
-  "leaders-restored",
-  "isr-left",
-  "isr-joined",
-] as const;
+const PARTITION_CHANGES = ["leaders-moved", "leaders-lost", "leaders-restored", "isr-left", "isr-joined"] as const;
 
 /** The same change to many partitions. `broker` is the old leader, the restored one, or the ISR's member. */
 export interface PartitionsChange {

@@ -41,10 +41,13 @@ export class RebalanceJobs {
     return this.#status;
   }
 
-  /** Throws ERR_BUSY while a job runs. */
+  /** Throws ERR_REBALANCE_IN_PROGRESS while a job runs. */
   start(request: JobRequest): JobStatus {
     if (this.#running !== undefined || this.#cancelling > 0)
-      throw new OperationalError("ERR_BUSY", "a rebalance is already running: wait for it, or cancel it");
+      throw new OperationalError(
+        "ERR_REBALANCE_IN_PROGRESS",
+        "a rebalance is already running: wait for it, or cancel it",
+      );
     const client = this.#connect(TIMEOUT_MS);
     this.#status = {
       state: "planning",

@@ -67,7 +67,7 @@ test("says why a znode cannot be read", async () => {
   expect(denied.format).toBe("denied");
   expect(JSON.stringify(denied.acl)).not.toContain("aGFzaA");
   await expect(list("/private")).rejects.toMatchObject({ code: "ERR_ZNODE_DENIED" });
-  await expect(read("/missing")).rejects.toMatchObject({ code: "ERR_NO_ZNODE" });
+  await expect(read("/missing")).rejects.toMatchObject({ code: "ERR_ZNODE_NOT_FOUND" });
   for (const path of ["", "a", "/a/", "/a/../b"])
     await expect(read(path)).rejects.toMatchObject({ code: "ERR_ZNODE_NAME" });
   cluster.brokers.zookeeperNode.kill();

@@ -54,7 +54,7 @@ const CACHED_LISTS_MAX = 4;
 const PERMISSIONS = ["read", "write", "create", "delete", "admin"];
 
 /**
- * Reads znodes, over a session that it keeps only while it is used. Methods throw ERR_ZNODE_NAME, ERR_NO_ZNODE,
+ * Reads znodes, over a session that it keeps only while it is used. Methods throw ERR_ZNODE_NAME, ERR_ZNODE_NOT_FOUND,
  * ERR_ZNODE_DENIED, or ERR_NO_SESSION if ZooKeeper does not respond in time.
  */
 export class ZnodeBrowser {
@@ -155,7 +155,8 @@ export class ZnodeBrowser {
 
 function valueOf<T>(path: string, outcome: Outcome<T>): T {
   if (outcome.ok) return outcome.value;
-  if (outcome.code === ErrorCode.noNode) throw new OperationalError("ERR_NO_ZNODE", `znode ${path} does not exist`);
+  if (outcome.code === ErrorCode.noNode)
+    throw new OperationalError("ERR_ZNODE_NOT_FOUND", `znode ${path} does not exist`);
   if (outcome.code === ErrorCode.noAuth)
     throw new OperationalError("ERR_ZNODE_DENIED", `the ACL of znode ${path} does not allow reading it`);
   throw noSession(path, `error ${outcome.code}`);

@@ -74,7 +74,6 @@ const PATTERNS = [
 ] as const;
 
 export type ZnodeKind = (typeof PATTERNS)[number][0];
-export const ZNODE_KINDS: readonly ZnodeKind[] = [...new Set(PATTERNS.map(([kind]) => kind))];
 
 const EXPRESSIONS = PATTERNS.map(([kind, pattern]) => {
   const source = pattern
@@ -109,29 +108,28 @@ export function meaningOf(path: string): Meaning | null {
   return null;
 }
 
-export const FACT_NAMES = [
-  "controller",
-  "controllerEpoch",
-  "clusterId",
-  "listener",
-  "rack",
-  "partitions",
-  "replicasOn",
-  "reassigning",
-  "leader",
-  "leaderEpoch",
-  "isr",
-  "setting",
-  "changed",
-  "topic",
-  "broker",
-  "producerIds",
-  "server",
-] as const;
+type FactName =
+  | "controller"
+  | "controllerEpoch"
+  | "clusterId"
+  | "listener"
+  | "rack"
+  | "partitions"
+  | "replicasOn"
+  | "reassigning"
+  | "leader"
+  | "leaderEpoch"
+  | "isr"
+  | "setting"
+  | "changed"
+  | "topic"
+  | "broker"
+  | "producerIds"
+  | "server";
 
 /** One thing that a znode's data says: a text, a topic's name, or brokers. */
 export interface Fact {
-  readonly name: (typeof FACT_NAMES)[number];
+  readonly name: FactName;
   readonly value: string | readonly number[];
 }
 

@@ -1,0 +1,51 @@
+import { addressText } from "../../../admin/doctor/wording.ts";
+import { Checkup } from "../../../admin/monitor/checkup.ts";
+import { ClusterMonitor } from "../../../admin/monitor/monitor.ts";
+import { RebalanceJobs } from "../../../admin/rebalance/job.ts";
+import { ZnodeBrowser } from "../../../admin/znodes/browser.ts";
+import { KafkaClient, type Endpoint } from "../../../kafka/client/kafka-client.ts";
+import type { ConsoleContext } from "../../server/context.ts";
+
+/** What outlives a request. None of it connects to anything until it is used. */
+export interface Services {
+  readonly monitor: ClusterMonitor;
+  readonly checkup: Checkup;
+  readonly jobs: RebalanceJobs;
+  /** Undefined without a ZooKeeper address. */
+  readonly znodes: ZnodeBrowser | undefined;
+}
+
+/** Apache's members log each four-letter word, so a cluster that is not ours is asked less often. */
+const LOCAL_INTERVAL_MS = 400;
+const REMOTE_INTERVAL_MS = 1000;
+
+/** For `context.shared`. */
+export function services(context: ConsoleContext): Services {
+  const { host, target } = context;
+  const { bootstrap, zookeeper } = target;
+  const isLocal = context.nodes !== undefined;
+  const connect = (to: readonly Endpoint[], timeoutMs: number): KafkaClient =>
+    new KafkaClient({
+      host,
+      bootstrap: to,
+      clientId: "odradek-console",
+      requestTimeoutMs: timeoutMs,
+      retryTimeoutMs: timeoutMs,
+      random: host.random,
+    });
+  const monitor = new ClusterMonitor({
+    host,
+    connect,
+    bootstrap,
+    // A local cluster lists its members in the order of their ids.
+    members: zookeeper?.servers.map((at, index) => (isLocal ? { ...at, id: index + 1 } : at)) ?? [],
+    intervalMs: isLocal ? LOCAL_INTERVAL_MS : REMOTE_INTERVAL_MS,
+  });
+  const jobs = new RebalanceJobs((timeoutMs) => connect(bootstrap, timeoutMs));
+  const znodes = zookeeper && new ZnodeBrowser(host, zookeeper.servers.map(addressText).join(",") + zookeeper.chroot);
+  context.closed.addEventListener(
+    "abort",
+    () => void Promise.allSettled([monitor.close(), jobs.close(), znodes?.close()]),
+  );
+  return { monitor, checkup: new Checkup(host, target), jobs, znodes };
+}

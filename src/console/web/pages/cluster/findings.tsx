@@ -1,0 +1,44 @@
+import type { ReactNode } from "react";
+import { Badge, Loaded, useApi } from "../../ui/index.ts";
+import { useOverviewText } from "./overview-texts.ts";
+import { Pulse, SLOW } from "./parts.tsx";
+
+/** The doctor's fix for these speaks of servers and systemd, which a local cluster does not have. */
+const FIXED_BY_STARTING = new Set(["member-down", "broker-down", "unreachable"]);
+
+export function Findings({ isLocal }: { readonly isLocal: boolean }): ReactNode {
+  const t = useOverviewText();
+  return (
+    <Loaded query={useApi("GET /findings", {}, SLOW)}>
+      {({ findings }) =>
+        findings.length === 0 ? (
+          <div className="row">
+            <Pulse tone="good" />
+            <strong>{t.noFindings}</strong>
+            <span className="quiet">{t.checked}</span>
+          </div>
+        ) : (
+          <ul className="findings">
+            {findings.map(({ severity, code, message, fix, commands }) => (
+              <li key={message}>
+                <Badge tone={severity === "problem" ? "bad" : "warn"}>{t.severities[severity]}</Badge>
+                <div>
+                  {t.findingTitles[code] !== undefined && <strong>{t.findingTitles[code]}</strong>}
+                  <p lang="en">{message}</p>
+                  {isLocal && FIXED_BY_STARTING.has(code) ? (
+                    <p className="quiet">{t.startAbove}</p>
+                  ) : (
+                    <p className="quiet" lang="en">
+                      {fix}
+                    </p>
+                  )}
+                  {commands.length > 0 && <pre className="listing">{commands.join("\n")}</pre>}
+                </div>
+              </li>
+            ))}
+          </ul>
+        )
+      }
+    </Loaded>
+  );
+}

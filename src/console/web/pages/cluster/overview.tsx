@@ -1,0 +1,124 @@
+import type { ReactNode } from "react";
+import {
+  Card,
+  Chart,
+  Empty,
+  Loaded,
+  Page,
+  threadColor,
+  useApi,
+  useFormat,
+  useSession,
+  type Tone,
+} from "../../ui/index.ts";
+import { useClusterText } from "./cluster-texts.ts";
+import { Findings } from "./findings.tsx";
+import { NodePicture } from "./node-picture.tsx";
+import { useOverviewText } from "./overview-texts.ts";
+import { LIVE, Pulse, type Overview } from "./parts.tsx";
+import { Timeline } from "./timeline.tsx";
+
+interface Props {
+  readonly overview: Overview;
+}
+
+const HEALTH_TONES = { healthy: "good", degraded: "warn", unavailable: "bad", unreachable: "bad" } as const;
+
+export function OverviewPage(): ReactNode {
+  const t = useOverviewText();
+  const query = useApi("GET /overview", {}, LIVE);
+  const { readOnly, hasZooKeeper, controlsNodes } = useSession();
+  const invites = controlsNodes && !readOnly && query.data?.health === "healthy" && query.data.nodes.length > 2;
+  const hint = invites ? t.tryFailover : hasZooKeeper ? undefined : t.noZooKeeper;
+  return (
+    <Page title={t.title} actions={<span className="quiet">{hint}</span>}>
+      <Loaded query={query}>{(overview) => <Panels overview={overview} />}</Loaded>
+    </Page>
+  );
+}
+
+function Panels({ overview }: Props): ReactNode {
+  const t = useOverviewText();
+  const isReadOnly = useSession().readOnly;
+  const { nodes } = overview;
+  const isLocal = nodes.some(({ local }) => local !== null);
+  return (
+    <div className="stack">
+      <Verdict overview={overview} />
+      <section aria-label={t.nodes}>
+        {nodes.length === 0 ? <Empty title={t.noNodes}>{t.noNodesHint}</Empty> : <NodePicture overview={overview} />}
+      </section>
+      <div className="overview-columns">
+        <div className="stack">
+          <div className="halves">
+            <Throughput overview={overview} measure="recordsPerSecond" />
+            <Throughput overview={overview} measure="bytesPerSecond" />
+          </div>
+          <Card title={t.findings}>
+            <Findings isLocal={isLocal && !isReadOnly} />
+          </Card>
+        </div>
+        <Card title={t.timeline}>
+          <Timeline events={overview.timeline} />
+        </Card>
+      </div>
+    </div>
+  );
+}
+
+function Verdict({ overview }: Props): ReactNode {
+  const [t, format] = [useOverviewText(), useFormat()];
+  const { health, underReplicated, offline } = overview;
+  const brokers = overview.nodes.flatMap(({ broker }) => broker ?? []);
+  const up = brokers.filter(({ state }) => state === "up").length;
+  const figures: readonly (readonly [string, string, Tone | false])[] = [
+    [t.brokersUp, `${up} / ${brokers.length}`, up < brokers.length && "bad"],
+    [t.topics, format.number(overview.topics), false],
+    [t.partitions, format.number(overview.partitions), false],
+    [t.underReplicated, format.number(underReplicated), underReplicated > 0 && "warn"],
+    [t.offline, format.number(offline), offline > 0 && "bad"],
+  ];
+  return (
+    <div className="verdict toned" data-tone={HEALTH_TONES[health]}>
+      <div className="verdict-text" role="status">
+        <strong>
+          <Pulse tone={HEALTH_TONES[health]} />
+          {t.health[health]}
+        </strong>
+        <p>{t.summary[health]}</p>
+      </div>
+      <dl>
+        {figures.map(([label, value, tone]) => (
+          <div key={label}>
+            <dt>{label}</dt>
+            <dd className={tone === false ? undefined : "toned"} data-tone={tone}>
+              {value}
+            </dd>
+          </div>
+        ))}
+      </dl>
+    </div>
+  );
+}
+
+function Throughput({ overview, measure }: Props & { measure: "recordsPerSecond" | "bytesPerSecond" }): ReactNode {
+  const [t, format] = [useOverviewText(), useFormat()];
+  const words = useClusterText();
+  const points = overview.history.filter(({ rates }, index) => index > 0 || rates.length > 0);
+  const isBytes = measure === "bytesPerSecond";
+  const title = isBytes ? t.bytes : t.records;
+  const show = (value: number): string => (isBytes ? format.bytes : format.compact)(Math.round(value));
+  const series = overview.nodes
+    .flatMap(({ broker }) => broker ?? [])
+    .map(({ id }) => ({
+      label: words.broker(id),
+      color: threadColor(id),
+      values: points.map(({ rates }) => rates.find(({ broker }) => broker === id)?.[measure] ?? null),
+    }));
+  const total = series.reduce((sum, { values }) => sum + (values.at(-1) ?? 0), 0);
+  return (
+    <Card title={title} actions={<strong>{show(total)}/s</strong>}>
+      <Chart label={title} times={points.map(({ atMs }) => atMs)} series={series} format={show} height={130} />
+    </Card>
+  );
+}

@@ -1,0 +1,131 @@
+import { Fragment, type ReactNode } from "react";
+import {
+  Card,
+  Empty,
+  Input,
+  Link,
+  links,
+  Loaded,
+  navigate,
+  Page,
+  Table,
+  useApi,
+  useFormat,
+  useParam,
+} from "../../ui/index.ts";
+import { useClusterText } from "./cluster-texts.ts";
+import { LIVE, Pulse, RoleBadge, SLOW, type Member } from "./parts.tsx";
+import { ZnodeDetail } from "./znode-detail.tsx";
+import { pathsTo, ZnodeTree } from "./znode-tree.tsx";
+import { useZooKeeperText } from "./zookeeper-texts.ts";
+
+export function ZooKeeperPage(): ReactNode {
+  const t = useZooKeeperText();
+  return (
+    <Page title={t.title} description={t.subtitle}>
+      <Loaded query={useApi("GET /zookeeper", {}, LIVE)}>
+        {({ members }) =>
+          members.length === 0 ? (
+            <Empty title={t.missing}>{t.missingHint}</Empty>
+          ) : (
+            <div className="stack">
+              <Members members={members} />
+              <Znodes />
+            </div>
+          )
+        }
+      </Loaded>
+    </Page>
+  );
+}
+
+function Members({ members }: { readonly members: readonly Member[] }): ReactNode {
+  const [t, words, format] = [useZooKeeperText(), useClusterText(), useFormat()];
+  const stat = (header: string, show: (stats: NonNullable<Member["stats"]>) => ReactNode) => ({
+    id: header,
+    header,
+    align: "right" as const,
+    cell: ({ stats }: Member) => (stats === null ? "–" : show(stats)),
+  });
+  const lagOf = ({ lag }: Member): ReactNode =>
+    lag === null ? (
+      "–"
+    ) : (
+      <span className="row">
+        <Pulse tone={lag === 0 ? "good" : "warn"} />
+        {lag === 0 ? t.inSync : t.behind(lag)}
+      </span>
+    );
+  return (
+    <Card flush>
+      <Table
+        label={t.members}
+        rows={members}
+        rowKey={({ address }) => address}
+        columns={[
+          {
+            id: "memberColumn",
+            header: t.memberColumn,
+            cell: ({ id }) => <strong>{id === null ? "–" : words.member(id)}</strong>,
+          },
+          { id: "role", header: t.role, cell: ({ role }) => <RoleBadge role={role} /> },
+          {
+            width: "minmax(160px, 1fr)",
+            id: "address",
+            header: words.address,
+            cell: ({ address }) => <code>{address}</code>,
+          },
+          { id: "lag", header: t.lag, cell: lagOf },
+          { ...stat("Zxid", ({ zxid }) => <code>{zxid}</code>), width: 140 },
+          stat(t.znodes, ({ znodes }) => format.number(znodes)),
+          stat(t.connections, ({ connections }) => format.number(connections)),
+          stat(t.latency, ({ latencyMs }) => `${format.number(latencyMs)} ms`),
+          stat(t.version, ({ version }) => version),
+        ]}
+      />
+    </Card>
+  );
+}
+
+function Znodes(): ReactNode {
+  const t = useZooKeeperText();
+  const path = useParam("path")[0] || "/controller";
+  const query = useApi("GET /zookeeper/znode", { path }, SLOW);
+  const select = (next: string): void => navigate(links.znode(next));
+  const goTo = (
+    <form
+      action={(form) =>
+        select(
+          `/${
+            pathsTo(`/${form.get("path") as string}`)
+              .at(-1)
+              ?.slice(1) ?? ""
+          }`,
+        )
+      }
+    >
+      <Input name="path" aria-label={t.goTo} placeholder={t.goTo} maxLength={4096} autoComplete="off" />
+    </form>
+  );
+  return (
+    <div className="znodes">
+      <Card title={t.tree} actions={goTo}>
+        <ZnodeTree selected={path} select={select} />
+      </Card>
+      <Card>
+        <div className="stack">
+          <nav className="znode-path" aria-label={t.path}>
+            <Link href={links.znode("/")}>/</Link>
+            {pathsTo(path).map((step, index) => (
+              <Fragment key={step}>
+                {index > 0 && "/"}
+                <Link href={links.znode(step)}>{step.slice(step.lastIndexOf("/") + 1)}</Link>
+              </Fragment>
+            ))}
+          </nav>
+          <Loaded query={query}>{(znode) => <ZnodeDetail key={path} path={path} znode={znode} />}</Loaded>
+        </div>
+      </Card>
+    </div>
+  );
+}

@@ -1,0 +1,57 @@
+import { expect, test } from "vitest";
+import { createTopic, evenly, produce } from "./cluster-fixtures.ts";
+import { expectAccessible, screenshot, useConsole } from "./harness.ts";
+
+const subject = useConsole();
+
+test("a node is killed, its leaders move, and it comes back", async () => {
+  for (const [topic, partitions] of Object.entries({ orders: 18, payments: 12, clicks: 12 }))
+    await createTopic(subject, topic, evenly(partitions));
+  const page = await subject.open("/");
+  const node = (id) => page.getByRole("region", { name: `Node ${id}` });
+  const verdict = (text) => page.getByRole("status").getByText(text, { exact: true }).waitFor();
+  await verdict("Healthy");
+  await page.getByText("No problems found").or(page.locator(".findings")).waitFor();
+  await node(1).getByRole("img", { name: "Leads 14 of its 42 partitions" }).waitFor();
+  expect(await page.locator(".node-member").getByText("Leader", { exact: true }).count()).toBe(1);
+
+  const producing = produce(subject, "orders", 8000, 2000);
+  await page.getByText(/^[1-9][\d.]*K\/s$/).waitFor();
+  await expectAccessible(page);
+  await screenshot(page, "overview");
+  await producing;
+
+  const victim = (await subject.admin.cluster.cluster()).controllerId;
+  await node(victim).getByText("Controller").waitFor();
+  await page.getByRole("button", { name: `Kill node ${victim}` }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Kill" }).click();
+  const timeline = page.getByRole("list", { name: "Timeline" });
+  await timeline.getByText(`14 leaders moved from broker ${victim}`).waitFor();
+  await timeline.getByText(/became the controller/).waitFor();
+  await verdict("Degraded");
+  await node(victim).getByRole("img", { name: "Leads 0 of its 42 partitions" }).waitFor();
+  expect(await page.locator(".squares [data-role=leader]").count()).toBe(42);
+  await page.locator(".findings").getByText(`Broker ${victim} is down.`).waitFor();
+  await expectAccessible(page);
+  await screenshot(page, "overview-failover");
+
+  await page.getByRole("button", { name: `Start node ${victim}` }).click();
+  await timeline.getByText("The cluster is healthy again").waitFor();
+  await timeline
+    .getByText(new RegExp(`Broker ${victim} joined the ISR`))
+    .first()
+    .waitFor();
+});
+
+test("the page stays usable while every node is down", async () => {
+  const page = await subject.open("/");
+  for (const id of [1, 2, 3]) {
+    await page.getByRole("button", { name: `Kill node ${id}` }).click();
+    await page.getByRole("dialog").getByRole("button", { name: "Kill" }).click();
+    await page.getByRole("button", { name: `Start node ${id}` }).waitFor();
+  }
+  await page.getByText("Unreachable", { exact: true }).waitFor();
+  await screenshot(page, "overview-down");
+  for (const id of [1, 2, 3]) await page.getByRole("button", { name: `Start node ${id}` }).click();
+  await page.getByText("Healthy", { exact: true }).waitFor({ timeout: 40_000 });
+});
