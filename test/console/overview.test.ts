@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { createTopic, evenly, produce } from "./cluster-fixtures.ts";
 import { expectAccessible, screenshot, useConsole } from "./harness.ts";
 
@@ -15,11 +15,14 @@ test("a node is killed, its leaders move, and it comes back", async () => {
   await node(1).getByRole("img", { name: "Leads 14 of its 42 partitions" }).waitFor();
   expect(await page.locator(".node-member").getByText("Leader", { exact: true }).count()).toBe(1);
 
-  const producing = produce(subject, "orders", 8000, 2000);
-  await page.getByText(/^[1-9][\d.]*K\/s$/).waitFor();
+  const done = new AbortController();
+  onTestFinished(() => done.abort());
+  const producing = (async () => {
+    while (!done.signal.aborted) await produce(subject, "orders", 2000, 2000);
+  })();
+  await page.getByText(/^[1-9][\d.]*K?\/s$/).waitFor();
   await expectAccessible(page);
   await screenshot(page, "overview");
-  await producing;
 
   const victim = (await subject.admin.cluster.cluster()).controllerId;
   await node(victim).getByText("Controller").waitFor();
@@ -34,6 +37,8 @@ test("a node is killed, its leaders move, and it comes back", async () => {
   await page.locator(".findings").getByText(`Broker ${victim} is down.`).waitFor();
   await expectAccessible(page);
   await screenshot(page, "overview-failover");
+  done.abort();
+  await producing;
 
   await page.getByRole("button", { name: `Start node ${victim}` }).click();
   await timeline.getByText("The cluster is healthy again").waitFor();

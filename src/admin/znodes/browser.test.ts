@@ -66,10 +66,9 @@ test("says why a znode cannot be read", async () => {
   const denied = await read("/private");
   expect(denied.format).toBe("denied");
   expect(JSON.stringify(denied.acl)).not.toContain("aGFzaA");
-  await expect(list("/private")).rejects.toMatchObject({ code: "ERR_ZNODE_DENIED" });
+  await expect(list("/private")).rejects.toMatchObject({ code: "ERR_ZNODE_AUTHORIZATION_FAILED" });
   await expect(read("/missing")).rejects.toMatchObject({ code: "ERR_ZNODE_NOT_FOUND" });
-  for (const path of ["", "a", "/a/", "/a/../b"])
-    await expect(read(path)).rejects.toMatchObject({ code: "ERR_ZNODE_NAME" });
+  for (const path of ["", "a", "/a/", "/a/../b"]) await expect(read(path)).rejects.toMatchObject({ code: "EINVAL" });
   cluster.brokers.zookeeperNode.kill();
   await expect(read("/")).rejects.toMatchObject({ code: "ERR_NO_SESSION" });
 });

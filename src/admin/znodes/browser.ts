@@ -2,7 +2,7 @@ import { isUtf8 } from "node:buffer";
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import { checkPath } from "../../kafka/znodes/names.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { errorCode, OperationalError } from "../../lib/error.ts";
 import { ZooKeeperClient, type Outcome } from "../../zookeeper/client/client.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import { ErrorCode, type Stat } from "../../zookeeper/client/vocabulary.ts";
@@ -54,8 +54,8 @@ const CACHED_LISTS_MAX = 4;
 const PERMISSIONS = ["read", "write", "create", "delete", "admin"];
 
 /**
- * Reads znodes, over a session that it keeps only while it is used. Methods throw ERR_ZNODE_NAME, ERR_ZNODE_NOT_FOUND,
- * ERR_ZNODE_DENIED, or ERR_NO_SESSION if ZooKeeper does not respond in time.
+ * Reads znodes, over a session that it keeps only while it is used. Methods throw EINVAL, ERR_ZNODE_NOT_FOUND,
+ * ERR_ZNODE_AUTHORIZATION_FAILED, or ERR_NO_SESSION if ZooKeeper does not respond in time.
  */
 export class ZnodeBrowser {
   readonly #host: Host;
@@ -102,7 +102,7 @@ export class ZnodeBrowser {
         const child = `${path === "/" ? "" : path}/${name}`;
         const found = await client.exists(child);
         const { numChildren = 0, dataLength = 0, ephemeralOwner = 0n } = found.ok ? found.value : {};
-        const isEphemeral = BigInt(ephemeralOwner) !== 0n;
+        const isEphemeral = ephemeralOwner !== 0n;
         return { name, meaning: meaningOf(child), children: numChildren, bytes: dataLength, isEphemeral };
       });
       return { total: names.length, children: await Promise.all(children) };
@@ -133,9 +133,7 @@ export class ZnodeBrowser {
   }
 
   async #with<T>(path: string, work: (client: ZooKeeperClient) => Promise<T>): Promise<T> {
-    if (path !== "/") checkPath(path);
-    if (!path.startsWith("/"))
-      throw new OperationalError("ERR_ZNODE_NAME", `${JSON.stringify(path)} is not a znode path: begin it with /`);
+    checkZnodePath(path);
     if (this.#client === undefined) {
       this.#client = new ZooKeeperClient(this.#host, { connect: this.#connect, sessionTimeoutMs: SESSION_TIMEOUT_MS });
       this.#client.start();
@@ -153,12 +151,21 @@ export class ZnodeBrowser {
   }
 }
 
+function checkZnodePath(path: string): void {
+  try {
+    if (path === "/" || checkPath(path).startsWith("/")) return;
+  } catch (error) {
+    if (errorCode(error) !== "ERR_ZNODE_NAME") throw error;
+  }
+  throw new OperationalError("EINVAL", `${JSON.stringify(path)} is not a znode path, such as /brokers/ids`);
+}
+
 function valueOf<T>(path: string, outcome: Outcome<T>): T {
   if (outcome.ok) return outcome.value;
   if (outcome.code === ErrorCode.noNode)
     throw new OperationalError("ERR_ZNODE_NOT_FOUND", `znode ${path} does not exist`);
   if (outcome.code === ErrorCode.noAuth)
-    throw new OperationalError("ERR_ZNODE_DENIED", `the ACL of znode ${path} does not allow reading it`);
+    throw new OperationalError("ERR_ZNODE_AUTHORIZATION_FAILED", `the ACL of znode ${path} does not allow reading it`);
   throw noSession(path, `error ${outcome.code}`);
 }
 

@@ -74,7 +74,13 @@ export function BrokerPage(): ReactNode {
                   { value: "settings", label: t.settings },
                 ]}
               />
-              {tab === "settings" ? <Settings id={broker.id} /> : <Directories id={broker.id} />}
+              {broker.state === "down" || broker.state === "unreachable" ? (
+                <Empty title={t.silent} />
+              ) : tab === "settings" ? (
+                <Settings id={broker.id} />
+              ) : (
+                <Directories id={broker.id} />
+              )}
             </div>
           )
         }
