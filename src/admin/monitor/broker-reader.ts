@@ -32,6 +32,7 @@ export class BrokerReader {
   readonly address: Endpoint;
   readonly #connect: () => KafkaClient;
   #client: KafkaClient | undefined;
+  #isClosed = false;
 
   constructor(connect: Connect, address: Endpoint, timeoutMs: number) {
     this.address = address;
@@ -42,7 +43,8 @@ export class BrokerReader {
   async metadata(id: number | undefined, topics: null | []): Promise<ClusterMetadata | undefined> {
     try {
       if (this.#client === undefined || id === undefined || this.#client.endpointOf(id) === undefined) {
-        await this.close();
+        await this.disconnect();
+        if (this.#isClosed) return undefined;
         this.#client = this.#connect();
         return await this.#client.metadata(topics);
       }
@@ -54,7 +56,7 @@ export class BrokerReader {
       };
       return (await this.#client.send(id, metadata, () => request, { versions: { first: 1 } })).response;
     } catch {
-      await this.close();
+      await this.disconnect();
       return undefined;
     }
   }
@@ -101,7 +103,13 @@ export class BrokerReader {
     }
   }
 
-  async close(): Promise<void> {
+  close(): Promise<void> {
+    this.#isClosed = true;
+    return this.disconnect();
+  }
+
+  /** The next request connects again. */
+  async disconnect(): Promise<void> {
     const client = this.#client;
     this.#client = undefined;
     await client?.close();

@@ -136,7 +136,7 @@ export class Sampler {
     const found = await within(this.#options.host, this.#isFirst ? TIMEOUT_MS : PATIENCE_MS, first);
     if (found === undefined) return;
     await this.#register(found);
-    await Promise.all(this.#seeds.map(({ reader }) => reader.close()));
+    await Promise.all(this.#seeds.map(({ reader }) => reader.disconnect()));
   }
 
   /** A broker that has lost ZooKeeper still responds with what it last knew, so the majority names the source. */
