@@ -18,7 +18,8 @@ export const nodeOptions = {
   supported: { "dynamic-import": false },
   define: { "import.meta.url": "bundleUrl", BUNDLED_VERSION: JSON.stringify(version) },
   banner: { js: '"use strict";\nconst bundleUrl = require("node:url").pathToFileURL(__filename).href;' },
-  external: Object.keys(dependencies),
+  external: [...Object.keys(dependencies), "./node-forge.js"],
+  alias: { "node-forge": "./node-forge.js" },
   metafile: true,
   logLevel: "warning",
 };

@@ -44,10 +44,16 @@ async function bundleLibrary() {
   return Object.keys(metafile.inputs);
 }
 
+/** Only PKCS12 stores need this library, and inside the programs it would lengthen every start. */
+async function bundleForge() {
+  const { metafile } = await build({ ...nodeOptions, alias: {}, entryPoints: { "node-forge": "node-forge" } });
+  return Object.keys(metafile.inputs);
+}
+
 rmSync(outdir, { recursive: true, force: true });
 mkdirSync(outdir, { recursive: true });
 writeFileSync(join(outdir, "package.json"), '{ "type": "commonjs" }\n');
-const inputs = (await Promise.all([bundlePrograms(), bundleLibrary(), bundleConsole()])).flat();
+const inputs = (await Promise.all([bundlePrograms(), bundleLibrary(), bundleForge(), bundleConsole()])).flat();
 writeFileSync(join(outdir, "THIRD-PARTY-LICENSES.txt"), licenseNotices(base, inputs));
 
 if (!(await writeCodeCaches(join(outdir, "odradek.js")))) {
