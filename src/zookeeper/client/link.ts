@@ -2,7 +2,7 @@ import { Writer } from "../../codec/writer.ts";
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import type { Connection } from "../../host/net.ts";
-import { isTlsRecord } from "../../host/tls/errors.ts";
+import { beginsTlsRecord } from "../../host/tls/errors.ts";
 import { FrameDecoder } from "../../lib/frames.ts";
 import { OpCode, Xid } from "../protocol/op-codes.ts";
 import { requestHeader } from "../protocol/records.ts";
@@ -42,6 +42,7 @@ export class Link {
   #timer: Timer | undefined;
   #receivedAt: number;
   #sentAt: number;
+  #hasReceived = false;
   #pings = false;
   #ended = false;
 
@@ -88,8 +89,9 @@ export class Link {
 
   #receive(chunk: Buffer): void {
     this.#receivedAt = this.#host.clock.monotonicMs();
-    if (!this.#pings && chunk.length >= 4 && isTlsRecord(chunk.readUInt32BE(0)))
+    if (!this.#hasReceived && beginsTlsRecord(chunk))
       return this.end("this port needs TLS: set zookeeper.ssl.client.enable=true");
+    this.#hasReceived = true;
     const readable = this.#decoder.push(chunk, (frame) => {
       if (!this.#ended && !this.#handlers.frame(frame)) this.end("unexpected response, or the session was rejected");
     });
