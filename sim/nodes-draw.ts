@@ -64,6 +64,7 @@ export function drawNodes(seed: string): NodesDraw {
     shape: {
       ...groups.shape,
       whole: true,
+      secured: new Prng(seed).fork("security").chance(1, 4),
       // The sizes of what is written enter the hash, which must not depend on a compressor's version.
       brokerSettings: [
         ...groups.shape.brokerSettings.filter((line) => !line.startsWith("offsets.topic.compression.codec=")),

@@ -3,6 +3,7 @@ import type { Host } from "../../src/host/host.ts";
 import { OperationalError, errorCode } from "../../src/lib/error.ts";
 import type { Prng } from "../../src/lib/prng.ts";
 import { BrokerConnection } from "../../src/kafka/client/broker-connection.ts";
+import type { ClientSecurity } from "../../src/kafka/client/security.ts";
 import { partitionName } from "../../src/kafka/log/files/names.ts";
 import type { Api } from "../../src/kafka/protocol/api.ts";
 import { metadata } from "../../src/kafka/protocol/messages/metadata.ts";
@@ -15,6 +16,7 @@ export interface ClientOptions {
   readonly brokers: readonly string[];
   readonly draws: Prng;
   readonly timeoutMs: number;
+  readonly security?: ClientSecurity;
 }
 
 /** What a client has been told of a partition. */
@@ -108,7 +110,7 @@ export class ClusterClient {
   }
 
   async #connect(broker: number): Promise<BrokerConnection> {
-    const { brokers, name, timeoutMs } = this.#options;
+    const { brokers, name, timeoutMs, security } = this.#options;
     const open = this.#connections.get(broker);
     if (open !== undefined) {
       const connection = await orUndefined(open);
@@ -125,6 +127,7 @@ export class ClusterClient {
       clientId: name,
       connectTimeoutMs: 1000,
       requestTimeoutMs: timeoutMs,
+      security,
     });
     this.#connections.set(broker, connecting);
     return connecting;

@@ -18,6 +18,7 @@ import { CLIENT_PORT, type ClientTap } from "../zookeeper/client-tap.ts";
 import { MemberInvariants } from "../zookeeper/invariants.ts";
 import { tapQuorum, type SyncBegin } from "../zookeeper/quorum-tap.ts";
 import { Violation } from "../zookeeper/violation.ts";
+import { SECURED_SETTINGS } from "./security.ts";
 
 export interface ClusterShape {
   /** ZooKeeper members; one alone is no ensemble. */
@@ -28,6 +29,8 @@ export interface ClusterShape {
   /** A member and a broker on each machine, in one process: there are as many members as brokers. */
   readonly whole?: boolean;
   readonly clients: number;
+  /** Brokers use SASL and the ACL authorizer. */
+  readonly secured?: boolean;
   /** In ZooKeeper: empty, or begins with a slash. */
   readonly chroot: string;
   /** Lines of zoo.cfg and of server.properties. */
@@ -325,7 +328,8 @@ export class ClusterWorld {
     const lines = [
       ...shape.brokerSettings,
       `broker.id=${id}`,
-      `listeners=PLAINTEXT://${node.name}:${BROKER_PORT}`,
+      `listeners=${shape.secured === true ? "SASL_PLAINTEXT" : "PLAINTEXT"}://${node.name}:${BROKER_PORT}`,
+      ...(shape.secured === true ? SECURED_SETTINGS : []),
       `log.dirs=${LOG_DIRECTORY}`,
       `zookeeper.connect=${this.members.map((member) => `${member.name}:${CLIENT_PORT}`).join(",")}${shape.chroot}`,
       ...(rack === undefined ? [] : [`broker.rack=${rack}`]),

@@ -18,6 +18,7 @@ import { GroupMarks } from "./group-marks.ts";
 import { GroupVisitor, SimpleCommitter } from "./group-visitors.ts";
 import { Crew, passing, type Ledger } from "./group-workload.ts";
 import { IdempotentProducer } from "./producers.ts";
+import { clientSecurity } from "./security.ts";
 import type { Stage } from "./stage.ts";
 import { isOffsetsLog, storedLogs, type StoredLog } from "./stored-logs.ts";
 import { makeTopic, removeTopic } from "./topic-churn.ts";
@@ -411,6 +412,7 @@ export class GroupsWork {
         clientId: name,
         requestTimeoutMs: TIMEOUT_MS,
         random: this.#stage.world.prng(`client/${name}`),
+        security: clientSecurity(this.#stage.cluster.shape),
       },
       this.#history,
     );

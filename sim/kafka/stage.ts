@@ -8,6 +8,7 @@ import { ClusterWorld, type ClusterShape, type HeardLine } from "./cluster-world
 import { Convergence } from "./convergence.ts";
 import type { Scene } from "./faults.ts";
 import { Invariants } from "./invariants.ts";
+import { clientSecurity } from "./security.ts";
 
 export interface StageOptions {
   readonly seed: string;
@@ -74,6 +75,7 @@ export class Stage {
       brokers: this.cluster.brokers.map((broker) => broker.name),
       draws: this.world.prng(`workload/${name}`),
       timeoutMs: TIMEOUT_MS,
+      security: clientSecurity(this.cluster.shape),
     });
   }
 

@@ -5,6 +5,7 @@ import { Producer } from "../../src/kafka/client/producer.ts";
 import { TransactionalProducer } from "../../src/kafka/client/transactional-producer.ts";
 import { Codec } from "../../src/kafka/records/batch.ts";
 import { BROKER_PORT, type ClusterWorld } from "./cluster-world.ts";
+import { clientSecurity } from "./security.ts";
 
 /** The product's own clients, with timeouts that suit the simulation. */
 
@@ -24,13 +25,14 @@ const PRODUCER = {
 } as const;
 
 /** `name` must be unique in the world. */
-export function kafkaClient({ world, brokers }: ClusterWorld, { host }: SimNode, name: string): KafkaClient {
+export function kafkaClient({ world, brokers, shape }: ClusterWorld, { host }: SimNode, name: string): KafkaClient {
   return new KafkaClient({
     host,
     bootstrap: brokers.map((broker) => ({ host: broker.name, port: BROKER_PORT })),
     clientId: name,
     requestTimeoutMs: TIMEOUT_MS,
     random: world.prng(`client/${name}`),
+    security: clientSecurity(shape),
   });
 }
 

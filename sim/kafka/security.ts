@@ -1,0 +1,22 @@
+import { clientSasl } from "../../src/kafka/client/sasl-login.ts";
+import type { ClientSecurity } from "../../src/kafka/client/security.ts";
+import { plainLogin } from "../../src/kafka/security/sasl/plain.ts";
+
+/**
+ * A secured cluster: every connection logs in, and logs in again every few seconds. Nobody is a super user, so every
+ * request passes through the authorizer.
+ */
+export const SECURED_SETTINGS = [
+  "security.inter.broker.protocol=SASL_PLAINTEXT",
+  "sasl.enabled.mechanisms=PLAIN",
+  "sasl.mechanism.inter.broker.protocol=PLAIN",
+  "listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule " +
+    'required username="broker" password="b" user_broker="b" user_client="c";',
+  "connections.max.reauth.ms=5000",
+  "authorizer.class.name=kafka.security.authorizer.AclAuthorizer",
+  "allow.everyone.if.no.acl.found=true",
+];
+
+export function clientSecurity({ secured }: { readonly secured?: boolean }): ClientSecurity {
+  return secured === true ? { sasl: clientSasl("PLAIN", plainLogin("client", "c")) } : {};
+}
