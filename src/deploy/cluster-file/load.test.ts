@@ -59,6 +59,10 @@ hosts:
   expect(nodes[0].settings.get("num.partitions").value).toBe("3");
 });
 
+test("a section that a YAML tool has rewritten as null is empty", () => {
+  expect(parseClusterFile(`${HOSTS}paths: null\nports: ~`, "c.yaml")).toEqual(parseClusterFile(HOSTS, "c.yaml"));
+});
+
 test("local paths are relative to the file, or to the home directory", () => {
   const spec = parseClusterFile(`${HOSTS}tarball: x.tgz\nssh: {key: ~/k}`, "site/c.yaml");
   expect([spec.tarball, spec.ssh.key]).toEqual([resolve("site/x.tgz"), `${homedir()}/k`]);

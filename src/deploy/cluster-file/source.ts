@@ -132,7 +132,8 @@ const DEPTH_MAX = 20;
 /** A key with nothing behind it, as when all its lines are commented out, counts as not set. */
 function withoutEmptyValues(value: unknown, depth: number): unknown {
   if (depth > DEPTH_MAX) throw new Error(`Values are nested more than ${DEPTH_MAX} deep, or an alias refers to itself`);
-  if (value === "" || value === null) return undefined;
+  // YAML tools rewrite an empty section as null.
+  if (value === "" || value === null || (depth === 1 && (value === "null" || value === "~"))) return undefined;
   if (Array.isArray(value)) return value.map((item) => withoutEmptyValues(item, depth + 1));
   if (typeof value !== "object") return value;
   return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, withoutEmptyValues(item, depth + 1)]));
