@@ -7,6 +7,7 @@ import { apis } from "../../src/kafka/protocol/apis.ts";
 import { errorName } from "../../src/kafka/protocol/error-codes.ts";
 import { toBrokerId } from "../../src/kafka/protocol/ids.ts";
 import { buildBatch, type BatchOptions } from "../../src/kafka/records/build.ts";
+import { errorCode } from "../../src/lib/error.ts";
 
 /**
  * What every API answers a client without ACLs, and with each ACL that it needs. The same rows run against our broker
@@ -80,6 +81,37 @@ export async function runRow(one: Row, target: TableTarget): Promise<Record<stri
   }
   await admin.remove([{ principal, host }]);
   return outcomes;
+}
+
+/**
+ * What a SASL listener with PLAIN does with the row's request from a client that has not logged in: as its first
+ * request, and after a SaslHandshake. Each is "closed", or the response's error codes.
+ */
+export async function runUnauthenticated(one: Row, connect: () => Promise<BrokerConnection>): Promise<string[]> {
+  const attempt = async (shakesHands: boolean): Promise<string> => {
+    const connection = await connect();
+    try {
+      if (shakesHands) await connection.send(apis.saslHandshake, 1, { mechanism: "PLAIN" });
+      const outcome = outcomeOf(await connection.send(one.api, one.version, one.request));
+      return [...new Set(outcome.split(", ").map((part) => part.split(" ").at(-1)))].join(", ");
+    } catch (error) {
+      if (errorCode(error) !== "ECONNRESET") throw error;
+      return "closed";
+    } finally {
+      connection.close();
+    }
+  };
+  return Promise.all([attempt(false), attempt(true)]);
+}
+
+/** What `runUnauthenticated` must return. "OK" is a response that has neither a field for the error nor any content. */
+export function unauthenticatedOutcomes({ api, version, request }: Row): string[] {
+  const refused = "ILLEGAL_SASL_STATE";
+  if (api === apis.apiVersions || api === apis.saslHandshake) return ["OK", refused];
+  if (api === apis.saslAuthenticate) return ["closed", "SASL_AUTHENTICATION_FAILED"];
+  const namesNothing =
+    (api === apis.describeLogDirs && version < 3) || (api === apis.metadata && request["topics"] === null);
+  return ["closed", namesNothing ? "OK" : refused];
 }
 
 /** Creates what the rows expect. Repeat it until it returns true. `connection` must be allowed everything. */
@@ -368,6 +400,13 @@ export const ROWS: readonly Row[] = [
   row(apis.alterClientQuotas, 0, { entries: [bobsQuota], validateOnly: true }, CLUSTER, {
     "Alter Cluster": CLUSTER,
     "AlterConfigs Cluster": "OK",
+  }),
+  row(apis.saslHandshake, 1, { mechanism: "PLAIN" }, "ILLEGAL_SASL_STATE"),
+  row(apis.saslAuthenticate, 2, { authBytes: Buffer.from("?") }, "ILLEGAL_SASL_STATE"),
+  row(apis.describeUserScramCredentials, 0, { users: [] }, CLUSTER, { "Describe Cluster": "OK" }),
+  row(apis.alterUserScramCredentials, 0, { deletions: [{ name: "bob", mechanism: 1 }], upsertions: [] }, CLUSTER, {
+    "Describe Cluster": CLUSTER,
+    "Alter Cluster": "RESOURCE_NOT_FOUND",
   }),
   row(apis.describeLogDirs, 2, { topics: null }, "OK", { "Describe Cluster": "logDir" }),
   row(

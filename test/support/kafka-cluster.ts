@@ -78,7 +78,7 @@ export class ClusterBroker implements BrokerAt {
     mkdirSync(this.logDir);
     const settings = {
       "broker.id": place.id,
-      listeners: `PLAINTEXT://127.0.0.1:${place.port}`,
+      listeners: `${place.settings["security.inter.broker.protocol"] ?? "PLAINTEXT"}://127.0.0.1:${place.port}`,
       "log.dirs": this.logDir,
       "zookeeper.connect": zookeeper,
       ...SETTINGS,

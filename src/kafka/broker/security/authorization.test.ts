@@ -9,7 +9,10 @@ import {
   produceOf,
   ROWS,
   runRow,
+  runUnauthenticated,
+  unauthenticatedOutcomes,
 } from "../../../../test/support/authorization-table.ts";
+import { SimulatedBrokers } from "../../../../test/support/simulated-brokers.ts";
 import { ZERO_UUID } from "../../../codec/model.ts";
 import { must } from "../../../lib/assert.ts";
 import { apis } from "../../protocol/apis.ts";
@@ -18,6 +21,22 @@ import { toBrokerId } from "../../protocol/ids.ts";
 import { NOT_REQUESTED } from "./authorized-operations.ts";
 
 const DENIED = ErrorCode.TOPIC_AUTHORIZATION_FAILED;
+
+test("before a login, every API gives the table's outcome, and changes nothing", async () => {
+  const cluster = await SimulatedBrokers.start(1, [
+    "listeners=SASL_PLAINTEXT://kafka1:9092",
+    "security.inter.broker.protocol=SASL_PLAINTEXT",
+    "sasl.enabled.mechanisms=PLAIN",
+    "sasl.mechanism.inter.broker.protocol=PLAIN",
+    "listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule " +
+      'required username="b" password="p" user_b="p";',
+  ]);
+  for (const row of [...ROWS, ...NEWER_ROWS]) {
+    const outcomes = await cluster.world.settle(runUnauthenticated(row, () => cluster.connect(1)));
+    expect.soft(outcomes, row.title).toEqual(unauthenticatedOutcomes(row));
+  }
+  expect(cluster.broker(1).partitions).toEqual([]);
+});
 
 describe("one broker", () => {
   let cluster: AclCluster;
