@@ -31,7 +31,7 @@ const options = {
 /** What bin/ runs, and what a node starts as a process or a thread. They find each other in this one directory. */
 async function bundlePrograms() {
   const commands = readdirSync(join(base, "src/cli")).filter((name) =>
-    /^(odradek|kafka-[a-z-]+|zookeeper-[a-z-]+)\.ts$/.test(name),
+    /^(odradek|odradek-deploy|kafka-[a-z-]+|zookeeper-[a-z-]+)\.ts$/.test(name),
   );
   const sources = [
     ...commands.map((name) => `cli/${name}`),

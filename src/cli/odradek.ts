@@ -8,6 +8,7 @@ import type { AdminIo } from "./admin-session.ts";
 import { installationDirectory } from "./doctor/node-files.ts";
 import { positive } from "./odradek/cluster-command.ts";
 import { addConsume } from "./odradek/consume.ts";
+import { addDeployCommands, addFileOptions, withDeployer, withLogsFile } from "./odradek/deploy-commands.ts";
 import { doctor } from "./odradek/doctor.ts";
 import { down } from "./odradek/down.ts";
 import { fresh } from "./odradek/fresh.ts";
@@ -98,21 +99,30 @@ for (const [name, description, run] of [
   ["status", "show the members, the brokers, the controller and unhealthy partitions of any cluster", status],
   ["doctor", "check a node's files and its cluster, and print each finding with its fix", doctor],
 ] as const) {
-  addSubjectOptions(program.command(name).description(description), DEFAULT_DIRECTORY)
+  addFileOptions(addSubjectOptions(program.command(name).description(description), DEFAULT_DIRECTORY))
     .option("--timeout <ms>", "how long to wait for each response", positive, RESPONSE_TIMEOUT_MS)
     .option("--json", "print one JSON object")
-    .action((_options, command: Command) =>
-      administering((adminIo) => run(subjectOptions(command, installationDirectory()), adminIo)),
+    .action(({ file }: { file?: string }, command: Command) =>
+      administering((adminIo) =>
+        file === undefined
+          ? run(subjectOptions(command, installationDirectory()), adminIo)
+          : withDeployer((deployer) => deployer[name](command.opts(), adminIo)),
+      ),
     );
 }
 
-program
-  .command("logs [node]")
+addFileOptions(program.command("logs [node]"), "--file <file>")
   .description("show the last log lines of all nodes, or of one")
   .option("--dir <directory>", "the cluster's directory", DEFAULT_DIRECTORY)
-  .option("-f, --follow", "keep printing new lines")
+  .option("-f, --follow", "keep printing new lines; -f before a .yaml file means --file")
   .option("--json", "print the raw JSON lines")
-  .action((node: string | undefined, options: LogsOptions) => setExitCode(logs(node, options, io)));
+  .action((node: string | undefined, { file, ...options }: LogsOptions & { file?: string }) =>
+    file === undefined
+      ? setExitCode(logs(node, options, io))
+      : administering((adminIo) => withDeployer((deployer) => deployer.logs(node, { file, ...options }, adminIo))),
+  );
+
+addDeployCommands(program, administering);
 
 program
   .command("fresh <node-directory>")
@@ -148,7 +158,7 @@ program
     }),
   );
 
-program.parseAsync().catch((thrown: unknown) => {
+program.parseAsync(withLogsFile(process.argv)).catch((thrown: unknown) => {
   if (thrown instanceof CommanderError) {
     // Commander has already printed the message.
     process.exitCode = thrown.exitCode === 0 ? ExitCode.ok : ExitCode.usage;
