@@ -113,7 +113,6 @@ function Branch({ path, child, tree }: { path: string; child: Child; tree: TreeS
   return (
     <li
       role="treeitem"
-      aria-label={child.name}
       aria-selected={isSelected}
       aria-expanded={child.children > 0 ? isOpen : undefined}
       tabIndex={-1}
