@@ -11,7 +11,6 @@ import {
   useSession,
   type Tone,
 } from "../../ui/index.ts";
-import { useClusterText } from "./cluster-texts.ts";
 import { Findings } from "./findings.tsx";
 import { NodePicture } from "./node-picture.tsx";
 import { useOverviewText } from "./overview-texts.ts";
@@ -103,7 +102,6 @@ function Verdict({ overview }: Props): ReactNode {
 
 function Throughput({ overview, measure }: Props & { measure: "recordsPerSecond" | "bytesPerSecond" }): ReactNode {
   const [t, format] = [useOverviewText(), useFormat()];
-  const words = useClusterText();
   const points = overview.history.filter(({ rates }, index) => index > 0 || rates.length > 0);
   const isBytes = measure === "bytesPerSecond";
   const title = isBytes ? t.bytes : t.records;
@@ -111,7 +109,7 @@ function Throughput({ overview, measure }: Props & { measure: "recordsPerSecond"
   const series = overview.nodes
     .flatMap(({ broker }) => broker ?? [])
     .map(({ id }) => ({
-      label: words.broker(id),
+      label: `#${id}`,
       color: threadColor(id),
       values: points.map(({ rates }) => rates.find(({ broker }) => broker === id)?.[measure] ?? null),
     }));
