@@ -25,7 +25,7 @@ export function ZnodeLabel({ child }: { readonly child: Child }): ReactNode {
   return (
     <>
       <span className="znode-name">{child.name}</span>
-      {child.children > 0 && <span className="znode-count">{format.number(child.children)}</span>}
+      {child.children > 1 && <span className="znode-count">({format.number(child.children)})</span>}
       {child.isEphemeral && <span className="znode-count znode-ephemeral">{t.ephemeral}</span>}
       <span className="znode-gloss">{child.meaning && texts[child.meaning.kind][0]}</span>
     </>
