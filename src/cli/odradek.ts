@@ -57,8 +57,8 @@ async function setExitCode(run: Promise<number>): Promise<void> {
   process.exitCode = await run;
 }
 
-addConsoleOptions(program.command("up"), "console-")
-  .option("--no-console", "serve no web console")
+const upCommand = program
+  .command("up")
   .description("create or restart a local cluster; Ctrl-C stops it")
   .option("--dir <directory>", "directory for the nodes' configuration and data", DEFAULT_DIRECTORY)
   .option("--nodes <n>", "number of nodes (default: 3)", count)
@@ -82,6 +82,7 @@ addConsoleOptions(program.command("up"), "console-")
         : up(options, io),
     ),
   );
+addConsoleOptions(upCommand, "console-").option("--no-console", "serve no web console");
 
 program
   .command("down")

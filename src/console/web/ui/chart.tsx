@@ -104,7 +104,7 @@ export function Chart({ label, times, series, format, height = 180 }: ChartProps
         ))}
         {pointed !== undefined && <time>{f.time(times[pointed])}</time>}
       </figcaption>
-      <div ref={box} role="img" aria-label={label} style={{ height }} />
+      <div ref={box} role="img" aria-label={label} style={{ height, opacity: times.length < 2 ? 0 : 1 }} />
       {times.length < 2 && <p className="chart-empty">{t.collecting}</p>}
     </figure>
   );

@@ -55,6 +55,7 @@ export function Dialog({ title, onClose, wide, submit, children }: DialogProps):
       }}
     >
       <form
+        onChange={() => setError(undefined)}
         onSubmit={(event) => {
           event.preventDefault();
           event.stopPropagation();
