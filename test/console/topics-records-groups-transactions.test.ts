@@ -217,7 +217,7 @@ test("shows who holds back a partition, and aborts the transaction", async () =>
   await sees("The producer of checkout-7 is fenced");
   await confirm("Abort");
   await sees("Nothing is held back");
-  await expect(writer.commit()).rejects.toThrow(/fenced|epoch/i);
+  await expect(writer.commit()).rejects.toThrow("another producer uses transactional ID checkout-7");
 });
 
 test("draws only the visible rows of 5,000 partitions and 1,000 groups", async () => {
