@@ -90,7 +90,7 @@ export async function* allRecords(admin: Admin, query: RecordQuery): AsyncGenera
   }
 }
 
-/** Rejects with ERR_NO_RECORD if the offset holds none. */
+/** Rejects with ERR_RECORD_NOT_FOUND if the offset holds none. */
 export async function readRecord(admin: Admin, at: TopicPartition & { offset: number }): Promise<ConsumedRecord> {
   const { topic, partition, offset } = at;
   const { records, problems } = await browseRecords(admin, {
@@ -104,7 +104,7 @@ export async function readRecord(admin: Admin, at: TopicPartition & { offset: nu
   if (records[0] !== undefined) return records[0];
   throwIfUnreadable(topic, problems);
   throw new OperationalError(
-    "ERR_NO_RECORD",
+    "ERR_RECORD_NOT_FOUND",
     `${topic}-${partition} has no record at offset ${offset}: it was deleted, is a transaction marker, or is not written yet`,
   );
 }

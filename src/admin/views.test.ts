@@ -172,6 +172,16 @@ test("names the transaction that holds back a partition, and aborts only the con
     held: [{ topic, partition: 2, lastStableOffset: 1, highWatermark: 2, transactionalId, since: 1234 }],
     missing: null,
   });
+  // Apache Kafka 2.7.1 has no version of these two APIs.
+  const old = brokers.client();
+  const send = old.send.bind(old);
+  old.send = (to, api, request, options) =>
+    send(to, api, request, /DescribeProducers|ListTransactions/.test(api.name) ? { versions: { last: -1 } } : options);
+  expect(await run(transactionsView(adminOf(old, 5000)))).toMatchObject({
+    open: [],
+    held: [{ topic, partition: 2, producerId: expect.any(Number), transactionalId: null, since: 1234 }],
+    missing: { unsupported: true },
+  });
   await expect(run(abortConfirmed(admin, { transactionalId }, "other"))).rejects.toThrow("has changed");
   await run(abortConfirmed(admin, { transactionalId }, planKey(await run(planAbort(admin, { transactionalId })))));
   expect(await run(transactionsView(admin))).toMatchObject({ open: [], held: [] });

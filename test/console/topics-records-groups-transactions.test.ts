@@ -34,7 +34,7 @@ const confirm = (name: string) => dialog().getByRole("button", { name, exact: tr
 const rows = (table: string) => page.getByRole("table", { name: table }).getByRole("row");
 
 async function open(path: string): Promise<void> {
-  if (page?.isClosed() === false) await page.goto(path);
+  if (page !== undefined && !page.isClosed()) await page.goto(path);
   else page = await app.open(path);
 }
 

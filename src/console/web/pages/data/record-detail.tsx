@@ -20,11 +20,11 @@ export function RecordDetail({ onClose, ...place }: Place & { readonly onClose: 
   const query = useApi("GET /topics/:topic/record", place);
   const title = t("records.record", { partition: place.partition, offset: place.offset });
   return (
-    <aside className="data-detail" aria-label={title} onKeyDown={(event) => event.key === "Escape" && onClose()}>
+    <aside className="data-detail" aria-label={title}>
       <Card
         title={title}
         actions={
-          <Button small autoFocus onClick={onClose}>
+          <Button small onClick={onClose}>
             {t("common.close")}
           </Button>
         }

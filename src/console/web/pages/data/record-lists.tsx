@@ -41,6 +41,7 @@ interface ListProps {
   readonly onOpen: (id: string) => void;
 }
 
+const FIRST_PAGE: { readonly scanned: number; readonly rest?: readonly OffsetRange[] } = { scanned: 0 };
 const PAGE_RECORDS = 100;
 const PAGES_KEPT = 100;
 const TAIL_RECORDS_KEPT = 1000;
@@ -69,7 +70,7 @@ export function BrowsedRecords({
   const input = useSettled({ ...selection, ...start, limit: PAGE_RECORDS });
   const query = useInfiniteQuery({
     queryKey: ["records", input, generation],
-    initialPageParam: { scanned: 0 } as { readonly scanned: number; readonly rest?: readonly OffsetRange[] },
+    initialPageParam: FIRST_PAGE,
     queryFn: async ({ pageParam: { scanned, ...cursor }, signal }) => {
       const page = await api("POST /topics/:topic/records/search", { ...input, ...cursor }, signal);
       return { ...page, scanned: scanned + page.scanned };
@@ -236,7 +237,7 @@ function RecordTable({
         {
           id: "key",
           header: t("records.key"),
-          width: "minmax(7rem, 1fr)",
+          width: "minmax(8.5rem, 1fr)",
           cell: ({ key }) => <Inline payload={key} />,
         },
         {

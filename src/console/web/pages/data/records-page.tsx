@@ -179,7 +179,7 @@ function TopicRecords({ topic }: { readonly topic: string }): ReactNode {
         </Field>
         <Check label={t("records.committed")} value={committed} onChange={setCommitted} />
       </div>
-      <div className="data-split">
+      <div className="data-split" onKeyDown={(event) => event.key === "Escape" && setOpen("")}>
         {live === "" ? (
           <BrowsedRecords
             {...list}
