@@ -105,7 +105,7 @@ type Keep = (rows: readonly (Row | Failed)[]) => void;
 
 /** One topology after another: both sides are started, and all its cases run. */
 async function runAll(cases: readonly Case[], options: RunOptions, keep: Keep): Promise<void> {
-  for (const topology of ["none", "three", "one", "five", "apart", "ensemble"] as const) {
+  for (const topology of ["none", "three", "one", "five", "apart", "tls", "acls", "ensemble"] as const) {
     const here = cases.filter((each) => each.topology === topology);
     if (here.length === 0) continue;
     const kraft = topology !== "ensemble" && topology !== "apart" && here.some(withKraft);

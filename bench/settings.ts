@@ -5,8 +5,9 @@ export type Settings = Readonly<Record<string, string | number | boolean>>;
 /**
  * `one`, `three`, `five`: that many brokers, each with a member. `ensemble`: three members without brokers. `apart`:
  * like `three`, but with broker and member in separate processes on every side, so that a broker can be killed alone.
+ * `tls`: like `apart`, with TLS for clients and between brokers. `acls`: like `three`, with the ACL authorizer.
  */
-export type Topology = "three" | "one" | "five" | "ensemble" | "apart";
+export type Topology = "three" | "one" | "five" | "ensemble" | "apart" | "tls" | "acls";
 
 export function nodesOf(topology: Topology): number {
   if (topology === "five") return 5;

@@ -49,16 +49,7 @@ export async function createPartitionsEverywhere(
   name: string,
   partitions: number,
 ): Promise<void> {
-  const brokers = await Promise.all(
-    contestant.bootstrap.split(",").map((broker) =>
-      BrokerConnection.connect(host, {
-        ...endpoint(broker),
-        clientId: "bench",
-        connectTimeoutMs: 5000,
-        requestTimeoutMs: REQUEST_MS_MAX,
-      }),
-    ),
-  );
+  const brokers = await Promise.all(contestant.bootstrap.split(",").map(connectTo));
   try {
     await requestTopic(contestant, name, partitions);
     const knows = async (broker: BrokerConnection): Promise<boolean> => {
@@ -81,9 +72,10 @@ export async function createPartitionsEverywhere(
   }
 }
 
-function endpoint(address: string): { host: string; port: number } {
+export function connectTo(address: string): Promise<BrokerConnection> {
   const [name = "", port] = address.split(":");
-  return { host: name, port: Number(port) };
+  const timeouts = { connectTimeoutMs: 5000, requestTimeoutMs: REQUEST_MS_MAX };
+  return BrokerConnection.connect(host, { host: name, port: Number(port), clientId: "bench", ...timeouts });
 }
 
 /** Resolves when the topic's files are gone and its name is free, so that nothing is left to slow the next case. */

@@ -9,6 +9,7 @@ import { latencyCases } from "./latency.ts";
 import { loopCases } from "./loop.ts";
 import { partitionsCase } from "./partitions.ts";
 import { produceCases } from "./produce.ts";
+import { securityCases } from "./security.ts";
 import { startCase } from "./start.ts";
 import { transactionCases } from "./transactions.ts";
 import { zookeeperCases } from "./zookeeper.ts";
@@ -27,5 +28,6 @@ export const allCases: readonly Case[] = [
   ...javaCases,
   ...growthCases,
   failoverCase,
+  ...securityCases,
   ...zookeeperCases,
 ];

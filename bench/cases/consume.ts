@@ -9,13 +9,13 @@ import { scaled } from "../scale.ts";
 import { createTopic, deleteTopic, withTopic } from "../topics.ts";
 
 const PARTITIONS = 12;
-const RECORDS = 1_000_000;
+export const RECORDS = 1_000_000;
 const SIZE = 1024;
 /** Records written to one partition before moving to the next. */
 const RECORDS_IN_A_ROW = 1000;
 
 /** As much as librdkafka takes at a time, so that the brokers are what is measured. */
-const FETCH = {
+export const FETCH = {
   "set.fetch.message.max.bytes": 1_048_576,
   "set.queued.max.messages.kbytes": 262_144,
   "set.queued.min.messages": 1_000_000,

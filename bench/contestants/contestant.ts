@@ -9,6 +9,8 @@ export interface Contestant {
   readonly topology: Topology;
   /** The brokers as `host:port,…`; empty for an ensemble without brokers. */
   readonly bootstrap: string;
+  /** The arguments with which a driver reaches the TLS listeners of the topology `tls`. */
+  readonly overTls: Readonly<Record<string, string>>;
   /** `host:port` of each member. */
   readonly members: readonly string[];
   /** The brokers' log directories. */

@@ -19,6 +19,7 @@ import {
   type Topology,
 } from "../settings.ts";
 import type { Contestant, ContestantName } from "./contestant.ts";
+import { ACL_SETTINGS, authorityFile, tlsSettings } from "./security.ts";
 
 /** Where clusters write their data. It should be on the disk under test. */
 const WORKPLACE = process.env["ODRADEK_BENCH_DIR"] ?? tmpdir();
@@ -62,6 +63,7 @@ interface Plan {
 
 interface NodePorts {
   readonly kafka: number;
+  readonly tls: number;
   readonly zookeeper: number;
   readonly quorum: number;
   readonly election: number;
@@ -85,7 +87,8 @@ export async function planOdradek(
     args: [brokerFile(directory, index)],
   }));
   const up = { program: join(packageRoot, "bin/odradek"), args: ["up", "--json", "--dir", directory] };
-  const commands = { three: [up], one: [up], five: [up], ensemble: members, apart: [...members, ...brokers] };
+  const apart = [...members, ...brokers];
+  const commands = { three: [up], one: [up], five: [up], acls: [up], ensemble: members, apart, tls: apart };
   return new Deployment({ name: "odradek", topology, directory, ports, commands: commands[topology] });
 }
 
@@ -167,6 +170,7 @@ async function layOut(
   for (let index = 0; index < nodesOf(topology); index++)
     ports.push({
       kafka: await freePort(),
+      tls: await freePort(),
       zookeeper: await freePort(),
       quorum: await freePort(),
       election: await freePort(),
@@ -177,7 +181,8 @@ async function layOut(
       : Object.fromEntries(
           ports.map(({ quorum, election }, index) => [`server.${index + 1}`, `127.0.0.1:${quorum}:${election}`]),
         );
-  for (const [index, { kafka, zookeeper }] of ports.entries()) {
+  const security = topology === "tls" ? await tlsSettings(directory) : topology === "acls" ? ACL_SETTINGS : {};
+  for (const [index, { kafka, tls, zookeeper }] of ports.entries()) {
     const node = nodeDirectory(directory, index);
     for (const part of ["config", ...DATA]) mkdirSync(join(node, part), { recursive: true });
     writeFileSync(join(node, "zookeeper/myid"), `${index + 1}\n`);
@@ -197,11 +202,13 @@ async function layOut(
       brokerFile(directory, index),
       properties({
         "broker.id": index + 1,
-        listeners: `PLAINTEXT://127.0.0.1:${kafka}`,
+        // The harness itself stays on the plaintext listener.
+        listeners: `PLAINTEXT://127.0.0.1:${kafka}${topology === "tls" ? `,SSL://127.0.0.1:${tls}` : ""}`,
         "log.dirs": join(node, "logs"),
         "zookeeper.connect": connect,
         ...sessionSettings,
         ...brokerSettings(topology),
+        ...security,
         ...settings(index),
       }),
     );
@@ -227,6 +234,14 @@ class Deployment implements Contestant {
 
   get bootstrap(): string {
     return this.topology === "ensemble" ? "" : this.#plan.ports.map(({ kafka }) => `127.0.0.1:${kafka}`).join(",");
+  }
+
+  get overTls(): Readonly<Record<string, string>> {
+    return {
+      bootstrap: this.#plan.ports.map(({ tls }) => `127.0.0.1:${tls}`).join(","),
+      "set.security.protocol": "ssl",
+      "set.ssl.ca.location": authorityFile(this.#plan.directory),
+    };
   }
 
   get members(): readonly string[] {

@@ -1,0 +1,22 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { TestAuthority } from "../../test/support/certificates.ts";
+import type { Settings } from "../settings.ts";
+
+/** Every request is authorized. The brokers' own are allowed because no ACL covers the cluster. */
+export const ACL_SETTINGS: Settings = {
+  "authorizer.class.name": "kafka.security.authorizer.AclAuthorizer",
+  "allow.everyone.if.no.acl.found": true,
+};
+
+export function authorityFile(directory: string): string {
+  return join(directory, "ca.pem");
+}
+
+/** Makes a certificate, and returns the settings with which brokers use it for clients and between themselves. */
+export async function tlsSettings(directory: string): Promise<Settings> {
+  const authority = await TestAuthority.create();
+  writeFileSync(authorityFile(directory), authority.root.certificate);
+  const certificate = await authority.issue("CN=broker", ["127.0.0.1", "localhost"]);
+  return { ...authority.properties(certificate), "security.inter.broker.protocol": "SSL" };
+}
