@@ -41,6 +41,25 @@ describe("odradek up", () => {
     expect(isAlive(second!)).toBe(false);
   });
 
+  test("a node that the console stops or kills stays down until it is started", async () => {
+    const place = await oneNode("--console-port", "0");
+    const { ready, process: supervisor } = await up(place);
+    const post = async (path: string) => (await fetch(`${ready.console}/api/nodes/${path}`, { method: "POST" })).status;
+    for (const action of ["stop", "kill"]) {
+      expect(await post(`1/${action}`)).toBe(200);
+      expect(children(ready.pids.up)).toHaveLength(1);
+      expect(await Promise.all([post("1/start"), post("1/start")])).toEqual([200, 200]);
+      expect(children(ready.pids.up)).toHaveLength(2);
+      await eventually(
+        "the broker is up",
+        async () => (await odradek(["status", "--dir", place.directory])).code === 0,
+      );
+    }
+    expect(await post("2/kill")).toBe(404);
+    expect(await post("1/kill")).toBe(200);
+    expect(await supervisor.stop()).toBe(0);
+  });
+
   test("-d prints the address on a line of its own", async () => {
     const { stdout } = await odradek(["up", "-d", ...(await oneNode("--console-read-only")).flags]);
     const url = /^ready in .*\nconsole (http:\/\/localhost:\d+)\n$/.exec(stdout)?.[1];

@@ -51,7 +51,7 @@ export function Chart({ label, times, series, format, height = 180 }: ChartProps
         width: element.clientWidth,
         height,
         ms: 1,
-        padding: [8, 4, 0, 0],
+        padding: [8, 22, 0, 0],
         legend: { show: false },
         cursor: { y: false, drag: { x: false, y: false } },
         scales: { y: { range: (_plot, _min, max) => [0, Math.max(4, max * 1.15)] } },
@@ -64,7 +64,14 @@ export function Chart({ label, times, series, format, height = 180 }: ChartProps
             incrs: TIME_STEPS_MS,
             values: (_plot, ticks) => ticks.map(f.time),
           },
-          { ...axis, size: 68, space: 36, grid, values: (_plot, ticks) => ticks.map((tick) => show(tick)) },
+          {
+            ...axis,
+            size: (_plot, labels) => 12 + 6.5 * Math.max(3, ...(labels ?? []).map(({ length }) => length)),
+            ...(show(1024).includes("KiB") && { incrs: BYTE_STEPS }),
+            space: 28,
+            grid,
+            values: (_plot, ticks) => ticks.map((tick) => show(tick)),
+          },
         ],
         series: [
           {},
@@ -72,6 +79,7 @@ export function Chart({ label, times, series, format, height = 180 }: ChartProps
             stroke: resolved(element, color),
             fill: resolved(element, color, 0.16 / colors.length),
             width: 1.75,
+            paths: UPlot.paths.spline?.() ?? (() => null),
             points: { show: false },
           })),
         ],
@@ -105,11 +113,16 @@ export function Chart({ label, times, series, format, height = 180 }: ChartProps
         {pointed !== undefined && <time>{f.time(times[pointed])}</time>}
       </figcaption>
       <div ref={box} role="img" aria-label={label} style={{ height, opacity: times.length < 2 ? 0 : 1 }} />
-      {times.length < 2 && <p className="chart-empty">{t.collecting}</p>}
+      {times.length < 2 && (
+        <p className="chart-empty" style={{ height }}>
+          {t.collecting}
+        </p>
+      )}
     </figure>
   );
 }
 
+const BYTE_STEPS = Array.from({ length: 50 }, (_, power) => 2 ** power);
 const TIME_STEPS_MS = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 1800, 3600, 21_600, 86_400].map(
   (seconds) => seconds * 1000,
 );
