@@ -2,6 +2,7 @@ import { readdirSync, readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { copyCheckout } from "../support/checkout.ts";
+import { expectConsoleServes } from "../support/console.ts";
 import { freePlace } from "../support/local-cluster.ts";
 import { packageRoot } from "../support/package-root.ts";
 import { run, temporaryDirectory } from "../support/processes.ts";
@@ -16,8 +17,9 @@ async function up(project: Project): Promise<string> {
     expect(await project.npx(["odradek", "down", "--dir", place.directory])).toMatchObject({ code: 0 });
     place.remove();
   });
-  const started = await project.npx(["odradek", "up", "--detach", "--json", ...place.flags]);
+  const started = await project.npx(["odradek", "up", "--detach", "--json", "--console-port", "0", ...place.flags]);
   expect(started).toMatchObject({ code: 0, stderr: "" });
+  await expectConsoleServes(JSON.parse(started.stdout).console);
   return JSON.parse(started.stdout).kafka.join(",");
 }
 

@@ -1,8 +1,10 @@
 import { randomBytes } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect, onTestFinished, test } from "vitest";
 import { checkBinary } from "../../src/deploy/bare-server.ts";
+import { expectConsoleServes } from "../support/console.ts";
+import { freePlace } from "../support/local-cluster.ts";
 import { packageRoot } from "../support/package-root.ts";
 import { run, temporaryDirectory } from "../support/processes.ts";
 
@@ -107,6 +109,12 @@ test("the tarball has the running Node.js, its code cache and all licences, and 
   const load = "for (const name of process.argv.slice(1)) require(name)";
   const loaded = await run("runtime/bin/node", ["-e", load, ...Object.keys(manifest.dependencies)], { cwd: root });
   expect(loaded).toMatchObject({ code: 0, stderr: "" });
+
+  const cluster = await freePlace();
+  const odradek = (...args: string[]) => run(join(path, "odradek"), args, { env: { PATH: path } });
+  onTestFinished(() => odradek("down", "--dir", cluster.directory).then(() => cluster.remove()));
+  const started = await odradek("up", "-d", "--json", "--nodes", "1", "--console-port", "0", ...cluster.flags);
+  await expectConsoleServes(JSON.parse(started.stdout).console);
 });
 
 test.each([
