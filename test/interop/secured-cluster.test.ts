@@ -60,7 +60,8 @@ describe.runIf(classPath !== undefined)(
 
     beforeAll(async () => {
       ca = await TestAuthority.create();
-      const node = await ca.issue("CN=node", ["127.0.0.1"]);
+      // Apache Kafka 2.7.1 checks the name that an address resolves to.
+      const node = await ca.issue("CN=node", ["127.0.0.1", "localhost"]);
       const [keyStore, trustStore] = [
         file("node.pem", node.key + node.certificate),
         file("ca.pem", ca.root.certificate),
@@ -108,16 +109,25 @@ describe.runIf(classPath !== undefined)(
 
     test.each([APACHE, OURS])("before a login, broker %i gives the outcomes of the authorization table", async (id) => {
       const stranger = { ...ca.properties(), "security.protocol": "SSL" };
-      for (const row of ROWS)
-        expect
-          .soft(await runUnauthenticated(row, () => connect(id, stranger)), row.title)
-          .toEqual(unauthenticatedOutcomes(row));
+      // Each refusal is delayed, so several are asked for at a time.
+      const rows = ROWS.values();
+      const ask = async () => {
+        for (const row of rows)
+          expect
+            .soft(await runUnauthenticated(row, () => connect(id, stranger)), row.title)
+            .toEqual(unauthenticatedOutcomes(row));
+      };
+      await Promise.all([ask(), ask(), ask(), ask()]);
     });
 
     test.each(["apache", "odradek"])(
       "a user made under the controller %s writes to both brokers, and sees only its topic",
       async (kind) => {
-        await cluster.controlledBy(kind);
+        if (kind === "odradek") {
+          await cluster.broker(APACHE).stop();
+          await cluster.broker(APACHE).start();
+        }
+        expect(cluster.broker(await eventually("a controller", () => cluster.controller())).kind).toBe(kind);
         await odradek(`topics create ${kind} --partitions 2 --replication-factor 2`);
         await odradek(`users create ${kind}`, "secret\n");
         await odradek(`acls add --principal ${kind} --producer --topic ${kind}`);
