@@ -35,9 +35,10 @@ describe.runIf(classPath !== undefined)("quotas beside Apache Kafka 2.7.1", () =
     expect(response.entries).toMatchObject([{ errorCode: 0 }]);
   }
 
-  async function java(mainClass: string, args: string): Promise<string> {
+  async function java(mainClass: string, args: string, input = ""): Promise<string> {
     const { code, stdout, stderr } = await run("java", [...jvm(classPath ?? "", mainClass), ...args.split(" ")], {
       timeoutMs: 60_000,
+      input,
     });
     if (code !== 0) throw new Error(`${mainClass} exited with ${code}: ${stderr}`);
     return stdout;
@@ -85,26 +86,25 @@ describe.runIf(classPath !== undefined)("quotas beside Apache Kafka 2.7.1", () =
   });
 
   test("the Java producer and consumer are slowed", async () => {
-    await setQuota(OURS, { user: "ANONYMOUS", clientId: null }, "consumer_byte_rate", 100_000);
+    await setQuota(OURS, { user: "ANONYMOUS", clientId: null }, "consumer_byte_rate", 64_000);
     const { bootstrap } = cluster.broker(OURS);
-    const topics = [{ name: "t", numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }];
+    const configs = [{ name: "message.timestamp.type", value: "LogAppendTime" }];
+    const topics = [{ name: "t", numPartitions: 1, replicationFactor: 1, assignments: [], configs }];
     await connected(OURS, "admin", (to) =>
       to.send(apis.createTopics, 5, { topics, timeoutMs: 20_000, validateOnly: false }),
     );
-    const produced = await java(
-      "org.apache.kafka.tools.ProducerPerformance",
-      `--topic t --num-records 500 --record-size 1000 --throughput -1 --print-metrics --producer-props bootstrap.servers=${bootstrap}`,
-    );
-    // 500 kB at 100 kB/s, of which one second's worth is saved up.
-    expect(Number(/500 records sent, ([\d.]+) records\/sec/.exec(produced)?.[1])).toBeLessThan(135);
-    expect(Number(/produce-throttle-time-max:\S+\s+: ([\d.]+)/.exec(produced)?.[1])).toBeGreaterThan(0);
+    const input = `${"x".repeat(1000)}\n`.repeat(500);
+    await java("kafka.tools.ConsoleProducer", `--bootstrap-server ${bootstrap} --topic t --timeout 0`, input);
 
     const startMs = host.clock.monotonicMs();
     const consumed = await java(
       "kafka.tools.ConsoleConsumer",
-      `--bootstrap-server ${bootstrap} --topic t --partition 0 --offset earliest --max-messages 500 --consumer-property enable.auto.commit=false`,
+      `--bootstrap-server ${bootstrap} --topic t --partition 0 --offset earliest --max-messages 500 --property print.timestamp=true`,
     );
-    expect(consumed.trimEnd().split("\n")).toHaveLength(500);
-    expect(host.clock.monotonicMs() - startMs).toBeGreaterThan(3000);
+    const appendedMs = [...consumed.matchAll(/^LogAppendTime:(\d+)/gm)].map((match) => Number(match[1]));
+    expect(appendedMs).toHaveLength(500);
+    // 500 kB at 100 kB/s and at 64 kB/s, less what is saved up and what the last request overdraws.
+    expect(Math.max(...appendedMs) - Math.min(...appendedMs)).toBeGreaterThan(3000);
+    expect(host.clock.monotonicMs() - startMs).toBeGreaterThan(5000);
   });
 });

@@ -39,6 +39,8 @@ test("prints usage errors to stderr and exits with 1 before sending any request"
     [...BOOTSTRAP, "--entity-type", "brokers", "--entity-name", "x", "--describe"],
     [...BOOTSTRAP, "--entity-type", "client-metrics", "--describe"],
     [...BOOTSTRAP, "--user", "u", "--user-defaults", "--describe"],
+    [...BOOTSTRAP, "--entity-type", "users", "--alter", "--add-config", "SCRAM-SHA-256=[password=p]"],
+    [...BOOTSTRAP, "--user", "u", "--alter", "--add-config", "SCRAM-SHA-256=[iterations=1,password=p]"],
     [...BOOTSTRAP, "--topic", "t", "--entity-type", "topics", "--describe"],
     [...BOOTSTRAP, "--topic", "t", "--broker", "1", "--describe"],
     [...BOOTSTRAP, "--entity-type", "broker-loggers", "--describe"],
