@@ -1,7 +1,9 @@
-import { writeFileSync } from "node:fs";
+import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
+import { createServer, type AddressInfo } from "node:net";
 import { join, resolve } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { realHost } from "../../src/host/real/host.ts";
 import { BrokerConnection } from "../../src/kafka/client/broker-connection.ts";
 import { clientSecurityOf } from "../../src/kafka/client/security-properties.ts";
@@ -307,4 +309,17 @@ describe.runIf(serverClassPath !== undefined && clientClassPath !== undefined &&
     await odradek(["users", "create", "bob@example.com"], "pässword");
     await holdsEverywhere("bob@example.com", "pässword");
   });
+});
+
+test("kafka-configs.sh takes a password out of the process list before it connects", async () => {
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const add = ["--alter", "--user", "alice", "--add-config", "SCRAM-SHA-512=[password=hunter2]"];
+  const script = new ServerProcess(join(ROOT, "bin/kafka-configs.sh"), ["--bootstrap-server", address, ...add]);
+  onTestFinished(async () => void (await script.stop("SIGKILL")));
+  const [socket] = await once(server, "connection");
+  socket.destroy();
+  server.close();
+  expect(readFileSync(`/proc/${script.child.pid}/cmdline`, "utf8").replaceAll("\0", "")).toBe("odradek configs");
 });

@@ -8,8 +8,8 @@ import { usage } from "./script.ts";
 const SESSION_TIMEOUT_MS = 30_000;
 
 /**
- * Runs `work` in a session at `connect` (`host:port,…/chroot`), which ends after `forMs` at the latest. Throws ERR_USAGE
- * for an invalid connect string, and ERR_UNREACHABLE if no member responds.
+ * Runs `work` in a session at `connect` (`host:port,…/chroot`), which ends after `forMs` at the latest. Throws
+ * ERR_USAGE for an invalid connect string, and ERR_UNREACHABLE if no member responds.
  */
 export async function withZooKeeper<T>(
   connect: string,

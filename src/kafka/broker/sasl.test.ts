@@ -257,6 +257,10 @@ describe("before authentication", () => {
     expect((await login(password("PLAIN", "pat"))).closed).toBe(false);
   });
 
+  test("a client without a login is told what it may lack", async () => {
+    await expect(settle(brokers.client().metadata([]))).rejects.toThrow("if it requires SASL, set security.protocol");
+  });
+
   test("a connection has 30 seconds", async () => {
     const connection = await settle(brokers.connect(1));
     await world.run({ forMs: 29_000 });

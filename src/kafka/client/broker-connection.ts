@@ -9,6 +9,7 @@ import { FrameDecoder } from "../../lib/frames.ts";
 import type { Api } from "../protocol/api.ts";
 import { encodeFrame } from "../protocol/frame.ts";
 import { requestHeader, requestHeaderVersion, responseHeader, responseHeaderVersion } from "../protocol/header.ts";
+import { metadata } from "../protocol/messages/metadata.ts";
 import type { ClientSecurity } from "./security.ts";
 
 /** No broker sends a larger response, so a larger length means that the stream is out of sync. */
@@ -210,6 +211,10 @@ export class BrokerConnection {
   #closeError(error: Error | undefined): Error {
     const { host, port, security } = this.#options;
     const closed = `${host}:${port} closed the connection`;
+    // A SASL listener answers ApiVersions, and then hangs up on a client that does not log in.
+    const [first] = this.#inFlight;
+    if (error === undefined && security?.sasl === undefined && first?.api === metadata && first.correlationId === 1)
+      return new OperationalError("ECONNRESET", `${closed}; if it requires SASL, set security.protocol and a login`);
     if (this.#hasReceived || security?.tls?.credentials.identity === undefined || isTlsError(error))
       return error ?? new OperationalError("ECONNRESET", closed);
     return new OperationalError(

@@ -37,7 +37,7 @@ export type ServerStep =
 /** The server's side of one authentication. It gets no further message once it has succeeded or failed. */
 export type ServerExchange = (token: Buffer) => ServerStep | Promise<ServerStep>;
 
-/** The client's side of one authentication. `send` resolves with the server's answer, or rejects if that is an error. */
+/** The client's side of one authentication. `send` resolves with the server's answer, or rejects on an error. */
 export type ClientLogin = (send: (token: Buffer) => Promise<Buffer>) => Promise<void>;
 
 export const NO_TOKEN = Buffer.alloc(0);
