@@ -38,6 +38,7 @@ async function bundlePrograms() {
     "cluster/node-process.ts",
     "cluster/member-worker.ts",
     "kafka/log/work/record-jobs.ts",
+    "kafka/security/sasl/salt-password.ts",
   ];
   const { metafile } = await build({
     ...options,

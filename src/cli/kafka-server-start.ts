@@ -1,4 +1,6 @@
 import process from "node:process";
+import { JAAS_FILE_PROPERTY } from "../lib/jaas-file.ts";
+import { systemProperties } from "../lib/java-options.ts";
 import { ObservedBroker } from "../node/observed-broker.ts";
 import { VERSION_LINE } from "./kafka/version.ts";
 import { fail, runServer, serverArguments, serverHost, usage, warnOfJavaSettings } from "./process.ts";
@@ -11,6 +13,7 @@ if (process.argv.includes("--version")) {
   console.log(VERSION_LINE);
   process.exit(0);
 }
-warnOfJavaSettings();
+const jaasOptions = systemProperties(process.env).filter(({ name }) => name === JAAS_FILE_PROPERTY);
+warnOfJavaSettings(new Set(jaasOptions.map(({ origin }) => origin)));
 const host = serverHost();
 void runServer((signal) => ObservedBroker.start(host, configPath, args, [], signal));

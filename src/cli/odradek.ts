@@ -23,6 +23,7 @@ import { addSubjectOptions, subjectOptions } from "./odradek/subject.ts";
 import { addTopics } from "./odradek/topics.ts";
 import { addTransactions } from "./odradek/transactions.ts";
 import { up, upDetached, type UpOptions } from "./odradek/up.ts";
+import { addUsers } from "./odradek/users.ts";
 import { withSeparator, zkTarget } from "./odradek/zk.ts";
 import type { ToolRun } from "./tool-io.ts";
 import { processIo, withToolIo } from "./tool-process.ts";
@@ -133,6 +134,7 @@ addGroups(program, DEFAULT_DIRECTORY, administering);
 addTransactions(program, DEFAULT_DIRECTORY, administering);
 addAcls(program, DEFAULT_DIRECTORY, administering);
 addQuotas(program, DEFAULT_DIRECTORY, administering);
+addUsers(program, DEFAULT_DIRECTORY, administering);
 
 program
   .command("zk [command...]")

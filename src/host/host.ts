@@ -2,6 +2,7 @@ import type { BufferPool } from "../lib/buffer-pool.ts";
 import type { Clock, Timers } from "./clock.ts";
 import type { Disk } from "./disk.ts";
 import type { FileIdentity } from "./file-identity.ts";
+import type { HttpClient } from "./http-client.ts";
 import type { Logger } from "./log.ts";
 import type { Network } from "./net.ts";
 import type { Random } from "./random.ts";
@@ -19,6 +20,7 @@ export interface Host {
   readonly net: Network;
   readonly tls: Tls;
   readonly disk: Disk;
+  readonly http: HttpClient;
   readonly fileIdentity: FileIdentity;
   readonly random: Random;
   readonly threads: Threads;

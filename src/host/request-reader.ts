@@ -36,6 +36,7 @@ export class RequestReader implements Claimant {
   refusedLength: number | undefined;
   readonly #host: Pick<Host, "buffers" | "timers">;
   readonly #options: RequestReaderOptions;
+  #frameBytesMax: number;
   #input: Buffer = EMPTY;
   #inputAt = 0;
   #inputIsBorrowed = false;
@@ -57,6 +58,12 @@ export class RequestReader implements Claimant {
   constructor(host: Pick<Host, "buffers" | "timers">, options: RequestReaderOptions) {
     this.#host = host;
     this.#options = options;
+    this.#frameBytesMax = options.frameBytesMax;
+  }
+
+  /** For a connection whose limit rises once it has authenticated. */
+  setFrameBytesMax(bytes: number): void {
+    this.#frameBytesMax = bytes;
   }
 
   /** Whether more input would only pile up, so that the socket should be paused. */
@@ -164,7 +171,7 @@ export class RequestReader implements Claimant {
   #readHead(): boolean {
     if (!this.#fillHead(LENGTH_BYTES)) return false;
     this.#length = this.#head.readInt32BE(0);
-    if (this.#length < 0 || this.#length > this.#options.frameBytesMax) {
+    if (this.#length < 0 || this.#length > this.#frameBytesMax) {
       this.refusedLength = this.#length;
       return false;
     }

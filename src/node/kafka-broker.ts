@@ -19,7 +19,7 @@ export async function startKafkaBroker(
 /** Starts a broker from an already loaded config. */
 export function startLoadedBroker(
   host: Host,
-  { config, warnings, static: properties }: LoadedBroker,
+  { config, warnings, static: properties, jaasFile }: LoadedBroker,
   signal?: AbortSignal,
 ): Promise<Broker> {
   for (const warning of warnings) host.log.warn(warning);
@@ -27,6 +27,7 @@ export function startLoadedBroker(
     host,
     config: { ...config, logDirs: config.logDirs.map((directory) => resolve(directory)) },
     layers: { static: properties, clusterDefault: new Map(), perBroker: new Map() },
+    jaasFile,
     signal,
   });
 }

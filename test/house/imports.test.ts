@@ -98,7 +98,16 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "zookeeper/client",
   ],
 
-  admin: ["lib", "host", "codec", "kafka/protocol", "kafka/client", "kafka/znodes", "zookeeper/client"],
+  admin: [
+    "lib",
+    "host",
+    "codec",
+    "kafka/protocol",
+    "kafka/client",
+    "kafka/security",
+    "kafka/znodes",
+    "zookeeper/client",
+  ],
 
   node: ["lib", "host", "codec", "zookeeper", "kafka"],
   cluster: ["lib", "host", "codec", "zookeeper", "kafka", "node"],

@@ -12,6 +12,7 @@ import type { BrokerConfig } from "../../kafka/config/broker-config.ts";
 import { loadBrokerConfig } from "../../kafka/config/load.ts";
 import { ConfigError } from "../../lib/config/read.ts";
 import { OperationalError } from "../../lib/error.ts";
+import type { JaasFile } from "../../lib/jaas-file.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import { readJavaOptions } from "../../zookeeper/config/java-options.ts";
 import { loadMemberConfig } from "../../zookeeper/config/load.ts";
@@ -51,6 +52,7 @@ export interface LoadedFile<Config> {
   readonly file: string;
   /** Undefined if there are errors. */
   readonly config: Config | undefined;
+  readonly jaasFile?: JaasFile | undefined;
   readonly errors: readonly string[];
   readonly warnings: readonly string[];
 }
@@ -78,12 +80,12 @@ export async function loadNode(
 
 async function loadFile<Config>(
   file: string | undefined,
-  load: (file: string) => Promise<{ config: Config; warnings: readonly string[] }>,
+  load: (file: string) => Promise<{ config: Config; warnings: readonly string[]; jaasFile?: JaasFile | undefined }>,
 ): Promise<LoadedFile<Config> | undefined> {
   if (file === undefined) return undefined;
   try {
-    const { config, warnings } = await load(file);
-    return { file, config, warnings, errors: [] };
+    const { config, warnings, jaasFile } = await load(file);
+    return { file, config, jaasFile, warnings, errors: [] };
   } catch (error) {
     if (!(error instanceof OperationalError)) throw error;
     const errors = error instanceof ConfigError ? error.problems.map(({ message }) => message) : [error.message];

@@ -2,15 +2,11 @@ import type { Endpoint } from "../../kafka/client/kafka-client.ts";
 import { decodeBrokerRegistration } from "../../kafka/znodes/broker.ts";
 import { paths } from "../../kafka/znodes/paths.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
-import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
+import type { ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import { ErrorCode } from "../../zookeeper/protocol/errors.ts";
 import type { AdminIo } from "../admin-session.ts";
 import { endpointText } from "../bootstrap.ts";
-import { usage } from "./script.ts";
-
-/** The same as in kafka-topics.sh and kafka-configs.sh of Kafka 2.7.1. */
-const SESSION_TIMEOUT_MS = 30_000;
+import { withZooKeeper } from "./with-zookeeper.ts";
 
 /**
  * Returns the `protocol` endpoints of the brokers registered under `connect` (`host:port,…/chroot`). Throws ERR_USAGE
@@ -23,36 +19,11 @@ export async function brokersInZooKeeper(
   { host, err }: AdminIo,
   protocol = "PLAINTEXT",
 ): Promise<Endpoint[]> {
-  checkConnect(connect);
-  const client = new ZooKeeperClient(host, { connect, sessionTimeoutMs: SESSION_TIMEOUT_MS });
-  const limit = host.timers.after(forMs, () => void client.abandon());
-  try {
-    client.start();
-    if (!(await client.whenConnected())) throw unreachable(connect, forMs);
-    const brokers = await registered(client, connect, protocol);
-    err(
-      `--zookeeper is only used to find the brokers; continuing as with --bootstrap-server ${brokers.map(endpointText).join(",")}`,
-    );
-    return brokers;
-  } finally {
-    limit.cancel();
-    await client.close();
-  }
-}
-
-function checkConnect(connect: string): void {
-  try {
-    parseConnectString(connect);
-  } catch (error) {
-    throw error instanceof OperationalError ? usage(`--zookeeper: ${error.message}`) : error;
-  }
-}
-
-function unreachable(connect: string, forMs: number): OperationalError {
-  return new OperationalError(
-    "ERR_UNREACHABLE",
-    `no ZooKeeper member reachable at ${connect} within ${forMs / 1000} s`,
+  const brokers = await withZooKeeper(connect, forMs, host, (client) => registered(client, connect, protocol));
+  err(
+    `--zookeeper is only used to find the brokers; continuing as with --bootstrap-server ${brokers.map(endpointText).join(",")}`,
   );
+  return brokers;
 }
 
 async function registered(client: ZooKeeperClient, connect: string, protocol: string): Promise<Endpoint[]> {

@@ -31,6 +31,9 @@ async function useNodeBroker(command: Command): Promise<void> {
   if (subject?.kind !== "node" || subject.files.server === undefined) return;
   const node = await loadNode(host, { ...subject.files, zookeeper: undefined });
   const { bootstrap } = requireTarget(node);
-  command.setOptionValue("nodeProperties", node.broker?.config && ownClientProperties(node.broker.config));
+  command.setOptionValue(
+    "nodeProperties",
+    node.broker?.config && ownClientProperties(node.broker.config, node.broker.jaasFile),
+  );
   if (bootstrap.length > 0) command.setOptionValue("bootstrap", bootstrap.map(endpointText).join(","));
 }

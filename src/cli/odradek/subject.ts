@@ -61,8 +61,8 @@ export async function securedTarget(
   options: SubjectOptions,
   io: AdminIo,
 ): Promise<ClusterTarget> {
-  const [config] = nodes.flatMap(({ broker }) => broker?.config ?? []);
-  const nodeProperties = config && ownClientProperties(config);
+  const own = nodes.find(({ broker }) => broker?.config !== undefined)?.broker;
+  const nodeProperties = own?.config && ownClientProperties(own.config, own.jaasFile);
   try {
     return { ...target, security: await securityOf({ ...options, nodeProperties }, io) };
   } catch (error) {

@@ -7,6 +7,7 @@ import { realClock, realTimers } from "./clock.ts";
 import { ConnectionLimit, fileCache } from "./descriptors.ts";
 import { createDisk } from "./disk.ts";
 import { realFileIdentity } from "./file-identity.ts";
+import { realHttpClient } from "./http-client.ts";
 import type { LogStyle } from "./log-settings.ts";
 import { folding, realLogger, type LogLevel } from "./log.ts";
 import { createNetwork } from "./net.ts";
@@ -56,6 +57,7 @@ export function realHost(options: RealHostOptions): RealHost {
       }),
     ),
     fileIdentity: realFileIdentity,
+    http: realHttpClient,
     random: realRandom,
     threads: realThreads(),
     log,

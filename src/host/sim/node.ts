@@ -3,6 +3,7 @@ import { BufferPool } from "../../lib/buffer-pool.ts";
 import type { Prng } from "../../lib/prng.ts";
 import type { Host } from "../host.ts";
 import { lifeClock, MachineClock, SimTimers } from "./clock.ts";
+import { simHttpClient } from "./http-client.ts";
 import { LifeDisk, SimDisk } from "./disk.ts";
 import type { Fabric, Machine } from "./fabric.ts";
 import { simFileIdentity } from "./file-identity.ts";
@@ -131,6 +132,7 @@ export class SimNode {
       tls: new SimTls(clock, timers),
       disk: files,
       fileIdentity: this.#fileIdentity,
+      http: simHttpClient,
       random: simRandom(random.fork("entropy")),
       threads: simThreads(life, random.fork("threads")),
       log,

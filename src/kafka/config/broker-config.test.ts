@@ -151,12 +151,6 @@ describe("listeners", () => {
     ]);
   });
 
-  test("that use SASL are rejected instead of being served in plaintext", () => {
-    expect(problems("listeners=SASL_SSL://:1,PLAINTEXT://:2")).toEqual([
-      "server.properties:2: listeners=SASL_SSL://:1,PLAINTEXT://:2: SASL_SSL uses SASL_SSL, but SASL listeners are not supported yet",
-    ]);
-  });
-
   test("are advertised unchanged, unless advertised.listeners or the legacy keys are set", () => {
     const advertised = (text: string): string[] =>
       config(text).advertisedListeners.map((listener) => `${listener.host}:${listener.port}`);
@@ -197,7 +191,7 @@ describe("listeners", () => {
     const { warnings } = readBrokerConfig(parseProperties(["zookeeper.connect=z", ...rest].join("\n"), "f"), "f");
     expect(warnings.toSorted()).toEqual([
       "f:2: unknown key listener.name.plaintext.nonsense: it is ignored",
-      "f:4: listener.name.plaintext.plain.sasl.jaas.config=[hidden]: has no effect: SASL listeners are not supported yet",
+      "f:4: listener.name.plaintext.plain.sasl.jaas.config=[hidden]: has no effect: no listener named PLAINTEXT uses SASL",
       "f:5: listener.name.plaintext.num.partitions=2: has no effect: this config is not supported per listener",
     ]);
   });

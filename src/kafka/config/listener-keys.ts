@@ -12,8 +12,7 @@ export interface ListenerKey {
 
 const mechanismKeys: readonly BrokerKey[] = [
   "sasl.jaas.config",
-  "sasl.login.callback.handler.class",
-  "sasl.login.class",
+  ...(Object.keys(brokerKeys) as BrokerKey[]).filter((key) => /^sasl\.(?:login|oauthbearer)\./.test(key)),
   "sasl.server.callback.handler.class",
   "connections.max.reauth.ms",
 ];

@@ -1,8 +1,10 @@
 import { USER_FILE_BYTES_MAX, type Disk } from "../../host/disk.ts";
 import { resolveVariables, type ProviderSources } from "../../lib/config/providers.ts";
 import { OperationalError, toError } from "../../lib/error.ts";
+import { loadJaasFile, type JaasFile } from "../../lib/jaas-file.ts";
 import { decodeProperties, mergeProperties, type Properties, type Property } from "../../lib/properties.ts";
 import { hideSecrets } from "../../lib/secrets.ts";
+import { usesSasl } from "../protocol/security-protocol.ts";
 import { readBrokerConfig, type BrokerReading } from "./broker-config.ts";
 import { withReplicationDefaults } from "./replication-defaults.ts";
 import { keepStoredSettings } from "./stored-settings.ts";
@@ -10,12 +12,14 @@ import { keepStoredSettings } from "./stored-settings.ts";
 export interface LoadedBroker extends BrokerReading {
   /** The file merged with the overrides and with its variables resolved, for `BrokerLayers`. */
   readonly static: Properties;
+  /** Read only if a listener uses SASL. */
+  readonly jaasFile?: JaasFile | undefined;
 }
 
 /**
- * Loads kafka-server-start's server.properties and the arguments after it. `environment` is for config providers.
- * Throws ERR_USAGE, ERR_CONFIG_FILE if the file can't be read, ERR_PROPERTIES, or a ConfigError that lists every
- * problem.
+ * Loads kafka-server-start's server.properties and the arguments after it. `environment` is for config providers and
+ * the JAAS file. Throws ERR_USAGE, ERR_CONFIG_FILE if the file can't be read, ERR_PROPERTIES, ERR_JAAS, or a
+ * ConfigError that lists every problem.
  */
 export async function loadBrokerConfig(
   disk: Pick<Disk, "readFile">,
@@ -37,7 +41,10 @@ export async function loadBrokerConfig(
   const kept = await keepStoredSettings(disk, resolved, given);
   const properties = withReplicationDefaults(kept.properties);
   const { config, warnings } = readBrokerConfig(properties, path);
-  return { static: properties, config, warnings: [...kept.warnings, ...warnings] };
+  const jaasFile = config.listeners.some(({ securityProtocol }) => usesSasl(securityProtocol))
+    ? await loadJaasFile(environment, (file) => disk.readFile(file, USER_FILE_BYTES_MAX))
+    : undefined;
+  return { static: properties, config, jaasFile, warnings: [...kept.warnings, ...warnings] };
 }
 
 /**

@@ -155,6 +155,12 @@ const OUTLINERS: { readonly [Name in keyof typeof apis]: Outliner<(typeof apis)[
   offsetDelete: noItems,
   describeClientQuotas: noItems,
   alterClientQuotas: ({ entries }) => ({ entries: entries.map(({ entity }) => ({ entity })) }),
+  saslHandshake: noItems,
+  saslAuthenticate: noItems,
+  describeUserScramCredentials: ({ users }) => ({ results: (users ?? []).map(({ name }) => ({ user: name })) }),
+  alterUserScramCredentials: ({ deletions, upsertions }) => ({
+    results: [...new Set([...deletions, ...upsertions].map(({ name }) => name))].toSorted().map((user) => ({ user })),
+  }),
   alterIsr: noItems,
   describeCluster: noItems,
   describeProducers: indexedTopicsOf,

@@ -6,6 +6,7 @@ import { alterConfigs } from "./messages/alter-configs.ts";
 import { alterIsr } from "./messages/alter-isr.ts";
 import { alterPartitionReassignments } from "./messages/alter-partition-reassignments.ts";
 import { alterReplicaLogDirs } from "./messages/alter-replica-log-dirs.ts";
+import { alterUserScramCredentials } from "./messages/alter-user-scram-credentials.ts";
 import { apiVersions } from "./messages/api-versions.ts";
 import { controlledShutdown } from "./messages/controlled-shutdown.ts";
 import { createAcls } from "./messages/create-acls.ts";
@@ -23,6 +24,7 @@ import { describeGroups } from "./messages/describe-groups.ts";
 import { describeLogDirs } from "./messages/describe-log-dirs.ts";
 import { describeProducers } from "./messages/describe-producers.ts";
 import { describeTransactions } from "./messages/describe-transactions.ts";
+import { describeUserScramCredentials } from "./messages/describe-user-scram-credentials.ts";
 import { electLeaders } from "./messages/elect-leaders.ts";
 import { endTxn } from "./messages/end-txn.ts";
 import { fetch } from "./messages/fetch.ts";
@@ -43,6 +45,8 @@ import { offsetDelete } from "./messages/offset-delete.ts";
 import { offsetFetch } from "./messages/offset-fetch.ts";
 import { offsetForLeaderEpoch } from "./messages/offset-for-leader-epoch.ts";
 import { produce } from "./messages/produce.ts";
+import { saslAuthenticate } from "./messages/sasl-authenticate.ts";
+import { saslHandshake } from "./messages/sasl-handshake.ts";
 import { stopReplica } from "./messages/stop-replica.ts";
 import { syncGroup } from "./messages/sync-group.ts";
 import { txnOffsetCommit } from "./messages/txn-offset-commit.ts";
@@ -68,6 +72,7 @@ export const apis = {
   syncGroup,
   describeGroups,
   listGroups,
+  saslHandshake,
   apiVersions,
   createTopics,
   deleteTopics,
@@ -86,6 +91,7 @@ export const apis = {
   alterConfigs,
   alterReplicaLogDirs,
   describeLogDirs,
+  saslAuthenticate,
   createPartitions,
   deleteGroups,
   electLeaders,
@@ -95,6 +101,8 @@ export const apis = {
   offsetDelete,
   describeClientQuotas,
   alterClientQuotas,
+  describeUserScramCredentials,
+  alterUserScramCredentials,
   alterIsr,
   describeCluster,
   describeProducers,

@@ -9,6 +9,7 @@ import { addOffsetsToTxnRoute } from "../handlers/add-offsets-to-txn.ts";
 import { addPartitionsToTxnRoute } from "../handlers/add-partitions-to-txn.ts";
 import { alterConfigsRoute } from "../handlers/alter-configs.ts";
 import { alterReplicaLogDirsRoute } from "../handlers/alter-replica-log-dirs.ts";
+import { alterUserScramCredentialsRoute } from "../handlers/alter-user-scram-credentials.ts";
 import { apiVersionsRoute } from "../handlers/api-versions.ts";
 import { clientQuotaRoutes } from "../handlers/client-quotas.ts";
 import { clusterControlRoutes } from "../handlers/cluster-control.ts";
@@ -24,6 +25,7 @@ import { describeGroupsRoute } from "../handlers/describe-groups.ts";
 import { describeLogDirsRoute } from "../handlers/describe-log-dirs.ts";
 import { describeProducersRoute } from "../handlers/describe-producers.ts";
 import { describeTransactionsRoute } from "../handlers/describe-transactions.ts";
+import { describeUserScramCredentialsRoute } from "../handlers/describe-user-scram-credentials.ts";
 import { electLeadersRoute } from "../handlers/elect-leaders.ts";
 import { endTxnRoute } from "../handlers/end-txn.ts";
 import { fetchRoute } from "../handlers/fetch.ts";
@@ -43,6 +45,7 @@ import { offsetFetchRoute } from "../handlers/offset-fetch.ts";
 import { offsetForLeaderEpochRoute } from "../handlers/offset-for-leader-epoch.ts";
 import { produceRoute } from "../handlers/produce.ts";
 import { reassignmentRoutes } from "../handlers/reassignments.ts";
+import { saslRoutes } from "../handlers/sasl.ts";
 import { syncGroupRoute } from "../handlers/sync-group.ts";
 import { txnOffsetCommitRoute } from "../handlers/txn-offset-commit.ts";
 import { writeTxnMarkersRoute } from "../handlers/write-txn-markers.ts";
@@ -116,6 +119,7 @@ export async function createRoutes(context: StartupContext, services: RouteServi
   );
   const all: readonly Route[] = [
     apiVersionsRoute(() => all),
+    ...saslRoutes(),
     ...controlRoutes(context, services, topicIds, missedDeletions),
     ...gate.routes,
   ];
@@ -205,6 +209,8 @@ function adminRoutes(context: StartupContext, services: RouteServices, topicIds:
     ...reassignmentRoutes(() => membership.controller),
     alterReplicaLogDirsRoute(services.replication.moves),
     describeLogDirsRoute({ logs, replicas }),
+    describeUserScramCredentialsRoute(zookeeper),
+    alterUserScramCredentialsRoute(zookeeper, isController),
     describeConfigsRoute({ brokerId, metadata, settings, zookeeper }),
     alterConfigsRoute(configAdmin),
     ...clientQuotaRoutes(zookeeper),
