@@ -1,9 +1,11 @@
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import { tlsError, type TlsErrorCode } from "../tls/errors.ts";
 
+const NOT_TLS = /(WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG)$/;
+
 /** By the end of Node's error code. An alert is the peer's verdict on this side. */
 const CAUSES: readonly (readonly [RegExp, TlsErrorCode, string])[] = [
-  [/(WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG)$/, "ERR_TLS_PLAINTEXT", "it answered in plaintext"],
+  [NOT_TLS, "ERR_TLS_PLAINTEXT", "it answered in plaintext"],
   [/DID_NOT_RETURN_A_CERTIFICATE$/, "ERR_TLS_CERTIFICATE_REQUIRED", "it sent no certificate"],
   [/ALERT_CERTIFICATE_REQUIRED$/, "ERR_TLS_CERTIFICATE_REQUIRED", "it requires a client certificate"],
   [/ALERT_CERTIFICATE_EXPIRED$/, "ERR_TLS_EXPIRED", "it reports that this side's certificate has expired"],
@@ -18,9 +20,12 @@ const CAUSES: readonly (readonly [RegExp, TlsErrorCode, string])[] = [
 ];
 
 /** Rewords OpenSSL's errors, and returns others as they are. In TLS 1.3 a client's refusal follows its handshake. */
-export function explainTlsError(error: Error, peer: string): Error {
+export function explainTlsError(error: Error, peer: string, side: "client" | "server"): Error {
   const code = errorCode(error) ?? "";
   if (!code.startsWith("ERR_SSL_")) return error;
+  // A server has seen the client begin with TLS. Java's client gives up with a record that is not encrypted.
+  if (side === "server" && NOT_TLS.test(code))
+    return tlsError("ERR_TLS_HANDSHAKE", peer, "it broke off, as when it rejects this side's certificate or host name");
   const known = CAUSES.find(([pattern]) => pattern.test(code));
   if (known !== undefined) return tlsError(known[1], peer, known[2]);
   const reason = code.slice("ERR_SSL_".length).toLowerCase().replaceAll("_", " ");

@@ -118,7 +118,7 @@ function handshake(
       // Outside its own servers, Node reports OpenSSL's errors only under this name, and leaves the socket open.
       socket.on("_tlsError", (error: Error) => socket.destroy(error));
       socket.on("error", (error: Error) =>
-        errorCode(error)?.startsWith("ERR_") === true ? fail(explainTlsError(error, peer)) : closed(),
+        errorCode(error)?.startsWith("ERR_") === true ? fail(explainTlsError(error, peer, side)) : closed(),
       );
       socket.on("end", closed).on("close", closed);
     };
@@ -126,7 +126,7 @@ function handshake(
       if (error !== undefined) return fail(error);
       const verified = certificate && peerCertificate(certificate);
       if (!settle()) return;
-      connection.continueOn(tls, (failure) => explainTlsError(failure, peer));
+      connection.continueOn(tls, (failure) => explainTlsError(failure, peer, side));
       resolve({ connection, isEncrypted: tls !== undefined, peer: verified });
     };
     tcp.on("end", closed).on("close", closed);
