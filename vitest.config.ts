@@ -8,8 +8,11 @@ const parallel = { ...shared, maxWorkers: availableParallelism() };
 const serial = { ...shared, fileParallelism: false };
 
 /** Unit tests that repeat a run for every disk operation or bit, or are otherwise too slow for `npm test`. */
-const EXHAUSTIVE =
-  "src/{kafka/log/{cleaner/cleaner,cleaner/crash,recovery/corruption},admin/rebalance/plan,cli/odradek/rebalance-faults}.test.ts";
+const EXHAUSTIVE = [
+  "src/kafka/log/{cleaner/cleaner,cleaner/crash,recovery/corruption}.test.ts",
+  "src/zookeeper/{quorum/election/simulation,store/store}.test.ts",
+  "src/{admin/rebalance/plan,cli/odradek/rebalance-faults}.test.ts",
+];
 /** Unit tests that use this machine or replace modules. The others share their workers, which halves their time. */
 const ISOLATED = [
   "{src/{host,cli,cluster},bench}/**/*.test.ts",
@@ -24,12 +27,12 @@ const projects = [
     ...parallel,
     name: "unit",
     include: ["{src,test/house,test/golden}/**/*.test.ts"],
-    exclude: [EXHAUSTIVE, ...ISOLATED],
+    exclude: [...EXHAUSTIVE, ...ISOLATED],
     isolate: false,
     restoreMocks: true,
   },
-  { ...parallel, name: "unit-isolated", include: ISOLATED, exclude: [EXHAUSTIVE] },
-  { ...parallel, name: "exhaustive", include: [EXHAUSTIVE] },
+  { ...parallel, name: "unit-isolated", include: ISOLATED, exclude: EXHAUSTIVE },
+  { ...parallel, name: "exhaustive", include: EXHAUSTIVE },
   { ...serial, name: "e2e", include: ["test/e2e/*.test.ts"] },
   { ...serial, name: "system", include: ["test/system/*.test.ts"] },
   { ...serial, name: "console-smoke", include: [CONSOLE_SMOKE] },

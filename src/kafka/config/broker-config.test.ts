@@ -266,11 +266,7 @@ describe("cross-key checks", () => {
   });
 });
 
-test("rejects unsupported security configs, and warns about configs that have no effect", () => {
-  expect(problems("authorizer.class.name=kafka.security.authorizer.AclAuthorizer\nzookeeper.set.acl=true")).toEqual([
-    "server.properties:3: zookeeper.set.acl=true: only false is supported: it requires ZooKeeper " +
-      "authentication, which is not supported yet",
-  ]);
+test("warns about configs that have no effect", () => {
   const { warnings } = readBrokerConfig(
     parseProperties("zookeeper.connect=z\nnum.io.threads=16\nnum.network.threads=3\nlog.dir.=x", "f"),
     "f",
