@@ -1,7 +1,9 @@
+import process from "node:process";
 import type { Host } from "../host/host.ts";
 import { clientSecurityOf } from "../kafka/client/security-properties.ts";
 import type { ClientSecurity } from "../kafka/client/security.ts";
 import { OperationalError } from "../lib/error.ts";
+import { loadZooKeeperSecurity, type ZooKeeperSecurity } from "../zookeeper/client/security.ts";
 import { ClientConfig, readProperties } from "./client-properties.ts";
 
 export const COMMAND_CONFIG_VARIABLE = "ODRADEK_COMMAND_CONFIG";
@@ -28,11 +30,28 @@ export async function securityOf(
     return config.security(host);
   }
   if (nodeProperties === undefined) return {};
-  return clientSecurityOf(host, nodeProperties).catch((error: unknown) => {
-    if (!(error instanceof OperationalError)) throw error;
-    throw new OperationalError(
-      error.code,
-      `the node's own credentials can't be used: ${error.message}. Run as the broker's user, or give --command-config`,
-    );
-  });
+  return clientSecurityOf(host, nodeProperties).catch(blameNode);
+}
+
+/** The same for ZooKeeper: by the zookeeper.ssl.* keys among the same properties, and by KAFKA_OPTS. */
+export async function ensembleSecurityOf(
+  { commandConfig = "", nodeProperties = new Map() }: SecurityOptions,
+  host: Host,
+): Promise<ZooKeeperSecurity> {
+  if (commandConfig !== "") {
+    const file = { option: "--command-config", path: commandConfig };
+    return loadZooKeeperSecurity(host, await readProperties({ disk: host.disk, file }), process.env);
+  }
+  const properties = [...nodeProperties].map(
+    ([key, value]) => [key, { key, value, origin: "the node's files", line: undefined }] as const,
+  );
+  return loadZooKeeperSecurity(host, new Map(properties), process.env).catch(blameNode);
+}
+
+function blameNode(error: unknown): never {
+  if (!(error instanceof OperationalError)) throw error;
+  throw new OperationalError(
+    error.code,
+    `the node's own credentials can't be used: ${error.message}. Run as the broker's user, or give --command-config`,
+  );
 }

@@ -123,8 +123,9 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "admin",
   ],
 
+  secure: ["lib", "host", "kafka/security"],
   node: ["lib", "host", "codec", "zookeeper", "kafka"],
-  cluster: ["lib", "host", "codec", "zookeeper", "kafka", "node"],
+  cluster: ["lib", "host", "codec", "zookeeper", "kafka", "node", "secure"],
   deploy: [
     "lib",
     "host",
@@ -135,8 +136,9 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "zookeeper/config",
     "zookeeper/client",
     "admin",
+    "secure",
   ],
-  cli: ["lib", "host", "codec", "zookeeper", "kafka", "admin", "node", "cluster", "deploy", "console"],
+  cli: ["lib", "host", "codec", "zookeeper", "kafka", "admin", "node", "cluster", "deploy", "console", "secure"],
 };
 
 /** Rooms that only some files may enter. */

@@ -5,6 +5,7 @@ import { decodeClusterId } from "../../kafka/znodes/cluster.ts";
 import { paths } from "../../kafka/znodes/paths.ts";
 import { errorCode } from "../../lib/error.ts";
 import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
+import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { ErrorCode } from "../../zookeeper/client/vocabulary.ts";
 import type { ServerLine } from "./facts.ts";
 import { addressText } from "./wording.ts";
@@ -20,13 +21,14 @@ export interface Znodes {
 export async function readZnodes(
   host: Host,
   members: readonly Endpoint[],
-  { chroot, timeoutMs }: { readonly chroot: string; readonly timeoutMs: number },
+  { chroot, timeoutMs, security }: { chroot: string; timeoutMs: number; security: ZooKeeperSecurity | undefined },
 ): Promise<Znodes | undefined> {
   if (members.length === 0) return undefined;
   // The session has no chroot, because the ensemble's configuration is outside it.
   const client = new ZooKeeperClient(host, {
     connect: members.map(addressText).join(","),
     sessionTimeoutMs: 2 * timeoutMs,
+    security,
   });
   const limit = host.timers.after(2 * timeoutMs, () => void client.abandon());
   const read = async <T>(path: string, decode: (data: Buffer | null) => T): Promise<T | undefined> => {

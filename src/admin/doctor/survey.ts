@@ -5,6 +5,7 @@ import type { BrokerRegistration } from "../../kafka/znodes/broker.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
 import { memberState } from "../../zookeeper/client/four-letter-word.ts";
+import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import {
   isLoopback,
   isOffline,
@@ -27,6 +28,7 @@ export interface ClusterTarget {
   readonly bootstrap: readonly Endpoint[];
   readonly security?: ClientSecurity;
   readonly zookeeper: ConnectString | undefined;
+  readonly zookeeperSecurity?: ZooKeeperSecurity | undefined;
   /** The server lines of a node's file. */
   readonly servers?: readonly ServerLine[];
   /** Brokers that ought to run, whether or not the cluster knows them. */
@@ -43,12 +45,13 @@ export interface SurveyOptions {
 /** Gathers the state of any Kafka cluster over its wire protocols. It changes nothing, and never rejects. */
 export async function surveyCluster(host: Host, target: ClusterTarget, options: SurveyOptions): Promise<ClusterFacts> {
   const { timeoutMs, thorough } = options;
+  const security = target.zookeeperSecurity;
   const probes = new BrokerProbes(host, timeoutMs, target.security);
   const states = new Map<string, Promise<MemberFacts["state"]>>();
   const askMembers = (addresses: readonly Endpoint[]): Promise<Omit<MemberFacts, "id">[]> =>
     Promise.all(
       addresses.map(async (address) => {
-        const state = states.get(addressText(address)) ?? memberState(host, address, timeoutMs);
+        const state = states.get(addressText(address)) ?? memberState(host, address, timeoutMs, security);
         states.set(addressText(address), state);
         return { address, state: await state };
       }),
@@ -56,7 +59,7 @@ export async function surveyCluster(host: Host, target: ClusterTarget, options: 
   const askZooKeeper = async (connect: ConnectString | undefined): Promise<Znodes | undefined> => {
     const serving = (await askMembers(connect?.servers ?? [])).filter(({ state }) => state.kind === "serving");
     const addresses = serving.map(({ address }) => address);
-    return readZnodes(host, addresses, { chroot: connect?.chroot ?? "", timeoutMs });
+    return readZnodes(host, addresses, { chroot: connect?.chroot ?? "", timeoutMs, security });
   };
   const askBrokers = (addresses: readonly Endpoint[]): Promise<BrokerResponse[]> =>
     Promise.all(addresses.map((address) => probes.ask(address)));

@@ -10,6 +10,9 @@ import { isMechanism } from "../../kafka/security/sasl/mechanism.ts";
 import { camelCase, Secret } from "../../lib/config/key.ts";
 import type { JaasFile } from "../../lib/jaas-file.ts";
 import { formatLoginModule } from "../../lib/jaas.ts";
+import { zookeeperTlsKeys } from "../../zookeeper/client/tls-keys.ts";
+import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
+import type { LoadedNode } from "./node-files.ts";
 
 /**
  * The listener by which commands on a node reach its broker. A secured inter-broker listener comes first: the node's
@@ -36,18 +39,59 @@ export function ownClientProperties(
   const { interBrokerSecurityProtocol: protocol, interBrokerListenerName: listenerName } = config;
   if (protocol === "PLAINTEXT") return undefined;
   const mechanism = listenerConfig(config, listenerName).saslMechanismInterBrokerProtocol;
-  const own: Readonly<Record<string, unknown>> = { ...listenerConfig(config, listenerName, mechanism) };
-  const properties = new Map<string, string>([["security.protocol", protocol]]);
-  for (const key of [
+  const keys = [
     ...Object.keys(sslKeys),
     ...(usesSasl(protocol) ? ["sasl.jaas.config", ...Object.keys(loginKeys)] : []),
-  ]) {
-    const value = own[camelCase(key)] as Secret | string | number | readonly string[] | undefined;
-    if (value !== undefined) properties.set(key, value instanceof Secret ? value.reveal() : value.toString());
-  }
+  ];
+  const properties = propertiesOf(listenerConfig(config, listenerName, mechanism), keys);
+  properties.set("security.protocol", protocol);
   if (usesSasl(protocol)) properties.set("sasl.mechanism", mechanism);
   const section = properties.has("sasl.jaas.config") ? undefined : serverSection(jaasFile, listenerName);
   const module = section !== undefined && isMechanism(mechanism) ? loginModuleOf(section, mechanism) : undefined;
   if (module !== undefined) properties.set("sasl.jaas.config", formatLoginModule(module));
   return properties;
+}
+
+/** What the nodes' own files amount to as a --command-config, for both Kafka and ZooKeeper. */
+export function nodePropertiesOf(nodes: readonly LoadedNode[]): ReadonlyMap<string, string> {
+  const broker = nodes.find((node) => node.broker?.config !== undefined)?.broker;
+  const [member] = nodes.flatMap((node) => node.member?.config ?? []);
+  if (broker?.config === undefined) return member === undefined ? new Map() : memberClientProperties(member);
+  const { config, jaasFile } = broker;
+  return new Map([
+    ...(ownClientProperties(config, jaasFile) ?? []),
+    ...(config.zookeeperSslClientEnable ? propertiesOf(config, Object.keys(zookeeperTlsKeys)) : []),
+  ]);
+}
+
+/** Where a command on a member's machine reaches it: the plain port if there is one. */
+export function memberClientAddress(config: MemberConfig): MemberConfig["clientAddress"] {
+  return config.clientAddress ?? config.secureClientAddress;
+}
+
+/** For `memberClientAddress`. The member's own certificate serves as the client's. */
+export function memberClientProperties(config: MemberConfig): ReadonlyMap<string, string> {
+  if (config.clientAddress !== undefined || config.secureClientAddress === undefined) return new Map();
+  const values = {
+    zookeeperSslClientEnable: true,
+    zookeeperSslKeystoreLocation: config.sslKeyStoreLocation,
+    zookeeperSslKeystorePassword: config.sslKeyStorePassword,
+    zookeeperSslTruststoreLocation: config.sslTrustStoreLocation,
+    zookeeperSslTruststorePassword: config.sslTrustStorePassword,
+    zookeeperSslProtocol: config.sslProtocol,
+    zookeeperSslEnabledProtocols: config.sslEnabledProtocols,
+    // The address is this machine's own, and a certificate rarely names localhost.
+    zookeeperSslEndpointIdentificationAlgorithm: "",
+  };
+  return propertiesOf(values, Object.keys(zookeeperTlsKeys));
+}
+
+function propertiesOf(config: object, keys: readonly string[]): Map<string, string> {
+  const values = config as Readonly<Record<string, Secret | string | number | boolean | readonly string[] | undefined>>;
+  return new Map(
+    keys.flatMap((key) => {
+      const value = values[camelCase(key)];
+      return value === undefined ? [] : [[key, value instanceof Secret ? value.reveal() : value.toString()] as const];
+    }),
+  );
 }

@@ -17,7 +17,7 @@ import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import { readJavaOptions } from "../../zookeeper/config/java-options.ts";
 import { loadMemberConfig } from "../../zookeeper/config/load.ts";
 import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
-import { ownListener } from "./node-client.ts";
+import { memberClientAddress, ownListener } from "./node-client.ts";
 
 /** Absolute paths. */
 export interface NodeFiles {
@@ -126,7 +126,8 @@ export function targetOf(nodes: readonly LoadedNode[]): ClusterTarget | undefine
   const brokers = nodes.flatMap(({ broker }) => broker?.config ?? []);
   const [member] = nodes.flatMap((node) => node.member?.config ?? []);
   const connect = brokers[0]?.zookeeperConnect;
-  const own = member?.clientAddress && { servers: [localAddress(member.clientAddress)], chroot: "" };
+  const address = member && memberClientAddress(member);
+  const own = address && { servers: [localAddress(address)], chroot: "" };
   const zookeeper = connect === undefined ? own : parseConnectString(connect);
   if (zookeeper === undefined) return undefined;
   return {

@@ -10,8 +10,8 @@ import { joined } from "../../lib/printable.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
 import { bootstrapOf, type BootstrapOptions } from "../bootstrap.ts";
 import type { AdminIo } from "../admin-session.ts";
-import { COMMAND_CONFIG_VARIABLE, readCommandConfig, securityOf } from "../client-security.ts";
-import { ownClientProperties } from "../doctor/node-client.ts";
+import { COMMAND_CONFIG_VARIABLE, ensembleSecurityOf, readCommandConfig, securityOf } from "../client-security.ts";
+import { nodePropertiesOf } from "../doctor/node-client.ts";
 import { filesIn, loadNode, targetOf, withoutSamples, type LoadedNode, type NodeFiles } from "../doctor/node-files.ts";
 
 /** The options that say which cluster `status`, `doctor` and `zk` look at. */
@@ -61,10 +61,10 @@ export async function securedTarget(
   options: SubjectOptions,
   io: AdminIo,
 ): Promise<ClusterTarget> {
-  const own = nodes.find(({ broker }) => broker?.config !== undefined)?.broker;
-  const nodeProperties = own?.config && ownClientProperties(own.config, own.jaasFile);
+  const sources = { ...options, nodeProperties: nodePropertiesOf(nodes) };
   try {
-    return { ...target, security: await securityOf({ ...options, nodeProperties }, io) };
+    const security = await securityOf(sources, io);
+    return { ...target, security, zookeeperSecurity: await ensembleSecurityOf(sources, io.host) };
   } catch (error) {
     if (options.commandConfig !== undefined || !(error instanceof OperationalError)) throw error;
     io.err(error.message);

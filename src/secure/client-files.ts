@@ -1,0 +1,98 @@
+import type { KeyAndCertificate } from "../host/tls/certificates.ts";
+import { escapeNonAscii } from "../lib/properties.ts";
+import { ADMIN_USER, type ClusterSecrets } from "./credentials.ts";
+import {
+  AUTHORITY_FILE,
+  authorityFile,
+  identityFile,
+  plainLogin,
+  SECURE_LISTENER,
+  zookeeperClientSettings,
+  type SecureFile,
+  type Setting,
+} from "./node-settings.ts";
+
+const NAMES = {
+  java: "admin.properties",
+  librdkafka: "admin.librdkafka.properties",
+  kafkajs: "admin.kafkajs.json",
+  ca: AUTHORITY_FILE,
+};
+const ZOOKEEPER_IDENTITY_FILE = "admin.zookeeper.pem";
+
+/** Where `clientFiles` are, for users to see. */
+export function clientPaths(directory: string): Record<keyof typeof NAMES, string> {
+  const path = (name: string): string => `${directory}/${name}`;
+  return {
+    java: path(NAMES.java),
+    librdkafka: path(NAMES.librdkafka),
+    kafkajs: path(NAMES.kafkajs),
+    ca: path(NAMES.ca),
+  };
+}
+
+export interface ClientSetup {
+  readonly secrets: ClusterSecrets;
+  /** Where the files go; absolute. */
+  readonly directory: string;
+  /** Each as `host:port`. */
+  readonly brokers: readonly string[];
+}
+
+/** The administrator's files. `identity` is a certificate for ZooKeeper; Kafka's clients need none. */
+export function clientFiles(setup: ClientSetup, identity: KeyAndCertificate): SecureFile[] {
+  const { secrets, directory } = setup;
+  const java = [
+    ...javaProperties(setup),
+    ...zookeeperClientSettings(`${directory}/${ZOOKEEPER_IDENTITY_FILE}`, `${directory}/${AUTHORITY_FILE}`),
+  ].map(([key, value]): Setting => [key, escapeNonAscii(value.replaceAll("\\", "\\\\"))]);
+  return [
+    authorityFile(secrets),
+    identityFile(ZOOKEEPER_IDENTITY_FILE, identity),
+    { name: NAMES.java, text: lines(java), mode: 0o600 },
+    { name: NAMES.librdkafka, text: lines(Object.entries(librdkafkaOptions(setup))), mode: 0o600 },
+    { name: NAMES.kafkajs, text: `${JSON.stringify(kafkajsOptions(setup), undefined, 2)}\n`, mode: 0o600 },
+  ];
+}
+
+function javaProperties({ secrets, directory, brokers }: ClientSetup): Setting[] {
+  return [
+    ["bootstrap.servers", brokers.join(",")],
+    ["security.protocol", SECURE_LISTENER],
+    ["sasl.mechanism", "PLAIN"],
+    ["sasl.jaas.config", plainLogin(ADMIN_USER, secrets.adminPassword)],
+    ["ssl.truststore.type", "PEM"],
+    ["ssl.truststore.location", `${directory}/${AUTHORITY_FILE}`],
+  ];
+}
+
+export function librdkafkaOptions({ secrets, directory, brokers }: ClientSetup): Record<string, string> {
+  return {
+    "bootstrap.servers": brokers.join(","),
+    "security.protocol": SECURE_LISTENER,
+    "sasl.mechanism": "PLAIN",
+    "sasl.username": ADMIN_USER,
+    "sasl.password": secrets.adminPassword,
+    "ssl.ca.location": `${directory}/${AUTHORITY_FILE}`,
+    // Off by default before librdkafka 2.0.
+    "ssl.endpoint.identification.algorithm": "https",
+  };
+}
+
+export interface KafkajsOptions {
+  brokers: string[];
+  ssl: { ca: string[] };
+  sasl: { mechanism: "plain"; username: string; password: string };
+}
+
+export function kafkajsOptions({ secrets, brokers }: ClientSetup): KafkajsOptions {
+  return {
+    brokers: [...brokers],
+    ssl: { ca: [secrets.authority.certificate] },
+    sasl: { mechanism: "plain", username: ADMIN_USER, password: secrets.adminPassword },
+  };
+}
+
+function lines(settings: readonly Setting[]): string {
+  return settings.map(([key, value]) => `${key}=${value}\n`).join("");
+}

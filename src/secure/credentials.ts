@@ -1,0 +1,59 @@
+import { randomBytes } from "node:crypto";
+import { createAuthority, issueCertificate, type KeyAndCertificate } from "../host/tls/certificates.ts";
+
+/** The two users that a secure cluster starts with. Both are super users. */
+export const BROKER_USER = "broker";
+export const ADMIN_USER = "admin";
+
+/** What all nodes and the administrator share. Plain data, so that it can be stored as JSON. */
+export interface ClusterSecrets {
+  readonly authority: KeyAndCertificate;
+  readonly brokerPassword: string;
+  readonly adminPassword: string;
+  /** password.encoder.secret, without which no password config can be changed at run time. */
+  readonly encoderSecret: string;
+}
+
+const DAY_MS = 24 * 60 * 60 * 1000;
+const AUTHORITY_DAYS = 3650;
+/** The longest that macOS accepts for a server's certificate. */
+const CERTIFICATE_DAYS = 825;
+/** A certificate that expires sooner than this is reported, and replaced where the authority's key is at hand. */
+export const RENEWAL_MS = 30 * DAY_MS;
+
+/** An x509 ACL in ZooKeeper names a subject, so all brokers and the administrator must have the same one. */
+const SUBJECT = "CN=odradek";
+
+export async function createSecrets(nowMs: number): Promise<ClusterSecrets> {
+  // Its own name lets one trust store hold the authorities of several clusters.
+  const subject = `CN=Odradek CA ${randomBytes(4).toString("hex")}`;
+  return {
+    authority: await createAuthority({ subject, ...validity(nowMs, AUTHORITY_DAYS) }),
+    brokerPassword: newPassword(),
+    adminPassword: newPassword(),
+    encoderSecret: newPassword(),
+  };
+}
+
+/**
+ * A certificate with full access to ZooKeeper. A node's `hosts` are all names and addresses at which it is reached and
+ * from which it reaches other members. The administrator's has none.
+ */
+export function issueIdentity(
+  { authority }: ClusterSecrets,
+  hosts: readonly string[],
+  nowMs: number,
+): Promise<KeyAndCertificate> {
+  const request = { subject: SUBJECT, hosts: [...new Set(hosts)], ...validity(nowMs, CERTIFICATE_DAYS) };
+  return issueCertificate(authority, request);
+}
+
+/** It begins a day early, for machines whose clocks are behind. */
+function validity(nowMs: number, days: number): { notBefore: Date; notAfter: Date } {
+  return { notBefore: new Date(nowMs - DAY_MS), notAfter: new Date(nowMs + (days - 1) * DAY_MS) };
+}
+
+/** 192 bits in characters that no file format or shell needs to escape. */
+function newPassword(): string {
+  return randomBytes(24).toString("hex");
+}
