@@ -5,6 +5,10 @@ export const base = join(import.meta.dirname, "..");
 export const outdir = join(base, "dist/bundle");
 const { dependencies, version } = JSON.parse(readFileSync(join(base, "package.json"), "utf8"));
 
+/** Only certificates need these libraries, and inside the programs they would lengthen every start. By bundle name. */
+export const separateLibraries = { "node-forge": "node-forge", x509: "@peculiar/x509", reflect: "reflect-metadata" };
+const alias = Object.fromEntries(Object.entries(separateLibraries).map(([file, name]) => [name, `./${file}.js`]));
+
 /** esbuild's options for everything that runs on Node.js. */
 export const nodeOptions = {
   absWorkingDir: base,
@@ -18,8 +22,8 @@ export const nodeOptions = {
   supported: { "dynamic-import": false },
   define: { "import.meta.url": "bundleUrl", BUNDLED_VERSION: JSON.stringify(version) },
   banner: { js: '"use strict";\nconst bundleUrl = require("node:url").pathToFileURL(__filename).href;' },
-  external: [...Object.keys(dependencies), "./node-forge.js"],
-  alias: { "node-forge": "./node-forge.js" },
+  external: [...Object.keys(dependencies), ...Object.values(alias)],
+  alias,
   metafile: true,
   logLevel: "warning",
 };

@@ -5,7 +5,7 @@ import { createRequire } from "node:module";
 import { basename, join } from "node:path";
 import { build } from "esbuild";
 import { bundleConsole } from "./bundle-console.js";
-import { base, nodeOptions, outdir } from "./bundle-options.js";
+import { base, nodeOptions, outdir, separateLibraries } from "./bundle-options.js";
 import { writeCodeCaches } from "./code-cache.js";
 import { licenseNotices } from "./license-notices.js";
 
@@ -44,16 +44,17 @@ async function bundleLibrary() {
   return Object.keys(metafile.inputs);
 }
 
-/** Only PKCS12 stores need this library, and inside the programs it would lengthen every start. */
-async function bundleForge() {
-  const { metafile } = await build({ ...nodeOptions, alias: {}, entryPoints: { "node-forge": "node-forge" } });
+async function bundleSeparateLibraries() {
+  const { metafile } = await build({ ...nodeOptions, alias: {}, entryPoints: separateLibraries });
   return Object.keys(metafile.inputs);
 }
 
 rmSync(outdir, { recursive: true, force: true });
 mkdirSync(outdir, { recursive: true });
 writeFileSync(join(outdir, "package.json"), '{ "type": "commonjs" }\n');
-const inputs = (await Promise.all([bundlePrograms(), bundleLibrary(), bundleForge(), bundleConsole()])).flat();
+const inputs = (
+  await Promise.all([bundlePrograms(), bundleLibrary(), bundleSeparateLibraries(), bundleConsole()])
+).flat();
 writeFileSync(join(outdir, "THIRD-PARTY-LICENSES.txt"), licenseNotices(base, inputs));
 
 if (!(await writeCodeCaches(join(outdir, "odradek.js")))) {

@@ -17,6 +17,7 @@ import {
   type Properties,
   type Property,
 } from "../lib/properties.ts";
+import { zookeeperTlsKeys } from "../zookeeper/client/tls-keys.ts";
 import { readUserFile } from "./user-file.ts";
 
 export interface PropertySources {
@@ -98,6 +99,8 @@ export class ClientConfig {
     const known = new Set([
       ...used,
       ...ALWAYS_KNOWN,
+      // One file serves the commands that connect to brokers and those that connect to ZooKeeper.
+      ...Object.keys(zookeeperTlsKeys),
       ...(usesTls(protocol) ? clientTlsKeys : []),
       ...(usesSasl(protocol) ? [...properties.keys()].filter((key) => key.startsWith("sasl.")) : []),
     ]);

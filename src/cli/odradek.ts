@@ -21,7 +21,7 @@ import { addProduce } from "./odradek/produce.ts";
 import { addQuotas } from "./odradek/quotas.ts";
 import { addRebalance } from "./odradek/rebalance.ts";
 import { status } from "./odradek/status.ts";
-import { addSubjectOptions, subjectOptions } from "./odradek/subject.ts";
+import { addSubjectOptions, commandConfigOption, subjectOptions } from "./odradek/subject.ts";
 import { addTopics } from "./odradek/topics.ts";
 import { addTransactions } from "./odradek/transactions.ts";
 import { up, upDetached, type UpOptions } from "./odradek/up.ts";
@@ -73,6 +73,7 @@ addConsoleOptions(program.command("up"), "console-")
   .option("--metrics-port <port>", "first port for /metrics and /ready (default: none)", count)
   .option("--host <host>", "address to listen on (default: localhost)")
   .option("--advertise <host>", "address that clients connect to (default: --host)")
+  .option("--secure", "create the cluster with TLS, logins and ACLs on every port, and write client files")
   .option("-d, --detach", "run in the background")
   .option("--json", "print one JSON object when the cluster is ready")
   .action((options: UpOptions) =>
@@ -156,6 +157,7 @@ program
     "members to connect to (default: the cluster in --dir, or this server's)",
   )
   .option("--dir <directory>", "a local cluster, or a node's directory", DEFAULT_DIRECTORY)
+  .addOption(commandConfigOption())
   // The shell's commands have options of their own.
   .allowUnknownOption()
   .action((words: string[], _options, command: Command) =>

@@ -26,6 +26,7 @@ import {
   type Listen,
   type PortKind,
 } from "./layout.ts";
+import { createCredentials } from "./security.ts";
 
 /** The flags of `odradek up` that describe a cluster; absent if not given. */
 export type ClusterFlags = { readonly [K in Exclude<keyof ClusterPlan, "directory">]?: ClusterPlan[K] | undefined };
@@ -53,6 +54,8 @@ export interface Cluster {
   readonly directory: string;
   /** In ascending order of id. */
   readonly nodes: readonly ClusterNode[];
+  /** Whether it was created with --secure. */
+  readonly isSecure: boolean;
   /** What whoever starts it should know. */
   readonly warnings: readonly string[];
 }
@@ -68,7 +71,11 @@ const defaults = {
 } as const;
 
 /** What cannot be derived from the nodes' own files. */
-const clusterFile = z.strictObject({ version: z.literal(1), nodes: z.int().min(1).max(254) });
+const clusterFile = z.strictObject({
+  version: z.literal(1),
+  nodes: z.int().min(1).max(254),
+  secure: z.boolean().optional(),
+});
 
 const CLUSTER_FILE = "odradek.json";
 
@@ -89,11 +96,32 @@ export async function openCluster(directory: string, flags: ClusterFlags): Promi
       `${file}${nodes.line === undefined ? "" : `:${nodes.line}`}: the cluster has ${nodes.count} ${nodes.count === 1 ? "node" : "nodes"}, which --nodes ${flags.nodes} contradicts: leave the flag out, or choose another --dir`,
     );
   }
+  const { isSecure } = nodes;
+  if (flags.secure !== undefined && flags.secure !== isSecure)
+    throw new OperationalError(
+      "ERR_USAGE",
+      isSecure
+        ? `the cluster in ${path} is secure, which cannot be turned off: leave the option out, or choose another directory`
+        : `the cluster in ${path} was created without --secure, and its data is open to anyone: choose another --dir for a secure cluster, or secure this one by hand (docs/security.md)`,
+    );
   const read = await Promise.all(Array.from({ length: nodes.count }, (_, index) => readNode(path, index + 1)));
   checkFlags(read, flags);
   checkDistinct(read);
-  for (const node of read) await checkNotMoved(node);
-  return { directory: path, nodes: read.map(describeNode), warnings: nodeCountWarnings(nodes.count) };
+  for (const node of read) await checkNotMoved(node, node.broker);
+  const warnings = [...nodeCountWarnings(nodes.count), ...(isSecure ? read.flatMap(openPortWarnings) : [])];
+  return { directory: path, nodes: read.map((node) => describeNode(node, isSecure)), isSecure, warnings };
+}
+
+/** The ports that edits have opened in a secure cluster. */
+function openPortWarnings(node: ReadNode): string[] {
+  const { member, broker, brokerFile } = node;
+  const { metricsAddress, listeners } = broker.config;
+  const hasPlaintext = listeners.some(({ securityProtocol }) => securityProtocol === "PLAINTEXT");
+  return [
+    ...(metricsAddress === undefined ? [] : [settingOf(broker.static, ["odradek.metrics.port"], brokerFile)]),
+    ...(hasPlaintext ? [settingOf(broker.static, listenerKeys, brokerFile)] : []),
+    ...(member.clientAddress === undefined ? [] : [clientPortSetting(node)]),
+  ].map((place) => `${place}: the cluster is secure, but this opens a port that needs no credentials`);
 }
 
 /**
@@ -108,6 +136,10 @@ export async function newListens(directory: string, flags: ClusterFlags): Promis
 
 export async function holdsCluster(directory: string): Promise<boolean> {
   return (await readClusterFile(resolve(directory))) !== undefined;
+}
+
+export async function holdsSecureCluster(directory: string): Promise<boolean> {
+  return (await readClusterFile(resolve(directory)))?.isSecure === true;
 }
 
 /** Like `openCluster`, but throws ERR_CLUSTER_DIRECTORY instead of creating one. */
@@ -128,13 +160,14 @@ function planOf(directory: string, flags: ClusterFlags): ClusterPlan {
   return { ...defaults, advertise: undefined, ...given, directory };
 }
 
-interface NodeCount {
+interface ClusterRecord {
+  readonly isSecure: boolean;
   readonly count: number;
   /** Its line in odradek.json. */
   readonly line: number | undefined;
 }
 
-async function readClusterFile(directory: string): Promise<NodeCount | undefined> {
+async function readClusterFile(directory: string): Promise<ClusterRecord | undefined> {
   const path = `${directory}/${CLUSTER_FILE}`;
   const text = await readText(path);
   if (text === undefined) return undefined;
@@ -153,12 +186,12 @@ async function readClusterFile(directory: string): Promise<NodeCount | undefined
   if (!parsed.success)
     throw fault(parsed.error.issues.map((issue) => [...issue.path, issue.message].join(": ")).join("; "));
   const line = text.split("\n").findIndex((each) => each.includes('"nodes"')) + 1;
-  return { count: parsed.data.nodes, line: line === 0 ? undefined : line };
+  return { isSecure: parsed.data.secure === true, count: parsed.data.nodes, line: line === 0 ? undefined : line };
 }
 
 /** Writes odradek.json last, so that an interrupted first start is simply repeated. */
-async function createCluster(plan: ClusterPlan): Promise<NodeCount> {
-  const { directory } = plan;
+async function createCluster(plan: ClusterPlan): Promise<ClusterRecord> {
+  const { directory, secure: isSecure = false } = plan;
   const nodes = planNodes(plan);
   await refuseForeignFiles(directory);
   for (const file of nodes.flatMap((node) => nodeFiles(plan, node))) {
@@ -167,7 +200,7 @@ async function createCluster(plan: ClusterPlan): Promise<NodeCount> {
     throw new OperationalError(
       "ERR_CLUSTER_DIRECTORY",
       `${file.path} already exists and does not match these flags, and ${directory}/${CLUSTER_FILE} is missing. ` +
-        `To keep the existing nodes, write {"version": 1, "nodes": N} to ${CLUSTER_FILE}; for a new cluster choose another --dir`,
+        `To keep the existing nodes, write {"version": 1, "nodes": N${text.includes("secureClientPort") ? ', "secure": true' : ""}} to ${CLUSTER_FILE}; for a new cluster choose another --dir`,
     );
   }
   await Promise.all(
@@ -176,8 +209,10 @@ async function createCluster(plan: ClusterPlan): Promise<NodeCount> {
       for (const file of nodeFiles(plan, node)) await createFile(realDisk, file.path, file.text);
     }),
   );
-  await createFile(realDisk, `${directory}/${CLUSTER_FILE}`, `${JSON.stringify({ version: 1, nodes: plan.nodes })}\n`);
-  return { count: plan.nodes, line: 1 };
+  if (isSecure) await createCredentials(plan, nodes);
+  const record = { version: 1, nodes: plan.nodes, ...(isSecure && { secure: true }) };
+  await createFile(realDisk, `${directory}/${CLUSTER_FILE}`, `${JSON.stringify(record)}\n`);
+  return { isSecure, count: plan.nodes, line: 1 };
 }
 
 /** A mistyped --dir must not create a cluster among someone's files. */
@@ -234,15 +269,14 @@ async function readNode(clusterDirectory: string, id: number): Promise<ReadNode>
   const brokerFile = `${directory}/config/server.properties`;
   const member = (await loadMemberConfig(realDisk, memberFile)).config;
   const memberProperties = decodeProperties(await realDisk.readFile(memberFile), memberFile);
-  return {
-    id,
-    directory,
-    memberFile,
-    member,
-    memberProperties,
-    brokerFile,
-    broker: await loadBrokerConfig(realDisk, brokerFile, [], process.env),
-  };
+  const node = { id, directory, memberFile, member, memberProperties, brokerFile };
+  try {
+    return { ...node, broker: await loadBrokerConfig(realDisk, brokerFile, [], process.env) };
+  } catch (error) {
+    // After a move, the file names secrets that are no longer there.
+    await checkNotMoved(node);
+    throw error;
+  }
 }
 
 /** `file:line: key=value`, or the file alone where no line sets any of the keys. */
@@ -254,8 +288,16 @@ function settingOf(properties: Properties, keys: readonly string[], file: string
 const listenerKeys = ["listeners", "port", "host.name"];
 const advertisedKeys = ["advertised.listeners", "advertised.host.name", ...listenerKeys];
 
+function clientAddressOf({ clientAddress, secureClientAddress }: MemberConfig, isSecure = false): Address | undefined {
+  return isSecure ? (secureClientAddress ?? clientAddress) : (clientAddress ?? secureClientAddress);
+}
+
 function clientPortSetting(node: ReadNode): string {
-  return settingOf(node.memberProperties, ["clientPort", `server.${node.member.myId}`], node.memberFile);
+  return settingOf(
+    node.memberProperties,
+    ["clientPort", "secureClientPort", `server.${node.member.myId}`],
+    node.memberFile,
+  );
 }
 
 function serverSetting(node: ReadNode): string {
@@ -286,7 +328,7 @@ function checkFlags(nodes: readonly ReadNode[], flags: ClusterFlags): void {
     const brokerSetting = settingOf(broker.static, listenerKeys, node.brokerFile);
     expect(listener?.port, portFlags.kafkaPort, flags.kafkaPort, at("kafkaPort"), brokerSetting);
     expect(
-      member.clientAddress?.port,
+      clientAddressOf(member)?.port,
       portFlags.zookeeperPort,
       flags.zookeeperPort,
       at("zookeeperPort"),
@@ -357,8 +399,8 @@ function checkDistinct(nodes: readonly ReadNode[]): void {
       );
     for (const { listenerName, host, port } of broker.config.listeners)
       claim(`address ${host}:${port}`, settingOf(broker.static, listenerKeys, `${node.brokerFile}: ${listenerName}`));
-    if (member.clientAddress !== undefined)
-      claim(`address ${member.clientAddress.host}:${member.clientAddress.port}`, clientPortSetting(node));
+    const client = clientAddressOf(member);
+    if (client !== undefined) claim(`address ${client.host}:${client.port}`, clientPortSetting(node));
     if (member.self !== undefined) {
       claim(`address ${member.self.host}:${member.self.quorumPort}`, serverSetting(node));
       claim(`address ${member.self.host}:${member.self.electionPort}`, serverSetting(node));
@@ -367,8 +409,8 @@ function checkDistinct(nodes: readonly ReadNode[]): void {
 }
 
 /** The files of a copied or moved cluster directory still name the old one, whose data it would use. */
-async function checkNotMoved(node: ReadNode): Promise<void> {
-  const { member, broker } = node;
+async function checkNotMoved(node: Omit<ReadNode, "broker">, broker?: LoadedBroker): Promise<void> {
+  const { member } = node;
   const real = (path: string): Promise<string> => realpath(path).catch(() => path);
   const home = await real(node.directory);
   const check = async (path: string, place: string): Promise<void> => {
@@ -380,13 +422,14 @@ async function checkNotMoved(node: ReadNode): Promise<void> {
       `${place} points into the cluster directory that this one was copied or moved from: replace ${old} with ${node.directory} in the files in ${node.directory}/config`,
     );
   };
-  for (const path of broker.config.logDirs)
-    await check(path, settingOf(broker.static, ["log.dirs", "log.dir"], node.brokerFile));
+  if (broker !== undefined)
+    for (const path of broker.config.logDirs)
+      await check(path, settingOf(broker.static, ["log.dirs", "log.dir"], node.brokerFile));
   for (const [key, path] of Object.entries({ dataDir: member.dataDir, dataLogDir: member.dataLogDir }))
     await check(path, settingOf(node.memberProperties, [key], node.memberFile));
 }
 
-function describeNode(node: ReadNode): ClusterNode {
+function describeNode(node: ReadNode, isSecure: boolean): ClusterNode {
   const { id, directory, member, broker } = node;
   const { listeners, advertisedListeners, interBrokerListenerName, metricsAddress } = broker.config;
   const advertised = must(
@@ -399,7 +442,8 @@ function describeNode(node: ReadNode): ClusterNode {
       `${settingOf(broker.static, listenerKeys, node.brokerFile)}: port 0 cannot be advertised to clients; choose a fixed port`,
     );
   }
-  const { clientAddress, self } = member;
+  const { self } = member;
+  const clientAddress = clientAddressOf(member, isSecure);
   if (clientAddress === undefined)
     throw new OperationalError(
       "ERR_CLUSTER_DIRECTORY",

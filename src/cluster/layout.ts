@@ -1,5 +1,6 @@
 import { isWildcardAddress } from "../host/net.ts";
 import { OperationalError } from "../lib/error.ts";
+import { brokerSettings, memberSettings, SECURE_LISTENER, type Setting } from "../secure/node-settings.ts";
 
 /** A port that a node opens, and the flag that chose it. */
 export interface Listen {
@@ -23,6 +24,8 @@ export interface ClusterPlan {
   readonly host: string;
   /** The host advertised to clients, if it is not `host`. */
   readonly advertise: string | undefined;
+  /** Whether every port needs credentials. */
+  readonly secure?: boolean | undefined;
 }
 
 export type PortKind = "kafkaPort" | "zookeeperPort" | "quorumPort" | "electionPort" | "metricsPort";
@@ -86,6 +89,16 @@ export function nodeDirectory(directory: string, id: number): string {
   return `${directory}/node-${id}`;
 }
 
+/** A secure node's keys and passwords. */
+export function securityDirectory(ofNode: string): string {
+  return `${ofNode}/security`;
+}
+
+/** A secure cluster's client files. */
+export function clientsDirectory(directory: string): string {
+  return `${directory}/clients`;
+}
+
 export function nodeCountWarnings(nodes: number): string[] {
   if (nodes === 1) return [];
   if (nodes === 2) return ["--nodes 2: ZooKeeper loses its quorum if either node fails; 3 nodes tolerate one failure"];
@@ -116,6 +129,7 @@ function zookeeperProperties(plan: ClusterPlan, { id, directory, zookeeperPort }
   const peers = planNodes(plan).map((peer) =>
     setting(`server.${peer.id}`, `${bracketed(peerHost(plan))}:${peer.quorumPort}:${peer.electionPort}`),
   );
+  const port = plan.secure === true ? "secureClientPort" : "clientPort";
   return lines(
     `# The ZooKeeper member of node ${id}. Its id is in the file myid in dataDir.`,
     setting("dataDir", `${directory}/zookeeper`),
@@ -124,8 +138,8 @@ function zookeeperProperties(plan: ClusterPlan, { id, directory, zookeeperPort }
     setting("autopurge.purgeInterval", "24"),
     "",
     "# Where clients connect. maxClientCnxns=0 means no limit.",
-    setting("clientPort", String(zookeeperPort)),
-    ...(isWildcardAddress(plan.host) ? [] : [setting("clientPortAddress", plan.host)]),
+    setting(port, String(zookeeperPort)),
+    ...(isWildcardAddress(plan.host) ? [] : [setting(`${port}Address`, plan.host)]),
     setting("maxClientCnxns", "0"),
     setting("admin.enableServer", "false"),
     setting("4lw.commands.whitelist", "*"),
@@ -136,6 +150,11 @@ function zookeeperProperties(plan: ClusterPlan, { id, directory, zookeeperPort }
     setting("syncLimit", "5"),
     // With only its own server line, a member warns that it runs standalone.
     ...(plan.nodes === 1 ? [] : ["", "# The ensemble: host, quorum port, election port.", ...peers]),
+    ...secureSection(
+      plan,
+      "Clients and other members need a certificate.",
+      memberSettings(securityDirectory(directory)),
+    ),
   );
 }
 
@@ -143,6 +162,7 @@ function serverProperties(plan: ClusterPlan, { id, directory, kafkaPort, metrics
   const replicas = Math.min(3, plan.nodes);
   const inSync = replicas === 3 ? 2 : 1;
   const ensemble = planNodes(plan).map((peer) => `${bracketed(peerHost(plan))}:${peer.zookeeperPort}`);
+  const protocol = plan.secure === true ? SECURE_LISTENER : "PLAINTEXT";
   return lines(
     `# The Kafka broker of node ${id}.`,
     setting("broker.id", String(id)),
@@ -151,8 +171,8 @@ function serverProperties(plan: ClusterPlan, { id, directory, kafkaPort, metrics
     setting("zookeeper.session.timeout.ms", "6000"),
     "",
     "# Where the broker listens, and what it tells clients and other brokers to connect to.",
-    setting("listeners", `PLAINTEXT://${bracketed(plan.host)}:${kafkaPort}`),
-    setting("advertised.listeners", `PLAINTEXT://${bracketed(plan.advertise ?? plan.host)}:${kafkaPort}`),
+    setting("listeners", `${protocol}://${bracketed(plan.host)}:${kafkaPort}`),
+    setting("advertised.listeners", `${protocol}://${bracketed(plan.advertise ?? plan.host)}:${kafkaPort}`),
     "",
     `# How many brokers store a record, and how many must be in sync to accept a write with acks=all.`,
     setting("default.replication.factor", String(replicas)),
@@ -171,7 +191,12 @@ function serverProperties(plan: ClusterPlan, { id, directory, kafkaPort, metrics
           setting("odradek.metrics.port", String(metricsPort)),
           ...(isWildcardAddress(plan.host) ? [] : [setting("odradek.metrics.host", plan.host)]),
         ]),
+    ...secureSection(plan, "TLS, logins, and ACLs that deny by default.", brokerSettings(securityDirectory(directory))),
   );
+}
+
+function secureSection({ secure }: ClusterPlan, comment: string, settings: readonly Setting[]): string[] {
+  return secure === true ? ["", `# ${comment}`, ...settings.map(([key, value]) => setting(key, value))] : [];
 }
 
 /** The host at which the nodes, all on one machine, reach each other. */
@@ -191,7 +216,7 @@ function lines(...all: readonly string[]): string {
   return `${all.join("\n")}\n`;
 }
 
-function bracketed(host: string): string {
+export function bracketed(host: string): string {
   return host.includes(":") ? `[${host}]` : host;
 }
 
@@ -208,6 +233,14 @@ function checkPlan(plan: ClusterPlan): void {
   expect(
     !directory.includes(","),
     `--dir ${directory}: the path cannot contain a comma, because log.dirs is a comma-separated list`,
+  );
+  expect(
+    plan.secure !== true || !/[:}]/.test(directory),
+    `--dir ${directory}: with --secure the path cannot contain : or }, because config providers cannot read it`,
+  );
+  expect(
+    plan.secure !== true || plan.metricsPort === undefined,
+    "--metrics-port cannot be used with --secure: metrics need no credentials, and name topics and groups",
   );
   const kinds = portKinds.filter((kind) => plan[kind] !== undefined);
   for (const kind of kinds) {

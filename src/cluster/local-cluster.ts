@@ -27,6 +27,27 @@ export interface LocalClusterOptions {
   readonly settings?: Readonly<Record<string, string | number | boolean>>;
   /** Created at the start unless they exist, and again by `reset`. */
   readonly topics?: readonly (string | TopicOptions)[];
+  /** Every port needs TLS and credentials, and ACLs deny by default. Must match the cluster in `directory`, if any. */
+  readonly secure?: boolean;
+}
+
+/** For `new Kafka(…)` of kafkajs. Only a secure cluster has `ssl` and `sasl`. */
+export interface KafkajsOptions {
+  brokers: string[];
+  ssl?: { ca: string[] };
+  sasl?: { mechanism: "plain"; username: string; password: string };
+}
+
+/** The paths of a secure cluster's client files. All but `ca` log in as the super user admin. */
+export interface ClientFiles {
+  /** Properties for Java clients, Kafka's scripts and `--command-config`. */
+  readonly java: string;
+  /** Properties for librdkafka and `kcat -F`. */
+  readonly librdkafka: string;
+  /** JSON for `new Kafka(…)`. */
+  readonly kafkajs: string;
+  /** The certificate that every client must trust, in PEM format. */
+  readonly ca: string;
 }
 
 export interface TopicOptions {
@@ -114,6 +135,12 @@ export interface LocalCluster {
   readonly bootstrapServers: string;
   /** `host:port,…` of the ZooKeeper members. */
   readonly zookeeperConnect: string;
+  /** Ready options for kafkajs. In a secure cluster they log in as the super user admin. */
+  readonly kafkajs: KafkajsOptions;
+  /** The same for clients that are built on librdkafka. */
+  readonly librdkafka: Readonly<Record<string, string>>;
+  /** Undefined unless the cluster is secure. */
+  readonly clientFiles: ClientFiles | undefined;
 
   /** Resolves when every broker knows the topic's leaders. Rejects if the topic exists. */
   createTopic(topic: string | TopicOptions, options?: Omit<TopicOptions, "name">): Promise<void>;

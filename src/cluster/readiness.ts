@@ -1,6 +1,12 @@
 import type { Host } from "../host/host.ts";
 import { KafkaClient, type ClusterMetadata, type Endpoint } from "../kafka/client/kafka-client.ts";
+import type { ClientSecurity } from "../kafka/client/security.ts";
 import { toError } from "../lib/error.ts";
+
+export interface Brokers {
+  readonly bootstrap: readonly Endpoint[];
+  readonly security: ClientSecurity | undefined;
+}
 
 const POLL_MS = 20;
 const REQUEST_TIMEOUT_MS = 5000;
@@ -17,7 +23,7 @@ const SILENT_MS_MAX = 10_000;
  */
 export async function whenReady(
   host: Host,
-  brokers: readonly Endpoint[],
+  brokers: Brokers,
   signal: AbortSignal,
   onSilence?: (error: Error) => void,
 ): Promise<Endpoint | undefined> {
@@ -25,7 +31,7 @@ export async function whenReady(
     host,
     brokers,
     { topics: [], signal, onSilence },
-    (answer) => answer.brokers.length >= brokers.length && controllerOf(answer) !== undefined,
+    (answer) => answer.brokers.length >= brokers.bootstrap.length && controllerOf(answer) !== undefined,
   );
   return told === undefined ? undefined : controllerOf(told);
 }
@@ -38,7 +44,7 @@ function controllerOf({ brokers, controllerId }: ClusterMetadata): Endpoint | un
  * Resolves when every partition's replicas are in sync, or after SYNC_MS_MAX. Until then a restarted cluster rejects
  * writes that need min.insync.replicas, which some clients treat as a failure.
  */
-export async function whenInSync(host: Host, brokers: readonly Endpoint[], signal: AbortSignal): Promise<void> {
+export async function whenInSync(host: Host, brokers: Brokers, signal: AbortSignal): Promise<void> {
   const untilMs = host.clock.monotonicMs() + SYNC_MS_MAX;
   await pollMetadata(host, brokers, { topics: null, signal, untilMs }, ({ topics }) =>
     topics.every(({ partitions }) =>
@@ -57,13 +63,13 @@ interface PollOptions {
 /** The first metadata response that `isWanted` accepts; undefined after an abort or the deadline. */
 async function pollMetadata(
   host: Host,
-  bootstrap: readonly Endpoint[],
+  brokers: Brokers,
   { topics, signal, untilMs = Number.POSITIVE_INFINITY, onSilence }: PollOptions,
   isWanted: (answer: ClusterMetadata) => boolean,
 ): Promise<ClusterMetadata | undefined> {
   const client = new KafkaClient({
     host,
-    bootstrap,
+    ...brokers,
     clientId: "odradek",
     requestTimeoutMs: REQUEST_TIMEOUT_MS,
     random: host.random,

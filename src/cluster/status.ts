@@ -1,6 +1,8 @@
 import type { Host } from "../host/host.ts";
 import { KafkaClient, type Endpoint } from "../kafka/client/kafka-client.ts";
 import { memberState, type MemberMode } from "../zookeeper/client/four-letter-word.ts";
+import type { Brokers } from "./readiness.ts";
+import type { AdminAccess } from "./security.ts";
 
 export interface NodeStatus {
   readonly id: number;
@@ -41,23 +43,21 @@ export async function clusterStatus(
   nodes: readonly ReachableNode[],
   pids: Readonly<Record<string, number>>,
   timeoutMs = TIMEOUT_MS,
+  { security, zookeeperSecurity }: AdminAccess = {},
 ): Promise<ClusterStatus> {
   const [members, cluster] = await Promise.all([
-    Promise.all(nodes.map(({ zookeeper }) => memberMode(host, zookeeper, timeoutMs))),
-    fetchBrokerStatus(
-      host,
-      nodes.map(({ kafka }) => kafka),
-      timeoutMs,
-    ),
+    Promise.all(nodes.map(({ zookeeper }) => memberState(host, zookeeper, timeoutMs, zookeeperSecurity))),
+    fetchBrokerStatus(host, { bootstrap: nodes.map(({ kafka }) => kafka), security }, timeoutMs),
   ]);
   return {
     nodes: nodes.map(({ id, kafka }, at) => {
       // A node's number need not be its broker.id, which is the user's to edit.
       const broker = cluster?.brokers.find(({ host: name, port }) => name === kafka.host && port === kafka.port);
+      const member = members[at];
       return {
         id,
         pid: pids[id],
-        member: members[at],
+        member: member?.kind === "serving" ? member.mode : undefined,
         broker: broker !== undefined,
         controller: broker !== undefined && broker.nodeId === cluster?.controllerId,
       };
@@ -67,15 +67,10 @@ export async function clusterStatus(
   };
 }
 
-async function memberMode(host: Host, at: Endpoint, timeoutMs: number): Promise<NodeStatus["member"]> {
-  const state = await memberState(host, at, timeoutMs);
-  return state.kind === "serving" ? state.mode : undefined;
-}
-
-async function fetchBrokerStatus(host: Host, bootstrap: readonly Endpoint[], timeoutMs: number) {
+async function fetchBrokerStatus(host: Host, target: Brokers, timeoutMs: number) {
   const client = new KafkaClient({
     host,
-    bootstrap,
+    ...target,
     clientId: "odradek",
     requestTimeoutMs: timeoutMs,
     random: host.random,

@@ -68,6 +68,8 @@ export interface SecuredConnection {
 export interface PeerCertificate {
   /** As Java's X500Principal.getName prints it (RFC 2253), such as `CN=alice,O=Example`. */
   readonly subject: string;
+  /** The end of its validity, in ms since the epoch. */
+  readonly expiresMs: number;
   /** Whether the certificate is for this host name or address. */
   isFor(host: string): boolean;
 }

@@ -87,8 +87,9 @@ export function nodeSecretFiles(secrets: ClusterSecrets, identity: KeyAndCertifi
   const values = { jaas, key: identity.key, certificate: identity.certificate, encoder: secrets.encoderSecret };
   return [
     authorityFile(secrets),
-    identityFile(NODE_IDENTITY_FILE, identity),
     { name: SECRETS_FILE, text: formatProperties(Object.entries(values)), mode: 0o600 },
+    // Last, because it is what tells whether a renewal is complete.
+    identityFile(NODE_IDENTITY_FILE, identity),
   ];
 }
 

@@ -110,6 +110,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "kafka/security",
     "kafka/znodes",
     "zookeeper/client",
+    "secure",
   ],
   console: [
     "lib",

@@ -3,6 +3,7 @@ import { checkIds } from "./check-ids.ts";
 import { checkDisks, checkFiles, checkLimits, checkUnits } from "./check-machine.ts";
 import { checkAddresses } from "./check-addresses.ts";
 import { checkReplication } from "./check-replication.ts";
+import { checkSecurity } from "./check-security.ts";
 import type { Facts } from "./facts.ts";
 import { servicesOf, type Finding } from "./finding.ts";
 
@@ -63,6 +64,12 @@ const CHECKS: readonly Check[] = [
     run: checkReplication,
   },
   { name: "partitions", title: "Partitions", skip: needsBroker, run: checkPartitions },
+  {
+    name: "security",
+    title: "Encryption and certificates",
+    skip: (facts) => (needsSettings(facts) === undefined ? undefined : needsBroker(facts)),
+    run: checkSecurity,
+  },
 ];
 
 /** Judges the facts, without any I/O. */

@@ -47,6 +47,25 @@ export interface ClusterFacts {
   readonly controllerId: number | undefined;
   /** Undefined if no broker responds. */
   readonly topics: readonly TopicFacts[] | undefined;
+  readonly security?: SecurityFacts | undefined;
+}
+
+export interface SecurityFacts {
+  /** The ports on network addresses that work without TLS, each with its service's name. */
+  readonly plaintext: readonly string[];
+  readonly certificates: readonly CertificateFacts[];
+  /** Only from a node's files: the listeners that accept unsigned tokens, and why a store could not be read. */
+  readonly unsignedTokens?: readonly string[] | undefined;
+  readonly storeErrors?: readonly string[] | undefined;
+}
+
+export interface CertificateFacts {
+  /** The address that presented it, or its use in a node's files. */
+  readonly where: string;
+  readonly subject: string;
+  readonly expiresMs: number;
+  /** Negative if it has expired. */
+  readonly remainingMs: number;
 }
 
 export interface MemberFacts {
@@ -103,6 +122,7 @@ export interface ServiceFacts<Settings> {
   readonly warnings: readonly string[];
   /** Undefined if there are errors. */
   readonly settings: Settings | undefined;
+  readonly security?: SecurityFacts | undefined;
   readonly directories: readonly DirectoryFacts[];
   /** The units that start a server with this file; undefined without systemd. */
   readonly units: readonly UnitFacts[] | undefined;

@@ -39,6 +39,8 @@ export function portFix({ host, port }: Endpoint, code: string, ifRefused: strin
   if (code === "ECONNREFUSED") return ifRefused;
   if (code === "ENOTFOUND" || code === "EAI_AGAIN")
     return `Correct the name ${host}, or add it to DNS or to /etc/hosts on every server and client.`;
+  if (/^ERR_TLS_|AUTHENTICATION|SASL/.test(code))
+    return "Check the client's properties in --command-config, and the server's certificate and log.";
   if (code.startsWith("ERR_"))
     return `Correct the address, or stop the program that holds the port. On ${host}, "ss -ltnp sport = :${port}" names it.`;
   return `Check that ${host} is the right address and is up, and allow TCP port ${port} in its firewall and security group.`;

@@ -20,6 +20,7 @@ import {
   type ServerLine,
 } from "./facts.ts";
 import { BrokerProbes, probePort, replicationSettings, type BrokerResponse } from "./survey-brokers.ts";
+import { notingCertificates, plaintextPorts } from "./survey-security.ts";
 import { readZnodes, type Znodes } from "./survey-zookeeper.ts";
 import { addressText } from "./wording.ts";
 
@@ -43,8 +44,9 @@ export interface SurveyOptions {
 }
 
 /** Gathers the state of any Kafka cluster over its wire protocols. It changes nothing, and never rejects. */
-export async function surveyCluster(host: Host, target: ClusterTarget, options: SurveyOptions): Promise<ClusterFacts> {
+export async function surveyCluster(on: Host, target: ClusterTarget, options: SurveyOptions): Promise<ClusterFacts> {
   const { timeoutMs, thorough } = options;
+  const { host, certificates } = notingCertificates(on);
   const security = target.zookeeperSecurity;
   const probes = new BrokerProbes(host, timeoutMs, target.security);
   const states = new Map<string, Promise<MemberFacts["state"]>>();
@@ -103,6 +105,7 @@ export async function surveyCluster(host: Host, target: ClusterTarget, options: 
     clusterId: metadata?.clusterId ?? znodes?.clusterId,
     controllerId: metadata === undefined || metadata.controllerId < 0 ? undefined : metadata.controllerId,
     topics,
+    security: { plaintext: plaintextPorts(target, members, metadata, znodes), certificates: certificates() },
   };
 }
 

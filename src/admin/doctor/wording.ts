@@ -19,6 +19,8 @@ const ERROR_TEXTS: Readonly<Record<string, string>> = {
   ERR_TLS_HOST_NAME: "its TLS certificate is for another host name",
   ERR_TLS_CERTIFICATE_REQUIRED: "it requires a client certificate",
   ERR_TLS_HANDSHAKE: "the TLS handshake failed",
+  SASL_AUTHENTICATION_FAILED: "the login failed",
+  ERR_AUTHENTICATION: "the login failed",
   ERR_OTHER_CLUSTER: "a broker of another cluster responds",
 };
 

@@ -1,4 +1,5 @@
 import { hostname } from "node:os";
+import type { Host } from "../../host/host.ts";
 import type { BrokerConfig } from "../../kafka/config/broker-config.ts";
 import { sslKeys } from "../../kafka/config/keys/ssl.ts";
 import { listenerConfig } from "../../kafka/config/listener-keys.ts";
@@ -10,8 +11,10 @@ import { isMechanism } from "../../kafka/security/sasl/mechanism.ts";
 import { camelCase, Secret } from "../../lib/config/key.ts";
 import type { JaasFile } from "../../lib/jaas-file.ts";
 import { formatLoginModule } from "../../lib/jaas.ts";
+import { memberState, type MemberState } from "../../zookeeper/client/four-letter-word.ts";
 import { zookeeperTlsKeys } from "../../zookeeper/client/tls-keys.ts";
 import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
+import { ensembleSecurityOf } from "../client-security.ts";
 import type { LoadedNode } from "./node-files.ts";
 
 /**
@@ -58,10 +61,12 @@ export function nodePropertiesOf(nodes: readonly LoadedNode[]): ReadonlyMap<stri
   const [member] = nodes.flatMap((node) => node.member?.config ?? []);
   if (broker?.config === undefined) return member === undefined ? new Map() : memberClientProperties(member);
   const { config, jaasFile } = broker;
-  return new Map([
-    ...(ownClientProperties(config, jaasFile) ?? []),
-    ...(config.zookeeperSslClientEnable ? propertiesOf(config, Object.keys(zookeeperTlsKeys)) : []),
-  ]);
+  return new Map([...(ownClientProperties(config, jaasFile) ?? []), ...brokerZooKeeperProperties(config)]);
+}
+
+/** Empty if the broker connects without TLS. */
+export function brokerZooKeeperProperties(config: BrokerConfig): ReadonlyMap<string, string> {
+  return propertiesOf(config, config.zookeeperSslClientEnable ? Object.keys(zookeeperTlsKeys) : []);
 }
 
 /** Where a command on a member's machine reaches it: the plain port if there is one. */
@@ -69,8 +74,20 @@ export function memberClientAddress(config: MemberConfig): MemberConfig["clientA
   return config.clientAddress ?? config.secureClientAddress;
 }
 
+/** Asks the member at `memberClientAddress`. Rejects only if the stores that it names can't be used. */
+export async function ownMemberState(
+  host: Host,
+  config: MemberConfig,
+  at: { host: string; port: number },
+  timeoutMs: number,
+): Promise<MemberState> {
+  const nodeProperties = memberClientProperties(config);
+  const security = nodeProperties.size === 0 ? undefined : await ensembleSecurityOf({ nodeProperties }, host);
+  return memberState(host, at, timeoutMs, security);
+}
+
 /** For `memberClientAddress`. The member's own certificate serves as the client's. */
-export function memberClientProperties(config: MemberConfig): ReadonlyMap<string, string> {
+function memberClientProperties(config: MemberConfig): ReadonlyMap<string, string> {
   if (config.clientAddress !== undefined || config.secureClientAddress === undefined) return new Map();
   const values = {
     zookeeperSslClientEnable: true,

@@ -1,5 +1,12 @@
 import { dirname, resolve } from "node:path";
-import type { BrokerSettings, MemberSettings, NodeFacts, Role, ServiceFacts } from "../../admin/doctor/facts.ts";
+import type {
+  BrokerSettings,
+  MemberSettings,
+  NodeFacts,
+  Role,
+  SecurityFacts,
+  ServiceFacts,
+} from "../../admin/doctor/facts.ts";
 import { probePort } from "../../admin/doctor/survey-brokers.ts";
 import type { Host } from "../../host/host.ts";
 import { isWildcardAddress } from "../../host/net.ts";
@@ -7,10 +14,11 @@ import { openFileLimit } from "../../host/real/descriptors.ts";
 import type { BrokerConfig } from "../../kafka/config/broker-config.ts";
 import { parseMetaProperties } from "../../kafka/config/meta-properties.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
-import { memberState } from "../../zookeeper/client/four-letter-word.ts";
 import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
 import { directoryFacts } from "./directories.ts";
+import { memberClientAddress, ownMemberState } from "./node-client.ts";
 import { localAddress, serverLinesOf, type LoadedFile, type LoadedNode } from "./node-files.ts";
+import { brokerSecurity, memberSecurity } from "./node-security.ts";
 import { unitsOf, type Unit } from "./systemd.ts";
 
 export interface Machine {
@@ -23,8 +31,8 @@ export interface Machine {
 /** Gathers what this machine knows of a node. It changes nothing. */
 export async function nodeFacts(machine: Machine, node: LoadedNode, isLocal: boolean): Promise<NodeFacts> {
   const [member, broker] = await Promise.all([
-    node.member && serviceFacts(machine, "member", node.member, memberDirectories, memberSettings),
-    node.broker && serviceFacts(machine, "broker", node.broker, brokerDirectories, brokerSettings),
+    node.member && serviceFacts(machine, "member", node.member, memberDirectories, memberSettings, memberSecurity),
+    node.broker && serviceFacts(machine, "broker", node.broker, brokerDirectories, brokerSettings, brokerSecurity),
   ]);
   const home = dirname(dirname(broker?.file ?? "/"));
   const holdsAll =
@@ -47,6 +55,7 @@ async function serviceFacts<Config, Settings>(
   { file, config, errors, warnings }: LoadedFile<Config>,
   directoriesOf: (config: Config) => Directory[],
   settingsOf: (config: Config, context: Context) => Promise<Settings>,
+  securityOf: (host: Host, config: Config) => Promise<SecurityFacts>,
 ): Promise<ServiceFacts<Settings>> {
   const units = machine.units && (await unitsOf(machine.units, file));
   const unit = units?.find(({ activeState }) => activeState === "active") ?? units?.[0];
@@ -57,6 +66,7 @@ async function serviceFacts<Config, Settings>(
     role,
     file,
     settings: config === undefined ? undefined : await settingsOf(config, context),
+    security: config === undefined ? undefined : await securityOf(machine.host, config),
     errors: context.errors,
     warnings,
     directories: await Promise.all(directories.map(([key, path]) => directoryFacts(key, absolute(path), unit?.user))),
@@ -85,7 +95,7 @@ async function isOwnAddress({ net }: Host, host: string): Promise<boolean> {
 }
 
 async function memberSettings(config: MemberConfig, { host, timeoutMs, absolute }: Context): Promise<MemberSettings> {
-  const address = config.clientAddress;
+  const address = memberClientAddress(config);
   const client = address && { ...localAddress(address), isOwn: await isOwnAddress(host, address.host) };
   return {
     myId: config.myId,
@@ -95,7 +105,8 @@ async function memberSettings(config: MemberConfig, { host, timeoutMs, absolute 
     ),
     listensOnAll: config.quorumListenOnAllIPs,
     client,
-    state: client && (await memberState(host, localAddress(client), timeoutMs)),
+    // A store that can't be used is among the security facts.
+    state: client && (await ownMemberState(host, config, localAddress(client), timeoutMs).catch(() => undefined)),
   };
 }
 

@@ -24,8 +24,8 @@ import {
 import { ZooKeeperSession } from "../../kafka/znodes/zookeeper-session.ts";
 import { OperationalError, toError } from "../../lib/error.ts";
 import { formatted, joined, type Formatted } from "../../lib/printable.ts";
-import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
+import { hasIdentity, type ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { withAdmin, type AdminIo } from "../admin-session.ts";
 import { parsePair } from "../client-properties.ts";
 import { splitLines } from "../lines.ts";
@@ -33,6 +33,7 @@ import { exactlyOne, sessionOptions, type Script } from "./admin-script.ts";
 import { withOptions } from "./cluster-script.ts";
 import { conflict, type GivenOptions, type OptionSpec } from "./jopt.ts";
 import { ScriptExit, usage } from "./script.ts";
+import { scriptClient, scriptSecurity, ZK_TLS_SPEC } from "./with-zookeeper.ts";
 
 /** kafka-acls.sh. Source: core/…/admin/AclCommand.scala of Apache Kafka 2.7.1. */
 
@@ -55,12 +56,7 @@ const SCRIPT: Script = {
     },
     repeatable("authorizer-properties", "zookeeper.connect=host:port/chroot, to work without a broker."),
     { name: "authorizer", arg: "required", help: `The authorizer's class: ${ACL_AUTHORIZERS.join(" or ")}.` },
-    {
-      name: "zk-tls-config-file",
-      arg: "required",
-      refused: "TLS to ZooKeeper is not supported",
-      help: "Not supported.",
-    },
+    ZK_TLS_SPEC,
     flag("add", "Add ACLs."),
     flag("remove", "Remove ACLs."),
     flag("list", "List the ACLs of the given resources, or all."),
@@ -219,8 +215,9 @@ function principalsOf(options: GivenOptions, option: string): string[] {
 async function withAcls(options: GivenOptions, io: AdminIo, work: (admin: AclAdmin) => Promise<void>): Promise<void> {
   if (options.has("bootstrap-server"))
     return withAdmin(io, await sessionOptions(options, io), ({ client }) => work(aclsThroughBrokers(client)));
-  const connect = zookeeperOf(options, io);
-  const client = new ZooKeeperClient(io.host, { connect, sessionTimeoutMs: ZOOKEEPER_TIMEOUT_MS });
+  const security = await scriptSecurity(options, io.host);
+  const connect = zookeeperOf(options, security, io);
+  const client = scriptClient(io.host, connect, security, ZOOKEEPER_TIMEOUT_MS);
   const limit = io.host.timers.after(ZOOKEEPER_TIMEOUT_MS, () => void client.abandon());
   try {
     client.start();
@@ -240,7 +237,7 @@ async function withAcls(options: GivenOptions, io: AdminIo, work: (admin: AclAdm
   }
 }
 
-function zookeeperOf(options: GivenOptions, { err }: AdminIo): string {
+function zookeeperOf(options: GivenOptions, security: ZooKeeperSecurity, { err }: AdminIo): string {
   const authorizer = options.one("authorizer");
   if (authorizer !== undefined && !ACL_AUTHORIZERS.includes(authorizer))
     throw usage(`--authorizer: can't load the Java class ${authorizer}; use ${ACL_AUTHORIZERS.join(" or ")}`);
@@ -250,7 +247,14 @@ function zookeeperOf(options: GivenOptions, { err }: AdminIo): string {
   if (connect === undefined) throw usage("--authorizer-properties must include zookeeper.connect=host:port");
   for (const [key, value] of properties) {
     if (key === "zookeeper.connect" || key === "authorizer.zookeeper.url" || value === "false") continue;
-    if (/zookeeper\.(ssl\.|set\.acl$)/.test(key)) throw usage(`--authorizer-properties: ${key} is not supported`);
+    if (key.includes("zookeeper.ssl."))
+      throw usage(`--authorizer-properties: put ${key} in the file of --zk-tls-config-file`);
+    // A client with an identity always sets ACLs.
+    if (key.endsWith("zookeeper.set.acl") && hasIdentity(security)) continue;
+    if (key.endsWith("zookeeper.set.acl"))
+      throw usage(
+        `--authorizer-properties: ${key} needs --zk-tls-config-file with a key store, or a JAAS file in KAFKA_OPTS`,
+      );
     err(`--authorizer-properties: ${key} has no effect`);
   }
   try {

@@ -11,6 +11,7 @@ import { processIo } from "../tool-process.ts";
 import { parseArguments, type GivenOptions, type OptionSpec } from "./jopt.ts";
 import { ScriptExit } from "./script.ts";
 import { VERSION_LINE } from "./version.ts";
+import { scriptSecurity } from "./with-zookeeper.ts";
 import { brokersInZooKeeper } from "./zookeeper-brokers.ts";
 
 /** One of Kafka's admin scripts. */
@@ -96,7 +97,13 @@ export async function sessionOptions(options: GivenOptions, io: AdminIo, timeout
     bootstrap:
       connect === undefined
         ? parseBootstrap(options.one("bootstrap-server") ?? "", "--bootstrap-server")
-        : await brokersInZooKeeper(connect, totalTimeoutMs, io, protocolOf(security)),
+        : await brokersInZooKeeper(
+            connect,
+            totalTimeoutMs,
+            io,
+            protocolOf(security),
+            await scriptSecurity(options, host),
+          ),
     security,
     clientId: settings.text("client.id") ?? "odradek-admin",
     requestTimeoutMs: timeoutMs ?? settings.number("request.timeout.ms", 1) ?? 30_000,

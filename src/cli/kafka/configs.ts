@@ -1,4 +1,5 @@
 import { throwIfFailed } from "../../admin/admin.ts";
+import { ZK_TLS_SPEC } from "./with-zookeeper.ts";
 import { alterConfigs, describeConfigs, parseConfigs, type ConfigEdit } from "../../admin/configs.ts";
 import type { ConfigResourceType } from "../../kafka/client/cluster-admin.ts";
 import { must } from "../../lib/assert.ts";
@@ -80,12 +81,7 @@ export const CONFIGS_SPECS: readonly OptionSpec[] = [
   { name: "all", arg: "none", usedWith: ["describe"], help: "Also show static and default configs." },
   { name: "force", arg: "none", ignored: true, help: "No effect." },
   { name: "client-metrics", arg: "required", refused: NO_CLIENT_METRICS, help: "Not supported." },
-  {
-    name: "zk-tls-config-file",
-    arg: "required",
-    refused: "TLS connections to ZooKeeper are not supported",
-    help: "Not supported.",
-  },
+  ZK_TLS_SPEC,
   {
     name: "bootstrap-controller",
     arg: "required",

@@ -25,7 +25,7 @@ import type { GivenOptions } from "./jopt.ts";
 import { entityText, updatedText, type Selection } from "./quota-entities.ts";
 import { usage } from "./script.ts";
 import { credentialChanges, credentialsLine, storedCredentials } from "./user-configs.ts";
-import { withZooKeeper } from "./with-zookeeper.ts";
+import { scriptSecurity, withZooKeeper } from "./with-zookeeper.ts";
 
 /**
  * kafka-configs.sh for users, clients and addresses. With --zookeeper it needs no broker, so that the brokers' own user
@@ -37,7 +37,7 @@ const ZOOKEEPER_MS_MAX = 30_000;
 export async function describeEntities({ filter }: Selection, options: GivenOptions, io: AdminIo): Promise<void> {
   const connect = options.one("zookeeper");
   if (connect !== undefined) {
-    const { found, errors } = await inZooKeeper(connect, io, (zookeeper) => readZnodes(zookeeper, filter));
+    const { found, errors } = await inZooKeeper(connect, options, io, (zookeeper) => readZnodes(zookeeper, filter));
     for (const { entity, config } of found) {
       const shown = [...config].map(([key, value]) => `${key}=${value}`).join(",");
       io.out(`Configs for ${entityText(entity, "default")} are ${shown}`);
@@ -86,7 +86,7 @@ export async function alterEntity(
   const connect = options.one("zookeeper");
   if (connect !== undefined) {
     const stored = await storedCredentials(io.host, credentials.set);
-    await inZooKeeper(connect, io, async (zookeeper) => {
+    await inZooKeeper(connect, options, io, async (zookeeper) => {
       // If this fails, so does the next step, with a better message.
       await zookeeper.client.createChroot();
       await zookeeper.run(createPersistentPaths());
@@ -123,6 +123,12 @@ function requireSet(keys: readonly string[], present: readonly string[]): void {
   if (missing.length > 0) throw new OperationalError("RESOURCE_NOT_FOUND", `Invalid config(s): ${missing.join(",")}`);
 }
 
-function inZooKeeper<T>(connect: string, io: AdminIo, work: (zookeeper: ZooKeeperSession) => Promise<T>): Promise<T> {
-  return withZooKeeper(connect, ZOOKEEPER_MS_MAX, io.host, (client) => work(new ZooKeeperSession(client)));
+async function inZooKeeper<T>(
+  connect: string,
+  options: GivenOptions,
+  io: AdminIo,
+  work: (zookeeper: ZooKeeperSession) => Promise<T>,
+): Promise<T> {
+  const security = await scriptSecurity(options, io.host);
+  return withZooKeeper(connect, ZOOKEEPER_MS_MAX, io.host, (client) => work(new ZooKeeperSession(client)), security);
 }

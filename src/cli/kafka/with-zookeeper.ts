@@ -1,11 +1,41 @@
 import type { Host } from "../../host/host.ts";
+import { secureAcl } from "../../kafka/znodes/security.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
+import { hasIdentity, type ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
+import { ensembleSecurityOf } from "../client-security.ts";
+import { zookeeperSecurityOf } from "../zookeeper/security.ts";
+import type { GivenOptions, OptionSpec } from "./jopt.ts";
 import { usage } from "./script.ts";
 
 /** The same as in kafka-topics.sh and kafka-configs.sh of Kafka 2.7.1. */
 const SESSION_TIMEOUT_MS = 30_000;
+
+export const ZK_TLS_SPEC: OptionSpec = {
+  name: "zk-tls-config-file",
+  arg: "required",
+  help: "Properties file with the zookeeper.ssl.* configs for connecting to ZooKeeper.",
+};
+
+/** By --zk-tls-config-file, or else by the same keys in --command-config; and by KAFKA_OPTS. */
+export function scriptSecurity(options: GivenOptions, host: Host): Promise<ZooKeeperSecurity> {
+  const path = options.one(ZK_TLS_SPEC.name);
+  return path === undefined
+    ? ensembleSecurityOf({ commandConfig: options.one("command-config") }, host)
+    : zookeeperSecurityOf(host, `--${ZK_TLS_SPEC.name}`, path);
+}
+
+/** As in Kafka's scripts, a client with an identity protects the znodes that it creates. */
+export function scriptClient(
+  host: Host,
+  connect: string,
+  security: ZooKeeperSecurity,
+  sessionTimeoutMs: number,
+): ZooKeeperClient {
+  const aclFor = hasIdentity(security) ? secureAcl : undefined;
+  return new ZooKeeperClient(host, { connect, sessionTimeoutMs, security, aclFor });
+}
 
 /**
  * Runs `work` in a session at `connect` (`host:port,…/chroot`), which ends after `forMs` at the latest. Throws
@@ -16,13 +46,14 @@ export async function withZooKeeper<T>(
   forMs: number,
   host: Host,
   work: (client: ZooKeeperClient) => Promise<T>,
+  security: ZooKeeperSecurity = {},
 ): Promise<T> {
   try {
     parseConnectString(connect);
   } catch (error) {
     throw error instanceof OperationalError ? usage(`--zookeeper: ${error.message}`) : error;
   }
-  const client = new ZooKeeperClient(host, { connect, sessionTimeoutMs: SESSION_TIMEOUT_MS });
+  const client = scriptClient(host, connect, security, SESSION_TIMEOUT_MS);
   const limit = host.timers.after(forMs, () => void client.abandon());
   try {
     client.start();

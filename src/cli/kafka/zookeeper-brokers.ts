@@ -3,6 +3,7 @@ import { decodeBrokerRegistration } from "../../kafka/znodes/broker.ts";
 import { paths } from "../../kafka/znodes/paths.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { ZooKeeperClient } from "../../zookeeper/client/client.ts";
+import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { ErrorCode } from "../../zookeeper/protocol/errors.ts";
 import type { AdminIo } from "../admin-session.ts";
 import { endpointText } from "../bootstrap.ts";
@@ -17,9 +18,16 @@ export async function brokersInZooKeeper(
   connect: string,
   forMs: number,
   { host, err }: AdminIo,
-  protocol = "PLAINTEXT",
+  protocol: string,
+  security: ZooKeeperSecurity,
 ): Promise<Endpoint[]> {
-  const brokers = await withZooKeeper(connect, forMs, host, (client) => registered(client, connect, protocol));
+  const brokers = await withZooKeeper(
+    connect,
+    forMs,
+    host,
+    (client) => registered(client, connect, protocol),
+    security,
+  );
   err(
     `--zookeeper is only used to find the brokers; continuing as with --bootstrap-server ${brokers.map(endpointText).join(",")}`,
   );

@@ -1,4 +1,6 @@
 import type { Command } from "commander";
+import { holdsSecureCluster } from "../../cluster/cluster-directory.ts";
+import { adminConfigOf } from "../../cluster/security.ts";
 import { realHost } from "../../host/real/host.ts";
 import { endpointText } from "../bootstrap.ts";
 import { ownClientProperties } from "../doctor/node-client.ts";
@@ -22,12 +24,18 @@ export function addBootstrapOptions(command: Command, directory: string): Comman
     .hook("preAction", useNodeBroker);
 }
 
-/** Without --bootstrap and without a local cluster, a node's own broker and credentials are the default. */
+/** Without --bootstrap, the default credentials are a local cluster's admin's, or else those of a node's own broker. */
 async function useNodeBroker(command: Command): Promise<void> {
   const options = subjectOptions(command, installationDirectory());
   if ((options.bootstrap ?? options.bootstrapServer) !== undefined) return;
   const host = realHost({ logLevel: "silent" });
   const subject = await subjectInDirectory(options, host);
+  if (
+    subject?.kind === "local" &&
+    (options.commandConfig ?? "") === "" &&
+    (await holdsSecureCluster(subject.directory))
+  )
+    command.setOptionValue("commandConfig", adminConfigOf(subject.directory));
   if (subject?.kind !== "node" || subject.files.server === undefined) return;
   const node = await loadNode(host, { ...subject.files, zookeeper: undefined });
   const { bootstrap } = requireTarget(node);

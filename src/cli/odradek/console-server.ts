@@ -8,8 +8,9 @@ import type { NodeControl } from "../../console/server/node-control.ts";
 import type { Endpoint } from "../../kafka/client/kafka-client.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { endpointText } from "../bootstrap.ts";
+import type { SecurityOptions } from "../client-security.ts";
 
-export interface ConsoleServerOptions {
+export interface ConsoleServerOptions extends SecurityOptions {
   readonly bootstrap: readonly Endpoint[];
   readonly zookeeper: string | undefined;
   readonly nodes?: NodeControl;

@@ -43,7 +43,10 @@ partitions under-replicated: none
 partitions without a leader: none
 `,
     });
-    expect(await run(doctor, options)).toMatchObject({ code: 0, stdout: expect.stringMatching(/\nNo problems\.\n$/) });
+    expect(await run(doctor, options)).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/\nNo problems, 1 warning\.\n$/),
+    });
   }
 
   await brokers.stop(3);
@@ -64,6 +67,12 @@ partitions without a leader: none
   expect(await findings()).toMatchObject([
     { check: "cluster", severity: "problem", code: "broker-down", message: "Broker 3 is down." },
     { check: "partitions", code: "under-replicated", fix: expect.stringMatching(/^Start broker 3\./) },
+    {
+      check: "security",
+      severity: "warning",
+      code: "plaintext-listener",
+      message: expect.stringContaining("Kafka kafka1:9092, Kafka kafka2:9092, ZooKeeper zookeeper:2181."),
+    },
   ]);
 
   brokers.zookeeperNode.kill();

@@ -10,6 +10,7 @@ import { isHealthy as isSurveyHealthy, surveyCluster, type ClusterTarget } from 
 import { addressText, memberText, portErrorText } from "../../admin/doctor/wording.ts";
 import { existingCluster } from "../../cluster/cluster-directory.ts";
 import { runningCluster, UNIDENTIFIED_REASON } from "../../cluster/cluster-lock.ts";
+import { adminAccess } from "../../cluster/security.ts";
 import { clusterStatus, isHealthy, type ClusterStatus } from "../../cluster/status.ts";
 import type { AdminIo } from "../admin-session.ts";
 import { loadNode } from "../doctor/node-files.ts";
@@ -99,9 +100,10 @@ function hints({ bootstrap, topics, controllerId }: ClusterFacts): string[] {
 }
 
 async function localStatus(directory: string, options: StatusOptions, io: AdminIo): Promise<number> {
-  const { nodes } = await existingCluster(directory);
+  const cluster = await existingCluster(directory);
+  const access = await adminAccess(io.host, cluster);
   const running = await runningCluster(directory);
-  const told = await clusterStatus(io.host, nodes, running?.nodes ?? {}, options.timeout);
+  const told = await clusterStatus(io.host, cluster.nodes, running?.nodes ?? {}, options.timeout, access);
   if (options.json === true)
     io.out(JSON.stringify({ healthy: isHealthy(told), supervisor: running?.pid ?? null, ...told }));
   else for (const line of lines(told)) io.out(line);

@@ -13,6 +13,8 @@ import {
   type PartitionFilter,
 } from "../../admin/topics.ts";
 import { outcomeText, type TopicDescription } from "../../kafka/client/cluster-admin.ts";
+import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { printText, type AdminIo } from "../admin-session.ts";
 import { partitionLine, topicLine } from "../print/topics.ts";
@@ -57,12 +59,20 @@ export async function describeNamedTopics(
   io: AdminIo,
 ): Promise<number> {
   const filter = filterOf(options);
-  const described = await withCluster(options, io, async ({ cluster }) => {
+  const [described, absent] = await withCluster(options, io, async ({ cluster, client }) => {
     const all = await selectTopics(cluster, {
       matches: named(names),
       internal: names.length > 0 || options.internal === true,
     });
-    return (await describeTopics(cluster, all)).toSorted((a, b) => (a.topic.name < b.topic.name ? -1 : 1));
+    const sorted = (await describeTopics(cluster, all)).toSorted((a, b) => (a.topic.name < b.topic.name ? -1 : 1));
+    return [
+      sorted,
+      await absentTopics(
+        client,
+        names,
+        sorted.map(({ topic }) => topic),
+      ),
+    ] as const;
   });
   const shown = described.map(({ topic, configs, minIsr }) => ({
     topic,
@@ -89,13 +99,7 @@ export async function describeNamedTopics(
       for (const partition of partitions) printText(io.out, partitionLine(topic.name, partition));
     }
   }
-  return missing(
-    names,
-    described.map(({ topic }) => topic),
-    io,
-  )
-    ? ExitCode.failed
-    : ExitCode.ok;
+  return reportAbsent(absent, io) ? ExitCode.failed : ExitCode.ok;
 }
 
 function filterOf({
@@ -156,7 +160,7 @@ export async function deleteTopics(
   io: AdminIo,
 ): Promise<number> {
   const patterns = options.regex === true ? names.map((text) => topicPattern(text, "the pattern")) : undefined;
-  return withCluster(options, io, async ({ cluster }) => {
+  return withCluster(options, io, async ({ cluster, client }) => {
     const found = await selectTopics(cluster, {
       matches: patterns === undefined ? named(names) : (name) => patterns.some((pattern) => pattern.test(name)),
       internal: true,
@@ -171,7 +175,12 @@ export async function deleteTopics(
       else if (options.json !== true) io.out(`deleted topic ${name}`);
     }
     const absent =
-      options.ifExists !== true && (patterns === undefined ? missing(names, found, io) : none(names, found, io));
+      patterns === undefined
+        ? reportAbsent(
+            (await absentTopics(client, names, found)).filter(({ isDenied }) => isDenied || options.ifExists !== true),
+            io,
+          )
+        : options.ifExists !== true && none(names, found, io);
     return absent || results.some(({ error }) => error !== undefined) ? ExitCode.failed : ExitCode.ok;
   });
 }
@@ -197,7 +206,7 @@ export async function alterTopic(name: string, options: AlterTopicOptions, io: A
   return withCluster(options, io, async (admin) => {
     const { cluster } = admin;
     const found = await selectTopics(cluster, { matches: named([name]), internal: true });
-    if (missing([name], found, io)) return ExitCode.failed;
+    if (reportAbsent(await absentTopics(admin.client, [name], found), io)) return ExitCode.failed;
     if (set.size > 0 || unset.length > 0) await alterConfigs(cluster, { type: "topic", name }, { set, unset });
     if (factor !== undefined) {
       await reachGoal(admin, { kind: "replication-factor", topic: name, factor }, options, io);
@@ -231,10 +240,33 @@ function named(names: readonly string[]): (name: string) => boolean {
   return (name) => wanted.size === 0 || wanted.has(name);
 }
 
-function missing(names: readonly string[], found: readonly TopicDescription[], { err }: AdminIo): boolean {
+interface AbsentTopic {
+  readonly name: string;
+  readonly isDenied: boolean;
+}
+
+/** A listing leaves out the topics that the user may not see, but a request by name tells the two cases apart. */
+async function absentTopics(
+  client: KafkaClient,
+  names: readonly string[],
+  found: readonly TopicDescription[],
+): Promise<AbsentTopic[]> {
   const existing = new Set(found.map(({ name }) => name));
   const absent = names.filter((name) => !existing.has(name));
-  for (const name of absent) err(`topic ${name} does not exist`);
+  const told = absent.length === 0 ? [] : (await client.metadata(absent)).topics;
+  const denied = new Set(
+    told.filter(({ errorCode }) => errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED).map(({ name }) => name),
+  );
+  return absent.map((name) => ({ name, isDenied: denied.has(name) }));
+}
+
+function reportAbsent(absent: readonly AbsentTopic[], { err }: AdminIo): boolean {
+  for (const { name, isDenied } of absent)
+    err(
+      isDenied
+        ? `not authorized to describe topic ${name}: this user needs an ACL that allows Describe on it`
+        : `topic ${name} does not exist`,
+    );
   return absent.length > 0;
 }
 

@@ -2,19 +2,22 @@ import { spawn } from "node:child_process";
 import fs from "node:fs";
 import { resolve } from "node:path";
 import process from "node:process";
+import { shellWord } from "../../admin/doctor/wording.ts";
 import { alreadyRunning, ClusterLock, runningCluster } from "../../cluster/cluster-lock.ts";
 import { newListens, openCluster, type Cluster } from "../../cluster/cluster-directory.ts";
-import type { Listen } from "../../cluster/layout.ts";
+import { clientsDirectory, type Listen } from "../../cluster/layout.ts";
 import { openNodeLog } from "../../cluster/node-log.ts";
 import { describeTaken, takenPorts } from "../../cluster/ports.ts";
 import { describeExit, type ProcessExit } from "../../cluster/process-exit.ts";
 import { whenInSync, whenReady } from "../../cluster/readiness.ts";
+import { adminAccess, adminConfigOf, refreshCredentials } from "../../cluster/security.ts";
 import { Supervisor, type SupervisorEvent } from "../../cluster/supervisor.ts";
 import { checkSystem } from "../../cluster/system.ts";
 import { realHost, type RealHost } from "../../host/real/host.ts";
 import type { Endpoint } from "../../kafka/client/kafka-client.ts";
 import { OperationalError, plainMessage, toError } from "../../lib/error.ts";
 import { formatted, joined, multiline, type Printable } from "../../lib/printable.ts";
+import { clientPaths } from "../../secure/client-files.ts";
 import { endpointText } from "../bootstrap.ts";
 import { SupervisedNodes } from "./console-nodes.ts";
 import { consoleLine, serveConsole, type ConsoleServer } from "./console-server.ts";
@@ -31,6 +34,7 @@ export interface UpOptions {
   readonly metricsPort?: number;
   readonly host?: string;
   readonly advertise?: string;
+  readonly secure?: boolean;
   readonly console?: boolean;
   readonly consolePort?: number;
   readonly consoleHost?: string;
@@ -48,6 +52,8 @@ export interface ReadyReport {
   /** The console's URL, or null if there is none. */
   readonly console: string | null;
   readonly consoleTokenFile?: string | undefined;
+  /** The paths of the administrator's client files and of the CA's certificate, if the cluster is secure. */
+  readonly clientFiles?: ReturnType<typeof clientPaths> | undefined;
   readonly pids: { readonly up: number; readonly nodes: Readonly<Record<string, number>> };
 }
 
@@ -65,6 +71,7 @@ export async function up(options: UpOptions, io: CommandIo): Promise<number> {
     const cluster = await openCluster(directory, options);
     for (const warning of cluster.warnings) io.err(warning);
     await expectFree(cluster.nodes.flatMap(({ listens }) => listens));
+    await refreshCredentials(cluster);
     return await supervise(cluster, { startedMs, host, lock, options, io });
   } finally {
     await lock.release();
@@ -82,6 +89,7 @@ interface Supervision {
 async function supervise(cluster: Cluster, { startedMs, host, lock, options, io }: Supervision): Promise<number> {
   const { directory, nodes } = cluster;
   const say = options.json === true ? (): void => undefined : io.out;
+  const { security } = await adminAccess(host, cluster);
   const givenUp = new Set<number>();
   let fail: (error: Error) => void;
   const failed = new Promise<never>((_, reject) => (fail = reject));
@@ -111,12 +119,12 @@ async function supervise(cluster: Cluster, { startedMs, host, lock, options, io 
   let webConsole: ConsoleServer | undefined;
   const stopping = new AbortController();
   const asked = Promise.race([stopRequests(stopping, () => void supervisor.kill()), failed]);
-  const brokers = nodes.map(({ kafka }) => kafka);
+  const brokers = { bootstrap: nodes.map(({ kafka }) => kafka), security };
   say(`starting ${nodes.length} nodes in ${directory}`);
   try {
     await Promise.race([supervisor.start(), asked]);
     const controller = await Promise.race([
-      whenReady(host, brokers, stopping.signal, (error) => warnUnreachable(brokers, error, io)),
+      whenReady(host, brokers, stopping.signal, (error) => warnUnreachable(brokers.bootstrap, error, io)),
       asked,
     ]);
     await Promise.race([whenInSync(host, brokers, stopping.signal), asked]);
@@ -146,7 +154,7 @@ async function supervise(cluster: Cluster, { startedMs, host, lock, options, io 
 
 /** The cluster runs without a console rather than not at all. */
 async function openConsole(
-  { directory, nodes }: Cluster,
+  { directory, nodes, isSecure }: Cluster,
   control: SupervisedNodes,
   options: UpOptions,
   io: CommandIo,
@@ -155,6 +163,7 @@ async function openConsole(
     return await serveConsole({
       bootstrap: nodes.map(({ kafka }) => kafka),
       zookeeper: nodes.map(({ zookeeper }) => endpointText(zookeeper)).join(","),
+      commandConfig: isSecure ? adminConfigOf(directory) : undefined,
       nodes: control,
       host: options.consoleHost,
       port: options.consolePort,
@@ -219,6 +228,7 @@ function report(
     zookeeper: cluster.nodes.map(({ zookeeper }) => endpointText(zookeeper)),
     console: webConsole?.url ?? null,
     consoleTokenFile: webConsole?.tokenFile,
+    clientFiles: cluster.isSecure ? clientPaths(clientsDirectory(cluster.directory)) : undefined,
     pids: { up: process.pid, nodes: Object.fromEntries(supervisor.pids) },
   };
 }
@@ -240,12 +250,22 @@ function sendToParent(said: ReadyReport | string): void {
   if (process.connected) process.send?.(said, undefined, undefined, () => undefined);
 }
 
-function printReady(ready: ReadyReport, { json }: UpOptions, io: CommandIo): void {
+function printReady(ready: ReadyReport, { json, dir }: UpOptions, io: CommandIo): void {
   if (json === true) return io.out(JSON.stringify(ready));
   io.out(
     `ready in ${(ready.readyMs / 1000).toFixed(1)} s  kafka ${ready.kafka.join(",")}  zookeeper ${ready.zookeeper.join(",")}`,
   );
   if (ready.console !== null) io.out(consoleLine(ready.console, ready.consoleTokenFile));
+  if (ready.clientFiles === undefined) return;
+  const { java, librdkafka, kafkajs, ca } = ready.clientFiles;
+  const where = `--dir ${shellWord(dir)}`;
+  io.out("secure: clients need TLS and a login. These files log in as admin, who may do everything:");
+  io.out(`  Java, Kafka's scripts  ${java}`);
+  io.out(`  librdkafka, kcat -F    ${librdkafka}`);
+  io.out(`  kafkajs                ${kafkajs}`);
+  io.out(`other users log in with SCRAM-SHA-512, trust ${ca}, and may do only what ACLs allow:`);
+  io.out(`  odradek users create alice ${where}`);
+  io.out(`  odradek acls add --principal alice --producer --topic orders ${where}`);
 }
 
 function describe(event: SupervisorEvent): Printable | undefined {

@@ -1,18 +1,23 @@
 import { addressText } from "../../admin/doctor/wording.ts";
 import type { Host } from "../../host/host.ts";
 import { OperationalError } from "../../lib/error.ts";
+import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
+import { ensembleSecurityOf } from "../client-security.ts";
+import { nodePropertiesOf } from "../doctor/node-client.ts";
 import { loadNode, localNodeFiles, targetOf } from "../doctor/node-files.ts";
 import { requireTarget, subjectOf, type SubjectOptions } from "./subject.ts";
 
 export interface ZkTarget {
   readonly connect: string;
+  readonly security: ZooKeeperSecurity;
   readonly words: readonly string[];
 }
 
 /** The members that `odradek zk` connects to, and its command. As in zookeeper-shell.sh, an address may come first. */
 export async function zkTarget(words: readonly string[], options: SubjectOptions, host: Host): Promise<ZkTarget> {
   const [first = "", ...rest] = words;
-  if (options.zookeeper === undefined && /[:.]/.test(first)) return { connect: first, words: rest };
+  if (options.zookeeper === undefined && /[:.]/.test(first))
+    return { connect: first, security: await ensembleSecurityOf(options, host), words: rest };
   const subject = await subjectOf(options, host);
   const files =
     subject.kind === "local" ? await localNodeFiles(subject.directory) : subject.kind === "node" ? [subject.files] : [];
@@ -20,7 +25,8 @@ export async function zkTarget(words: readonly string[], options: SubjectOptions
   const target = subject.kind === "remote" ? subject.target : (targetOf(nodes) ?? nodes.map(requireTarget)[0]);
   if (target?.zookeeper === undefined) throw new OperationalError("ERR_USAGE", "name the members with --zookeeper");
   const { servers, chroot } = target.zookeeper;
-  return { connect: servers.map(addressText).join(",") + chroot, words };
+  const security = await ensembleSecurityOf({ ...options, nodeProperties: nodePropertiesOf(nodes) }, host);
+  return { connect: servers.map(addressText).join(",") + chroot, security, words };
 }
 
 /** Puts back the `--` that Commander drops, which the shell needs in `set /a -- -1`. */

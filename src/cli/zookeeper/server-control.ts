@@ -7,11 +7,12 @@ import { isWildcardAddress } from "../../host/net.ts";
 import { errorCode, errorText, toError } from "../../lib/error.ts";
 import { multiline } from "../../lib/printable.ts";
 import { decodeProperties } from "../../lib/properties.ts";
-import { memberState, type MemberState } from "../../zookeeper/client/four-letter-word.ts";
+import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
 import { readJavaOptions } from "../../zookeeper/config/java-options.ts";
 import { loadMemberConfig } from "../../zookeeper/config/load.ts";
 import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
 import type { AdminIo } from "../admin-session.ts";
+import { memberClientAddress, ownMemberState } from "../doctor/node-client.ts";
 
 /** The commands of zkServer.sh, with the output of Apache ZooKeeper 3.5.9's script. */
 
@@ -42,19 +43,23 @@ async function load({ configPath, environment }: ControlOptions, { host }: Admin
   return (await loadMemberConfig(host.disk, configPath, readJavaOptions(environment))).config;
 }
 
-function clientAddressOf({ clientAddress }: MemberConfig): { host: string; port: number } | undefined {
+function clientAddressOf(config: MemberConfig): { host: string; port: number } | undefined {
+  const clientAddress = memberClientAddress(config);
   if (clientAddress === undefined) return undefined;
   return { host: isWildcardAddress(clientAddress.host) ? "localhost" : clientAddress.host, port: clientAddress.port };
 }
 
 async function status(options: ControlOptions, io: AdminIo): Promise<number> {
-  const address = clientAddressOf(await load(options, io));
+  const config = await load(options, io);
+  const address = clientAddressOf(config);
   if (address === undefined) {
     io.out("Unable to find either secure or unsecure client port in any configs. Terminating.");
     return 1;
   }
-  io.out(`Client port found: ${address.port}. Client address: ${address.host}. Client SSL: false.`);
-  const state = await memberState(io.host, address, RESPONSE_MS_MAX);
+  io.out(
+    `Client port found: ${address.port}. Client address: ${address.host}. Client SSL: ${config.clientAddress === undefined}.`,
+  );
+  const state = await ownMemberState(io.host, config, address, RESPONSE_MS_MAX);
   if (state.kind === "serving") {
     io.out(`Mode: ${state.mode}`);
     return 0;
@@ -95,7 +100,7 @@ async function launch(
 ): Promise<string | undefined> {
   const address = clientAddressOf(config);
   const ask = async (): Promise<MemberState["kind"]> =>
-    address === undefined ? "unreachable" : (await memberState(host, address, RESPONSE_MS_MAX)).kind;
+    address === undefined ? "unreachable" : (await ownMemberState(host, config, address, RESPONSE_MS_MAX)).kind;
   if ((await ask()) !== "unreachable")
     return `port ${address?.port} is in use. If systemd runs this member, use systemctl; otherwise stop that process, or change clientPort`;
 

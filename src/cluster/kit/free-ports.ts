@@ -14,13 +14,14 @@ const PORT_ATTEMPTS_MAX = 25;
 /** An existing cluster keeps its ports. */
 export async function openOnFreePorts(
   directory: string,
-  { nodes: wanted, settings = {} }: LocalClusterOptions,
+  { nodes: wanted, secure, settings = {} }: LocalClusterOptions,
 ): Promise<Cluster> {
-  if (await holdsCluster(directory)) return openCluster(directory, { nodes: wanted });
+  if (await holdsCluster(directory)) return openCluster(directory, { nodes: wanted, secure });
   const nodes = wanted ?? DEFAULT_NODES;
   const first = await freePorts(nodes * KINDS_OF_PORTS);
   const cluster = await openCluster(directory, {
     nodes,
+    secure,
     kafkaPort: first,
     zookeeperPort: first + nodes,
     quorumPort: first + 2 * nodes,

@@ -42,7 +42,7 @@ const OTHER_KEYS = [
   "replica.alter.log.dirs.io.max.bytes.per.second",
 ];
 
-const OPTIONS = ["nodes", "directory", "inProcess", "settings", "topics"];
+const OPTIONS = ["nodes", "directory", "inProcess", "settings", "topics", "secure"];
 
 /** Returns the topics to create. Throws ERR_USAGE, naming the option or setting. */
 export function checkClusterOptions(options: LocalClusterOptions): NewTopic[] {
@@ -52,7 +52,9 @@ export function checkClusterOptions(options: LocalClusterOptions): NewTopic[] {
     (name) => !OPTIONS.includes(name) && meantName(name, OPTIONS) !== undefined,
   );
   if (misspelt !== undefined) throw unknownName("startCluster: unknown option", misspelt, OPTIONS);
-  const { settings = {}, topics = [] } = options;
+  const { settings = {}, topics = [], secure = false } = options;
+  if (typeof secure !== "boolean")
+    throw usageError(`startCluster: secure: expected true or false, not ${shown(secure)}`);
   checkObject("startCluster: settings", settings);
   const keys = [...Object.keys(brokerKeys), ...Object.keys(ownKeys), ...OTHER_KEYS];
   for (const key of Object.keys(settings)) {

@@ -1,6 +1,8 @@
 import type { Host } from "../../host/host.ts";
 import type { NewTopic } from "../../kafka/client/cluster-admin.ts";
+import type { ClientSecurity } from "../../kafka/client/security.ts";
 import { OperationalError } from "../../lib/error.ts";
+import { clientPaths, kafkajsOptions, librdkafkaOptions, type ClientSetup } from "../../secure/client-files.ts";
 import type { Address, Cluster } from "../cluster-directory.ts";
 import type { ConsumeOptions, Injection, InjectOptions, LocalCluster } from "../local-cluster.ts";
 import { checkName, checkOptions, checkWhole, usageError } from "./checks.ts";
@@ -18,6 +20,9 @@ import { createTopics } from "./topics.ts";
 export interface ClusterParts {
   readonly host: Host;
   readonly cluster: Cluster;
+  /** Both are undefined unless the cluster is secure. */
+  readonly clients: ClientSetup | undefined;
+  readonly security: ClientSecurity | undefined;
   readonly nodes: Nodes;
   readonly plan: FaultPlan;
   /** The `topics` option. */
@@ -47,13 +52,16 @@ export class RunningCluster {
 
   /** Plain properties, so that a test can destructure them. */
   members(): LocalCluster {
-    const { cluster, nodes, plan } = this.#parts;
+    const { cluster, clients, nodes, plan } = this.#parts;
     const brokers = cluster.nodes.map(({ kafka }) => addressText(kafka));
     const close = (): Promise<void> => this.close({ isClean: true });
     return {
       brokers,
       bootstrapServers: brokers.join(","),
       zookeeperConnect: cluster.nodes.map(({ zookeeper }) => addressText(zookeeper)).join(","),
+      kafkajs: clients === undefined ? { brokers: [...brokers] } : kafkajsOptions(clients),
+      librdkafka: clients === undefined ? { "bootstrap.servers": brokers.join(",") } : librdkafkaOptions(clients),
+      clientFiles: clients && clientPaths(clients.directory),
       createTopic: async (topic, options = {}) => {
         checkOptions("createTopic", options, ["partitions", "replicationFactor", "config"]);
         const wanted = newTopic("createTopic", {
@@ -101,9 +109,9 @@ export class RunningCluster {
   /** Runs `work` with a client of its own. Closing the cluster ends it with ERR_CLOSED. */
   async call<T>(name: string, work: (session: Session) => Promise<T>, timeoutMs = DEFAULT_TIMEOUT_MS): Promise<T> {
     this.#checkOpen();
-    const { host, cluster, plan } = this.#parts;
+    const { host, cluster, plan, security } = this.#parts;
     const isAvailable = (id: number): boolean => this.#isAvailable(id);
-    const session = new Session({ host, nodes: cluster.nodes, clientId: plan.kitClientId, isAvailable });
+    const session = new Session({ host, nodes: cluster.nodes, clientId: plan.kitClientId, security, isAvailable });
     this.#sessions.add(session);
     try {
       return await session.run(name, timeoutMs, work);

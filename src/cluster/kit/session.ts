@@ -1,5 +1,6 @@
 import type { Host } from "../../host/host.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
+import type { ClientSecurity } from "../../kafka/client/security.ts";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
 import type { ClusterNode } from "../cluster-directory.ts";
 
@@ -11,6 +12,7 @@ export interface SessionOptions {
   readonly host: Host;
   readonly nodes: readonly ClusterNode[];
   readonly clientId: string;
+  readonly security: ClientSecurity | undefined;
   /** False for a node that is down, paused or isolated. */
   isAvailable(node: number): boolean;
 }
@@ -24,7 +26,7 @@ export class Session {
 
   constructor(options: SessionOptions) {
     this.#options = options;
-    const { host, nodes, clientId } = options;
+    const { host, nodes, clientId, security } = options;
     // A paused node would not respond, and an isolated one would give old metadata.
     const connect: Host["net"]["connect"] = (to) => {
       const node = nodes.find(({ kafka }) => kafka.port === to.port);
@@ -35,6 +37,7 @@ export class Session {
       host: { ...host, net: { ...host.net, connect } },
       bootstrap: nodes.map(({ kafka }) => kafka),
       clientId,
+      security,
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
       retryTimeoutMs: Infinity,
       random: host.random,

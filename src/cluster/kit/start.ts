@@ -3,6 +3,7 @@ import { must } from "../../lib/assert.ts";
 import { ClusterLock } from "../cluster-lock.ts";
 import type { LocalCluster, LocalClusterOptions } from "../local-cluster.ts";
 import { whenInSync, whenReady } from "../readiness.ts";
+import { adminAccess, refreshCredentials } from "../security.ts";
 import { checkSystem } from "../system.ts";
 import { FaultPlan } from "./fault-plan.ts";
 import { openOnFreePorts } from "./free-ports.ts";
@@ -30,6 +31,8 @@ export async function startLocalCluster(options: LocalClusterOptions): Promise<L
   try {
     const cluster = await openOnFreePorts(directory, options);
     lock = await ClusterLock.take(host.disk, directory);
+    const clients = await refreshCredentials(cluster);
+    const { security } = await adminAccess(host, cluster);
     let died: (error: Error) => void;
     const dead = new Promise<never>((_, reject) => (died = reject));
     const plan = new FaultPlan(cluster.nodes, temporary !== undefined);
@@ -37,11 +40,21 @@ export async function startLocalCluster(options: LocalClusterOptions): Promise<L
       options.inProcess === true
         ? new InProcessNodes(cluster.nodes, plan.stateOf)
         : processNodes(cluster.nodes, plan.stateOf, (error) => died(error));
-    const started = new RunningCluster({ host, cluster, nodes, plan, topics, release, isDisposable: !!temporary });
+    const started = new RunningCluster({
+      host,
+      cluster,
+      clients,
+      security,
+      nodes,
+      plan,
+      topics,
+      release,
+      isDisposable: !!temporary,
+    });
     running = started;
     const ready = async (): Promise<void> => {
       await nodes.start();
-      const brokers = cluster.nodes.map(({ kafka }) => kafka);
+      const brokers = { bootstrap: cluster.nodes.map(({ kafka }) => kafka), security };
       await whenReady(host, brokers, waiting.signal);
       if (temporary === undefined) await whenInSync(host, brokers, waiting.signal);
       await started.call("startCluster()", (session) => createTopics(session, topics, { mayExist: true }));

@@ -5,7 +5,11 @@ import type { PeerCertificate } from "../tls.ts";
 import { tlsError } from "./errors.ts";
 
 export function peerCertificate(certificate: X509Certificate): PeerCertificate {
-  return { subject: subjectOf(certificate), isFor: (host) => isFor(certificate, host) };
+  return {
+    subject: subjectOf(certificate),
+    expiresMs: Date.parse(certificate.validTo),
+    isFor: (host) => isFor(certificate, host),
+  };
 }
 
 /** As in Java, the common name counts only if the certificate lists no DNS name, and never for an address. */

@@ -75,7 +75,7 @@ async function quorumSecurity(
   return { tls, passwords, login, requiresSasl: config.quorumAuthServerRequireSasl, timeoutMs };
 }
 
-function tlsSettings(config: MemberConfig, prefix: "ssl" | "sslQuorum"): TlsSettings {
+export function tlsSettings(config: MemberConfig, prefix: "ssl" | "sslQuorum"): TlsSettings {
   const name = prefix === "ssl" ? "ssl" : "ssl.quorum";
   return {
     keyStore: {

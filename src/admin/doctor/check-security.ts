@@ -1,0 +1,76 @@
+import { RENEWAL_MS } from "../../secure/credentials.ts";
+import type { CertificateFacts, Facts, SecurityFacts } from "./facts.ts";
+import { problem, servicesOf, warning, type Finding } from "./finding.ts";
+import { counted, someOf } from "./wording.ts";
+
+const DAY_MS = 24 * 60 * 60 * 1000;
+
+export function checkSecurity(facts: Facts): Finding[] {
+  const ofFiles = servicesOf(facts).flatMap(({ security }) => security ?? []);
+  const all = [...ofFiles, ...(facts.cluster?.security === undefined ? [] : [facts.cluster.security])];
+  const isLocal = facts.nodes.some((node) => node.isLocal);
+  // A node's own ports would otherwise be listed twice: as it binds them, and as others reach them.
+  const plaintext = (ofFiles.length > 0 ? ofFiles : all).flatMap((one) => one.plaintext);
+  const byCertificate = new Map<string, CertificateFacts[]>();
+  for (const certificate of all.flatMap((one) => one.certificates)) {
+    const key = `${certificate.expiresMs} ${certificate.subject}`;
+    byCertificate.set(key, [...(byCertificate.get(key) ?? []), certificate]);
+  }
+  return [
+    ...plaintextFindings(plaintext, isLocal),
+    ...[...byCertificate.values()].flatMap((uses) => expiryFindings(uses, isLocal)),
+    ...all.flatMap(configFindings),
+  ];
+}
+
+function plaintextFindings(ports: readonly string[], isLocal: boolean): Finding[] {
+  if (ports.length === 0) return [];
+  const remedy = isLocal
+    ? 'Listen on localhost, or create a cluster with "odradek up --secure".'
+    : 'Allow only trusted machines in the firewall, or use TLS and logins: "security: true" in a new cluster.yaml, or see docs/security.md.';
+  return [
+    warning(
+      "plaintext-listener",
+      `These ports take unencrypted connections from the network: ${someOf([...new Set(ports)])}.`,
+      remedy,
+    ),
+  ];
+}
+
+function expiryFindings(uses: readonly CertificateFacts[], isLocal: boolean): Finding[] {
+  const [first] = uses;
+  if (first === undefined || first.remainingMs > RENEWAL_MS) return [];
+  const what = `The certificate ${first.subject} of ${someOf([...new Set(uses.map(({ where }) => where))])}`;
+  const date = new Date(first.expiresMs).toISOString().slice(0, 10);
+  const fix = isLocal
+    ? 'Restart the cluster: "odradek up" renews the certificates that it issued.'
+    : 'Replace it. For a cluster.yaml with "security: true", run "odradek deploy".';
+  return first.remainingMs < 0
+    ? [problem("certificate-expired", `${what} expired on ${date}.`, fix)]
+    : [
+        warning(
+          "certificate-expires",
+          `${what} expires in ${counted(Math.ceil(first.remainingMs / DAY_MS), "day")}, on ${date}.`,
+          fix,
+        ),
+      ];
+}
+
+function configFindings({ unsignedTokens = [], storeErrors = [] }: SecurityFacts): Finding[] {
+  return [
+    ...unsignedTokens.map((listener) =>
+      warning(
+        "unsigned-tokens",
+        `The listener ${listener} accepts unsigned OAUTHBEARER tokens, with which anyone can be any user.`,
+        "Set sasl.oauthbearer.jwks.endpoint.url, or remove OAUTHBEARER from sasl.enabled.mechanisms.",
+      ),
+    ),
+    ...storeErrors.map((error) =>
+      warning(
+        "unusable-store",
+        `A certificate could not be checked: ${error}.`,
+        "Run doctor as the server's user. If this remains, correct the file before the next start.",
+      ),
+    ),
+  ];
+}

@@ -1,0 +1,107 @@
+import { X509Certificate } from "node:crypto";
+import type { CertificateFacts, SecurityFacts } from "../../admin/doctor/facts.ts";
+import { networkPorts } from "../../admin/doctor/survey-security.ts";
+import type { Host } from "../../host/host.ts";
+import type { TlsCredentials } from "../../host/tls.ts";
+import { peerCertificate } from "../../host/tls/peer-certificate.ts";
+import type { BrokerConfig } from "../../kafka/config/broker-config.ts";
+import { listenerConfig } from "../../kafka/config/listener-keys.ts";
+import { usesSasl, usesTls } from "../../kafka/protocol/security-protocol.ts";
+import { handlerClasses } from "../../kafka/security/sasl/login-keys.ts";
+import { loadCredentials as loadKafkaCredentials } from "../../kafka/security/tls/ssl-settings.ts";
+import { errorCode, toError } from "../../lib/error.ts";
+import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
+import { tlsSettings } from "../../zookeeper/security/member-security.ts";
+import { loadCredentials } from "../../zookeeper/security/stores.ts";
+import { ensembleSecurityOf } from "../client-security.ts";
+import { brokerZooKeeperProperties } from "./node-client.ts";
+
+/** What a node's files say about its ports and certificates. */
+
+type Use = readonly [where: string, load: () => Promise<TlsCredentials | undefined>];
+
+export async function brokerSecurity(host: Host, config: BrokerConfig): Promise<SecurityFacts> {
+  const { listeners } = config;
+  const uses = listeners
+    .filter(({ securityProtocol }) => usesTls(securityProtocol))
+    .map(({ listenerName }): Use => [
+      `the listener ${listenerName}`,
+      () => loadKafkaCredentials(host, listenerConfig(config, listenerName)),
+    ]);
+  const nodeProperties = brokerZooKeeperProperties(config);
+  if (nodeProperties.size > 0)
+    uses.push([
+      "the broker's ZooKeeper client",
+      async () => (await ensembleSecurityOf({ nodeProperties }, host)).tls?.credentials,
+    ]);
+  return {
+    plaintext: networkPorts(
+      "Kafka",
+      listeners.filter(({ securityProtocol }) => !usesTls(securityProtocol)),
+    ),
+    ...(await certificatesOf(host, uses)),
+    unsignedTokens: listeners
+      .filter(
+        ({ listenerName, securityProtocol }) => usesSasl(securityProtocol) && acceptsUnsigned(config, listenerName),
+      )
+      .map(({ listenerName }) => listenerName),
+  };
+}
+
+function acceptsUnsigned(config: BrokerConfig, listenerName: string): boolean {
+  if (!listenerConfig(config, listenerName).saslEnabledMechanisms.includes("OAUTHBEARER")) return false;
+  const own = listenerConfig(config, listenerName, "OAUTHBEARER");
+  const handler = own.saslServerCallbackHandlerClass ?? "";
+  return (
+    own.saslOauthbearerJwksEndpointUrl === undefined && ["", ...handlerClasses.unsecuredValidator].includes(handler)
+  );
+}
+
+export async function memberSecurity(host: Host, config: MemberConfig): Promise<SecurityFacts> {
+  const { clientAddress, self, sslQuorum, portUnification } = config;
+  const peers = config.mode === "quorum" ? self : undefined;
+  const uses: Use[] = [];
+  if (config.secureClientAddress !== undefined || config.clientPortUnification)
+    uses.push(["ZooKeeper's client port", () => loadCredentials(host, tlsSettings(config, "ssl"))]);
+  if (peers !== undefined && (sslQuorum || portUnification))
+    uses.push(["ZooKeeper's quorum", () => loadCredentials(host, tlsSettings(config, "sslQuorum"))]);
+  const ofPeers =
+    peers === undefined || (sslQuorum && !portUnification)
+      ? []
+      : [peers.quorumPort, peers.electionPort].map((port) => ({
+          host: config.quorumListenOnAllIPs ? "" : peers.host,
+          port,
+        }));
+  return {
+    plaintext: networkPorts("ZooKeeper", [...(clientAddress === undefined ? [] : [clientAddress]), ...ofPeers]),
+    ...(await certificatesOf(host, uses)),
+  };
+}
+
+async function certificatesOf(
+  host: Host,
+  uses: readonly Use[],
+): Promise<Pick<SecurityFacts, "certificates" | "storeErrors">> {
+  const certificates: CertificateFacts[] = [];
+  const storeErrors: string[] = [];
+  for (const [where, load] of uses) {
+    try {
+      for (const { subject, expiresMs } of chainOf(await load()).map(peerCertificate))
+        certificates.push({ where, subject, expiresMs, remainingMs: expiresMs - host.clock.wallMs() });
+    } catch (error) {
+      if (errorCode(error) === undefined) throw error;
+      storeErrors.push(toError(error).message);
+    }
+  }
+  return { certificates, storeErrors };
+}
+
+/** The own chain, and its newest trusted issuer. The rest of a trust store may have expired without harm. */
+function chainOf(credentials: TlsCredentials | undefined): X509Certificate[] {
+  const chain = (credentials?.identity?.chain ?? []).map((pem) => new X509Certificate(pem));
+  const issuers = (credentials?.trusted ?? [])
+    .map((pem) => new X509Certificate(pem))
+    .filter((trusted) => chain.at(-1)?.checkIssued(trusted))
+    .toSorted((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo));
+  return [...chain, ...issuers.slice(0, 1)];
+}

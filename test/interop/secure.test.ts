@@ -1,0 +1,70 @@
+import { readFileSync } from "node:fs";
+import { Kafka, logLevel } from "kafkajs";
+import { expect, onTestFinished, test } from "vitest";
+import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
+import { jvm } from "../support/jvm.ts";
+import { freePlace, up } from "../support/local-cluster.ts";
+import { eventually, run, ServerProcess } from "../support/processes.ts";
+
+const classPath = await apacheKafkaClassPath("2.7.1");
+
+test.runIf(classPath !== undefined)(
+  "other people's clients and servers use the files of up --secure unchanged",
+  async () => {
+    const place = await freePlace();
+    const { process: cluster, ready } = await up({
+      ...place,
+      flags: [...place.flags, "--secure", "--nodes", "1", "--no-console"],
+    });
+    const servers = [cluster];
+    onTestFinished(async () => {
+      for (const server of servers) await server.stop(server === cluster ? "SIGTERM" : "SIGKILL");
+      place.remove();
+    });
+    const files = ready.clientFiles!;
+    const java = (main: string, args: string[]) => [...jvm(classPath!, main), ...args];
+    const kcat = (line: string, input = "") => run("kcat", ["-F", files.librdkafka, ...line.split(" ")], { input });
+    const kafka = new Kafka({ ...JSON.parse(readFileSync(files.kafkajs, "utf8")), logLevel: logLevel.NOTHING });
+
+    const admin = kafka.admin();
+    await admin.connect();
+    await admin.createTopics({ topics: [{ topic: "orders" }] });
+    await admin.disconnect();
+    const producer = kafka.producer({ createPartitioner: () => () => 0 });
+    await producer.connect();
+    await producer.send({ topic: "orders", messages: [{ value: "kafkajs" }] });
+    await producer.disconnect();
+    expect(await kcat("-P -t orders", "kcat\n")).toMatchObject({ code: 0 });
+    const produce = [
+      "--bootstrap-server",
+      ready.kafka[0]!,
+      "--producer.config",
+      files.java,
+      "--topic",
+      "orders",
+      "--sync",
+    ];
+    expect(await run("java", java("kafka.tools.ConsoleProducer", produce), { input: "java\n" })).toMatchObject({
+      code: 0,
+    });
+
+    await cluster.stop("SIGTERM");
+    const config = `${place.directory}/node-1/config`;
+    const broker = new ServerProcess("java", java("kafka.Kafka", [`${config}/server.properties`]));
+    servers.push(
+      broker,
+      new ServerProcess(
+        "java",
+        java("org.apache.zookeeper.server.quorum.QuorumPeerMain", [`${config}/zookeeper.properties`]),
+      ),
+    );
+    await eventually(
+      "Apache's servers serve the records",
+      async () => {
+        for (const server of servers.slice(1)) if (!server.running) throw new Error(server.output);
+        return (await kcat("-C -t orders -e -q")).stdout === "kafkajs\nkcat\njava\n";
+      },
+      60_000,
+    );
+  },
+);
