@@ -9,7 +9,7 @@ test("reports unreachable brokers once and keeps waiting", async () => {
   const told: string[] = [];
   const ready = whenReady(
     host,
-    [{ host: "elsewhere", port: 9092 }],
+    { bootstrap: [{ host: "elsewhere", port: 9092 }], security: undefined },
     stopping.signal,
     ({ message }) => void told.push(message),
   );

@@ -155,7 +155,7 @@ describe.runIf(process.platform === "linux")("odradek up --secure", () => {
     const [status, doctor, consumed, ofNode, remote, server, listed, user, acl] = await Promise.all([
       succeed("status --json"),
       succeed("doctor --json"),
-      succeed("consume payroll --from-beginning --max-messages 1"),
+      succeed("consume payroll --from-beginning --max 1"),
       run(ODRADEK, ["status", "--dir", node, "--timeout", "20000"]),
       run(ODRADEK, ["status", "--zookeeper", zookeeper, "--command-config", admin, "--timeout", "20000"]),
       script("zkServer.sh", ["status", join(node, "config/zookeeper.properties")]),

@@ -111,6 +111,7 @@ test("the fixes for replication end their findings", async () => {
     "min-isr-one",
     "single-replica-topics",
     "single-replica-internal-topic",
+    "plaintext-listener",
   ]);
   for (const id of brokers.ids) {
     await brokers.stop(id);
@@ -122,5 +123,5 @@ test("the fixes for replication end their findings", async () => {
   await world.run({ forMs: 2000 });
   await world.settle(brokers.client().coordinatorOf("group"));
   expect(await world.settle(admin.topics({ internal: true }))).toMatchObject([{ name: "__consumer_offsets" }]);
-  expect(await codes()).toEqual([]);
+  expect(await codes()).toEqual(["plaintext-listener"]);
 });
