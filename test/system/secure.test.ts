@@ -66,7 +66,7 @@ describe.runIf(process.platform === "linux")("odradek up --secure", () => {
   const odradek = (line: string, input = "") => run(ODRADEK, [...line.split(" "), "--dir", place.directory], { input });
   const succeed = async (line: string, input = "") => {
     const finished = await odradek(line, input);
-    expect(finished, line).toMatchObject({ code: 0 });
+    if (finished.code !== 0) throw new Error(`odradek ${line}: ${finished.stdout}${finished.stderr}`);
     return finished.stdout;
   };
   const client = (name: string) => join(place.directory, "clients", name);
@@ -95,12 +95,15 @@ describe.runIf(process.platform === "linux")("odradek up --secure", () => {
         Object.entries(GREETINGS).map(async ([name, greeting]) => {
           const what = `${name} at port ${at.port}`;
           // At most a TLS alert.
-          expect((await responseTo(net.connect(at), greeting)).toString("hex"), what).toMatch(/^(1503.{10})?$/);
-          // Kafka reads the voter's id as a request that is still to come.
+          const plain = await responseTo(net.connect(at), greeting);
+          expect(`${what}: ${plain.toString("hex")}`).toMatch(/: (1503.{10})?$/);
+          // Kafka takes a TLS client without a certificate, and would wait for the rest of another protocol's bytes.
           const isKafka = running.ready.kafka.includes(`localhost:${at.port}`);
           if (isKafka && !name.startsWith("Kafka")) return;
           for (const own of [{}, { key, cert }])
-            expect(await responseTo(tls.connect({ ...at, ca, ...own }), greeting), what).toHaveLength(0);
+            expect(`${what}: ${String(await responseTo(tls.connect({ ...at, ca, ...own }), greeting))}`).toBe(
+              `${what}: `,
+            );
         }),
       );
     }
