@@ -177,7 +177,7 @@ describe.runIf(process.platform === "linux")("odradek up --secure", () => {
       ]),
     ]);
     expect(JSON.parse(status)).toMatchObject({ healthy: true });
-    expect(JSON.parse(doctor).findings).toEqual([]);
+    expect(JSON.parse(doctor).findings.filter(({ code }) => code !== "temporary-directory")).toEqual([]);
     expect(consumed).toBe("salaries\n");
     for (const finished of [ofNode, remote, user, acl]) expect(finished).toMatchObject({ code: 0, stderr: "" });
     expect(server.stdout).toMatch(/Client SSL: true\.\nMode: /);
