@@ -1,4 +1,5 @@
 import { hostname } from "node:os";
+import type { Host } from "../../host/host.ts";
 import type { BrokerConfig } from "../../kafka/config/broker-config.ts";
 import { sslKeys } from "../../kafka/config/keys/ssl.ts";
 import { listenerConfig } from "../../kafka/config/listener-keys.ts";
@@ -10,6 +11,11 @@ import { isMechanism } from "../../kafka/security/sasl/mechanism.ts";
 import { camelCase, Secret } from "../../lib/config/key.ts";
 import type { JaasFile } from "../../lib/jaas-file.ts";
 import { formatLoginModule } from "../../lib/jaas.ts";
+import { memberState, type MemberState } from "../../zookeeper/client/four-letter-word.ts";
+import { zookeeperTlsKeys } from "../../zookeeper/client/tls-keys.ts";
+import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
+import { ensembleSecurityOf } from "../client-security.ts";
+import type { LoadedNode } from "./node-files.ts";
 
 /**
  * The listener by which commands on a node reach its broker. A secured inter-broker listener comes first: the node's
@@ -36,18 +42,73 @@ export function ownClientProperties(
   const { interBrokerSecurityProtocol: protocol, interBrokerListenerName: listenerName } = config;
   if (protocol === "PLAINTEXT") return undefined;
   const mechanism = listenerConfig(config, listenerName).saslMechanismInterBrokerProtocol;
-  const own: Readonly<Record<string, unknown>> = { ...listenerConfig(config, listenerName, mechanism) };
-  const properties = new Map<string, string>([["security.protocol", protocol]]);
-  for (const key of [
+  const keys = [
     ...Object.keys(sslKeys),
     ...(usesSasl(protocol) ? ["sasl.jaas.config", ...Object.keys(loginKeys)] : []),
-  ]) {
-    const value = own[camelCase(key)] as Secret | string | number | readonly string[] | undefined;
-    if (value !== undefined) properties.set(key, value instanceof Secret ? value.reveal() : value.toString());
-  }
+  ];
+  const properties = propertiesOf(listenerConfig(config, listenerName, mechanism), keys);
+  properties.set("security.protocol", protocol);
   if (usesSasl(protocol)) properties.set("sasl.mechanism", mechanism);
   const section = properties.has("sasl.jaas.config") ? undefined : serverSection(jaasFile, listenerName);
   const module = section !== undefined && isMechanism(mechanism) ? loginModuleOf(section, mechanism) : undefined;
   if (module !== undefined) properties.set("sasl.jaas.config", formatLoginModule(module));
   return properties;
+}
+
+/** What the nodes' own files amount to as a --command-config, for both Kafka and ZooKeeper. */
+export function nodePropertiesOf(nodes: readonly LoadedNode[]): ReadonlyMap<string, string> {
+  const broker = nodes.find((node) => node.broker?.config !== undefined)?.broker;
+  const [member] = nodes.flatMap((node) => node.member?.config ?? []);
+  if (broker?.config === undefined) return member === undefined ? new Map() : memberClientProperties(member);
+  const { config, jaasFile } = broker;
+  return new Map([...(ownClientProperties(config, jaasFile) ?? []), ...brokerZooKeeperProperties(config)]);
+}
+
+/** Empty if the broker connects without TLS. */
+export function brokerZooKeeperProperties(config: BrokerConfig): ReadonlyMap<string, string> {
+  return propertiesOf(config, config.zookeeperSslClientEnable ? Object.keys(zookeeperTlsKeys) : []);
+}
+
+/** Where a command on a member's machine reaches it: the plain port if there is one. */
+export function memberClientAddress(config: MemberConfig): MemberConfig["clientAddress"] {
+  return config.clientAddress ?? config.secureClientAddress;
+}
+
+/** Asks the member at `memberClientAddress`. Rejects only if the stores that it names can't be used. */
+export async function ownMemberState(
+  host: Host,
+  config: MemberConfig,
+  at: { host: string; port: number },
+  timeoutMs: number,
+): Promise<MemberState> {
+  const nodeProperties = memberClientProperties(config);
+  const security = nodeProperties.size === 0 ? undefined : await ensembleSecurityOf({ nodeProperties }, host);
+  return memberState(host, at, timeoutMs, security);
+}
+
+/** For `memberClientAddress`. The member's own certificate serves as the client's. */
+function memberClientProperties(config: MemberConfig): ReadonlyMap<string, string> {
+  if (config.clientAddress !== undefined || config.secureClientAddress === undefined) return new Map();
+  const values = {
+    zookeeperSslClientEnable: true,
+    zookeeperSslKeystoreLocation: config.sslKeyStoreLocation,
+    zookeeperSslKeystorePassword: config.sslKeyStorePassword,
+    zookeeperSslTruststoreLocation: config.sslTrustStoreLocation,
+    zookeeperSslTruststorePassword: config.sslTrustStorePassword,
+    zookeeperSslProtocol: config.sslProtocol,
+    zookeeperSslEnabledProtocols: config.sslEnabledProtocols,
+    // The address is this machine's own, and a certificate rarely names localhost.
+    zookeeperSslEndpointIdentificationAlgorithm: "",
+  };
+  return propertiesOf(values, Object.keys(zookeeperTlsKeys));
+}
+
+function propertiesOf(config: object, keys: readonly string[]): Map<string, string> {
+  const values = config as Readonly<Record<string, Secret | string | number | boolean | readonly string[] | undefined>>;
+  return new Map(
+    keys.flatMap((key) => {
+      const value = values[camelCase(key)];
+      return value === undefined ? [] : [[key, value instanceof Secret ? value.reveal() : value.toString()] as const];
+    }),
+  );
 }
