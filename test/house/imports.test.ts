@@ -128,6 +128,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
   deploy: [
     "lib",
     "host",
+    "kafka/security",
     "kafka/config",
     "kafka/protocol",
     "kafka/client",

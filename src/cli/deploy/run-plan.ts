@@ -94,7 +94,7 @@ export function runPlan(
 }
 
 async function drainBrokers(
-  { spec, host }: Site,
+  { spec, host, access }: Site,
   brokers: readonly number[],
   options: PlanOptions,
   io: AdminIo,
@@ -102,6 +102,7 @@ async function drainBrokers(
   const tunnelled = { ...io, host };
   const session = {
     bootstrap: spec.nodes.map(({ address }) => ({ host: address, port: spec.ports.kafka })),
+    security: access?.kafka,
     clientId: "odradek-deploy",
     requestTimeoutMs: REQUEST_TIMEOUT_MS,
     totalTimeoutMs: REQUEST_TIMEOUT_MS,

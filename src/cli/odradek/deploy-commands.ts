@@ -55,6 +55,7 @@ export function addDeployCommands(program: Command, run: RunAdmin): void {
     .option("--hosts <address,...>", "the servers")
     .option("--ssh-user <user>", "the user that ssh logs in as")
     .option("--ssh-key <file>", "the private key that ssh logs in with")
+    .option("--secure", "set security: true, for TLS, passwords and ACLs")
     .option("--force", "replace an existing file")
     .action((options: InitOptions) => {
       const { stdin: input, stdout: output } = process;

@@ -19,11 +19,12 @@ test("writes the file from the options, and replaces one only if forced", async 
   expect(read(file)).toMatchObject({
     nodes: [{ address: "a" }, { address: "b" }, { address: "c" }],
     ssh: { user: "me", key },
+    security: false,
   });
   await expect(init({ file, hosts: "d" }, io, undefined)).rejects.toThrow("replace it with --force");
   expect(read(file).nodes).toHaveLength(3);
-  await init({ file, hosts: "d", force: true }, io, undefined);
-  expect(read(file).nodes).toHaveLength(1);
+  await init({ file, hosts: "d", force: true, secure: true }, io, undefined);
+  expect(read(file)).toMatchObject({ nodes: { length: 1 }, security: true });
 });
 
 test.each([
@@ -50,10 +51,11 @@ test("asks without options, and again after a wrong answer", async () => {
     ["expected 1 to 100 servers", "a b c\r"],
     ["Which user", "me\r"],
     ["Which private key", "\r"],
+    ["Secure the cluster", "\r"],
   ]) {
     await vi.waitFor(() => expect(shown).toContain(prompt), { interval: 5 });
     input.write(typed);
   }
   expect(await done).toBe(0);
-  expect(read(file)).toMatchObject({ nodes: { length: 3 }, ssh: { user: "me", key: undefined } });
+  expect(read(file)).toMatchObject({ nodes: { length: 3 }, ssh: { user: "me", key: undefined }, security: true });
 });

@@ -1,7 +1,7 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { dirname, isAbsolute, relative, resolve } from "node:path";
 import type { Readable, Writable } from "node:stream";
-import { isCancel, text } from "@clack/prompts";
+import { confirm, isCancel, text } from "@clack/prompts";
 import { expandHome, parseClusterFile } from "../../deploy/cluster-file/load.ts";
 import { A_HOST, HOSTS_MAX, isHost, isSshUser } from "../../deploy/cluster-file/schema.ts";
 import { clusterFileText } from "../../deploy/cluster-file/template.ts";
@@ -17,6 +17,7 @@ export interface InitOptions {
   readonly sshUser?: string;
   readonly sshKey?: string;
   readonly sshOption?: readonly string[];
+  readonly secure?: boolean;
   readonly force?: boolean;
 }
 
@@ -69,6 +70,8 @@ const KEY: Question = {
   },
 };
 
+const SECURE = { message: "Secure the cluster with TLS, passwords and ACLs? That can't be changed once it has data." };
+
 /** Writes a commented cluster file. Without --hosts it asks on `terminal` for what the options do not say. */
 export async function init(options: InitOptions, io: CommandIo, terminal: Terminal | undefined): Promise<number> {
   const { file } = options;
@@ -84,7 +87,8 @@ export async function init(options: InitOptions, io: CommandIo, terminal: Termin
   // The file's paths are relative to the file.
   const sshKey =
     key === undefined || isAbsolute(expandHome(key)) ? key : relative(dirname(resolve(file)), resolve(key));
-  const content = clusterFileText({ hosts, sshUser, sshKey, sshOptions: options.sshOption ?? [] });
+  const security = options.secure ?? (asking !== undefined && unlessCancelled(await confirm({ ...SECURE, ...asking })));
+  const content = clusterFileText({ hosts, sshUser, sshKey, sshOptions: options.sshOption ?? [], security });
   parseClusterFile(content, file);
   try {
     writeFileSync(file, content, { flag: options.force === true ? "w" : "wx" });
@@ -105,13 +109,16 @@ async function answerTo(
 ): Promise<string | undefined> {
   if (given === undefined && terminal !== undefined) {
     const validate = (answer = ""): string | undefined => printable(check(answer.trim()) ?? "") || undefined;
-    const answer = await text({ message, placeholder, validate, ...terminal });
-    if (isCancel(answer)) throw new OperationalError("ERR_CANCELLED", "cancelled: nothing was written");
-    return answer.trim() || undefined;
+    return unlessCancelled(await text({ message, placeholder, validate, ...terminal })).trim() || undefined;
   }
   const problem = given === undefined ? undefined : check(given.trim());
   if (problem !== undefined) throw usageError(`${flag}: ${problem}`);
   return given?.trim() || undefined;
+}
+
+function unlessCancelled<Answer>(answer: Answer): Exclude<Answer, symbol> {
+  if (isCancel(answer)) throw new OperationalError("ERR_CANCELLED", "cancelled: nothing was written");
+  return answer as Exclude<Answer, symbol>;
 }
 
 function usageError(message: string): OperationalError {

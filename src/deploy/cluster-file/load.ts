@@ -34,6 +34,7 @@ export function parseClusterFile(text: string, file: string): ClusterSpec {
     file,
     engine: content.engine ?? "odradek",
     tarball: local(content.tarball),
+    security: content.security ?? false,
     user: content.user ?? "kafka",
     ssh: { user: ssh?.user, key: local(ssh?.key), port: ssh?.port, options: ssh?.options ?? [] },
     paths: readPaths(content),

@@ -50,6 +50,7 @@ export function isSshUser(value: string): boolean {
 export const A_HOST = "a host name or an IP address, without a user or a port";
 
 const host = text(A_HOST, isHost);
+const flag = z.stringbool({ truthy: ["true", "yes"], falsy: ["false", "no"], error: "expected true or false" });
 const port = integer("a port", 65_535);
 /** The services have no capabilities, so they can't bind a lower one. */
 const servicePort = port.refine((value) => value >= 1024, { error: "expected a port from 1024 to 65535" });
@@ -87,9 +88,7 @@ const hostEntry = z.preprocess(
     address: host,
     ssh: text("a host name, an IP address or a Host of your ssh configuration", isHost).optional(),
     rack: oneLine("a name").optional(),
-    zookeeper: z
-      .stringbool({ truthy: ["true", "yes"], falsy: ["false", "no"], error: "expected true or false" })
-      .optional(),
+    zookeeper: flag.optional(),
     settings: settings.optional(),
     zookeeperSettings: zookeeperSettings.optional(),
   }),
@@ -107,6 +106,7 @@ export const clusterFileSchema = section({
       matching("an option of ssh_config, such as ProxyJump=bastion", /^[a-z]\w*[= ]\P{Cc}+$/iu),
     ).optional(),
   }).optional(),
+  security: flag.optional(),
   engine: z.enum(ENGINES, { error: `expected ${ENGINES.join(" or ")}` }).optional(),
   tarball: oneLine("the path of a .tgz file").optional(),
   user: matching("a user name of lower-case letters, digits, _ and -", /^[a-z_][a-z\d_-]{0,31}$/).optional(),

@@ -10,6 +10,8 @@ export interface ClusterSpec {
   readonly engine: Engine;
   /** An absolute path. Undefined if the running package is to be packed, which only Odradek's engine allows. */
   readonly tarball: string | undefined;
+  /** Whether the deployer sets up TLS, SASL and ACLs. */
+  readonly security: boolean;
   /** The services run as this user and the group of the same name. */
   readonly user: string;
   readonly ssh: SshSpec;

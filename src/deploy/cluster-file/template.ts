@@ -5,6 +5,7 @@ export interface Answers {
   readonly sshUser: string | undefined;
   readonly sshKey: string | undefined;
   readonly sshOptions: readonly string[];
+  readonly security?: boolean;
 }
 
 function scalar(value: string): string {
@@ -12,7 +13,7 @@ function scalar(value: string): string {
 }
 
 /** The file that `odradek init` writes. What is commented out shows a default, or an example where there is none. */
-export function clusterFileText({ hosts, sshUser, sshKey, sshOptions }: Answers): string {
+export function clusterFileText({ hosts, sshUser, sshKey, sshOptions, security }: Answers): string {
   const line = (key: string, value: string | undefined, example: string): string =>
     value === undefined ? `#${key}: ${example}` : `${key}: ${value}`;
   const replicas = Math.min(hosts.length, 3);
@@ -37,6 +38,10 @@ ssh:
   ${line("key", sshKey && scalar(sshKey), "~/.ssh/id_ed25519")}
   #port: 22
   ${sshOptions.length === 0 ? "#options: [ProxyJump=bastion.example.com]" : ["options:", ...sshOptions.map(scalar)].join("\n    - ")}
+
+# TLS, passwords and ACLs. Without them, anyone who reaches the ports can read and delete everything.
+# Decide before the first deploy: it can't be changed once the cluster has data.
+${security === true ? "" : "#"}security: true
 
 # Lines for server.properties. docs/config.md lists them all.
 settings:

@@ -8,20 +8,15 @@ import { brokerKeys } from "../../kafka/config/broker-keys.ts";
 import { LEADER_SELECTOR, RACK_AWARE_SELECTOR } from "../../kafka/config/keys/log.ts";
 import { splitList } from "../../kafka/config/listeners.ts";
 import type { ConfigTable } from "../../lib/config/key.ts";
-import { placeOf, quoteProperty, type Properties, type Property } from "../../lib/properties.ts";
+import { mergeProperties, placeOf, quoteProperty, type Properties, type Property } from "../../lib/properties.ts";
 import { commandLineKeys, memberKeys } from "../../zookeeper/config/member-keys.ts";
-import { membersOf, type ClusterSpec, type Engine } from "../cluster-file/spec.ts";
-import { brokerSettings } from "../node-files/settings.ts";
+import { membersOf, type ClusterSpec, type Engine, type Service } from "../cluster-file/spec.ts";
+import { brokerSettings, memberSettings } from "../node-files/settings.ts";
 import type { TarballFacts } from "./inspect-tarball.ts";
+import { error, warning, type EngineProblem } from "./problem.ts";
+import { apacheBrokerSecurity, apacheMemberSecurity, odradekSecurity } from "./security-problems.ts";
 
 /** Finds what the engine in the cluster file would refuse, or read differently from the other engine. */
-
-export interface EngineProblem {
-  /** An error stops the deployment. */
-  readonly severity: "error" | "warning";
-  /** Says where, what and what to do. */
-  readonly message: string;
-}
 
 /** What a running cluster keeps in ZooKeeper. */
 export interface StoredSettings {
@@ -34,10 +29,8 @@ export interface StoredSettings {
   }[];
   /** Dynamic configs by broker id, or by `<default>` for the cluster's. */
   readonly brokers: ReadonlyMap<string, Readonly<Record<string, string>>>;
+  readonly hasAddressQuotas?: boolean;
 }
-
-const error = (message: string): EngineProblem => ({ severity: "error", message });
-const warning = (message: string): EngineProblem => ({ severity: "warning", message });
 
 export function tarballProblems(spec: ClusterSpec, { path, engine, version }: TarballFacts): EngineProblem[] {
   if (engine !== spec.engine)
@@ -87,9 +80,13 @@ export function engineProblems(spec: ClusterSpec, stored?: StoredSettings): Engi
   };
   const { engine } = spec;
   const changing = stored !== undefined;
-  const judgeBroker = (properties: Properties): void => {
+  const judgeBroker = (properties: Properties, file: Properties): void => {
+    const context = { all: mergeProperties(file, properties), jvmOptions: jvmOptions(spec, "kafka") };
     for (const property of properties.values()) {
-      const always = engine === "apache" ? unusableByApache(property) : undefined;
+      const always =
+        engine === "apache"
+          ? (apacheBrokerSecurity(property, context) ?? unusableByApache(property))
+          : odradekSecurity(property, context);
       const difference = changing
         ? (readDifferently(property, engine) ?? effect(brokerKeys, property, engine))
         : undefined;
@@ -97,16 +94,25 @@ export function engineProblems(spec: ClusterSpec, stored?: StoredSettings): Engi
     }
   };
 
+  const members = membersOf(spec);
   for (const node of spec.nodes) {
-    judgeBroker(node.settings);
+    const file = brokerSettings(spec, node, members);
+    judgeBroker(node.settings, file);
+    for (const [broker, config] of stored?.brokers ?? [])
+      if (broker === "<default>" || broker === String(node.id))
+        judgeBroker(storedProperties(`dynamic config of broker ${broker}`, config), file);
     const listeners = node.settings.get("listeners");
     if (changing && listeners?.value.includes("://:") === true && !node.settings.has("advertised.listeners"))
       add(
         listeners,
         warning("Apache advertises the canonical host name, Odradek the plain one: set advertised.listeners"),
       );
+    const context = { all: memberSettings(spec, node, members), jvmOptions: jvmOptions(spec, "zookeeper") };
     for (const property of node.isMember ? node.zookeeperSettings.values() : []) {
-      const always = engine === "apache" ? unusableByApacheMember(spec, property) : undefined;
+      const always =
+        engine === "apache"
+          ? (apacheMemberSecurity(property, context) ?? unusableByApacheMember(spec, property))
+          : undefined;
       add(property, always ?? (changing ? effect(memberKeys, property, engine) : undefined));
     }
   }
@@ -115,8 +121,11 @@ export function engineProblems(spec: ClusterSpec, stored?: StoredSettings): Engi
     found.set("ports", warning(`${spec.file}: ports: Apache's engine serves no metrics port: use JMX instead`));
   if (stored === undefined) return problems();
 
-  for (const [broker, config] of stored.brokers)
-    judgeBroker(storedProperties(`dynamic config of broker ${broker}`, config));
+  if (engine === "apache" && stored.hasAddressQuotas === true)
+    found.set(
+      "quotas",
+      warning("Apache Kafka 2.7 ignores the quotas of IP addresses (odradek quotas list): use a firewall instead"),
+    );
   for (const topic of stored.topics) {
     const own = storedProperties(`topic ${topic.name}`, topic.config);
     for (const property of own.values()) add(property, readDifferently(property, engine));
@@ -132,6 +141,10 @@ export function engineProblems(spec: ClusterSpec, stored?: StoredSettings): Engi
       );
   }
   return problems();
+}
+
+function jvmOptions({ environment }: ClusterSpec, service: Service): string {
+  return environment[service].get("KAFKA_OPTS") ?? "";
 }
 
 const MIN_ISR = "min.insync.replicas";

@@ -1,16 +1,34 @@
 import type { Socket } from "node:net";
 import type { Connection, ConnectionHandlers } from "../../host/net.ts";
-import { OperationalError } from "../../lib/error.ts";
+import type { Upgradable } from "../../host/real/tls.ts";
+import type { Tls } from "../../host/tls.ts";
+import { errorCode, OperationalError } from "../../lib/error.ts";
+
+function refusal({ remoteHost, remotePort }: Connection): OperationalError {
+  return new OperationalError("ECONNREFUSED", `nothing responds at ${remoteHost}:${remotePort}`);
+}
+
+/** TLS over tunnels, where a closed port shows only during the handshake. */
+export function tunnelledTls(tls: Tls): Tls {
+  return {
+    ...tls,
+    connect: (connection, options) =>
+      tls.connect(connection, options).catch((error: unknown) => {
+        throw errorCode(error) === "ECONNRESET" ? refusal(connection) : error;
+      }),
+  };
+}
 
 /** A connection through ssh. It opens before ssh has reached the far end, so a refusal shows as an early close. */
-export class TunnelConnection implements Connection {
+export class TunnelConnection implements Upgradable {
   readonly remoteHost: string;
   readonly remotePort: number;
   readonly localHost = "localhost";
   readonly localPort = 0;
-  readonly #socket: Socket;
+  #socket: Socket;
   #error: Error | undefined;
   #isDestroyed = false;
+  #hasResponded = false;
 
   constructor(socket: Socket, to: { readonly host: string; readonly port: number }) {
     this.remoteHost = to.host;
@@ -26,20 +44,23 @@ export class TunnelConnection implements Connection {
     return this.#socket.destroyed;
   }
 
+  get socket(): Socket {
+    return this.#socket;
+  }
+
+  continueOn(secure: Socket | undefined, explain: (error: Error) => Error): void {
+    this.#hasResponded = true;
+    this.#socket = secure?.on("error", (error) => (this.#error ??= explain(error))) ?? this.#socket;
+  }
+
   start(handlers: ConnectionHandlers): void {
     const socket = this.#socket;
-    let hasData = false;
-    const close = (): void =>
-      handlers.close(
-        hasData || this.#isDestroyed
-          ? this.#error
-          : new OperationalError("ECONNREFUSED", `nothing responds at ${this.remoteHost}:${this.remotePort}`),
-      );
+    const close = (): void => handlers.close(this.#hasResponded || this.#isDestroyed ? this.#error : refusal(this));
     if (socket.closed) queueMicrotask(close);
     else socket.on("close", close);
     socket.on("drain", () => handlers.drain?.());
     socket.on("data", (chunk: Buffer) => {
-      hasData = true;
+      this.#hasResponded = true;
       handlers.data(chunk);
     });
   }

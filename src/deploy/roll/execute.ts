@@ -195,10 +195,8 @@ export class Executor {
   }
 
   #view(nodes: readonly Pick<Place, "address">[]): Promise<ClusterView> {
-    const { host, spec } = this.#site;
     return viewCluster(
-      host,
-      spec.ports,
+      this.#site,
       nodes.map(({ address }) => address),
     );
   }

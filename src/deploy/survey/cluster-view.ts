@@ -1,20 +1,37 @@
+import { listQuotas } from "../../admin/quotas.ts";
 import type { Host } from "../../host/host.ts";
 import { ClusterAdmin, type ConfigResult } from "../../kafka/client/cluster-admin.ts";
 import { KafkaClient, type Endpoint } from "../../kafka/client/kafka-client.ts";
+import type { ClientSecurity } from "../../kafka/client/security.ts";
 import { memberState } from "../../zookeeper/client/four-letter-word.ts";
+import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import type { PortsSpec } from "../cluster-file/spec.ts";
 import type { StoredSettings } from "../engine/problems.ts";
 import { commonView, type BrokerView, type ClusterView } from "./facts.ts";
 
 const RESPONSE_MS_MAX = 5000;
 
+/** How the deployer connects to the cluster. */
+export interface Reach {
+  readonly host: Host;
+  readonly spec: { readonly ports: PortsSpec };
+  /** Undefined for plaintext. */
+  readonly access: Access | undefined;
+}
+
+export interface Access {
+  readonly kafka: ClientSecurity;
+  readonly zookeeper: ZooKeeperSecurity;
+}
+
 /** Asks the member and the broker at each address once, in ways that both engines understand. Never rejects. */
-export async function viewCluster(host: Host, ports: PortsSpec, addresses: readonly string[]): Promise<ClusterView> {
+export async function viewCluster(reach: Reach, addresses: readonly string[]): Promise<ClusterView> {
+  const { ports } = reach.spec;
   const responses = await Promise.all(
     [...new Set(addresses)].map(async (address) => {
       const [member, broker] = await Promise.all([
-        memberState(host, { host: address, port: ports.zookeeper }, RESPONSE_MS_MAX),
-        brokerView(host, { host: address, port: ports.kafka }),
+        memberState(reach.host, { host: address, port: ports.zookeeper }, RESPONSE_MS_MAX, reach.access?.zookeeper),
+        brokerView(reach, { host: address, port: ports.kafka }),
       ]);
       return { address, member, broker };
     }),
@@ -25,13 +42,13 @@ export async function viewCluster(host: Host, ports: PortsSpec, addresses: reado
   };
 }
 
-function clientOf(host: Host, bootstrap: readonly Endpoint[], retryTimeoutMs: number): KafkaClient {
+function clientOf({ host, access }: Reach, bootstrap: readonly Endpoint[], retryTimeoutMs: number): KafkaClient {
   const options = { clientId: "odradek-deploy", requestTimeoutMs: RESPONSE_MS_MAX, random: host.random };
-  return new KafkaClient({ host, bootstrap, retryTimeoutMs, ...options });
+  return new KafkaClient({ host, bootstrap, retryTimeoutMs, security: access?.kafka, ...options });
 }
 
-async function brokerView(host: Host, at: Endpoint): Promise<BrokerView | undefined> {
-  const client = clientOf(host, [at], 0);
+async function brokerView(reach: Reach, at: Endpoint): Promise<BrokerView | undefined> {
+  const client = clientOf(reach, [at], 0);
   try {
     const { controllerId, brokers, topics } = await client.metadata(null);
     if (brokers.length === 0) return undefined;
@@ -57,11 +74,11 @@ async function brokerView(host: Host, at: Endpoint): Promise<BrokerView | undefi
 }
 
 /** The configs that the cluster keeps in ZooKeeper. None are known if no broker responds. */
-export async function storedSettings(host: Host, ports: PortsSpec, cluster: ClusterView): Promise<StoredSettings> {
+export async function storedSettings(reach: Reach, cluster: ClusterView): Promise<StoredSettings> {
   const view = commonView(cluster);
   if (view === undefined) return { topics: [], brokers: new Map() };
-  const bootstrap = [...cluster.brokers.keys()].map((address) => ({ host: address, port: ports.kafka }));
-  const client = clientOf(host, bootstrap, 4 * RESPONSE_MS_MAX);
+  const bootstrap = [...cluster.brokers.keys()].map((address) => ({ host: address, port: reach.spec.ports.kafka }));
+  const client = clientOf(reach, bootstrap, 4 * RESPONSE_MS_MAX);
   const describe = (type: "topic" | "broker", names: readonly string[]): Promise<ConfigResult[]> =>
     new ClusterAdmin(client).describeConfigs(
       names.map((name) => ({ type, name })),
@@ -73,12 +90,13 @@ export async function storedSettings(host: Host, ports: PortsSpec, cluster: Clus
     );
   try {
     const ids = view.brokers.filter(({ address }) => cluster.brokers.has(address)).map(({ id }) => String(id));
-    const [topics, [defaults, ...brokers]] = await Promise.all([
+    const [topics, [defaults, ...brokers], quotas] = await Promise.all([
       describe(
         "topic",
         view.topics.map(({ name }) => name),
       ),
       describe("broker", ["", ...ids]),
+      listQuotas(client),
     ]);
     return {
       topics: view.topics.map(({ name, partitions }, index) => ({
@@ -90,6 +108,7 @@ export async function storedSettings(host: Host, ports: PortsSpec, cluster: Clus
         ["<default>", from("DYNAMIC_DEFAULT_BROKER_CONFIG", defaults)],
         ...brokers.map((result) => [result.resource.name, from("DYNAMIC_BROKER_CONFIG", result)] as const),
       ]),
+      hasAddressQuotas: quotas.some(({ entity }) => entity.ip !== undefined),
     };
   } finally {
     await client.close();

@@ -1,11 +1,10 @@
-import type { Host } from "../../host/host.ts";
 import type { Endpoint } from "../../kafka/client/kafka-client.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import { isHost } from "../cluster-file/schema.ts";
 import type { ClusterSpec, MemberSpec, NodeSpec } from "../cluster-file/spec.ts";
 import { SERVICES, settingsPath } from "../layout.ts";
 import type { Fleet, Place } from "../remote/fleet.ts";
-import { storedSettings, viewCluster } from "./cluster-view.ts";
+import { storedSettings, viewCluster, type Reach } from "./cluster-view.ts";
 import {
   changesEngine,
   commonView,
@@ -20,19 +19,17 @@ import {
 import { awaitLastStep, missingTools, surveyServer } from "./server.ts";
 
 /** What every part of a command needs to reach the servers. The host's network is the fleet's. */
-export interface Site {
+export interface Site extends Reach {
   readonly spec: ClusterSpec;
   readonly fleet: Fleet;
-  readonly host: Host;
 }
 
 /** Reads all servers in parallel, then the cluster. With `locks`, no other run can change them afterwards. */
 export async function surveySite(site: Site, { locks }: { readonly locks: boolean }): Promise<Survey> {
-  const { spec, fleet, host } = site;
+  const { spec, fleet } = site;
   const view = (visits: readonly Visit[]): Promise<ClusterView> =>
     viewCluster(
-      host,
-      spec.ports,
+      site,
       visits.flatMap(({ place, facts }) => (facts === undefined ? [] : place.address)),
     );
   const visited = await Promise.all(
@@ -55,8 +52,8 @@ export async function surveySite(site: Site, { locks }: { readonly locks: boolea
   // One that can't be logged in to is asked through another server, since it may still be running.
   const former = departed.filter(({ failure }) => failure?.kind !== "reused");
   const addresses = [...servers, ...former].map(({ place }) => place.address);
-  const cluster = former.length === 0 ? listedView : await viewCluster(host, spec.ports, addresses);
-  const stored = changesEngine(spec.engine, servers) ? await storedSettings(host, spec.ports, cluster) : undefined;
+  const cluster = former.length === 0 ? listedView : await viewCluster(site, addresses);
+  const stored = changesEngine(spec.engine, servers) ? await storedSettings(site, cluster) : undefined;
   return { servers, departed, cluster, stored };
 }
 

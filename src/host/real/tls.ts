@@ -7,9 +7,16 @@ import type { Connection } from "../net.ts";
 import { beginsHandshake, type SecuredConnection, type Tls } from "../tls.ts";
 import { handshakeClosed, handshakeTimeout, PLAINTEXT_ALERT, tlsError } from "../tls/errors.ts";
 import { hostNameError, peerCertificate, subjectOf } from "../tls/peer-certificate.ts";
-import { SocketConnection } from "./net.ts";
+import type { SocketConnection } from "./net.ts";
 import { nodeTls, secureContext } from "./tls-context.ts";
 import { explainTlsError } from "./tls-errors.ts";
+
+/** What TLS needs of a connection. The deployer's tunnels have it too. */
+export type Upgradable = Connection & Pick<SocketConnection, "socket" | "continueOn">;
+
+function isUpgradable(connection: Connection): connection is Upgradable {
+  return "continueOn" in connection;
+}
 
 export const realTls: Tls = {
   check: (credentials) => void secureContext(credentials),
@@ -94,7 +101,7 @@ function handshake(
   { peer, side, timeoutMs }: { readonly peer: string; readonly side: "client" | "server"; readonly timeoutMs: number },
   run: (steps: Steps) => void,
 ): Promise<SecuredConnection> {
-  assert(connection instanceof SocketConnection, "TLS needs a connection of the real host");
+  assert(isUpgradable(connection), "TLS needs a connection of the real host");
   const tcp = connection.socket;
   return new Promise((resolve, reject) => {
     let tls: TLSSocket | undefined;

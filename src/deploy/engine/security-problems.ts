@@ -1,0 +1,141 @@
+import { brokerKeys } from "../../kafka/config/broker-keys.ts";
+import { isBrokerKey, parseListenerKey } from "../../kafka/config/listener-keys.ts";
+import { parseEndpoints, parseProtocolMap, splitList, type Endpoint } from "../../kafka/config/listeners.ts";
+import { usesSasl, usesTls } from "../../kafka/protocol/security-protocol.ts";
+import { handlerClasses, NO_JAVA } from "../../kafka/security/sasl/login-keys.ts";
+import { checkJaas } from "../../kafka/security/sasl/login-modules.ts";
+import { unsupportedSslValue } from "../../kafka/security/tls/supported-values.ts";
+import { OperationalError } from "../../lib/error.ts";
+import { parseLoginModule } from "../../lib/jaas.ts";
+import type { Properties, Property } from "../../lib/properties.ts";
+import { error, warning, type EngineProblem } from "./problem.ts";
+
+/** The security settings that one engine would refuse, or would serve with less protection than the other. */
+
+export interface Context {
+  /** All settings of the service. */
+  readonly all: Properties;
+  /** Its KAFKA_OPTS. */
+  readonly jvmOptions: string;
+}
+
+const NETTY_CLIENT = "org.apache.zookeeper.ClientCnxnSocketNetty";
+const NETTY_SERVER = "org.apache.zookeeper.server.NettyServerCnxnFactory";
+const LATER_HANDLERS = [...handlerClasses.signedValidator, ...handlerClasses.providerLogin];
+
+export function listenersOf(all: Properties): readonly Endpoint[] {
+  const key = "listener.security.protocol.map";
+  const protocols = parseProtocolMap(all.get(key)?.value ?? brokerKeys[key].default?.text ?? "");
+  return parseEndpoints(all.get("listeners")?.value ?? "", protocols.value, { distinctPorts: false }).value;
+}
+
+/** A key without its listener's prefix, with the listeners that it applies to and the settings beside it. */
+function scopeOf({ key: written }: Property, all: Properties) {
+  const prefixed = parseListenerKey(written);
+  const key: string = prefixed?.key ?? written;
+  const listeners = listenersOf(all).filter(({ listenerName: name }) => (prefixed?.listenerName ?? name) === name);
+  return {
+    key,
+    listeners,
+    isPrefixed: prefixed !== undefined,
+    hasTls: listeners.some(({ securityProtocol }) => usesTls(securityProtocol)),
+    hasSasl: listeners.some(({ securityProtocol }) => usesSasl(securityProtocol)),
+    beside: (other: string): string | undefined =>
+      (all.get(written.slice(0, -key.length) + other) ?? all.get(other))?.value.trim(),
+  };
+}
+
+/** Source: DefaultSslEngineFactory.java, JaasContext.java and ChannelBuilders.java of Kafka 2.7.1. */
+export function apacheBrokerSecurity(property: Property, context: Context): EngineProblem | undefined {
+  const { all, jvmOptions } = context;
+  const { key, listeners, isPrefixed, hasTls, hasSasl, beside } = scopeOf(property, all);
+  const value = property.value.trim();
+  const hasHandler = (name: string): boolean => [...all.keys()].some((other) => other.endsWith(name));
+  if (key === "zookeeper.ssl.client.enable" && value.toLowerCase() === "true")
+    return beside("zookeeper.clientCnxnSocket") === NETTY_CLIENT || jvmOptions.includes(NETTY_CLIENT)
+      ? undefined
+      : error(`Apache needs zookeeper.clientCnxnSocket: ${NETTY_CLIENT} for this: add that line`);
+  if (/^zookeeper\.ssl\.\w+store\.location$/.test(key)) return zookeeperStore(property, all);
+  if (hasTls && key === "ssl.client.auth" && isPrefixed && value !== "none" && hasSasl)
+    return error("Apache Kafka 2.7 asks for no certificate on a SASL_SSL listener: remove the line, or use SSL");
+  if (hasTls && /^ssl\.(?:keystore\.(?:location|key)|truststore\.(?:location|certificates))$/.test(key))
+    return kafkaStore(key, value, beside);
+  if (!hasSasl) return undefined;
+  if (LATER_HANDLERS.includes(value)) return error("Apache Kafka 2.7 lacks this class and would not start");
+  if (key === "sasl.oauthbearer.jwks.endpoint.url" && !hasHandler("sasl.server.callback.handler.class"))
+    return error(
+      "Apache Kafka 2.7 ignores this and would accept unsigned tokens, so that anyone could be any user: " +
+        "remove OAUTHBEARER, or name a validator of your own in sasl.server.callback.handler.class",
+    );
+  if (key === "sasl.oauthbearer.token.endpoint.url" && !hasHandler("sasl.login.callback.handler.class"))
+    return error("Apache Kafka 2.7 ignores this and would log in with an unsigned token: use another mechanism");
+  if (key === "sasl.server.max.receive.size") return warning("Apache Kafka 2.7 ignores this setting");
+  if (key !== "sasl.enabled.mechanisms" || jvmOptions.includes("-Djava.security.auth.login.config=")) return undefined;
+  const missing = listeners
+    .filter(({ securityProtocol }) => usesSasl(securityProtocol))
+    .map(({ listenerName }) => `listener.name.${listenerName.toLowerCase()}.`)
+    .filter((prefix) => isPrefixed || !all.has(prefix + key))
+    .flatMap((prefix) => splitList(value).map((name) => `${prefix}${name.toLowerCase()}.sasl.jaas.config`))
+    .find((jaas) => !all.has(jaas));
+  return missing === undefined ? undefined : error(`Apache needs a login module for each mechanism: add ${missing}`);
+}
+
+function kafkaStore(key: string, value: string, beside: (key: string) => string | undefined) {
+  const store = key.replace(/\.\w+$/, "");
+  const isFile = key.endsWith(".location");
+  if (beside(`${store}.type`) !== "PEM")
+    return !isFile || /\.(?:pem|crt|key)$/i.test(value) || beside(`${store}.type`)?.toUpperCase() === "PEM"
+      ? error(`Apache does not recognize PEM by its content: set ${store}.type to PEM`)
+      : store === "ssl.keystore" && beside(`${store}.password`) === undefined
+        ? error(`Apache needs ${store}.password, or ${store}.type if this is a PEM file`)
+        : undefined;
+  if (beside(`${store}.password`) !== undefined) return error(`Apache refuses ${store}.password with PEM: remove it`);
+  return store === "ssl.keystore" && isFile && beside("ssl.key.password") === undefined
+    ? error("Apache Kafka 2.7 reads only an encrypted key from a PEM file: encrypt it, and set ssl.key.password")
+    : undefined;
+}
+
+/** Source: KeyStoreFileType.java of ZooKeeper 3.5.9. */
+function zookeeperStore({ key, value }: Property, all: Properties): EngineProblem | undefined {
+  const type = key.replace(/location$/, "type");
+  return all.has(type) || /\.(?:jks|pem|p12)$/.test(value.trim())
+    ? undefined
+    : error(`Apache recognizes only the endings .jks, .pem and .p12: set ${type} to JKS, PEM or PKCS12`);
+}
+
+export function apacheMemberSecurity(property: Property, { all, jvmOptions }: Context): EngineProblem | undefined {
+  const { key, value } = property;
+  if (/^ssl\.(?:quorum\.)?\w+Store\.location$/.test(key)) return zookeeperStore(property, all);
+  const servesTls =
+    (key === "secureClientPort" && Number(value) > 0) || (key === "client.portUnification" && /true/i.test(value));
+  return servesTls && all.get("serverCnxnFactory")?.value.trim() !== NETTY_SERVER && !jvmOptions.includes(NETTY_SERVER)
+    ? error(`Apache needs serverCnxnFactory: ${NETTY_SERVER} for this: add that line`)
+    : undefined;
+}
+
+/** What reading the cluster file does not find: the content of JAAS settings, and dynamic configs. */
+export function odradekSecurity(property: Property, { all }: Context): EngineProblem | undefined {
+  const { key, hasTls, hasSasl } = scopeOf(property, all);
+  const value = property.value.trim();
+  // A password that is stored in ZooKeeper has no value here, and that of a config provider is on the server.
+  if (value === "" || /\$\{[^}]*:/.test(value) || !isBrokerKey(key)) return undefined;
+  const reason =
+    key === "sasl.jaas.config" && hasSasl
+      ? jaasProblem(value)
+      : key === "principal.builder.class" && (hasTls || hasSasl) && !value.endsWith(".DefaultKafkaPrincipalBuilder")
+        ? NO_JAVA
+        : hasTls
+          ? unsupportedSslValue(key, value)
+          : undefined;
+  return reason === undefined ? undefined : error(`Odradek refuses this: ${reason}`);
+}
+
+function jaasProblem(text: string): string | undefined {
+  try {
+    checkJaas({ origin: "JAAS", modules: [parseLoginModule(text, "JAAS")] });
+    return undefined;
+  } catch (thrown) {
+    if (thrown instanceof OperationalError) return thrown.message;
+    throw thrown;
+  }
+}
