@@ -1,3 +1,4 @@
+import { AUTHORITY_FILE, NODE_IDENTITY_FILE, SECRETS_FILE } from "../secure/node-settings.ts";
 import type { ClusterSpec, Service } from "./cluster-file/spec.ts";
 
 /** What the deployer keeps on a server besides the guide's files. */
@@ -54,6 +55,27 @@ export function workplace({ paths }: ClusterSpec): Workplace {
 
 export function settingsPath({ paths }: ClusterSpec, service: Service): string {
   return `${paths.install}/config/${service === "kafka" ? "server" : "zookeeper"}.properties`;
+}
+
+/** Each service has its own, because the two are restarted separately and only the broker needs passwords. */
+export function securityDirectory({ paths }: ClusterSpec, service: Service): string {
+  return `${paths.install}/config/security/${service}`;
+}
+
+/** The files that only the services' user may read. */
+export function privatePaths(spec: ClusterSpec, service: Service): string[] {
+  return [NODE_IDENTITY_FILE, SECRETS_FILE].map((name) => `${securityDirectory(spec, service)}/${name}`);
+}
+
+/** Every file that a deployment may write for a node. */
+export function managedPaths(spec: ClusterSpec): string[] {
+  const paths = SERVICES.flatMap((service) => [
+    settingsPath(spec, service),
+    unitPath(service),
+    `${securityDirectory(spec, service)}/${AUTHORITY_FILE}`,
+    ...privatePaths(spec, service),
+  ]);
+  return [...paths, `${spec.paths.zookeeperData}/myid`];
 }
 
 export function unitPath(service: Service): string {

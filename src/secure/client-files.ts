@@ -18,7 +18,7 @@ const NAMES = {
   kafkajs: "admin.kafkajs.json",
   ca: AUTHORITY_FILE,
 };
-const ZOOKEEPER_IDENTITY_FILE = "admin.zookeeper.pem";
+export const ZOOKEEPER_IDENTITY_FILE = "admin.zookeeper.pem";
 
 /** Where `clientFiles` are, for users to see. */
 export function clientPaths(directory: string): Record<keyof typeof NAMES, string> {

@@ -25,7 +25,7 @@ export const SECURE_LISTENER = "SASL_SSL";
 
 export const AUTHORITY_FILE = "ca.pem";
 export const NODE_IDENTITY_FILE = "node.pem";
-const SECRETS_FILE = "secrets.properties";
+export const SECRETS_FILE = "secrets.properties";
 
 /** What goes with `listeners` and `advertised.listeners` of the form `SASL_SSL://host:port`. */
 export function brokerSettings(directory: string): Setting[] {

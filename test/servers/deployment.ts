@@ -68,11 +68,11 @@ export class Deployment {
     return stdout;
   }
 
-  async init(): Promise<void> {
+  async init(...more: readonly string[]): Promise<void> {
     const { sshKey, knownHosts } = this.room;
     const options = [`UserKnownHostsFile=${knownHosts}`, "KexAlgorithms=curve25519-sha256", "IdentitiesOnly=yes"];
     const ssh = ["--ssh-user", "root", "--ssh-key", sshKey, ...options.flatMap((one) => ["--ssh-option", one])];
-    await this.succeed("init", "--hosts", ADDRESSES.join(), ...ssh);
+    await this.succeed("init", "--hosts", ADDRESSES.join(), ...ssh, ...more);
   }
 
   /** Changes cluster.yaml, and returns a function that changes it back. */

@@ -57,6 +57,7 @@ export function serverFacts(spec: ClusterSpec, address: string, node?: NodeSpec)
     setup: setupOf(spec, files),
     directories: [...directories("kafka", "meta.properties"), ...directories("zookeeper", "version-2")],
     peers: [],
+    resolved: new Map(),
   };
 }
 

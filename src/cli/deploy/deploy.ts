@@ -1,7 +1,10 @@
 import { readUnitTemplates } from "../../deploy/node-files/units.ts";
 import { planDeploy } from "../../deploy/plan/plan.ts";
 import { preflight } from "../../deploy/preflight/preflight.ts";
+import { checkSecurity } from "../../deploy/preflight/security.ts";
 import { sourceOf } from "../../deploy/roll/source.ts";
+import { secretFiles } from "../../deploy/security/secret-files.ts";
+import { newVault } from "../../deploy/security/vault.ts";
 import { surveySite, type Site } from "../../deploy/survey/survey.ts";
 import { must } from "../../lib/assert.ts";
 import type { AdminIo } from "../admin-session.ts";
@@ -21,10 +24,15 @@ export async function prepareDeploy(site: Site, { locks }: { readonly locks: boo
     sourceOf(spec, packageRoot),
     readUnitTemplates(host.disk, packageRoot),
   ]);
+  const nowMs = host.clock.wallMs();
+  // Preflight refuses a cluster that has another authority, so a new one is stored only for a new cluster.
+  const vault = spec.security ? (site.vault ?? (await newVault(nowMs))) : undefined;
+  const target = { spec, units, secretFiles: vault && (await secretFiles(spec, survey, vault.secrets, nowMs)) };
   return {
+    vault,
     survey,
     source,
-    checks: preflight({ spec, units }, survey, source),
-    plan: () => planDeploy({ spec, units, release: must(source.offer, "release").release }, survey),
+    checks: preflight(target, survey, source, checkSecurity(spec, survey, site.vault, nowMs)),
+    plan: () => planDeploy({ ...target, release: must(source.offer, "release").release }, survey),
   };
 }

@@ -4,6 +4,7 @@ import { placeText } from "../../deploy/remote/fleet.ts";
 import type { Script } from "../../deploy/remote/script.ts";
 import { all, changeServer } from "../../deploy/roll/execute.ts";
 import { retireScript, uninstallScript } from "../../deploy/roll/scripts.ts";
+import { vaultDirectory } from "../../deploy/security/vault.ts";
 import { surveySite } from "../../deploy/survey/survey.ts";
 import type { AdminIo } from "../admin-session.ts";
 import { reportLines } from "../doctor/report.ts";
@@ -42,10 +43,12 @@ export function destroy(options: DestroyOptions, io: AdminIo): Promise<number> {
     const onAll = (action: string, script: (data: readonly string[]) => Script): Promise<void> =>
       all(removals.map(({ place, data }) => changeServer(site, place, action, script(data))));
     // A broker needs ZooKeeper to stop cleanly.
-    await onAll("stopping the broker", () => retireScript(spec, ["kafka"]));
-    await onAll("stopping ZooKeeper", () => retireScript(spec, ["zookeeper"]));
+    await onAll("stopping the broker", () => retireScript(spec, "kafka"));
+    await onAll("stopping ZooKeeper", () => retireScript(spec, "zookeeper"));
     await onAll("removing files", (data) => uninstallScript(spec, deletesData ? data : undefined));
     say(deletesData ? "Destroyed, with its data." : "Destroyed. odradek deploy starts it again with the same data.");
+    if (deletesData && site.vault !== undefined)
+      say(`${vaultDirectory(spec)} is kept. Delete it, unless the next cluster is to have the same authority and passwords.`);
     return result(true);
   });
 }

@@ -1,8 +1,9 @@
 import { diagnose } from "../../admin/doctor/diagnose.ts";
 import { surveyCluster, type ClusterTarget } from "../../admin/doctor/survey.ts";
 import { addressText } from "../../admin/doctor/wording.ts";
-import { membersOf, type ClusterSpec } from "../../deploy/cluster-file/spec.ts";
+import { membersOf } from "../../deploy/cluster-file/spec.ts";
 import { placeText } from "../../deploy/remote/fleet.ts";
+import { missingVaultAdvice, vaultDirectory } from "../../deploy/security/vault.ts";
 import { probePorts } from "../../deploy/survey/server.ts";
 import type { Site } from "../../deploy/survey/survey.ts";
 import type { Host } from "../../host/host.ts";
@@ -24,6 +25,11 @@ export interface InspectOptions extends SiteOptions {
 export function status(options: InspectOptions, io: AdminIo): Promise<number> {
   return withSite(options, io, async (site) => {
     const { spec, fleet } = site;
+    if (lacksVault(site))
+      throw new OperationalError(
+        "ERR_CONFIG_FILE",
+        `${vaultDirectory(spec)} has no passwords to log in with. A new cluster gets them from odradek deploy. ${missingVaultAdvice(spec)}`,
+      );
     await Promise.all(
       spec.nodes.map((node) =>
         fleet
@@ -31,7 +37,7 @@ export function status(options: InspectOptions, io: AdminIo): Promise<number> {
           .catch((error: unknown) => io.err(`${placeText(node)}: ssh failed: ${toError(error).message}`)),
       ),
     );
-    return surveyedStatus(targetOf(spec), options, { ...io, host: probingHost(site) });
+    return surveyedStatus(targetOf(site), options, { ...io, host: probingHost(site) });
   });
 }
 
@@ -40,8 +46,8 @@ export function doctor(options: InspectOptions, io: AdminIo): Promise<number> {
     const { checks: preflight, survey } = await prepareDeploy(site, { locks: false });
     const isInstalled = survey.servers.some(({ facts }) => facts?.units.kafka.isLoaded);
     const surveyOptions = { timeoutMs: options.timeout, thorough: true };
-    const cluster = isInstalled
-      ? await surveyCluster(probingHost(site), targetOf(site.spec), surveyOptions)
+    const cluster = isInstalled && !lacksVault(site)
+      ? await surveyCluster(probingHost(site), targetOf(site), surveyOptions)
       : undefined;
     const facts = { nodes: [], cluster };
     const checks = [...preflight, ...diagnose(facts).filter(({ skipped }) => skipped === undefined)];
@@ -56,12 +62,17 @@ export function doctor(options: InspectOptions, io: AdminIo): Promise<number> {
   });
 }
 
-function targetOf(spec: ClusterSpec): ClusterTarget {
+function lacksVault({ spec, vault }: Site): boolean {
+  return spec.security && vault === undefined;
+}
+
+function targetOf({ spec, access }: Site): ClusterTarget {
   const { nodes, ports, paths } = spec;
   const servers = membersOf(spec).map(({ address }) => ({ host: address, port: ports.zookeeper }));
   return {
     bootstrap: nodes.map(({ address }) => ({ host: address, port: ports.kafka })),
     zookeeper: { servers, chroot: paths.chroot },
+    ...(access && { security: access.kafka, zookeeperSecurity: access.zookeeper }),
     brokerIds: nodes.map(({ id }) => id),
   };
 }

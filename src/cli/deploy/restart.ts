@@ -1,6 +1,7 @@
 import { problem } from "../../admin/doctor/finding.ts";
 import { planRestart } from "../../deploy/plan/restart.ts";
 import { checkResponse } from "../../deploy/preflight/changes.ts";
+import { checkSecurity } from "../../deploy/preflight/security.ts";
 import { checkAccess, on, servicesOf } from "../../deploy/preflight/servers.ts";
 import { surveySite } from "../../deploy/survey/survey.ts";
 import type { AdminIo } from "../admin-session.ts";
@@ -19,12 +20,13 @@ export function restart(name: string | undefined, options: PlanOptions, io: Admi
       const isDeployed = facts.unfinished === undefined && servicesOf(node).every((one) => facts.units[one].isLoaded);
       return isDeployed ? [] : on(node, [problem("not-deployed", "it is not fully deployed.", "Run odradek deploy.")]);
     });
+    const security = checkSecurity(spec, survey, site.vault, site.host.clock.wallMs());
     const checks = [
       { name: "access", title: "ssh and sudo", findings: checkAccess(spec, survey.servers) },
       {
         name: "installation",
         title: "Existing installation",
-        findings: [...undeployed, ...checkResponse(spec, survey)],
+        findings: [...undeployed, ...security, ...checkResponse(spec, survey)],
       },
     ].map((check) => ({ ...check, skipped: undefined }));
     return { survey, checks, source: undefined, plan: () => planRestart(spec, survey, ids) };

@@ -5,10 +5,12 @@ import type { Step } from "../../deploy/plan/steps.ts";
 import { checkAvailability } from "../../deploy/preflight/changes.ts";
 import { Executor } from "../../deploy/roll/execute.ts";
 import type { Source } from "../../deploy/roll/source.ts";
+import { accessOf, vaultDirectory, writeVault, type Vault } from "../../deploy/security/vault.ts";
 import { commonView, hasData, type Survey } from "../../deploy/survey/facts.ts";
 import type { Site } from "../../deploy/survey/survey.ts";
 import { hostAndPort } from "../../deploy/cluster-file/spec.ts";
 import { errorCode, toError } from "../../lib/error.ts";
+import { clientPaths } from "../../secure/client-files.ts";
 import { withAdmin, type AdminIo } from "../admin-session.ts";
 import { reportLines } from "../doctor/report.ts";
 import { ExitCode } from "../odradek/io.ts";
@@ -29,6 +31,8 @@ export interface Prepared {
   /** Called only if the checks have found no problem. */
   readonly plan: () => Step[];
   readonly source: Source | undefined;
+  /** To be stored before any server gets a certificate of its authority. */
+  readonly vault?: Vault | undefined;
 }
 
 const REQUEST_TIMEOUT_MS = 30_000;
@@ -44,9 +48,11 @@ export function runPlan(
     if (hasBegun)
       io.err("Interrupted. A step that has begun on a server is completed there. Run the command again to go on.");
   };
-  const work = async (site: Site): Promise<number> => {
+  const work = async (surveyed: Site): Promise<number> => {
+    const { survey, checks: found, plan, source, vault } = await prepare(surveyed);
+    const site = vault === undefined ? surveyed : { ...surveyed, vault, access: accessOf(vault) };
     const { spec, host } = site;
-    const { survey, checks: found, plan, source } = await prepare(site);
+    const clients = spec.security ? clientPaths(vaultDirectory(spec)) : undefined;
     const steps = hasProblem(found) ? [] : plan();
     const findings = checkAvailability(survey, steps);
     const checks = [
@@ -56,7 +62,7 @@ export function runPlan(
     const bootstrap = spec.nodes.map(({ address }) => hostAndPort(address, spec.ports.kafka)).join(",");
     const result = (ok: boolean, error: string | null = null): number => {
       const outcome = { ok, changed: hasBegun, bootstrap, findings: findingsOf(checks), steps: planJson(steps), error };
-      if (options.json === true) io.out(JSON.stringify(outcome));
+      if (options.json === true) io.out(JSON.stringify({ ...outcome, clientFiles: clients }));
       return ok ? ExitCode.ok : ExitCode.failed;
     };
     for (const line of [...reportLines({ nodes: [], cluster: undefined }, checks), ""]) say(line);
@@ -65,15 +71,18 @@ export function runPlan(
       return result(false);
     }
     if (steps.length === 0) {
+      if (vault !== undefined && options.plan !== true) writeVault(spec, vault);
       say(`Nothing to change: the servers match ${spec.file}.`);
       return result(true);
     }
     for (const line of planLines(steps)) say(line);
+    if (vault?.isNew === true) say(`A new certificate authority and passwords will be kept in ${vaultDirectory(spec)}.`);
     if (options.plan === true) return result(true);
     const beganAtMs = host.clock.monotonicMs();
     try {
       say("");
       await requireConsent("Carry out this plan?", options);
+      if (vault !== undefined) writeVault(spec, vault);
       hasBegun = true;
       const drain = (brokers: readonly number[]): Promise<void> => drainBrokers(site, brokers, options, io);
       await new Executor(site, { timeoutMs: options.timeout, source, drain, say }).run(steps);
@@ -82,6 +91,8 @@ export function runPlan(
       throw error;
     }
     say(`Done in ${Math.round((host.clock.monotonicMs() - beganAtMs) / 1000)} s. Clients connect to ${bootstrap}`);
+    if (vault?.isNew === true)
+      say(`Back up ${vaultDirectory(spec)}: later runs need it. To log in, give --command-config ${clients?.java}`);
     const known = [...(commonView(survey.cluster)?.brokers ?? []), ...survey.departed.map(({ place }) => place)];
     const added = survey.servers.filter(
       ({ place, facts }) => facts !== undefined && !hasData(facts, "kafka") && !known.some(({ id }) => id === place.id),

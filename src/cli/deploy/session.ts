@@ -5,6 +5,8 @@ import type { Finding } from "../../admin/doctor/finding.ts";
 import { loadClusterFile } from "../../deploy/cluster-file/load.ts";
 import type { ClusterSpec, NodeSpec } from "../../deploy/cluster-file/spec.ts";
 import { Fleet } from "../../deploy/remote/fleet.ts";
+import { tunnelledTls } from "../../deploy/remote/tunnel-connection.ts";
+import { accessOf, readVault } from "../../deploy/security/vault.ts";
 import type { Site } from "../../deploy/survey/survey.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { Printable } from "../../lib/printable.ts";
@@ -27,6 +29,7 @@ export async function withSite<T>(
   onInterrupt: () => number | undefined = () => undefined,
 ): Promise<T> {
   const spec = await loadClusterFile(io.host.disk, file);
+  const vault = spec.security ? await readVault(io.host, spec) : undefined;
   const fleet = new Fleet({ ...spec.ssh, options: [...sshOption, ...spec.ssh.options] });
   const interrupt = (signal: keyof typeof INTERRUPTS): void => {
     fleet.close();
@@ -34,7 +37,8 @@ export async function withSite<T>(
   };
   for (const signal of Object.keys(INTERRUPTS)) process.on(signal, interrupt);
   try {
-    return await work({ spec, fleet, host: { ...io.host, net: fleet.network } });
+    const host = { ...io.host, net: fleet.network, tls: tunnelledTls(io.host.tls) };
+    return await work({ spec, fleet, host, vault, access: vault && accessOf(vault) });
   } finally {
     for (const signal of Object.keys(INTERRUPTS)) process.off(signal, interrupt);
     fleet.close();

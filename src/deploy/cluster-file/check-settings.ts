@@ -1,3 +1,4 @@
+import { isAuthorizerKey } from "../../kafka/config/authorizer-config.ts";
 import { readBrokerConfig } from "../../kafka/config/broker-config.ts";
 import { brokerKeys } from "../../kafka/config/broker-keys.ts";
 import { ownKeys } from "../../kafka/config/keys/own.ts";
@@ -8,7 +9,9 @@ import { ConfigError, nearest, type ConfigNote } from "../../lib/config/read.ts"
 import { placeOf, type Properties, type Property } from "../../lib/properties.ts";
 import { readMemberConfig } from "../../zookeeper/config/member-config.ts";
 import { memberKeys } from "../../zookeeper/config/member-keys.ts";
+import { isAuthProviderKey } from "../../zookeeper/config/security-keys.ts";
 import { brokerSettings, memberSettings } from "../node-files/settings.ts";
+import { conflictWithSecurity, hidesTopics, listenerProblem } from "./check-security.ts";
 import { membersOf, type ClusterSpec } from "./spec.ts";
 
 /** Settings that other keys of the file decide, and that the deployer relies on. */
@@ -33,9 +36,19 @@ interface Section {
 const BROKER: Section = {
   name: "settings",
   table: { ...brokerKeys, ...ownKeys },
-  accepts: (key) => parseListenerKey(key) !== undefined || isProviderKey(key),
+  accepts: (key) => parseListenerKey(key) !== undefined || isProviderKey(key) || isAuthorizerKey(key),
 };
-const MEMBER: Section = { name: "zookeeperSettings", table: memberKeys };
+const MEMBER: Section = { name: "zookeeperSettings", table: memberKeys, accepts: isAuthProviderKey };
+
+/** Where Apache serves more than Odradek: Kerberos, delegation tokens, revocation, and Java's classes and providers. */
+const APACHE_MAY_SERVE =
+  /(?:^|\.)(?:sasl\.|delegation\.token\.|ssl\.(?!client\.auth$))|^authorizer\.|^security\.providers$|principal\.builder\.class$/;
+
+function onlyOdradekMinds({ keys }: ConfigNote): boolean {
+  const isNumeric = (key: string): boolean =>
+    ["int", "short", "long", "double"].includes(BROKER.table[parseListenerKey(key)?.key ?? key]?.type ?? "");
+  return keys.length > 0 && keys.every((key) => APACHE_MAY_SERVE.test(key) && !isNumeric(key));
+}
 
 /** Reads each node's finished files as its server will, so that a mistake is found before any server is touched. */
 export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warnings: string[] } {
@@ -49,7 +62,9 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
       const { key, value } = property;
       const known = Object.hasOwn(section.table, key) ? section.table[key] : undefined;
       const decider = DECIDED_BY.find(([pattern]) => pattern.test(key))?.[1];
+      const conflict = spec.security ? conflictWithSecurity(property) : undefined;
       if (decider !== undefined) problems.add(about(property, `this follows from ${decider}: remove the line`));
+      else if (conflict !== undefined) problems.add(about(property, conflict));
       else if (known === undefined && section.accepts?.(key) !== true) {
         const near = nearest(key, Object.keys(section.table));
         const hint = Object.hasOwn(other.table, key)
@@ -70,23 +85,28 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
   };
   const collect = (read: () => readonly string[]): void => {
     try {
-      for (const warning of read()) warnings.add(warning);
+      for (const warning of read()) 
+        if (spec.engine === "odradek" || !warning.includes("Java classes can't be loaded")) warnings.add(warning);
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error;
-      for (const { message } of error.problems) problems.add(message);
+      for (const note of error.problems)
+        if (spec.engine === "odradek" || !onlyOdradekMinds(note)) problems.add(note.message);
     }
   };
 
   const members = membersOf(spec);
   for (const node of spec.nodes) {
     const broker = screen(node.settings, brokerSettings(spec, node, members), BROKER, MEMBER);
-    collect(() => {
-      const { config, warnings: found } = readBrokerConfig(broker, spec.file);
-      const listeners = node.settings.get("listeners");
-      if (listeners !== undefined && !config.listeners.some(({ port }) => port === spec.ports.kafka))
-        problems.add(about(listeners, `none is on ports.kafka (${spec.ports.kafka}), where the broker is checked`));
-      return found.filter((warning) => !warning.includes("no config provider has a value"));
-    });
+    collect(() =>
+      readBrokerConfig(broker, spec.file).warnings.filter((one) => !one.includes("no config provider has a value")),
+    );
+    const [listeners, authorizer] = [broker.get("listeners"), broker.get("authorizer.class.name")];
+    const unfit = listenerProblem(spec, broker);
+    if (listeners !== undefined && unfit !== undefined) problems.add(about(listeners, unfit));
+    if (authorizer !== undefined && hidesTopics(spec, broker))
+      warnings.add(
+        about(authorizer, "allow User:ANONYMOUS to describe all topics, or a roll will not wait for their replicas"),
+      );
     for (const property of node.settings.values())
       if (property.key.endsWith(".replication.factor") && Number(property.value) > spec.nodes.length)
         problems.add(about(property, `expected at most ${spec.nodes.length}, the number of hosts`));

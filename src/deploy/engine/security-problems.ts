@@ -1,6 +1,5 @@
-import { brokerKeys } from "../../kafka/config/broker-keys.ts";
 import { isBrokerKey, parseListenerKey } from "../../kafka/config/listener-keys.ts";
-import { parseEndpoints, parseProtocolMap, splitList, type Endpoint } from "../../kafka/config/listeners.ts";
+import { splitList } from "../../kafka/config/listeners.ts";
 import { usesSasl, usesTls } from "../../kafka/protocol/security-protocol.ts";
 import { handlerClasses, NO_JAVA } from "../../kafka/security/sasl/login-keys.ts";
 import { checkJaas } from "../../kafka/security/sasl/login-modules.ts";
@@ -8,6 +7,7 @@ import { unsupportedSslValue } from "../../kafka/security/tls/supported-values.t
 import { OperationalError } from "../../lib/error.ts";
 import { parseLoginModule } from "../../lib/jaas.ts";
 import type { Properties, Property } from "../../lib/properties.ts";
+import { listenersOf } from "../node-files/settings.ts";
 import { error, warning, type EngineProblem } from "./problem.ts";
 
 /** The security settings that one engine would refuse, or would serve with less protection than the other. */
@@ -22,12 +22,6 @@ export interface Context {
 const NETTY_CLIENT = "org.apache.zookeeper.ClientCnxnSocketNetty";
 const NETTY_SERVER = "org.apache.zookeeper.server.NettyServerCnxnFactory";
 const LATER_HANDLERS = [...handlerClasses.signedValidator, ...handlerClasses.providerLogin];
-
-export function listenersOf(all: Properties): readonly Endpoint[] {
-  const key = "listener.security.protocol.map";
-  const protocols = parseProtocolMap(all.get(key)?.value ?? brokerKeys[key].default?.text ?? "");
-  return parseEndpoints(all.get("listeners")?.value ?? "", protocols.value, { distinctPorts: false }).value;
-}
 
 /** A key without its listener's prefix, with the listeners that it applies to and the settings beside it. */
 function scopeOf({ key: written }: Property, all: Properties) {

@@ -3,12 +3,12 @@ import { brokerSettings, memberSettings, propertiesText } from "./settings.ts";
 import { apacheLogDirectory, unitText, type UnitTemplates } from "./units.ts";
 
 export interface NodeFile {
-  readonly role: "settings" | "myid" | "unit";
+  readonly role: "settings" | "myid" | "unit" | "secret";
   /** The service that reads it. */
   readonly service: Service;
   readonly path: string;
   readonly content: string;
-  /** The owner is root, and the group that of the services' user. */
+  /** The group is that of the services' user. The owner is root, unless only the owner may read the file. */
   readonly mode: number;
 }
 

@@ -1,7 +1,11 @@
+import { brokerKeys } from "../../kafka/config/broker-keys.ts";
+import { parseEndpoints, parseProtocolMap, type Endpoint } from "../../kafka/config/listeners.ts";
 import { replicationDefaults } from "../../kafka/config/replication-defaults.ts";
 import { escapeNonAscii, mergeProperties, type Properties } from "../../lib/properties.ts";
+import * as secure from "../../secure/node-settings.ts";
 import { PROMETHEUS_PROVIDER } from "../../zookeeper/config/member-keys.ts";
 import { hostAndPort, type ClusterSpec, type MemberSpec, type NodeSpec } from "../cluster-file/spec.ts";
+import { securityDirectory } from "../layout.ts";
 
 /** The content of a node's two properties files. */
 
@@ -15,15 +19,29 @@ function derived(spec: ClusterSpec, node: NodeSpec, values: Values): Properties 
   );
 }
 
+/** The lists of `security: true` that the cluster file may add to, with their separators. */
+export const ADDITIVE_SETTINGS: ReadonlyMap<string, string> = new Map([
+  ["super.users", ";"],
+  ["config.providers", ","],
+  ["sasl.enabled.mechanisms", ","],
+]);
+
+export function listenersOf(all: Properties, key = "listeners"): readonly Endpoint[] {
+  const map = "listener.security.protocol.map";
+  const protocols = parseProtocolMap(all.get(map)?.value ?? brokerKeys[map].default?.text ?? "");
+  return parseEndpoints(all.get(key)?.value ?? "", protocols.value, { distinctPorts: false }).value;
+}
+
 export function zookeeperConnect(spec: ClusterSpec, members: readonly MemberSpec[]): string {
   return members.map(({ address }) => hostAndPort(address, spec.ports.zookeeper)).join(",") + spec.paths.chroot;
 }
 
 export function brokerSettings(spec: ClusterSpec, node: NodeSpec, members: readonly MemberSpec[]): Properties {
+  const security = new Map(spec.security ? secure.brokerSettings(securityDirectory(spec, "kafka")) : []);
   const values = {
     "broker.id": node.id,
     "broker.rack": node.rack,
-    listeners: `PLAINTEXT://${hostAndPort(node.address, spec.ports.kafka)}`,
+    listeners: `${spec.security ? secure.SECURE_LISTENER : "PLAINTEXT"}://${hostAndPort(node.address, spec.ports.kafka)}`,
     "log.dirs": spec.paths.logDirs.join(","),
     "zookeeper.connect": zookeeperConnect(spec, members),
     // Written out, because Apache ignores odradek.replication.auto.
@@ -32,8 +50,16 @@ export function brokerSettings(spec: ClusterSpec, node: NodeSpec, members: reado
       ? // Keeps the way back open if the tarball is a later release.
         { "inter.broker.protocol.version": "2.7" }
       : { "odradek.metrics.port": spec.ports.metrics }),
+    ...Object.fromEntries(security),
   };
-  return mergeProperties(derived(spec, node, values), node.settings);
+  const own = new Map(node.settings);
+  for (const [key, separator] of ADDITIVE_SETTINGS) {
+    const [generated, property] = [security.get(key), own.get(key)];
+    if (generated === undefined || property === undefined) continue;
+    const items = [generated, property.value].flatMap((list) => list.split(separator)).map((item) => item.trim());
+    own.set(key, { ...property, value: [...new Set(items.filter(Boolean))].join(separator) });
+  }
+  return mergeProperties(derived(spec, node, values), own);
 }
 
 export function memberSettings(spec: ClusterSpec, node: NodeSpec, members: readonly MemberSpec[]): Properties {
@@ -45,7 +71,7 @@ export function memberSettings(spec: ClusterSpec, node: NodeSpec, members: reado
   const values = {
     dataDir: paths.zookeeperData,
     dataLogDir: paths.zookeeperLog,
-    clientPort: ports.zookeeper,
+    [spec.security ? "secureClientPort" : "clientPort"]: ports.zookeeper,
     maxClientCnxns: 0,
     "admin.enableServer": "false",
     tickTime: 2000,
@@ -57,6 +83,7 @@ export function memberSettings(spec: ClusterSpec, node: NodeSpec, members: reado
         "metricsProvider.className": PROMETHEUS_PROVIDER,
         "metricsProvider.httpPort": ports.zookeeperMetrics,
       }),
+    ...(spec.security && Object.fromEntries(secure.memberSettings(securityDirectory(spec, "zookeeper")))),
     ...(members.length > 1 && Object.fromEntries(servers)),
   };
   return mergeProperties(derived(spec, node, values), node.zookeeperSettings);

@@ -1,8 +1,9 @@
 import { must } from "../../lib/assert.ts";
 import { membersOf, type ClusterSpec, type MemberSpec, type NodeSpec, type Service } from "../cluster-file/spec.ts";
 import { SERVICES } from "../layout.ts";
-import { nodeFiles } from "../node-files/files.ts";
+import { nodeFiles, type NodeFile } from "../node-files/files.ts";
 import type { UnitTemplates } from "../node-files/units.ts";
+import type { SecretFiles } from "../security/secret-files.ts";
 import { commonView, isSameNode, type Release, type Survey } from "../survey/facts.ts";
 import { differingIds, ensembleOf, isEstablished, leavers } from "./ensemble.ts";
 import { inRollOrder } from "./gate.ts";
@@ -14,6 +15,7 @@ export interface Target {
   readonly spec: ClusterSpec;
   readonly units: UnitTemplates;
   readonly release: Release;
+  readonly secretFiles?: SecretFiles | undefined;
 }
 
 /** The steps from what is surveyed to the target, without I/O. Preflight must have found no problem. */
@@ -154,12 +156,12 @@ class Planner {
 
   /** The gate applies if a running service is stopped. The release changes only along with all that runs. */
   #update(server: PlannedServer, node: NodeSpec, services: readonly Service[], gate: Gate): Update | undefined {
-    const { spec, units, release } = this.#target;
-    const files = services.flatMap((service) =>
-      nodeFiles(spec, node, units, service === "kafka" ? membersOf(spec) : this.#members).filter(
-        (file) => file.service === service,
-      ),
-    );
+    const { spec, units, release, secretFiles } = this.#target;
+    const files = services.flatMap((service) => {
+      const isOwn = (file: NodeFile): boolean => file.service === service;
+      const own = nodeFiles(spec, node, units, service === "kafka" ? membersOf(spec) : this.#members).filter(isOwn);
+      return own.length === 0 ? [] : [...own, ...(secretFiles?.get(node.address) ?? []).filter(isOwn)];
+    });
     const running = [...server.running];
     const isWhole = running.every((service) => files.some((file) => file.service === service));
     const update = server.update(files, isWhole && this.#listed.includes(server) ? release : undefined);

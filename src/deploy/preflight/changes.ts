@@ -29,7 +29,7 @@ export function checkChanges(spec: ClusterSpec, survey: Survey): Finding[] {
 }
 
 /** Brokers that run and can't be asked would be taken for down, and restarted all at once. */
-export function checkResponse({ ports }: ClusterSpec, { servers, cluster }: Survey): Finding[] {
+export function checkResponse({ ports, security }: ClusterSpec, { servers, cluster }: Survey): Finding[] {
   const mute = servers.filter(
     ({ facts }) => facts?.units.kafka.state === "active" && facts.listeningPorts.includes(ports.kafka),
   );
@@ -38,7 +38,7 @@ export function checkResponse({ ports }: ClusterSpec, { servers, cluster }: Surv
   return [
     problem(
       "no-response",
-      `Broker ${someOf(mute.map(({ place }) => place.id))} runs, but none responds in plain text on port ${ports.kafka}, so the cluster's health is unknown.`,
+      `Broker ${someOf(mute.map(({ place }) => place.id))} runs, but none ${security ? "accepts the administrator's login" : "responds in plain text"} on port ${ports.kafka}, so the cluster's health is unknown.`,
       'Wait if the brokers are starting. If they hang, run "systemctl stop kafka" on their servers.',
     ),
   ];

@@ -23,6 +23,7 @@ export function preflight(
   target: Omit<Target, "release">,
   survey: Survey,
   tarball: { readonly offer: Offer | undefined; readonly findings: readonly Finding[] },
+  security: readonly Finding[] = [],
 ): CheckResult[] {
   const { spec } = target;
   const { offer } = tarball;
@@ -71,6 +72,7 @@ export function preflight(
       [...each((server) => checkInstallation(target, server)), ...checkClusterIds(servers)],
       needsOne,
     ),
+    ...(spec.security || security.length > 0 ? [result("security", "Security", security, needsOne)] : []),
     result("changes", "Changes to the cluster", needsAll === undefined ? checkChanges(spec, survey) : [], needsAll),
   ];
 }

@@ -14,7 +14,7 @@ import { isStarted, type ClusterView } from "../survey/facts.ts";
 import { unitStates } from "../survey/server.ts";
 import type { Site } from "../survey/survey.ts";
 import { journalSince, serverTime } from "./journal.ts";
-import { confirmScript, recordScript, retireScript, stageScript, undoScript, updateScript } from "./scripts.ts";
+import { confirmScript, dismissScript, recordScript, stageScript, undoScript, updateScript } from "./scripts.ts";
 import type { Source } from "./source.ts";
 
 export interface ExecuteOptions {
@@ -66,7 +66,7 @@ export class Executor {
         return this.#options.drain(step.brokers);
       case "retire":
         if (step.gate !== undefined) await this.#pass(step.gate);
-        return this.#change(step.place, "stopping", retireScript(spec, step.services));
+        return this.#change(step.place, "stopping", dismissScript(spec, step.services));
       case "check":
         return this.#pass(step.gate);
     }

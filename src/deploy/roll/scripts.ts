@@ -3,8 +3,11 @@ import type { ClusterSpec, Service } from "../cluster-file/spec.ts";
 import {
   COMMAND_LINK,
   dataDirectories,
+  managedPaths,
+  privatePaths,
   PROGRAM_ENTRIES,
   RELEASE_FILE,
+  securityDirectory,
   SERVICES,
   settingsPath,
   STEP_LOCK,
@@ -94,7 +97,7 @@ const EXCHANGE_PROGRAMS = bash`
   for entry in ${PUT_IN}; do [ ! -e "$staged/$entry" ] || cp -al "$staged/$entry" "$install/"; done
   link_command`;
 
-function writeFile({ path, content, mode, role }: NodeFile, group: string): Script {
+function writeFile({ path, content, mode, role }: NodeFile, user: string): Script {
   return bash`
     path=${path} folder=${posix.dirname(path)}
     if [ ! -e "$undo/files$path" ] && [ ! -e "$undo/created$path" ]; then
@@ -102,8 +105,9 @@ function writeFile({ path, content, mode, role }: NodeFile, group: string): Scri
       if [ -e "$path" ]; then cp -a "$path" "$undo/copy"; mv "$undo/copy" "$undo/files$path"
       else touch "$undo/created$path"; fi
     fi
+    mkdir -p "$folder"
     (umask 077; printf %s ${content} >"$path.new")
-    chown ${`root:${role === "unit" ? "root" : group}`} "$path.new"
+    chown ${`${mode === 0o600 ? user : "root"}:${role === "unit" ? "root" : user}`} "$path.new"
     chmod ${mode.toString(8)} "$path.new"
     sync "$path.new"
     mv "$path.new" "$path"`;
@@ -141,7 +145,8 @@ export function updateScript(spec: ClusterSpec, update: Update): Script {
     ...reowned.map(
       (service) => bash`
         chown -RH ${`${user}:${user}`} ${serviceDirectories(spec, service)}
-        chgrp ${user} ${settingsPath(spec, service)}`,
+        chgrp ${user} ${settingsPath(spec, service)}
+        for path in ${privatePaths(spec, service)}; do [ ! -e "$path" ] || chown ${`${user}:${user}`} "$path"; done`,
     ),
     changes && bash`systemctl daemon-reload`,
     enable.length > 0 && bash`systemctl enable --quiet ${enable}`,
@@ -166,7 +171,6 @@ export function confirmScript(spec: ClusterSpec): Script {
 /** Puts back the programs and files of the last confirmed state, and prints the services that it starts again. */
 export function undoScript(spec: ClusterSpec, { stop, start }: Update): Script {
   const touched = SERVICES.filter((service) => stop.includes(service) || start.includes(service));
-  const paths = SERVICES.flatMap((service) => [settingsPath(spec, service), unitPath(service)]);
   return step(spec, [
     bash`
       [ -d "$undo" ] || exit 0
@@ -184,7 +188,7 @@ export function undoScript(spec: ClusterSpec, { stop, start }: Update): Script {
       for unit in ${SERVICES}; do
         if [ -e "$undo/created/etc/systemd/system/$unit.service" ]; then systemctl disable --quiet $unit || true; fi
       done
-      for path in ${[...paths, `${spec.paths.zookeeperData}/myid`]}; do
+      for path in ${managedPaths(spec)}; do
         if [ -e "$undo/files$path" ]; then cp -a --remove-destination "$undo/files$path" "$path"; fi
         if [ -e "$undo/created$path" ]; then rm -f "$path"; fi
       done
@@ -196,6 +200,7 @@ export function undoScript(spec: ClusterSpec, { stop, start }: Update): Script {
           if [ -n "$owner" ] && [ "$owner" != root ] && [ "$owner" != ${spec.user} ]; then
             chown -RH "$owner:" ${dataDirectories(spec, service)} || true
             chgrp "$(id -g "$owner")" ${settingsPath(spec, service)}
+            for path in ${privatePaths(spec, service)}; do [ ! -e "$path" ] || chown "$owner:" "$path"; done
           fi
           launch ${service}
           echo @${service}
@@ -205,17 +210,22 @@ export function undoScript(spec: ClusterSpec, { stop, start }: Update): Script {
   ]);
 }
 
-export function retireScript(spec: ClusterSpec, services: readonly Service[]): Script {
-  return step(spec, [
-    ...services.toReversed().map(
-      (service) => bash`
-        halt ${service}
-        if loaded ${service}; then systemctl disable --quiet ${service}; fi
-        systemctl reset-failed ${service} 2>/dev/null || true
-        rm -f ${unitPath(service)}`,
-    ),
-    bash`systemctl daemon-reload`,
-  ]);
+function retire(service: Service): Script {
+  return bash`
+    halt ${service}
+    if loaded ${service}; then systemctl disable --quiet ${service}; fi
+    systemctl reset-failed ${service} 2>/dev/null || true
+    rm -f ${unitPath(service)}`;
+}
+
+export function retireScript(spec: ClusterSpec, service: Service): Script {
+  return step(spec, [retire(service), bash`systemctl daemon-reload`]);
+}
+
+/** For services that have left the cluster, whose keys and passwords would still open it. */
+export function dismissScript(spec: ClusterSpec, services: readonly Service[]): Script {
+  const directories = services.map((service) => securityDirectory(spec, service));
+  return step(spec, [...services.toReversed().map(retire), bash`rm -rf ${directories}; systemctl daemon-reload`]);
 }
 
 /** Removes the programs of a server whose units are gone. The settings stay with the data, since they say where it is. */

@@ -59,6 +59,8 @@ export interface ServerFacts {
   readonly directories: readonly ServerDirectory[];
   /** The other nodes' ports, as seen from here. */
   readonly peers: readonly PortFacts[];
+  /** The IP addresses that the members' host names have here. Only for a secured cluster. */
+  readonly resolved: ReadonlyMap<string, readonly string[]>;
 }
 
 export interface UnitState {
@@ -74,6 +76,8 @@ export interface UnitState {
 /** What the existing properties files say. */
 export interface Setup {
   readonly errors: readonly string[];
+  /** Whether they are those of `security: true`. */
+  readonly isSecured: boolean;
   readonly directories: Readonly<Record<Service, readonly string[]>>;
   /** Empty for a standalone member, and undefined without a file. */
   readonly members: readonly MemberSpec[] | undefined;

@@ -1,17 +1,17 @@
-import type { PortFacts } from "../../admin/doctor/facts.ts";
+import { isIP } from "node:net";
+import { isLoopback, type PortFacts } from "../../admin/doctor/facts.ts";
 import type { Clock } from "../../host/clock.ts";
 import type { Endpoint } from "../../kafka/client/kafka-client.ts";
-import { ENGINES, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
+import { ENGINES, membersOf, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
 import { javaProgram } from "../engine/problems.ts";
 import {
   dataDirectories,
+  managedPaths,
   PROGRAM_ENTRIES,
   RELEASE_FILE,
   SERVICES,
-  settingsPath,
   STEP_LOCK,
   STEP_SECONDS_MAX,
-  unitPath,
   workplace,
 } from "../layout.ts";
 import type { Place } from "../remote/fleet.ts";
@@ -64,9 +64,10 @@ export async function surveyServer(
   spec: ClusterSpec,
   { clock, peers }: { readonly clock: Clock; readonly peers: readonly Endpoint[] },
 ): Promise<ServerFacts> {
-  const { install, zookeeperData } = spec.paths;
+  const { install } = spec.paths;
   const { staged, undo, roster } = workplace(spec);
-  const paths = [...SERVICES.flatMap((one) => [settingsPath(spec, one), unitPath(one)]), `${zookeeperData}/myid`];
+  const paths = managedPaths(spec);
+  const names = spec.security ? membersOf(spec).flatMap(({ address }) => (isIP(address) === 0 ? address : [])) : [];
   const askedAtMs = clock.wallMs();
   const answers = await ask(
     ssh,
@@ -106,10 +107,11 @@ export async function surveyServer(
     ...SERVICES.flatMap((service) => [...dataDirectories(spec, service), ...setup.directories[service]]),
   ]);
   const undone = text("undo")?.split("\n");
-  const [java, found, reached] = await Promise.all([
+  const [java, found, reached, resolved] = await Promise.all([
     spec.engine === "apache" ? javaVersion(ssh, spec) : undefined,
     surveyDirectories(ssh, [...directories]),
     probePorts(ssh, peers),
+    resolveNames(ssh, names),
   ]);
   return {
     bootId: text("boot") ?? ssh.host,
@@ -127,6 +129,7 @@ export async function surveyServer(
     setup,
     directories: found,
     peers: reached,
+    resolved,
   };
 }
 
@@ -204,6 +207,14 @@ async function javaVersion(ssh: Ssh, spec: ClusterSpec): Promise<string | undefi
       say java version`,
   );
   return textOf(answers, "java");
+}
+
+async function resolveNames(ssh: Ssh, names: readonly string[]): Promise<Map<string, string[]>> {
+  if (names.length === 0) return new Map();
+  const answers = await ask(ssh, bash`for name in ${names}; do say "$name" getent ahosts "$name"; done`);
+  const addresses = (name: string): string[] =>
+    (textOf(answers, name)?.match(/^[\da-f.:]+(?= )/gm) ?? []).filter((one) => isIP(one) !== 0 && !isLoopback(one));
+  return new Map(names.map((name) => [name, addresses(name)]));
 }
 
 async function surveyDirectories(ssh: Ssh, paths: readonly string[]): Promise<ServerDirectory[]> {

@@ -2,7 +2,7 @@ import { posix } from "node:path";
 import { OperationalError } from "../../lib/error.ts";
 import { decodeProperties, type Properties } from "../../lib/properties.ts";
 import type { ClusterSpec, Service } from "../cluster-file/spec.ts";
-import { settingsPath } from "../layout.ts";
+import { securityDirectory, settingsPath } from "../layout.ts";
 import type { Setup } from "./facts.ts";
 
 /** Reads a server's existing properties files, whoever wrote them. */
@@ -29,9 +29,12 @@ export function setupOf(spec: ClusterSpec, files: ReadonlyMap<string, Buffer>): 
     return address === undefined ? [] : { id: Number(id), address, quorum, election };
   });
   const logDirs = broker && (value(broker, "log.dirs") ?? value(broker, "log.dir") ?? "/tmp/kafka-logs");
+  const isSecured =
+    value(broker, "ssl.truststore.location")?.startsWith(securityDirectory(spec, "kafka")) === true ||
+    value(member, "ssl.trustStore.location")?.startsWith(securityDirectory(spec, "zookeeper")) === true;
   const ports = Object.entries({
-    kafka: /PLAINTEXT:\/\/[^,]*:(\d+)/.exec(value(broker, "listeners") ?? "")?.[1],
-    zookeeper: value(member, "clientPort"),
+    kafka: (isSecured ? /:(\d+)$/ : /(?<!SASL_)PLAINTEXT:\/\/[^,]*:(\d+)/).exec(value(broker, "listeners") ?? "")?.[1],
+    zookeeper: value(member, isSecured ? "secureClientPort" : "clientPort"),
     quorum: servers[0]?.quorum,
     election: servers[0]?.election,
     metrics: value(broker, "odradek.metrics.port"),
@@ -39,6 +42,7 @@ export function setupOf(spec: ClusterSpec, files: ReadonlyMap<string, Buffer>): 
   });
   return {
     errors,
+    isSecured,
     directories: {
       kafka: absolute(logDirs?.split(",") ?? []),
       zookeeper: absolute([value(member, "dataDir"), value(member, "dataLogDir")]),

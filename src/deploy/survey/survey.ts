@@ -4,6 +4,7 @@ import { isHost } from "../cluster-file/schema.ts";
 import type { ClusterSpec, MemberSpec, NodeSpec } from "../cluster-file/spec.ts";
 import { SERVICES, settingsPath } from "../layout.ts";
 import type { Fleet, Place } from "../remote/fleet.ts";
+import type { Vault } from "../security/vault.ts";
 import { storedSettings, viewCluster, type Reach } from "./cluster-view.ts";
 import {
   changesEngine,
@@ -22,6 +23,8 @@ import { awaitLastStep, missingTools, surveyServer } from "./server.ts";
 export interface Site extends Reach {
   readonly spec: ClusterSpec;
   readonly fleet: Fleet;
+  /** Undefined without security, and before a secured cluster's first deployment. */
+  readonly vault: Vault | undefined;
 }
 
 /** Reads all servers in parallel, then the cluster. With `locks`, no other run can change them afterwards. */

@@ -1,0 +1,53 @@
+import { parseListenerKey } from "../../kafka/config/listener-keys.ts";
+import type { Properties, Property } from "../../lib/properties.ts";
+import { brokerSettings, memberSettings, SECURE_LISTENER } from "../../secure/node-settings.ts";
+import { ADDITIVE_SETTINGS, listenersOf } from "../node-files/settings.ts";
+import type { ClusterSpec } from "./spec.ts";
+
+const FIXED = new Set([
+  ...[...brokerSettings(""), ...memberSettings("")].map(([key]) => key),
+  // These would open a way around the generated ones, or shut the deployer out.
+  "inter.broker.listener.name",
+  "listener.security.protocol.map",
+  "ssl.client.auth",
+  "ssl.keystore.location",
+  "ssl.truststore.certificates",
+  "secureClientPort",
+  "portUnification",
+  "client.portUnification",
+  "ssl.clientAuth",
+  "ssl.quorum.clientAuth",
+  "skipACL",
+]);
+
+/** Why a setting can't stand beside `security: true`. */
+export function conflictWithSecurity({ key }: Property): string | undefined {
+  if (key === "clientPortAddress") return "with security: true, set secureClientPortAddress instead";
+  if (ADDITIVE_SETTINGS.has(key)) return undefined;
+  return FIXED.has(key) || FIXED.has(parseListenerKey(key)?.key ?? key)
+    ? "this follows from security: true: remove the line"
+    : undefined;
+}
+
+/** Why the deployer could not check a broker with these settings, or they would undo its security. */
+export function listenerProblem({ ports, security }: ClusterSpec, all: Properties): string | undefined {
+  const listeners = listenersOf(all);
+  const checked = listeners.find(({ port }) => port === ports.kafka);
+  if (listeners.length === 0) return undefined;
+  if (checked === undefined) return `none is on ports.kafka (${ports.kafka}), where the broker is checked`;
+  if (security)
+    return listeners.every(({ listenerName }) => listenerName === SECURE_LISTENER)
+      ? undefined
+      : `with security: true, the only listener is ${SECURE_LISTENER}`;
+  return checked.securityProtocol === "PLAINTEXT"
+    ? undefined
+    : `the broker is checked on ports.kafka (${ports.kafka}), and the deployer has no credentials for your ` +
+        `${checked.securityProtocol} listener there: use security: true instead, or add a PLAINTEXT listener on ` +
+        "another port, name that in ports.kafka, and close it to other machines than the cluster's with a firewall";
+}
+
+/** An authorizer hides topics from the deployer, which would then restart a broker whose followers are behind. */
+export function hidesTopics({ security }: ClusterSpec, all: Properties): boolean {
+  const value = (key: string): string => all.get(key)?.value.trim() ?? "";
+  return !security && value("authorizer.class.name") !== "" && !value("super.users").includes("User:ANONYMOUS");
+}

@@ -1,0 +1,84 @@
+import { problem, warning, type Finding } from "../../admin/doctor/finding.ts";
+import { someOf } from "../../admin/doctor/wording.ts";
+import { AUTHORITY_FILE, NODE_IDENTITY_FILE } from "../../secure/node-settings.ts";
+import type { ClusterSpec } from "../cluster-file/spec.ts";
+import { securityDirectory, SERVICES } from "../layout.ts";
+import { placeText } from "../remote/fleet.ts";
+import { certificateIn, expiresSoon } from "../security/certificates.ts";
+import { missingVaultAdvice, vaultDirectory, type Vault } from "../security/vault.ts";
+import { hasData, isStarted, type ServerFacts, type Survey } from "../survey/facts.ts";
+import { on } from "./servers.ts";
+
+/** Whether the servers are secured as the file says, and by this operator's authority. `vault` is the one on disk. */
+export function checkSecurity(spec: ClusterSpec, survey: Survey, vault: Vault | undefined, nowMs: number): Finding[] {
+  const runs = (facts: ServerFacts): boolean => SERVICES.some((service) => isStarted(facts.units[service]));
+  const where = (holds: (facts: ServerFacts) => boolean): string[] =>
+    [...survey.servers, ...survey.departed]
+      .filter(({ facts }) => facts && (runs(facts) || SERVICES.some((one) => hasData(facts, one))) && holds(facts))
+      .map(({ place }) => placeText(place));
+  const certificates = (facts: ServerFacts | undefined, name: string) =>
+    SERVICES.flatMap((service) => certificateIn(facts?.files.get(`${securityDirectory(spec, service)}/${name}`)) ?? []);
+
+  const differing = where(({ setup }) => setup.isSecured !== spec.security);
+  if (differing.length > 0) return [changeProblem(spec, differing)];
+  if (!spec.security) return [];
+  const authority = certificateIn(vault?.secrets.authority.certificate);
+  const foreign = where(
+    (facts) =>
+      (authority === undefined && runs(facts)) ||
+      certificates(facts, AUTHORITY_FILE).some(({ fingerprint256 }) => fingerprint256 !== authority?.fingerprint256),
+  );
+  const directory = vaultDirectory(spec);
+  if (foreign.length > 0)
+    return [
+      problem(
+        vault === undefined ? "secrets-missing" : "other-authority",
+        vault === undefined
+          ? `The cluster is secured, but its certificate authority and passwords are not in ${directory}.`
+          : `The certificate authority in ${directory} is not the one of ${someOf(foreign)}.`,
+        missingVaultAdvice(spec),
+      ),
+    ];
+
+  const findings = survey.servers.flatMap(({ place, facts }) => {
+    const due = certificates(facts, NODE_IDENTITY_FILE).find((one) => expiresSoon(one, nowMs));
+    const fix = "odradek deploy renews it.";
+    return due ? on(place, [warning("certificate-expiry", `its certificate expires on ${due.validTo}.`, fix)]) : [];
+  });
+  if (authority !== undefined && expiresSoon(authority, nowMs))
+    findings.push(
+      warning(
+        "certificate-expiry",
+        `The certificate authority expires on ${authority.validTo}.`,
+        'Replace it, as "Security" in docs/deploy.md describes.',
+      ),
+    );
+  const metrics = new Set(metricsPorts(spec));
+  if (metrics.size > 0)
+    findings.push(
+      warning(
+        "open-metrics",
+        `Port ${someOf([...metrics])} serves metrics, with the names of topics and groups, without TLS or a password.`,
+        "Limit it to your monitoring with a firewall.",
+      ),
+    );
+  return findings;
+}
+
+function metricsPorts({ engine, ports, nodes }: ClusterSpec): string[] {
+  const own = nodes.flatMap(({ settings, zookeeperSettings }) => [
+    settings.get("odradek.metrics.port")?.value,
+    zookeeperSettings.get("metricsProvider.httpPort")?.value,
+  ]);
+  const all = [ports.metrics, ports.zookeeperMetrics, ...own];
+  return engine === "apache" ? [] : all.filter((port) => port !== undefined).map(String);
+}
+
+/** No roll can do it: the nodes could not reach each other meanwhile, and the znodes would keep their ACLs. */
+function changeProblem({ security, file }: ClusterSpec, nodes: readonly string[]): Finding {
+  return problem(
+    "security-change",
+    `security is ${security} in ${file}, but the cluster was set up ${security ? "without" : "with"} it: ${someOf(nodes)}. That can't change once it has data.`,
+    `To keep this cluster, set "security: ${!security}". Otherwise deploy a second one on other servers and copy the topics to it, or give up the data with "odradek destroy --data" and deploy again.`,
+  );
+}

@@ -1,0 +1,121 @@
+import { chmodSync, closeSync, fsyncSync, mkdirSync, openSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { join, parse, resolve } from "node:path";
+import { z } from "zod";
+import type { Host } from "../../host/host.ts";
+import { tlsVersions } from "../../host/tls.ts";
+import type { KeyAndCertificate } from "../../host/tls/certificates.ts";
+import { clientSasl } from "../../kafka/client/sasl-login.ts";
+import { plainLogin } from "../../kafka/security/sasl/plain.ts";
+import { Secret } from "../../lib/config/key.ts";
+import { errorCode, OperationalError, plainMessage, toError } from "../../lib/error.ts";
+import { clientFiles, ZOOKEEPER_IDENTITY_FILE } from "../../secure/client-files.ts";
+import { ADMIN_USER, createSecrets, type ClusterSecrets } from "../../secure/credentials.ts";
+import type { SecureFile } from "../../secure/node-settings.ts";
+import { hostAndPort, type ClusterSpec } from "../cluster-file/spec.ts";
+import type { Access } from "../survey/cluster-view.ts";
+import { certificateIn, currentIdentity, isPair } from "./certificates.ts";
+
+/** What the operator keeps of a secured cluster, in a directory beside its file. */
+export interface Vault {
+  readonly secrets: ClusterSecrets;
+  /** The administrator's certificate for ZooKeeper. */
+  readonly admin: KeyAndCertificate;
+  /** Whether it has been made by this run, and is not on disk yet. */
+  readonly isNew: boolean;
+}
+
+const SECRETS_FILE = "secrets.json";
+const FILE_BYTES_MAX = 1024 * 1024;
+
+const password = z.string().regex(/^[\w-]{16,256}$/);
+const secretsSchema = z.object({
+  authority: z
+    .object({ key: z.string(), certificate: z.string() })
+    .refine(({ key, certificate }) => isPair(key, certificateIn(certificate))),
+  brokerPassword: password,
+  adminPassword: password,
+  encoderSecret: password,
+});
+
+/** cluster-secrets for cluster.yaml. */
+export function vaultDirectory({ file }: ClusterSpec): string {
+  const { dir, name } = parse(file);
+  return join(dir, `${name}-secrets`);
+}
+
+export function missingVaultAdvice(spec: ClusterSpec): string {
+  return `Copy ${vaultDirectory(spec)} from the machine that deployed the cluster, or from a backup. If it is lost, see "Security" in docs/deploy.md.`;
+}
+
+/** Undefined if there is none. Writes nothing. Throws ERR_CONFIG_FILE. */
+export async function readVault(host: Pick<Host, "disk" | "clock">, spec: ClusterSpec): Promise<Vault | undefined> {
+  const directory = vaultDirectory(spec);
+  const read = (name: string): Promise<Buffer | undefined> =>
+    host.disk.readFile(join(directory, name), FILE_BYTES_MAX).catch((error: unknown) => {
+      if (errorCode(error) === "ENOENT") return undefined;
+      throw fileError(`${join(directory, name)} can't be read: ${plainMessage(toError(error))}`);
+    });
+  const bytes = await read(SECRETS_FILE);
+  if (bytes === undefined) return undefined;
+  let secrets: ClusterSecrets;
+  try {
+    secrets = secretsSchema.parse(JSON.parse(bytes.toString()));
+  } catch {
+    // The parser's message would quote the file.
+    throw fileError(`${join(directory, SECRETS_FILE)} is damaged. ${missingVaultAdvice(spec)}`);
+  }
+  const admin = await currentIdentity(secrets, await read(ZOOKEEPER_IDENTITY_FILE), [], host.clock.wallMs());
+  return { secrets, admin, isNew: false };
+}
+
+export async function newVault(nowMs: number): Promise<Vault> {
+  const secrets = await createSecrets(nowMs);
+  return { secrets, admin: await currentIdentity(secrets, undefined, [], nowMs), isNew: true };
+}
+
+/** Stores new secrets, and brings the client files up to date. Throws ERR_CONFIG_FILE. */
+export function writeVault(spec: ClusterSpec, { secrets, admin, isNew }: Vault): void {
+  const directory = resolve(vaultDirectory(spec));
+  const brokers = spec.nodes.map(({ address }) => hostAndPort(address, spec.ports.kafka));
+  const files = [
+    { name: ".gitignore", text: "*\n", mode: 0o644 },
+    ...(isNew ? [{ name: SECRETS_FILE, text: `${JSON.stringify(secrets, undefined, 2)}\n`, mode: 0o600 }] : []),
+    ...clientFiles({ secrets, directory, brokers }, admin),
+  ];
+  try {
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    chmodSync(directory, 0o700);
+    for (const file of files) replace(directory, file);
+  } catch (error) {
+    throw fileError(`${vaultDirectory(spec)} can't be written: ${plainMessage(toError(error))}`);
+  }
+}
+
+function replace(directory: string, { name, text, mode }: SecureFile): void {
+  const path = join(directory, name);
+  rmSync(`${path}.new`, { force: true });
+  const descriptor = openSync(`${path}.new`, "wx", mode);
+  try {
+    writeFileSync(descriptor, text);
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
+  }
+  renameSync(`${path}.new`, path);
+}
+
+export function accessOf({ secrets, admin }: Vault): Access {
+  const trust = { trusted: [secrets.authority.certificate], versions: tlsVersions, cipherSuites: [] };
+  const identity = { key: new Secret(admin.key), chain: [admin.certificate] };
+  return {
+    kafka: {
+      tls: { credentials: { ...trust, identity: undefined }, verifiesHostName: true },
+      sasl: clientSasl("PLAIN", plainLogin(ADMIN_USER, secrets.adminPassword)),
+    },
+    zookeeper: { tls: { credentials: { ...trust, identity }, verifiesHostName: true } },
+  };
+}
+
+function fileError(message: string): OperationalError {
+  return new OperationalError("ERR_CONFIG_FILE", message);
+}

@@ -1,0 +1,129 @@
+import { existsSync, readFileSync, renameSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { run } from "../support/processes.ts";
+import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
+import { BOOTSTRAP } from "./clients.ts";
+import { Deployment, FATAL_ENVIRONMENT } from "./deployment.ts";
+import { ADDRESSES, ServerRoom } from "./server-room.ts";
+
+const lacking = await ServerRoom.lacks(["kcat", "jlink"]);
+if (lacking !== undefined) console.warn(`SKIPPED securing bare servers: it needs ${lacking}`);
+
+const KEYS = "/opt/kafka/config/security";
+const AS_ADMIN = ["--command-config", "cluster-secrets/admin.properties"];
+const KCAT = "kcat -F cluster-secrets/admin.librdkafka.properties";
+
+describe.runIf(lacking === undefined)("a cluster with security: true", { timeout: 300_000 }, () => {
+  const deployment = Deployment.forSuite(ADDRESSES);
+  const vault = (name = ""): string => join(deployment().path, "cluster-secrets", name);
+
+  function shell(script: string) {
+    const [program, ...args] = deployment().room.admin("bash", "-c", script);
+    return run(program, args, { cwd: deployment().path, timeoutMs: 60_000 });
+  }
+
+  async function expectRecords(records: string): Promise<void> {
+    expect(await shell(`${KCAT} -C -t orders -e -q`)).toMatchObject({ code: 0, stdout: records });
+  }
+
+  async function expectStrangersRefused(): Promise<void> {
+    const [plain, wrong, member, anonymous] = await Promise.all([
+      shell(`kcat -L -m 1 -b ${BOOTSTRAP}`),
+      shell(`${KCAT} -X sasl.password=wrong -L -m 3`),
+      shell(`exec 3<>/dev/tcp/${ADDRESSES[0]}/2181; printf 'srvr\n\n' >&3; timeout 3 cat <&3`),
+      shell(`${process.execPath} -e '${srvrOverTls("")}'`),
+    ]);
+    expect([plain.code, wrong.code]).toEqual([1, 1]);
+    expect(wrong.stderr).toMatch(/authentication (error|failed)/i);
+    expect(member.stdout + anonymous.stdout).not.toContain("Mode");
+    const known = await shell(`${process.execPath} -e '${srvrOverTls("cluster-secrets/admin.zookeeper.pem")}'`);
+    expect(known.stdout).toContain("Mode");
+  }
+
+  function srvrOverTls(identity: string): string {
+    return `const pem = "${identity}" ? fs.readFileSync("${identity}") : undefined;
+      const ca = fs.readFileSync("cluster-secrets/ca.pem");
+      const socket = tls.connect({ host: "${ADDRESSES[0]}", port: 2181, ca, key: pem, cert: pem });
+      socket.write("srvr");
+      socket.pipe(process.stdout);`;
+  }
+
+  test("is deployed, with each key readable only by its owner", async () => {
+    const site = deployment();
+    await site.init("--secure");
+    await site.succeed("deploy", "--plan");
+    expect(existsSync(vault())).toBe(false);
+    const output = await site.succeed("deploy", "--yes");
+    const { adminPassword, brokerPassword } = JSON.parse(readFileSync(vault("secrets.json"), "utf8"));
+    expect(output).not.toMatch(new RegExp(`${adminPassword}|${brokerPassword}|PRIVATE KEY`));
+    expect(statSync(vault()).mode & 0o777).toBe(0o700);
+    expect(await site.server(1).succeed(`cd ${KEYS}; stat -c '%a %U %n' */*`)).toBe(
+      "644 root kafka/ca.pem\n600 kafka kafka/node.pem\n600 kafka kafka/secrets.properties\n" +
+        "644 root zookeeper/ca.pem\n600 kafka zookeeper/node.pem\n",
+    );
+    await site.expectNoChange();
+    expect(await site.status()).toMatchObject({ healthy: true });
+    await site.succeed("doctor", "-f", "cluster.yaml");
+  });
+
+  test("serves the client files, and no stranger", async () => {
+    await deployment().succeed("topics", "create", "orders", "--partitions", "1", ...AS_ADMIN);
+    expect(await shell(`echo one | ${KCAT} -P -t orders -X acks=all`)).toMatchObject({ code: 0 });
+    await expectRecords("one\n");
+    await expectStrangersRefused();
+  });
+
+  test("is not touched without its secrets", async () => {
+    renameSync(vault(), `${deployment().path}/elsewhere`);
+    const refused = { code: 1, stdout: expect.stringContaining("passwords are not in cluster-secrets") };
+    expect(await deployment().odradek("deploy", "--yes")).toMatchObject(refused);
+    expect(existsSync(vault())).toBe(false);
+    renameSync(`${deployment().path}/elsewhere`, vault());
+  });
+
+  test("gets its former keys back on a node that does not start", async () => {
+    const site = deployment();
+    const keys = () => Promise.all(site.room.servers.map((server) => server.succeed(`cat ${KEYS}/kafka/* | cksum`)));
+    const before = await keys();
+    const revert = site.edit((file) => {
+      for (const host of file.hosts) host.settings = { "advertised.listeners": `SASL_SSL://n${host.id}.invalid:9092` };
+      file.environment = FATAL_ENVIRONMENT;
+    });
+    const { stdout, stderr } = await site.odradek("deploy", "--yes");
+    expect(stdout).toContain(`change ${KEYS}/kafka/node.pem`);
+    expect(stderr).toContain("It was rolled back and is up again");
+    expect(await keys()).toEqual(before);
+    revert();
+  });
+
+  test("drains a broker that leaves and takes its keys, and rolls out a setting", async () => {
+    const site = deployment();
+    await site.succeed("topics", "alter", "orders", "--replication-factor", "2", ...AS_ADMIN);
+    site.edit((file) => {
+      file.hosts.pop();
+      for (const host of file.hosts) host.zookeeper = true;
+      file.settings = { "log.retention.hours": 100 };
+    });
+    expect((await site.deploy()).steps).toContainEqual({ kind: "drain", brokers: [3] });
+    expect(await site.server(3).succeed(`ls ${KEYS}`)).toBe("");
+    await expectRecords("one\n");
+  });
+
+  test("changes to Apache Kafka 2.7.1", async () => {
+    const site = deployment();
+    const [tarball] = await Promise.all([writeApacheTarball(site.path), installJava(site.room.servers.slice(0, 2))]);
+    const environment = { kafka: SMALL_JVM, zookeeper: SMALL_JVM };
+    site.edit((file) => Object.assign(file, { engine: "apache", tarball, environment }));
+    await site.deploy();
+    expect(await site.status()).toMatchObject({ healthy: true });
+    expect(await shell(`echo two | ${KCAT} -P -t orders -X acks=all`)).toMatchObject({ code: 0 });
+    await expectRecords("one\ntwo\n");
+    await expectStrangersRefused();
+  });
+
+  test("leaves no key when it is destroyed with its data", async () => {
+    await deployment().succeed("destroy", "--data", "--yes");
+    expect((await deployment().server(1).run(`ls ${KEYS}`)).code).not.toBe(0);
+  });
+});
