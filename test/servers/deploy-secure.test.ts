@@ -65,6 +65,7 @@ describe.runIf(lacking === undefined)("a cluster with security: true", { timeout
     await site.expectNoChange();
     expect(await site.status()).toMatchObject({ healthy: true });
     await site.succeed("doctor", "-f", "cluster.yaml");
+    await site.succeed("restart", "1");
   });
 
   test("serves the client files, and no stranger", async () => {
@@ -76,7 +77,7 @@ describe.runIf(lacking === undefined)("a cluster with security: true", { timeout
 
   test("is not touched without its secrets", async () => {
     renameSync(vault(), `${deployment().path}/elsewhere`);
-    const refused = { code: 1, stdout: expect.stringContaining("passwords are not in cluster-secrets") };
+    const refused = { code: 1, stdout: expect.stringContaining("Fix: Copy cluster-secrets") };
     expect(await deployment().odradek("deploy", "--yes")).toMatchObject(refused);
     expect(existsSync(vault())).toBe(false);
     renameSync(`${deployment().path}/elsewhere`, vault());
@@ -116,6 +117,7 @@ describe.runIf(lacking === undefined)("a cluster with security: true", { timeout
     const environment = { kafka: SMALL_JVM, zookeeper: SMALL_JVM };
     site.edit((file) => Object.assign(file, { engine: "apache", tarball, environment }));
     await site.deploy();
+    await site.expectNoChange();
     expect(await site.status()).toMatchObject({ healthy: true });
     expect(await shell(`echo two | ${KCAT} -P -t orders -X acks=all`)).toMatchObject({ code: 0 });
     await expectRecords("one\ntwo\n");
@@ -125,5 +127,20 @@ describe.runIf(lacking === undefined)("a cluster with security: true", { timeout
   test("leaves no key when it is destroyed with its data", async () => {
     await deployment().succeed("destroy", "--data", "--yes");
     expect((await deployment().server(1).run(`ls ${KEYS}`)).code).not.toBe(0);
+  });
+
+  test("is made of a plain cluster after a full stop, and its znodes are closed", async () => {
+    const site = deployment();
+    const plain = { engine: undefined, tarball: undefined, environment: undefined, security: undefined };
+    site.edit((file) => Object.assign(file, plain));
+    await site.deploy();
+    expect(await shell(`echo old | kcat -b ${ADDRESSES[0]} -P -t orders -X acks=all`)).toMatchObject({ code: 0 });
+    site.edit((file) => (file.security = true));
+    const refused = { code: 1, stdout: expect.stringContaining("odradek destroy") };
+    expect(await site.odradek("deploy", "--yes")).toMatchObject(refused);
+    await site.succeed("destroy", "--yes");
+    expect((await site.deploy()).steps).toContainEqual({ kind: "protect" });
+    await site.expectNoChange();
+    await expectRecords("old\n");
   });
 });

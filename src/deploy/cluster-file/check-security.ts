@@ -46,6 +46,17 @@ export function listenerProblem({ ports, security }: ClusterSpec, all: Propertie
         "another port, name that in ports.kafka, and close it to other machines than the cluster's with a firewall";
 }
 
+/** Without keys to check them against, a broker accepts any token, and so anyone as the administrator. */
+export function acceptsUnsignedTokens(all: Properties): boolean {
+  const values = (name: string): string[] =>
+    [...all.values()].filter(({ key }) => (parseListenerKey(key)?.key ?? key) === name).map(({ value }) => value);
+  const checkers = [...values("sasl.oauthbearer.jwks.endpoint.url"), ...values("sasl.server.callback.handler.class")];
+  return (
+    values("sasl.enabled.mechanisms").some((list) => list.includes("OAUTHBEARER")) &&
+    checkers.every((value) => value.trim() === "" || value.includes("Unsecured"))
+  );
+}
+
 /** An authorizer hides topics from the deployer, which would then restart a broker whose followers are behind. */
 export function hidesTopics({ security }: ClusterSpec, all: Properties): boolean {
   const value = (key: string): string => all.get(key)?.value.trim() ?? "";

@@ -11,7 +11,7 @@ import { readMemberConfig } from "../../zookeeper/config/member-config.ts";
 import { memberKeys } from "../../zookeeper/config/member-keys.ts";
 import { isAuthProviderKey } from "../../zookeeper/config/security-keys.ts";
 import { brokerSettings, memberSettings } from "../node-files/settings.ts";
-import { conflictWithSecurity, hidesTopics, listenerProblem } from "./check-security.ts";
+import { acceptsUnsignedTokens, conflictWithSecurity, hidesTopics, listenerProblem } from "./check-security.ts";
 import { membersOf, type ClusterSpec } from "./spec.ts";
 
 /** Settings that other keys of the file decide, and that the deployer relies on. */
@@ -103,6 +103,9 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
     const [listeners, authorizer] = [broker.get("listeners"), broker.get("authorizer.class.name")];
     const unfit = listenerProblem(spec, broker);
     if (listeners !== undefined && unfit !== undefined) problems.add(about(listeners, unfit));
+    const mechanisms = broker.get("sasl.enabled.mechanisms");
+    if (spec.security && mechanisms !== undefined && acceptsUnsignedTokens(broker))
+      problems.add(about(mechanisms, "OAUTHBEARER would accept unsigned tokens: set sasl.oauthbearer.jwks.endpoint.url"));
     if (authorizer !== undefined && hidesTopics(spec, broker))
       warnings.add(
         about(authorizer, "allow User:ANONYMOUS to describe all topics, or a roll will not wait for their replicas"),

@@ -40,7 +40,7 @@ ssh:
   ${sshOptions.length === 0 ? "#options: [ProxyJump=bastion.example.com]" : ["options:", ...sshOptions.map(scalar)].join("\n    - ")}
 
 # TLS, passwords and ACLs. Without them, anyone who reaches the ports can read and delete everything.
-# Decide before the first deploy: it can't be changed once the cluster has data.
+# Turning it on later needs a full stop, and it can't be turned off again.
 ${security === true ? "" : "#"}security: true
 
 # Lines for server.properties. docs/config.md lists them all.

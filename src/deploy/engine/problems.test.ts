@@ -66,3 +66,54 @@ test.each([
 ])("Java's output %s has %d problems", (output, count) => {
   expect(javaProblems(output)).toHaveLength(count);
 });
+
+const SASL = "listeners: 'PLAINTEXT://a:9092,SASL_SSL://a:9093'";
+const JAAS = "listener.name.sasl_ssl.plain.sasl.jaas.config";
+const PLAIN = `${SASL}, sasl.enabled.mechanisms: PLAIN, ${JAAS}: 'com.example.Login required password=hunter2;'`;
+
+test.each(["apache", "odradek"])("security: true suits %s", (engine) => {
+  expect(problems(engine, "security: true", NOTHING)).toEqual([]);
+});
+
+test.each([
+  ["apache", `${PLAIN}, sasl.oauthbearer.jwks.endpoint.url: 'https://idp/keys'`, /would accept unsigned tokens/],
+  ["apache", `${PLAIN}, listener.name.sasl_ssl.ssl.client.auth: required`, /asks for no certificate/],
+  ["apache", `${PLAIN}, ssl.truststore.location: /ca.pem`, /set ssl.truststore.type to PEM/],
+  ["apache", `${PLAIN}, ssl.keystore.location: /a.pem, ssl.keystore.type: PEM`, /only an encrypted key/],
+  ["apache", `${SASL}, sasl.enabled.mechanisms: SCRAM-SHA-256`, /add listener.name.sasl_ssl.scram-sha-256.sasl.jaas/],
+  ["apache", "zookeeper.ssl.client.enable: true", /ClientCnxnSocketNetty/],
+  ["apache", "zookeeper.ssl.truststore.location: /ca.crt", /set zookeeper.ssl.truststore.type/],
+  ["odradek", PLAIN, /^(?!.*hunter2).*com.example.Login: Java classes can't be loaded/],
+])("%s refuses %s", (engine, settings, expected) => {
+  const found = problems(engine, `settings: {${settings}}`, undefined);
+  expect(found).toEqual([expect.stringMatching(expected)]);
+  expect(found[0]).toMatch(/^error /);
+});
+
+test("Apache's member needs Netty for TLS", () => {
+  const stores = "ssl.keyStore.location: /a.pem, ssl.trustStore.location: /ca.pem";
+  expect(problems("apache", `zookeeperSettings: {secureClientPort: 2281, ${stores}}`, undefined)).toEqual([
+    expect.stringMatching(/^error .*NettyServerCnxnFactory/),
+  ]);
+});
+
+test.each([
+  `${SASL}, sasl.enabled.mechanisms: GSSAPI, sasl.kerberos.service.name: kafka`,
+  `${PLAIN}, listener.name.sasl_ssl.plain.sasl.server.callback.handler.class: com.example.Check`,
+  `${PLAIN}, ssl.provider: Conscrypt, principal.builder.class: com.example.Names`,
+  "authorizer.class.name: com.example.Rules",
+])("only Apache serves %s", (settings) => {
+  const text = `settings: {${settings}}\nenvironment: {kafka: {KAFKA_OPTS: -Djava.security.auth.login.config=/j}}`;
+  expect(problems("apache", text, undefined).filter((one) => one.startsWith("error"))).toEqual([]);
+  expect(() => problems("odradek", text, undefined)).toThrow(/Kerberos|Java classes/);
+});
+
+test("stored security settings count too", () => {
+  expect(problems("apache", "", { ...NOTHING, hasAddressQuotas: true })).toEqual([
+    expect.stringMatching(/^warning .* quotas of IP addresses/),
+  ]);
+  const brokers = new Map([["1", { "listener.name.sasl_ssl.ssl.provider": "Conscrypt" }]]);
+  expect(problems("odradek", "security: true", { topics: [], brokers })).toEqual([
+    expect.stringMatching(/^error dynamic config of broker 1: .* Odradek refuses this/),
+  ]);
+});

@@ -29,6 +29,8 @@ export function stepTitle(step: Step): string | undefined {
       return step.gate.vacant === undefined
         ? "Check the cluster's health"
         : `Wait until the former broker ${step.gate.vacant} is gone`;
+    case "protect":
+      return "Set the ACLs of the existing znodes";
     case "record":
       return undefined;
   }
@@ -96,7 +98,7 @@ export function planJson(steps: readonly Step[]): object[] {
   return steps.flatMap((step): object[] => {
     const { kind } = step;
     if (kind === "record") return [];
-    if (kind === "check") return [{ kind }];
+    if (kind === "check" || kind === "protect") return [{ kind }];
     if (kind === "drain") return [{ kind, brokers: step.brokers }];
     if (kind === "stage") return [{ kind, nodes: step.places.map(({ id, address }) => ({ id, address })) }];
     if (kind !== "retire") return [{ kind, nodes: step.updates.map(updateJson) }];

@@ -26,7 +26,7 @@ function outline(steps: readonly Step[]): string[] {
     if (step.kind === "drain") return `drain ${step.brokers.join()}`;
     if (step.kind === "retire") return `${step.place.address}: retire ${step.services.join()}`;
     if (step.kind === "check") return step.gate.vacant === undefined ? [] : `await vacancy of ${step.gate.vacant}`;
-    if (step.kind === "record") return [];
+    if (step.kind === "record" || step.kind === "protect") return [];
     return step.updates.map((one) => `${one.place.address}: ${actionText({ ...one, enable: [] })}`);
   });
 }

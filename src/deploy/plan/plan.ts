@@ -64,6 +64,7 @@ class Planner {
 
     const gate = this.#whole();
     this.#add(nodes.map((node) => this.#update(serverOf(this.#listed, node.id), node, SERVICES, gate)));
+    if (this.#survey.hasOpenZnodes === true) this.#steps.push({ kind: "protect" });
     return this.#framed();
   }
 

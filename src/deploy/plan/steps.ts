@@ -55,6 +55,8 @@ export type Step =
       readonly services: readonly Service[];
       readonly gate: Gate | undefined;
     }
+  /** Sets the ACLs of all znodes. */
+  | { readonly kind: "protect" }
   | { readonly kind: "check"; readonly gate: Gate };
 
 export function updatesOf(steps: readonly Step[]): Update[] {

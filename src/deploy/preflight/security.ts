@@ -19,7 +19,7 @@ export function checkSecurity(spec: ClusterSpec, survey: Survey, vault: Vault | 
   const certificates = (facts: ServerFacts | undefined, name: string) =>
     SERVICES.flatMap((service) => certificateIn(facts?.files.get(`${securityDirectory(spec, service)}/${name}`)) ?? []);
 
-  const differing = where(({ setup }) => setup.isSecured !== spec.security);
+  const differing = where((facts) => (spec.security ? !facts.setup.isSecured && runs(facts) : facts.setup.isSecured));
   if (differing.length > 0) return [changeProblem(spec, differing)];
   if (!spec.security) return [];
   const authority = certificateIn(vault?.secrets.authority.certificate);
@@ -53,6 +53,8 @@ export function checkSecurity(spec: ClusterSpec, survey: Survey, vault: Vault | 
         'Replace it, as "Security" in docs/deploy.md describes.',
       ),
     );
+  if (survey.hasOpenZnodes === true && survey.cluster.brokers.size > 0)
+    findings.push(warning("open-znodes", "Some znodes may have no ACL yet.", "odradek deploy sets them."));
   const metrics = new Set(metricsPorts(spec));
   if (metrics.size > 0)
     findings.push(
@@ -74,11 +76,17 @@ function metricsPorts({ engine, ports, nodes }: ClusterSpec): string[] {
   return engine === "apache" ? [] : all.filter((port) => port !== undefined).map(String);
 }
 
-/** No roll can do it: the nodes could not reach each other meanwhile, and the znodes would keep their ACLs. */
+/** No roll can do it, because secured and plain nodes can't reach each other. */
 function changeProblem({ security, file }: ClusterSpec, nodes: readonly string[]): Finding {
-  return problem(
-    "security-change",
-    `security is ${security} in ${file}, but the cluster was set up ${security ? "without" : "with"} it: ${someOf(nodes)}. That can't change once it has data.`,
-    `To keep this cluster, set "security: ${!security}". Otherwise deploy a second one on other servers and copy the topics to it, or give up the data with "odradek destroy --data" and deploy again.`,
-  );
+  return security
+    ? problem(
+        "security-change",
+        `${file} has "security: true", but the cluster runs without it: ${someOf(nodes)}. Turning it on needs a full stop.`,
+        'Stop the cluster with "odradek destroy", which keeps the data, and deploy again. Every client then needs TLS, a user and ACLs.',
+      )
+    : problem(
+        "security-change",
+        `${file} lacks "security: true", but the cluster is secured: ${someOf(nodes)}. Security can't be turned off once there is data.`,
+        'Put the line back. Or deploy a second cluster and copy the topics to it, or give up the data with "odradek destroy --data".',
+      );
 }

@@ -9,6 +9,7 @@ import { isReversible, type Gate, type Step, type Update } from "../plan/steps.t
 import { placeText, type Place } from "../remote/fleet.ts";
 import type { Script } from "../remote/script.ts";
 import type { RunOptions } from "../remote/ssh.ts";
+import { closeZnodes } from "../security/znodes.ts";
 import { viewCluster } from "../survey/cluster-view.ts";
 import { isStarted, type ClusterView } from "../survey/facts.ts";
 import { unitStates } from "../survey/server.ts";
@@ -67,6 +68,8 @@ export class Executor {
       case "retire":
         if (step.gate !== undefined) await this.#pass(step.gate);
         return this.#change(step.place, "stopping", dismissScript(spec, step.services));
+      case "protect":
+        return closeZnodes(this.#site, this.#options.timeoutMs);
       case "check":
         return this.#pass(step.gate);
     }

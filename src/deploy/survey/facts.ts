@@ -13,6 +13,8 @@ export interface Survey {
   readonly cluster: ClusterView;
   /** Only if a running cluster is to change its engine. */
   readonly stored: StoredSettings | undefined;
+  /** Whether a secured cluster may have znodes from a time without security. */
+  readonly hasOpenZnodes?: boolean;
 }
 
 export interface Visit {

@@ -5,12 +5,14 @@ import type { ClusterSpec, MemberSpec, NodeSpec } from "../cluster-file/spec.ts"
 import { SERVICES, settingsPath } from "../layout.ts";
 import type { Fleet, Place } from "../remote/fleet.ts";
 import type { Vault } from "../security/vault.ts";
+import { hasOpenZnodes } from "../security/znodes.ts";
 import { storedSettings, viewCluster, type Reach } from "./cluster-view.ts";
 import {
   changesEngine,
   commonView,
   hasData,
   isSameNode,
+  isServing,
   isStarted,
   type ClusterView,
   type Failure,
@@ -57,7 +59,13 @@ export async function surveySite(site: Site, { locks }: { readonly locks: boolea
   const addresses = [...servers, ...former].map(({ place }) => place.address);
   const cluster = former.length === 0 ? listedView : await viewCluster(site, addresses);
   const stored = changesEngine(spec.engine, servers) ? await storedSettings(site, cluster) : undefined;
-  return { servers, departed, cluster, stored };
+  return { servers, departed, cluster, stored, hasOpenZnodes: await mayHaveOpenZnodes(site, servers, cluster) };
+}
+
+async function mayHaveOpenZnodes(site: Site, servers: readonly Visit[], cluster: ClusterView): Promise<boolean> {
+  if (!site.spec.security) return false;
+  const found = servers.some(({ place }) => isServing(cluster, place)) ? await hasOpenZnodes(site) : undefined;
+  return found ?? servers.some(({ facts }) => facts?.directories.some(({ entries }) => entries.includes("version-2")));
 }
 
 function portsOf({ ports }: ClusterSpec, from: NodeSpec, to: NodeSpec): Endpoint[] {

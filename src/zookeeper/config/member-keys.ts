@@ -171,8 +171,7 @@ export const propertyKeys = {
   "admin.commandURL": string("/commands", { doc: "URL path of the AdminServer's commands", noEffect: noAdmin }),
   serverCnxnFactory: string(null, {
     importance: "low",
-    doc: "Java class that accepts client connections",
-    noEffect: onlyJvm,
+    doc: "Java class that accepts client connections; Apache needs its Netty class for TLS, and any value works here",
   }),
   "nio.numSelectorThreads": anyRadix(
     int(null, { importance: "low", doc: "Number of NIO selector threads", noEffect: oneLoop }),
