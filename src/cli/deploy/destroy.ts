@@ -48,7 +48,9 @@ export function destroy(options: DestroyOptions, io: AdminIo): Promise<number> {
     await onAll("removing files", (data) => uninstallScript(spec, deletesData ? data : undefined));
     say(deletesData ? "Destroyed, with its data." : "Destroyed. odradek deploy starts it again with the same data.");
     if (deletesData && site.vault !== undefined)
-      say(`${vaultDirectory(spec)} is kept. Delete it, unless the next cluster is to have the same authority and passwords.`);
+      say(
+        `${vaultDirectory(spec)} is kept. Delete it, unless the next cluster is to have the same authority and passwords.`,
+      );
     return result(true);
   });
 }

@@ -46,9 +46,10 @@ export function doctor(options: InspectOptions, io: AdminIo): Promise<number> {
     const { checks: preflight, survey } = await prepareDeploy(site, { locks: false });
     const isInstalled = survey.servers.some(({ facts }) => facts?.units.kafka.isLoaded);
     const surveyOptions = { timeoutMs: options.timeout, thorough: true };
-    const cluster = isInstalled && !lacksVault(site)
-      ? await surveyCluster(probingHost(site), targetOf(site), surveyOptions)
-      : undefined;
+    const cluster =
+      isInstalled && !lacksVault(site)
+        ? await surveyCluster(probingHost(site), targetOf(site), surveyOptions)
+        : undefined;
     const facts = { nodes: [], cluster };
     const checks = [...preflight, ...diagnose(facts).filter(({ skipped }) => skipped === undefined)];
     const ok = !hasProblem(checks);

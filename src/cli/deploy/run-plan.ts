@@ -76,7 +76,8 @@ export function runPlan(
       return result(true);
     }
     for (const line of planLines(steps)) say(line);
-    if (vault?.isNew === true) say(`A new certificate authority and passwords will be kept in ${vaultDirectory(spec)}.`);
+    if (vault?.isNew === true)
+      say(`A new certificate authority and passwords will be kept in ${vaultDirectory(spec)}.`);
     if (options.plan === true) return result(true);
     const beganAtMs = host.clock.monotonicMs();
     try {

@@ -85,7 +85,7 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
   };
   const collect = (read: () => readonly string[]): void => {
     try {
-      for (const warning of read()) 
+      for (const warning of read())
         if (spec.engine === "odradek" || !warning.includes("Java classes can't be loaded")) warnings.add(warning);
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error;
@@ -105,7 +105,9 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
     if (listeners !== undefined && unfit !== undefined) problems.add(about(listeners, unfit));
     const mechanisms = broker.get("sasl.enabled.mechanisms");
     if (spec.security && mechanisms !== undefined && acceptsUnsignedTokens(broker))
-      problems.add(about(mechanisms, "OAUTHBEARER would accept unsigned tokens: set sasl.oauthbearer.jwks.endpoint.url"));
+      problems.add(
+        about(mechanisms, "OAUTHBEARER would accept unsigned tokens: set sasl.oauthbearer.jwks.endpoint.url"),
+      );
     if (authorizer !== undefined && hidesTopics(spec, broker))
       warnings.add(
         about(authorizer, "allow User:ANONYMOUS to describe all topics, or a roll will not wait for their replicas"),

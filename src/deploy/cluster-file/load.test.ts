@@ -101,7 +101,10 @@ describe("a mistake is reported with line and key", () => {
     [`${HOSTS}settings:\n  tickTime: 9`, "c.yaml:3: tickTime: unknown setting: it belongs under zookeeperSettings"],
     [`${HOSTS}settings:\n  broker.id: 9`, "c.yaml:3: broker.id: this follows from the host's id"],
     [`${HOSTS}settings:\n  listeners: PLAINTEXT://:9093`, "c.yaml:3: listeners: none is on ports.kafka (9092)"],
-    [`${HOSTS}settings:\n  listeners: SSL://:9092`, "the deployer has no credentials for your SSL listener"],
+    [
+      `${HOSTS}settings:\n  listeners: SSL://:9092\n  security.inter.broker.protocol: SSL`,
+      "c.yaml:3: listeners: the broker is checked on ports.kafka (9092), and the deployer has no credentials",
+    ],
     [`${HOSTS}settings:\n  default.replication.factor: 4`, "c.yaml:3: default.replication.factor: expected at most 3"],
     [`${HOSTS}zookeeperSettings:\n  tickTime: x`, "c.yaml:3: tickTime=x: expected a whole number"],
     [`${HOSTS}zookeeperSettings:\n  4lw.commands.whitelist: *`, "c.yaml:3: 4lw.commands.whitelist: "],

@@ -1,6 +1,5 @@
 import type { Socket } from "node:net";
 import type { Connection, ConnectionHandlers } from "../../host/net.ts";
-import type { Upgradable } from "../../host/real/tls.ts";
 import type { Tls } from "../../host/tls.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 
@@ -20,7 +19,7 @@ export function tunnelledTls(tls: Tls): Tls {
 }
 
 /** A connection through ssh. It opens before ssh has reached the far end, so a refusal shows as an early close. */
-export class TunnelConnection implements Upgradable {
+export class TunnelConnection implements Connection {
   readonly remoteHost: string;
   readonly remotePort: number;
   readonly localHost = "localhost";
@@ -44,6 +43,7 @@ export class TunnelConnection implements Upgradable {
     return this.#socket.destroyed;
   }
 
+  /** With `continueOn`, what the real host's TLS needs of a connection. */
   get socket(): Socket {
     return this.#socket;
   }

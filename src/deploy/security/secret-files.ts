@@ -41,10 +41,11 @@ export async function secretFiles(
 }
 
 function hostsOf(spec: ClusterSpec, { servers }: Survey, { place: { address } }: Visit, service: Service): string[] {
-  // Apache's members check a peer's certificate against the IP address that it connects from.
-  if (service === "zookeeper") return [address, ...servers.flatMap(({ facts }) => facts?.resolved.get(address) ?? [])];
+  // Apache's members check a peer's IP address, and its brokers the name that an IP address resolves to.
+  const own = [address, ...servers.flatMap(({ facts }) => facts?.resolved.get(address) ?? [])];
+  if (service === "zookeeper") return own;
   const advertised = spec.nodes
     .filter((node) => node.address === address)
     .flatMap((node) => listenersOf(brokerSettings(spec, node, []), "advertised.listeners"));
-  return [address, ...advertised.flatMap(({ host }) => host || [])];
+  return [...own, ...advertised.flatMap(({ host }) => host || [])];
 }

@@ -9,7 +9,7 @@ import { planJson, planLines } from "../plan/describe.ts";
 import { planDeploy } from "../plan/plan.ts";
 import { updatesOf } from "../plan/steps.ts";
 import { checkSecurity } from "../preflight/security.ts";
-import { certificateIn } from "./certificates.ts";
+import { certificateIn, currentIdentity } from "./certificates.ts";
 import { secretFiles } from "./secret-files.ts";
 import { newVault, readVault, writeVault } from "./vault.ts";
 
@@ -69,14 +69,23 @@ test.each([
   expect(keys.map(({ content }) => certificateIn(content).subjectAltName)).toEqual(Array(count).fill("DNS:d"));
 });
 
-test("a certificate names the advertised host, and a member's IP address", async () => {
+test("a certificate names the advertised host, and what its address resolves to", async () => {
   const spec = secured("1=a", "settings: { advertised.listeners: 'SASL_SSL://public:9092' }");
   const survey = surveyOf(spec, { facts: { a: { resolved: new Map([["a", ["10.0.0.1"]]]) } } });
   const keys = updatesOf(await plan(spec, survey)).flatMap(keysIn);
   expect(keys.map(({ content }) => certificateIn(content).subjectAltName)).toEqual([
     "DNS:a, IP Address:10.0.0.1",
-    "DNS:a, DNS:public",
+    "DNS:a, IP Address:10.0.0.1, DNS:public",
   ]);
+});
+
+test("a certificate is kept for every kind of host, unless it is damaged or another authority's", async () => {
+  const hosts = ["Kafka_1.Example.com", "kafka.example.com.", "10.0.0.1", "2001:DB8:0::1"];
+  const first = await currentIdentity(vault.secrets, undefined, hosts, NOW);
+  const file = Buffer.from(first.key + first.certificate);
+  expect(await currentIdentity(vault.secrets, file, hosts, NOW)).toEqual(first);
+  expect(await currentIdentity(vault.secrets, file.subarray(99), hosts, NOW)).not.toEqual(first);
+  expect(await currentIdentity(otherVault.secrets, file, hosts, NOW)).not.toEqual(first);
 });
 
 test("a secured cluster needs its own authority", () => {

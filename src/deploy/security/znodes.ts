@@ -61,7 +61,7 @@ export function closeZnodes(ensemble: Ensemble, timeoutMs: number): Promise<void
       const children = listed.ok ? listed.value.children.map((name) => `${path}/${name}`) : [];
       return children.filter((child) => child !== "/zookeeper");
     };
-    for (const waiting = [""]; waiting.length > 0; )
+    for (const waiting = [""]; waiting.length > 0;)
       for (const child of (await Promise.all(waiting.splice(-IN_FLIGHT).map(visit))).flat()) waiting.push(child);
     if (ensemble.spec.paths.chroot !== "") await close("/");
     await close(LAST);

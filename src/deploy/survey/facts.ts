@@ -61,7 +61,7 @@ export interface ServerFacts {
   readonly directories: readonly ServerDirectory[];
   /** The other nodes' ports, as seen from here. */
   readonly peers: readonly PortFacts[];
-  /** The IP addresses that the members' host names have here. Only for a secured cluster. */
+  /** For a secured cluster, what each node's address resolves to here: a name's IP addresses, or an address's name. */
   readonly resolved: ReadonlyMap<string, readonly string[]>;
 }
 

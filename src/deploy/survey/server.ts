@@ -2,7 +2,8 @@ import { isIP } from "node:net";
 import { isLoopback, type PortFacts } from "../../admin/doctor/facts.ts";
 import type { Clock } from "../../host/clock.ts";
 import type { Endpoint } from "../../kafka/client/kafka-client.ts";
-import { ENGINES, membersOf, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
+import { isHost } from "../cluster-file/schema.ts";
+import { ENGINES, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
 import { javaProgram } from "../engine/problems.ts";
 import {
   dataDirectories,
@@ -67,7 +68,7 @@ export async function surveyServer(
   const { install } = spec.paths;
   const { staged, undo, roster } = workplace(spec);
   const paths = managedPaths(spec);
-  const names = spec.security ? membersOf(spec).flatMap(({ address }) => (isIP(address) === 0 ? address : [])) : [];
+  const hosts = spec.security ? spec.nodes.map(({ address }) => address) : [];
   const askedAtMs = clock.wallMs();
   const answers = await ask(
     ssh,
@@ -111,7 +112,7 @@ export async function surveyServer(
     spec.engine === "apache" ? javaVersion(ssh, spec) : undefined,
     surveyDirectories(ssh, [...directories]),
     probePorts(ssh, peers),
-    resolveNames(ssh, names),
+    resolveHosts(ssh, hosts),
   ]);
   return {
     bootId: text("boot") ?? ssh.host,
@@ -209,12 +210,16 @@ async function javaVersion(ssh: Ssh, spec: ClusterSpec): Promise<string | undefi
   return textOf(answers, "java");
 }
 
-async function resolveNames(ssh: Ssh, names: readonly string[]): Promise<Map<string, string[]>> {
-  if (names.length === 0) return new Map();
-  const answers = await ask(ssh, bash`for name in ${names}; do say "$name" getent ahosts "$name"; done`);
-  const addresses = (name: string): string[] =>
-    (textOf(answers, name)?.match(/^[\da-f.:]+(?= )/gm) ?? []).filter((one) => isIP(one) !== 0 && !isLoopback(one));
-  return new Map(names.map((name) => [name, addresses(name)]));
+async function resolveHosts(ssh: Ssh, hosts: readonly string[]): Promise<Map<string, string[]>> {
+  if (hosts.length === 0) return new Map();
+  const lookUp = (host: string): Script =>
+    bash`say ${host} timeout ${CONNECT_SECONDS_MAX} getent ${isIP(host) === 0 ? "ahosts" : "hosts"} ${host} &`;
+  const answers = await ask(ssh, lines([...hosts.map(lookUp), bash`wait`]));
+  const aliases = (host: string): string[] =>
+    Array.from((textOf(answers, host) ?? "").matchAll(/^(\S+) +(\S+)/gm), ([, address = "", name = ""]) =>
+      isIP(host) === 0 ? address : name,
+    ).filter((alias) => isHost(alias) && !isLoopback(alias));
+  return new Map(hosts.map((host) => [host, aliases(host)]));
 }
 
 async function surveyDirectories(ssh: Ssh, paths: readonly string[]): Promise<ServerDirectory[]> {

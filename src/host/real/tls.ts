@@ -12,7 +12,7 @@ import { nodeTls, secureContext } from "./tls-context.ts";
 import { explainTlsError } from "./tls-errors.ts";
 
 /** What TLS needs of a connection. The deployer's tunnels have it too. */
-export type Upgradable = Connection & Pick<SocketConnection, "socket" | "continueOn">;
+type Upgradable = Connection & Pick<SocketConnection, "socket" | "continueOn">;
 
 function isUpgradable(connection: Connection): connection is Upgradable {
   return "continueOn" in connection;
