@@ -31,7 +31,8 @@ export async function currentIdentity(
     parsed.verify(new X509Certificate(secrets.authority.certificate).publicKey) &&
     !expiresSoon(parsed, nowMs) &&
     hosts.every((host) => peerCertificate(parsed).isFor(host));
-  return isGood ? { key, certificate } : issueIdentity(secrets, hosts, nowMs);
+  const names = hosts.map((host) => host.replace(/\.$/, ""));
+  return isGood ? { key, certificate } : issueIdentity(secrets, names, nowMs);
 }
 
 export function isPair(key: string, certificate: X509Certificate | undefined): boolean {
