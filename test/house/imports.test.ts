@@ -130,6 +130,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
   deploy: [
     "lib",
     "host",
+    "kafka/security",
     "kafka/config",
     "kafka/protocol",
     "kafka/client",

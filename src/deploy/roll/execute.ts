@@ -9,12 +9,13 @@ import { isReversible, type Gate, type Step, type Update } from "../plan/steps.t
 import { placeText, type Place } from "../remote/fleet.ts";
 import type { Script } from "../remote/script.ts";
 import type { RunOptions } from "../remote/ssh.ts";
+import { closeZnodes } from "../security/znodes.ts";
 import { viewCluster } from "../survey/cluster-view.ts";
 import { isStarted, type ClusterView } from "../survey/facts.ts";
 import { unitStates } from "../survey/server.ts";
 import type { Site } from "../survey/survey.ts";
 import { journalSince, serverTime } from "./journal.ts";
-import { confirmScript, recordScript, retireScript, stageScript, undoScript, updateScript } from "./scripts.ts";
+import { confirmScript, dismissScript, recordScript, stageScript, undoScript, updateScript } from "./scripts.ts";
 import type { Source } from "./source.ts";
 
 export interface ExecuteOptions {
@@ -66,7 +67,9 @@ export class Executor {
         return this.#options.drain(step.brokers);
       case "retire":
         if (step.gate !== undefined) await this.#pass(step.gate);
-        return this.#change(step.place, "stopping", retireScript(spec, step.services));
+        return this.#change(step.place, "stopping", dismissScript(spec, step.services));
+      case "protect":
+        return closeZnodes(this.#site, this.#options.timeoutMs);
       case "check":
         return this.#pass(step.gate);
     }
@@ -195,10 +198,8 @@ export class Executor {
   }
 
   #view(nodes: readonly Pick<Place, "address">[]): Promise<ClusterView> {
-    const { host, spec } = this.#site;
     return viewCluster(
-      host,
-      spec.ports,
+      this.#site,
       nodes.map(({ address }) => address),
     );
   }

@@ -13,6 +13,8 @@ export interface Survey {
   readonly cluster: ClusterView;
   /** Only if a running cluster is to change its engine. */
   readonly stored: StoredSettings | undefined;
+  /** Whether a secured cluster may have znodes from a time without security. */
+  readonly hasOpenZnodes?: boolean;
 }
 
 export interface Visit {
@@ -59,6 +61,8 @@ export interface ServerFacts {
   readonly directories: readonly ServerDirectory[];
   /** The other nodes' ports, as seen from here. */
   readonly peers: readonly PortFacts[];
+  /** For a secured cluster, what each node's address resolves to here: a name's IP addresses, or an address's name. */
+  readonly resolved: ReadonlyMap<string, readonly string[]>;
 }
 
 export interface UnitState {
@@ -74,6 +78,8 @@ export interface UnitState {
 /** What the existing properties files say. */
 export interface Setup {
   readonly errors: readonly string[];
+  /** Whether they are those of `security: true`. */
+  readonly isSecured: boolean;
   readonly directories: Readonly<Record<Service, readonly string[]>>;
   /** Empty for a standalone member, and undefined without a file. */
   readonly members: readonly MemberSpec[] | undefined;

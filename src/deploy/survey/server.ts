@@ -1,17 +1,18 @@
-import type { PortFacts } from "../../admin/doctor/facts.ts";
+import { isIP } from "node:net";
+import { isLoopback, type PortFacts } from "../../admin/doctor/facts.ts";
 import type { Clock } from "../../host/clock.ts";
 import type { Endpoint } from "../../kafka/client/kafka-client.ts";
+import { isHost } from "../cluster-file/schema.ts";
 import { ENGINES, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
 import { javaProgram } from "../engine/problems.ts";
 import {
   dataDirectories,
+  managedPaths,
   PROGRAM_ENTRIES,
   RELEASE_FILE,
   SERVICES,
-  settingsPath,
   STEP_LOCK,
   STEP_SECONDS_MAX,
-  unitPath,
   workplace,
 } from "../layout.ts";
 import type { Place } from "../remote/fleet.ts";
@@ -64,9 +65,10 @@ export async function surveyServer(
   spec: ClusterSpec,
   { clock, peers }: { readonly clock: Clock; readonly peers: readonly Endpoint[] },
 ): Promise<ServerFacts> {
-  const { install, zookeeperData } = spec.paths;
+  const { install } = spec.paths;
   const { staged, undo, roster } = workplace(spec);
-  const paths = [...SERVICES.flatMap((one) => [settingsPath(spec, one), unitPath(one)]), `${zookeeperData}/myid`];
+  const paths = managedPaths(spec);
+  const hosts = spec.security ? spec.nodes.map(({ address }) => address) : [];
   const askedAtMs = clock.wallMs();
   const answers = await ask(
     ssh,
@@ -106,10 +108,11 @@ export async function surveyServer(
     ...SERVICES.flatMap((service) => [...dataDirectories(spec, service), ...setup.directories[service]]),
   ]);
   const undone = text("undo")?.split("\n");
-  const [java, found, reached] = await Promise.all([
+  const [java, found, reached, resolved] = await Promise.all([
     spec.engine === "apache" ? javaVersion(ssh, spec) : undefined,
     surveyDirectories(ssh, [...directories]),
     probePorts(ssh, peers),
+    resolveHosts(ssh, hosts),
   ]);
   return {
     bootId: text("boot") ?? ssh.host,
@@ -127,6 +130,7 @@ export async function surveyServer(
     setup,
     directories: found,
     peers: reached,
+    resolved,
   };
 }
 
@@ -204,6 +208,18 @@ async function javaVersion(ssh: Ssh, spec: ClusterSpec): Promise<string | undefi
       say java version`,
   );
   return textOf(answers, "java");
+}
+
+async function resolveHosts(ssh: Ssh, hosts: readonly string[]): Promise<Map<string, string[]>> {
+  if (hosts.length === 0) return new Map();
+  const lookUp = (host: string): Script =>
+    bash`say ${host} timeout ${CONNECT_SECONDS_MAX} getent ${isIP(host) === 0 ? "ahosts" : "hosts"} ${host} &`;
+  const answers = await ask(ssh, lines([...hosts.map(lookUp), bash`wait`]));
+  const aliases = (host: string): string[] =>
+    Array.from((textOf(answers, host) ?? "").matchAll(/^(\S+) +(\S+)/gm), ([, address = "", name = ""]) =>
+      isIP(host) === 0 ? address : name,
+    ).filter((alias) => isHost(alias) && !isLoopback(alias));
+  return new Map(hosts.map((host) => [host, aliases(host)]));
 }
 
 async function surveyDirectories(ssh: Ssh, paths: readonly string[]): Promise<ServerDirectory[]> {

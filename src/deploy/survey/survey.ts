@@ -1,16 +1,18 @@
-import type { Host } from "../../host/host.ts";
 import type { Endpoint } from "../../kafka/client/kafka-client.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import { isHost } from "../cluster-file/schema.ts";
 import type { ClusterSpec, MemberSpec, NodeSpec } from "../cluster-file/spec.ts";
 import { SERVICES, settingsPath } from "../layout.ts";
 import type { Fleet, Place } from "../remote/fleet.ts";
-import { storedSettings, viewCluster } from "./cluster-view.ts";
+import type { Vault } from "../security/vault.ts";
+import { hasOpenZnodes } from "../security/znodes.ts";
+import { storedSettings, viewCluster, type Reach } from "./cluster-view.ts";
 import {
   changesEngine,
   commonView,
   hasData,
   isSameNode,
+  isServing,
   isStarted,
   type ClusterView,
   type Failure,
@@ -20,19 +22,19 @@ import {
 import { awaitLastStep, missingTools, surveyServer } from "./server.ts";
 
 /** What every part of a command needs to reach the servers. The host's network is the fleet's. */
-export interface Site {
+export interface Site extends Reach {
   readonly spec: ClusterSpec;
   readonly fleet: Fleet;
-  readonly host: Host;
+  /** Undefined without security, and before a secured cluster's first deployment. */
+  readonly vault: Vault | undefined;
 }
 
 /** Reads all servers in parallel, then the cluster. With `locks`, no other run can change them afterwards. */
 export async function surveySite(site: Site, { locks }: { readonly locks: boolean }): Promise<Survey> {
-  const { spec, fleet, host } = site;
+  const { spec, fleet } = site;
   const view = (visits: readonly Visit[]): Promise<ClusterView> =>
     viewCluster(
-      host,
-      spec.ports,
+      site,
       visits.flatMap(({ place, facts }) => (facts === undefined ? [] : place.address)),
     );
   const visited = await Promise.all(
@@ -55,9 +57,15 @@ export async function surveySite(site: Site, { locks }: { readonly locks: boolea
   // One that can't be logged in to is asked through another server, since it may still be running.
   const former = departed.filter(({ failure }) => failure?.kind !== "reused");
   const addresses = [...servers, ...former].map(({ place }) => place.address);
-  const cluster = former.length === 0 ? listedView : await viewCluster(host, spec.ports, addresses);
-  const stored = changesEngine(spec.engine, servers) ? await storedSettings(host, spec.ports, cluster) : undefined;
-  return { servers, departed, cluster, stored };
+  const cluster = former.length === 0 ? listedView : await viewCluster(site, addresses);
+  const stored = changesEngine(spec.engine, servers) ? await storedSettings(site, cluster) : undefined;
+  return { servers, departed, cluster, stored, hasOpenZnodes: await mayHaveOpenZnodes(site, servers, cluster) };
+}
+
+async function mayHaveOpenZnodes(site: Site, servers: readonly Visit[], cluster: ClusterView): Promise<boolean> {
+  if (!site.spec.security) return false;
+  const found = servers.some(({ place }) => isServing(cluster, place)) ? await hasOpenZnodes(site) : undefined;
+  return found ?? servers.some(({ facts }) => facts?.directories.some(({ entries }) => entries.includes("version-2")));
 }
 
 function portsOf({ ports }: ClusterSpec, from: NodeSpec, to: NodeSpec): Endpoint[] {
