@@ -86,6 +86,11 @@ export function filtersOf({ resource, entries }: ResourceEntries): AclFilter[] {
   return entries.length === 0 ? [resource] : entries.map((entry) => ({ ...resource, ...entry }));
 }
 
+/** `alice` means `User:alice`. */
+export function principalOf(text: string): string {
+  return text.includes(":") ? text : `User:${text}`;
+}
+
 export function parseOperation(text: string): AclOperation {
   const operation = parseName(OPERATION_CODES, text.trim());
   if (operation === undefined)

@@ -1,6 +1,13 @@
 import { isIP } from "node:net";
 import type { Command } from "commander";
-import { aclsOf, CLUSTER_RESOURCE, parseOperation, planEntries, type NamedResource } from "../../admin/acl-plan.ts";
+import {
+  aclsOf,
+  CLUSTER_RESOURCE,
+  parseOperation,
+  planEntries,
+  principalOf,
+  type NamedResource,
+} from "../../admin/acl-plan.ts";
 import { aclsThroughBrokers, listAcls } from "../../admin/acls.ts";
 import { aclHost, WILDCARD, type Acl, type AclFilter } from "../../kafka/protocol/acls.ts";
 import { OperationalError } from "../../lib/error.ts";
@@ -107,10 +114,6 @@ function filtersOf(resources: readonly NamedResource[], options: AclsOptions): A
     (filters, values = [{}]) => filters.flatMap((filter) => values.map((value) => ({ ...filter, ...value }))),
     [{ permission: options.deny === true ? "Deny" : undefined }],
   );
-}
-
-function principalOf(text: string): string {
-  return text.includes(":") ? text : `User:${text}`;
 }
 
 const TITLES = ["TYPE", "NAME", "PATTERN", "PRINCIPAL", "HOST", "OPERATION", "PERMISSION"];

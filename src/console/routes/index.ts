@@ -2,6 +2,7 @@ import { addressText } from "../../admin/doctor/wording.ts";
 import { NO_INPUT, route, type Routes } from "../server/route.ts";
 import { clusterRoutes } from "./cluster/index.ts";
 import { dataRoutes } from "./data/index.ts";
+import { securityRoutes } from "./security/index.ts";
 
 export const routes = {
   "GET /session": route({
@@ -17,4 +18,5 @@ export const routes = {
   }),
   ...clusterRoutes,
   ...dataRoutes,
+  ...securityRoutes,
 } satisfies Routes;

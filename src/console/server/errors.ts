@@ -17,11 +17,11 @@ export class HttpError extends OperationalError {
 
 /** Kafka's error names and Odradek's codes. The first match counts. */
 const STATUSES: readonly (readonly [RegExp, number])[] = [
-  [/^UNKNOWN_TOPIC|NOT_FOUND$/, 404],
+  [/^UNKNOWN_TOPIC|NOT_FOUND$|^ERR_NO_USER$/, 404],
   [/AUTHORIZATION_FAILED$|_DISABLED$/, 403],
-  [/ALREADY_EXISTS$|^NON_EMPTY_GROUP$|IN_PROGRESS$|^GROUP_SUBSCRIBED/, 409],
+  [/_EXISTS$|^NON_EMPTY_GROUP$|IN_PROGRESS$|^GROUP_SUBSCRIBED/, 409],
   [/TOO_LARGE$/, 413],
-  [/^ERR_USAGE$|^EINVAL$|^INVALID_|^POLICY_VIOLATION$|OUT_OF_RANGE$/, 400],
+  [/^ERR_USAGE$|^EINVAL$|^INVALID_|^POLICY_VIOLATION$|^UNACCEPTABLE_|OUT_OF_RANGE$/, 400],
 ];
 
 export function describeError(thrown: unknown): { readonly status: number; readonly body: ErrorBody } {

@@ -33,6 +33,8 @@ export const links = {
   group: (id: string): string => withQuery("/groups", { id }),
   broker: (id: number): string => `/brokers/${id}`,
   znode: (path: string): string => withQuery("/zookeeper", { path }),
+  acls: (query: Query): string => withQuery("/acls", query),
+  quotas: (user: string): string => withQuery("/quotas", { user }),
 };
 
 /** Changes some parameters of the page's address. Undefined removes one. */

@@ -1,5 +1,5 @@
 import type { UseQueryResult } from "@tanstack/react-query";
-import { CircleAlert, CircleCheck, Inbox, Info, RotateCw, TriangleAlert, type LucideIcon } from "lucide-react";
+import { CircleAlert, CircleCheck, Inbox, Info, Lock, RotateCw, TriangleAlert, type LucideIcon } from "lucide-react";
 import type { ReactNode } from "react";
 import { ApiError, OFFLINE } from "./client.ts";
 import { Button } from "./controls.tsx";
@@ -35,8 +35,13 @@ export function Loading({ rows = 4 }: { readonly rows?: number }): ReactNode {
   );
 }
 
+function isDenied(error: Error): boolean {
+  return error instanceof ApiError && error.code.endsWith("AUTHORIZATION_FAILED");
+}
+
 export function ErrorText({ error }: { readonly error: Error }): ReactNode {
   const t = useCommonText();
+  if (isDenied(error)) return t.deniedText(error.message);
   return error instanceof ApiError && error.code === OFFLINE ? t.offline : error.message;
 }
 
@@ -45,8 +50,8 @@ export function ErrorState({ error, retry }: { readonly error: Error; readonly r
   return (
     <div role="alert" className="state-error">
       <Empty
-        icon={CircleAlert}
-        title={t.failed}
+        icon={isDenied(error) ? Lock : CircleAlert}
+        title={isDenied(error) ? t.denied : t.failed}
         action={
           retry && (
             <Button icon={RotateCw} onClick={retry}>

@@ -1,0 +1,35 @@
+import { z } from "zod";
+import { createUser, deleteUser, setPassword } from "../../../admin/users.ts";
+import { describeScramUsers } from "../../../kafka/client/scram-users.ts";
+import { NO_INPUT, route, type Routes } from "../../server/route.ts";
+
+const user = z.string().min(1).max(1024);
+const credentials = z.object({ user, password: z.string().min(1).max(1024) });
+
+/** The browser generates passwords, so that no response holds one. */
+export const userRoutes = {
+  "GET /users": route({
+    summary: "The SCRAM users and their mechanisms.",
+    changes: false,
+    input: NO_INPUT,
+    handle: async (_input, { admin }) => ({ users: await describeScramUsers(admin.client) }),
+  }),
+  "POST /users": route({
+    summary: "Creates a user for both SCRAM mechanisms.",
+    changes: true,
+    input: credentials,
+    handle: (input, { admin }) => createUser(admin.client, input.user, input),
+  }),
+  "PUT /users/password": route({
+    summary: "Replaces a user's password.",
+    changes: true,
+    input: credentials,
+    handle: (input, { admin }) => setPassword(admin.client, input.user, input),
+  }),
+  "DELETE /users": route({
+    summary: "Deletes a user's credentials. Its ACLs and quotas stay.",
+    changes: true,
+    input: z.object({ user }),
+    handle: (input, { admin }) => deleteUser(admin.client, input.user),
+  }),
+} satisfies Routes;

@@ -1,0 +1,94 @@
+import { useState, type ReactNode } from "react";
+import { Button, Code, CopyButton, Dialog, Field, Input, Notice, Segmented, toast } from "../../ui/index.ts";
+import { call, FormDialog } from "../data/forms.tsx";
+import { useText } from "./users-texts.ts";
+
+export interface Login {
+  readonly user: string;
+  readonly password: string;
+}
+
+/** 128 bits in hex, which needs no quoting in JAAS, properties or a shell. */
+function newPassword(): string {
+  return Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, "0")).join("");
+}
+
+interface PasswordDialogProps {
+  /** Without one, the dialog creates a user. */
+  readonly user?: string;
+  readonly onGenerated: (login: Login) => void;
+  readonly onClose: () => void;
+}
+
+export function PasswordDialog({ user, onGenerated, onClose }: PasswordDialogProps): ReactNode {
+  const t = useText();
+  const [source, setSource] = useState<"generated" | "typed">("generated");
+  const save = async (field: (name: string) => string): Promise<void> => {
+    if (field("password") !== field("repeated")) throw new Error(t.mismatch);
+    const login = {
+      user: user ?? field("user").trim(),
+      password: source === "typed" ? field("password") : newPassword(),
+    };
+    await call(user === undefined ? "POST /users" : "PUT /users/password", login);
+    if (source === "generated") onGenerated(login);
+    else toast(t.saved(login.user));
+  };
+  return (
+    <FormDialog
+      title={user === undefined ? t.create : t.changeOf(user)}
+      action={user === undefined ? t.create : t.change}
+      danger={user !== undefined}
+      onSubmit={save}
+      onClose={onClose}
+    >
+      {user === undefined ? (
+        <Field label={t.name}>
+          <Input name="user" required maxLength={1024} />
+        </Field>
+      ) : (
+        <p>{t.changeWarning}</p>
+      )}
+      <div>
+        <Segmented
+          label={t.source}
+          value={source}
+          onChange={setSource}
+          options={[
+            { value: "generated", label: t.generate },
+            { value: "typed", label: t.type },
+          ]}
+        />
+      </div>
+      {source === "generated" ? (
+        <p className="muted">{t.generateHint}</p>
+      ) : (
+        <div className="security-fields">
+          <Field label={t.password}>
+            <Input name="password" type="password" autoComplete="new-password" required maxLength={1024} />
+          </Field>
+          <Field label={t.repeat}>
+            <Input name="repeated" type="password" autoComplete="new-password" required maxLength={1024} />
+          </Field>
+        </div>
+      )}
+    </FormDialog>
+  );
+}
+
+export function ShownOnce({ user, password, onClose }: Login & { readonly onClose: () => void }): ReactNode {
+  const t = useText();
+  return (
+    <Dialog title={t.passwordOf(user)} onClose={onClose}>
+      <Notice tone="warn">{t.shownOnce}</Notice>
+      <div className="security-secret">
+        <Code>{password}</Code>
+        <CopyButton text={password} />
+      </div>
+      <div>
+        <Button variant="primary" onClick={onClose}>
+          {t.done}
+        </Button>
+      </div>
+    </Dialog>
+  );
+}

@@ -1,0 +1,173 @@
+import { KeyRound, Plus, Trash2 } from "lucide-react";
+import { useMemo, useState, type ReactNode } from "react";
+import {
+  Badge,
+  Button,
+  Card,
+  Confirm,
+  Empty,
+  Link,
+  links,
+  Loaded,
+  Page,
+  SearchInput,
+  Table,
+  useApi,
+  useParam,
+} from "../../ui/index.ts";
+import { call } from "../data/forms.tsx";
+import { includes } from "../data/parts.tsx";
+import { PasswordDialog, ShownOnce, type Login } from "./password-dialog.tsx";
+import { useText } from "./users-texts.ts";
+
+type Open = { readonly kind: "create" } | { readonly kind: "password" | "delete"; readonly user: string };
+
+function counts(names: readonly unknown[]): Map<unknown, number> {
+  const found = new Map<unknown, number>();
+  for (const name of names) found.set(name, (found.get(name) ?? 0) + 1);
+  return found;
+}
+
+export function UsersPage(): ReactNode {
+  const t = useText();
+  const [search, setSearch] = useParam("q");
+  const [open, setOpen] = useState<Open>();
+  const [generated, setGenerated] = useState<Login>();
+  const list = useApi("GET /users", {}, { refreshMs: 3000 });
+  const acls = useApi("GET /acls", {}).data;
+  const quotas = useApi("GET /quotas", {}).data;
+  const aclCounts = useMemo(
+    () => (acls?.hasAuthorizer === true ? counts(acls.acls.map((acl) => acl.principal)) : undefined),
+    [acls],
+  );
+  const quotaCounts = useMemo(
+    () => quotas && counts(quotas.quotas.flatMap(({ entity, values }) => Object.keys(values).map(() => entity.user))),
+    [quotas],
+  );
+  const all = list.data?.users;
+  const shown = useMemo(() => all?.filter(({ user }) => includes(user, search)) ?? [], [all, search]);
+  const close = (): void => setOpen(undefined);
+  return (
+    <Page
+      title={t.title}
+      description={t.description}
+      actions={
+        <Button variant="primary" icon={Plus} changes onClick={() => setOpen({ kind: "create" })}>
+          {t.create}
+        </Button>
+      }
+    >
+      <div className="toolbar">
+        <SearchInput label={t.search} value={search} onChange={setSearch} />
+      </div>
+      <Card flush>
+        <Loaded query={list}>
+          {({ users }) => (
+            <Table
+              label={t.title}
+              rows={shown}
+              rowKey={({ user }) => user}
+              sortParam="sort"
+              defaultSort="user"
+              empty={
+                users.length > 0 ? (
+                  <Empty title={t.noMatch} />
+                ) : (
+                  <Empty icon={KeyRound} title={t.none}>
+                    {t.noneHint}
+                  </Empty>
+                )
+              }
+              columns={[
+                {
+                  id: "user",
+                  header: t.user,
+                  width: "minmax(10rem, 2fr)",
+                  sort: ({ user }) => user,
+                  cell: ({ user }) => <strong title={user}>{user}</strong>,
+                },
+                {
+                  id: "mechanisms",
+                  header: t.mechanisms,
+                  width: "minmax(17rem, 2fr)",
+                  cell: ({ credentials, error }) => (
+                    <span className="row">
+                      {error !== undefined && <Badge tone="bad">{error}</Badge>}
+                      {credentials.map(({ mechanism, iterations }) => (
+                        <Badge key={mechanism} title={t.iterations(iterations)}>
+                          {mechanism}
+                        </Badge>
+                      ))}
+                    </span>
+                  ),
+                },
+                {
+                  id: "acls",
+                  header: t.acls,
+                  cell: ({ user }) =>
+                    aclCounts ? (
+                      <Link href={links.acls({ principal: `User:${user}` })}>
+                        {t.aclCount(aclCounts.get(`User:${user}`) ?? 0)}
+                      </Link>
+                    ) : (
+                      "–"
+                    ),
+                },
+                {
+                  id: "quotas",
+                  header: t.quotas,
+                  cell: ({ user }) =>
+                    quotaCounts ? (
+                      <Link href={links.quotas(user)}>{t.quotaCount(quotaCounts.get(user) ?? 0)}</Link>
+                    ) : (
+                      "–"
+                    ),
+                },
+                {
+                  id: "actions",
+                  header: <span className="sr-only">{t.actions}</span>,
+                  width: 96,
+                  align: "right",
+                  cell: ({ user }) => (
+                    <span className="row">
+                      <Button
+                        variant="ghost"
+                        small
+                        changes
+                        icon={KeyRound}
+                        label={t.changeOf(user)}
+                        onClick={() => setOpen({ kind: "password", user })}
+                      />
+                      <Button
+                        variant="ghost"
+                        small
+                        changes
+                        icon={Trash2}
+                        label={t.deleteOf(user)}
+                        onClick={() => setOpen({ kind: "delete", user })}
+                      />
+                    </span>
+                  ),
+                },
+              ]}
+            />
+          )}
+        </Loaded>
+      </Card>
+      {open?.kind === "create" && <PasswordDialog onGenerated={setGenerated} onClose={close} />}
+      {open?.kind === "password" && <PasswordDialog user={open.user} onGenerated={setGenerated} onClose={close} />}
+      {open?.kind === "delete" && (
+        <Confirm
+          title={t.deleteOf(open.user)}
+          action={t.delete}
+          typed={open.user}
+          run={() => call("DELETE /users", { user: open.user })}
+          onClose={close}
+        >
+          {t.deleteWarning}
+        </Confirm>
+      )}
+      {open === undefined && generated && <ShownOnce {...generated} onClose={() => setGenerated(undefined)} />}
+    </Page>
+  );
+}
