@@ -3,13 +3,14 @@ import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { createAdaptorServer } from "@hono/node-server";
 import { realHost } from "../host/real/host.ts";
-import { OperationalError } from "../lib/error.ts";
+import { OperationalError, toError } from "../lib/error.ts";
 import type { ConsoleSettings, FromConsole, ToConsole } from "./messages.ts";
 import { routes } from "./routes/index.ts";
 import { createApp } from "./server/app.ts";
 import { readAssets } from "./server/assets.ts";
 import { openContext } from "./server/context.ts";
 import type { NodeControl } from "./server/node-control.ts";
+import { loadSecurity } from "./server/security.ts";
 
 /** The console's process. It serves the connections that its parent accepts (listener.ts), and ends with it. */
 
@@ -36,12 +37,24 @@ function serve(
   settings: ConsoleSettings,
   nodes: NodeControl | undefined,
 ): { accept(socket: Socket): void; close(): Promise<void> } {
-  const context = openContext(realHost({ logLevel: "error" }), { ...settings, nodes });
+  const host = realHost({ logLevel: "error" });
   const assets = readAssets(fileURLToPath(new URL("./console", import.meta.url)));
-  const server = createAdaptorServer({ fetch: createApp(context, { ...settings, routes, assets }).fetch });
+  const opened = loadSecurity(host, settings.credentials).then(
+    (security) => {
+      const context = openContext(host, { ...settings, ...security, nodes });
+      return { context, app: createApp(context, { ...settings, routes, assets }) };
+    },
+    (error: unknown) => {
+      host.log.error("The console's credentials can no longer be used", { error: toError(error).message });
+      process.exit(1);
+    },
+  );
+  const server = createAdaptorServer({
+    fetch: async (request, bindings) => (await opened).app.fetch(request, bindings),
+  });
   // Node.js starts to enforce its header and request timeouts at this event.
   server.emit("listening");
-  return { accept: (socket) => server.emit("connection", socket), close: () => context.close() };
+  return { accept: (socket) => server.emit("connection", socket), close: async () => (await opened).context.close() };
 }
 
 process.on("message", (message: ToConsole, socket) => {

@@ -74,7 +74,7 @@ export class ConsoleListener {
 
   #spawn(): ChildProcess {
     const { settings, nodes, warn } = this.#options;
-    const { NODE_OPTIONS: _options, ODRADEK_CONSOLE_TOKEN: _token, ...env } = process.env;
+    const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => INHERITED.test(name)));
     const entry = fileURLToPath(new URL("./console-process.js", import.meta.url));
     // Its own process group keeps Ctrl-C from it. Its log goes to standard error, which is never parsed as JSON.
     const child = spawn(process.execPath, [entry], { env, stdio: ["ignore", 2, 2, "ipc"], detached: true });
@@ -98,6 +98,9 @@ export class ConsoleListener {
 }
 
 const CLOSE_MS_MAX = 1000;
+
+/** What Node.js and its libraries read. Any other variable may hold a secret. */
+const INHERITED = /^(NODE_(?!OPTIONS$|AUTH_)\w+|(DY)?LD_LIBRARY_PATH|SSL_CERT_(FILE|DIR)|OPENSSL_\w+|LANG|TMPDIR|TZ)$/;
 
 /** A send to a process that has just died fails, and its exit is reported anyway. */
 function send(child: ChildProcess, message: ToConsole): void {

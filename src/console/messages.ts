@@ -1,10 +1,20 @@
 import type { Endpoint } from "../kafka/client/kafka-client.ts";
+import type { Environment } from "../lib/java-options.ts";
 import type { NodeControl } from "./server/node-control.ts";
 
-/** Sent over the process's channel, because arguments and the environment would show the token to others. */
+/** How the console secures its connections to the cluster. */
+export interface SecuritySettings {
+  /** Client properties, with their variables resolved. */
+  readonly properties: readonly (readonly [key: string, value: string])[];
+  /** The command's environment, whose JVM options may name ZooKeeper's stores and login. */
+  readonly environment: Environment;
+}
+
+/** Sent over the process's channel, because arguments and the environment would show its secrets to others. */
 export interface ConsoleSettings {
   readonly bootstrap: readonly Endpoint[];
   readonly zookeeper: string | undefined;
+  readonly credentials: SecuritySettings | undefined;
   readonly readOnly: boolean;
   readonly allowedHosts: readonly string[];
   readonly token: string | undefined;

@@ -48,7 +48,8 @@ export class Checkup {
     const target = { ...this.#target, bootstrap: live.length > 0 ? live : this.#target.bootstrap };
     const cluster = await surveyCluster(this.#host, target, { timeoutMs: TIMEOUT_MS, thorough: false });
     const source = cluster.brokers.find(isUp)?.advertised?.address;
-    const topics = source && (await new BrokerProbes(this.#host, TIMEOUT_MS).topics(source, { withConfigs: true }));
+    const topics =
+      source && (await new BrokerProbes(this.#host, TIMEOUT_MS, target.security).topics(source, { withConfigs: true }));
     const findings = diagnose({ nodes: [], cluster: { ...cluster, topics: topics ?? cluster.topics } })
       .flatMap((check) => check.findings)
       .toSorted((a, b) => a.severity.localeCompare(b.severity));

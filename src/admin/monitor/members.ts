@@ -3,6 +3,7 @@ import type { Endpoint } from "../../kafka/client/kafka-client.ts";
 import { errorCode } from "../../lib/error.ts";
 import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import { fourLetterWord } from "../../zookeeper/client/four-letter-word.ts";
+import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { addressText } from "../doctor/wording.ts";
 import { leads, type MemberSample } from "./sample.ts";
 
@@ -11,9 +12,14 @@ export type MemberReading = Pick<MemberSample, "role" | "stats">;
 const MODES = ["leader", "follower", "observer", "standalone"] as const;
 
 /** Asks with `srvr`, the only four-letter word that members allow by default. Never rejects. */
-export async function readMember(host: Host, at: Endpoint, timeoutMs: number): Promise<MemberReading> {
+export async function readMember(
+  host: Host,
+  at: Endpoint,
+  timeoutMs: number,
+  security?: ZooKeeperSecurity,
+): Promise<MemberReading> {
   try {
-    return parseSrvr(await fourLetterWord(host, at, "srvr", timeoutMs));
+    return parseSrvr(await fourLetterWord(host, at, "srvr", timeoutMs, security));
   } catch (error) {
     return { role: errorCode(error) === "ERR_NO_ANSWER" ? "silent" : "down", stats: null };
   }
@@ -38,8 +44,13 @@ export function parseSrvr(text: string): MemberReading {
 }
 
 /** `srvr` does not tell a member's id, but the first byte of each session id that it grants does. Never rejects. */
-export async function readMemberId(host: Host, at: Endpoint, timeoutMs: number): Promise<number | null> {
-  const client = new ZooKeeperClient(host, { connect: addressText(at), sessionTimeoutMs: 2 * timeoutMs });
+export async function readMemberId(
+  host: Host,
+  at: Endpoint,
+  timeoutMs: number,
+  security?: ZooKeeperSecurity,
+): Promise<number | null> {
+  const client = new ZooKeeperClient(host, { connect: addressText(at), sessionTimeoutMs: 2 * timeoutMs, security });
   const limit = host.timers.after(timeoutMs, () => void client.abandon());
   client.start();
   const session = (await client.whenConnected()) ? client.session : undefined;

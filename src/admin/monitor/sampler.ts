@@ -1,5 +1,6 @@
 import type { Host } from "../../host/host.ts";
 import type { ClusterMetadata, Endpoint } from "../../kafka/client/kafka-client.ts";
+import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { sameAddress } from "../doctor/facts.ts";
 import { comparePartitions } from "../partitions.ts";
 import { BrokerReader, type Connect, type StorageReading } from "./broker-reader.ts";
@@ -13,6 +14,7 @@ export interface SamplerOptions {
   readonly bootstrap: readonly Endpoint[];
   /** The members' client addresses, with their ids if these are known. */
   readonly members: readonly (Endpoint & { readonly id?: number })[];
+  readonly zookeeperSecurity?: ZooKeeperSecurity | undefined;
 }
 
 interface WatchedBroker {
@@ -115,10 +117,10 @@ export class Sampler {
   }
 
   async #askMember({ address, reading, id }: WatchedMember): Promise<void> {
-    const { host } = this.#options;
-    await reading.refresh(() => readMember(host, address, TIMEOUT_MS));
+    const { host, zookeeperSecurity } = this.#options;
+    await reading.refresh(() => readMember(host, address, TIMEOUT_MS, zookeeperSecurity));
     if ((id.value ?? null) === null && (reading.value?.stats ?? null) !== null)
-      await id.refresh(() => readMemberId(host, address, TIMEOUT_MS));
+      await id.refresh(() => readMemberId(host, address, TIMEOUT_MS, zookeeperSecurity));
   }
 
   #askBroker(id: number, { reader, view }: WatchedBroker): Promise<void> {

@@ -5,6 +5,7 @@ import { checkPath } from "../../kafka/znodes/names.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import { ZooKeeperClient, type Outcome } from "../../zookeeper/client/client.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
+import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { ErrorCode, type Stat } from "../../zookeeper/client/vocabulary.ts";
 import { within } from "../monitor/probe.ts";
 import { factsOf, meaningOf, type Fact, type Meaning } from "./meaning.ts";
@@ -60,13 +61,15 @@ const PERMISSIONS = ["read", "write", "create", "delete", "admin"];
 export class ZnodeBrowser {
   readonly #host: Host;
   readonly #connect: string;
+  readonly #security: ZooKeeperSecurity | undefined;
   readonly #lists = new Map<string, { readonly pzxid: Stat["pzxid"]; readonly names: readonly string[] }>();
   #client: ZooKeeperClient | undefined;
   #idle: Timer | undefined;
 
-  constructor(host: Host, connect: string) {
+  constructor(host: Host, connect: string, security?: ZooKeeperSecurity) {
     this.#host = host;
     this.#connect = connect;
+    this.#security = security;
   }
 
   read(path: string): Promise<Znode> {
@@ -135,7 +138,11 @@ export class ZnodeBrowser {
   async #with<T>(path: string, work: (client: ZooKeeperClient) => Promise<T>): Promise<T> {
     checkZnodePath(path);
     if (this.#client === undefined) {
-      this.#client = new ZooKeeperClient(this.#host, { connect: this.#connect, sessionTimeoutMs: SESSION_TIMEOUT_MS });
+      this.#client = new ZooKeeperClient(this.#host, {
+        connect: this.#connect,
+        sessionTimeoutMs: SESSION_TIMEOUT_MS,
+        security: this.#security,
+      });
       this.#client.start();
     }
     const client = this.#client;

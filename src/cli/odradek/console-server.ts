@@ -8,8 +8,9 @@ import type { NodeControl } from "../../console/server/node-control.ts";
 import type { Endpoint } from "../../kafka/client/kafka-client.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { endpointText } from "../bootstrap.ts";
+import type { SecurityOptions } from "../client-security.ts";
 
-export interface ConsoleServerOptions {
+export interface ConsoleServerOptions extends SecurityOptions {
   readonly bootstrap: readonly Endpoint[];
   readonly zookeeper: string | undefined;
   readonly nodes?: NodeControl;
@@ -33,7 +34,7 @@ export const DEFAULT_CONSOLE_PORT = 8080;
 const PORTS_TRIED = 100;
 const TOKEN = /^[\x21-\x7e]{16,256}$/;
 
-/** Listens on `port`, or else on the first free port from 8080. Off loopback, requests need a token. */
+/** Listens on `port`, or else on the first free port from 8080. Off loopback, or with credentials, requests need a token. */
 export async function serveConsole(options: ConsoleServerOptions): Promise<ConsoleServer> {
   const { host = "localhost", port, allowHost = [] } = options;
   const given = process.env["ODRADEK_CONSOLE_TOKEN"] || undefined;
@@ -41,7 +42,12 @@ export async function serveConsole(options: ConsoleServerOptions): Promise<Conso
     throw new OperationalError("ERR_USAGE", "ODRADEK_CONSOLE_TOKEN must be 16 to 256 ASCII characters without spaces");
   const address = host === "localhost" ? "127.0.0.1" : (await lookup(host)).address;
   const isLoopback = /^(127\.|::1$)/.test(address);
-  const token = given ?? (isLoopback ? undefined : randomBytes(24).toString("base64url"));
+  const security =
+    (options.commandConfig ?? options.nodeProperties) === undefined
+      ? undefined
+      : await (await import("./console-security.ts")).consoleSecurityOf(options, options.warn);
+  const isOpen = isLoopback && security?.holdsCredentials !== true;
+  const token = given ?? (isOpen ? undefined : randomBytes(24).toString("base64url"));
   const name = address === "0.0.0.0" || address === "::" ? hostname() : host;
   const ports = port === undefined ? Array.from({ length: PORTS_TRIED }, (_, at) => DEFAULT_CONSOLE_PORT + at) : [port];
   const listener = await ConsoleListener.open({
@@ -52,6 +58,7 @@ export async function serveConsole(options: ConsoleServerOptions): Promise<Conso
     settings: {
       bootstrap: options.bootstrap,
       zookeeper: options.zookeeper,
+      credentials: security?.settings,
       readOnly: options.readOnly === true,
       allowedHosts: [name, ...allowHost],
       token,

@@ -6,6 +6,7 @@ import { InvalidArgumentError, type Command } from "commander";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
 import type { AdminIo } from "../admin-session.ts";
 import { endpointText } from "../bootstrap.ts";
+import { nodePropertiesOf } from "../doctor/node-client.ts";
 import { installationDirectory, loadNode, localNodeFiles, targetOf } from "../doctor/node-files.ts";
 import { collect, type RunAdmin } from "./cluster-command.ts";
 import { consoleLine, DEFAULT_CONSOLE_PORT, serveConsole } from "./console-server.ts";
@@ -61,6 +62,8 @@ async function serveUntilStopped(options: ConsoleOptions, io: AdminIo): Promise<
   const server = await serveConsole({
     bootstrap,
     zookeeper: zookeeper && zookeeper.servers.map(endpointText).join(",") + zookeeper.chroot,
+    commandConfig: options.commandConfig,
+    nodeProperties: nodePropertiesOf(nodes),
     host: options.host,
     port: options.port,
     allowHost: options.allowHost,
@@ -69,7 +72,7 @@ async function serveUntilStopped(options: ConsoleOptions, io: AdminIo): Promise<
     warn: io.err,
   }).catch((error: unknown) => {
     const code = errorCode(error);
-    if (code === undefined || code === "ERR_USAGE") throw error;
+    if (code === undefined || error instanceof OperationalError) throw error;
     throw new OperationalError(code, `the console cannot start (${toError(error).message}): check --host and --port`);
   });
   const { url, tokenFile } = server;

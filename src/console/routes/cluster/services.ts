@@ -3,7 +3,6 @@ import { Checkup } from "../../../admin/monitor/checkup.ts";
 import { ClusterMonitor } from "../../../admin/monitor/monitor.ts";
 import { RebalanceJobs } from "../../../admin/rebalance/job.ts";
 import { ZnodeBrowser } from "../../../admin/znodes/browser.ts";
-import { KafkaClient, type Endpoint } from "../../../kafka/client/kafka-client.ts";
 import type { ConsoleContext } from "../../server/context.ts";
 
 /** What outlives a request. None of it connects to anything until it is used. */
@@ -22,27 +21,21 @@ const REMOTE_INTERVAL_MS = 1000;
 /** For `context.shared`. */
 export function services(context: ConsoleContext): Services {
   const { host, target } = context;
-  const { bootstrap, zookeeper } = target;
+  const { bootstrap, zookeeper, zookeeperSecurity } = target;
   const isLocal = context.nodes !== undefined;
-  const connect = (to: readonly Endpoint[], timeoutMs: number): KafkaClient =>
-    new KafkaClient({
-      host,
-      bootstrap: to,
-      clientId: "odradek-console",
-      requestTimeoutMs: timeoutMs,
-      retryTimeoutMs: timeoutMs,
-      random: host.random,
-    });
   const monitor = new ClusterMonitor({
     host,
-    connect,
+    connect: (to, timeoutMs) => context.newClient(to, timeoutMs),
+    zookeeperSecurity,
     bootstrap,
     // A local cluster lists its members in the order of their ids.
     members: zookeeper?.servers.map((at, index) => (isLocal ? { ...at, id: index + 1 } : at)) ?? [],
     intervalMs: isLocal ? LOCAL_INTERVAL_MS : REMOTE_INTERVAL_MS,
   });
-  const jobs = new RebalanceJobs((timeoutMs) => connect(bootstrap, timeoutMs));
-  const znodes = zookeeper && new ZnodeBrowser(host, zookeeper.servers.map(addressText).join(",") + zookeeper.chroot);
+  const jobs = new RebalanceJobs((timeoutMs) => context.newClient(bootstrap, timeoutMs));
+  const znodes =
+    zookeeper &&
+    new ZnodeBrowser(host, zookeeper.servers.map(addressText).join(",") + zookeeper.chroot, zookeeperSecurity);
   context.closed.addEventListener(
     "abort",
     () => void Promise.allSettled([monitor.close(), jobs.close(), znodes?.close()]),
