@@ -6,6 +6,7 @@ import { chromium, type Browser, type Page } from "playwright-core";
 import { afterAll, beforeAll, expect, onTestFinished } from "vitest";
 import { adminOf, type Admin } from "../../src/admin/admin.ts";
 import { parseBootstrap } from "../../src/cli/bootstrap.ts";
+import { securityOf } from "../../src/cli/client-security.ts";
 import { realHost } from "../../src/host/real/host.ts";
 import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { freePlace, up, type Ready } from "../support/local-cluster.ts";
@@ -44,6 +45,7 @@ export async function openPage(browser: Browser, url: string, locale = "en-US"):
 export interface ConsoleUnderTest {
   readonly url: string;
   readonly ready: Ready;
+  readonly directory: string;
   readonly browser: Browser;
   /** For arranging and checking, beside the console. */
   readonly admin: Admin;
@@ -67,15 +69,23 @@ export function useConsole(flags: readonly string[] = []): ConsoleUnderTest {
     const { ready } = running;
     const host = realHost({ logLevel: "silent" });
     const bootstrap = parseBootstrap(ready.kafka.join(), "kafka");
+    const commandConfig = flags.includes("--secure") ? join(place.directory, "clients/admin.properties") : undefined;
     const client = new KafkaClient({
       host,
       bootstrap,
+      security: await securityOf({ commandConfig }, { host, err: () => undefined }),
       clientId: "test",
       requestTimeoutMs: 15_000,
       random: host.random,
     });
     cleanups.push(() => client.close());
-    Object.assign(subject, { url: ready.console, ready, browser, admin: adminOf(client, 15_000) });
+    Object.assign(subject, {
+      url: ready.console,
+      ready,
+      directory: place.directory,
+      browser,
+      admin: adminOf(client, 15_000),
+    });
   });
   afterAll(async () => {
     for (const cleanup of cleanups.toReversed()) await cleanup();

@@ -22,6 +22,8 @@ test.skipIf(classPath === undefined)("every page of the console works against Ap
     `zookeeper.connect=${connect}`,
     "offsets.topic.replication.factor=1",
     "offsets.topic.num.partitions=1",
+    "authorizer.class.name=kafka.security.authorizer.AclAuthorizer",
+    "super.users=User:ANONYMOUS",
   ];
   writeFileSync(file, lines.join("\n"));
   const broker = new ServerProcess("java", [...jvm(classPath ?? "", "kafka.Kafka", ["-Xmx512m"]), file]);
@@ -38,13 +40,16 @@ test.skipIf(classPath === undefined)("every page of the console works against Ap
   await eventually("both have started", () => broker.output.includes("] started") && server.output.endsWith("\n"));
   const url: string = JSON.parse(server.output).console;
 
-  for (const [path, input] of [
+  for (const [path, input, method = "POST"] of [
     ["topics", { topic: "orders" }],
     ["topics/orders/records", { value: "hello" }],
     ["group/reset", { group: "billing", offsets: [{ topic: "orders", partition: 0, offset: 0 }] }],
+    ["users", { user: "alice", password: "secret" }],
+    ["acls", { principal: "alice", roles: ["producer"], resources: [{ resourceType: "Topic", name: "orders" }] }],
+    ["quotas", { entity: { user: "alice" }, values: { producer_byte_rate: 1024 } }, "PATCH"],
   ] as const) {
     const headers = { "content-type": "application/json" };
-    const response = await fetch(`${url}/api/${path}`, { method: "POST", headers, body: JSON.stringify(input) });
+    const response = await fetch(`${url}/api/${path}`, { method, headers, body: JSON.stringify(input) });
     expect({ path, status: response.status, body: await response.json() }).toMatchObject({ status: 200 });
   }
 
@@ -57,6 +62,9 @@ test.skipIf(classPath === undefined)("every page of the console works against Ap
     ["/brokers/7", `${place.path}/logs`],
     ["/transactions", "cannot list transactions"],
     ["/zookeeper?path=/brokers/ids/7", address],
+    ["/users", "4 ACLs"],
+    ["/acls?type=Topic&name=orders", "User:alice"],
+    ["/quotas", "1 KiB/s"],
   ] as const) {
     await page.goto(path);
     await page.getByRole("main").getByText(text).first().waitFor();

@@ -1,0 +1,212 @@
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Page } from "playwright-core";
+import { expect, onTestFinished, test } from "vitest";
+import { aclsThroughBrokers } from "../../src/admin/acls.ts";
+import { createUser } from "../../src/admin/users.ts";
+import { parseBootstrap } from "../../src/cli/bootstrap.ts";
+import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
+import { clientSecurityOf } from "../../src/kafka/client/security-properties.ts";
+import { metadata } from "../../src/kafka/protocol/messages/metadata.ts";
+import { errorCode } from "../../src/lib/error.ts";
+import { ODRADEK } from "../support/local-cluster.ts";
+import { eventually, ServerProcess } from "../support/processes.ts";
+import { expectAccessible, openPage, screenshot, useConsole } from "./harness.ts";
+
+const c = useConsole(["--secure", "--nodes", "1"]);
+const SOON = { timeout: 15_000 };
+
+async function signIn(page: Page, tokenFile = c.ready.consoleTokenFile): Promise<Page> {
+  await page.locator("input[type=password]").fill(readFileSync(tokenFile ?? "", "utf8").trim());
+  await page.keyboard.press("Enter");
+  await page.getByRole("heading", { level: 1 }).and(page.locator("#content *")).waitFor();
+  return page;
+}
+
+function propertiesOf(user: string, password: string): Record<string, string> {
+  return {
+    "bootstrap.servers": c.ready.kafka.join(),
+    "security.protocol": "SASL_SSL",
+    "sasl.mechanism": "SCRAM-SHA-512",
+    "sasl.username": user,
+    "sasl.password": password,
+    "ssl.ca.location": join(c.directory, "clients/ca.pem"),
+  };
+}
+
+/** What a new client of this user gets when it describes the topic `orders`. */
+async function outcomeOf(user: string, password: string): Promise<string> {
+  const { host } = c.admin.client;
+  const security = await clientSecurityOf(host, new Map(Object.entries(propertiesOf(user, password))));
+  const bootstrap = parseBootstrap(c.ready.kafka.join(), "kafka");
+  const client = new KafkaClient({
+    host,
+    bootstrap,
+    security,
+    clientId: "app",
+    requestTimeoutMs: 5000,
+    random: host.random,
+  });
+  try {
+    const { response } = await client.send("any", metadata, () => ({
+      topics: [{ name: "orders" }],
+      allowAutoTopicCreation: false,
+      includeClusterAuthorizedOperations: false,
+      includeTopicAuthorizedOperations: false,
+    }));
+    if (response.throttleTimeMs > 0) return "throttled";
+    return response.topics[0]?.errorCode === 29 ? "denied" : "allowed";
+  } catch (error) {
+    return errorCode(error) ?? String(error);
+  } finally {
+    await client.close();
+  }
+}
+
+async function inspect(page: Page, name: string): Promise<void> {
+  await expectAccessible(page);
+  await screenshot(page, name);
+}
+
+test("gives no data without the token, and with it shows the secured nodes and znodes", async () => {
+  for (const path of ["session", "topics", "users", "zookeeper/znode?path=/"])
+    expect([path, (await fetch(`${c.url}/api/${path}`)).status]).toEqual([path, 401]);
+  const page = await signIn(await c.open("/"));
+  await page.getByText("Healthy").first().waitFor();
+  const get = async (path: string) => (await page.request.get(`/api/${path}`)).json();
+  expect((await get("findings")).findings.filter(({ severity }) => severity === "problem")).toEqual([]);
+  expect((await get("zookeeper")).members).toMatchObject([{ role: expect.stringMatching(/leader|standalone/) }]);
+  await screenshot(page, "secure-overview");
+  await page.goto("/zookeeper?path=/brokers/ids/1");
+  await page.getByRole("main").getByText("SASL_SSL://").first().waitFor();
+});
+
+test("a user, its ACLs and its quota hold for a client until they are removed", async () => {
+  const user = "<b>alice";
+  const page = await signIn(await c.open("/users"));
+  const dialog = page.getByRole("dialog");
+  const submit = async (): Promise<void> => {
+    await dialog.locator("button[type=submit]").click();
+    await page.locator("dialog button[type=submit]").waitFor({ state: "detached" });
+  };
+  const urls: string[] = [];
+  page.on("request", (request) => urls.push(request.url()));
+
+  await page.getByText("No users yet").waitFor();
+  await page.getByRole("button", { name: "Create user" }).click();
+  await dialog.getByLabel("Name").fill(user);
+  await screenshot(page, "user-create");
+  await submit();
+  let password = await dialog.locator("pre").innerText();
+  await inspect(page, "user-password");
+  await dialog.getByRole("button", { name: "Done" }).click();
+  const outcome = () => expect.poll(() => outcomeOf(user, password), SOON);
+  await outcome().toBe("denied");
+  expect(urls.join()).not.toContain(password);
+
+  await page.getByRole("button", { name: `Change the password of ${user}` }).click();
+  await dialog.getByRole("radio", { name: "Type one" }).click();
+  for (const input of await dialog.locator("input").all()) await input.fill("typed-secret");
+  await submit();
+  await outcome().toBe("SASL_AUTHENTICATION_FAILED");
+  password = "typed-secret";
+
+  await page.getByRole("link", { name: "0 ACLs" }).click();
+  await page.getByRole("button", { name: "Add ACLs" }).click();
+  await dialog.getByRole("radio", { name: "Consumer" }).click();
+  await dialog.getByLabel("Topic").fill("ord");
+  await dialog.getByLabel("Group").fill("billing");
+  await dialog.getByLabel("The names are prefixes").check();
+  await dialog.getByText("This adds 3 ACLs").waitFor();
+  await inspect(page, "acls-add");
+  await submit();
+  await outcome().toBe("allowed");
+  await page.getByRole("row", { name: "billing" }).waitFor();
+  await inspect(page, "acls");
+
+  await page.goto("/users");
+  await page.getByRole("link", { name: "3 ACLs" }).waitFor();
+  await inspect(page, "users");
+  await page.getByRole("link", { name: "0 quotas" }).click();
+  await page.getByRole("button", { name: "Set quotas" }).click();
+  await dialog.getByLabel("Produce").fill("1048576");
+  await dialog.getByLabel("Request time").fill("0.0001");
+  await inspect(page, "quotas-set");
+  await submit();
+  await outcome().toBe("throttled");
+  await page.getByText("1 MiB/s").waitFor();
+  await inspect(page, "quotas");
+  await page.getByRole("button", { name: "Remove quotas" }).click();
+  await submit();
+  await outcome().toBe("allowed");
+
+  await page.goto("/acls?type=Topic&name=orders");
+  await page.getByRole("button", { name: "Remove ACLs" }).click();
+  await screenshot(page, "acls-remove");
+  await submit();
+  await outcome().toBe("denied");
+
+  await page.goto("/users");
+  await page.getByRole("button", { name: `Delete ${user}` }).click();
+  await dialog.getByRole("textbox").fill(user);
+  await submit();
+  await outcome().toBe("SASL_AUTHENTICATION_FAILED");
+});
+
+test("with --command-config it acts as that user, behind a token, and says what the user may not do", async () => {
+  await createUser(c.admin.client, "viewer", { password: "viewer-secret" });
+  await expect.poll(() => outcomeOf("viewer", "viewer-secret"), SOON).toBe("denied");
+  const file = join(c.directory, "viewer.properties");
+  writeFileSync(
+    file,
+    Object.entries(propertiesOf("viewer", "viewer-secret"))
+      .map((pair) => pair.join("="))
+      .join("\n"),
+  );
+  const server = new ServerProcess("env", [
+    "A_PASSWORD=viewer-secret",
+    ODRADEK,
+    "console",
+    "--json",
+    "--port",
+    "0",
+    "--command-config",
+    file,
+  ]);
+  onTestFinished(async () => void (await server.stop()));
+  await eventually("it listens", () => server.output.endsWith("}\n"));
+  const { console: url, consoleTokenFile } = JSON.parse(server.output);
+  const page = await signIn(await openPage(c.browser, url), consoleTokenFile);
+  await page.getByText("Healthy").first().waitFor();
+  await page.goto("/users");
+  await page.getByText("Not authorized", { exact: true }).waitFor();
+  await inspect(page, "users-denied");
+  await page.goto("/brokers/1");
+  await screenshot(page, "broker-denied");
+
+  const { pid } = server.child;
+  const child = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").trim();
+  for (const part of ["cmdline", "environ"])
+    expect(readFileSync(`/proc/${child}/${part}`, "utf8")).not.toContain("viewer-secret");
+});
+
+test("shows 10,000 ACLs in a few rows at a time, and searches them", async () => {
+  const pattern = {
+    resourceType: "Topic",
+    patternType: "Literal",
+    host: "*",
+    operation: "Read",
+    permission: "Allow",
+  } as const;
+  await aclsThroughBrokers(c.admin.client).add(
+    Array.from({ length: 10_000 }, (_, at) => ({ ...pattern, name: `topic-${at % 50}`, principal: `User:app-${at}` })),
+  );
+  const page = await signIn(await c.open("/acls"));
+  await page.getByText(/^10,00\d ACLs/).waitFor();
+  expect(await page.getByRole("row").count()).toBeLessThan(50);
+  await screenshot(page, "acls-many");
+  await page.keyboard.press("/");
+  await page.keyboard.type("app-9999");
+  await page.getByText(/^1 ACL\./).waitFor();
+  expect(page.url()).toContain("q=app-9999");
+});
