@@ -100,15 +100,17 @@ test("a user, its ACLs and its quota hold for a client until they are removed", 
   let password = await dialog.locator("pre").innerText();
   await inspect(page, "user-password");
   await dialog.getByRole("button", { name: "Done" }).click();
-  const outcome = () => expect.poll(() => outcomeOf(user, password), SOON);
-  await outcome().toBe("denied");
+  const expectOutcome = async (expected: string): Promise<void> => {
+    await expect.poll(() => outcomeOf(user, password), SOON).toBe(expected);
+  };
+  await expectOutcome("denied");
   expect(urls.join()).not.toContain(password);
 
   await page.getByRole("button", { name: `Change the password of ${user}` }).click();
   await dialog.getByRole("radio", { name: "Type one" }).click();
   for (const input of await dialog.locator("input").all()) await input.fill("typed-secret");
   await submit();
-  await outcome().toBe("SASL_AUTHENTICATION_FAILED");
+  await expectOutcome("SASL_AUTHENTICATION_FAILED");
   password = "typed-secret";
 
   await page.getByRole("link", { name: "0 ACLs" }).click();
@@ -120,7 +122,7 @@ test("a user, its ACLs and its quota hold for a client until they are removed", 
   await dialog.getByText("This adds 3 ACLs").waitFor();
   await inspect(page, "acls-add");
   await submit();
-  await outcome().toBe("allowed");
+  await expectOutcome("allowed");
   await page.getByRole("row", { name: "billing" }).waitFor();
   await inspect(page, "acls");
 
@@ -133,24 +135,24 @@ test("a user, its ACLs and its quota hold for a client until they are removed", 
   await dialog.getByLabel("Request time").fill("0.0001");
   await inspect(page, "quotas-set");
   await submit();
-  await outcome().toBe("throttled");
+  await expectOutcome("throttled");
   await page.getByText("1 MiB/s").waitFor();
   await inspect(page, "quotas");
   await page.getByRole("button", { name: "Remove quotas" }).click();
   await submit();
-  await outcome().toBe("allowed");
+  await expectOutcome("allowed");
 
   await page.goto("/acls?type=Topic&name=orders");
   await page.getByRole("button", { name: "Remove ACLs" }).click();
   await screenshot(page, "acls-remove");
   await submit();
-  await outcome().toBe("denied");
+  await expectOutcome("denied");
 
   await page.goto("/users");
   await page.getByRole("button", { name: `Delete ${user}` }).click();
   await dialog.getByRole("textbox").fill(user);
   await submit();
-  await outcome().toBe("SASL_AUTHENTICATION_FAILED");
+  await expectOutcome("SASL_AUTHENTICATION_FAILED");
 });
 
 test("with --command-config it acts as that user, behind a token, and says what the user may not do", async () => {
