@@ -201,7 +201,8 @@ export async function deleteGroup(admin: Admin, id: string): Promise<void> {
 /** Unlike a lookup of the coordinator, this never creates __consumer_offsets. */
 async function existingGroup({ groups }: Admin, id: string): Promise<ListedGroup> {
   const found = (await groups.list()).find(({ groupId }) => groupId === id);
-  if (found === undefined) throw new OperationalError("GROUP_ID_NOT_FOUND", `group ${id} does not exist`);
+  if (found === undefined)
+    throw new OperationalError("GROUP_ID_NOT_FOUND", `group ${id} does not exist, or ACLs hide it`);
   return found;
 }
 

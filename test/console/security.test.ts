@@ -138,15 +138,33 @@ test("a user, its ACLs and its quota hold for a client until they are removed", 
   await expectOutcome("throttled");
   await page.getByText("1 MiB/s").waitFor();
   await inspect(page, "quotas");
-  await page.getByRole("button", { name: "Remove quotas" }).click();
+  await page.getByRole("button", { name: "Edit quotas" }).click();
+  await dialog.getByLabel("Request time").fill("");
   await submit();
   await expectOutcome("allowed");
+  await page.getByRole("button", { name: "Remove quotas" }).click();
+  await submit();
+  await page.getByText("No quotas yet").waitFor();
 
   await page.goto("/acls?type=Topic&name=orders");
-  await page.getByRole("button", { name: "Remove ACLs" }).click();
-  await screenshot(page, "acls-remove");
+  await page.getByRole("button", { name: "Add ACLs" }).click();
+  await dialog.getByLabel("Principal").fill(user);
+  await dialog.getByRole("radio", { name: "Choose operations" }).click();
+  await dialog.getByLabel("Permission").selectOption("Deny");
+  await dialog.getByRole("textbox", { name: "Topic" }).fill("orders");
+  await dialog.getByLabel("Describe", { exact: true }).check();
+  await screenshot(page, "acls-deny");
   await submit();
   await expectOutcome("denied");
+  for (const [name, outcome] of [
+    ["Deny", "allowed"],
+    ["Allow", "denied"],
+  ]) {
+    await page.getByRole("row", { name }).getByRole("button", { name: "Remove ACLs" }).click();
+    await screenshot(page, "acls-remove");
+    await submit();
+    await expectOutcome(outcome);
+  }
 
   await page.goto("/users");
   await page.getByRole("button", { name: `Delete ${user}` }).click();
@@ -183,8 +201,8 @@ test("with --command-config it acts as that user, behind a token, and says what 
   await page.goto("/users");
   await page.getByText("Not authorized", { exact: true }).waitFor();
   await inspect(page, "users-denied");
-  await page.goto("/brokers/1");
-  await screenshot(page, "broker-denied");
+  await page.goto("/topics");
+  await page.getByText("Only what the console's user may describe").waitFor();
 
   const { pid } = server.child;
   const child = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").trim();

@@ -1,4 +1,5 @@
 import { addressText } from "../../admin/doctor/wording.ts";
+import { protocolOf } from "../../kafka/client/security.ts";
 import { NO_INPUT, route, type Routes } from "../server/route.ts";
 import { clusterRoutes } from "./cluster/index.ts";
 import { dataRoutes } from "./data/index.ts";
@@ -13,6 +14,7 @@ export const routes = {
       bootstrap: target.bootstrap.map(addressText),
       readOnly,
       hasZooKeeper: target.zookeeper !== undefined,
+      isSecured: protocolOf(target.security) !== "PLAINTEXT",
       controlsNodes: nodes !== undefined,
     }),
   }),

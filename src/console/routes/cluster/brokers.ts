@@ -6,6 +6,7 @@ import { Mover } from "../../../admin/rebalance/execute.ts";
 import { bytesToCopy, type Goal } from "../../../admin/rebalance/plan.ts";
 import { THROTTLE_DEFAULT, THROTTLE_MIN } from "../../../admin/rebalance/reach.ts";
 import { planFor } from "../../../admin/rebalance/survey.ts";
+import { logDirsOf } from "../../../kafka/client/log-dirs.ts";
 import { must } from "../../../lib/assert.ts";
 import { NO_INPUT, route } from "../../server/route.ts";
 import { brokerId, nameFilter } from "./inputs.ts";
@@ -44,8 +45,12 @@ export const brokerRoutes = {
     summary: "A broker's log directories, and its 200 largest replicas that match the filter.",
     changes: false,
     input: named.extend({ filter: nameFilter }),
-    handle: async ({ id, filter }, context) =>
-      logDirectoriesOf(await context.shared(services).monitor.observe(), id, filter),
+    handle: async ({ id, filter }, context) => {
+      const observed = await context.shared(services).monitor.observe();
+      // The monitor does not keep why a broker that responds named no directory. Asking again throws the reason.
+      if (observed.storage.get(id)?.directories.length === 0) await logDirsOf(context.admin.client, id);
+      return logDirectoriesOf(observed, id, filter);
+    },
   }),
   "GET /brokers/:id/settings": route({
     summary: "A broker's settings, by name.",

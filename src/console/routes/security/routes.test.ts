@@ -95,7 +95,7 @@ test("sets and removes quotas of users, client ids, defaults and addresses", asy
 
 test("a principal without ACLs is told so, and still sees the rest", async () => {
   const asNobody = consoleOn(cluster, cluster.clientNode);
-  for (const path of ["/users", "/acls", "/quotas", "/brokers/1/settings"])
+  for (const path of ["/users", "/acls", "/quotas", "/brokers/1/settings", "/brokers/1/log-dirs"])
     expect({ path, ...(await asNobody(`GET ${path}`)) }).toMatchObject({
       path,
       status: 403,

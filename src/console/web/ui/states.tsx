@@ -4,6 +4,7 @@ import type { ReactNode } from "react";
 import { ApiError, OFFLINE } from "./client.ts";
 import { Button } from "./controls.tsx";
 import { useCommonText } from "./messages.ts";
+import { useSession } from "./queries.ts";
 
 interface EmptyProps {
   readonly icon?: LucideIcon;
@@ -23,6 +24,12 @@ export function Empty({ icon: Icon = Inbox, title, action, children }: EmptyProp
       {action}
     </div>
   );
+}
+
+/** For an empty listing: brokers leave out what the user may not describe, and do not say so. */
+export function MayBeHidden(): ReactNode {
+  const t = useCommonText();
+  return useSession().isSecured && <p>{t.mayBeHidden}</p>;
 }
 
 export function Loading({ rows = 4 }: { readonly rows?: number }): ReactNode {

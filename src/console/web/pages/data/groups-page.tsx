@@ -6,6 +6,7 @@ import {
   Empty,
   Link,
   Loaded,
+  MayBeHidden,
   Page,
   SearchInput,
   Table,
@@ -57,7 +58,10 @@ export function GroupsPage(): ReactNode {
               rowKey={({ id }) => id}
               empty={
                 all.length === 0 ? (
-                  <Empty title={t("groups.none")}>{t("groups.noneHint")}</Empty>
+                  <Empty title={t("groups.none")}>
+                    {t("groups.noneHint")}
+                    <MayBeHidden />
+                  </Empty>
                 ) : (
                   <Empty title={t("common.noMatch")}>{t("common.noMatchHint")}</Empty>
                 )

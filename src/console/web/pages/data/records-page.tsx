@@ -10,6 +10,7 @@ import {
   Input,
   Link,
   Loaded,
+  MayBeHidden,
   Page,
   SearchInput,
   Select,
@@ -51,7 +52,10 @@ function TopicPicker(): ReactNode {
               rowKey={({ name }) => name}
               empty={
                 topics.length === 0 ? (
-                  <Empty title={t("topics.none")}>{t("topics.noneHint")}</Empty>
+                  <Empty title={t("topics.none")}>
+                    {t("topics.noneHint")}
+                    <MayBeHidden />
+                  </Empty>
                 ) : (
                   <Empty title={t("common.noMatch")}>{t("common.noMatchHint")}</Empty>
                 )

@@ -9,6 +9,7 @@ import {
   Input,
   Link,
   Loaded,
+  MayBeHidden,
   Page,
   SearchInput,
   Table,
@@ -63,7 +64,10 @@ export function TopicsPage(): ReactNode {
               rowKey={({ name }) => name}
               empty={
                 all.length === 0 ? (
-                  <Empty title={t("topics.none")}>{t("topics.noneHint")}</Empty>
+                  <Empty title={t("topics.none")}>
+                    {t("topics.noneHint")}
+                    <MayBeHidden />
+                  </Empty>
                 ) : (
                   <Empty title={t("common.noMatch")}>{t("common.noMatchHint")}</Empty>
                 )

@@ -10,6 +10,7 @@ import {
   Link,
   Loaded,
   Notice,
+  MayBeHidden,
   Page,
   Stat,
   Stats,
@@ -166,7 +167,12 @@ function Open({ open, now, onAbort }: ListProps & { readonly open: TransactionsV
         label={t("transactions.open")}
         rows={open}
         rowKey={({ transactionalId }) => transactionalId}
-        empty={<Empty title={t("transactions.noneOpen")}>{t("transactions.noneOpenHint")}</Empty>}
+        empty={
+          <Empty title={t("transactions.noneOpen")}>
+            {t("transactions.noneOpenHint")}
+            <MayBeHidden />
+          </Empty>
+        }
         columns={[
           {
             id: "id",

@@ -84,7 +84,7 @@ export function ShownOnce({ user, password, onClose }: Login & { readonly onClos
         <Code>{password}</Code>
         <CopyButton text={password} />
       </div>
-      <div>
+      <div className="security-done">
         <Button variant="primary" onClick={onClose}>
           {t.done}
         </Button>

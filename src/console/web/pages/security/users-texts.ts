@@ -3,7 +3,7 @@ import { messages, plural } from "../../ui/index.ts";
 export const useText = messages({
   en: {
     title: "Users",
-    description: "Users who log in with SCRAM. Those of PLAIN, OAuth and certificates are not listed.",
+    description: "Users who log in with SCRAM. Users of PLAIN, OAuth or client certificates are not listed.",
     search: "Search users",
     none: "No users yet",
     noneHint: "A user can log in on every listener that enables a SCRAM mechanism.",
