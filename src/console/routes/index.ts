@@ -1,7 +1,9 @@
 import { addressText } from "../../admin/doctor/wording.ts";
+import { protocolOf } from "../../kafka/client/security.ts";
 import { NO_INPUT, route, type Routes } from "../server/route.ts";
 import { clusterRoutes } from "./cluster/index.ts";
 import { dataRoutes } from "./data/index.ts";
+import { securityRoutes } from "./security/index.ts";
 
 export const routes = {
   "GET /session": route({
@@ -12,9 +14,11 @@ export const routes = {
       bootstrap: target.bootstrap.map(addressText),
       readOnly,
       hasZooKeeper: target.zookeeper !== undefined,
+      isSecured: protocolOf(target.security) !== "PLAINTEXT",
       controlsNodes: nodes !== undefined,
     }),
   }),
   ...clusterRoutes,
   ...dataRoutes,
+  ...securityRoutes,
 } satisfies Routes;
