@@ -193,7 +193,6 @@ export const serverKeys = {
     importance: "low",
     min: 0,
     doc: "Delay before closing a connection that failed authentication",
-    noEffect: "authentication is not supported yet",
   }),
   "broker.rack": string(null, { doc: "Rack or availability zone of this broker, used to spread replicas" }),
 };
