@@ -53,13 +53,13 @@ named in a warning and otherwise ignored. [Input files](input-files.md) covers e
 - **no effect**: the key is read, checked and described, but nothing acts on it; a warning says so when it is set to something
   other than its default.
 - **refused**: the server does not start with a value other than the default, because ignoring it would be unsafe.
-  The same goes for listeners with TLS or SASL.
+  A refused SASL or delegation token key only causes a warning unless a listener uses SASL.
 
 ## Brokers: server.properties
 
 ${brokers.length} keys, ${counted("honoured")} of them honoured, ${counted("no effect")} without effect, ${counted("refused")} refused. "Change" says whether the key can be changed at run time,
-for one broker or for the whole cluster. \`listener.name.<name>.<key>\` sets a key for one listener; of those,
-only \`max.connections\` has an effect.
+for one broker or for the whole cluster. \`listener.name.<name>.<key>\` sets a key for one listener; that works for
+\`ssl.*\`, \`sasl.*\`, \`connections.max.reauth.ms\`, \`max.connections\` and \`max.connection.creation.rate\`.
 
 ${heading("Change")}
 ${rows(brokerKeys, (key) => key.update)}
