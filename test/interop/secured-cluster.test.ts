@@ -54,7 +54,7 @@ describe.runIf(classPath !== undefined)(
     async function odradek(args, input = "") {
       const target = ["--bootstrap", cluster.broker(OURS).bootstrap, "--command-config", adminFile];
       const finished = await run(join(packageRoot, "bin/odradek"), [...args.split(" "), ...target], { input });
-      expect(finished, args).toMatchObject({ code: 0 });
+      expect({ args, ...finished }).toMatchObject({ code: 0 });
       return finished.stdout;
     }
 
