@@ -27,16 +27,22 @@ async function bundlePrograms() {
     // A code cache is named after its bundle, so the hash keeps it from being used with other code.
     entryNames: "[name]-[hash]",
   });
-  const loader = readFileSync(join(import.meta.dirname, "bundle-entry.cjs"), "utf8");
-  for (const [path, { entryPoint }] of Object.entries(metafile.outputs)) {
-    writeFileSync(join(outdir, `${basename(entryPoint, ".ts")}.js`), loader.replace("CODE_FILE", basename(path)));
-  }
+  for (const [path, { entryPoint }] of Object.entries(metafile.outputs))
+    writeEntry(`${basename(entryPoint, ".ts")}.js`, "bundle-entry.cjs", path);
   return Object.keys(metafile.inputs);
+}
+
+function writeEntry(name, template, codeFile) {
+  const text = readFileSync(join(import.meta.dirname, template), "utf8");
+  writeFileSync(join(outdir, name), text.replace("CODE_FILE", basename(codeFile)));
 }
 
 /** `require` and `import` share one copy of the library. */
 async function bundleLibrary() {
-  const { metafile } = await build({ ...nodeOptions, entryPoints: ["src/index.ts"] });
+  const { metafile } = await build({ ...nodeOptions, entryPoints: ["src/index.ts"], entryNames: "library-[hash]" });
+  const [codeFile] = Object.keys(metafile.outputs);
+  writeEntry("library.js", "bundle-entry.cjs", codeFile);
+  writeEntry("index.js", "library-entry.cjs", codeFile);
   copyFileSync(join(base, "dist/src/cluster/local-cluster.d.ts"), join(outdir, "index.d.ts"));
   const names = Object.keys(createRequire(import.meta.url)(join(outdir, "index.js")));
   writeFileSync(join(outdir, "index.mjs"), `export { ${names.join(", ")} } from "./index.js";\n`);
@@ -57,7 +63,7 @@ const inputs = (
 ).flat();
 writeFileSync(join(outdir, "THIRD-PARTY-LICENSES.txt"), licenseNotices(base, inputs));
 
-if (!(await writeCodeCaches(join(outdir, "odradek.js")))) {
+if (!(await writeCodeCaches(outdir))) {
   console.warn(
     "Could not start a cluster during the build, so there is no code cache: clusters will start more slowly",
   );

@@ -1,21 +1,28 @@
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 const ATTEMPTS = 5;
+const { NODE_EXTRA_CA_CERTS: _certificates, ...inherited } = process.env;
+const env = { ...inherited, ODRADEK_KEEP_COMPILED: "yes" };
 
-/** Starts and stops a cluster, whose processes and threads each write V8's code cache (bundle-entry.cjs). */
-export async function writeCodeCaches(program) {
+/** Starts and stops clusters, whose processes and threads each write V8's code cache (bundle-entry.cjs). */
+export async function writeCodeCaches(bundle) {
   for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
     const dir = mkdtempSync(join(tmpdir(), "odradek-build-"));
     try {
-      if (await runCluster(program, dir)) return true;
+      if ((await runCluster(join(bundle, "odradek.js"), join(dir, "up"))) && runLibrary(bundle, dir)) return true;
     } finally {
       rmSync(dir, { recursive: true, force: true });
     }
   }
   return false;
+}
+
+function runLibrary(bundle, dir) {
+  const args = [join(import.meta.dirname, "warm-library.js"), join(bundle, "index.js"), dir];
+  return spawnSync(process.execPath, args, { env, stdio: "ignore", timeout: 60_000 }).status === 0;
 }
 
 function runCluster(program, dir) {
@@ -25,9 +32,8 @@ function runCluster(program, dir) {
     flag,
     String(first + 3 * at),
   ]);
-  const { NODE_EXTRA_CA_CERTS: _certificates, ...env } = process.env;
   const up = spawn(process.execPath, [program, "up", "--json", "--console-port", "0", "--dir", dir, ...ports], {
-    env: { ...env, ODRADEK_KEEP_COMPILED: "yes" },
+    env,
     stdio: ["ignore", "pipe", "ignore"],
   });
   const timer = setTimeout(() => up.kill("SIGKILL"), 60_000).unref();

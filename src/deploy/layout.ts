@@ -28,6 +28,7 @@ export const PROGRAM_ENTRIES: readonly string[] = [
   "NOTICE",
   "README.md",
   "README.zh.md",
+  "SECURITY.md",
   "package.json",
 ];
 

@@ -80,7 +80,7 @@ export async function writeTarball({ packageRoot, runtime, directory }: TarballO
 async function assemble(from: string, runtime: Runtime, to: string): Promise<void> {
   const pages = ["", "docs"].flatMap((folder) =>
     readdirSync(join(from, folder))
-      .filter((name) => (folder === "" ? /^(README|CHANGELOG).*\.md$/ : /\.md$/).test(name))
+      .filter((name) => (folder === "" ? /^(README|CHANGELOG|SECURITY).*\.md$/ : /\.md$/).test(name))
       .map((name) => join(folder, name)),
   );
   const filter = (path: string): boolean => !path.endsWith(".compiled") || fitsRuntime(path, runtime);
