@@ -47,12 +47,14 @@ export class ConfigReading<T extends ConfigTable> {
   readonly #properties: Properties;
   readonly #origin: string;
   readonly #paths: readonly string[];
+  readonly #passwordKeys: readonly string[];
 
   constructor(table: T, properties: Properties, options: ReadOptions) {
     this.#table = table;
     this.#properties = properties;
     this.#origin = options.origin;
     this.#paths = options.paths ?? [];
+    this.#passwordKeys = Object.keys(table).filter((key) => table[key]?.type === "password");
     for (const property of properties.values()) {
       const message = encodingWarning(property);
       if (message !== undefined) this.warnings.push({ keys: [property.key], message });
@@ -171,9 +173,7 @@ export class ConfigReading<T extends ConfigTable> {
   }
 
   #isPassword({ key }: Property): boolean {
-    return Object.entries(this.#table).some(
-      ([name, spec]) => spec.type === "password" && `.${key}`.endsWith(`.${name}`),
-    );
+    return this.#passwordKeys.some((name) => `.${key}`.endsWith(`.${name}`));
   }
 
   #quote(property: Property): string {
