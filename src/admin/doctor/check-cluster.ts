@@ -37,7 +37,13 @@ function notRunning(facts: Facts, { bootstrap, members }: ClusterFacts): Finding
       ...bootstrap.map(({ address, error = "" }) => `${addressText(address)}: ${portErrorText(error)}`),
       ...members.map(({ address, state }) => `${addressText(address)}: ${memberText(state)}`),
     ];
-    const fix = "Check the address, that the cluster runs, and that no firewall blocks the port.";
+    const codes = [
+      ...bootstrap.map(({ error }) => error),
+      ...members.map(({ state }) => "code" in state && state.code),
+    ];
+    const fix = codes.some((code) => /^ERR_TLS_|AUTHENTICATION|SASL/.test(code || ""))
+      ? "Check the protocol, the certificates and the login in the file of --command-config."
+      : "Check the address, that the cluster runs, and that no firewall blocks the port.";
     return [problem("unreachable", `The cluster cannot be reached (${tried.join("; ")}).`, fix)];
   }
   const units = servicesOf(facts).flatMap((service) => service.units?.slice(0, 1) ?? []);

@@ -224,6 +224,15 @@ test.each<[string, string, Change]>([
   ["warning no-unit", "kafka.service", (s) => Object.assign(s.broker, { units: [], openFileLimit: 100_000 })],
   ["problem unreachable", "journalctl -u zookeeper.service -u kafka.service", stop],
   [
+    "problem unreachable",
+    "the login in the file of --command-config",
+    (s) => {
+      stop(s);
+      s.facts.nodes = [];
+      s.cluster.bootstrap = [{ address: at(1, 9092), error: "SASL_AUTHENTICATION_FAILED" }];
+    },
+  ],
+  [
     "warning not-running",
     "systemctl start zookeeper.service kafka.service",
     (s) => {

@@ -29,7 +29,7 @@ export class ControllerMovedError extends OperationalError {
   constructor(brokerId: number, epochZkVersion: number) {
     super(
       "ERR_CONTROLLER_MOVED",
-      `broker ${brokerId} is no longer the controller: /controller_epoch is no longer at version ${epochZkVersion}`,
+      `another broker than ${brokerId} has been elected: /controller_epoch is no longer at version ${epochZkVersion}`,
     );
   }
 }
