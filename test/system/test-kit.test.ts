@@ -337,7 +337,7 @@ test("a server's own programs hold no code for faults", () => {
       (name) => name.endsWith(".js") && /FaultyHost|\bInjector\b/.test(fs.readFileSync(join(bundle, name), "utf8")),
     );
   expect(withHooks.map((name) => name.replace(/(-[A-Z0-9]{8})?\.js$/, "")).toSorted()).toEqual([
-    "index",
+    "library",
     "member-worker",
     "node-process",
   ]);
