@@ -229,6 +229,9 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
       await produce(1);
       await Promise.all([cluster.broker(1).kill(), cluster.broker(2).kill()]);
       await eventually("broker 3 is the controller", async () => (await cluster.controller()) === 3);
+      // If one took over its old registration while the other rejoined, the new leader epoch could overtake an AlterIsr
+      // response. Apache 2.7.1's leader then drops its next proposal, and stays alone in the ISR (KAFKA-12686).
+      await Promise.all([cluster.forgotten(1), cluster.forgotten(2)]);
       await restart([1, 2]);
       await produce(5);
     });

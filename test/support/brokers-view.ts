@@ -15,6 +15,8 @@ export interface PartitionLayout {
 
 /** A broker of this machine. */
 export interface BrokerAt {
+  /** Its log, if that is at hand. */
+  readonly output?: string;
   readonly id: number;
   readonly port: number;
   /** `host:port` */
@@ -113,7 +115,8 @@ export class BrokersView<B extends BrokerAt = BrokerAt> {
       return layouts.every((layout) => typeof layout !== "string" && layout.length > 0 && holds(layout));
     };
     await eventually(what, everywhere, 60_000).catch((error: unknown) => {
-      throw new Error(`${String(error)}; the brokers say: ${last}`);
+      const logs = this.others().map(({ id, output }) => `Broker ${id}:\n${output?.slice(-8000) ?? ""}`);
+      throw new Error(`${String(error)}; the brokers say: ${last}\n${logs.join("\n")}`);
     });
   }
 
