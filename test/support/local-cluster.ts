@@ -2,10 +2,10 @@ import { resolve } from "node:path";
 import { randomInt } from "node:crypto";
 import { createServer } from "node:net";
 import { BrokersView } from "./brokers-view.ts";
+import { packageRoot } from "./package-root.ts";
 import { temporaryDirectory, run, ServerProcess, type Finished } from "./processes.ts";
 
-const ROOT = resolve(import.meta.dirname, "../..");
-export const ODRADEK = resolve(ROOT, "bin/odradek");
+export const ODRADEK = resolve(packageRoot, "bin/odradek");
 
 /** What `odradek up --json` prints. */
 export interface Ready {
@@ -87,7 +87,7 @@ async function untilReady([command = "", ...args]: readonly string[]): Promise<R
   let process: ServerProcess | undefined;
   const ready = await new Promise<Ready>((done, reject) => {
     const started = new ServerProcess(command, args, {
-      cwd: ROOT,
+      cwd: packageRoot,
       onLine: (line) => line.startsWith("{") && done(JSON.parse(line) as Ready),
     });
     process = started;
