@@ -91,4 +91,25 @@ static inline double percentile(const struct samples *all, double share) {
   if (rank >= all->count) rank = all->count - 1;
   return all->values[rank] / 1000.0;
 }
+
+// Text of which half are words that come again and again, the other half random letters; the same for each run.
+static inline char *make_text(size_t bytes) {
+  static const char *words[] = {"order", "customer", "payment", "shipped", "warehouse", "quantity", "address", "created"};
+  char *text = malloc(bytes + 64);
+  if (text == NULL) fail("out of memory");
+  uint32_t state = 2463534242u;
+  size_t at = 0;
+  while (at < bytes) {
+    state ^= state << 13, state ^= state >> 17, state ^= state << 5;
+    if (state & 1) {
+      at += (size_t)sprintf(text + at, "%s ", words[(state >> 1) % 8]);
+    } else {
+      for (int i = 0; i < 8; i++) {
+        state ^= state << 13, state ^= state >> 17, state ^= state << 5;
+        text[at++] = (char)('!' + state % 90);
+      }
+    }
+  }
+  return text;
+}
 #endif
