@@ -1,10 +1,9 @@
-import { getChildrenResponse } from "../protocol/records.ts";
-
 /** A directory is sharded at this size: growing a larger Map would stall for tens of milliseconds. */
 const SPLIT_SIZE = 1 << 15;
 const SHARDS = 256;
-/** The encoded names are cached for directories of at least this size. */
-const CACHED_SIZE_MIN = 1000;
+
+/** A part of a directory's names. */
+export type Shard = ReadonlyMap<string, unknown>;
 
 /**
  * A znode's children by name, in no guaranteed order. A huge directory is sharded over many small maps, because a
@@ -13,7 +12,6 @@ const CACHED_SIZE_MIN = 1000;
 export class NameMap<Child extends { readonly name: string }> {
   #maps: Map<string, Child>[] = [new Map()];
   #size = 0;
-  #encoded: Buffer | undefined;
 
   get size(): number {
     return this.#size;
@@ -27,14 +25,11 @@ export class NameMap<Child extends { readonly name: string }> {
   add(name: string, node: Child): void {
     this.#mapOf(name).set(name, node);
     this.#size += 1;
-    this.#encoded = undefined;
     if (this.#size === SPLIT_SIZE && this.#maps.length === 1) this.#split();
   }
 
   delete(name: string): void {
-    if (!this.#mapOf(name).delete(name)) return;
-    this.#size -= 1;
-    this.#encoded = undefined;
+    if (this.#mapOf(name).delete(name)) this.#size -= 1;
   }
 
   /** Iteration may be suspended and resumed while names are added and removed. */
@@ -48,15 +43,13 @@ export class NameMap<Child extends { readonly name: string }> {
     return names;
   }
 
-  /**
-   * The names encoded as a GetChildrenResponse. Cached for a large directory until its children change, because all its
-   * watchers list it at once and encoding 100,000 names takes 15 ms.
-   */
-  encodedNames(): Buffer {
-    if (this.#encoded !== undefined) return this.#encoded;
-    const encoded = getChildrenResponse.encode({ children: this.names() });
-    if (this.#size >= CACHED_SIZE_MIN) this.#encoded = encoded;
-    return encoded;
+  get shards(): readonly Shard[] {
+    return this.#maps;
+  }
+
+  /** The shard that holds the name, or would hold it. */
+  shardOf(name: string): Shard {
+    return this.#mapOf(name);
   }
 
   #mapOf(name: string): Map<string, Child> {

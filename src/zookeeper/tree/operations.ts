@@ -107,7 +107,7 @@ function listing(also: { readonly stat: boolean }): ReadOperation {
     const { tree } = context;
     const node = read.getChildren(context, request);
     if (typeof node === "number") return node;
-    writer.bytes(tree.encodedChildrenOf(node));
+    tree.listings.write(writer, node.children);
     if (also.stat) records.statResponse.write(writer, { stat: tree.statOf(node) });
     return ErrorCode.ok;
   });

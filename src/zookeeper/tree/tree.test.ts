@@ -5,7 +5,6 @@ import { ownershipOf, ttlMsOf, ttlOwner } from "./owner.ts";
 import { isValidPath, parentPath, sequenceSuffix } from "./paths.ts";
 import { formatQuota, parseQuota } from "./quota.ts";
 import { zxid } from "../protocol/ids.ts";
-import { getChildrenResponse } from "../protocol/records.ts";
 import { DataTree } from "./tree.ts";
 
 describe("paths", () => {
@@ -183,24 +182,6 @@ test("a huge directory is sharded and still finds, lists and deletes its names",
   expect(paths.every((path) => tree.find(path)?.name === path.slice(1))).toBe(true);
   for (const path of paths) tree.delete(path, zxid(50_000));
   expect([tree.root.childCount, tree.nodeCount, tree.find("/n7")]).toEqual([1, 5, undefined]);
-});
-
-test("a large directory's encoded names are cached until its children change", () => {
-  const tree = new DataTree(
-    { extendedTypes: false, emulate353Ttl: false },
-    { watchEvent: () => undefined, quotaExceeded: () => undefined },
-  );
-  const create = (path: string) =>
-    tree.create({ path, data: null, acl: null, owner: 0n, parentCVersion: -1 }, zxid(1), 0);
-  const listed = () => getChildrenResponse.decode(tree.encodedChildrenOf(tree.root))?.children;
-  for (let n = 0; n < 1000; n++) create(`/n${n}`);
-  expect(tree.encodedChildrenOf(tree.root)).toBe(tree.encodedChildrenOf(tree.root));
-  expect(listed()).toHaveLength(1001);
-  create("/new");
-  expect(listed()).toContain("new");
-  tree.delete("/n7", zxid(2));
-  expect(listed()).toHaveLength(1001);
-  expect(listed()).not.toContain("n7");
 });
 
 test("packed names equal the given ones", () => {

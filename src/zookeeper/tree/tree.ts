@@ -1,9 +1,10 @@
 import { must } from "../../lib/assert.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { ZXID_ZERO, type SessionId, type Zxid } from "../protocol/ids.ts";
-import { getChildrenResponse, type AclEntry, type Stat } from "../protocol/records.ts";
+import type { AclEntry, Stat } from "../protocol/records.ts";
 import { AclTable, OPEN, type Acl } from "./acl-table.ts";
 import { READ_ONLY_ACL } from "./acl.ts";
+import { Listings } from "./listings.ts";
 import { NameMap } from "./name-map.ts";
 import { packData, packName, StatTable, unpackData, Znode, type StatNumbers } from "./nodes.ts";
 import { NO_OWNER, ownershipOf, sessionOf, ttlMsOf, type OwnerOptions } from "./owner.ts";
@@ -45,7 +46,6 @@ export interface NewNode {
   readonly parentCVersion: number;
 }
 
-const NO_CHILDREN = getChildrenResponse.encode({ children: [] });
 const ZERO_NUMBERS: StatNumbers = {
   czxid: ZXID_ZERO,
   mzxid: ZXID_ZERO,
@@ -68,6 +68,7 @@ export class DataTree {
   readonly options: OwnerOptions;
   readonly stats = new StatTable();
   readonly acls = new AclTable();
+  readonly listings = new Listings();
   readonly watches: Watches;
   /** Timeouts in milliseconds. */
   readonly sessions = new Map<SessionId, number>();
@@ -133,11 +134,6 @@ export class DataTree {
 
   childrenOf(node: Znode): string[] {
     return node.children === undefined ? [] : node.children.names();
-  }
-
-  /** The children encoded as a GetChildrenResponse. The buffer is shared: do not modify it. */
-  encodedChildrenOf(node: Znode): Buffer {
-    return node.children === undefined ? NO_CHILDREN : node.children.encodedNames();
   }
 
   /** The stat that clients see: cversion counts creations and deletions, and only session owners are shown. */
@@ -291,7 +287,9 @@ export class DataTree {
   attach(parent: Znode, path: string, data: Buffer | null, acl: Acl, owner: bigint, numbers: StatNumbers): Znode {
     const ownership = ownershipOf(owner, this.options);
     const node = new Znode(parent, packName(nameOf(path)), packData(data), acl, owner, this.stats.allocate(numbers));
-    (parent.children ??= new NameMap()).add(node.name, node);
+    parent.children ??= new NameMap();
+    this.listings.forget(parent.children.shardOf(node.name));
+    parent.children.add(node.name, node);
     this.#descendants += 1;
     this.#pathChars += path.length;
     this.#dataBytes += node.data?.length ?? 0;
@@ -355,8 +353,10 @@ export class DataTree {
   #detach(parent: Znode, node: Znode, pathLength: number): void {
     for (const tracker of this.snapshotTrackers) tracker.removing(node);
     for (const child of node.children?.values() ?? []) this.#detach(node, child, pathLength + 1 + child.name.length);
-    parent.children?.delete(node.name);
-    if (parent.children?.size === 0) parent.children = undefined;
+    const siblings = must(parent.children, "children of a znode's parent");
+    this.listings.forget(siblings.shardOf(node.name));
+    siblings.delete(node.name);
+    if (siblings.size === 0) parent.children = undefined;
     this.#descendants -= 1;
     this.#dataBytes -= node.data?.length ?? 0;
     this.#pathChars -= pathLength;
