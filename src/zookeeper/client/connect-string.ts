@@ -35,3 +35,15 @@ export function parseConnectString(text: string): ConnectString {
     );
   return { servers, chroot };
 }
+
+/** The server-side path of a client's path. */
+export function fullPath({ chroot }: ConnectString, path: string): string {
+  if (chroot === "") return path;
+  return path === "/" ? chroot : chroot + path;
+}
+
+/** The client's path of a server-side path. */
+export function relativePath({ chroot }: ConnectString, path: string): string {
+  const relative = path.slice(chroot.length);
+  return relative === "" ? "/" : relative;
+}

@@ -1,3 +1,4 @@
+import { ErrorCode } from "../protocol/errors.ts";
 import { EventType } from "../protocol/op-codes.ts";
 
 export interface WatchEvent {
@@ -10,6 +11,13 @@ export type Watcher = (event: WatchEvent) => void;
 
 export type WatchKind = "data" | "exist" | "child";
 
+/** A watch that a read asks for, with its server-side path. */
+export interface Watch {
+  readonly kind: WatchKind;
+  readonly path: string;
+  readonly watcher: Watcher;
+}
+
 /**
  * A session's one-shot watches, keyed by server-side path so that they can be set again after reconnecting.
  * Source: ZooKeeper.ZKWatchManager.
@@ -21,7 +29,13 @@ export class WatchTable {
     child: new Map(),
   };
 
-  add(kind: WatchKind, path: string, watcher: Watcher): void {
+  /** Adds the watch if the server has set it, given the result of its read. */
+  register({ kind, path, watcher }: Watch, code: ErrorCode): void {
+    if (code === ErrorCode.ok) this.#add(kind === "exist" ? "data" : kind, path, watcher);
+    else if (code === ErrorCode.noNode && kind === "exist") this.#add("exist", path, watcher);
+  }
+
+  #add(kind: WatchKind, path: string, watcher: Watcher): void {
     const watchers = this.#watchers[kind].get(path) ?? new Set();
     this.#watchers[kind].set(path, watchers);
     watchers.add(watcher);
