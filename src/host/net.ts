@@ -41,6 +41,12 @@ export interface ConnectionHandlers {
   data(chunk: Buffer): void;
   /** If true, a chunk is valid only during the `data` call: its memory is reused for the next read. */
   readonly chunksAreBorrowed?: boolean;
+  /**
+   * The memory to which the receiver would copy the next bytes, such as the rest of a frame. The host may read into it,
+   * and the next chunk is then a view of its start. That can happen at any time, so the receiver must not reuse memory
+   * that it has offered and that is still unfilled.
+   */
+  space?(): Buffer | undefined;
   /** The write buffer has emptied after a `write` that returned false. */
   drain?(): void;
   /** The peer has finished writing (half-close). Without this handler, the connection ends its own side too. */

@@ -1,3 +1,4 @@
+import { copyUnlessInPlace } from "../lib/frames.ts";
 import type { Host } from "./host.ts";
 import { CHECK_INTERVAL_MS, type Claimant, type Lane, type RequestBudget, type RequestKind } from "./request-budget.ts";
 
@@ -71,6 +72,11 @@ export class RequestReader implements Claimant {
     return this.#inputAt < this.#input.length || this.#state === "postponed" || this.#state === "waiting";
   }
 
+  /** The rest of the current frame, if the next bytes belong there. For `ConnectionHandlers.space`. */
+  get space(): Buffer | undefined {
+    return this.#inputAt < this.#input.length ? undefined : this.#frame?.subarray(this.#filled - LENGTH_BYTES);
+  }
+
   /** Adds a borrowed chunk. Take requests with `next`, and call `keepInput` before the chunk's memory is reused. */
   push(chunk: Buffer): void {
     if (this.#state === "closed") return;
@@ -115,7 +121,7 @@ export class RequestReader implements Claimant {
     this.#state = "closed";
     if (state === "reserved") this.release(this.#lane, this.#length);
     else if (state === "waiting" && this.#lane !== undefined) budget.stopWaiting(this.#lane, this);
-    if (this.#frame !== undefined) this.#host.buffers.release(this.#frame);
+    // The frame is left to the garbage collector, because the socket may still read into its `space`.
     this.#frame = undefined;
     this.#input = EMPTY;
     this.#inputAt = 0;
@@ -208,7 +214,7 @@ export class RequestReader implements Claimant {
       for (let at = 0; at < filled; at++) this.#frame[at] = this.#prefix[at] ?? 0;
     }
     const count = Math.min(length - filled, this.#input.length - this.#inputAt);
-    this.#input.copy(this.#frame, filled, this.#inputAt, this.#inputAt + count);
+    copyUnlessInPlace(this.#input, this.#inputAt, this.#frame, filled, count);
     this.#inputAt += count;
     this.#filled += count;
     filled += count;

@@ -5,6 +5,14 @@ import type { BufferPool } from "./buffer-pool.ts";
  * nothing holds little memory.
  */
 const PREALLOCATED_BYTES_MAX = 1024 * 1024;
+/** A pool is used only for a broker's Fetch responses, and this fits the largest with default settings. */
+const POOLED_PREALLOCATED_BYTES_MAX = 16 * 1024 * 1024;
+
+/** Bytes that were read straight into their frame need no copy. */
+export function copyUnlessInPlace(from: Buffer, fromAt: number, to: Buffer, toAt: number, count: number): void {
+  if (from.byteOffset + fromAt !== to.byteOffset + toAt || from.buffer !== to.buffer)
+    from.copy(to, toAt, fromAt, fromAt + count);
+}
 
 /**
  * Splits a byte stream into frames with a big-endian int32 length prefix, as both Kafka and ZooKeeper use. A frame
@@ -28,6 +36,11 @@ export class FrameDecoder {
     this.#buffers = options.buffers;
   }
 
+  /** Where the next bytes of an incomplete frame belong. For `ConnectionHandlers.space`. */
+  get space(): Buffer | undefined {
+    return this.#frame?.subarray(this.#frameFilled);
+  }
+
   /**
    * Passes each complete frame to `onFrame`, in order. Returns false if a length is negative or too large; the stream
    * is then unusable.
@@ -38,7 +51,7 @@ export class FrameDecoder {
       if (this.#frame !== undefined) {
         const take = Math.min(this.#frameBytes - this.#frameFilled, chunk.length - at);
         const frame = this.#ensureCapacity(this.#frame, this.#frameFilled + take);
-        chunk.copy(frame, this.#frameFilled, at, at + take);
+        copyUnlessInPlace(chunk, at, frame, this.#frameFilled, take);
         this.#frameFilled += take;
         at += take;
         if (this.#frameFilled < this.#frameBytes) return true;
@@ -69,7 +82,8 @@ export class FrameDecoder {
         onFrame(chunk.subarray(at, at + length));
         at += length;
       } else {
-        this.#frame = this.#allocate(Math.min(length, PREALLOCATED_BYTES_MAX));
+        const bytesMax = this.#buffers === undefined ? PREALLOCATED_BYTES_MAX : POOLED_PREALLOCATED_BYTES_MAX;
+        this.#frame = this.#allocate(Math.min(length, bytesMax));
         this.#frameBytes = length;
         this.#frameFilled = 0;
       }

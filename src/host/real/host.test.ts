@@ -151,6 +151,31 @@ describe("sockets", () => {
     await close();
   });
 
+  test("reads into the space that the receiver offers", async () => {
+    const { client, server, close } = await pair();
+    const sent = Buffer.alloc(3_000_000, "a pattern of 23 letters");
+    const received = Buffer.alloc(sent.length);
+    let [filled, copied] = [0, 0];
+    const closed = new Promise((resolve) => {
+      server.start({
+        chunksAreBorrowed: true,
+        space: () => received.subarray(filled),
+        data: (chunk) => {
+          if (chunk.buffer !== received.buffer) copied += chunk.copy(received, filled);
+          filled += chunk.length;
+        },
+        close: resolve,
+      });
+    });
+    client.start({ data: () => undefined, close: () => undefined });
+    client.write(sent);
+    client.end();
+    await closed;
+    expect(received.equals(sent)).toBe(true);
+    expect(copied).toBeLessThan(32 * 1024);
+    await close();
+  });
+
   test("the receiver owns each chunk unless it borrows the read buffer", async () => {
     for (const chunksAreBorrowed of [false, true]) {
       const { client, server, close } = await pair();

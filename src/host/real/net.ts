@@ -200,6 +200,9 @@ const COALESCED_BYTES_MAX = 64 * 1024;
 /** Size of the shared read buffer. */
 const READ_BUFFER_BYTES = 256 * 1024;
 
+/** Less than this is cheaper to copy than to read with a system call of its own. */
+const DIRECT_READ_BYTES_MIN = 32 * 1024;
+
 interface PendingWrite {
   readonly bytes: Buffer;
   readonly taken: (() => void) | undefined;
@@ -299,9 +302,13 @@ export class SocketConnection implements Connection {
   start(handlers: ConnectionHandlers): void {
     const keeps = handlers.chunksAreBorrowed !== true;
     const memory = (this.#shared.readBuffer ??= Buffer.allocUnsafeSlow(READ_BUFFER_BYTES));
+    const nextMemory = (): Buffer => {
+      const space = this.#ending ? undefined : handlers.space?.();
+      return space !== undefined && space.length >= DIRECT_READ_BYTES_MIN ? space : memory;
+    };
     if (this.#transport === undefined) {
       // Handlers that keep chunks get a copy. That is cheaper than the 64 KB that Node would allocate for each read.
-      this.#readInto(memory, (chunk) => {
+      this.#readInto(nextMemory, (chunk) => {
         this.#shared.enter();
         if (!this.#ending) handlers.data(keeps ? Buffer.from(chunk) : chunk);
       });
@@ -311,7 +318,7 @@ export class SocketConnection implements Connection {
         if (!this.#ending) handlers.data(chunk);
       };
       this.#socket.on("data", received);
-      if (!keeps && this.#socket !== this.#transport) decryptInto(this.#socket, memory, received);
+      if (!keeps && this.#socket !== this.#transport) decryptInto(this.#socket, memory, nextMemory, received);
     }
     const socket = this.#socket;
     this.#drain = handlers.drain?.bind(handlers);
@@ -336,17 +343,17 @@ export class SocketConnection implements Connection {
   }
 
   /**
-   * Makes the socket read into `memory`. Node accepts `onread` only at construction, so a new Socket takes over the
+   * Makes each read go into `nextMemory()`. Node accepts `onread` only at construction, so a new Socket takes over the
    * handle. Must be called before anything has been read.
    */
-  #readInto(memory: Buffer, received: (chunk: Buffer) => void): void {
+  #readInto(nextMemory: () => Buffer, received: (chunk: Buffer) => void): void {
     const old = this.#socket as unknown as { _handle: unknown };
     const handle = old._handle;
     if (this.#socket.destroyed || handle === null || handle === undefined) return;
     old._handle = null;
     const onread = {
-      buffer: memory,
-      callback: (bytes: number) => {
+      buffer: nextMemory,
+      callback: (bytes: number, memory: Buffer) => {
         received(memory.subarray(0, bytes));
         return true;
       },

@@ -1,25 +1,33 @@
 import type { Socket } from "node:net";
 
 /**
- * Makes a TLS socket decrypt into `memory`, instead of allocating a buffer for each record. Node offers that (`onread`)
- * only for sockets that it connects itself, so this sets the same private fields. If a version of Node lacks them,
- * nothing changes. Either way the caller must also listen for "data", which delivers what arrives during a pause.
+ * Makes a TLS socket decrypt into `nextMemory()`, instead of allocating a buffer for each record. Node offers that
+ * (`onread`) only for sockets that it connects itself, so this sets the same private fields. If a version of Node lacks
+ * them, nothing changes. Either way the caller must also listen for "data", which delivers what arrives during a pause.
  */
-export function decryptInto(socket: Socket, memory: Buffer, received: (chunk: Buffer) => void): void {
-  const [buffer, callback] = ["kBuffer", "kBufferCb"].map((name) =>
+export function decryptInto(
+  socket: Socket,
+  shared: Buffer,
+  nextMemory: () => Buffer,
+  received: (chunk: Buffer) => void,
+): void {
+  const [buffer, callback, generator] = ["kBuffer", "kBufferCb", "kBufferGen"].map((name) =>
     Object.getOwnPropertySymbols(socket).find((symbol) => symbol.description === name),
   );
   const handle = (socket as unknown as { _handle?: { useUserBuffer?(memory: Buffer): void } | null })._handle;
-  if (buffer === undefined || callback === undefined || handle?.useUserBuffer === undefined) return;
+  if (buffer === undefined || callback === undefined || generator === undefined) return;
+  if (handle?.useUserBuffer === undefined) return;
+  // A pause stops the reading, but not the decryption of the records that were read already.
+  const isQueueing = (): boolean => socket.isPaused() || socket.readableLength > 0;
   Object.assign(socket, {
-    [buffer]: memory,
-    [callback]: (bytes: number): boolean => {
+    [buffer]: shared,
+    [generator]: (): Buffer => (isQueueing() ? shared : nextMemory()),
+    [callback]: (bytes: number, memory: Buffer): boolean => {
       const chunk = memory.subarray(0, bytes);
-      // A pause stops the reading, but not the decryption of the records that were read already.
-      if (socket.isPaused() || socket.readableLength > 0) return socket.push(Buffer.from(chunk));
+      if (isQueueing()) return socket.push(Buffer.from(chunk));
       received(chunk);
       return true;
     },
   });
-  handle.useUserBuffer(memory);
+  handle.useUserBuffer(shared);
 }

@@ -2,6 +2,8 @@ import { createHash, randomBytes } from "node:crypto";
 import type { Socket } from "node:net";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { EXPIRED, TestAuthority } from "../../../test/support/certificates.ts";
+import { BufferPool } from "../../lib/buffer-pool.ts";
+import { FrameDecoder } from "../../lib/frames.ts";
 import type { Host } from "../host.ts";
 import type { Connection } from "../net.ts";
 import { World } from "../sim/world.ts";
@@ -210,6 +212,39 @@ test("a receiver of borrowed chunks that pauses often gets every byte, and a res
   expect(error).toMatchObject({ code: "ECONNRESET" });
   // Only the records that arrive during a pause get memory of their own.
   expect(memories.size).toBeLessThan(chunks * 0.9);
+});
+
+test("large frames are decrypted in place, and survive pauses", async () => {
+  const { accepted, connect } = await dial(real);
+  const sender = (await connect()).connection;
+  const sent = [3_000_000, 10, 40_000, 2_000_000].map((bytes) => randomBytes(bytes));
+  void drain(sender);
+  for (const frame of sent) {
+    const length = Buffer.alloc(4);
+    length.writeInt32BE(frame.length);
+    sender.write(Buffer.concat([length, frame]));
+  }
+  sender.end();
+  const { connection } = await accepted;
+  const decoder = new FrameDecoder({ frameBytesMax: 1e7, buffers: new BufferPool() });
+  const frames = [];
+  let [chunks, inPlace] = [0, 0];
+  await new Promise((close) => {
+    connection.start({
+      chunksAreBorrowed: true,
+      space: () => decoder.space,
+      data: (chunk) => {
+        if (chunk.buffer === decoder.space?.buffer) inPlace++;
+        decoder.push(chunk, (frame) => frames.push(frame));
+        if (++chunks % 7 !== 0) return;
+        connection.pause();
+        setImmediate(() => connection.resume());
+      },
+      close,
+    });
+  });
+  expect(frames.map((frame, index) => frame.equals(sent[index]))).toEqual([true, true, true, true]);
+  expect(inPlace).toBeGreaterThan(0);
 });
 
 test("a damaged record closes the connection", async () => {

@@ -404,7 +404,9 @@ export class SimConnection implements Endpoint, Stalled {
       this.#inboxBytes -= chunk.length;
       this.#other.#acknowledge(chunk.length);
       this.#wake();
-      if (!this.#ending) handlers.data(chunk);
+      const space = this.#ending ? undefined : handlers.space?.();
+      if (space !== undefined && space.length >= chunk.length) handlers.data(space.subarray(0, chunk.copy(space)));
+      else if (!this.#ending) handlers.data(chunk);
       if (handlers.chunksAreBorrowed === true) chunk.fill(POISON);
     } else if (this.#terminal === "fin") {
       this.#terminal = undefined;

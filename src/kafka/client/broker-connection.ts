@@ -79,6 +79,7 @@ export class BrokerConnection {
     connection.start({
       data: (chunk) => this.#receive(chunk),
       chunksAreBorrowed: options.poolResponses === true,
+      ...(options.poolResponses === true && { space: () => this.#decoder.space }),
       close: (error) => this.#end(this.#closeError(error)),
     });
   }

@@ -147,6 +147,7 @@ export class ServerConnection {
     this.#options.connection.start({
       data: (chunk) => this.#receive(chunk),
       chunksAreBorrowed: true,
+      space: () => this.#reader.space,
       drain: () => {
         this.idleSince = this.#options.host.clock.monotonicMs();
         this.#advance();
