@@ -13,6 +13,8 @@ export interface ThreadProgram<Input extends object, Output extends object> {
 
 /** Runs computations that would hold the event loop for too long. */
 export interface Threads {
+  /** How many threads the machine can run at the same time. */
+  readonly cores: number;
   /**
    * Each call in progress has a thread to itself, so the caller limits their number. The input's buffers must not
    * change until the call settles. Rejects with ERR_THREAD if the program throws or its thread exits.

@@ -1,3 +1,4 @@
+import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
 import { SHARE_ENV, Worker } from "node:worker_threads";
 import { OperationalError } from "../../lib/error.ts";
@@ -49,6 +50,7 @@ load().then(({ program }) => parentPort.on("message", (input) => {
 export function realThreads(): Threads {
   const threads = new Set<Thread>();
   return {
+    cores: availableParallelism(),
     run<Input extends object, Output extends object>({ module }: ThreadProgram<Input, Output>, input: Input) {
       let thread = [...threads].find((one) => one.isIdle && one.url === module.href);
       if (thread === undefined) {

@@ -10,6 +10,7 @@ const RUN_US_MAX = 20_000;
 /** Runs each program in one event, after a random delay. It reads its input only then, which exposes early reuse. */
 export function simThreads(life: Life, random: Prng): Threads {
   return {
+    cores: 4,
     run: (program, input) =>
       new Promise((resolve, reject) => {
         if (!life.alive) return;

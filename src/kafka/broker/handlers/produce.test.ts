@@ -1,4 +1,5 @@
-import { expect, test } from "vitest";
+import { randomBytes } from "node:crypto";
+import { expect, test, vi } from "vitest";
 import { SimulatedBrokers } from "../../../../test/support/simulated-brokers.ts";
 import { DEFAULT_FORMAT, formatRecord } from "../../../cli/print/records.ts";
 import type { Long } from "../../../lib/long.ts";
@@ -57,7 +58,7 @@ async function setUp(config: Record<string, string> = {}, settings: readonly str
     return [found?.offset, found?.timestamp];
   };
   const codeOf = async (records: Buffer, version?: number) => (await world.settle(send(records, version)))?.errorCode;
-  return { world, send, codeOf, read, lookUp };
+  return { world, send, codeOf, read, lookUp, host: brokers.node(1).host };
 }
 
 test("rejects a compressed batch with an offset gap, a truncated stream or a bad timestamp", async () => {
@@ -90,6 +91,29 @@ test("keeps a connection's order when batches wait for a thread or for the next 
   const sent = sizes.map((bytes, index) => send(batch([index], { codec: Codec.lz4 }, bytes)));
   expect((await world.settle(Promise.all(sent))).map((one) => one?.baseOffset)).toEqual([...sizes.keys()]);
   expect((await read()).records.map(({ value }) => value?.length)).toEqual(sizes);
+});
+
+test("under load, compressed batches are validated on threads, refused as usual, and appended in order", async () => {
+  const { world, send, host } = await setUp({ "cleanup.policy": "compact" });
+  const onThread = vi.spyOn(host.threads, "run");
+  const noise = randomBytes(100_000);
+  const kinds = Array.from({ length: 200 }, (_, index) =>
+    index % 10 === 3 ? "no key" : index % 7 === 0 ? "small" : "large",
+  );
+  const sent = kinds.map((kind) => {
+    const record = {
+      key: kind === "no key" ? null : Buffer.from("k"),
+      value: kind === "small" ? null : noise,
+      timestamp: 1,
+    };
+    return send(buildBatch([record], { codec: Codec.zstd }));
+  });
+  let offset = 0;
+  expect((await world.settle(Promise.all(sent))).map((one) => [one?.errorCode, one?.baseOffset])).toEqual(
+    kinds.map((kind) => (kind === "no key" ? [ErrorCode.INVALID_RECORD, -1] : [ErrorCode.NONE, offset++])),
+  );
+  // The first 8 MiB are validated on the event loop.
+  expect(onThread).toHaveBeenCalledTimes(kinds.filter((kind) => kind !== "small").length - 83);
 });
 
 test("stores batches and old messages with the compression.type of the topic, or else of the broker", async () => {

@@ -2,6 +2,7 @@ import type { Decoded, Input } from "../../../codec/schema.ts";
 import type { Clock, Timers } from "../../../host/clock.ts";
 import { must } from "../../../lib/assert.ts";
 import { produceRules } from "../../log/log-config.ts";
+import { ParallelValidation, type ProducedBatch } from "../../log/work/parallel-validation.ts";
 import type { RecordWork } from "../../log/work/record-work.ts";
 import { onCluster, onTopic, onTransactionalId, type Action } from "../../network/authorizer.ts";
 import {
@@ -43,6 +44,7 @@ export interface ProduceServices {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly work: RecordWork;
+  readonly parallel: ParallelValidation;
   readonly verifier: Pick<PartitionVerifier, "verify" | "keepsOrder">;
 }
 
@@ -71,8 +73,8 @@ export const produceRequirement = eachItem(produce, {
 
 /**
  * Produce, versions 0 to 11. From version 3 on a connection's requests are pipelined
- * (docs/design/pipelined-produce.md). Its batches are validated and appended one at a time, in the order of arrival:
- * normally before the handler returns, but when one has to wait for RecordWork or for the verification of its
+ * (docs/design/pipelined-produce.md). Its batches are appended one at a time, in the order of arrival: normally before
+ * the handler returns, but when one has to wait for its validation on a thread or for the verification of its
  * transaction, all later ones wait behind it.
  * Source: KafkaApis.handleProduceRequest, ReplicaManager.appendRecords.
  */
@@ -85,7 +87,9 @@ export function produceRoute(services: ProduceServices): Route {
     async (request, context) => {
       const { connectionId } = context;
       const appends = new Appends(services, request, context);
-      const waiting = backlogs.get(connectionId)?.then(() => appends.run()) ?? appends.run();
+      const earlier = backlogs.get(connectionId);
+      const turn = appends.validateAhead()?.then(() => earlier) ?? earlier;
+      const waiting = turn === undefined ? appends.run() : turn.then(() => appends.run());
       if (waiting !== undefined) {
         const forget = (): void => {
           if (backlogs.get(connectionId) === backlog) backlogs.delete(connectionId);
@@ -125,6 +129,7 @@ class Appends {
   /** Undefined if the request has no transactional batch. */
   readonly #transaction: TransactionalProduce | undefined;
   #recordErrorsLeft = RECORD_ERRORS_MAX;
+  #validatedAhead: Map<Buffer, Validated> | undefined;
 
   constructor(services: ProduceServices, request: Request, context: RequestContext) {
     this.#services = services;
@@ -136,6 +141,20 @@ class Appends {
         targets.push({ topic: name, index, records: records?.[0] ?? null });
     this.#targets = targets;
     this.#transaction = TransactionalProduce.of(services, request.transactionalId, context.apiVersion, targets);
+  }
+
+  /** Returns undefined if no batch is worth validating before its turn. */
+  validateAhead(): Promise<void> | undefined {
+    const batches: ProducedBatch[] = [];
+    for (const target of this.#targets) {
+      const { records } = target;
+      if (records === null || !ParallelValidation.suits(records)) continue;
+      const partition = this.#partitionOf(target);
+      if ("error" in partition || !partition.isLeader) continue;
+      batches.push({ records, rules: produceRules(partition.log.config, "client") });
+    }
+    if (batches.length === 0) return undefined;
+    return this.#services.parallel.start(batches)?.then((results) => void (this.#validatedAhead = results));
   }
 
   /** Appends every batch. Returns undefined if that is already done, without waiting. */
@@ -176,7 +195,8 @@ class Appends {
       const records = target.records ?? NO_BATCH;
       // A follower refuses the append whatever the records are.
       const validated = partition.isLeader
-        ? work.run("produce", { records, rules: produceRules(partition.log.config, "client"), wallMs: clock.wallMs() })
+        ? (this.#validatedAhead?.get(records) ??
+          work.run("produce", { records, rules: produceRules(partition.log.config, "client"), wallMs: clock.wallMs() }))
         : undefined;
       if (validated instanceof Promise)
         return validated.then((result) => this.#verifyAndAppend(partition, records, result));

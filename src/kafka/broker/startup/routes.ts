@@ -1,4 +1,5 @@
 import type { LogManager } from "../../log/log-manager.ts";
+import { ParallelValidation } from "../../log/work/parallel-validation.ts";
 import type { Route } from "../../network/request.ts";
 import { anyTopicInMetadata } from "../../znodes/operations.ts";
 import { paths } from "../../znodes/paths.ts";
@@ -176,7 +177,16 @@ function dataRoutes(context: StartupContext, services: RouteServices, topicIds: 
       transactionTopic,
     }),
     describeClusterRoute({ clusterId, metadata }),
-    produceRoute({ metadata, replicas, clock: host.clock, timers: host.timers, inSyncMin, work, verifier }),
+    produceRoute({
+      metadata,
+      replicas,
+      clock: host.clock,
+      timers: host.timers,
+      inSyncMin,
+      work,
+      parallel: new ParallelValidation(host),
+      verifier,
+    }),
     fetchRoute({
       metadata,
       replicas,

@@ -1,4 +1,5 @@
 import type { ThreadProgram } from "../../../host/threads.ts";
+import { must } from "../../../lib/assert.ts";
 import type { Long } from "../../../lib/long.ts";
 import { BATCH_PREFIX_BYTES, Codec, batchCodec, batchMagic, wholeBatchSize } from "../../records/batch.ts";
 import { decompress } from "../../records/compression.ts";
@@ -27,6 +28,10 @@ function job<Input, Output extends Limited>(definition: Job<Input, Output>): Job
   return definition;
 }
 
+function totalBytes(chunks: readonly Buffer[]): number {
+  return chunks.reduce((sum, chunk) => sum + chunk.length, 0);
+}
+
 /** Copying a record costs as much as this many more bytes of input. */
 const RECORD_COPY_COST_BYTES = 64;
 
@@ -52,12 +57,24 @@ const table = {
     },
   }),
 
+  /** For ParallelValidation. The limit applies to each batch, and none may need rewriting. */
+  validateAll: job({
+    run: ({ records, rules, wallMs }: { records: Buffer[]; rules: ProduceRules[]; wallMs: number }, bytesMax) => ({
+      kind: "validated",
+      validated: records.map((batch, at) =>
+        validateRecords(batch, must(rules[at], "a batch's rules"), wallMs, bytesMax),
+      ),
+    }),
+    inputBytes: ({ records }) => totalBytes(records),
+    isSlow: () => true,
+  }),
+
   downConvert: job({
     run: (
       { chunks, ...to }: { chunks: readonly Buffer[]; magic: LegacyMagic; fetchOffset: number; bytesMax: number },
       decompressedBytesMax,
     ) => downConvert(chunks, { ...to, decompressedBytesMax }),
-    inputBytes: ({ chunks }) => chunks.reduce((sum, chunk) => sum + chunk.length, 0),
+    inputBytes: ({ chunks }) => totalBytes(chunks),
     isSlow: () => true,
   }),
 

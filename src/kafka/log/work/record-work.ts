@@ -6,7 +6,7 @@ import { DECOMPRESSED_BYTES_MAX } from "../../records/compression.ts";
 import { jobs, program, type JobInput, type JobName, type JobOutput } from "./record-jobs.ts";
 
 /** The largest job that runs on the event loop. It fits the largest batch of a producer with default settings. */
-const LOOP_BYTES_MAX = 1280 * 1024;
+export const LOOP_BYTES_MAX = 1280 * 1024;
 const LOOP_SLOW_BYTES_MAX = 128 * 1024;
 /** The largest job of each thread. There are two, so that ordinary large batches never wait for extreme ones. */
 const THREAD_BYTES_MAX = [8 * 1024 * 1024, DECOMPRESSED_BYTES_MAX];
