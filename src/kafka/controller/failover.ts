@@ -74,13 +74,15 @@ function* enableFeatures(state: ControllerState): Step<void> {
 /** Returns the partitions whose leader registered again after their state was written. */
 function* loadContext(state: ControllerState): Step<Partition[]> {
   const { context, effects, config } = state;
+  const partitions = yield* loadTopics(state, yield* listChildren(paths.topics, true));
+  const states = yield* readStatesWithZxid(partitions);
+  // Read last: when a whole cluster starts, a broker that registers meanwhile need not leave every ISR and join again.
   for (const broker of (yield* readBrokers(state)).values()) {
     context.brokers.set(broker.id, broker);
     effects.push({ kind: "connect", broker });
   }
-  const partitions = yield* loadTopics(state, yield* listChildren(paths.topics, true));
   const restarted: Partition[] = [];
-  for (const [index, stored] of (yield* readStatesWithZxid(partitions)).entries()) {
+  for (const [index, stored] of states.entries()) {
     const partition = must(partitions[index], "partition");
     if (stored instanceof Error)
       state.log("error", "Failed to read partition state", { partition: nameOf(partition), error: stored });

@@ -349,6 +349,44 @@ test("an election is retried if the leader changes the state concurrently", () =
   expect(cluster.broker(3).hosted.get("orders-0")).toEqual({ leader: 1, leaderEpoch: 1 });
 });
 
+test("states are written in groups, and a concurrent change delays only the write that it affects", () => {
+  const cluster = clusterOf(1, 2, 3);
+  cluster.createTopic("orders", ...Array.from({ length: 105 }, () => [2, 3, 1]));
+  cluster.settle();
+  cluster.stop(2);
+  const { controller } = cluster;
+  const writes = (): number[] =>
+    controller.waiting.flatMap((one) =>
+      one.op === "multi" && one.ops[1]?.op === "setData" ? [one.ops.length - 1] : [],
+    );
+  while (writes().length === 0) cluster.advance(controller);
+  expect(writes()).toEqual([100, 5]);
+  cluster.expandIsr("orders", 102, [2, 1]);
+  cluster.advance(controller);
+  expect(writes()).toEqual([1, 1, 1, 1, 1]);
+  cluster.settle();
+  for (let index = 0; index < 105; index++) {
+    const stored = cluster.partitionState("orders", index);
+    expect(stored).toMatchObject({ leader: index === 102 ? 1 : 3, leaderEpoch: 1 });
+    expect(controller.state.context.partition("orders", index)?.leadership).toEqual(stored);
+  }
+  expect(errors(cluster)).toEqual([]);
+});
+
+test("a broker that registers while a new controller reads the partition states stays in the ISR", () => {
+  const cluster = clusterOf(1, 2);
+  cluster.createTopic("orders", [1, 2]);
+  cluster.settle();
+  cluster.stop(1);
+  cluster.stop(2);
+  const first = cluster.start(1);
+  const state = paths.partitionState("orders", 0);
+  while (!first.waiting.some((one) => one.op === "getData" && one.path === state)) cluster.advance(first);
+  cluster.start(2);
+  cluster.settle();
+  expect(cluster.partitionState("orders", 0)).toMatchObject({ leader: 1, isr: [1, 2], zkVersion: 1 });
+});
+
 test("an ISR shrink is retried if the leader changes the state concurrently", () => {
   const cluster = clusterOf(1, 2, 3);
   cluster.createTopic("orders", [2, 3, 1]);

@@ -26,24 +26,48 @@ import {
 import type { Partition } from "./context.ts";
 import { ControllerMovedError, type ControllerState } from "./state.ts";
 
+/** With the longest topic names, such a multi takes about 40 KB of the 1 MB that ZooKeeper allows by default. */
+const GROUP_WRITES_MAX = 100;
+
 /**
- * Sends each write in a multi that checks that /controller_epoch still has the version from this broker's election.
- * Returns the writes' replies. Throws ControllerMovedError if the check fails.
+ * Sends each group in a multi that checks that /controller_epoch still has the version from this broker's election.
+ * Returns the replies to each group's writes. Throws ControllerMovedError if the check fails.
  */
-export function* fencedWrites(state: ControllerState, writes: readonly ZkWrite[]): Step<ZkReply[]> {
+function* fencedMultis(state: ControllerState, groups: readonly (readonly ZkWrite[])[]): Step<ZkReply[][]> {
   const { epochZkVersion } = state.context;
-  const multis = writes.map((write): ZkRequest => ({
+  const multis = groups.map((writes): ZkRequest => ({
     op: "multi",
-    ops: [{ op: "check", path: paths.controllerEpoch, version: epochZkVersion }, write],
+    ops: [{ op: "check", path: paths.controllerEpoch, version: epochZkVersion }, ...writes],
   }));
   const replies = yield* sendAll(multis);
   return replies.map((reply, index) => {
-    const [check, written] = reply.results;
+    const [check, ...written] = reply.results;
     if (check?.code === ZkCode.BAD_VERSION) throw new ControllerMovedError(state.config.brokerId, epochZkVersion);
-    if (check === undefined || written === undefined || check.code !== ZkCode.OK)
+    if (check?.code !== ZkCode.OK || written.length !== groups[index]?.length)
       throw unexpected(must(multis[index], "request"), reply);
     return written;
   });
+}
+
+/** Sends the writes in order, each in a fenced multi of its own. Returns their replies. */
+export function* fencedWrites(state: ControllerState, writes: readonly ZkWrite[]): Step<ZkReply[]> {
+  return (yield* fencedMultis(
+    state,
+    writes.map((write) => [write]),
+  )).flat();
+}
+
+/**
+ * Like `fencedWrites`, for writes whose order does not matter: many share a transaction. One failed write fails its
+ * whole multi, whose writes are then sent again one by one.
+ */
+function* fencedGroupedWrites(state: ControllerState, writes: readonly ZkWrite[]): Step<ZkReply[]> {
+  const groups: ZkWrite[][] = [];
+  for (let at = 0; at < writes.length; at += GROUP_WRITES_MAX) groups.push(writes.slice(at, at + GROUP_WRITES_MAX));
+  const replies = yield* fencedMultis(state, groups);
+  const failed = replies.map((group) => group.length > 1 && group.some(({ code }) => code !== ZkCode.OK));
+  const repeated = yield* fencedWrites(state, groups.filter((_, index) => failed[index]).flat());
+  return replies.flatMap((group, index) => (failed[index] ? repeated.splice(0, group.length) : group));
 }
 
 /** Removes znodes that may be gone already. */
@@ -165,7 +189,7 @@ export function* writePartitionStates(state: ControllerState, writes: readonly S
   const written: StateWrite[] = [];
   const failed: { partition: Partition; error: Error }[] = [];
   const retry: Partition[] = [];
-  const replies = yield* fencedWrites(state, requests);
+  const replies = yield* fencedGroupedWrites(state, requests);
   for (const [index, reply] of replies.entries()) {
     const { partition, leadership } = must(writes[index], "write");
     if (reply.code === ZkCode.OK) {

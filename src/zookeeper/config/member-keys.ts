@@ -104,7 +104,7 @@ export const propertyKeys = {
   snapCount: orDefault(
     int(100_000, {
       min: 2,
-      doc: "Transactions between snapshots and log rolls; the actual number is random, from half of this value up",
+      doc: "Writes between snapshots and log rolls, counting each write of a multi; the actual number is random, from half of this value up",
     }),
   ),
   forceSync: lenient(true, { doc: "Whether a transaction is synced to disk before it is acknowledged" }, "yes"),

@@ -254,6 +254,21 @@ describe("appending", () => {
     expect(rolled).toBe(counts.length);
   });
 
+  test("each write of a multi counts towards snapCount, and its checks do not", async () => {
+    open({ snapCount: 20 });
+    const write = { type: OpCode.setData, record: { path: "/a", data: null, version: 1 } } as const;
+    const check = { type: OpCode.check, record: { path: "/a", version: 1 } } as const;
+    const txns = Array.from({ length: 10 }, () => [check, write]).flat();
+    for (const { header } of range(1, 6))
+      log.append(encodeTransaction(header, { type: OpCode.multi, record: { txns } }));
+    await world.run({ until: () => durable.at(-1) === 6, withinMs: 1000 });
+    expect((await world.settle(contents())).map(({ zxids }) => zxids)).toEqual([
+      [1, 2],
+      [3, 4],
+      [5, 6],
+    ]);
+  });
+
   test("a reopened log starts a new file, and truncates an existing one of the same name", async () => {
     range(1, 5).forEach((txn) => log.append(txn));
     await world.settle(log.close());

@@ -4,6 +4,7 @@ import { assert, must } from "../../lib/assert.ts";
 import { toError } from "../../lib/error.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import type { Zxid } from "../protocol/ids.ts";
+import { OpCode } from "../protocol/op-codes.ts";
 import type { Transaction } from "../protocol/transactions.ts";
 import { fileName } from "./file-names.ts";
 import { BATCH_BYTES_MAX, ENTRY_FRAMING_BYTES, LOG_HEADER_BYTES, logHeader, putEntry } from "./log-format.ts";
@@ -42,7 +43,7 @@ interface OpenLog {
   position: number;
   /** File size, including preallocated space. */
   size: number;
-  /** Transactions written. */
+  /** Changes written; see `changesIn`. */
   count: number;
   /** The directory has not been synced since the file was created. */
   fresh: boolean;
@@ -117,9 +118,9 @@ export class TransactionLog {
   async #flush(): Promise<void> {
     while (this.#pending.length > 0) {
       const log = this.#log ?? this.#open(must(this.#pending[0], "first transaction").header.zxid);
-      const { count, bytes, last } = this.#fillBatch(log);
+      const { count, changes, bytes, last } = this.#fillBatch(log);
       await this.#write(log, bytes);
-      log.count += count;
+      log.count += changes;
       this.#pending = this.#pending.slice(count);
       const full = log.count >= this.#rollAt;
       if (full) {
@@ -139,15 +140,18 @@ export class TransactionLog {
   }
 
   /** Encodes as many pending transactions as fit in one batch. */
-  #fillBatch(log: OpenLog): { count: number; bytes: Buffer; last: Zxid } {
-    const countMax = Math.min(BATCH_TRANSACTIONS_MAX, this.#rollAt - log.count, this.#pending.length);
+  #fillBatch(log: OpenLog): { count: number; changes: number; bytes: Buffer; last: Zxid } {
+    const countMax = Math.min(BATCH_TRANSACTIONS_MAX, this.#pending.length);
     let count = 0;
     let length = 0;
-    while (count < countMax) {
-      const next = length + ENTRY_FRAMING_BYTES + must(this.#pending[count], "pending transaction").payload.length;
+    let changes = 0;
+    while (count < countMax && log.count + changes < this.#rollAt) {
+      const transaction = must(this.#pending[count], "pending transaction");
+      const next = length + ENTRY_FRAMING_BYTES + transaction.payload.length;
       if (count > 0 && next > BATCH_BYTES_MAX) break;
       length = next;
       count += 1;
+      changes += changesIn(transaction);
     }
     const into = length <= this.#batch.length ? this.#batch : Buffer.allocUnsafeSlow(length);
     let end = 0;
@@ -155,6 +159,7 @@ export class TransactionLog {
       end = putEntry(into, end, must(this.#pending[at], "pending transaction").payload);
     return {
       count,
+      changes,
       bytes: into.subarray(0, end),
       last: must(this.#pending[count - 1], "last transaction").header.zxid,
     };
@@ -215,3 +220,9 @@ export class TransactionLog {
 }
 
 const ZERO = Buffer.alloc(1);
+
+/** A multi counts by its writes, since they decide how long it takes to replay. Apache ZooKeeper counts it as one. */
+function changesIn({ body }: Transaction): number {
+  if (body.type !== OpCode.multi) return 1;
+  return Math.max(1, body.record.txns.filter(({ type }) => type !== OpCode.check).length);
+}
