@@ -10,10 +10,14 @@ export interface Disk {
   openSync(path: string, mode: OpenMode): File;
   /** Reads the whole file. Rejects with ENOENT if it does not exist, and with EFBIG if it exceeds `bytesMax`. */
   readFile(path: string, bytesMax?: number): Promise<Buffer>;
+  /** Reads the whole file, or returns undefined if it has more than SMALL_FILE_BYTES_MAX. Throws ENOENT. */
+  readSmallFileSync(path: string): Buffer | undefined;
   /** Lists entries in no particular order. Rejects with ENOENT if the directory does not exist. */
   readDirectory(path: string): Promise<DirectoryEntry[]>;
+  readDirectorySync(path: string): DirectoryEntry[];
   /** Returns undefined if the path does not exist. */
   stat(path: string): Promise<FileStat | undefined>;
+  statSync(path: string): FileStat | undefined;
   /** Creates missing parents too; an existing directory is fine. */
   makeDirectory(path: string): Promise<void>;
   makeDirectorySync(path: string): void;
@@ -83,6 +87,13 @@ export interface File {
   dataSync(): Promise<void>;
   close(): Promise<void>;
   closeSync(): void;
+}
+
+export const SMALL_FILE_BYTES_MAX = 64 * 1024;
+
+/** Reads a whole file. A small one is read synchronously, which costs far less than four trips to the thread pool. */
+export async function readFileEagerly(disk: Disk, path: string): Promise<Buffer> {
+  return disk.readSmallFileSync(path) ?? disk.readFile(path);
 }
 
 /** The limit for the text files that users write: configuration, CSV and JSON. */

@@ -35,6 +35,8 @@ export class FileCache {
       open: (path, mode) => new CachedFile(descriptors, disk, path, mode).open(),
       openSync: (path, mode) => new CachedFile(descriptors, disk, path, mode).openSync(),
       readFile: (path, bytesMax) => descriptors.borrow(() => disk.readFile(path, bytesMax)),
+      readSmallFileSync: (path) => descriptors.borrowSync(() => disk.readSmallFileSync(path)),
+      readDirectorySync: (path) => descriptors.borrowSync(() => disk.readDirectorySync(path)),
       readDirectory: (path) => descriptors.borrow(() => disk.readDirectory(path)),
       syncDirectory: (path) => descriptors.borrow(() => disk.syncDirectory(path)),
       async rename(from, to) {
@@ -50,6 +52,7 @@ export class FileCache {
       },
       removeDirectory: (path) => removing(path, () => disk.removeDirectory(path)),
       stat: (path) => disk.stat(path),
+      statSync: (path) => disk.statSync(path),
       makeDirectory: (path) => disk.makeDirectory(path),
       makeDirectorySync: (path) => disk.makeDirectorySync(path),
       syncDirectorySync: (path) => disk.syncDirectorySync(path),
@@ -126,6 +129,15 @@ class Descriptors {
         this.release();
       }
     });
+  }
+
+  borrowSync<T>(operation: () => T): T {
+    this.take();
+    try {
+      return operation();
+    } finally {
+      this.release();
+    }
   }
 
   /** The open files at or below a path. */
@@ -389,8 +401,11 @@ class CachedFile implements File {
   }
 }
 
+/** Matches a path that is empty, or has an empty, `.` or `..` part. */
+const IRREGULAR = /^$|\/$|\/\/|(?:^|\/)\.\.?(?:\/|$)/;
+
 function normalize(path: string): string {
-  return posix.normalize(`${path}/.`);
+  return IRREGULAR.test(path) ? posix.normalize(`${path}/.`) : path;
 }
 
 function selfAndAncestors(path: string): string[] {

@@ -1,10 +1,11 @@
 import fs from "node:fs";
-import { constants, type Dirent } from "node:fs";
+import { constants, type Dirent, type Stats } from "node:fs";
 import { dirname, join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { assert } from "../../lib/assert.ts";
 import { errorCode, toError } from "../../lib/error.ts";
 import {
+  SMALL_FILE_BYTES_MAX,
   withinLimit,
   type DirectoryEntry,
   type Disk,
@@ -26,11 +27,34 @@ const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
   truncate: constants.O_RDWR | constants.O_CREAT | constants.O_TRUNC,
 };
 
+/** One byte longer than a small file, so that a read also shows whether the file is one. */
+let scratch: Buffer | undefined;
+
 const pathOperations: Omit<Disk, "open" | "openSync"> = {
   async readFile(path, bytesMax) {
     if (bytesMax === undefined) return fs.promises.readFile(path);
     // A pipe or a device has no size to check beforehand.
     return withinLimit(await buffer(fs.createReadStream(path, { end: bytesMax })), path, bytesMax);
+  },
+  readSmallFileSync(path) {
+    scratch ??= Buffer.allocUnsafeSlow(SMALL_FILE_BYTES_MAX + 1);
+    const file = realDisk.openSync(path, "read");
+    try {
+      const size = file.readSync(scratch, 0);
+      if (size > SMALL_FILE_BYTES_MAX) return undefined;
+      // Not from Node's pool, of which a long-lived index would hold a whole slab.
+      const content = Buffer.alloc(size);
+      content.set(scratch.subarray(0, size));
+      return content;
+    } finally {
+      file.closeSync();
+    }
+  },
+  readDirectorySync(path) {
+    return fs.readdirSync(path, { withFileTypes: true }).map((entry) => ({
+      name: entry.name,
+      kind: entry.isSymbolicLink() ? (this.statSync(join(path, entry.name))?.kind ?? "other") : kindOf(entry),
+    }));
   },
   async readDirectory(path) {
     const entries = await fs.promises.readdir(path, { withFileTypes: true });
@@ -43,8 +67,15 @@ const pathOperations: Omit<Disk, "open" | "openSync"> = {
   },
   async stat(path): Promise<FileStat | undefined> {
     try {
-      const stat = await fs.promises.stat(path);
-      return { kind: kindOf(stat), size: stat.size, modifiedMs: stat.mtimeMs };
+      return statOf(await fs.promises.stat(path));
+    } catch (error) {
+      if (isMissing(error)) return undefined;
+      throw error;
+    }
+  },
+  statSync(path) {
+    try {
+      return statOf(fs.statSync(path));
     } catch (error) {
       if (isMissing(error)) return undefined;
       throw error;
@@ -297,6 +328,10 @@ function callbackToPromise<T>(
 function kindOf(entry: { isFile(): boolean; isDirectory(): boolean }): DirectoryEntry["kind"] {
   if (entry.isFile()) return "file";
   return entry.isDirectory() ? "directory" : "other";
+}
+
+function statOf(stat: Stats): FileStat {
+  return { kind: kindOf(stat), size: stat.size, modifiedMs: stat.mtimeMs };
 }
 
 function isMissing(error: unknown): boolean {

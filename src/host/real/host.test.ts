@@ -1,11 +1,12 @@
 import { spawnSync } from "node:child_process";
 import type * as dns from "node:dns/promises";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { Server } from "node:net";
 import { networkInterfaces, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test, vi } from "vitest";
 import { errorCode } from "../../lib/error.ts";
+import { readFileEagerly, SMALL_FILE_BYTES_MAX } from "../disk.ts";
 import type { Connection } from "../net.ts";
 import { realHost } from "./host.ts";
 import { serveHttp } from "./http.ts";
@@ -50,6 +51,18 @@ describe("files", () => {
       { name: "t-0", kind: "directory" },
       { name: "u-0", kind: "other" },
     ]);
+    expect(host.disk.readDirectorySync(links)).toEqual(await host.disk.readDirectory(links));
+  });
+
+  test("only a small file is read synchronously, and its content outlives the next read", async () => {
+    const [small, large] = [join(directory, "small"), join(directory, "large")];
+    writeFileSync(small, Buffer.alloc(SMALL_FILE_BYTES_MAX, 1));
+    writeFileSync(large, Buffer.alloc(SMALL_FILE_BYTES_MAX + 1, 2));
+    const content = host.disk.readSmallFileSync(small);
+    expect(host.disk.readSmallFileSync(large)).toBeUndefined();
+    expect(content?.equals(readFileSync(small))).toBe(true);
+    expect((await readFileEagerly(host.disk, large)).equals(readFileSync(large))).toBe(true);
+    expect(host.disk.statSync(large)).toMatchObject({ kind: "file", size: SMALL_FILE_BYTES_MAX + 1 });
   });
 
   test("writes more chunks than fit in one writev", async () => {
@@ -93,6 +106,8 @@ describe("files", () => {
   test("for a missing file, stat returns undefined, remove succeeds and read fails with ENOENT", async () => {
     const missing = join(directory, "missing");
     expect(await host.disk.stat(missing)).toBeUndefined();
+    expect(host.disk.statSync(missing)).toBeUndefined();
+    expect(() => host.disk.readSmallFileSync(missing)).toThrow("ENOENT");
     await host.disk.remove(missing);
     await expect(host.disk.readFile(missing)).rejects.toMatchObject({ code: "ENOENT" });
   });

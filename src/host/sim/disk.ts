@@ -2,6 +2,7 @@ import { assert } from "../../lib/assert.ts";
 import { OperationalError, toError } from "../../lib/error.ts";
 import type { Prng } from "../../lib/prng.ts";
 import {
+  SMALL_FILE_BYTES_MAX,
   withinLimit,
   type DirectoryEntry,
   type Disk,
@@ -152,22 +153,27 @@ export class LifeDisk implements Disk {
     return this.later("read", path, () => withinLimit(contentOf(this.#disk.files.file(path)), path, bytesMax));
   }
 
-  readDirectory(path: string): Promise<DirectoryEntry[]> {
-    return this.later("list", path, () => {
-      const entries = [...this.#disk.files.directory(path).entries].map(([name, { kind }]): DirectoryEntry => ({
-        name,
-        kind,
-      }));
-      return this.#disk.names.shuffle(entries);
+  readSmallFileSync(path: string): Buffer | undefined {
+    return this.now("read", path, () => {
+      const file = this.#disk.files.file(path);
+      return file.content.size > SMALL_FILE_BYTES_MAX ? undefined : contentOf(file);
     });
   }
 
+  readDirectory(path: string): Promise<DirectoryEntry[]> {
+    return this.later("list", path, () => this.#list(path));
+  }
+
+  readDirectorySync(path: string): DirectoryEntry[] {
+    return this.now("list", path, () => this.#list(path));
+  }
+
   stat(path: string): Promise<FileStat | undefined> {
-    return this.later("stat", path, (): FileStat | undefined => {
-      const node = this.#disk.files.find(path);
-      if (node === undefined) return undefined;
-      return { kind: node.kind, size: node.kind === "file" ? node.content.size : 0, modifiedMs: node.modifiedMs };
-    });
+    return this.later("stat", path, () => this.#stat(path));
+  }
+
+  statSync(path: string): FileStat | undefined {
+    return this.now("stat", path, () => this.#stat(path));
   }
 
   makeDirectory(path: string): Promise<void> {
@@ -283,6 +289,17 @@ export class LifeDisk implements Disk {
       };
       schedule.at(atUs, eventKinds.disk, life.node, life, arrive, size ?? 0);
     });
+  }
+
+  #list(path: string): DirectoryEntry[] {
+    const { files, names } = this.#disk;
+    return names.shuffle(Array.from(files.directory(path).entries, ([name, { kind }]) => ({ name, kind })));
+  }
+
+  #stat(path: string): FileStat | undefined {
+    const node = this.#disk.files.find(path);
+    if (node === undefined) return undefined;
+    return { kind: node.kind, size: node.kind === "file" ? node.content.size : 0, modifiedMs: node.modifiedMs };
   }
 
   #open(path: string, mode: OpenMode): File {

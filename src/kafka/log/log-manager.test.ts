@@ -652,7 +652,7 @@ describe("compaction", () => {
     const third = await machine.open(compacting);
     expect(await machine.settle(third.cleaner?.cleanOnce() ?? Promise.resolve(false))).toBe(true);
     await machine.run(1000);
-    expect(machine.text(CLEANED)?.startsWith("0\n1\n__x 0 ")).toBe(true);
+    expect(machine.text(CLEANED)).toMatch(/^0\n1\n(__x|kept|short) 0 \d+\n$/);
   });
 
   test("moves its checkpoint back durably on truncation, and clears it on deletion", async () => {

@@ -623,6 +623,8 @@ export class LogManager {
           this.#removeLater(directory.path, `${directory.path}/${name}`);
           continue;
         }
+        // Loading is mostly synchronous, and the ZooKeeper session needs its heartbeats meanwhile.
+        await new Promise<void>((resolve) => host.timers.soon(resolve));
         const key = partitionName(found.topic, found.partition);
         const log = await this.#open({
           topic: found.topic,

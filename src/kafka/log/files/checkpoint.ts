@@ -1,5 +1,5 @@
 import { OperationalError, errorCode } from "../../../lib/error.ts";
-import type { Disk } from "../../../host/disk.ts";
+import { readFileEagerly, type Disk } from "../../../host/disk.ts";
 import { LeaderEpochs, type LeaderEpochStart } from "./leader-epochs.ts";
 import { CLEAN_SHUTDOWN_FILE, LEADER_EPOCH_FILE, partitionName, RECOVERY_POINT_FILE } from "./names.ts";
 
@@ -85,7 +85,7 @@ function broken(path: string, why: string): OperationalError {
 /** Returns an empty string if the file does not exist. */
 export async function readTextFile(disk: Disk, path: string): Promise<string> {
   try {
-    return (await disk.readFile(path)).toString("utf8");
+    return (await readFileEagerly(disk, path)).toString("utf8");
   } catch (error) {
     if (errorCode(error) === "ENOENT") return "";
     throw error;

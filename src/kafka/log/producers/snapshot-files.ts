@@ -1,4 +1,4 @@
-import type { Disk } from "../../../host/disk.ts";
+import { readFileEagerly, type Disk } from "../../../host/disk.ts";
 import { segmentFileName } from "../files/names.ts";
 import { decodeSnapshot, encodeSnapshot } from "./producer-snapshot.ts";
 import { isExpired, type ProducerState } from "./producer-state.ts";
@@ -51,7 +51,7 @@ export class SnapshotFiles {
   ): Promise<void> {
     for (const offset of this.#offsets.toReversed()) {
       if (offset > upTo || offset <= logStart) continue;
-      const entries = decodeSnapshot(await this.#disk.readFile(this.#path(offset)));
+      const entries = decodeSnapshot(await readFileEagerly(this.#disk, this.#path(offset)));
       if (entries !== undefined) {
         state.reset(
           offset,

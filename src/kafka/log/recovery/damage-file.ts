@@ -36,11 +36,13 @@ export interface DamageFile {
   readonly missing: readonly OffsetRange[];
 }
 
+export const UNDAMAGED: DamageFile = { damage: undefined, missing: [] };
+
 /** Throws ERR_CHECKPOINT if the file is malformed. */
 export async function readDamageFile(disk: Disk, directory: string): Promise<DamageFile> {
   const path = `${directory}/${DAMAGE_FILE}`;
   const text = await readTextFile(disk, path);
-  if (text === "") return { damage: undefined, missing: [] };
+  if (text === "") return UNDAMAGED;
   const file = parse(text);
   if (file !== undefined) return file;
   throw new OperationalError(

@@ -1,3 +1,4 @@
+import type { DirectoryEntry } from "../../../host/disk.ts";
 import { replaceTextFile } from "../../../host/durable-file.ts";
 import { closeAll } from "../../../lib/close-all.ts";
 import { OperationalError, errorCode } from "../../../lib/error.ts";
@@ -27,9 +28,11 @@ import { Segment } from "../segments/segment.ts";
 import { SnapshotFiles } from "../producers/snapshot-files.ts";
 import { measureCorruptBytes } from "./corrupt-bytes.ts";
 import {
+  DAMAGE_FILE,
   formatRanges,
   markSuspect,
   readDamageFile,
+  UNDAMAGED,
   writeDamageFile,
   type Damage,
   type DamageFile,
@@ -159,11 +162,13 @@ class LogLoader {
   async open(): Promise<PartitionLog> {
     const { config, startOffset: checkpointedStart } = this.#options;
     const { disk } = this.#context;
-    let found = await this.#completeInterruptedOperations();
-    const { damage: marked, missing } = await readDamageFile(disk, this.#directory.path);
+    const entries = disk.readDirectorySync(this.#directory.path);
+    const has = (name: string): boolean => entries.some((entry) => entry.name === name);
+    let found = await this.#completeInterruptedOperations(segmentFilesIn(entries));
+    const { damage: marked, missing } = has(DAMAGE_FILE) ? await readDamageFile(disk, this.#directory.path) : UNDAMAGED;
     const clean = this.#options.clean && marked === undefined;
     const damage = marked && (await this.#salvage(marked, missing));
-    if (damage !== undefined) found = await this.#list();
+    if (damage !== undefined) found = this.#list();
     const { segments, damaged } = await this.#segmentsOf(found);
     if (damage !== undefined) this.salvagedFrom = segments.floor(damage.recoverFrom)?.baseOffset ?? 0;
     const snapshots = new SnapshotFiles(
@@ -171,7 +176,7 @@ class LogLoader {
       this.#directory,
       found.filter((file) => file.kind === "snapshot").map((file) => file.offset),
     );
-    const epochs = await readLeaderEpochs(disk, this.#directory.path);
+    const epochs = has(LEADER_EPOCH_FILE) ? await readLeaderEpochs(disk, this.#directory.path) : new LeaderEpochs();
     const rebuild = { segments, snapshots, epochs, startOffset: checkpointedStart };
     const recoveryPoint = damage?.recoverFrom ?? this.#options.recoveryPoint;
     const recoverFrom = clean ? undefined : await this.#firstToRecover(segments, damaged, recoveryPoint);
@@ -183,18 +188,12 @@ class LogLoader {
       snapshots.take(producers);
     }
     if (recoverFrom !== undefined) await this.#recover(recoverFrom, rebuild);
-    await this.#removeSegmentsIfBelowStart(checkpointedStart, segments);
-    if (segments.all.length === 0) {
-      segments.add(Segment.create(segmentOptions(this.#context, this.#directory, config, checkpointedStart)));
-      this.segmentsSeen.push(segments.active);
-    }
 
-    const { active } = segments;
-    const endOffset = await active.nextOffset();
+    const endOffset = await this.#resume(segments);
     // After a clean shutdown the log ends exactly at its recovery point, if it has one.
     const overruns = clean && recoveryPoint > 0 && endOffset > recoveryPoint;
     if (damage === undefined && (overruns || endOffset < knownOffset(this.#options)))
-      throw new Suspect(active.baseOffset);
+      throw new Suspect(segments.active.baseOffset);
     const startOffset = Math.max(checkpointedStart, segments.first.baseOffset);
     epochs.truncateFromEnd(endOffset);
     epochs.truncateFromStart(startOffset);
@@ -207,14 +206,16 @@ class LogLoader {
       );
       epochs.changed = false;
     }
-    await active.loadFirstTimestamp();
-    await active.use(() => Promise.resolve(active.activate()));
     const producers = await this.#finalProducers({ segments, snapshots, epochs, startOffset }, endOffset, clean);
     // The recovery point now covers these files, but the previous process may have died before syncing the directory.
     if (!clean && endOffset > 0) await this.#context.disk.syncDirectory(this.#directory.path);
     await this.#report({ damage, missing }, startOffset);
     return new PartitionLog(this.#context, {
-      ...this.#options,
+      topic: this.#options.topic,
+      partition: this.#options.partition,
+      logDirectory: this.#options.logDirectory,
+      config,
+      highWatermark: this.#options.highWatermark,
       directory: this.#directory,
       segments,
       epochs,
@@ -254,9 +255,8 @@ class LogLoader {
   }
 
   /** Completes deletions and segment swaps that a shutdown interrupted. Returns the remaining files. */
-  async #completeInterruptedOperations(): Promise<SegmentFile[]> {
+  async #completeInterruptedOperations(files: readonly SegmentFile[]): Promise<SegmentFile[]> {
     const { disk } = this.#context;
-    const files = await this.#list();
     for (const file of files) if (file.stage === "deleted") await disk.remove(this.#path(file, ".deleted"));
     const cleaned = files.filter((file) => file.stage === "cleaned");
     const firstCleaned = Math.min(...cleaned.map((file) => file.offset));
@@ -276,7 +276,7 @@ class LogLoader {
     for (const swap of swaps) {
       if (swap.kind === "log" && swap.offset < firstCleaned) await this.#completeSwap(swap);
     }
-    return (await this.#list()).filter((file) => file.stage === "live");
+    return this.#list().filter((file) => file.stage === "live");
   }
 
   async #removeOffsetIndex(offset: number): Promise<void> {
@@ -284,10 +284,8 @@ class LogLoader {
     await this.#context.disk.syncDirectory(this.#directory.path);
   }
 
-  async #list(): Promise<SegmentFile[]> {
-    const entries = await this.#context.disk.readDirectory(this.#directory.path);
-    const files = entries.flatMap((entry) => (entry.kind === "file" ? (parseSegmentFile(entry.name) ?? []) : []));
-    return files.toSorted((a, b) => a.offset - b.offset);
+  #list(): SegmentFile[] {
+    return segmentFilesIn(this.#context.disk.readDirectorySync(this.#directory.path));
   }
 
   /** Replaces the segments that the swap file covers. Its indexes are rebuilt later. */
@@ -306,7 +304,7 @@ class LogLoader {
       log: this.#directory.path,
       baseOffset: swap.offset,
     });
-    for (const old of await this.#list()) {
+    for (const old of this.#list()) {
       const replaced = old.offset === swap.offset || (old.offset > swap.offset && old.offset < endOffset);
       if (old.stage === "live" && old.kind !== "snapshot" && replaced) await disk.remove(this.#path(old));
     }
@@ -325,7 +323,7 @@ class LogLoader {
           if (kinds.has(kind)) await disk.remove(this.#path({ offset: baseOffset, kind }));
         continue;
       }
-      const sizeBytes = (await disk.stat(this.#path({ offset: baseOffset, kind: "log" })))?.size ?? 0;
+      const sizeBytes = disk.statSync(this.#path({ offset: baseOffset, kind: "log" }))?.size ?? 0;
       const segment = new Segment(
         segmentOptions(this.#context, this.#directory, this.#options.config, baseOffset, sizeBytes),
       );
@@ -441,15 +439,23 @@ class LogLoader {
     );
   }
 
-  async #removeSegmentsIfBelowStart(startOffset: number, segments: SegmentList): Promise<void> {
-    if (segments.all.length === 0 || (await segments.active.nextOffset()) >= startOffset) return;
-    this.#context.log.warn("Emptying log that ends below its start offset; segments are missing", {
-      log: this.#directory.path,
-      startOffset,
-    });
-    const gone = segments.all;
-    segments.remove(gone);
-    for (const segment of gone) await this.#remove(segment);
+  /** Gives the log an active segment, and returns the log end offset. */
+  async #resume(segments: SegmentList): Promise<number> {
+    const { startOffset, config } = this.#options;
+    if (segments.all.length > 0) {
+      const endOffset = await segments.active.resume();
+      if (endOffset >= startOffset) return endOffset;
+      this.#context.log.warn("Emptying log that ends below its start offset; segments are missing", {
+        log: this.#directory.path,
+        startOffset,
+      });
+      const gone = segments.all;
+      segments.remove(gone);
+      for (const segment of gone) await this.#remove(segment);
+    }
+    segments.add(Segment.create(segmentOptions(this.#context, this.#directory, config, startOffset)));
+    this.segmentsSeen.push(segments.active);
+    return startOffset;
   }
 
   async #remove(segment: Segment): Promise<void> {
@@ -477,6 +483,12 @@ class LogLoader {
     snapshots.take(state);
     return state;
   }
+}
+
+/** Ascending by offset. */
+function segmentFilesIn(entries: readonly DirectoryEntry[]): SegmentFile[] {
+  const files = entries.flatMap((entry) => (entry.kind === "file" ? (parseSegmentFile(entry.name) ?? []) : []));
+  return files.toSorted((a, b) => a.offset - b.offset);
 }
 
 interface Rebuild {

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { SMALL_FILE_BYTES_MAX } from "../../../host/disk.ts";
 import { Prng } from "../../../lib/prng.ts";
 import { BATCH_HEADER_BYTES } from "../../records/batch.ts";
 import { buildEndTxnMarker } from "../../records/control.ts";
@@ -54,6 +55,46 @@ function filled(config: Partial<LogConfig> = {}): LogFixture {
   }
   return fixture;
 }
+
+describe("a log that was closed cleanly", () => {
+  async function reopened(fixture: LogFixture): Promise<LogFixture> {
+    await fixture.settle(fixture.log.close());
+    await fixture.reopen({ clean: true, recoveryPoint: fixture.log.endOffset });
+    return fixture;
+  }
+
+  test("is loaded without a write, and its indexes are preallocated by the first append", async () => {
+    const fixture = filled({ segmentBytes: 100_000, segmentIndexBytes: 1200 });
+    const before = await observableState(fixture);
+    await reopened(fixture);
+    const operations = new Set<string>();
+    fixture.node.disk.inject = ({ operation }) => void operations.add(operation);
+    await reopened(fixture);
+    expect([...operations].toSorted()).toEqual(["list", "open", "read", "stat", "sync", "syncDirectory"]);
+    expect(await observableState(fixture)).toEqual(before);
+    expect(fixture.log.segments[0]?.firstTimestamp).toBe(1000);
+    fixture.append({ leaderEpoch: 3 });
+    expect([name(0, "index"), name(0, "timeindex")].map((file) => fixture.content(file).length)).toEqual([1200, 1200]);
+  });
+
+  test("fails its first append, and writes nothing, if its indexes cannot be opened", async () => {
+    const fixture = await reopened(filled({ segmentBytes: 100_000 }));
+    const files = fixture.files();
+    fixture.node.disk.inject = ({ path }) => (path.endsWith(".timeindex") ? "EACCES" : undefined);
+    expect(() => fixture.append({ leaderEpoch: 3 })).toThrow("Disk error");
+    expect(fixture.context.ioErrors).toMatchObject([{ code: "EACCES" }]);
+    expect(fixture.files()).toEqual(files);
+  });
+
+  test("is loaded with indexes that are too large to read synchronously", async () => {
+    const fixture = new LogFixture({ indexIntervalBytes: 0 });
+    for (let index = 0; index < 6000; index++) fixture.append({ timestamp: 1000 + index });
+    await reopened(fixture);
+    expect(fixture.content(name(0, "timeindex")).length).toBeGreaterThan(SMALL_FILE_BYTES_MAX);
+    expect(fixture.log.endOffset).toBe(6000);
+    expect(await fixture.settle(fixture.log.offsetForTimestamp(6990))).toMatchObject({ offset: 5990 });
+  });
+});
 
 describe("after an unclean shutdown, recovery", () => {
   test("restores the log and its indexes", async () => {

@@ -8,6 +8,8 @@ export interface ScanOptions {
   /** Which batches the visitor needs in full. For the others it may read only the header. */
   readonly bodies: "all" | "control" | "none";
   readonly windowBytes: number;
+  /** How many of the first reads are synchronous. Only for small windows. */
+  readonly syncReads?: number;
 }
 
 export interface ScanResult {
@@ -28,6 +30,7 @@ export async function scanBatches(
   let window = Buffer.allocUnsafe(Math.max(BATCH_HEADER_BYTES, Math.min(options.windowBytes, end - start)));
   let windowAt = start;
   let filled = 0;
+  let syncReads = options.syncReads ?? 0;
   for (let position = start; ;) {
     const at = position - windowAt;
     const size = at < filled ? declaredBatchSize(window, at, filled) : 0;
@@ -38,7 +41,8 @@ export async function scanBatches(
       return { position, reason: position === end ? "end" : "truncated" };
     if (available < needed) {
       if (window.length < needed) window = Buffer.allocUnsafe(needed);
-      filled = await file.read(window.subarray(0, Math.min(window.length, end - position)), position);
+      const into = window.subarray(0, Math.min(window.length, end - position));
+      filled = syncReads-- > 0 ? file.readSync(into, position) : await file.read(into, position);
       windowAt = position;
       if (filled < needed) return { position, reason: "truncated" };
     } else {

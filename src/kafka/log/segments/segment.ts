@@ -1,13 +1,13 @@
 import { assert, AssertionFailure, must } from "../../../lib/assert.ts";
 import { closeAll } from "../../../lib/close-all.ts";
-import type { Disk, File, OpenMode } from "../../../host/disk.ts";
+import { readFileEagerly, type Disk, type File, type OpenMode } from "../../../host/disk.ts";
 import type { Long } from "../../../lib/long.ts";
 import { batchBaseOffset, batchLastOffset, batchMaxTimestamp, NO_TIMESTAMP } from "../../records/batch.ts";
 import { readEntries } from "../indexes/entry-table.ts";
 import type { LogConfig } from "../log-config.ts";
 import { segmentFileName, stageSuffix, type SegmentFileKind, type SegmentStage } from "../files/names.ts";
 import { fitsSegment, OffsetIndex } from "../indexes/offset-index.ts";
-import { scanBatches } from "./scan.ts";
+import { scanBatches, type ScanOptions } from "./scan.ts";
 import type { Cached, SegmentCache } from "./segment-cache.ts";
 import { TimeIndex } from "../indexes/time-index.ts";
 import { TxnIndex, type AbortedTxn } from "../indexes/txn-index.ts";
@@ -19,6 +19,9 @@ import { TxnIndex, type AbortedTxn } from "../indexes/txn-index.ts";
 const INDEX_WRITE_BYTES = 512;
 /** Large enough to find a batch between two index entries in one read. */
 const LOCATE_WINDOW_BYTES = 8192;
+/** The batches after the last index entry usually take one or two reads. */
+const END_SCAN: ScanOptions = { bodies: "none", windowBytes: LOCATE_WINDOW_BYTES, syncReads: 4 };
+const FIRST_HEADER_SCAN: ScanOptions = { bodies: "none", windowBytes: 0, syncReads: 1 };
 
 export interface SegmentOptions {
   readonly disk: Disk;
@@ -59,9 +62,9 @@ export class SegmentGone extends Error {
 
 /**
  * A log segment: a `.log` file and its three indexes, named after the base offset. The last segment of a log is active:
- * it takes appends, its files stay open and its indexes are preallocated, as in Kafka. Other segments are opened on
- * demand and released by the SegmentCache. The log's WriteQueue writes `.log`; this class writes the indexes. Source:
- * kafka.log.LogSegment, AbstractIndex.
+ * it takes appends, its files stay open and its indexes are preallocated, as in Kafka, though after a restart only from
+ * the first append on. Other segments are opened on demand and released by the SegmentCache. The log's WriteQueue writes
+ * `.log`; this class writes the indexes. Source: kafka.log.LogSegment, AbstractIndex.
  */
 export class Segment implements Cached {
   readonly baseOffset: number;
@@ -186,20 +189,13 @@ export class Segment implements Cached {
   }
 
   async #load(): Promise<void> {
-    const { disk, config } = this.#options;
+    const { disk } = this.#options;
     if (this.#indexes === undefined) {
       const [offsets, times] = await Promise.all([
         readEntries(disk, this.#path("index")),
         readEntries(disk, this.#path("timeindex")),
       ]);
-      this.#indexes ??= {
-        offsets: new OffsetIndex(this.baseOffset, config.segmentIndexBytes, offsets),
-        times: new TimeIndex(this.baseOffset, config.segmentIndexBytes, times),
-      };
-      if (this.#maxTimestamp === undefined) {
-        this.#maxTimestamp = this.timeIndex.lastTimestamp;
-        this.#offsetOfMaxTimestamp = this.timeIndex.lastOffset;
-      }
+      this.#adoptIndexes(offsets, times);
     }
     if (this.#log === undefined) {
       const file = await disk.open(this.#path("log"), "write");
@@ -208,10 +204,49 @@ export class Segment implements Cached {
     }
   }
 
+  #adoptIndexes(offsets: Buffer, times: Buffer): void {
+    const { segmentIndexBytes } = this.#options.config;
+    this.#indexes ??= {
+      offsets: new OffsetIndex(this.baseOffset, segmentIndexBytes, offsets),
+      times: new TimeIndex(this.baseOffset, segmentIndexBytes, times),
+    };
+    if (this.#maxTimestamp !== undefined) return;
+    this.#maxTimestamp = this.timeIndex.lastTimestamp;
+    this.#offsetOfMaxTimestamp = this.timeIndex.lastOffset;
+  }
+
+  /**
+   * Makes the last segment of a log that is being loaded the active one. Returns the offset after its last batch, or
+   * the base offset if it is empty. Small reads are synchronous, because a broker does this for thousands of logs.
+   */
+  async resume(): Promise<number> {
+    const { disk, cache } = this.#options;
+    cache.forget(this);
+    this.#active = true;
+    if (this.#indexes === undefined) {
+      const offsets = disk.readSmallFileSync(this.#path("index"));
+      const times = offsets && disk.readSmallFileSync(this.#path("timeindex"));
+      if (offsets !== undefined && times !== undefined) this.#adoptIndexes(offsets, times);
+    }
+    this.#log ??= disk.openSync(this.#path("log"), "write");
+    await this.#load();
+    const start = this.offsetIndex.positionFor(this.offsetIndex.lastOffset);
+    if (start > 0) await this.loadFirstTimestamp();
+    let next = this.baseOffset;
+    await scanBatches(this.file, start, this.writtenBytes, END_SCAN, (buffer, at, _size, position) => {
+      if (position === 0) this.firstTimestamp = batchMaxTimestamp(buffer, at);
+      next = batchLastOffset(buffer, at) + 1;
+    });
+    this.#bytesSinceEntry = 0;
+    // Trimmed index files are complete, so they can stay closed until the first append.
+    if (this.#indexFiles !== undefined || this.offsetIndex.untrimmed || this.timeIndex.untrimmed) this.activate();
+    return next;
+  }
+
   /** Loads `firstTimestamp` from the file. A segment that this process did not write needs this before any append. */
   loadFirstTimestamp(): Promise<void> {
     return this.use(async (file) => {
-      await scanBatches(file, 0, this.writtenBytes, { bodies: "none", windowBytes: 0 }, (buffer, at) => {
+      await scanBatches(file, 0, this.writtenBytes, FIRST_HEADER_SCAN, (buffer, at) => {
         this.firstTimestamp = batchMaxTimestamp(buffer, at);
         return true;
       });
@@ -271,7 +306,7 @@ export class Segment implements Cached {
 
   /** Loads `.txnindex`, which must exist. */
   async loadTxns(): Promise<void> {
-    this.txns = new TxnIndex(await this.#options.disk.readFile(this.#path("txnindex")));
+    this.txns = new TxnIndex(await readFileEagerly(this.#options.disk, this.#path("txnindex")));
     this.#hasTxnFile = true;
   }
 
@@ -292,24 +327,6 @@ export class Segment implements Cached {
         },
       );
       return found;
-    });
-  }
-
-  /** The offset after the last batch, or the base offset if the segment is empty. Scans from the last index entry. */
-  nextOffset(): Promise<number> {
-    return this.use(async (file) => {
-      let next = this.baseOffset;
-      const start = this.offsetIndex.positionFor(this.offsetIndex.lastOffset);
-      await scanBatches(
-        file,
-        start,
-        this.writtenBytes,
-        { bodies: "none", windowBytes: LOCATE_WINDOW_BYTES },
-        (buffer, at) => {
-          next = batchLastOffset(buffer, at) + 1;
-        },
-      );
-      return next;
     });
   }
 
@@ -340,14 +357,16 @@ export class Segment implements Cached {
 
   /** Ends appends: adds the final time index entry with the maximum timestamp, and trims both indexes. */
   deactivate(): void {
+    this.#active = false;
+    this.unsynced = true;
+    const files = this.#indexFiles;
+    // Nothing was appended since the segment was resumed.
+    if (files === undefined) return;
     this.timeIndex.append(this.maxTimestamp, this.#offsetOfMaxTimestamp, true);
     this.#writeIndexes();
-    const files = must(this.#indexFiles, `the index files of segment ${this.baseOffset}`);
     files.offsets.truncateSync(this.offsetIndex.table.sizeBytes);
     files.times.truncateSync(this.timeIndex.table.sizeBytes);
-    this.#active = false;
     this.#indexesChanged = true;
-    this.unsynced = true;
   }
 
   /** Removes the unused preallocated space from `.log`. No writes may be pending. */
@@ -383,6 +402,7 @@ export class Segment implements Cached {
     const timestamp = batchMaxTimestamp(buffer, at);
     if (!fitsSegment(this.baseOffset, lastOffset))
       assert(false, `offset ${lastOffset} is out of range for segment ${this.baseOffset}`);
+    if (this.#indexFiles === undefined) this.activate();
     const position = this.sizeBytes;
     if (position === 0) this.firstTimestamp = timestamp;
     if (timestamp > this.maxTimestamp) {
