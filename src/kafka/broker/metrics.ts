@@ -4,7 +4,7 @@ import type { ControllerContext, Partition as ControlledPartition } from "../con
 import type { Controller } from "../controller/controller.ts";
 import type { GroupCoordinator } from "../coordinators/group/group-coordinator.ts";
 import { cleanerFamilies } from "../log/cleaner/metrics.ts";
-import type { LogManager } from "../log/log-manager.ts";
+import type { LogManager } from "../log/manager/log-manager.ts";
 import type { LogLatencies } from "../log/log-latencies.ts";
 import type { ApiMetrics, RequestMetrics } from "../network/request-metrics.ts";
 import type { Partition } from "../replication/partition.ts";

@@ -1,5 +1,5 @@
 import { family, labels, single, type Family } from "../../lib/metrics.ts";
-import type { LogManager } from "../log/log-manager.ts";
+import type { LogManager } from "../log/manager/log-manager.ts";
 import type { Throttle } from "../replication/throttle.ts";
 
 /** Metrics of replicas that move between brokers or log directories. `throttles` is keyed by label value. */

@@ -4,7 +4,8 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { realHost } from "../../host/real/host.ts";
 import { defaultLogConfig } from "./log-config.ts";
-import { LogManager, logManagerDefaults, type LogManagerOptions } from "./log-manager.ts";
+import { LogManager } from "./manager/log-manager.ts";
+import { logManagerDefaults, type LogManagerOptions } from "./manager/options.ts";
 import type { PartitionLog } from "./log.ts";
 import { offsetsIn, testBatch } from "./testing.ts";
 

@@ -6,7 +6,7 @@ import { Slots } from "../../lib/slots.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import { hasFutureName, partitionName } from "../log/files/names.ts";
 import { LogCopy } from "../log/log-copy.ts";
-import type { LogManager } from "../log/log-manager.ts";
+import type { LogManager } from "../log/manager/log-manager.ts";
 import type { PartitionLog } from "../log/log.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { Partition } from "./partition.ts";
@@ -89,14 +89,14 @@ export class LogMoves {
 
   async #redirect({ log }: Partition, to: string): Promise<boolean> {
     const { logs } = this.#options;
-    const future = logs.getFuture(log.topic, log.partition);
+    const future = logs.futures.get(log.topic, log.partition);
     if (future?.logDirectory === to) return true;
     if (future !== undefined) {
       this.#log.info("Cancelled a move between log directories", { partition: log.name, to: future.logDirectory });
-      await logs.deleteFuture(future);
+      await logs.futures.delete(future);
     }
     if (log.logDirectory === to) return true;
-    if (!(await logs.createFuture(log.topic, log.partition, to))) return false;
+    if (!(await logs.futures.create(log.topic, log.partition, to))) return false;
     this.#log.info("Moving a replica between log directories", { partition: log.name, from: log.logDirectory, to });
     this.start();
     return true;
@@ -134,10 +134,10 @@ export class LogMoves {
     const source = replica.log;
     let move = this.#moves.get(future);
     if (move?.copy.source !== source) {
-      if (!logs.canResume(future)) {
-        await logs.deleteFuture(future);
+      if (!logs.futures.canResume(future)) {
+        await logs.futures.delete(future);
         if (future.logDirectory !== source.logDirectory)
-          await logs.createFuture(future.topic, future.partition, future.logDirectory);
+          await logs.futures.create(future.topic, future.partition, future.logDirectory);
         return true;
       }
       this.#moves.set(future, (move = { copy: new LogCopy(source, future, host.buffers), isPrepared: false }));
@@ -148,12 +148,12 @@ export class LogMoves {
     throttle.record(bytes);
     if (!copy.isLevel || this.#replicaOf(future) !== replica) return bytes > 0;
     if (!move.isPrepared) {
-      await logs.prepareFuture(source, future);
+      await logs.futures.prepare(source, future);
       move.isPrepared = true;
       return true;
     }
     if (!future.isRenamable) return bytes > 0;
-    const finished = logs.promoteFuture(source, future, () => replica.replaceLog(future));
+    const finished = logs.futures.promote(source, future, () => replica.replaceLog(future));
     await copy.written;
     if (replica.log === future) replica.onWritten();
     if (await finished)

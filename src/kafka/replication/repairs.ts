@@ -2,7 +2,7 @@ import { Condition, type ConditionReport } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
 import type { TaskGroup } from "../../lib/task-group.ts";
-import type { LogManager } from "../log/log-manager.ts";
+import type { LogManager } from "../log/manager/log-manager.ts";
 import type { PartitionLog } from "../log/log.ts";
 import { ACCEPT_LOSS_FILE, formatRanges, type Damage } from "../log/recovery/damage-file.ts";
 import type { LogRepair } from "../log/recovery/repair-log.ts";

@@ -5,7 +5,7 @@ import type { Logger } from "../../host/log.ts";
 import { errorCode, toError } from "../../lib/error.ts";
 import { forEach } from "../../lib/for-each.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
-import type { LogManager } from "../log/log-manager.ts";
+import type { LogManager } from "../log/manager/log-manager.ts";
 import type { PartitionLog } from "../log/log.ts";
 import { partitionName } from "../log/files/names.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";

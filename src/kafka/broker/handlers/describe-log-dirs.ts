@@ -1,5 +1,5 @@
 import type { Input } from "../../../codec/schema.ts";
-import type { LogManager } from "../../log/log-manager.ts";
+import type { LogManager } from "../../log/manager/log-manager.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import { onCluster } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";

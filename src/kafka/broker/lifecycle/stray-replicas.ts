@@ -2,7 +2,7 @@ import type { Timer, Timers } from "../../../host/clock.ts";
 import type { Logger } from "../../../host/log.ts";
 import { errorCode } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
-import type { LogManager } from "../../log/log-manager.ts";
+import type { LogManager } from "../../log/manager/log-manager.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { toBrokerId, toLeaderEpoch } from "../../protocol/ids.ts";

@@ -1,4 +1,4 @@
-import type { LogManager } from "../../log/log-manager.ts";
+import type { LogManager } from "../../log/manager/log-manager.ts";
 import type { ConfigEntity, EntityConfig } from "../../znodes/config.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { BrokerSettings } from "./broker-settings.ts";

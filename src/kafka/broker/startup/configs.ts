@@ -3,7 +3,7 @@ import type { Random } from "../../../host/random.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { BrokerLayers } from "../../config/dynamic.ts";
 import type { Controller } from "../../controller/controller.ts";
-import type { LogManager } from "../../log/log-manager.ts";
+import type { LogManager } from "../../log/manager/log-manager.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import { BrokerSettings } from "../settings/broker-settings.ts";
 import { ConfigWatcher } from "../settings/config-watcher.ts";

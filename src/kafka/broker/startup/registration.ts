@@ -2,7 +2,7 @@ import { Condition } from "../../../host/condition.ts";
 import { must } from "../../../lib/assert.ts";
 import { errorCode, toError } from "../../../lib/error.ts";
 import { writeDirectoryOwner } from "../../log/files/log-directory.ts";
-import type { LogManager } from "../../log/log-manager.ts";
+import type { LogManager } from "../../log/manager/log-manager.ts";
 import type { BrokerRegistration } from "../../znodes/broker.ts";
 import { registerBroker } from "../../znodes/operations.ts";
 import { checkEndpointsUnused } from "../lifecycle/registration.ts";

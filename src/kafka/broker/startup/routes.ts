@@ -1,4 +1,4 @@
-import type { LogManager } from "../../log/log-manager.ts";
+import type { LogManager } from "../../log/manager/log-manager.ts";
 import { ParallelValidation } from "../../log/work/parallel-validation.ts";
 import type { Route } from "../../network/request.ts";
 import { anyTopicInMetadata } from "../../znodes/operations.ts";

@@ -105,7 +105,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   });
   const { logs } = storage;
   shutdown.add(() => logs.close());
-  logs.start();
+  logs.maintenance.start();
 
   // These do nothing until they are started or receive a request, so their shutdown steps can be added later.
   const replication = createReplication(context, storage);

@@ -1,5 +1,6 @@
 import { TaskGroup } from "../../../lib/task-group.ts";
-import { LogManager, logManagerDefaults } from "../../log/log-manager.ts";
+import { LogManager } from "../../log/manager/log-manager.ts";
+import { logManagerDefaults } from "../../log/manager/options.ts";
 import { announceLogDirFailure } from "../../znodes/operations.ts";
 import { cleanerConfig } from "../settings/cleaner-config.ts";
 import type { StartupContext } from "./context.ts";

@@ -1,12 +1,13 @@
 import { describe, expect, test } from "vitest";
-import type { Host } from "../../host/host.ts";
-import { World } from "../../host/sim/world.ts";
-import { errorCode } from "../../lib/error.ts";
-import { readDirectoryOwner, writeDirectoryOwner } from "./files/log-directory.ts";
-import { LogManager, logManagerDefaults, type LogManagerOptions } from "./log-manager.ts";
-import { defaultLogConfig, type LogConfig } from "./log-config.ts";
-import type { PartitionLog } from "./log.ts";
-import { testBatch } from "./testing.ts";
+import type { Host } from "../../../host/host.ts";
+import { World } from "../../../host/sim/world.ts";
+import { errorCode } from "../../../lib/error.ts";
+import { readDirectoryOwner, writeDirectoryOwner } from "../files/log-directory.ts";
+import { LogManager } from "./log-manager.ts";
+import { logManagerDefaults, type LogManagerOptions } from "./options.ts";
+import { defaultLogConfig, type LogConfig } from "../log-config.ts";
+import type { PartitionLog } from "../log.ts";
+import { testBatch } from "../testing.ts";
 
 /** A simulated machine that runs a LogManager. */
 class Machine {
@@ -168,7 +169,7 @@ describe("startup and shutdown", () => {
     await machine.make("/d/t-0/leader-epoch-checkpoint", "0\n0\n");
     await machine.make(`/d/t-0.${"a".repeat(32)}-future/leader-epoch-checkpoint`, "0\n0\n");
     const manager = await machine.open();
-    expect([manager.get("t", 0)?.directory, manager.getFuture("t", 0)?.directory]).toEqual([
+    expect([manager.get("t", 0)?.directory, manager.futures.get("t", 0)?.directory]).toEqual([
       "/d/t-0",
       `/d/t-0.${"a".repeat(32)}-future`,
     ]);
@@ -226,10 +227,10 @@ describe("remedies", () => {
     append(log, 1, machine.host.clock.wallMs() * 1000);
     append(log, 3);
     log.setHighWatermark(4);
-    expect(await machine.settle(manager.deleteOldSegments())).toBe(0);
+    expect(await machine.settle(manager.maintenance.deleteOldSegments())).toBe(0);
     expect(machine.node.log.lines().at(-1)).toMatch(/Retention is blocked.*partition: 't-0'.*beforeOffset: 1 /);
     log.advanceStartOffset(1);
-    for (let pass = 0; pass < 2; pass++) await machine.settle(manager.deleteOldSegments());
+    for (let pass = 0; pass < 2; pass++) await machine.settle(manager.maintenance.deleteOldSegments());
     expect(log.startOffset).toBe(4);
     expect(machine.node.log.lines().join()).toContain("Retention is no longer blocked");
   });
@@ -288,7 +289,7 @@ describe("creating and deleting logs", () => {
     const manager = await machine.open();
     const log = await machine.create(manager, "t");
     append(log, 10);
-    await machine.settle(manager.checkpointRecoveryPoints());
+    await machine.settle(manager.maintenance.checkpointRecoveryPoints());
     const deletion = manager.delete("t", 0);
     expect(machine.names("/d").find((name) => name.startsWith("t-"))).toMatch(/^t-0\.[0-9a-f]{32}-delete$/);
     expect(log.appendAsLeader(testBatch(), { leaderEpoch: 0, origin: "client" }, () => undefined).kind).toBe("refused");
@@ -485,7 +486,7 @@ describe("a log directory failure", () => {
       append(log, 5);
       log.setHighWatermark(12);
       await machine.settle(log.deleteOldSegments());
-      await machine.settle(manager.checkpointRecoveryPoints());
+      await machine.settle(manager.maintenance.checkpointRecoveryPoints());
       await machine.settle(manager.delete("t", 0));
       await machine.settle(manager.close());
       expect(machine.node.resources.files, `${failed} ${at}`).toEqual([]);
@@ -501,7 +502,7 @@ describe("periodic tasks", () => {
   test("checkpoint high watermarks every 5 s, recovery points and start offsets every minute, and only on change", async () => {
     const machine = new Machine();
     const manager = await machine.open();
-    manager.start();
+    manager.maintenance.start();
     const log = await machine.create(manager, "t");
     append(log, 10);
     log.setHighWatermark(7);
@@ -519,7 +520,7 @@ describe("periodic tasks", () => {
   test("delete old segments, expire idle producers and flush logs after flush.ms", async () => {
     const machine = new Machine({ config: { segmentBytes: 300, retentionMs: 100_000, flushMs: 20_000 } });
     const manager = await machine.open({ producerExpirationMs: 400_000, flushCheckMs: 10_000 });
-    manager.start();
+    manager.maintenance.start();
     const log = await machine.create(manager, "t");
     const wallMs = machine.host.clock.wallMs();
     for (let index = 0; index < 9; index++)
@@ -550,7 +551,7 @@ describe("periodic tasks", () => {
     }
     const cut = (): number => logs.filter(({ startOffset }) => startOffset === 1).length;
     let meanwhile: number | undefined;
-    const deletion = manager.deleteOldSegments();
+    const deletion = manager.maintenance.deleteOldSegments();
     machine.host.timers.soon(() => {
       meanwhile = cut();
     });
@@ -567,7 +568,7 @@ describe("periodic tasks", () => {
     await machine.settle(log.flush());
     const snapshots = (): string[] => machine.names("/d/t-0").filter((name) => name.endsWith(".snapshot"));
     const before = snapshots();
-    await machine.settle(manager.checkpointRecoveryPoints());
+    await machine.settle(manager.maintenance.checkpointRecoveryPoints());
     expect(before.length).toBeGreaterThan(3);
     expect(snapshots()).toEqual(before.slice(-2));
     await machine.settle(manager.close());
@@ -611,7 +612,7 @@ describe("compaction", () => {
   test("cleans a log, checkpoints its progress, and resumes after a shutdown or a kill", async () => {
     const machine = new Machine({ config });
     let manager = await machine.open(compacting);
-    manager.start();
+    manager.maintenance.start();
     const mine = await filled(machine, manager, "__x");
     const size = mine.sizeBytes;
     await machine.run(5000);
@@ -628,7 +629,7 @@ describe("compaction", () => {
   test("does not run if disabled, or for a topic with cleanup.policy=delete", async () => {
     const off = new Machine({ config });
     const manager = await off.open();
-    manager.start();
+    manager.maintenance.start();
     const log = await filled(off, manager, "__x");
     const size = log.sizeBytes;
     await off.run(60_000);
@@ -710,12 +711,12 @@ describe("compaction", () => {
     append(log, 20, machine.host.clock.wallMs());
     log.setHighWatermark(log.endOffset);
     await machine.settle(log.flush());
-    expect(await machine.settle(manager.deleteOldSegments())).toBeGreaterThan(2);
+    expect(await machine.settle(manager.maintenance.deleteOldSegments())).toBeGreaterThan(2);
     expect([log.startOffset > 10, log.startOffset <= young]).toEqual([true, true]);
     expect(await machine.settle(manager.cleaner?.cleanOnce() ?? Promise.resolve(false))).toBe(true);
     const end = log.endOffset;
     await machine.run(150_000);
-    await machine.settle(manager.deleteOldSegments());
+    await machine.settle(manager.maintenance.deleteOldSegments());
     expect([log.startOffset, log.endOffset]).toEqual([end, end]);
   });
 
@@ -723,9 +724,9 @@ describe("compaction", () => {
     const machine = new Machine({ config: { ...config, retentionMs: 1 } });
     const manager = await machine.open();
     const log = await filled(machine, manager, "t");
-    expect(await machine.settle(manager.deleteOldSegments())).toBe(0);
+    expect(await machine.settle(manager.maintenance.deleteOldSegments())).toBe(0);
     log.advanceStartOffset(15);
-    expect(await machine.settle(manager.deleteOldSegments())).toBeGreaterThan(1);
+    expect(await machine.settle(manager.maintenance.deleteOldSegments())).toBeGreaterThan(1);
     expect([log.startOffset, (log.segments[1]?.baseOffset ?? 0) > 15]).toEqual([15, true]);
   });
 });

@@ -1,0 +1,197 @@
+import { OperationalError } from "../../../lib/error.ts";
+import { forEach } from "../../../lib/for-each.ts";
+import { Slots } from "../../../lib/slots.ts";
+import type { LogCleaner } from "../cleaner/cleaner.ts";
+import type { LogDirectory } from "../files/log-directory.ts";
+import { partitionName } from "../files/names.ts";
+import type { LogLatencies } from "../log-latencies.ts";
+import type { PartitionLog } from "../log.ts";
+import type { Damage } from "../recovery/damage-file.ts";
+import { repairLog, type LogRepair } from "../recovery/repair-log.ts";
+import type { RecordWork } from "../work/record-work.ts";
+import { FutureLogs } from "./future-logs.ts";
+import { loadLogs } from "./loading.ts";
+import { LogStore } from "./log-store.ts";
+import { Maintenance } from "./maintenance.ts";
+import { LOG_CONCURRENCY, type LogManagerOptions } from "./options.ts";
+
+/** Beyond this many preferred directories, the oldest is forgotten. */
+const PREFERENCES_MAX = 100_000;
+
+/** A broker's logs, as its other parts see them: finds, creates, repairs and deletes them. Source: kafka.log.LogManager. */
+export class LogManager {
+  readonly futures: FutureLogs;
+  readonly maintenance: Maintenance;
+  readonly times: LogLatencies;
+  /** Undefined if compaction is disabled. */
+  readonly cleaner: LogCleaner | undefined;
+  readonly #store: LogStore;
+  /** The log directories requested for replicas that do not exist yet, by partition name. */
+  readonly #preferred = new Map<string, string>();
+  readonly #repairRecoveries: Slots;
+
+  private constructor(store: LogStore, futures: FutureLogs) {
+    this.#store = store;
+    this.#repairRecoveries = new Slots(store.options.recoveriesPerDirectory);
+    this.futures = futures;
+    this.maintenance = new Maintenance(store);
+    this.times = store.context.times;
+    this.cleaner = store.cleaner;
+  }
+
+  /**
+   * Locks the directories and loads all logs. Rejects if a directory is in use (ERR_LOG_DIRECTORY_LOCKED), if it has
+   * unexpected contents (ERR_LOG_DIRECTORY_NAME, ERR_DUPLICATE_LOG, ERR_SEGMENT_OVERFLOW), or if all directories fail
+   * (ERR_NO_LOG_DIRECTORY).
+   */
+  static async open(options: LogManagerOptions): Promise<LogManager> {
+    const store = new LogStore(options);
+    const futures = new FutureLogs(store);
+    await loadLogs(store, futures);
+    return new LogManager(store, futures);
+  }
+
+  get(topic: string, partition: number): PartitionLog | undefined {
+    return this.#store.current.get(partitionName(topic, partition));
+  }
+
+  get work(): RecordWork {
+    return this.#store.context.work;
+  }
+
+  get logs(): Iterable<PartitionLog> {
+    return this.#store.current.values();
+  }
+
+  get futureLogs(): Iterable<PartitionLog> {
+    return this.#store.futures.values();
+  }
+
+  /** Every configured directory, with its error if it is offline. */
+  get directories(): readonly { readonly path: string; readonly failure: Error | undefined }[] {
+    return this.#store.directories;
+  }
+
+  /**
+   * Returns the partition's log, creating it if necessary in its preferred directory or the one with the fewest logs.
+   * Rejects with ERR_LOG_STORAGE if no directory is usable, or if the log should already exist (`isNew` is false) and
+   * may be in an offline directory.
+   */
+  async getOrCreate(topic: string, partition: number, isNew = true): Promise<PartitionLog> {
+    const name = partitionName(topic, partition);
+    const existing = this.#store.current.get(name);
+    if (existing !== undefined) return existing;
+    const live = this.#store.live();
+    if (!isNew && live.length < this.#store.directories.length) {
+      throw new OperationalError(
+        "ERR_LOG_STORAGE",
+        `The log of ${name} may be in an offline log directory. Fix the disk and restart the broker`,
+      );
+    }
+    const preferred = live.filter(({ path }) => path === this.#preferred.get(name));
+    this.#preferred.delete(name);
+    for (const directory of new Set([...preferred, ...(live.length === 1 ? live : this.#fewestFirst(live))])) {
+      const log = await this.#store.createIn(directory, topic, partition);
+      if (log !== undefined) return log;
+    }
+    throw new OperationalError("ERR_LOG_STORAGE", `No log directory is available for ${name}`);
+  }
+
+  #fewestFirst(directories: readonly LogDirectory[]): readonly LogDirectory[] {
+    const counts = new Map(directories.map((directory) => [directory, [...this.#store.logsIn(directory.path)].length]));
+    return directories.toSorted((a, b) => (counts.get(a) ?? 0) - (counts.get(b) ?? 0));
+  }
+
+  /** Chooses the directory for a log that is yet to be created. The choice does not survive a restart. */
+  prefer(name: string, path: string): void {
+    this.#preferred.delete(name);
+    this.#preferred.set(name, path);
+    const [oldest] = this.#preferred.keys();
+    if (oldest !== undefined && this.#preferred.size > PREFERENCES_MAX) this.#preferred.delete(oldest);
+  }
+
+  /**
+   * Takes the partition's logs out of service immediately; their files are removed later. Resolves once the deletion is
+   * durable and no checkpoint lists the partition. Resolves with false if the disk failed, in which case a log may
+   * reappear at the next startup.
+   */
+  async delete(topic: string, partition: number): Promise<boolean> {
+    const name = partitionName(topic, partition);
+    while (this.#store.busy.has(name)) await this.#store.busy.get(name);
+    const found = [this.#store.futures.get(name), this.#store.current.get(name)].filter((log) => log !== undefined);
+    this.#store.futures.delete(name);
+    this.#store.current.delete(name);
+    this.#store.cleaner?.abort(name);
+    return (await Promise.all(found.map((log) => this.#store.discard(log)))).every(Boolean);
+  }
+
+  /** Reloads the config of one topic's logs, or of all logs. */
+  reconfigure(topic?: string): void {
+    for (const log of this.#store.all())
+      if (topic === undefined || log.topic === topic) log.config = this.#store.options.configOf(log.topic);
+  }
+
+  /** The records that the log has lost and that another replica may have. Undefined if the log is fit for use. */
+  damageOf(log: PartitionLog): Damage | undefined {
+    return this.#store.damage.get(log);
+  }
+
+  /**
+   * Closes the log, applies one step of a repair to its files, and returns the log that replaces it. Returns undefined
+   * if the log was deleted or its directory has failed.
+   */
+  async repair(log: PartitionLog, repair: LogRepair): Promise<PartitionLog | undefined> {
+    if (this.#store.busy.has(log.name)) await this.#store.busy.get(log.name);
+    const directory = this.#store.directoryOf(log);
+    if (this.#store.current.get(log.name) !== log || directory === undefined || this.#store.state === "closed")
+      return undefined;
+    const step = this.#store.onDisk(directory.path, () => this.#reload(directory, log, repair));
+    this.#store.busy.set(log.name, step);
+    await step.finally(() => this.#store.busy.delete(log.name));
+    return this.#store.current.get(log.name);
+  }
+
+  async #reload(directory: LogDirectory, old: PartitionLog, repair: LogRepair): Promise<void> {
+    this.#store.cleaner?.abort(old.name);
+    await this.#store.closeLog(directory, old);
+    if (directory.failure !== undefined) return;
+    await repairLog(this.#store.context, old, repair);
+    const endOffset = repair.kind === "end" ? Math.min(repair.cutAt, old.endOffset) : old.endOffset;
+    const log = await this.#store.open({
+      topic: old.topic,
+      partition: old.partition,
+      logDirectory: directory.path,
+      name: old.name,
+      clean: true,
+      recoveries: this.#repairRecoveries,
+      recoveryPoint: endOffset,
+      startOffset: old.startOffset,
+      highWatermark: Math.min(old.highWatermark, endOffset),
+    });
+    if (this.#store.current.get(old.name) !== old) return log.abandon();
+    log.config = this.#store.options.configOf(log.topic);
+    this.#store.current.set(log.name, this.#store.watchTruncation(log));
+    // Records from another replica may be superseded here, so the whole log must be compacted again.
+    log.onTruncated?.(log.startOffset);
+    // The log may be shorter now, and a stale recovery point would mark the next writes as flushed.
+    await directory.saveCheckpoints();
+  }
+
+  /** Flushes and closes all logs, and writes the clean shutdown marker in every online directory. */
+  async close(): Promise<void> {
+    await this.#store.stop();
+    await Promise.all(
+      this.#store.live().map((directory) => this.#store.onDisk(directory.path, () => this.#closeDirectory(directory))),
+    );
+    await this.#store.abandon();
+    this.maintenance.close();
+  }
+
+  async #closeDirectory(directory: LogDirectory): Promise<void> {
+    await forEach([...this.#store.logsIn(directory.path)], LOG_CONCURRENCY, (log) =>
+      this.#store.closeLog(directory, log),
+    );
+    await directory.saveCheckpoints();
+    if (directory.failure === undefined) await directory.writeCleanShutdownMarker();
+  }
+}

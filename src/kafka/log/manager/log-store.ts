@@ -1,0 +1,317 @@
+import type { Timer } from "../../../host/clock.ts";
+import { Condition } from "../../../host/condition.ts";
+import { AssertionFailure } from "../../../lib/assert.ts";
+import { OperationalError, errorCode, plainMessage, toError } from "../../../lib/error.ts";
+import { TaskGroup } from "../../../lib/task-group.ts";
+import { LogCleaner } from "../cleaner/cleaner.ts";
+import { LogDirectory } from "../files/log-directory.ts";
+import { deletedDirectoryName, futureDirectoryName, partitionName } from "../files/names.ts";
+import type { LogContext } from "../log-context.ts";
+import { LogLatencies } from "../log-latencies.ts";
+import type { PartitionLog } from "../log.ts";
+import { TailBudget } from "../read/tail-cache.ts";
+import type { Damage } from "../recovery/damage-file.ts";
+import { createLog, openLog, type OpenLogOptions } from "../recovery/open-log.ts";
+import { SegmentCache } from "../segments/segment-cache.ts";
+import { RecordWork } from "../work/record-work.ts";
+import { DELAY_MS_MAX, type LogManagerOptions } from "./options.ts";
+
+const UNIQUE_ID_BYTES = 16;
+
+/** A broker's log directories and the logs in them. It is the state that the other files of this folder share. */
+export class LogStore {
+  readonly options: LogManagerOptions;
+  readonly context: LogContext;
+  readonly tasks: TaskGroup;
+  readonly directories: readonly LogDirectory[];
+  /** By partition name, like the next two. */
+  readonly current = new Map<string, PartitionLog>();
+  /** Future replicas: copies that will replace a log in another directory. */
+  readonly futures = new Map<string, PartitionLog>();
+  /** Repair steps in progress, during which the log is closed, and the last steps of moves. */
+  readonly busy = new Map<string, Promise<unknown>>();
+  readonly damage = new WeakMap<PartitionLog, Damage>();
+  /** Undefined if compaction is disabled. */
+  readonly cleaner: LogCleaner | undefined;
+  /** While `loading`, directory failures do not call `onDirectoryFailed`; they are visible once loading has ended. */
+  state: "loading" | "open" | "closed" = "loading";
+  readonly #timers = new Set<Timer>();
+  readonly #directoryFailures: Condition[] = [];
+
+  constructor(options: LogManagerOptions) {
+    const { host } = options;
+    this.options = options;
+    this.tasks = new TaskGroup((error) => host.fail(error));
+    this.directories = options.directories.map((path) => this.#directory(path));
+    for (const [path, error] of options.failed) this.#reportFailure(path, error);
+    this.context = {
+      clock: host.clock,
+      timers: host.timers,
+      disk: host.disk,
+      random: host.random,
+      log: host.log,
+      tasks: this.tasks,
+      buffers: options.host.buffers,
+      tails: new TailBudget(options.tailBytesMax, options.host.buffers),
+      cache: new SegmentCache(options.openSegmentBytesMax, this.tasks),
+      work: new RecordWork(host),
+      times: new LogLatencies(),
+      producerExpirationMs: options.producerExpirationMs,
+      saveRecoveryPoints: async (path) => {
+        const directory = this.directories.find((one) => one.path === path);
+        directory?.recoveryPoints.request();
+        await directory?.recoveryPoints.settled();
+        await directory?.cleanerCheckpoint.settled();
+      },
+      onIoError: (path, error) => this.fail(path, error),
+    };
+    this.cleaner =
+      options.cleaner === undefined
+        ? undefined
+        : new LogCleaner({
+            host,
+            logs: () => this.#compactedLogs(),
+            firstDirty: (log) => this.directoryOf(log)?.cleanerOffsets.get(log.name),
+            setFirstDirty: (log, offset) => this.setCleanerOffset(log, offset),
+            cleanerConfig: options.cleaner,
+          });
+  }
+
+  #directory(path: string): LogDirectory {
+    const directory = new LogDirectory({
+      path,
+      disk: this.options.host.disk,
+      tasks: this.tasks,
+      logs: () => this.logsIn(path),
+      onFailure: (error) => this.fail(path, toError(error)),
+    });
+    directory.failure = this.options.failed.get(path);
+    return directory;
+  }
+
+  live(): LogDirectory[] {
+    return this.directories.filter((directory) => directory.failure === undefined);
+  }
+
+  *all(): Iterable<PartitionLog> {
+    yield* this.current.values();
+    yield* this.futures.values();
+  }
+
+  *logsIn(path: string): Iterable<PartitionLog> {
+    for (const log of this.all()) if (log.logDirectory === path) yield log;
+  }
+
+  directoryOf(log: PartitionLog): LogDirectory | undefined {
+    return this.directories.find((one) => one.path === log.logDirectory);
+  }
+
+  // ---- opening and closing
+
+  /**
+   * Registers the log synchronously. Its directory entry is made durable before anything is written, because a crash
+   * could otherwise bring back a deleted log of the same name.
+   */
+  async createIn(
+    directory: LogDirectory,
+    topic: string,
+    partition: number,
+    isFuture = false,
+  ): Promise<PartitionLog | undefined> {
+    const name = isFuture ? futureDirectoryName(topic, partition, this.#uniqueId()) : partitionName(topic, partition);
+    try {
+      const log = createLog(this.context, {
+        topic,
+        partition,
+        logDirectory: directory.path,
+        name,
+        config: this.options.configOf(topic),
+      });
+      (isFuture ? this.futures : this.current).set(log.name, this.watchTruncation(log));
+      await directory.syncEntries();
+      return log;
+    } catch (error) {
+      if (!isDiskError(error)) throw error;
+      this.fail(directory.path, toError(error));
+      return undefined;
+    }
+  }
+
+  async open(options: Omit<OpenLogOptions, "config">): Promise<PartitionLog> {
+    let damage: Damage | undefined;
+    const config = this.options.configOf(options.topic);
+    const { cleanerOffsets } = this.directories.find((one) => one.path === options.logDirectory) ?? {};
+    const wasCompacted = (cleanerOffsets?.get(options.name) ?? -1) >= options.startOffset;
+    const onDamage = (found: Damage): void => void (damage = found);
+    const log = await openLog(this.context, { ...options, config, wasCompacted, onDamage });
+    if (damage !== undefined) this.damage.set(log, damage);
+    return log;
+  }
+
+  /** Deletes a log that is no longer registered. Resolves with false if the disk failed. */
+  async discard(log: PartitionLog): Promise<boolean> {
+    const retired = this.#retire(log);
+    const directory = this.directoryOf(log);
+    if (directory === undefined) return retired;
+    if (directory.cleanerOffsets.delete(log.name)) directory.cleanerCheckpoint.request();
+    await Promise.all([this.onDisk(directory.path, () => directory.syncEntries()), directory.saveCheckpoints()]);
+    return retired && directory.failure === undefined;
+  }
+
+  #uniqueId(): string {
+    return this.options.host.random.bytes(UNIQUE_ID_BYTES).toString("hex");
+  }
+
+  #retire(log: PartitionLog): boolean {
+    const { disk } = this.options.host;
+    const target = `${log.logDirectory}/${deletedDirectoryName(log.topic, log.partition, this.#uniqueId())}`;
+    const abandoned = log.abandon();
+    this.tasks.run(() => abandoned);
+    try {
+      disk.renameSync(log.directory, target);
+    } catch (error) {
+      if (!isDiskError(error)) throw error;
+      this.fail(log.logDirectory, toError(error));
+      return false;
+    }
+    log.moved(target);
+    this.removeLater(log.logDirectory, target);
+    return true;
+  }
+
+  removeLater(logDirectory: string, path: string): void {
+    this.after(this.options.fileDeleteDelayMs, () =>
+      this.onDisk(logDirectory, () => this.options.host.disk.removeDirectory(path)),
+    );
+  }
+
+  async closeLog(directory: LogDirectory, log: PartitionLog): Promise<void> {
+    try {
+      await log.close();
+    } catch (error) {
+      // The first failure takes the whole directory offline, so later errors are ignored.
+      if (directory.failure === undefined) throw error;
+    }
+  }
+
+  /** Cancels the timers, and waits for the work that changes logs in the background. */
+  async stop(): Promise<void> {
+    this.state = "closed";
+    for (const timer of this.#timers) timer.cancel();
+    await this.cleaner?.close();
+    await Promise.all(this.busy.values());
+  }
+
+  /** Releases all logs and locks without writing. */
+  async abandon(): Promise<void> {
+    for (const log of Array.from(this.all())) await log.abandon();
+    await this.tasks.settled();
+    for (const condition of this.#directoryFailures) condition.close();
+    for (const directory of this.directories) await directory.unlock();
+  }
+
+  // ---- compaction
+
+  *#compactedLogs(): Iterable<PartitionLog> {
+    for (const log of this.current.values()) {
+      if (this.damage.has(log) || this.busy.has(log.name) || this.futures.has(log.name)) continue;
+      if (log.config.cleanupPolicy.includes("compact")) yield log;
+    }
+  }
+
+  setCleanerOffset(log: PartitionLog, offset: number): void {
+    const directory = this.directoryOf(log);
+    if (this.current.get(log.name) !== log || directory === undefined) return;
+    directory.cleanerOffsets.set(log.name, offset);
+    directory.cleanerCheckpoint.request();
+  }
+
+  /** Moves the cleaner offset back on truncation, because records appended afterwards have not been compacted. */
+  watchTruncation(log: PartitionLog): PartitionLog {
+    log.onTruncated = (activeBase) => {
+      if ((this.directoryOf(log)?.cleanerOffsets.get(log.name) ?? 0) > activeBase)
+        this.setCleanerOffset(log, activeBase);
+    };
+    return log;
+  }
+
+  cleanerOffsetOf(log: PartitionLog): number | undefined {
+    return this.directoryOf(log)?.cleanerOffsets.get(log.name);
+  }
+
+  // ---- failures
+
+  /** Runs `task`. An I/O error takes the directory offline; other errors propagate. */
+  async onDisk(path: string, task: () => Promise<void>): Promise<void> {
+    try {
+      await task();
+    } catch (error) {
+      if (!isDiskError(error)) throw error;
+      this.fail(path, toError(error));
+    }
+  }
+
+  fail(path: string, error: Error): void {
+    const directory = this.directories.find((one) => one.path === path);
+    if (directory === undefined || directory.failure !== undefined) return;
+    directory.failure = error;
+    this.#reportFailure(path, error);
+    const gone = [...this.logsIn(path)];
+    // A replica whose future log is lost stays where it is.
+    const offline = gone.filter((log) => this.current.get(log.name) === log).map((log) => log.name);
+    for (const logs of [this.current, this.futures])
+      for (const log of gone) if (logs.get(log.name) === log) logs.delete(log.name);
+    for (const log of gone) {
+      const abandoned = log.abandon();
+      this.tasks.run(() => abandoned);
+    }
+    this.tasks.run(() => directory.unlock());
+    if (this.state !== "open") return;
+    this.options.onDirectoryFailed(path, error, offline);
+    if (this.live().length === 0) this.options.host.fail(this.noDirectoryLeft());
+  }
+
+  #reportFailure(path: string, error: Error): void {
+    const { host } = this.options;
+    const condition = new Condition(host, host.log, { level: "error", lasting: true });
+    this.#directoryFailures.push(condition);
+    condition.holds(() => ({
+      message: "Log directory failed; its logs are offline until the broker restarts",
+      reason: plainMessage(error),
+      action: "Fix the cause and restart the broker",
+      fields: { directory: path },
+    }));
+    if (this.state === "closed") condition.close();
+  }
+
+  noDirectoryLeft(): OperationalError {
+    const reasons = this.directories.map(
+      (directory) => `${directory.path}: ${directory.failure === undefined ? "" : plainMessage(directory.failure)}`,
+    );
+    return new OperationalError(
+      "ERR_NO_LOG_DIRECTORY",
+      `all log directories have failed. ${reasons.join("; ")}. ` +
+        "Fix the cause and restart the broker; no acknowledged records are lost",
+    );
+  }
+
+  // ---- timers
+
+  after(delayMs: number, task: () => Promise<void>): void {
+    const timer = this.options.host.timers.after(Math.min(delayMs, DELAY_MS_MAX), () => {
+      this.#timers.delete(timer);
+      if (this.state !== "closed") this.tasks.run(task);
+    });
+    this.#timers.add(timer);
+  }
+}
+
+/** True for I/O errors and corrupt checkpoints, false for operator errors such as a stray directory. */
+export function isDiskError(error: unknown): boolean {
+  const code = errorCode(error);
+  return (
+    !(error instanceof AssertionFailure) &&
+    code !== undefined &&
+    (code === "ERR_CHECKPOINT" || !code.startsWith("ERR_"))
+  );
+}

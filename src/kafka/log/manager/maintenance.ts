@@ -1,0 +1,91 @@
+import { Condition } from "../../../host/condition.ts";
+import type { LogDirectory } from "../files/log-directory.ts";
+import { heldByFutureTimestamp, heldLogsReport, type HeldLog } from "../future-timestamps.ts";
+import type { LogStore } from "./log-store.ts";
+import { DELAY_MS_MAX } from "./options.ts";
+
+/** Delays the first background tasks, because the disk is busy just after startup. */
+const FIRST_TASK_DELAY_MS = 30_000;
+
+/** The periodic tasks of a broker's logs: retention, flushes, checkpoints and the expiry of producers. */
+export class Maintenance {
+  readonly #store: LogStore;
+  readonly #retentionBlocked: Condition;
+
+  constructor(store: LogStore) {
+    const { host } = store.options;
+    this.#store = store;
+    this.#retentionBlocked = new Condition(host, host.log, { lasting: true });
+  }
+
+  /** Starts the cleaner and the periodic tasks. */
+  start(): void {
+    this.#store.cleaner?.start();
+    const { options } = this.#store;
+    const every = this.#every.bind(this);
+    every(FIRST_TASK_DELAY_MS, options.retentionCheckMs, () => this.deleteOldSegments());
+    every(FIRST_TASK_DELAY_MS, options.flushCheckMs, () => this.#flushOld());
+    every(FIRST_TASK_DELAY_MS, options.recoveryPointCheckpointMs, () => this.checkpointRecoveryPoints());
+    every(FIRST_TASK_DELAY_MS, options.startOffsetCheckpointMs, () =>
+      this.#save((directory) => directory.startOffsets),
+    );
+    every(options.highWatermarkCheckpointMs, options.highWatermarkCheckpointMs, () =>
+      this.#save((directory) => directory.highWatermarks),
+    );
+    every(options.producerExpirationCheckMs, options.producerExpirationCheckMs, () => {
+      const wallMs = this.#store.context.clock.wallMs();
+      for (const log of this.#store.all()) log.expireProducers(wallMs);
+      return Promise.resolve();
+    });
+  }
+
+  close(): void {
+    this.#retentionBlocked.close();
+  }
+
+  /**
+   * Applies retention to all logs. Compact-only logs lose just the segments below their start offset. Returns the
+   * number of segments deleted.
+   */
+  async deleteOldSegments(): Promise<number> {
+    let count = 0;
+    const held: HeldLog[] = [];
+    for (const log of this.#store.all()) {
+      const gone = await log.deleteOldSegments();
+      count += gone;
+      const future = await heldByFutureTimestamp(log, this.#store.context.clock.wallMs());
+      if (future !== undefined) held.push(future);
+      // Deletion renames files synchronously and all logs may be due at once, so yield to let requests run.
+      if (gone > 0) await new Promise<void>((resolve) => this.#store.options.host.timers.soon(resolve));
+    }
+    if (held.length === 0) this.#retentionBlocked.end("Retention is no longer blocked");
+    else this.#retentionBlocked.holds(() => heldLogsReport(held), held.map(({ partition }) => partition).join());
+    return count;
+  }
+
+  async checkpointRecoveryPoints(): Promise<void> {
+    await this.#save((directory) => directory.recoveryPoints);
+    for (const log of this.#store.all()) await log.pruneSnapshots();
+  }
+
+  async #save(writerOf: (directory: LogDirectory) => LogDirectory["recoveryPoints"]): Promise<void> {
+    for (const directory of this.#store.live()) {
+      writerOf(directory).request();
+      await writerOf(directory).settled();
+    }
+  }
+
+  async #flushOld(): Promise<void> {
+    for (const log of this.#store.all()) {
+      if (this.#store.context.clock.wallMs() - log.lastFlushMs >= log.config.flushMs) await log.flush();
+    }
+  }
+
+  #every(firstMs: number, periodMs: number, task: () => Promise<unknown>): void {
+    if (periodMs >= DELAY_MS_MAX) return;
+    this.#store.after(firstMs, async () => {
+      await task();
+      if (this.#store.state !== "closed") this.#every(periodMs, periodMs, task);
+    });
+  }
+}

@@ -1,0 +1,57 @@
+import type { Host } from "../../../host/host.ts";
+import type { CleanerConfig } from "../cleaner/cleaner.ts";
+import type { LogConfig } from "../log-config.ts";
+
+/** The longest delay that a timer supports. */
+export const DELAY_MS_MAX = 2 ** 31 - 1;
+/** Logs opened or closed concurrently. Opening takes a few small reads (unless it recovers), closing a few fsyncs. */
+export const LOG_CONCURRENCY = 8;
+
+export interface LogManagerOptions {
+  readonly host: Pick<Host, "clock" | "timers" | "disk" | "random" | "threads" | "log" | "buffers" | "fail">;
+  /** log.dirs, absolute. */
+  readonly directories: readonly string[];
+  /** Directories that already failed while their meta.properties was read. */
+  readonly failed: ReadonlyMap<string, Error>;
+  readonly configOf: (topic: string) => LogConfig;
+  /** log.segment.delete.delay.ms: how long a deleted partition's directory is kept. */
+  readonly fileDeleteDelayMs: number;
+  /** num.recovery.threads.per.data.dir: how many segments are recovered concurrently. */
+  readonly recoveriesPerDirectory: number;
+  /**
+   * The next five are, in order: log.retention.check.interval.ms, log.flush.scheduler.interval.ms,
+   * log.flush.offset.checkpoint.interval.ms, log.flush.start.offset.checkpoint.interval.ms and
+   * replica.high.watermark.checkpoint.interval.ms.
+   */
+  readonly retentionCheckMs: number;
+  readonly flushCheckMs: number;
+  readonly recoveryPointCheckpointMs: number;
+  readonly startOffsetCheckpointMs: number;
+  readonly highWatermarkCheckpointMs: number;
+  /** transactional.id.expiration.ms, and the interval between expiration checks. */
+  readonly producerExpirationMs: number;
+  readonly producerExpirationCheckMs: number;
+  /** Memory limits across all logs: for the tail caches, and for the indexes of open inactive segments. */
+  readonly tailBytesMax: number;
+  readonly openSegmentBytesMax: number;
+  /** Undefined disables compaction. */
+  readonly cleaner: CleanerConfig | undefined;
+  /** Called when a log directory fails after startup. `partitions` names the logs that went offline. */
+  onDirectoryFailed(directory: string, error: Error, partitions: readonly string[]): void;
+}
+
+/** Default options, as in Kafka 2.7.1 where it has the config. */
+export const logManagerDefaults = {
+  retentionCheckMs: 300_000,
+  flushCheckMs: DELAY_MS_MAX,
+  recoveryPointCheckpointMs: 60_000,
+  startOffsetCheckpointMs: 60_000,
+  highWatermarkCheckpointMs: 5_000,
+  fileDeleteDelayMs: 60_000,
+  recoveriesPerDirectory: 1,
+  producerExpirationMs: 604_800_000,
+  producerExpirationCheckMs: 600_000,
+  tailBytesMax: 32 * 1024 * 1024,
+  openSegmentBytesMax: 64 * 1024 * 1024,
+  cleaner: undefined,
+} as const;
