@@ -45,3 +45,7 @@ test("stops batching when the client has fewer requests in flight than before", 
   expect(pausedFraction(batcher, { depth: 4, eachMs: 0.02 }, 500, 1000)).toBeLessThan(0.8);
   expect(pausedFraction(batcher, { depth: 4, eachMs: 0.02 }, 1000, 10_000)).toBeLessThan(0.02);
 });
+
+test("never pauses a client whose requests already arrive in large batches", () => {
+  expect(pausedFraction(new ReadBatcher(), { depth: 50, eachMs: 0.0005 }, 0, 5000)).toBe(0);
+});

@@ -4,6 +4,8 @@ export const PAUSE_MS = 1;
 const WINDOW_MS = 25;
 /** The minimum request rate at which a pause is worth the cost of its timer. */
 const REQUESTS_PER_MS_MIN = 4;
+/** Reads that hold this many requests on average are large enough without pauses. */
+const REQUESTS_PER_READ_ENOUGH = 32;
 /** The fraction by which a measured rate may drop and still count as noise. */
 const TOLERANCE = 0.2;
 /** How long a decision stands. The time doubles, up to the maximum, each time pausing turns out to slow the client. */
@@ -23,6 +25,7 @@ export class ReadBatcher {
   #rate = 0;
   #windowStart = 0;
   #requests = 0;
+  #reads = 0;
   /** Whether any read in this window held more than one request. */
   #pipelined = false;
   #decisionUntil = 0;
@@ -31,10 +34,15 @@ export class ReadBatcher {
   /** Records a read that held `requests` requests. Returns true if reading should pause for PAUSE_MS. */
   read(requests: number, now: number): boolean {
     this.#requests += requests;
+    this.#reads += 1;
     if (requests > 1) this.#pipelined = true;
     const elapsedMs = now - this.#windowStart;
     if (elapsedMs >= WINDOW_MS) this.#decide(this.#requests / elapsedMs, now);
     return this.#pausing;
+  }
+
+  #hasSmallBatches(): boolean {
+    return this.#pipelined && this.#requests < this.#reads * REQUESTS_PER_READ_ENOUGH;
   }
 
   #decide(rate: number, now: number): void {
@@ -46,13 +54,14 @@ export class ReadBatcher {
       this.#pausing = false;
       if (slowsClient) this.#decisionUntil = now + this.#backoffMs;
       this.#backoffMs = slowsClient ? Math.min(2 * this.#backoffMs, DECISION_MS_MAX) : DECISION_MS;
-    } else if (!decisionStands && this.#pipelined && rate >= REQUESTS_PER_MS_MIN) {
+    } else if (!decisionStands && this.#hasSmallBatches() && rate >= REQUESTS_PER_MS_MIN) {
       this.#pausing = true;
       this.#rate = rate;
       this.#decisionUntil = now + DECISION_MS;
     }
     this.#windowStart = now;
     this.#requests = 0;
+    this.#reads = 0;
     this.#pipelined = false;
   }
 }
