@@ -39,6 +39,8 @@ export interface Requester {
 
 /** Synchronous, so that a check never separates a request from its append or reorders pipelined requests. */
 export interface Authorizer {
+  /** Changes whenever a decision may have changed. Without it, callers must not keep decisions. */
+  readonly version?: number;
   /** True if the principal may do everything. Its requests then skip listing their actions, which keeps them fast. */
   isSuperUser(principal: Principal): boolean;
   authorize(requester: Requester, operation: Operation, resource: Resource): boolean;

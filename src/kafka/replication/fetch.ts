@@ -2,6 +2,7 @@ import type { Timers } from "../../host/clock.ts";
 import type { EpochEnd } from "../log/files/leader-epochs.ts";
 import type { AbortedTxn } from "../log/indexes/txn-index.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
+import { DataWait } from "./data-wait.ts";
 import type { Partition, ReadBound } from "./partition.ts";
 
 /**
@@ -92,7 +93,7 @@ export async function fetchFrom(
 }
 
 /** Never wait for more bytes than the response can hold. */
-function minBytesOf({ minBytes, maxBytes }: FetchOptions): number {
+export function minBytesOf({ minBytes, maxBytes }: FetchOptions): number {
   return Math.min(minBytes, maxBytes);
 }
 
@@ -101,22 +102,63 @@ export function isUrgent(fetched: Fetched): boolean {
   return fetched.error !== ErrorCode.NONE || fetched.diverging !== undefined || fetched.preferredReplica !== undefined;
 }
 
+/** Source: ReplicaManager.readFromLocalLog. */
+const EXPECTED_ERRORS = new Set<ErrorCode>([
+  ErrorCode.NONE,
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  ErrorCode.UNKNOWN_LEADER_EPOCH,
+  ErrorCode.FENCED_LEADER_EPOCH,
+  ErrorCode.REPLICA_NOT_AVAILABLE,
+  ErrorCode.KAFKA_STORAGE_ERROR,
+  ErrorCode.OFFSET_OUT_OF_RANGE,
+]);
+
+/** Whether Kafka's metrics count the result as a failed fetch. */
+export function isFailure({ error }: Fetched): boolean {
+  return !EXPECTED_ERRORS.has(error);
+}
+
+export function withPreferredReplica(fetched: Fetched, preferredReplica: number | undefined): Fetched {
+  return preferredReplica === undefined || isUrgent(fetched) ? fetched : { ...fetched, preferredReplica };
+}
+
+/** The space left in a response while its partitions are read in order. */
+export class ReadBudget {
+  readonly #options: FetchOptions;
+  #room: number;
+  #minOneMessage = true;
+
+  constructor(options: FetchOptions) {
+    this.#options = options;
+    this.#room = options.maxBytes;
+  }
+
+  /** The limits of the next read. With an `allowance` of 0 it returns no records. */
+  limits(allowance: number): ReadOptions {
+    const { bound, leaderOnly } = this.#options;
+    const maxBytes = Math.min(allowance, this.#room);
+    return { bound, leaderOnly, maxBytes, minOneMessage: this.#minOneMessage && allowance > 0 };
+  }
+
+  spend(bytes: number): void {
+    this.#room = Math.max(0, this.#room - bytes);
+    if (bytes > 0) this.#minOneMessage = this.#options.firstBatch === "whole each" && this.#room > 0;
+  }
+}
+
 async function readAll(targets: readonly FetchTarget[], options: FetchOptions): Promise<Fetched[]> {
-  let room = options.maxBytes;
-  let minOneMessage = true;
+  const budget = new ReadBudget(options);
   const results: Fetched[] = [];
   for (const target of targets) {
-    const { preferredReplica } = target;
-    const readsHere = preferredReplica === undefined;
-    const fetched = await readPartition(target.partition, target, {
-      bound: options.bound,
-      leaderOnly: options.leaderOnly,
-      maxBytes: readsHere ? room : 0,
-      minOneMessage: minOneMessage && readsHere,
-    });
-    room = Math.max(0, room - fetched.bytes);
-    if (fetched.bytes > 0) minOneMessage = options.firstBatch === "whole each" && room > 0;
-    results.push(readsHere || isUrgent(fetched) ? fetched : { ...fetched, preferredReplica });
+    const { partition, preferredReplica } = target;
+    const fetched = await readPartition(
+      partition,
+      target,
+      budget.limits(preferredReplica === undefined ? Infinity : 0),
+    );
+    budget.spend(fetched.bytes);
+    results.push(withPreferredReplica(fetched, preferredReplica));
   }
   return results;
 }
@@ -179,42 +221,18 @@ export async function readPartition(
 }
 
 /** Resolves when a read would return `minBytes` or an error, or when `maxWaitMs` has elapsed. */
-function waitForData(targets: readonly FetchTarget[], options: FetchOptions, timers: Timers): Promise<void> {
-  return new Promise((resolve) => {
-    let checkScheduled = false;
-    let finished = false;
-    const finish = (): void => {
-      finished = true;
-      timer.cancel();
-      for (const stop of stops) stop();
-      resolve();
-    };
-    const timer = timers.after(options.maxWaitMs, finish);
-    // Check once per event loop turn, however many appends the turn makes.
-    const scheduleCheck = (): void => {
-      if (checkScheduled || finished) return;
-      checkScheduled = true;
-      timers.soon(() => {
-        checkScheduled = false;
-        if (!finished && hasEnoughData(targets, options)) finish();
-      });
-    };
-    const stops = targets.map(({ partition }) =>
-      typeof partition === "number" ? () => undefined : partition.watch(scheduleCheck),
-    );
-    // Records may have been appended while the first read waited for I/O.
-    scheduleCheck();
+async function waitForData(targets: readonly FetchTarget[], options: FetchOptions, timers: Timers): Promise<void> {
+  const wait = new DataWait(targets, {
+    timers,
+    minBytes: minBytesOf(options),
+    maxWaitMs: options.maxWaitMs,
+    availableIn: (target) => availableBytes(target.partition, target, options),
   });
-}
-
-function hasEnoughData(targets: readonly FetchTarget[], options: FetchOptions): boolean {
-  const minBytes = minBytesOf(options);
-  let bytes = 0;
-  for (const target of targets) {
-    bytes += availableBytes(target.partition, target, options);
-    if (bytes >= minBytes) return true;
-  }
-  return false;
+  const stops = targets.map((target) =>
+    typeof target.partition === "number" ? undefined : target.partition.watch(() => wait.changed(target)),
+  );
+  await wait.done;
+  for (const stop of stops) stop?.();
 }
 
 /**

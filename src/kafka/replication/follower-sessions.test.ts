@@ -1,16 +1,12 @@
 import { describe, expect, test, vi } from "vitest";
 import { offsetsIn, testBatch } from "../log/testing.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
+import { UNREAD_CHANGES_MAX } from "./fetch-session.ts";
 import type { Fetched } from "./fetch.ts";
-import {
-  epochAfter,
-  FollowerSessions,
-  type FollowerFetch,
-  type FollowerFetched,
-  type FollowerPartition,
-} from "./follower-sessions.ts";
+import type { FollowerPartition } from "./follower-session.ts";
+import { FollowerSessions, type FollowerFetch, type FollowerFetched } from "./follower-sessions.ts";
 import { Partition } from "./partition.ts";
-import { append, LAG_MS, Outcome, PartitionBench } from "./testing/partition-bench.ts";
+import { append, countWatchers, LAG_MS, Outcome, PartitionBench } from "./testing/partition-bench.ts";
 
 const BATCH_BYTES = testBatch().length;
 const BIG = 1e6;
@@ -193,10 +189,6 @@ describe("sessions", () => {
     );
   });
 
-  test("the session epoch wraps around to 1", () => {
-    expect([1, 0x7fff_fffe, 0x7fff_ffff].map(epochAfter)).toEqual([2, 0x7fff_ffff, 1]);
-  });
-
   test("a follower has one session per fetcher", async () => {
     const bench = new Bench();
     bench.led();
@@ -299,6 +291,31 @@ describe("fetch cost", () => {
     } finally {
       vi.restoreAllMocks();
     }
+  });
+
+  test("a session stops watching when it is replaced or evicted, and when the partition is deleted", async () => {
+    const bench = new Bench({ slots: 1 });
+    const t = bench.led();
+    const watchers = countWatchers(t);
+    for (const replicaId of [2, 2, 3]) {
+      await bench.session({ "t-0": {} }, { replicaId });
+      expect(watchers()).toBe(1);
+    }
+    t.stop(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+    expect([watchers(), bench.sessions.size]).toEqual([0, 1]);
+  });
+
+  test("a paused session stops watching a busy partition, and forgetting it still ends the acknowledgements", async () => {
+    const bench = new Bench();
+    const [t] = [bench.led({ isr: [1, 2] }), bench.led({}, "u")];
+    const watchers = countWatchers(t);
+    const session = await bench.session({ "t-0": {}, "u-0": {} });
+    for (let count = 0; count < UNREAD_CHANGES_MAX; count++) append(t);
+    expect(watchers()).toBe(0);
+    await bench.run(LAG_MS + 1);
+    await session.fetch({}, {}, ["t-0"]);
+    t.maybeShrink();
+    expect(bench.proposed.get(t)).toMatchObject({ isr: [1] });
   });
 
   test("checks the changes of one event loop turn once", async () => {

@@ -23,10 +23,13 @@ export class BrokerTraffic {
   isrExpands = 0;
   isrShrinks = 0;
   isrFailures = 0;
+  /** The sessions with fetches that their topics' counters do not include yet. */
+  readonly unflushed = new Set<SessionTraffic>();
   readonly #topics = new Map<string, TopicTraffic>();
 
   /** Topics that have, or had, a replica on this broker. */
   get topics(): ReadonlyMap<string, TopicTraffic> {
+    for (const session of this.unflushed) session.flush();
     return this.#topics;
   }
 
@@ -83,16 +86,68 @@ export class PartitionTraffic {
   }
 
   fetched(bytes: number, failed: boolean): void {
+    this.topic.fetchRequests++;
+    this.broker.all.fetchRequests++;
+    this.sent(bytes, failed);
+  }
+
+  /** Like `fetched`, for a request that `SessionTraffic` counts. */
+  sent(bytes: number, failed: boolean): void {
     const {
       topic,
       broker: { all },
     } = this;
-    topic.fetchRequests++;
-    all.fetchRequests++;
     topic.bytesOut += bytes;
     all.bytesOut += bytes;
     if (!failed) return;
     topic.fetchFailures++;
     all.fetchFailures++;
+  }
+}
+
+interface TopicShare {
+  partitions: number;
+  /** How many of the session's fetches the topic's counter includes. */
+  flushed: number;
+}
+
+/**
+ * Counts each fetch of a consumer's session once for every partition in it, without visiting them. The topics' counters
+ * catch up when they are read.
+ */
+export class SessionTraffic {
+  readonly #broker: BrokerTraffic;
+  readonly #shares = new Map<TopicTraffic, TopicShare>();
+  #partitions = 0;
+  #fetches = 0;
+
+  constructor(broker: BrokerTraffic) {
+    this.#broker = broker;
+  }
+
+  /** A negative `count` removes partitions. */
+  addPartitions(topic: TopicTraffic, count: number): void {
+    const share = this.#shares.get(topic) ?? { partitions: 0, flushed: this.#fetches };
+    this.#flushShare(topic, share);
+    share.partitions += count;
+    this.#partitions += count;
+    if (share.partitions === 0) this.#shares.delete(topic);
+    else this.#shares.set(topic, share);
+  }
+
+  fetched(): void {
+    this.#fetches++;
+    this.#broker.all.fetchRequests += this.#partitions;
+    this.#broker.unflushed.add(this);
+  }
+
+  flush(): void {
+    for (const [topic, share] of this.#shares) this.#flushShare(topic, share);
+    this.#broker.unflushed.delete(this);
+  }
+
+  #flushShare(topic: TopicTraffic, share: TopicShare): void {
+    topic.fetchRequests += share.partitions * (this.#fetches - share.flushed);
+    share.flushed = this.#fetches;
   }
 }

@@ -12,7 +12,7 @@ import type { FollowerFetch, FollowerFetched } from "../../replication/follower-
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { BrokerTraffic } from "../../replication/traffic.ts";
 import { RecordWork } from "../../log/work/record-work.ts";
-import { FetchSessions } from "../fetch/fetch-sessions.ts";
+import { ConsumerSessions } from "../fetch/consumer-sessions.ts";
 import { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
 import { fetchRoute } from "./fetch.ts";
@@ -67,7 +67,12 @@ async function ask(requested: Requested, apiVersion: number, told: FollowerFetch
     metadata: new MetadataCache(),
     replicas: { sessions, traffic: new BrokerTraffic() } as unknown as ReplicaManager,
     buffers: host.buffers,
-    sessions: new FetchSessions({ slots: 10, random: host.random }),
+    sessions: new ConsumerSessions({
+      slots: 10,
+      random: host.random,
+      timers: host.timers,
+      traffic: new BrokerTraffic(),
+    }),
     topicIds: { nameOf: () => undefined, learn: () => Promise.resolve() } as unknown as TopicIds,
     clock: host.clock,
     timers: host.timers,

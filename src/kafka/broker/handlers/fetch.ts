@@ -2,37 +2,35 @@ import { ZERO_UUID } from "../../../codec/model.ts";
 import type { Decoded, Input } from "../../../codec/schema.ts";
 import type { Clock, Timers } from "../../../host/clock.ts";
 import type { BufferPool } from "../../../lib/buffer-pool.ts";
-import type { TopicConfig } from "../../config/topic-config.ts";
+import { must } from "../../../lib/assert.ts";
 import type { RecordWork } from "../../log/work/record-work.ts";
-import { onCluster, onTopic, orAsBroker, permits } from "../../network/authorizer.ts";
+import { onCluster, permits } from "../../network/authorizer.ts";
 import { route, type Handler, type RequestContext, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { fetch, type fetchResponse } from "../../protocol/messages/fetch.ts";
+import { FINAL_EPOCH, NO_SESSION } from "../../replication/fetch-session.ts";
 import {
   failedFetch,
   fetchFrom,
+  isFailure,
   LOG_COPY_REPLICA_ID,
   type Fetched,
   type FetchOptions,
 } from "../../replication/fetch.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
-import { closestFollower } from "../../replication/replica-selector.ts";
-import { fetchMessages, type MessageTarget } from "../fetch/fetch-messages.ts";
-import type { FetchedPartition, FetchPartition, FetchSessions } from "../fetch/fetch-sessions.ts";
-import type { MetadataCache } from "../metadata/metadata-cache.ts";
-import type { TopicIds } from "../metadata/topic-ids.ts";
+import { ConsumerSession, resultOf, type PartitionResult } from "../fetch/consumer-session.ts";
+import type { ConsumerSessions, SessionRequest } from "../fetch/consumer-sessions.ts";
+import { CONSUMER_REPLICA_ID, ConsumerView, type FetchPartition, type ViewServices } from "../fetch/consumer-view.ts";
+import { fetchMessages } from "../fetch/fetch-messages.ts";
 
-export interface FetchServices {
-  readonly metadata: MetadataCache;
+export interface FetchServices extends ViewServices {
   readonly replicas: ReplicaManager;
-  readonly sessions: FetchSessions;
-  readonly topicIds: TopicIds;
+  readonly sessions: ConsumerSessions;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly work: RecordWork;
   /** The pool that a response's record buffers come from. */
   readonly buffers: BufferPool;
-  configOf(topic: string): Pick<TopicConfig, "compressionType" | "messageDownconversionEnable">;
   /** fetch.max.bytes */
   readonly fetchBytesMax: number;
 }
@@ -43,7 +41,6 @@ const FORMAT_1_FROM = 2;
 const RESPONSE_LIMIT_FROM = 3;
 const BATCHES_FROM = 4;
 const STORAGE_ERROR_FROM = 6;
-const ZSTD_FROM = 10;
 const TOPIC_IDS_FROM = 13;
 const SESSIONS_FROM = 7;
 /** From here on consumers may read from any replica (KIP-392). */
@@ -56,18 +53,6 @@ const READ_COMMITTED = 1;
  */
 const RESPONSES_BYTES = 128 * 1024 * 1024;
 const SHARE_BYTES_MIN = 1024 * 1024;
-/** Errors that Kafka does not count as failed fetches. Source: ReplicaManager.readFromLocalLog. */
-const EXPECTED = new Set<ErrorCode>([
-  ErrorCode.NONE,
-  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-  ErrorCode.NOT_LEADER_OR_FOLLOWER,
-  ErrorCode.UNKNOWN_LEADER_EPOCH,
-  ErrorCode.FENCED_LEADER_EPOCH,
-  ErrorCode.REPLICA_NOT_AVAILABLE,
-  ErrorCode.KAFKA_STORAGE_ERROR,
-  ErrorCode.OFFSET_OUT_OF_RANGE,
-]);
-const CONSUMER = -1;
 const CLUSTER_ACTION = onCluster("ClusterAction");
 
 type Request = Decoded<typeof fetch.request>;
@@ -87,61 +72,11 @@ export function fetchRoute(services: FetchServices): Route {
     try {
       return replicaIdOf(request) >= 0
         ? await fetchAsReplica(services, request, context)
-        : await fetchAsConsumer(request, context);
+        : await fetchAsConsumer(services, request, context, requestsInFlight);
     } catch (error) {
       requestsInFlight -= 1;
       throw error;
     }
-  };
-  const fetchAsConsumer = async (request: Request, context: RequestContext): Promise<Input<typeof fetchResponse>> => {
-    const { apiVersion } = context;
-    const byTopicId = apiVersion >= TOPIC_IDS_FROM;
-    const begun = services.sessions.begin(
-      {
-        sessionId: apiVersion < SESSIONS_FROM ? 0 : request.sessionId,
-        sessionEpoch: apiVersion < SESSIONS_FROM ? -1 : request.sessionEpoch,
-        byTopicId,
-        partitions: partitionsOf(request),
-        forgotten: request.forgottenTopicsData.flatMap(({ topic, topicId, partitions }) =>
-          partitions.map((partition) => ({ topic, topicId, partition })),
-        ),
-      },
-      services.clock.monotonicMs(),
-    );
-    if (typeof begun === "number") return { errorCode: begun, responses: [] };
-    const quotaBytes = context.meter?.admitFetch() ?? Infinity;
-    if (quotaBytes === 0) return { sessionId: begun.throttledSessionId, responses: [] };
-    // Resolved for every request of a session, because a topic may have been created or recreated since the last one.
-    if (byTopicId) await services.topicIds.learn(begun.partitions, services.metadata);
-    const committed = request.isolationLevel === READ_COMMITTED ? "lastStableOffset" : "highWatermark";
-    const options: FetchOptions = {
-      bound: replicaIdOf(request) === LOG_COPY_REPLICA_ID ? "end" : committed,
-      leaderOnly: apiVersion < ANY_REPLICA_FROM,
-      minBytes: Math.min(request.minBytes, quotaBytes),
-      maxBytes: Math.min(
-        request.maxBytes,
-        quotaBytes,
-        services.fetchBytesMax,
-        Math.max(SHARE_BYTES_MIN, Math.floor(RESPONSES_BYTES / requestsInFlight)),
-      ),
-      maxWaitMs: request.maxWaitMs,
-      firstBatch: apiVersion < RESPONSE_LIMIT_FROM ? "whole each" : "whole once",
-    };
-    const mayRead = readCheck(request, context);
-    let targets = begun.partitions.map((partition) => targetOf(services, partition, apiVersion, mayRead));
-    if (request.rackId !== "" && services.replicas.isRackAware)
-      targets = redirected(targets, services.metadata, request.rackId, context.listenerName);
-    const fetched =
-      apiVersion < BATCHES_FROM
-        ? await fetchMessages(targets, { ...options, magic: apiVersion < FORMAT_1_FROM ? 0 : 1 }, services)
-        : await fetchFrom(targets, options, services.timers);
-    count(targets, fetched);
-    const { sessionId, included } = begun.finish(fetched.map(toSessionResult));
-    const results = begun.partitions.flatMap(({ topic, topicId, partition }, index) => {
-      const one = fetched[index];
-      return one !== undefined && included[index] === true ? [{ topic, topicId, partition, fetched: one }] : [];
-    });
-    return { sessionId, responses: grouped(results, apiVersion) };
   };
   return route(fetch, "byHandler", handle, {
     purposeOf: (request) => (replicaIdOf(request) >= 0 ? "FetchFollower" : "FetchConsumer"),
@@ -155,17 +90,72 @@ export function fetchRoute(services: FetchServices): Route {
   });
 }
 
-function count(targets: readonly MessageTarget[], fetched: readonly Fetched[]): void {
-  for (const [index, { partition }] of targets.entries()) {
-    const one = fetched[index];
-    if (one !== undefined && typeof partition !== "number")
-      partition.traffic.fetched(one.bytes, !EXPECTED.has(one.error));
+async function fetchAsConsumer(
+  services: FetchServices,
+  request: Request,
+  context: RequestContext,
+  requestsInFlight: number,
+): Promise<Input<typeof fetchResponse>> {
+  const { apiVersion } = context;
+  const sessionRequest = sessionRequestOf(request, apiVersion, services.clock.monotonicMs());
+  const begun = services.sessions.begin(sessionRequest);
+  if (typeof begun === "number") return { errorCode: begun, responses: [] };
+  const session = begun instanceof ConsumerSession ? begun : undefined;
+  try {
+    const quotaBytes = context.meter?.admitFetch() ?? Infinity;
+    // A throttled full fetch creates no session.
+    if (quotaBytes === 0) return { sessionId: session?.id ?? NO_SESSION, responses: [] };
+    const shareBytes = Math.max(SHARE_BYTES_MIN, Math.floor(RESPONSES_BYTES / requestsInFlight));
+    const options = optionsOf(request, apiVersion, quotaBytes, Math.min(services.fetchBytesMax, shareBytes));
+    const { isolationLevel, rackId } = request;
+    const view = new ConsumerView(services, { replicaId: replicaIdOf(request), isolationLevel, rackId }, context);
+    if (begun instanceof ConsumerSession)
+      return { sessionId: begun.id, responses: grouped(await begun.fetch(view, options), apiVersion) };
+    if (sessionRequest.byTopicId) await view.learnTopicIds(begun);
+    const targets = begun.map((requested) => view.targetOf(requested));
+    const fetched =
+      apiVersion < BATCHES_FROM
+        ? await fetchMessages(targets, { ...options, magic: apiVersion < FORMAT_1_FROM ? 0 : 1 }, services)
+        : await fetchFrom(targets, options, services.timers);
+    const results = fetched.map((one, index) => {
+      const { partition } = must(targets[index], "a result's target");
+      if (typeof partition !== "number") partition.traffic.fetched(one.bytes, isFailure(one));
+      return resultOf(must(begun[index], "a result's partition"), one);
+    });
+    return { sessionId: services.sessions.create(sessionRequest, fetched), responses: grouped(results, apiVersion) };
+  } finally {
+    session?.endRequest();
   }
+}
+
+function sessionRequestOf(request: Request, apiVersion: number, nowMs: number): SessionRequest {
+  return {
+    sessionId: apiVersion < SESSIONS_FROM ? NO_SESSION : request.sessionId,
+    sessionEpoch: apiVersion < SESSIONS_FROM ? FINAL_EPOCH : request.sessionEpoch,
+    byTopicId: apiVersion >= TOPIC_IDS_FROM,
+    partitions: partitionsOf(request),
+    forgotten: request.forgottenTopicsData.flatMap(({ topic, topicId, partitions }) =>
+      partitions.map((partition) => ({ topic, topicId, partition })),
+    ),
+    nowMs,
+  };
+}
+
+function optionsOf(request: Request, apiVersion: number, quotaBytes: number, bytesMax: number): FetchOptions {
+  const committed = request.isolationLevel === READ_COMMITTED ? "lastStableOffset" : "highWatermark";
+  return {
+    bound: replicaIdOf(request) === LOG_COPY_REPLICA_ID ? "end" : committed,
+    leaderOnly: apiVersion < ANY_REPLICA_FROM,
+    minBytes: Math.min(request.minBytes, quotaBytes),
+    maxBytes: Math.min(request.maxBytes, quotaBytes, bytesMax),
+    maxWaitMs: request.maxWaitMs,
+    firstBatch: apiVersion < RESPONSE_LIMIT_FROM ? "whole each" : "whole once",
+  };
 }
 
 /** A follower's broker id, -1 for a consumer or -2 for a debugging consumer. Version 15 moved the field. */
 export function replicaIdOf(request: Request): number {
-  return request.replicaId === CONSUMER ? request.replicaState.replicaId : request.replicaId;
+  return request.replicaId === CONSUMER_REPLICA_ID ? request.replicaState.replicaId : request.replicaId;
 }
 
 /**
@@ -182,8 +172,8 @@ async function fetchAsReplica(
   const { errorCode, sessionId, partitions } = await replicas.sessions.fetch({
     replicaId: replicaIdOf(request),
     clientId: context.clientId ?? "",
-    sessionId: context.apiVersion < SESSIONS_FROM ? 0 : request.sessionId,
-    sessionEpoch: context.apiVersion < SESSIONS_FROM ? -1 : request.sessionEpoch,
+    sessionId: context.apiVersion < SESSIONS_FROM ? NO_SESSION : request.sessionId,
+    sessionEpoch: context.apiVersion < SESSIONS_FROM ? FINAL_EPOCH : request.sessionEpoch,
     minBytes: request.minBytes,
     maxBytes: Math.min(request.maxBytes, fetchBytesMax),
     maxWaitMs: request.maxWaitMs,
@@ -220,68 +210,8 @@ function partitionsOf(request: Request): FetchPartition[] {
   );
 }
 
-function targetOf(
-  services: FetchServices,
-  requested: FetchPartition,
-  apiVersion: number,
-  mayRead: ReadCheck,
-): MessageTarget {
-  const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, maxBytes } = requested;
-  const target = (partition: MessageTarget["partition"], convertible = true): MessageTarget => ({
-    partition,
-    fetchOffset,
-    currentLeaderEpoch,
-    lastFetchedEpoch,
-    maxBytes,
-    convertible,
-  });
-  const topic = topicNameOf(services.topicIds, requested);
-  if (topic === undefined) return target(ErrorCode.UNKNOWN_TOPIC_ID);
-  if (mayRead?.(topic) === false) return target(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
-  if (services.metadata.partition(topic, requested.partition) === undefined)
-    return target(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-  const partition = services.replicas.find(topic, requested.partition);
-  if (apiVersion >= ZSTD_FROM || typeof partition === "number") return target(partition);
-  const { compressionType, messageDownconversionEnable } = services.configOf(topic);
-  return compressionType === "zstd"
-    ? target(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE)
-    : target(partition, messageDownconversionEnable);
-}
-
-/** Names a follower for each partition that has one in the consumer's rack and on its listener. */
-function redirected(
-  targets: readonly MessageTarget[],
-  metadata: MetadataCache,
-  rack: string,
-  listenerName: string,
-): MessageTarget[] {
-  const isInRack = (id: number): boolean => {
-    const broker = metadata.broker(id);
-    return broker?.rack === rack && broker.endpoints.has(listenerName);
-  };
-  return targets.map((target) =>
-    typeof target.partition === "number"
-      ? target
-      : { ...target, preferredReplica: closestFollower(target.partition, target.fetchOffset, isInRack) },
-  );
-}
-
-function toSessionResult(fetched: Fetched): FetchedPartition {
-  return {
-    errorCode: fetched.error,
-    highWatermark: fetched.highWatermark,
-    logStartOffset: fetched.logStartOffset,
-    recordBytes: fetched.bytes,
-    diverging: fetched.diverging !== undefined,
-    hasPreferredReplica: fetched.preferredReplica !== undefined,
-  };
-}
-
 /** Groups consecutive partitions of the same topic under one entry. */
-function grouped(
-  results: readonly (Pick<FetchPartition, "topic" | "topicId" | "partition"> & { readonly fetched: Fetched })[],
-  apiVersion: number,
-): TopicResponse[] {
+function grouped(results: readonly PartitionResult[], apiVersion: number): TopicResponse[] {
   const topics: { topic: string; topicId: string; partitions: TopicResponse["partitions"][number][] }[] = [];
   for (const { topic, topicId, partition, fetched } of results) {
     let last = topics.at(-1);
@@ -317,16 +247,6 @@ function describe(partitionIndex: number, fetched: Fetched, apiVersion: number):
     : { ...response, divergingEpoch: { epoch: diverging.epoch, endOffset: diverging.endOffset } };
 }
 
-/** Undefined for a client that may read every topic. */
-type ReadCheck = ((topic: string) => boolean) | undefined;
-
-/** Applies to every partition of a session, in each request: ACLs change, and any client can name a session's id. */
-function readCheck(request: Request, context: RequestContext): ReadCheck {
-  if (context.authorizer.isSuperUser(context.principal)) return undefined;
-  if (replicaIdOf(request) === CONSUMER) return (topic) => permits(context, fetch, onTopic("Read", topic));
-  return (topic) => permits(context, fetch, orAsBroker(onTopic("Read", topic)));
-}
-
 /** No session is touched. A follower that had one is made to list its partitions, so that it learns of the denial. */
 function deniedToReplica(request: Request, apiVersion: number): Input<typeof fetchResponse> {
   if (apiVersion >= SESSIONS_FROM && request.sessionEpoch > 0)
@@ -334,12 +254,8 @@ function deniedToReplica(request: Request, apiVersion: number): Input<typeof fet
   const fetched = failedFetch(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
   return {
     responses: grouped(
-      partitionsOf(request).map((partition) => ({ ...partition, fetched })),
+      partitionsOf(request).map((partition) => resultOf(partition, fetched)),
       apiVersion,
     ),
   };
-}
-
-function topicNameOf(topicIds: TopicIds, { topic, topicId }: FetchPartition): string | undefined {
-  return topicId === ZERO_UUID ? topic : topicIds.nameOf(topicId);
 }

@@ -17,7 +17,8 @@ import type { Partition } from "../../replication/partition.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { Outcome, PartitionBench } from "../../replication/testing/partition-bench.ts";
 import { RecordWork } from "../../log/work/record-work.ts";
-import { FetchSessions } from "../fetch/fetch-sessions.ts";
+import { BrokerTraffic } from "../../replication/traffic.ts";
+import { ConsumerSessions } from "../fetch/consumer-sessions.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
 import type { PartitionVerifier } from "../producers/partition-verifier.ts";
@@ -51,7 +52,12 @@ class Fixture {
       produceRoute({ ...shared, inSyncMin: () => 1, verifier: {} as PartitionVerifier }),
       fetchRoute({
         ...shared,
-        sessions: new FetchSessions({ slots: 10, random: host.random }),
+        sessions: new ConsumerSessions({
+          slots: 10,
+          random: host.random,
+          timers: host.timers,
+          traffic: new BrokerTraffic(),
+        }),
         topicIds: {} as TopicIds,
         configOf: (topic) => ({
           compressionType: "producer",

@@ -37,14 +37,22 @@ export class MetadataCache {
   #controllerId: number | undefined;
   #controllerEpoch = 0;
   #waiters: (() => boolean)[] = [];
+  #version = 0;
+
+  /** Increases with every change. */
+  get version(): number {
+    return this.#version;
+  }
 
   /** Call before an update that holds all topics. */
   forgetTopics(): void {
+    this.#version++;
     this.#topics.clear();
   }
 
   /** Applies an UpdateMetadata request. Returns the deleted partitions, including those that were not cached. */
   update(request: Decoded<typeof updateMetadataRequest>): { readonly topic: string; readonly partition: number }[] {
+    this.#version++;
     this.#controllerId = request.controllerId < 0 ? undefined : request.controllerId;
     this.#controllerEpoch = request.controllerEpoch;
     this.#brokers = new Map(
@@ -128,6 +136,7 @@ export class MetadataCache {
   }
 
   remove(topic: string, partition: number): void {
+    this.#version++;
     const partitions = this.#topics.get(topic);
     partitions?.delete(partition);
     if (partitions?.size === 0) this.#topics.delete(topic);

@@ -17,10 +17,16 @@ export class TopicIds {
   /** ZooKeeper lookups in flight, by topic. Concurrent callers share one. */
   readonly #lookups = new Map<string, Promise<string | undefined>>();
   #synced: Promise<void> | undefined;
+  #version = 0;
 
   constructor(zookeeper: ZooKeeperSession, clusterId: string) {
     this.#zookeeper = zookeeper;
     this.#clusterId = clusterId;
+  }
+
+  /** Increases whenever an id is forgotten. */
+  get version(): number {
+    return this.#version;
   }
 
   /** Resolves with undefined if the topic has no znode, or if its id is not cached and ZooKeeper is down. */
@@ -97,6 +103,7 @@ export class TopicIds {
 
   /** For when topics may have been deleted and recreated without this broker being notified. */
   forgetAll(): void {
+    this.#version++;
     this.#lookups.clear();
     this.#ids.clear();
     this.#names.clear();
@@ -106,6 +113,7 @@ export class TopicIds {
     this.#lookups.delete(topic);
     const id = this.#ids.get(topic);
     if (id === undefined) return;
+    this.#version++;
     this.#ids.delete(topic);
     this.#names.delete(id);
   }

@@ -4,7 +4,7 @@ import type { Route } from "../../network/request.ts";
 import { anyTopicInMetadata } from "../../znodes/operations.ts";
 import { paths } from "../../znodes/paths.ts";
 import { listChildren } from "../../znodes/requests.ts";
-import { FetchSessions } from "../fetch/fetch-sessions.ts";
+import { ConsumerSessions } from "../fetch/consumer-sessions.ts";
 import { aclRoutes } from "../handlers/acls.ts";
 import { addOffsetsToTxnRoute } from "../handlers/add-offsets-to-txn.ts";
 import { addPartitionsToTxnRoute } from "../handlers/add-partitions-to-txn.ts";
@@ -191,7 +191,12 @@ function dataRoutes(context: StartupContext, services: RouteServices, topicIds: 
       metadata,
       replicas,
       topicIds,
-      sessions: new FetchSessions({ slots: config.maxIncrementalFetchSessionCacheSlots, random: host.random }),
+      sessions: new ConsumerSessions({
+        slots: config.maxIncrementalFetchSessionCacheSlots,
+        random: host.random,
+        timers: host.timers,
+        traffic: replicas.traffic,
+      }),
       clock: host.clock,
       timers: host.timers,
       work,

@@ -6,6 +6,7 @@ import { testBatch, testContext, type TestBatch, type TestContext } from "../../
 import type { FetchClock } from "../leader-state.ts";
 import { Partition, type Leadership } from "../partition.ts";
 import type { IsrPort, IsrProposal, IsrSubject } from "../ports.ts";
+import { BrokerTraffic } from "../traffic.ts";
 
 /** replica.lag.time.max.ms of the bench. */
 export const LAG_MS = 10_000;
@@ -18,6 +19,7 @@ export class PartitionBench implements IsrPort {
   readonly node: SimNode;
   readonly context: TestContext;
   readonly partitions = new Map<string, Partition>();
+  readonly traffic = new BrokerTraffic();
   /** The pending proposals. */
   readonly proposed = new Map<IsrSubject, IsrProposal>();
   #zkVersion = 100;
@@ -40,7 +42,15 @@ export class PartitionBench implements IsrPort {
       name: directory,
       config: { ...defaultLogConfig, ...config },
     });
-    const partition = new Partition({ localId: 1, log, clock, logger, lagMsMax: LAG_MS, isr: this });
+    const partition = new Partition({
+      localId: 1,
+      log,
+      clock,
+      logger,
+      lagMsMax: LAG_MS,
+      isr: this,
+      traffic: this.traffic,
+    });
     this.partitions.set(name, partition);
     return partition;
   }
@@ -93,7 +103,22 @@ export function append(partition: Partition, batch: TestBatch = {}): number {
   return appended.lastOffset + 1;
 }
 
-/** A follower's session for one partition, which records fetches the way `FollowerSessions` does. */
+/** Returns a function that tells how many of the watches started from now on have not ended. */
+export function countWatchers(partition: Partition): () => number {
+  const watch = partition.watch.bind(partition);
+  const watchers = new Set<unknown>();
+  partition.watch = (wake) => {
+    const unwatch = watch(wake);
+    watchers.add(wake);
+    return () => {
+      watchers.delete(wake);
+      unwatch();
+    };
+  };
+  return () => watchers.size;
+}
+
+/** A follower's session for one partition, which records fetches the way `FollowerSession` does. */
 export class FollowerClock {
   readonly clock: FetchClock = { ms: Number.NEGATIVE_INFINITY };
   readonly #bench: PartitionBench;

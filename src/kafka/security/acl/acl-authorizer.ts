@@ -35,11 +35,16 @@ export class AclAuthorizer implements Authorizer {
   /** By principal and host. A connection keeps its principal object, so a hit builds no key. */
   #decisions = new WeakMap<Principal, Map<string, Decisions>>();
   #decisionCount = 0;
+  #version = 0;
 
   constructor(options: AclAuthorizerOptions) {
     this.#options = options;
     for (const { type, name } of options.superUsers)
       this.#superUsers.set(name, [...(this.#superUsers.get(name) ?? []), type]);
+  }
+
+  get version(): number {
+    return this.#version;
   }
 
   get patterns(): AclPattern[] {
@@ -54,7 +59,9 @@ export class AclAuthorizer implements Authorizer {
     if (isComplete) this.#index = new AclIndex();
     for (const { pattern, entries, error } of stored)
       this.#index.set(pattern, error === undefined ? entries : "unreadable");
-    if (isComplete || stored.length > 0) this.#forgetDecisions();
+    if (!isComplete && stored.length === 0) return;
+    this.#version++;
+    this.#forgetDecisions();
   }
 
   isSuperUser({ type, name }: Principal): boolean {

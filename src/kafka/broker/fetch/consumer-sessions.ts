@@ -1,0 +1,87 @@
+import { must } from "../../../lib/assert.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import { FetchSessionCache, type SessionCacheOptions } from "../../replication/fetch-session-cache.ts";
+import { INITIAL_EPOCH, isFullFetch, NO_SESSION } from "../../replication/fetch-session.ts";
+import type { Fetched } from "../../replication/fetch.ts";
+import { ConsumerSession, type ConsumerSessionOptions } from "./consumer-session.ts";
+import type { FetchPartition, PartitionKey } from "./consumer-view.ts";
+
+export interface SessionRequest {
+  readonly sessionId: number;
+  readonly sessionEpoch: number;
+  readonly byTopicId: boolean;
+  readonly partitions: readonly FetchPartition[];
+  readonly forgotten: readonly PartitionKey[];
+  /** When the request arrived. */
+  readonly nowMs: number;
+}
+
+/** A session that is this old, or has been idle this long, can be evicted. */
+const EVICTION_MS = 120_000;
+
+/**
+ * Creates, finds and evicts consumers' sessions. A full fetch is served without one, so clients that use no sessions
+ * pay nothing for them. Source: FetchManager and FetchSessionCache in kafka/server/FetchSession.scala.
+ */
+export class ConsumerSessions {
+  readonly #options: ConsumerSessionOptions;
+  readonly #cache: FetchSessionCache<ConsumerSession>;
+
+  constructor(options: SessionCacheOptions & ConsumerSessionOptions) {
+    this.#options = options;
+    this.#cache = new FetchSessionCache(options);
+  }
+
+  get size(): number {
+    return this.#cache.size;
+  }
+
+  /**
+   * Returns the session of an incremental fetch, on which the caller must call `endRequest`. Otherwise returns the
+   * top-level error code, or the partitions to fetch without a session.
+   */
+  begin(request: SessionRequest): ConsumerSession | ErrorCode | readonly FetchPartition[] {
+    const session = this.#cache.get(request.sessionId);
+    if (isFullFetch(request.sessionEpoch)) {
+      if (session !== undefined) this.#cache.drop(session);
+      return request.partitions;
+    }
+    if (session === undefined) return ErrorCode.FETCH_SESSION_ID_NOT_FOUND;
+    if (!session.accepts(request.sessionEpoch)) return ErrorCode.INVALID_FETCH_SESSION_EPOCH;
+    if (session.byTopicId !== request.byTopicId) return ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR;
+    this.#cache.resume(session);
+    session.lastUsedMs = request.nowMs;
+    session.update(request.partitions, request.forgotten);
+    if (session.size > 0) return session;
+    this.#cache.drop(session);
+    return [];
+  }
+
+  /** Creates a session from a full fetch and its results, if it asks for one and there is room. Returns its id. */
+  create(request: SessionRequest, results: readonly Fetched[]): number {
+    const { sessionEpoch, partitions, byTopicId, nowMs } = request;
+    if (sessionEpoch !== INITIAL_EPOCH || partitions.length === 0 || !this.#reserveSlot(request)) return NO_SESSION;
+    const session = this.#cache.add((id) => new ConsumerSession(id, byTopicId, nowMs, this.#options));
+    for (const [index, requested] of partitions.entries()) session.add(requested, must(results[index], "a result"));
+    session.endRequest();
+    return session.id;
+  }
+
+  #reserveSlot(request: SessionRequest): boolean {
+    if (!this.#cache.isFull) return true;
+    const victim = this.#victim(request);
+    if (victim !== undefined) this.#cache.drop(victim);
+    return victim !== undefined;
+  }
+
+  /** Picks an idle session, or else the smallest old session with fewer partitions than the request. */
+  #victim({ partitions, nowMs }: SessionRequest): ConsumerSession | undefined {
+    let smallest: ConsumerSession | undefined;
+    for (const session of this.#cache.sessions) {
+      if (nowMs - session.lastUsedMs > EVICTION_MS) return session;
+      const isOld = nowMs - session.createdMs > EVICTION_MS;
+      if (isOld && session.size < (smallest?.size ?? partitions.length)) smallest = session;
+    }
+    return smallest;
+  }
+}

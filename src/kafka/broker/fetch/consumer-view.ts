@@ -1,0 +1,129 @@
+import { ZERO_UUID } from "../../../codec/model.ts";
+import type { TopicConfig } from "../../config/topic-config.ts";
+import { onTopic, orAsBroker, permits } from "../../network/authorizer.ts";
+import type { RequestContext } from "../../network/request.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import { fetch } from "../../protocol/messages/fetch.ts";
+import type { PartitionFetch } from "../../replication/fetch.ts";
+import type { Partition } from "../../replication/partition.ts";
+import type { ReplicaManager } from "../../replication/replica-manager.ts";
+import { closestFollower } from "../../replication/replica-selector.ts";
+import type { MetadataCache } from "../metadata/metadata-cache.ts";
+import type { TopicIds } from "../metadata/topic-ids.ts";
+import type { MessageTarget } from "./fetch-messages.ts";
+
+export const CONSUMER_REPLICA_ID = -1;
+const ZSTD_FROM = 10;
+
+/** From version 13 on the topic is given by id and its name is empty. */
+export interface PartitionKey {
+  readonly topic: string;
+  readonly topicId: string;
+  readonly partition: number;
+}
+
+export interface FetchPartition extends PartitionKey, PartitionFetch {
+  readonly logStartOffset: number;
+}
+
+export interface ViewServices {
+  readonly metadata: MetadataCache;
+  readonly replicas: Pick<ReplicaManager, "find" | "isRackAware">;
+  readonly topicIds: Pick<TopicIds, "learn" | "nameOf" | "version">;
+  configOf(topic: string): Pick<TopicConfig, "compressionType" | "messageDownconversionEnable">;
+}
+
+export interface ViewRequest {
+  readonly replicaId: number;
+  readonly isolationLevel: number;
+  readonly rackId: string;
+}
+
+/** The partitions as one consumer's request sees them: which it may read here, and which it should read elsewhere. */
+export class ConsumerView {
+  readonly #services: ViewServices;
+  readonly #request: ViewRequest;
+  readonly #context: RequestContext;
+  readonly #isSuperUser: boolean;
+  readonly #usesRack: boolean;
+
+  constructor(services: ViewServices, request: ViewRequest, context: RequestContext) {
+    this.#services = services;
+    this.#request = request;
+    this.#context = context;
+    this.#isSuperUser = context.authorizer.isSuperUser(context.principal);
+    this.#usesRack = request.rackId !== "" && services.replicas.isRackAware;
+  }
+
+  /**
+   * Everything besides the partition itself that its result depends on. While these values stay the same, a session need
+   * not look at unchanged partitions. They include the requester, because any client can name a session's id. Undefined
+   * if results depend on something that reports no changes.
+   */
+  inputs(): readonly unknown[] | undefined {
+    const { apiVersion, authorizer, principal, clientHost, listenerName } = this.#context;
+    if (apiVersion < ZSTD_FROM || (!this.#isSuperUser && authorizer.version === undefined)) return undefined;
+    const { replicaId, isolationLevel, rackId } = this.#request;
+    const { metadata, topicIds } = this.#services;
+    return [
+      apiVersion,
+      replicaId,
+      isolationLevel,
+      rackId,
+      listenerName,
+      principal.type,
+      principal.name,
+      clientHost,
+      authorizer.version,
+      metadata.version,
+      topicIds.version,
+    ];
+  }
+
+  /** Call before `targetOf` for partitions that are given by topic id. */
+  learnTopicIds(partitions: readonly PartitionKey[]): Promise<void> {
+    return this.#services.topicIds.learn(partitions, this.#services.metadata);
+  }
+
+  targetOf(requested: FetchPartition): MessageTarget {
+    const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, maxBytes } = requested;
+    let partition = this.#find(requested);
+    let convertible = true;
+    if (typeof partition !== "number" && this.#context.apiVersion < ZSTD_FROM) {
+      const config = this.#services.configOf(partition.topic);
+      convertible = config.messageDownconversionEnable;
+      if (config.compressionType === "zstd") partition = ErrorCode.UNSUPPORTED_COMPRESSION_TYPE;
+    }
+    const preferredReplica =
+      this.#usesRack && typeof partition !== "number"
+        ? closestFollower(partition, fetchOffset, (id) => this.#isInRack(id))
+        : undefined;
+    return { partition, fetchOffset, currentLeaderEpoch, lastFetchedEpoch, maxBytes, convertible, preferredReplica };
+  }
+
+  /** Whether a follower may become the preferred replica by catching up, which the partition does not report. */
+  mayRedirect({ topic, partition, isLeader, leaderId }: Partition): boolean {
+    if (!this.#usesRack || !isLeader || this.#isInRack(leaderId)) return false;
+    return this.#services.metadata.partition(topic, partition)?.replicas.some((id) => this.#isInRack(id)) === true;
+  }
+
+  #find({ topic: name, topicId, partition }: PartitionKey): Partition | ErrorCode {
+    const { topicIds, metadata, replicas } = this.#services;
+    const topic = topicId === ZERO_UUID ? name : topicIds.nameOf(topicId);
+    if (topic === undefined) return ErrorCode.UNKNOWN_TOPIC_ID;
+    if (!this.#isSuperUser && !this.#mayRead(topic)) return ErrorCode.TOPIC_AUTHORIZATION_FAILED;
+    if (metadata.partition(topic, partition) === undefined) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+    return replicas.find(topic, partition);
+  }
+
+  #mayRead(topic: string): boolean {
+    const read = onTopic("Read", topic);
+    return permits(this.#context, fetch, this.#request.replicaId === CONSUMER_REPLICA_ID ? read : orAsBroker(read));
+  }
+
+  /** Whether the broker is in the consumer's rack and has its listener. */
+  #isInRack(id: number): boolean {
+    const broker = this.#services.metadata.broker(id);
+    return broker?.rack === this.#request.rackId && broker.endpoints.has(this.#context.listenerName);
+  }
+}

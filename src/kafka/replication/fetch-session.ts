@@ -1,0 +1,273 @@
+import type { Timers } from "../../host/clock.ts";
+import { ErrorCode } from "../protocol/error-codes.ts";
+import { DataWait } from "./data-wait.ts";
+import { nextSessionEpoch } from "./fetch-session-client.ts";
+import {
+  isUrgent,
+  minBytesOf,
+  ReadBudget,
+  readPartition,
+  withPreferredReplica,
+  type Fetched,
+  type FetchOptions,
+  type PartitionFetch,
+} from "./fetch.ts";
+import type { Partition } from "./partition.ts";
+import type { PartitionChange } from "./ports.ts";
+
+export const NO_SESSION = 0;
+/** The session epochs of full fetches. The first creates a session, and the second does not. */
+export const INITIAL_EPOCH = 0;
+export const FINAL_EPOCH = -1;
+
+/**
+ * Between requests, an entry stops watching its partition after this many changes, so that abandoned sessions add no
+ * work to appends. A client that keeps up rarely gets that far.
+ */
+export const UNREAD_CHANGES_MAX = 16;
+
+export function isFullFetch(sessionEpoch: number): boolean {
+  return sessionEpoch === INITIAL_EPOCH || sessionEpoch === FINAL_EPOCH;
+}
+
+/** One partition in a session. */
+export class SessionEntry<P extends PartitionFetch = PartitionFetch> {
+  requested: P;
+  /** The watched partition, or the error to return. An entry with an error is dirty, and is looked up again. */
+  found: Partition | ErrorCode = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+  /** The follower that a consumer is sent to. */
+  preferredReplica: number | undefined = undefined;
+  unwatch: (() => void) | undefined = undefined;
+  unreadChanges = 0;
+  /** The values last sent to the client; -1 before the first response and after an error. */
+  sentHighWatermark = -1;
+  sentLogStart = -1;
+
+  constructor(requested: P) {
+    this.requested = requested;
+  }
+
+  /** Whether the result belongs in an incremental response. */
+  isNew(fetched: Fetched): boolean {
+    return (
+      fetched.bytes > 0 ||
+      isUrgent(fetched) ||
+      fetched.highWatermark !== this.sentHighWatermark ||
+      fetched.logStartOffset !== this.sentLogStart
+    );
+  }
+
+  recordSent({ highWatermark, logStartOffset }: Fetched): void {
+    this.sentHighWatermark = highWatermark;
+    this.sentLogStart = logStartOffset;
+  }
+}
+
+export interface EntryResult<E> {
+  readonly entry: E;
+  readonly fetched: Fetched;
+}
+
+/**
+ * A fetch session (KIP-227): a client lists its partitions once and then sends only changes, and a response holds only
+ * what is new. The session watches its partitions, so a fetch costs time only for those that it lists or that have
+ * changed. Subclasses hold what differs between followers and consumers. `K` identifies a partition.
+ * Source: kafka/server/FetchSession.scala, ReplicaManager.fetchMessages.
+ */
+export abstract class FetchSession<K, E extends SessionEntry<K & PartitionFetch>> {
+  /** NO_SESSION if the session lasts for one request. */
+  readonly id: number;
+  protected readonly entries = new Map<string, E>();
+  /**
+   * The entries that the next fetch must process: those listed in the request, changed since their last read, in error,
+   * or kept by `staysDirty`.
+   */
+  protected readonly dirty = new Set<E>();
+  readonly #timers: Timers;
+  /** The session epoch that the next request must carry. */
+  #epoch = 1;
+  /** A session starts out `active`, with the request that creates it. */
+  #state: "idle" | "active" | "closed" = "active";
+  #wait: DataWait<E> | undefined;
+
+  constructor(id: number, timers: Timers) {
+    this.id = id;
+    this.#timers = timers;
+  }
+
+  protected abstract keyOf(partition: K): string;
+  protected abstract newEntry(requested: E["requested"]): E;
+  protected abstract onForgotten(entry: E): void;
+  /** How many bytes of the entry may be read, after `limitedBytes` of other entries with a finite allowance. */
+  protected abstract allowanceOf(entry: E, limitedBytes: number): number;
+  /** The number of bytes a read would return; Infinity if the fetch should not wait. */
+  protected abstract availableIn(entry: E, options: FetchOptions): number;
+  /** Whether the next fetch must process an entry that returned neither data nor an error, even if nothing changes. */
+  protected abstract staysDirty(entry: E, options: FetchOptions): boolean;
+  /** Whether the change may end a wait. */
+  protected abstract wakesOn(change: PartitionChange): boolean;
+  /** How long a fetch may wait after a first read with too little data. */
+  protected abstract waitMsOf(options: FetchOptions): number;
+
+  protected inReadOrder(): E[] {
+    return [...this.dirty];
+  }
+
+  /** The number of partitions. */
+  get size(): number {
+    return this.entries.size;
+  }
+
+  get isIdle(): boolean {
+    return this.#state === "idle";
+  }
+
+  /** A client learns the next epoch from a response, so it never has two requests in progress. */
+  accepts(epoch: number): boolean {
+    return epoch === this.#epoch && this.isIdle;
+  }
+
+  beginRequest(): void {
+    this.#epoch = nextSessionEpoch(this.#epoch);
+    this.#state = "active";
+  }
+
+  endRequest(): void {
+    if (this.#state === "active") this.#state = "idle";
+  }
+
+  /** Makes a waiting fetch respond now. */
+  endWait(): void {
+    this.#wait?.finish();
+  }
+
+  close(): void {
+    this.#state = "closed";
+    for (const entry of this.entries.values()) detach(entry, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+    this.endWait();
+  }
+
+  update(listed: readonly E["requested"][], forgotten: readonly K[]): void {
+    for (const requested of listed) this.list(requested);
+    for (const partition of forgotten) {
+      const key = this.keyOf(partition);
+      const entry = this.entries.get(key);
+      if (entry === undefined) continue;
+      this.onForgotten(entry);
+      entry.unwatch?.();
+      this.entries.delete(key);
+      this.dirty.delete(entry);
+    }
+  }
+
+  protected list(requested: E["requested"]): E {
+    const key = this.keyOf(requested);
+    let entry = this.entries.get(key);
+    if (entry === undefined) this.entries.set(key, (entry = this.newEntry(requested)));
+    entry.requested = requested;
+    this.dirty.add(entry);
+    return entry;
+  }
+
+  /** Sets the result of looking up a dirty entry's partition, which may have been created, deleted or recreated. */
+  protected attach(entry: E, found: Partition | ErrorCode): void {
+    if (found === entry.found) return;
+    entry.unwatch?.();
+    entry.found = found;
+    entry.unwatch =
+      typeof found === "number" ? undefined : found.watch((change) => this.#onChange(entry, found, change));
+  }
+
+  #onChange(entry: E, partition: Partition, change: PartitionChange): void {
+    if (change === "followerStart") return;
+    this.dirty.add(entry);
+    if (this.wakesOn(change)) this.#wait?.changed(entry);
+    // A session can outlive its client, and must not keep a deleted partition's log in memory.
+    if (!partition.isRunning) detach(entry, partition.check({ currentLeaderEpoch: -1, leaderOnly: false }));
+    else if (this.isIdle && ++entry.unreadChanges >= UNREAD_CHANGES_MAX)
+      detach(entry, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+  }
+
+  protected get isClosed(): boolean {
+    return this.#state === "closed";
+  }
+
+  /**
+   * Reads the dirty entries. If that yields too little data and nothing urgent, waits and reads again. Returns
+   * undefined if the session was closed meanwhile.
+   */
+  protected async readOrWait(options: FetchOptions): Promise<EntryResult<E>[] | undefined> {
+    const first = await this.#read(options);
+    if (first === undefined || this.isClosed) return undefined;
+    const minBytes = minBytesOf(options);
+    const bytes = first.reduce((sum, { fetched }) => sum + fetched.bytes, 0);
+    if (options.maxWaitMs <= 0 || bytes >= minBytes || first.some((result) => this.isDue(result))) return first;
+    for (const { entry } of first) this.dirty.add(entry);
+    this.#wait = new DataWait([...this.dirty], {
+      timers: this.#timers,
+      minBytes,
+      maxWaitMs: this.waitMsOf(options),
+      availableIn: (entry) => this.availableIn(entry, options),
+    });
+    await this.#wait.done;
+    this.#wait = undefined;
+    return this.#read(options);
+  }
+
+  /** Whether the result is sent at once, regardless of `minBytes`. */
+  protected isDue({ fetched }: EntryResult<E>): boolean {
+    return isUrgent(fetched);
+  }
+
+  async #read(options: FetchOptions): Promise<EntryResult<E>[] | undefined> {
+    const results: EntryResult<E>[] = [];
+    const budget = new ReadBudget(options);
+    let limitedBytes = 0;
+    for (const entry of this.inReadOrder()) {
+      if (this.isClosed) break;
+      // A change during the read marks the entry dirty again.
+      this.dirty.delete(entry);
+      entry.unreadChanges = 0;
+      const allowance = this.allowanceOf(entry, limitedBytes);
+      const fetched = await readPartition(entry.found, entry.requested, budget.limits(allowance));
+      budget.spend(fetched.bytes);
+      if (allowance < Infinity) limitedBytes += fetched.bytes;
+      results.push({ entry, fetched: withPreferredReplica(fetched, entry.preferredReplica) });
+    }
+    if (this.isClosed) return undefined;
+    this.#requeue(results, options);
+    return results;
+  }
+
+  /**
+   * Orders `dirty`: entries that returned nothing, then those that changed during the read, then those that returned
+   * data. Every partition thus gets its turn in a size-limited response, and in first position, the only one where a
+   * batch may exceed the size limit (KIP-74).
+   */
+  #requeue(results: readonly EntryResult<E>[], options: FetchOptions): void {
+    const { dirty } = this;
+    const changed = [...dirty];
+    if (changed.length > 0) dirty.clear();
+    for (const { entry, fetched } of results)
+      if (fetched.bytes === 0 && (isUrgent(fetched) || this.staysDirty(entry, options))) dirty.add(entry);
+    for (const entry of changed) dirty.add(entry);
+    for (const { entry, fetched } of results) {
+      if (fetched.bytes === 0) continue;
+      dirty.delete(entry);
+      dirty.add(entry);
+    }
+  }
+}
+
+function detach(entry: SessionEntry, error: ErrorCode): void {
+  entry.unwatch?.();
+  entry.unwatch = undefined;
+  entry.found = error;
+}
+
+/** Selects the results to include in the response and records them as sent. */
+export function toSend<E extends SessionEntry>(results: readonly EntryResult<E>[], isFull: boolean): EntryResult<E>[] {
+  const included = results.filter(({ entry, fetched }) => isFull || entry.isNew(fetched));
+  for (const { entry, fetched } of included) entry.recordSent(fetched);
+  return included;
+}

@@ -1,0 +1,177 @@
+import type { Clock, Timers } from "../../host/clock.ts";
+import { partitionName } from "../log/files/names.ts";
+import { ErrorCode } from "../protocol/error-codes.ts";
+import { FetchSession, SessionEntry, type EntryResult } from "./fetch-session.ts";
+import { availableBytes, type FetchOptions, type PartitionFetch } from "./fetch.ts";
+import type { FetchClock } from "./leader-state.ts";
+import type { Partition } from "./partition.ts";
+import type { PartitionChange } from "./ports.ts";
+import type { ReplicaThrottle } from "./throttle.ts";
+
+export interface TopicPartition {
+  readonly topic: string;
+  readonly partition: number;
+}
+
+export interface FollowerPartition extends TopicPartition, PartitionFetch {
+  readonly logStartOffset: number;
+}
+
+export interface FollowerSessionOptions {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  /** leader.replication.throttled.rate */
+  readonly throttle?: ReplicaThrottle | undefined;
+  /** Consumers may read from followers, so a new high watermark ends a follower's wait. */
+  readonly pushesHighWatermark?: boolean | undefined;
+  /** Returns the partition, or the error to return for it. */
+  find(topic: string, partition: number): Partition | ErrorCode;
+}
+
+export interface Follower {
+  readonly replicaId: number;
+  /** Identifies one fetcher of one broker. */
+  readonly owner: string;
+  /** The longest that the follower's fetch may wait at present. */
+  waitMsMax(): number;
+}
+
+class Entry extends SessionEntry<FollowerPartition> {
+  /** The fetching broker is not a replica of this partition, so it gets no records. */
+  isNonReplica = false;
+  /**
+   * Whether the fetch offset has been reported to the partition. The read runs in a later event loop turn, so it can
+   * succeed even when this is false.
+   */
+  isAcknowledged = false;
+}
+
+/** A follower's fetch session, in which a fetch also acknowledges everything before its fetch offsets. */
+export class FollowerSession extends FetchSession<TopicPartition, Entry> {
+  readonly follower: Follower;
+  readonly #options: FollowerSessionOptions;
+  /** It stops when the session is closed, so the partitions need no notification of that. */
+  readonly #clock: FetchClock = { ms: Number.NEGATIVE_INFINITY };
+
+  constructor(id: number, follower: Follower, options: FollowerSessionOptions) {
+    super(id, options.timers);
+    this.follower = follower;
+    this.#options = options;
+  }
+
+  /**
+   * Records the follower's position before the first await, and not again after a wait: it dates from when the follower
+   * sent the request. Returns undefined if the session was closed meanwhile.
+   */
+  async fetch(options: FetchOptions): Promise<EntryResult<Entry>[] | undefined> {
+    this.#acknowledge();
+    const results = await this.readOrWait(options);
+    if (results !== undefined) this.#recordThrottled(results);
+    return results;
+  }
+
+  /** Reports the follower's fetch offset to each dirty partition for which the request is valid. */
+  #acknowledge(): void {
+    const { replicaId } = this.follower;
+    const clock = this.#clock;
+    // Iterate over a copy: an acknowledgement may mark entries of this session dirty, and the next fetch handles those.
+    for (const entry of this.inReadOrder()) {
+      const { requested } = entry;
+      if (typeof entry.found === "number" || !entry.found.isRunning)
+        this.attach(entry, this.#options.find(requested.topic, requested.partition));
+      const { found } = entry;
+      if (typeof found === "number") continue;
+      entry.isAcknowledged = canServe(found, requested);
+      if (entry.isAcknowledged)
+        entry.isNonReplica = !found.fetchedBy(replicaId, {
+          fetchOffset: requested.fetchOffset,
+          logStartOffset: requested.logStartOffset,
+          clock,
+        });
+      else found.fetchEnded(replicaId, clock);
+    }
+    clock.ms = this.#options.clock.monotonicMs();
+  }
+
+  protected keyOf({ topic, partition }: TopicPartition): string {
+    return partitionName(topic, partition);
+  }
+
+  protected newEntry(requested: FollowerPartition): Entry {
+    return new Entry(requested);
+  }
+
+  /** The entry may have stopped watching a partition that still uses the session's clock. */
+  protected onForgotten({ requested }: Entry): void {
+    const found = this.#options.find(requested.topic, requested.partition);
+    if (typeof found !== "number") found.fetchEnded(this.follower.replicaId, this.#clock);
+  }
+
+  /** True if there is more to read, or if the next fetch may keep the follower in the ISR or add it to the ISR. */
+  protected staysDirty({ requested, found, isAcknowledged }: Entry): boolean {
+    if (!isAcknowledged || typeof found === "number") return true;
+    return requested.fetchOffset < found.log.endOffset || found.mayJoin(this.follower.replicaId);
+  }
+
+  /** Unless it is pushed, a new high watermark is sent with the next data or when the wait times out. */
+  protected wakesOn(change: PartitionChange): boolean {
+    return change === "end" || change === "role" || this.#options.pushesHighWatermark === true;
+  }
+
+  protected override isDue(result: EntryResult<Entry>): boolean {
+    return super.isDue(result) || this.#owesHighWatermark(result.entry);
+  }
+
+  protected availableIn(entry: Entry, options: FetchOptions): number {
+    const { requested, found } = entry;
+    if (this.#owesHighWatermark(entry)) return Infinity;
+    if (typeof found !== "number" && this.allowanceOf(entry, 0) === 0) return canServe(found, requested) ? 0 : Infinity;
+    return availableBytes(found, requested, options);
+  }
+
+  #owesHighWatermark({ found, sentHighWatermark }: Entry): boolean {
+    const isPushed = this.#options.pushesHighWatermark === true;
+    return isPushed && typeof found !== "number" && found.log.highWatermark !== sentHighWatermark;
+  }
+
+  // ---- throttling
+
+  /** A wait ends when the throttle lets the entries that it holds back be read again. */
+  protected waitMsOf({ maxWaitMs }: FetchOptions): number {
+    const throttleMs = this.#options.throttle?.waitMs() ?? 0;
+    const isHeld = throttleMs > 0 && this.inReadOrder().some((entry) => this.#isThrottled(entry));
+    return Math.min(maxWaitMs, this.follower.waitMsMax(), isHeld ? throttleMs : Infinity);
+  }
+
+  protected allowanceOf(entry: Entry, throttledBytes: number): number {
+    const { throttle } = this.#options;
+    if (entry.isNonReplica) return 0;
+    if (throttle === undefined || !this.#isThrottled(entry)) return Infinity;
+    return throttle.waitMs(throttledBytes) > 0 ? 0 : throttle.burstBytes;
+  }
+
+  /** Whether the entry's records wait for the throttle. Source: ReplicaManager.shouldLeaderThrottle. */
+  #isThrottled({ requested, found }: Entry): boolean {
+    const isCovered = this.#options.throttle?.covers(requested) === true;
+    return isCovered && typeof found !== "number" && !found.waitsFor(this.follower.replicaId);
+  }
+
+  #recordThrottled(results: readonly EntryResult<Entry>[]): void {
+    const { throttle } = this.#options;
+    if (throttle?.bytesPerSecond === undefined) return;
+    for (const { entry, fetched } of results)
+      if (fetched.bytes > 0 && throttle.covers(entry.requested))
+        throttle.record(fetched.bytes, !this.#isThrottled(entry));
+  }
+}
+
+/** Whether the fetch can be served. If not, the read returns the error or divergence. */
+function canServe(partition: Partition, requested: FollowerPartition): boolean {
+  const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch } = requested;
+  if (
+    partition.check({ currentLeaderEpoch, leaderOnly: true }) !== ErrorCode.NONE ||
+    partition.divergence(lastFetchedEpoch, fetchOffset) !== undefined
+  )
+    return false;
+  return fetchOffset >= partition.log.startOffset && fetchOffset <= partition.log.endOffset;
+}
