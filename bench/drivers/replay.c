@@ -1,6 +1,7 @@
 // Replays prepared requests and discards the responses, so that the servers get nearly the whole machine. It checks
 // every error code and length. bench/README.md lists the arguments.
 #include "replay-kafka.h"
+#include "replay-zookeeper.h"
 
 static const struct {
   const char *name;
@@ -9,6 +10,9 @@ static const struct {
     {"produce", replay_produce},
     {"fetch", replay_fetch},
     {"session", replay_session},
+    {"get", replay_get},
+    {"mixed", replay_mixed},
+    {"children", replay_children},
 };
 
 int main(int count, char **values) {
