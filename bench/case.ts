@@ -1,51 +1,71 @@
-import type { Contestant } from "./contestants/contestant.ts";
+import type { Contestant, ContestantName } from "./contestants/contestant.ts";
 import type { Topology } from "./settings.ts";
 import type { Better } from "./statistics.ts";
 
 /** What a run of a case measured, by figure. */
 export type Measured = Readonly<Record<string, number>>;
 
-/** A row of the table. */
+/** A row of the table. Without a goal or a limit, it is informational. */
 export interface Figure {
   /** A key of what `run` returns, or one that the `Meter` adds. */
   readonly key: string;
+  /** Follows the case's title; empty for a case's main figure. */
   readonly title: string;
   readonly unit: string;
   readonly better: Better;
-  /** The target for the ratio ours ÷ theirs. Without one, the figure is informational. */
-  readonly reach?: number;
-  /** The name of the case's reference to compare with, instead of Apache 2.7.1. */
-  readonly against?: string;
+  /** The goal for the ratio Odradek ÷ peer. */
+  readonly goal?: number;
+  /** The goal for Odradek's own value. */
+  readonly limit?: number;
+  /** Another of Odradek's own values to compare with, instead of a peer's. */
+  readonly against?: { readonly key: string; readonly title: string };
 }
 
 /**
- * Runs the measured work and adds to its result: `memory` (peak MB of all processes) if the case has that figure, and
- * `cpu` (CPU seconds of all processes per 10^9 bytes) if the result has `bytes`. A case's profile shows its last call.
- * `cluster` is for a case that starts its own.
+ * Runs the measured work and adds to its result: `clientShare` and `compilerShare` (the fractions of the machine that
+ * the drivers and the JVMs' compilers used), `memory` (peak MB of all servers) if the case has that figure, and `cpu`
+ * (CPU seconds of all servers per 10^9 bytes) if the result has `bytes`. `cluster` is for a case that starts its own.
  */
 export type Meter = (driven: () => Promise<Measured>, cluster?: Contestant) => Promise<Measured>;
+
+export type Load = (contestant: Contestant) => Promise<unknown>;
 
 /** One benchmark: what each contestant runs in a round. */
 export interface Case {
   readonly id: string;
   readonly title: string;
-  /** `none`: it starts its own clusters, and nothing else runs meanwhile. */
+  /** `none`: the case gets `plain` clusters that are not started, and nothing else runs meanwhile. */
   readonly topology: Topology | "none";
-  readonly core: boolean;
-  /** Whether the newest Kafka takes part. By default it does in a full run. */
-  readonly kraft?: boolean;
+  /** Makes it a core case, and is its part of the run's time. After the first round, one starts only if it fits. */
+  readonly seconds?: number;
+  /** By default Apache 2.7.1 and the newest Kafka. */
+  readonly peers?: readonly ContestantName[];
   readonly rounds: number;
+  /** The run uses up what was prepared, so `--rounds` does not apply. */
+  readonly once?: true;
   /** Rounds that run first and are not counted. */
-  readonly warmups: number;
+  readonly warmups?: number;
+  /** Short loads that use the same server code as the case. They are repeated to warm up a new cluster. */
+  readonly warmWith?: readonly Load[];
   readonly figures: readonly Figure[];
-  /** Before the first warm-up and after the last round. */
+  /** Before the first round and after the last. Odradek is prepared first. */
   readonly prepare?: (contestant: Contestant) => Promise<void>;
   readonly clean?: (contestant: Contestant) => Promise<void>;
   readonly run: (contestant: Contestant, meter: Meter) => Promise<Measured>;
   /** The GB of memory that all brokers fill in a run. That much is touched beforehand (bench/README.md). */
   readonly fillsGigabytes?: number;
-  /** Baselines measured in each round, by the name that a figure's `against` uses. */
-  readonly references?: Readonly<Record<string, () => Promise<number>>>;
-  /** Baselines derived from a round's references, such as the lesser of two. */
-  readonly marks?: Readonly<Record<string, (references: Measured) => number>>;
+}
+
+export function throughput(goal?: number): Figure {
+  return {
+    key: "megabytesPerSecond",
+    title: "",
+    unit: "MB/s",
+    better: "more",
+    ...(goal === undefined ? {} : { goal }),
+  };
+}
+
+export function cpuPerGigabyte(goal?: number): Figure {
+  return { key: "cpu", title: "CPU", unit: "s/GB", better: "less", ...(goal === undefined ? {} : { goal }) };
 }

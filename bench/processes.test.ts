@@ -3,10 +3,11 @@ import { expect, test } from "vitest";
 import { memoryMegabytes, parseStat, processTree } from "./processes.ts";
 
 test("a process is read from its stat line, whatever its name", () => {
-  expect(parseStat("42 (a (b) c) S 7 42 42 0 -1 4194560 1 0 0 0 150 50 0 0 20 0 1 0 1 1 1")).toEqual({
+  expect(parseStat("42 (a (b) c) S 7 42 42 0 -1 4194560 1 0 0 0 150 50 20 10 20 0 1 0 1 1 1")).toEqual({
     state: "S",
     parent: 7,
     cpuSeconds: 2,
+    childCpuSeconds: 0.3,
   });
 });
 

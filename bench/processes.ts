@@ -8,23 +8,30 @@ interface Stat {
   readonly state: string;
   readonly parent: number;
   readonly cpuSeconds: number;
+  /** Of the children that it has waited for. */
+  readonly childCpuSeconds: number;
 }
 
-function stat(pid: number): Stat | undefined {
+function ifStillThere<T>(read: () => T): T | undefined {
   try {
-    return parseStat(readFileSync(`/proc/${pid}/stat`, "utf8"));
+    return read();
   } catch {
     return undefined;
   }
 }
 
-/** proc(5): pid (comm) state ppid … utime stime, the 14th and the 15th; comm may hold blanks and brackets. */
+function stat(pid: number): Stat | undefined {
+  return ifStillThere(() => parseStat(readFileSync(`/proc/${pid}/stat`, "utf8")));
+}
+
+/** proc(5): pid (comm) state ppid … utime stime cutime cstime, from the 14th on; comm may hold blanks and brackets. */
 export function parseStat(line: string): Stat {
   const fields = line.slice(line.lastIndexOf(")") + 2).split(" ");
   return {
     state: fields[0] ?? "",
     parent: Number(fields[1]),
     cpuSeconds: (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND,
+    childCpuSeconds: (Number(fields[13]) + Number(fields[14])) / TICKS_PER_SECOND,
   };
 }
 
@@ -56,6 +63,24 @@ export type CpuTimes = ReadonlyMap<number, number>;
 
 export function cpuTimes(roots: readonly number[]): CpuTimes {
   return new Map(processTree(roots).map((pid) => [pid, stat(pid)?.cpuSeconds ?? 0]));
+}
+
+/** The CPU time of the JIT compiler threads of these JVMs, by thread id. */
+export function compilerTimes(pids: readonly number[]): CpuTimes {
+  const times = new Map<number, number>();
+  for (const pid of pids) {
+    for (const thread of ifStillThere(() => readdirSync(`/proc/${pid}/task`)) ?? []) {
+      const line = ifStillThere(() => readFileSync(`/proc/${pid}/task/${thread}/stat`, "utf8")) ?? "";
+      if (/^\d+ \(C[12] Compiler/.test(line)) times.set(Number(thread), parseStat(line).cpuSeconds);
+    }
+  }
+  return times;
+}
+
+/** The CPU time of this process and of its children that have exited. */
+export function ownCpuSeconds(): number {
+  const { cpuSeconds, childCpuSeconds } = parseStat(readFileSync("/proc/self/stat", "utf8"));
+  return cpuSeconds + childCpuSeconds;
 }
 
 /** CPU time used between two samples. A process that exited in between counts only up to the first. */

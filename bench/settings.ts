@@ -1,13 +1,14 @@
-/** The configuration that all contestants share. The report prints it. */
+/** The configuration that all contestants share. */
 
 export type Settings = Readonly<Record<string, string | number | boolean>>;
 
 /**
- * `one`, `three`, `five`: that many brokers, each with a member. `ensemble`: three members without brokers. `apart`:
- * like `three`, but with broker and member in separate processes on every side, so that a broker can be killed alone.
- * `tls`: like `apart`, with TLS for clients and between brokers. `acls`: like `three`, with the ACL authorizer.
+ * `one`, `plain`, `five`: one, three or five brokers, each with a member. `three`: like `plain`, with a second listener
+ * for TLS clients. `acls`: like `plain`, with the ACL authorizer. `ensemble`: three members without brokers. `apart`:
+ * like `plain`, but with broker and member in separate processes on every side, as in docs/servers.md. `tls`: like
+ * `apart`, with TLS for clients and between brokers.
  */
-export type Topology = "three" | "one" | "five" | "ensemble" | "apart" | "tls" | "acls";
+export type Topology = "three" | "plain" | "one" | "five" | "ensemble" | "apart" | "tls" | "acls";
 
 export function nodesOf(topology: Topology): number {
   if (topology === "five") return 5;
@@ -30,14 +31,15 @@ export function brokerSettings(topology: Topology): Settings {
     "transaction.state.log.min.isr": inSync,
     "group.initial.rebalance.delay.ms": 0,
     // Deleted topics are to be gone from the disk before the next case begins.
-    "log.segment.delete.delay.ms": 1000,
+    "log.segment.delete.delay.ms": 100,
     "auto.create.topics.enable": false,
   };
 }
 
 /** For brokers in ZooKeeper mode. */
 export const sessionSettings: Settings = {
-  "zookeeper.session.timeout.ms": 6000,
+  // The default.
+  "zookeeper.session.timeout.ms": 18_000,
   // All processes of a cluster start at once.
   "zookeeper.connection.timeout.ms": 60_000,
 };
@@ -68,7 +70,7 @@ export const jvmOptions = {
   member: ["-Xmx512M", "-Xms512M", ...JVM_PERFORMANCE],
 } as const;
 
-export const versions = { apache: "2.7.1", kraft: "4.3.1" } as const;
+export const versions = { apache: "2.7.1", zookeeper: "3.5.9", kraft: "4.3.1" } as const;
 
 export function properties(settings: Settings): string {
   return Object.entries(settings)

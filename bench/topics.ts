@@ -1,14 +1,16 @@
 import { readdirSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
 import { realHost } from "../src/host/real/host.ts";
 import { BrokerConnection } from "../src/kafka/client/broker-connection.ts";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { metadata } from "../src/kafka/protocol/messages/metadata.ts";
 import { eventually } from "../test/support/processes.ts";
 import type { Contestant } from "./contestants/contestant.ts";
+import { drive } from "./drivers/run.ts";
 import { replicasOf } from "./settings.ts";
 
-/** 3,000 partitions, on a slow disk. */
-const TOPIC_MS_MAX = 600_000;
+/** Thousands of partitions, on a slow disk. */
+const TOPIC_MS_MAX = 300_000;
 const REQUEST_MS_MAX = 60_000;
 
 /** The newest that Kafka 2.7.1 serves. */
@@ -16,31 +18,24 @@ const METADATA_VERSION = 9;
 
 const host = realHost({ logLevel: "silent" });
 
-async function requestTopic(contestant: Contestant, name: string, partitions: number): Promise<void> {
-  const { code, message } = await contestant.admin.createTopic({
+/** Resolves when all replicas are in sync and every partition has taken one acks=all record. */
+export async function createTopic(
+  contestant: Contestant,
+  name: string,
+  partitions: number,
+  replicas = replicasOf(contestant.topology),
+): Promise<void> {
+  await requestTopic(contestant, name, partitions, replicas);
+  const brokers = contestant.bootstrap.split(",");
+  await untilEveryPartition(
+    brokers,
     name,
     partitions,
-    replicationFactor: replicasOf(contestant.topology),
-    configs: new Map([["file.delete.delay.ms", "1000"]]),
-  });
-  if (code !== 0) throw new Error(`${contestant.name} refuses topic ${name}: error ${code} ${message ?? ""}`);
-}
-
-/** Resolves when every broker knows a leader of every partition, and all replicas are in sync. */
-export async function createTopic(contestant: Contestant, name: string, partitions: number): Promise<void> {
-  const replicationFactor = replicasOf(contestant.topology);
-  await createPartitionsEverywhere(contestant, name, partitions);
-  await eventually(
-    `${contestant.name}: every replica of ${name} is in sync`,
-    async () => {
-      const topic = (await contestant.admin.topics({ internal: false })).find((each) => each.name === name);
-      return (
-        topic?.partitions.length === partitions &&
-        topic.partitions.every(({ leader, isr }) => leader >= 0 && isr.length === replicationFactor)
-      );
-    },
-    TOPIC_MS_MAX,
+    "is in sync",
+    ({ leaderId, isrNodes }) => leaderId >= 0 && isrNodes.length === replicas,
   );
+  // A follower starts to fetch a new partition up to a second late, which must not count in a measurement.
+  await writeToEveryPartition(contestant.bootstrap, name);
 }
 
 /** Resolves when each broker, asked alone, knows a leader of every partition. */
@@ -49,26 +44,76 @@ export async function createPartitionsEverywhere(
   name: string,
   partitions: number,
 ): Promise<void> {
-  const brokers = await Promise.all(contestant.bootstrap.split(",").map(connectTo));
-  try {
-    await requestTopic(contestant, name, partitions);
-    const knows = async (broker: BrokerConnection): Promise<boolean> => {
-      const answer = await broker.send(metadata, METADATA_VERSION, {
-        topics: [{ name }],
-        allowAutoTopicCreation: false,
-        includeClusterAuthorizedOperations: false,
-        includeTopicAuthorizedOperations: false,
-      });
-      const known = answer.topics[0]?.partitions ?? [];
-      return known.length === partitions && known.every(({ leaderId }) => leaderId >= 0);
-    };
-    await Promise.all(
-      brokers.map((broker) =>
-        eventually(`every broker of ${contestant.name} has every leader of ${name}`, () => knows(broker), TOPIC_MS_MAX),
-      ),
-    );
-  } finally {
-    for (const broker of brokers) broker.close();
+  await requestTopic(contestant, name, partitions, replicasOf(contestant.topology));
+  await untilEveryPartition(
+    contestant.bootstrap.split(","),
+    name,
+    partitions,
+    "has a leader",
+    ({ leaderId }) => leaderId >= 0,
+  );
+}
+
+async function requestTopic(
+  contestant: Contestant,
+  name: string,
+  partitions: number,
+  replicationFactor: number,
+): Promise<void> {
+  const { code, message } = await contestant.admin.createTopic({ name, partitions, replicationFactor });
+  if (code !== 0) throw new Error(`${contestant.name} refuses topic ${name}: error ${code} ${message ?? ""}`);
+}
+
+interface PartitionState {
+  readonly leaderId: number;
+  readonly isrNodes: readonly number[];
+  readonly offlineReplicas: readonly number[];
+}
+
+/** Resolves when each of the brokers, which may still be starting, has reported that every partition `holds`. */
+export async function untilEveryPartition(
+  brokers: readonly string[],
+  name: string,
+  partitions: number,
+  what: string,
+  holds: (partition: PartitionState) => boolean,
+): Promise<void> {
+  for (const address of brokers) {
+    await retried(async () => {
+      const broker = await connectTo(address);
+      try {
+        const { topics } = await broker.send(metadata, METADATA_VERSION, {
+          topics: [{ name }],
+          allowAutoTopicCreation: false,
+          includeClusterAuthorizedOperations: false,
+          includeTopicAuthorizedOperations: false,
+        });
+        const known = topics[0]?.partitions ?? [];
+        if (known.length !== partitions || !known.every(holds))
+          throw new Error(`${address}: not every partition of ${name} ${what}`);
+      } finally {
+        broker.close();
+      }
+    });
+  }
+}
+
+/** Writes one acks=all record to each partition, and repeats that until all of them succeed. */
+export async function writeToEveryPartition(bootstrap: string, topic: string): Promise<void> {
+  await retried(() => drive("replay", { op: "produce", bootstrap, topic, records: 1, size: 100, batch: 100 }));
+}
+
+/** Repeats a task until it succeeds. The pauses are 2 % of the time so far, so that a long wait costs little CPU. */
+export async function retried<T>(task: () => Promise<T>): Promise<T> {
+  const began = performance.now();
+  for (;;) {
+    try {
+      return await task();
+    } catch (error) {
+      const elapsed = performance.now() - began;
+      if (elapsed > TOPIC_MS_MAX) throw error;
+      await sleep(Math.max(20, elapsed / 50));
+    }
   }
 }
 
@@ -99,29 +144,15 @@ export async function deleteTopic(contestant: Contestant, name: string): Promise
   await eventually(`${contestant.name} has forgotten ${name}`, free, TOPIC_MS_MAX);
 }
 
-/** A topic for one run, whose replicas are all in sync. */
-export function withTopic<T>(
+/** A topic for one run. If the run fails, the harness discards the whole cluster. */
+export async function withTopic<T>(
   contestant: Contestant,
   name: string,
   partitions: number,
   use: () => Promise<T>,
 ): Promise<T> {
-  return withoutTopicAfter(contestant, name, async () => {
-    await createTopic(contestant, name, partitions);
-    return use();
-  });
-}
-
-/** Creates such a topic for one run, and deletes it even if the run fails. */
-async function withoutTopicAfter<T>(contestant: Contestant, name: string, use: () => Promise<T>): Promise<T> {
-  let used: T;
-  try {
-    used = await use();
-  } catch (error) {
-    // A cleanup error must not hide the run's own.
-    await deleteTopic(contestant, name).catch(() => undefined);
-    throw error;
-  }
+  await createTopic(contestant, name, partitions);
+  const used = await use();
   await deleteTopic(contestant, name);
   return used;
 }

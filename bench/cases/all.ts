@@ -1,33 +1,41 @@
 import type { Case } from "../case.ts";
 import { compactionCases } from "./compaction.ts";
 import { consumeCases } from "./consume.ts";
-import { failoverCase } from "./failover.ts";
-import { growthCases } from "./growth.ts";
+import { failoverCases } from "./failover.ts";
 import { groupCases } from "./groups.ts";
-import { javaCases } from "./java.ts";
+import { growthCases } from "./growth.ts";
+import { javaConsumeCase, javaProduceCase } from "./java.ts";
 import { latencyCases } from "./latency.ts";
 import { loopCases } from "./loop.ts";
 import { partitionsCase } from "./partitions.ts";
 import { produceCases } from "./produce.ts";
-import { securityCases } from "./security.ts";
+import { restartCase } from "./restart.ts";
+import { aclsCase, tlsConsumeCase, tlsProduceCase, tlsReplicationCase } from "./security.ts";
+import { sessionCase } from "./sessions.ts";
 import { startCase } from "./start.ts";
 import { transactionCases } from "./transactions.ts";
 import { zookeeperCases } from "./zookeeper.ts";
 
-/** In the order in which they run: a topology's cases together. */
+/** In the order of the table. The cases of one topology also run in this order. */
 export const allCases: readonly Case[] = [
-  startCase,
-  ...loopCases,
   ...produceCases,
-  ...compactionCases,
+  javaProduceCase,
+  tlsProduceCase,
+  tlsReplicationCase,
+  aclsCase,
+  ...transactionCases,
   ...consumeCases,
+  javaConsumeCase,
+  tlsConsumeCase,
+  ...compactionCases,
   ...latencyCases,
   ...groupCases,
-  ...transactionCases,
   partitionsCase,
-  ...javaCases,
   ...growthCases,
-  failoverCase,
-  ...securityCases,
+  sessionCase,
   ...zookeeperCases,
+  ...failoverCases,
+  ...loopCases,
+  startCase,
+  restartCase,
 ];

@@ -10,7 +10,7 @@ import { produceBatch } from "../../test/support/produce-batch.ts";
 import type { Case } from "../case.ts";
 import type { Contestant } from "../contestants/contestant.ts";
 import { scaled } from "../scale.ts";
-import { withTopic } from "../topics.ts";
+import { createPartitionsEverywhere, deleteTopic } from "../topics.ts";
 
 const TOPIC = "compaction";
 const RECORDS = 3_000_000;
@@ -31,31 +31,33 @@ function compaction(codec: "none" | "lz4"): Case {
     id: `compaction-${codec}`,
     title: `compaction of one partition, 100 B, four records a key, ${codec === "none" ? "uncompressed" : codec}`,
     topology: "one",
-    core: codec === "none",
     rounds: 3,
     warmups: 1,
     fillsGigabytes: 0.5,
-    figures: [{ key: "megabytesPerSecond", title: "log bytes compacted", unit: "MB/s", better: "more", reach: 1 }],
+    figures: [{ key: "megabytesPerSecond", title: "log bytes compacted", unit: "MB/s", better: "more" }],
     prepare: (contestant) => configure(contestant, BROKER_DEFAULTS, "log.cleaner.backoff.ms", "10"),
     clean: (contestant) => configure(contestant, BROKER_DEFAULTS, "log.cleaner.backoff.ms", undefined),
-    run: (contestant, meter) =>
-      withTopic(contestant, TOPIC, 1, async () => {
-        const topic = { type: "topic", name: TOPIC } as const;
-        const logDir = must(contestant.logDirs[0], "a log directory");
-        await configure(contestant, topic, "segment.bytes", String(scaled(SEGMENT_BYTES)));
-        await fill(contestant, codec);
-        await run("sync", [], { timeoutMs: COMPACTION_MS_MAX });
-        const { bytes, endOffset } = inactiveSegments(logDir);
-        return meter(async () => {
-          const began = performance.now();
-          await configure(contestant, topic, "cleanup.policy", "compact");
-          await eventually(`${contestant.name} has compacted`, () => cleanedTo(logDir) >= endOffset, COMPACTION_MS_MAX);
-          const seconds = (performance.now() - began) / 1000;
-          const bytesLeft = inactiveSegments(logDir).bytes;
-          if (bytesLeft > bytes / 2) throw new Error(`${contestant.name} kept ${bytesLeft} of ${bytes} bytes`);
-          return { bytes, megabytesPerSecond: bytes / seconds / 1e6 };
-        });
-      }),
+    run: async (contestant, meter) => {
+      // Not createTopic, whose record has no key.
+      await createPartitionsEverywhere(contestant, TOPIC, 1);
+      const topic = { type: "topic", name: TOPIC } as const;
+      const logDir = must(contestant.logDirs[0], "a log directory");
+      await configure(contestant, topic, "segment.bytes", String(scaled(SEGMENT_BYTES)));
+      await fill(contestant, codec);
+      await run("sync", [], { timeoutMs: COMPACTION_MS_MAX });
+      const { bytes, endOffset } = inactiveSegments(logDir);
+      const measured = await meter(async () => {
+        const began = performance.now();
+        await configure(contestant, topic, "cleanup.policy", "compact");
+        await eventually(`${contestant.name} has compacted`, () => cleanedTo(logDir) >= endOffset, COMPACTION_MS_MAX);
+        const seconds = (performance.now() - began) / 1000;
+        const bytesLeft = inactiveSegments(logDir).bytes;
+        if (bytesLeft > bytes / 2) throw new Error(`${contestant.name} kept ${bytesLeft} of ${bytes} bytes`);
+        return { bytes, megabytesPerSecond: bytes / seconds / 1e6 };
+      });
+      await deleteTopic(contestant, TOPIC);
+      return measured;
+    },
   };
 }
 

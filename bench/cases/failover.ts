@@ -1,75 +1,102 @@
-import { realHost } from "../../src/host/real/host.ts";
-import { ZooKeeperClient } from "../../src/zookeeper/client/client.ts";
 import { eventually } from "../../test/support/processes.ts";
 import type { Case, Measured } from "../case.ts";
 import type { Contestant } from "../contestants/contestant.ts";
 import { scaled } from "../scale.ts";
-import { createTopic } from "../topics.ts";
+import { createTopic, retried, untilEveryPartition, writeToEveryPartition } from "../topics.ts";
 
 const PARTITIONS = 3000;
 const TOPIC = "failover";
 const WITHIN_MS = 180_000;
 
-const host = realHost({ logLevel: "silent" });
+const SMALL_PARTITIONS = 30;
+
+/** Each round uses a new topic, of which every broker leads a third. */
+let deaths = 0;
+
+/** Kills a broker with -9, and leaves it down until the next round. */
+function brokerDeath(victim: "broker" | "controller"): Case {
+  return {
+    id: `failover-${victim}`,
+    title: `${victim === "broker" ? "A broker" : "The controller"} is killed`,
+    topology: "apart",
+    seconds: victim === "broker" ? 32 : 8,
+    peers: victim === "broker" ? ["apache"] : [],
+    rounds: 3,
+    figures: [{ key: "seconds", title: "new leaders", unit: "s", better: "less", limit: 2 }],
+    run: async (contestant) => {
+      await revive(contestant);
+      const topic = `death-${++deaths}`;
+      await createTopic(contestant, topic, SMALL_PARTITIONS);
+      const { controllerId } = await contestant.admin.cluster();
+      const brokers = contestant.bootstrap.split(",");
+      const id = victim === "controller" ? controllerId : (controllerId % brokers.length) + 1;
+      const survivors = brokers.filter((_, index) => index + 1 !== id);
+      const killed = performance.now();
+      await contestant.killNode(contestant.brokerProcess(id));
+      await untilEveryPartition(
+        survivors,
+        topic,
+        SMALL_PARTITIONS,
+        "has a leader that runs",
+        ({ leaderId }) => leaderId >= 0 && leaderId !== id,
+      );
+      const seconds = (performance.now() - killed) / 1000;
+      await writeToEveryPartition(survivors.join(","), topic);
+      return { seconds };
+    },
+  };
+}
+
+/** Starts the broker that an earlier round killed, and waits until it has caught up. */
+async function revive(contestant: Contestant): Promise<void> {
+  contestant.launch();
+  await contestant.serving();
+  await retried(async () => {
+    const partitions = (await contestant.admin.topics({ internal: false })).flatMap((topic) => topic.partitions);
+    if (partitions.some(({ isr, replicas }) => isr.length < replicas.length)) throw new Error("a replica is behind");
+  });
+}
 
 /**
- * Kills the controller's broker with -9 and restarts it. The session timeout is the same on both sides, so the failover
- * is timed from the session's expiry.
+ * Kills the controller's broker with -9 and restarts it. The failover is timed from the kill.
  */
-export const failoverCase: Case = {
+const manyPartitions: Case = {
   id: "failover-3000",
   title: "3,000 partitions, three replicas each, the controller's broker killed with -9",
   topology: "apart",
-  core: false,
+  peers: ["apache"],
   rounds: 3,
   warmups: 1,
   figures: [
-    {
-      key: "failover",
-      title: "from session expiry until every partition has a leader",
-      unit: "s",
-      better: "less",
-      reach: 0.5,
-    },
-    { key: "fromKill", title: "the same from the kill, with a 6 s session", unit: "s", better: "less" },
-    { key: "restart", title: "from its start until all replicas are in sync", unit: "s", better: "less", reach: 0.5 },
+    { key: "failover", title: "until every partition has a leader", unit: "s", better: "less" },
+    { key: "restart", title: "from its start until all replicas are in sync", unit: "s", better: "less" },
   ],
-  prepare: (contestant) => createTopic(contestant, TOPIC, scaled(PARTITIONS)),
+  prepare: async (contestant) => {
+    await revive(contestant);
+    await createTopic(contestant, TOPIC, scaled(PARTITIONS));
+  },
   run: async (contestant, meter): Promise<Measured> => {
     const { controllerId } = await contestant.admin.cluster();
     if (controllerId < 1) throw new Error(`${contestant.name} has no controller`);
-    const zookeeper = new ZooKeeperClient(host, { connect: contestant.members.join(","), sessionTimeoutMs: 10_000 });
-    zookeeper.start();
-    await zookeeper.whenConnected();
     const process = contestant.brokerProcess(controllerId);
-    let failover: number;
-    let fromKill: number;
-    try {
-      const killed = performance.now();
-      await contestant.killNode(process);
-      await until(
-        `the registration of broker ${controllerId} is gone`,
-        async () => !(await zookeeper.exists(`/brokers/ids/${controllerId}`)).ok,
-      );
-      const expired = performance.now();
-      await until("every partition has a leader that runs", () =>
-        all(contestant, ({ leader }) => leader >= 1 && leader !== controllerId),
-      );
-      failover = (performance.now() - expired) / 1000;
-      fromKill = (performance.now() - killed) / 1000;
-    } finally {
-      await zookeeper.close();
-    }
+    const killed = performance.now();
+    await contestant.killNode(process);
+    await until("every partition has a leader that runs", () =>
+      all(contestant, ({ leader }) => leader >= 1 && leader !== controllerId),
+    );
+    const failover = (performance.now() - killed) / 1000;
     return meter(async () => {
       const began = performance.now();
       contestant.startNode(process);
       await until("all replicas are in sync", () =>
         all(contestant, ({ isr, replicas }) => isr.length === replicas.length),
       );
-      return { failover, fromKill, restart: (performance.now() - began) / 1000 };
+      return { failover, restart: (performance.now() - began) / 1000 };
     });
   },
 };
+
+export const failoverCases: readonly Case[] = [brokerDeath("broker"), brokerDeath("controller"), manyPartitions];
 
 async function all(
   contestant: Contestant,

@@ -16,10 +16,9 @@ const rebalance: Case = {
   ...usual,
   id: "group-rebalance-10",
   title: "a group of 10 members, 30 partitions",
-  core: true,
   figures: [
-    { key: "joinMs", title: "rebalance when all join at once", unit: "ms", better: "less", reach: 0.5 },
-    { key: "leaveMs", title: "rebalance when one leaves", unit: "ms", better: "less", reach: 0.5 },
+    { key: "joinMs", title: "rebalance when all join at once", unit: "ms", better: "less" },
+    { key: "leaveMs", title: "rebalance when one leaves", unit: "ms", better: "less" },
   ],
   run: (contestant, meter) =>
     withTopic(contestant, "group", 3 * MEMBERS, () =>
@@ -39,9 +38,8 @@ const commits: Case = {
   ...usual,
   id: "group-commits-10000",
   title: "10,000 sequential commits",
-  core: false,
   rounds: 3,
-  figures: [{ key: "commitSeconds", title: "time", unit: "s", better: "less", reach: 0.5 }],
+  figures: [{ key: "commitSeconds", title: "time", unit: "s", better: "less" }],
   run: (contestant, meter) =>
     withTopic(contestant, "group", MEMBERS * 3, () =>
       meter(() =>

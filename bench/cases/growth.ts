@@ -3,7 +3,7 @@ import { drive, startDriver } from "../drivers/run.ts";
 import { scaled } from "../scale.ts";
 import { createTopic, deleteTopic, withTopic } from "../topics.ts";
 import type { Topology } from "../settings.ts";
-import { burst, BURST_FILLS_GIGABYTES } from "./produce.ts";
+import { burst, BURST_FILLS_GIGABYTES, smallBatches } from "./produce.ts";
 
 /** The cost of the same load as one dimension grows. Each step is a case. */
 const load: readonly Figure[] = [
@@ -16,15 +16,13 @@ const SIZE = 1024;
 
 /** One step of a scaling curve. */
 function step(id: string, what: string, run: Case["run"], more: Partial<Case> = {}): Case {
-  // The JVMs are warm: these come after the other cases of their topology.
   return {
     id: `growth-${id}`,
     title: `scaling: produce, 1 KB, ${what}`,
     topology: "three",
-    core: false,
-    kraft: false,
+    peers: ["apache"],
     rounds: 3,
-    warmups: 0,
+    warmWith: [smallBatches],
     fillsGigabytes: BURST_FILLS_GIGABYTES,
     figures: load,
     run,
@@ -108,7 +106,7 @@ const brokers = topologies.map(([count, topology]) =>
     `brokers-${count}`,
     `acks=all, ${counted(count, "broker", "brokers")}`,
     (contestant, meter) => withTopic(contestant, "growth", 12, () => meter(() => burst(contestant, "growth", SIZE))),
-    { topology, warmups: count === 5 ? 3 : 0 },
+    { topology },
   ),
 );
 

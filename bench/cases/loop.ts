@@ -4,14 +4,13 @@ import { must } from "../../src/lib/assert.ts";
 import type { Case, Measured } from "../case.ts";
 import { planOdradek } from "../contestants/deployment.ts";
 import type { Arguments } from "../drivers/run.ts";
+import { scaled } from "../scale.ts";
 import { nodesOf } from "../settings.ts";
 import { withTopic } from "../topics.ts";
 import { burst, BURST_FILLS_GIGABYTES } from "./produce.ts";
 
 const SIZE = 1024;
 const SHARE_OF_PEAK = 0.7;
-/** Limits for a callback's duration, in ms. */
-const LIMIT = { p999: 10, max: 50 } as const;
 
 /** Odradek only: the slowest broker's callback metrics. With three on two cores, they include waiting for a core. */
 function loop(topology: "one" | "three", title: string): Case {
@@ -19,26 +18,25 @@ function loop(topology: "one" | "three", title: string): Case {
     id: `loop-${topology}`,
     title: `a single callback on a broker's loop, ${title}, 1 KB, at 70 % of the peak`,
     topology: "none",
-    core: false,
+    peers: [],
     rounds: 3,
-    warmups: 0,
     fillsGigabytes: BURST_FILLS_GIGABYTES,
     figures: [
-      { key: "p999Ms", title: "p99.9", unit: "ms", better: "less", reach: 1, against: "p999" },
-      { key: "maxMs", title: "longest", unit: "ms", better: "less", reach: 1, against: "max" },
+      { key: "p999Ms", title: "p99.9", unit: "ms", better: "less", limit: 10 },
+      { key: "maxMs", title: "longest", unit: "ms", better: "less", limit: 50 },
     ],
-    references: { p999: () => Promise.resolve(LIMIT.p999), max: () => Promise.resolve(LIMIT.max) },
-    run: async ({ name }, meter) => {
-      if (name !== "odradek") return {};
+    run: async (_, meter) => {
       const ports: number[] = [];
       for (let index = 0; index < nodesOf(topology); index++) ports.push(await freePort());
-      const cluster = await planOdradek(topology, (index) => ({ "odradek.metrics.port": ports[index] ?? 0 }));
+      const cluster = await planOdradek(topology, {
+        settings: (index) => ({ "odradek.metrics.port": ports[index] ?? 0 }),
+      });
       /** Adds the slowest broker's callback times during the load. */
       const produce = (more: Arguments): Promise<Measured> =>
         withTopic(cluster, "loop", 12, () =>
           meter(async () => {
             const before = await Promise.all(ports.map(callbacksOf));
-            const produced = await burst(cluster, "loop", SIZE, more);
+            const produced = await burst(cluster, "loop", SIZE, { seconds: scaled(8), ...more });
             const after = await Promise.all(ports.map(callbacksOf));
             const said = after.map((each, index) => timesBetween(must(before[index], "an earlier look"), each));
             return {
@@ -54,8 +52,7 @@ function loop(topology: "one" | "three", title: string): Case {
         const { megabytesPerSecond = Number.NaN } = await produce({});
         return await produce({ rate: Math.round((SHARE_OF_PEAK * megabytesPerSecond * 1e6) / SIZE) });
       } finally {
-        await cluster.stop();
-        cluster.remove();
+        await cluster.discard();
       }
     },
   };

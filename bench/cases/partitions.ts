@@ -15,10 +15,9 @@ export const partitionsCase: Case = {
   id: "partitions-1000",
   title: "1,000 partitions created, three replicas each",
   topology: "three",
-  core: true,
   rounds: 3,
   warmups: 1,
-  figures: [{ key: "seconds", title: "until every broker has every leader", unit: "s", better: "less", reach: 0.5 }],
+  figures: [{ key: "seconds", title: "until every broker has every leader", unit: "s", better: "less" }],
   run: (contestant, meter) => {
     const topics = made.get(contestant.name) ?? [];
     made.set(contestant.name, topics);

@@ -1,124 +1,102 @@
-import type { Case, Figure } from "../case.ts";
+import { cpuPerGigabyte, throughput, type Case, type Figure, type Load } from "../case.ts";
 import type { Contestant } from "../contestants/contestant.ts";
-import { drive, startDriver, type Arguments, type Printed } from "../drivers/run.ts";
-import { rawAppend } from "../references/raw.ts";
-import { withTopic } from "../topics.ts";
+import { drive, type Arguments, type Printed } from "../drivers/run.ts";
 import { scaled } from "../scale.ts";
-
-const RECORDS_OF_1_GB = 1_000_000;
+import { withTopic } from "../topics.ts";
+import { WARM_TOPIC } from "../warm-up.ts";
 
 /** What a burst fills on three replicas: too little to trigger writeback on a 24 GB machine. */
 export const BURST_FILLS_GIGABYTES = 2;
 
-/** Produces 0.6 GB with acks=all at full speed, for at most 8 s. */
-export function burst({ bootstrap }: Contestant, topic: string, size: number, more: Arguments = {}): Promise<Printed> {
+function burstOf({ bootstrap }: Contestant, topic: string, size: number): Arguments {
+  return { bootstrap, topic, size, records: scaled(0.6e9 / size), seconds: scaled(2), acks: "all" };
+}
+
+/** Produces 0.6 GB with acks=all at full speed, for at most 2 s, with librdkafka. */
+export function burst(contestant: Contestant, topic: string, size: number, more: Arguments = {}): Promise<Printed> {
+  return drive("produce", { ...burstOf(contestant, topic, size), linger: 5, ...more });
+}
+
+/** The same with the replay driver. */
+export function replayedBurst(contestant: Contestant, topic: string, size: number, codec = "none"): Promise<Printed> {
+  return drive("replay", { op: "produce", ...burstOf(contestant, topic, size), codec });
+}
+
+// A JIT compiler counts calls, so many small requests warm a server up sooner than a few large ones.
+function smallReplayed(codec: string): Load {
+  return ({ bootstrap }) =>
+    drive("replay", { op: "produce", bootstrap, topic: WARM_TOPIC, codec, size: 200, batch: 4000, seconds: 1 });
+}
+
+export const smallRequests = { none: smallReplayed("none"), lz4: smallReplayed("lz4"), zstd: smallReplayed("zstd") };
+
+export function smallBatches({ bootstrap }: Contestant, more: Arguments = {}): Promise<Printed> {
   return drive("produce", {
     bootstrap,
-    topic,
-    records: scaled(0.6e9 / size),
-    seconds: scaled(8),
-    size,
-    acks: "all",
-    linger: 5,
+    topic: WARM_TOPIC,
+    records: scaled(20_000),
+    "set.batch.num.messages": 20,
     ...more,
   });
 }
 
-interface Variant {
-  readonly size: number;
-  readonly codec: "none" | "lz4" | "zstd";
-  readonly partitions: number;
-  readonly reach: number;
-  readonly core: boolean;
+type Codec = keyof typeof smallRequests;
+
+function titleOf(size: number, codec: Codec, client: string): string {
+  return `Produce ${size === 1024 ? "1 KB" : `${size} B`}${codec === "none" ? "" : `, ${codec}`}, ${client}`;
 }
 
-const variants: readonly Variant[] = [
-  { size: 1024, codec: "none", partitions: 12, reach: 1.5, core: true },
-  { size: 100, codec: "none", partitions: 12, reach: 1.5, core: true },
-  { size: 1024, codec: "lz4", partitions: 12, reach: 1.5, core: true },
-  { size: 100, codec: "lz4", partitions: 12, reach: 1.5, core: true },
-  { size: 1024, codec: "none", partitions: 1, reach: 1, core: false },
-  { size: 1024, codec: "zstd", partitions: 12, reach: 1, core: false },
-];
+const usual = { topology: "three", rounds: 3, fillsGigabytes: BURST_FILLS_GIGABYTES } as const;
+const CORE_SECONDS = 22;
 
-function toCase({ size, codec, partitions, reach, core }: Variant): Case {
-  const what = `${size === 1024 ? "1 KB" : `${size} B`}, ${codec === "none" ? "no compression" : codec}, ${partitions} ${partitions === 1 ? "partition" : "partitions"}`;
-  const plain = size === 1024 && codec === "none" && partitions === 12;
-  const derived: Figure[] = [
-    { key: "cpu", title: "CPU of all brokers per GB", unit: "s/GB", better: "less", reach: 1 },
-    ...(plain
-      ? [{ key: "memory", title: "memory of the cluster under load", unit: "MB", better: "less" as const, reach: 0.4 }]
-      : []),
-  ];
+function replayed(size: number, codec: Codec, figures: readonly Figure[]): Case {
   return {
-    id: `produce-all-${size}-${codec}-${partitions}`,
-    title: `produce, acks=all, ${what}`,
-    topology: "three",
-    core,
-    rounds: core ? 5 : 3,
-    // This is the first case that the new JVMs run.
-    warmups: plain ? 5 : 1,
-    fillsGigabytes: BURST_FILLS_GIGABYTES,
-    figures: [
-      { key: "megabytesPerSecond", title: "throughput", unit: "MB/s", better: "more", reach },
-      { key: "ackP99Ms", title: "acknowledgement p99 at full rate", unit: "ms", better: "less" },
-      ...derived,
-    ],
+    ...usual,
+    id: `produce-replay-${size}-${codec}`,
+    title: titleOf(size, codec, "replay"),
+    seconds: CORE_SECONDS,
+    warmWith: [smallRequests[codec]],
+    figures,
+    run: (contestant, meter) =>
+      withTopic(contestant, "produce", 12, () => meter(() => replayedBurst(contestant, "produce", size, codec))),
+  };
+}
+
+function librdkafka(size: number, codec: Codec, figures: readonly Figure[], partitions = 12): Case {
+  return {
+    ...usual,
+    id: `produce-rdkafka-${size}-${codec}${partitions === 1 ? "-single" : ""}`,
+    title: titleOf(size, codec, partitions === 1 ? "one partition, librdkafka" : "librdkafka"),
+    warmWith: [smallRequests[codec], smallBatches],
+    figures,
     run: (contestant, meter) =>
       withTopic(contestant, "produce", partitions, () => meter(() => burst(contestant, "produce", size, { codec }))),
   };
 }
 
+const informational = [throughput(), cpuPerGigabyte()];
+
 const oneBroker: Case = {
-  id: "produce-one-1024-none-12",
-  title: "produce, acks=1, one broker, 1 KB, 1 GB",
+  ...librdkafka(1024, "none", informational),
+  id: "produce-one-broker",
+  title: titleOf(1024, "none", "one broker, acks=1, librdkafka"),
   topology: "one",
-  core: true,
-  rounds: 5,
-  warmups: 2,
-  fillsGigabytes: 1.2,
-  figures: [
-    { key: "megabytesPerSecond", title: "throughput", unit: "MB/s", better: "more", reach: 1, against: "mark" },
-    { key: "megabytesPerSecond", title: "throughput against Apache", unit: "MB/s", better: "more" },
-    { key: "cpu", title: "CPU of the broker per GB", unit: "s/GB", better: "less", reach: 1 },
-  ],
   run: (contestant, meter) =>
     withTopic(contestant, "produce", 12, () =>
-      meter(() =>
-        drive("produce", {
-          bootstrap: contestant.bootstrap,
-          topic: "produce",
-          records: scaled(RECORDS_OF_1_GB),
-          size: 1024,
-          acks: "1",
-          linger: 5,
-        }),
-      ),
+      meter(() => burst(contestant, "produce", 1024, { acks: "1", records: scaled(1_500_000) })),
     ),
-  references: {
-    mock: async () => {
-      const mock = await startDriver("mock", { topic: "produce", partitions: 12 });
-      try {
-        const bootstrap = String((await mock.told)["bootstrap"]);
-        return (
-          (
-            await drive("produce", {
-              bootstrap,
-              topic: "produce",
-              records: scaled(RECORDS_OF_1_GB),
-              size: 1024,
-              acks: "1",
-              linger: 5,
-            })
-          )["megabytesPerSecond"] ?? Number.NaN
-        );
-      } finally {
-        await mock.stop();
-      }
-    },
-    append: () => rawAppend(scaled(RECORDS_OF_1_GB) * 1024),
-  },
-  marks: { mark: ({ mock = Number.NaN, append = Number.NaN }) => Math.min(0.6 * mock, 0.85 * append) },
 };
 
-export const produceCases: readonly Case[] = [...variants.map(toCase), oneBroker];
+export const produceCases: readonly Case[] = [
+  ...[1024, 100].map((size) => replayed(size, "none", [throughput(2.5), cpuPerGigabyte(0.4)])),
+  ...(["lz4", "zstd"] as const).map((codec) => replayed(1024, codec, [throughput(1.3), cpuPerGigabyte()])),
+  ...[1024, 100].map((size) => ({
+    ...librdkafka(size, "none", [throughput(2), cpuPerGigabyte(0.4)]),
+    seconds: CORE_SECONDS,
+  })),
+  librdkafka(1024, "lz4", informational),
+  librdkafka(100, "lz4", informational),
+  librdkafka(1024, "zstd", informational),
+  librdkafka(1024, "none", informational, 1),
+  oneBroker,
+];

@@ -2,53 +2,51 @@ import { aclToFields } from "../../src/kafka/protocol/acl-fields.ts";
 import type { Acl } from "../../src/kafka/protocol/acls.ts";
 import { createAcls } from "../../src/kafka/protocol/messages/create-acls.ts";
 import { must } from "../../src/lib/assert.ts";
-import type { Case, Figure } from "../case.ts";
+import { cpuPerGigabyte, throughput, type Case, type Load } from "../case.ts";
 import type { Contestant } from "../contestants/contestant.ts";
-import { planOdradek } from "../contestants/deployment.ts";
 import { drive } from "../drivers/run.ts";
 import { scaled } from "../scale.ts";
-import { connectTo, deleteTopic, withTopic } from "../topics.ts";
-import { createFilledTopic, FETCH, readThrough, RECORDS } from "./consume.ts";
-import { burst, BURST_FILLS_GIGABYTES } from "./produce.ts";
+import { connectTo, withTopic } from "../topics.ts";
+import { WARM_TOPIC } from "../warm-up.ts";
+import { consumeFilled, fromPageCache } from "./consume.ts";
+import { burst, BURST_FILLS_GIGABYTES, replayedBurst, smallBatches, smallRequests } from "./produce.ts";
 
-const figures: readonly Figure[] = [
-  { key: "megabytesPerSecond", title: "throughput", unit: "MB/s", better: "more", reach: 1 },
-  { key: "cpu", title: "CPU of all brokers per GB", unit: "s/GB", better: "less" },
-];
+const smallBatchesOverTls: Load = async (contestant) => {
+  const { records = 0 } = await smallBatches(contestant, contestant.overTls);
+  await drive("consume", { topic: WARM_TOPIC, records, ...contestant.overTls });
+};
 
-const produceOverTls: Case = {
+export const tlsProduceCase: Case = {
   id: "tls-produce",
-  title: "produce over TLS, acks=all, 1 KB",
-  topology: "tls",
-  core: false,
-  kraft: false,
-  rounds: 5,
-  // The JVMs are new.
-  warmups: 4,
+  title: "Produce 1 KB over TLS, librdkafka",
+  topology: "three",
+  seconds: 16,
+  peers: ["apache"],
+  rounds: 3,
+  warmWith: [smallBatchesOverTls],
   fillsGigabytes: BURST_FILLS_GIGABYTES,
-  figures,
+  figures: [throughput(1.2), cpuPerGigabyte()],
   run: (contestant, meter) =>
     withTopic(contestant, "produce", 12, () => meter(() => burst(contestant, "produce", 1024, contestant.overTls))),
 };
 
-const consumeOverTls: Case = {
-  id: "tls-consume",
-  title: "consume over TLS, from the page cache",
+const { seconds: _seconds, ...tlsProduceInFull } = tlsProduceCase;
+
+export const tlsReplicationCase: Case = {
+  ...tlsProduceInFull,
+  id: "tls-replication",
+  title: "Produce 1 KB with TLS between brokers too, librdkafka",
   topology: "tls",
-  core: false,
-  kraft: false,
-  rounds: 5,
-  warmups: 3,
-  fillsGigabytes: 0.5,
-  figures,
-  prepare: (contestant) => createFilledTopic(contestant, "cold"),
-  clean: (contestant) => deleteTopic(contestant, "cold"),
-  run: async (contestant, meter) => {
-    await readThrough(contestant, "cold");
-    return meter(() =>
-      drive("consume", { topic: "cold", records: scaled(RECORDS), consumers: 1, ...FETCH, ...contestant.overTls }),
-    );
-  },
+};
+
+export const tlsConsumeCase: Case = {
+  ...fromPageCache((contestant, records) => consumeFilled(contestant, { records, ...contestant.overTls })),
+  id: "tls-consume",
+  title: "Consume over TLS, librdkafka",
+  seconds: 16,
+  peers: ["apache"],
+  warmWith: [smallBatchesOverTls],
+  figures: [throughput(1.2), cpuPerGigabyte()],
 };
 
 const ACLS = 10_000;
@@ -84,52 +82,19 @@ async function addAcls(contestant: Contestant): Promise<void> {
   }
 }
 
-/** An Odradek cluster without an authorizer, which runs the same load in each round. */
-let open: Contestant | undefined;
-
-async function produceWithoutAcls(): Promise<number> {
-  const cluster = must(open, "the cluster without an authorizer");
-  const measured = await withTopic(cluster, "produce", 12, () => burst(cluster, "produce", 1024));
-  return measured["megabytesPerSecond"] ?? Number.NaN;
-}
-
-const produceWithAcls: Case = {
+export const aclsCase: Case = {
   id: "acls-produce",
-  title: "produce with 10,000 ACLs, acks=all, 1 KB",
+  title: "Produce 1 KB with 10,000 ACLs, replay",
   topology: "acls",
-  core: false,
-  kraft: false,
+  seconds: 30,
+  peers: ["open"],
   rounds: 7,
-  warmups: 2,
+  warmWith: [smallRequests.none],
   fillsGigabytes: BURST_FILLS_GIGABYTES,
-  figures: [
-    ...figures,
-    {
-      key: "megabytesPerSecond",
-      title: "throughput against Odradek without an authorizer",
-      unit: "MB/s",
-      better: "more",
-      reach: 0.95,
-      against: "open",
-    },
-  ],
+  figures: [throughput(0.95)],
   prepare: async (contestant) => {
-    await addAcls(contestant);
-    if (contestant.name !== "odradek") return;
-    open = await planOdradek("three");
-    open.launch();
-    await open.serving();
-    // The harness warms up only the contestants.
-    await produceWithoutAcls();
-  },
-  clean: async () => {
-    await open?.kill();
-    open?.remove();
-    open = undefined;
+    if (contestant.topology === "acls") await addAcls(contestant);
   },
   run: (contestant, meter) =>
-    withTopic(contestant, "produce", 12, () => meter(() => burst(contestant, "produce", 1024))),
-  references: { open: produceWithoutAcls },
+    withTopic(contestant, "produce", 12, () => meter(() => replayedBurst(contestant, "produce", 1024))),
 };
-
-export const securityCases: readonly Case[] = [produceOverTls, consumeOverTls, produceWithAcls];

@@ -1,33 +1,38 @@
-import type { Case } from "../case.ts";
+import type { Case, Load } from "../case.ts";
 import { drive } from "../drivers/run.ts";
 import { scaled } from "../scale.ts";
 import { withTopic } from "../topics.ts";
+import { WARM_TOPIC } from "../warm-up.ts";
 
 const TOPIC = "transactions";
+
+const smallTransactions: Load = ({ bootstrap }) =>
+  drive("transactions", { bootstrap, topic: WARM_TOPIC, producers: 16, records: 3, size: 100, seconds: 2 });
 
 /** With one producer the clients' pauses after CONCURRENT_TRANSACTIONS count in full; with many, the brokers' work does. */
 function transactions(producers: number, core: boolean): Case {
   return {
     id: `transactions-${producers}`,
-    title: `transactions of 100 records of 100 B, 3 partitions, ${producers} producer${producers === 1 ? "" : "s"}`,
+    title: `Transactions, ${producers} producer${producers === 1 ? "" : "s"}`,
     topology: "three",
-    core,
-    rounds: core ? 5 : 3,
-    warmups: 2,
+    ...(core ? { seconds: 22, peers: ["apache"] } : {}),
+    rounds: 3,
+    warmWith: [smallTransactions],
     figures: [
-      { key: "transactionsPerSecond", title: "committed", unit: "1/s", better: "more", reach: 1 },
-      { key: "p99Ms", title: "p99 of a transaction", unit: "ms", better: "less" },
+      { key: "transactionsPerSecond", title: "", unit: "/s", better: "more", goal: 1.5 },
+      { key: "p99Ms", title: "p99", unit: "ms", better: "less" },
     ],
     run: (contestant, meter) =>
       withTopic(contestant, TOPIC, 3, async () => {
         const place = { bootstrap: contestant.bootstrap, topic: TOPIC };
         const measured = await meter(() =>
-          drive("transactions", { ...place, producers, records: 100, size: 100, seconds: scaled(5) }),
+          drive("transactions", { ...place, producers, records: 100, size: 100, seconds: scaled(3) }),
         );
         // A commit is acknowledged before its markers are written, so check that every record becomes readable.
         await drive("consume", {
           ...place,
-          records: measured["records"] ?? 0,
+          // createTopic wrote one record to each partition.
+          records: (measured["records"] ?? 0) + 3,
           "set.isolation.level": "read_committed",
         });
         return measured;
@@ -35,4 +40,4 @@ function transactions(producers: number, core: boolean): Case {
   };
 }
 
-export const transactionCases: readonly Case[] = [transactions(1, true), transactions(16, false)];
+export const transactionCases: readonly Case[] = [transactions(16, true), transactions(1, false)];

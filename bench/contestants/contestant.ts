@@ -1,7 +1,8 @@
 import type { ClusterAdmin } from "../../src/kafka/client/cluster-admin.ts";
 import type { Topology } from "../settings.ts";
 
-export type ContestantName = "odradek" | "apache" | "kraft";
+/** `open` is Odradek without an authorizer, and `other` is another checkout of Odradek. */
+export type ContestantName = "odradek" | "apache" | "kraft" | "open" | "other";
 
 /** One contestant's cluster. Its directories and ports stay the same across restarts. */
 export interface Contestant {
@@ -9,18 +10,19 @@ export interface Contestant {
   readonly topology: Topology;
   /** The brokers as `host:port,…`; empty for an ensemble without brokers. */
   readonly bootstrap: string;
-  /** The arguments with which a driver reaches the TLS listeners of the topology `tls`. */
+  /** The arguments with which a driver reaches the TLS listeners of the topologies `three` and `tls`. */
   readonly overTls: Readonly<Record<string, string>>;
   /** `host:port` of each member. */
   readonly members: readonly string[];
   /** The brokers' log directories. */
   readonly logDirs: readonly string[];
+  /** All directories that its members and brokers write to. */
+  readonly dataDirs: readonly string[];
   /** Its processes without their children. */
   readonly roots: readonly number[];
-  readonly running: boolean;
   /** Our own client, for creating and deleting what a case needs. */
   readonly admin: ClusterAdmin;
-  /** Starts the processes, and does not wait until they serve. */
+  /** Starts the processes that are not running, and does not wait until they serve. */
   launch(): void;
   /** Resolves when all brokers are known and a controller is elected, and for an ensemble when it has a leader. */
   serving(): Promise<void>;
@@ -35,6 +37,8 @@ export interface Contestant {
   startNode(index: number): void;
   /** The last output of its processes, for failure messages. */
   lastWords(): string;
-  /** Deletes its files. Call it after `kill`. */
-  remove(): void;
+  /** Both clusters must be stopped. */
+  copyDataFrom(other: Contestant): Promise<void>;
+  /** Kills it and deletes its files. A clean stop would first flush them. */
+  discard(): Promise<void>;
 }

@@ -26,25 +26,29 @@ const WORKPLACE = process.env["ODRADEK_BENCH_DIR"] ?? tmpdir();
 
 /** Enough for a JVM to start alongside two others on two cores. */
 const SERVING_MS_MAX = 120_000;
-/** Processes are killed after this long: when three KRaft nodes stop at once, the last waits for a lost quorum. */
-const STOP_MS_MAX = { odradek: 60_000, apache: 60_000, kraft: 20_000 } as const;
+/** Processes are killed after this long. */
+const STOP_MS_MAX = 60_000;
 
 /** A JVM without a core of its own needs half a minute for a few thousand partitions. */
 const TOPIC_MS_MAX = 600_000;
 
-const launched = new Set<Deployment>();
+const planned = new Set<Deployment>();
 
-/** Every running cluster, including those that a case started. */
-export async function stopAll(): Promise<void> {
-  await Promise.all(Array.from(launched, (each) => each.stop()));
+/** Every cluster, including those that a case planned. */
+export async function killAll(): Promise<void> {
+  await Promise.all(Array.from(planned, (each) => each.kill()));
+}
+
+export async function discardAll(): Promise<void> {
+  await Promise.all(Array.from(planned, (each) => each.discard()));
 }
 
 /** Describes what a killed run has left behind and how to remove it; undefined if there is nothing. */
 export function leftBehind(): string | undefined {
-  const directories = readdirSync(WORKPLACE).filter((name) => /^bench-(odradek|apache|kraft)-/.test(name));
+  const directories = readdirSync(WORKPLACE).filter((name) => /^bench-(odradek|apache|kraft|open|other)-/.test(name));
   return directories.length === 0
     ? undefined
-    : `an earlier benchmark was killed, or is still running: ${directories.join(", ")} in ${WORKPLACE}. To be rid of it:\n\n    pkill -9 -f '/bench-(odradek|apache|kraft)-'; rm -r ${WORKPLACE}/bench-{odradek,apache,kraft}-*`;
+    : `an earlier benchmark was killed, or is still running: ${directories.join(", ")} in ${WORKPLACE}. To be rid of it:\n\n    pkill -9 -f '/bench-(odradek|apache|kraft|open|other)-'; rm -r ${WORKPLACE}/bench-{odradek,apache,kraft,open,other}-*`;
 }
 
 interface Command {
@@ -71,25 +75,41 @@ interface NodePorts {
 
 const host = realHost({ logLevel: "silent" });
 
-/** Odradek: `odradek up` for brokers, Kafka's script for members alone. `settings` adds to server.properties. */
+interface OdradekOptions {
+  readonly name?: ContestantName;
+  readonly checkout?: string;
+  /** Adds to a node's server.properties. */
+  readonly settings?: (index: number) => Settings;
+}
+
+/** Odradek: `odradek up`, or Kafka's scripts where members and brokers are separate processes. */
 export async function planOdradek(
   topology: Topology,
-  settings: (index: number) => Settings = () => ({}),
+  { name = "odradek", checkout = packageRoot, settings }: OdradekOptions = {},
 ): Promise<Contestant> {
-  const { directory, ports } = await layOut("odradek", topology, settings);
+  const { directory, ports } = await layOut(name, topology, settings);
   writeFileSync(join(directory, "odradek.json"), `${JSON.stringify({ version: 1, nodes: ports.length })}\n`);
   const members = ports.map((_, index) => ({
-    program: join(packageRoot, "bin/zookeeper-server-start.sh"),
+    program: join(checkout, "bin/zookeeper-server-start.sh"),
     args: [memberFile(directory, index)],
   }));
   const brokers = ports.map((_, index) => ({
-    program: join(packageRoot, "bin/kafka-server-start.sh"),
+    program: join(checkout, "bin/kafka-server-start.sh"),
     args: [brokerFile(directory, index)],
   }));
-  const up = { program: join(packageRoot, "bin/odradek"), args: ["up", "--json", "--dir", directory] };
+  const up = { program: join(checkout, "bin/odradek"), args: ["up", "--json", "--dir", directory] };
   const apart = [...members, ...brokers];
-  const commands = { three: [up], one: [up], five: [up], acls: [up], ensemble: members, apart, tls: apart };
-  return new Deployment({ name: "odradek", topology, directory, ports, commands: commands[topology] });
+  const commands = {
+    three: [up],
+    plain: [up],
+    one: [up],
+    five: [up],
+    acls: [up],
+    ensemble: members,
+    apart,
+    tls: apart,
+  };
+  return new Deployment({ name, topology, directory, ports, commands: commands[topology] });
 }
 
 /** Apache's: a JVM for each member, one for each broker. */
@@ -114,20 +134,23 @@ export async function planApache(topology: Topology, classPath: string): Promise
 
 /** The newest Kafka: one JVM per node, as broker and controller. Formats its directories first. */
 export async function planKraft(topology: Topology, classPath: string): Promise<Contestant> {
-  const { directory, ports } = await layOut("kraft", topology);
+  const { directory, ports, security } = await layOut("kraft", topology);
   const voters = ports.map(({ quorum }, index) => `${index + 1}@127.0.0.1:${quorum}`).join(",");
-  for (const [index, { kafka, quorum }] of ports.entries()) {
+  const format = async (own: NodePorts, index: number): Promise<void> => {
     const file = brokerFile(directory, index);
     writeFileSync(
       file,
       properties({
         "process.roles": "broker,controller",
         "node.id": index + 1,
-        listeners: `PLAINTEXT://127.0.0.1:${kafka},CONTROLLER://127.0.0.1:${quorum}`,
+        listeners: `${listenersOf(topology, own)},CONTROLLER://127.0.0.1:${own.quorum}`,
         "controller.listener.names": "CONTROLLER",
         "controller.quorum.voters": voters,
         "log.dirs": join(nodeDirectory(directory, index), "logs"),
+        // By default, nothing is deleted for the first 30 s.
+        "log.initial.task.delay.ms": 100,
         ...brokerSettings(topology),
+        ...security,
       }),
     );
     const { code, stdout, stderr } = await run(
@@ -136,7 +159,8 @@ export async function planKraft(topology: Topology, classPath: string): Promise<
       { timeoutMs: 60_000 },
     );
     if (code !== 0) throw new Error(`kafka-storage format failed:\n${stdout}${stderr}`);
-  }
+  };
+  await Promise.all(ports.map(format));
   const commands = ports.map((_, index) => ({
     program: "java",
     args: [...jvmOptions.broker, "-cp", classPath, "kafka.Kafka", brokerFile(directory, index)],
@@ -164,7 +188,7 @@ async function layOut(
   name: ContestantName,
   topology: Topology,
   settings: (index: number) => Settings = () => ({}),
-): Promise<{ directory: string; ports: NodePorts[] }> {
+): Promise<{ directory: string; ports: NodePorts[]; security: Settings }> {
   const directory = mkdtempSync(join(WORKPLACE, `bench-${name}-${topology}-`));
   const ports: NodePorts[] = [];
   for (let index = 0; index < nodesOf(topology); index++)
@@ -181,8 +205,12 @@ async function layOut(
       : Object.fromEntries(
           ports.map(({ quorum, election }, index) => [`server.${index + 1}`, `127.0.0.1:${quorum}:${election}`]),
         );
-  const security = topology === "tls" ? await tlsSettings(directory) : topology === "acls" ? ACL_SETTINGS : {};
-  for (const [index, { kafka, tls, zookeeper }] of ports.entries()) {
+  const security = {
+    ...(hasTls(topology) ? await tlsSettings(directory) : {}),
+    ...(topology === "tls" ? { "security.inter.broker.protocol": "SSL" } : {}),
+    ...(topology === "acls" ? ACL_SETTINGS : {}),
+  };
+  for (const [index, own] of ports.entries()) {
     const node = nodeDirectory(directory, index);
     for (const part of ["config", ...DATA]) mkdirSync(join(node, part), { recursive: true });
     writeFileSync(join(node, "zookeeper/myid"), `${index + 1}\n`);
@@ -191,7 +219,7 @@ async function layOut(
       properties({
         dataDir: join(node, "zookeeper"),
         dataLogDir: join(node, "log/zookeeper"),
-        clientPort: zookeeper,
+        clientPort: own.zookeeper,
         clientPortAddress: "127.0.0.1",
         ...memberSettings,
         ...ensemble,
@@ -202,8 +230,7 @@ async function layOut(
       brokerFile(directory, index),
       properties({
         "broker.id": index + 1,
-        // The harness itself stays on the plaintext listener.
-        listeners: `PLAINTEXT://127.0.0.1:${kafka}${topology === "tls" ? `,SSL://127.0.0.1:${tls}` : ""}`,
+        listeners: listenersOf(topology, own),
         "log.dirs": join(node, "logs"),
         "zookeeper.connect": connect,
         ...sessionSettings,
@@ -213,7 +240,16 @@ async function layOut(
       }),
     );
   }
-  return { directory, ports };
+  return { directory, ports, security };
+}
+
+function hasTls(topology: Topology): boolean {
+  return topology === "three" || topology === "tls";
+}
+
+/** The harness itself stays on the plaintext listener. */
+function listenersOf(topology: Topology, { kafka, tls }: NodePorts): string {
+  return `PLAINTEXT://127.0.0.1:${kafka}${hasTls(topology) ? `,SSL://127.0.0.1:${tls}` : ""}`;
 }
 
 const DATA = ["zookeeper", "log/zookeeper", "logs"];
@@ -230,6 +266,7 @@ class Deployment implements Contestant {
     this.name = plan.name;
     this.topology = plan.topology;
     this.#plan = plan;
+    planned.add(this);
   }
 
   get bootstrap(): string {
@@ -258,8 +295,10 @@ class Deployment implements Contestant {
     );
   }
 
-  get running(): boolean {
-    return this.roots.length > 0;
+  get dataDirs(): readonly string[] {
+    return this.#plan.ports.flatMap((_, index) =>
+      DATA.map((part) => join(nodeDirectory(this.#plan.directory, index), part)),
+    );
   }
 
   get admin(): ClusterAdmin {
@@ -278,14 +317,14 @@ class Deployment implements Contestant {
   }
 
   launch(): void {
-    for (const index of this.#plan.commands.keys()) this.startNode(index);
+    for (const index of this.#plan.commands.keys()) if (this.#processes[index]?.running !== true) this.startNode(index);
   }
 
   startNode(index: number): void {
     const command = this.#plan.commands[index];
     if (command === undefined) throw new RangeError(`${this.name} has no process ${index}`);
+    if (!planned.has(this)) throw new Error(`${this.name} was discarded`);
     this.#processes[index] = new ServerProcess(command.program, command.args);
-    launched.add(this);
   }
 
   async serving(): Promise<void> {
@@ -312,9 +351,8 @@ class Deployment implements Contestant {
       this.#plan.commands.length === 2 * nodes
         ? [this.#processes.slice(nodes), this.#processes.slice(0, nodes)]
         : [this.#processes];
-    for (const group of groups) await Promise.all(group.map((each) => stopWithin(each, STOP_MS_MAX[this.name])));
+    for (const group of groups) await Promise.all(group.map((each) => stopWithin(each, STOP_MS_MAX)));
     this.#processes = [];
-    launched.delete(this);
   }
 
   async kill(): Promise<void> {
@@ -324,7 +362,6 @@ class Deployment implements Contestant {
     // The nodes of `odradek up` exit slightly later, when their IPC channel closes.
     await eventually(`all of ${this.name} has ended`, () => !all.some(isRunning));
     this.#processes = [];
-    launched.delete(this);
   }
 
   brokerProcess(id: number): number {
@@ -342,8 +379,18 @@ class Deployment implements Contestant {
     return this.#processes.map((each) => each?.output.split("\n").slice(-5).join("\n") ?? "").join("\n---\n");
   }
 
-  remove(): void {
+  async copyDataFrom(other: Contestant): Promise<void> {
+    const copy = async (to: string, index: number): Promise<void> => {
+      const { code, stderr } = await run("cp", ["-aT", other.dataDirs[index] ?? "", to], { timeoutMs: TOPIC_MS_MAX });
+      if (code !== 0) throw new Error(`the data of ${other.name} can't be copied: ${stderr}`);
+    };
+    await Promise.all(this.dataDirs.map(copy));
+  }
+
+  async discard(): Promise<void> {
+    await this.kill();
     rmSync(this.#plan.directory, { recursive: true, force: true, maxRetries: 5, retryDelay: 500 });
+    planned.delete(this);
   }
 
   async #disconnect(): Promise<void> {

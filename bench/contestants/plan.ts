@@ -1,11 +1,20 @@
+import { must } from "../../src/lib/assert.ts";
 import { apacheKafkaClassPath } from "../../test/support/apache-kafka.ts";
 import { versions, type Topology } from "../settings.ts";
 import type { Contestant, ContestantName } from "./contestant.ts";
 import { planApache, planKraft, planOdradek } from "./deployment.ts";
 
+let otherCheckout: string | undefined;
+
+export function setOtherCheckout(directory: string): void {
+  otherCheckout = directory;
+}
+
 /** Plans a new cluster. Throws if this machine cannot run it. */
 export async function plan(name: ContestantName, topology: Topology): Promise<Contestant> {
   if (name === "odradek") return planOdradek(topology);
+  if (name === "open") return planOdradek("plain", { name });
+  if (name === "other") return planOdradek(topology, { name, checkout: must(otherCheckout, "--against") });
   const version = versions[name];
   const classPath = await apacheKafkaClassPath(version);
   if (classPath === undefined)

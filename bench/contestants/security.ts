@@ -13,10 +13,10 @@ export function authorityFile(directory: string): string {
   return join(directory, "ca.pem");
 }
 
-/** Makes a certificate, and returns the settings with which brokers use it for clients and between themselves. */
+/** Makes a certificate, and returns the settings with which brokers use it. */
 export async function tlsSettings(directory: string): Promise<Settings> {
   const authority = await TestAuthority.create();
   writeFileSync(authorityFile(directory), authority.root.certificate);
   const certificate = await authority.issue("CN=broker", ["127.0.0.1", "localhost"]);
-  return { ...authority.properties(certificate), "security.inter.broker.protocol": "SSL" };
+  return authority.properties(certificate);
 }

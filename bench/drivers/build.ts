@@ -1,20 +1,26 @@
-import { existsSync, mkdirSync, statSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
 import { packageRoot } from "../../test/support/package-root.ts";
 import { run } from "../../test/support/processes.ts";
 
-export type Driver =
-  | "produce"
-  | "consume"
-  | "latency"
-  | "group"
-  | "transactions"
-  | "usable"
-  | "mock"
-  | "connections"
-  | "zookeeper"
-  | "touch";
+const KAFKA = ["-lrdkafka"];
+
+/** Each driver with its libraries. */
+const DRIVERS = {
+  replay: ["-llz4", "-lzstd"],
+  produce: KAFKA,
+  consume: KAFKA,
+  latency: KAFKA,
+  group: KAFKA,
+  transactions: KAFKA,
+  usable: KAFKA,
+  connections: KAFKA,
+  zookeeper: ["-lzookeeper_st"],
+  touch: [],
+} as const;
+
+export type Driver = keyof typeof DRIVERS;
 
 const SOURCES = join(packageRoot, "bench/drivers");
 const BUILT = join(packageRoot, ".cache/bench-drivers");
@@ -24,6 +30,8 @@ const NEEDED: readonly (readonly [path: string, aptPackage: string])[] = [
   ["/usr/bin/gcc", "gcc libc6-dev"],
   ["/usr/include/librdkafka/rdkafka.h", "librdkafka-dev"],
   [`/usr/lib/${process.arch === "arm64" ? "aarch64" : "x86_64"}-linux-gnu/libzookeeper_st.so`, "libzookeeper-st-dev"],
+  ["/usr/include/lz4frame.h", "liblz4-dev"],
+  ["/usr/include/zstd.h", "libzstd-dev"],
   ["/usr/bin/java", "default-jre-headless"],
   ["/usr/bin/mvn", "maven"],
 ];
@@ -40,17 +48,23 @@ export function whatIsMissing(): string | undefined {
   return packages.length === 0 ? undefined : `apt-get install -y ${packages.join(" ")}`;
 }
 
+/** Call it before measuring, or the compiler's time counts as a client's. */
+export async function buildDrivers(): Promise<void> {
+  await Promise.all((Object.keys(DRIVERS) as Driver[]).map(built));
+}
+
 /** The path of a driver's program, compiled where it is missing or older than its sources. */
 export async function built(driver: Driver): Promise<string> {
   const program = join(BUILT, driver);
-  const sources = [`${driver}.c`, "common.h", "kafka.h"].map((name) => join(SOURCES, name));
+  const sources = [`${driver}.c`, ...readdirSync(SOURCES).filter((name) => name.endsWith(".h"))].map((name) =>
+    join(SOURCES, name),
+  );
   const newest = Math.max(...sources.map((source) => statSync(source).mtimeMs));
   if (existsSync(program) && statSync(program).mtimeMs > newest) return program;
   mkdirSync(BUILT, { recursive: true });
-  const library = driver === "zookeeper" ? "-lzookeeper_st" : "-lrdkafka";
   const { code, stderr } = await run(
     "gcc",
-    ["-O2", "-Wall", "-Wextra", "-o", program, join(SOURCES, `${driver}.c`), library, "-lpthread"],
+    ["-O2", "-Wall", "-Wextra", "-o", program, join(SOURCES, `${driver}.c`), ...DRIVERS[driver], "-lpthread"],
     { timeoutMs: 120_000 },
   );
   if (code !== 0) throw new Error(`gcc can't build ${driver}.c:\n${stderr}`);

@@ -15,7 +15,8 @@ interface Order {
   readonly records: number;
 }
 
-async function java(main: string, args: readonly string[]): Promise<string> {
+/** Downloads the jars at first use. */
+export async function toolsClassPath(): Promise<string> {
   const classPath = await mavenClassPath(`kafka-tools-${versions.apache}`, [
     `org.apache.kafka:kafka_2.13:${versions.apache}`,
     `org.apache.kafka:kafka-tools:${versions.apache}`,
@@ -24,6 +25,11 @@ async function java(main: string, args: readonly string[]): Promise<string> {
     throw new Error(
       "Kafka's tools are not available: run apt-get install -y default-jre-headless maven, and check access to Maven Central",
     );
+  return classPath;
+}
+
+async function java(main: string, args: readonly string[]): Promise<string> {
+  const classPath = await toolsClassPath();
   const { code, stdout, stderr } = await run(
     "java",
     [...HEAP, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", classPath, main, ...args],

@@ -1,6 +1,5 @@
 // Produces for seconds= or records=, whichever ends first, as fast as it can or rate= records a second, and prints what
-// was acknowledged. With spread= so many records go to one partition, then as many to the next one, so that each run
-// fills them alike; else librdkafka chooses.
+// was acknowledged.
 #include "kafka.h"
 
 #define SAMPLE_EVERY 32
@@ -20,7 +19,7 @@ static void on_delivery(rd_kafka_t *client, const rd_kafka_message_t *message, v
 
 int main(int count, char **values) {
   read_arguments(count, values);
-  long long records = number_or("records", 0), seconds = number_or("seconds", 0), rate = number_or("rate", 0), spread = number_or("spread", 0);
+  long long records = number_or("records", 0), seconds = number_or("seconds", 0), rate = number_or("rate", 0);
   size_t size = (size_t)number_or("size", 1024), text_bytes = 4 << 20;
   if (records == 0 && seconds == 0) fail("records= or seconds= is wanted");
 
@@ -48,8 +47,7 @@ int main(int count, char **values) {
     }
     state ^= state << 13, state ^= state >> 17, state ^= state << 5;
     void *stamp = sent % SAMPLE_EVERY == 0 ? (void *)(uintptr_t)now_us() : NULL;
-    int32_t partition = spread > 0 ? (int32_t)(sent / (uint64_t)spread % (uint64_t)partitions) : RD_KAFKA_PARTITION_UA;
-    while (rd_kafka_produce(topic, partition, 0, text + state % text_bytes, size, NULL, 0, stamp) == -1) {
+    while (rd_kafka_produce(topic, RD_KAFKA_PARTITION_UA, 0, text + state % text_bytes, size, NULL, 0, stamp) == -1) {
       rd_kafka_resp_err_t error = rd_kafka_last_error();
       if (error != RD_KAFKA_RESP_ERR__QUEUE_FULL) fail("produce: %s", rd_kafka_err2str(error));
       rd_kafka_poll(client, 5);

@@ -128,7 +128,6 @@ static void run_lanes(void *(*task)(void *)) {
 static size_t record_size;
 static int batch_records, requests_in_flight;
 static unsigned long long records_wanted;
-static atomic_ullong records_sent;
 
 // Produce v7, with one batch for each of the lane's partitions.
 static void prepare_produce(struct lane *lane, const char *text) {
@@ -168,8 +167,10 @@ static void read_produce_response(struct lane *lane) {
 static void *produce_lane(void *argument) {
   struct lane *lane = argument;
   unsigned long long records = (unsigned long long)lane->count * (unsigned long long)batch_records;
+  // Every partition gets an equal share of records=, rounded up to whole batches.
+  unsigned long long requests = 1 + (records_wanted - 1) / ((unsigned long long)partitions_count * (unsigned long long)batch_records);
   for (int waiting = 0;; waiting--) {
-    for (; waiting < requests_in_flight && now_us() < until_us && atomic_fetch_add(&records_sent, records) < records_wanted; waiting++)
+    for (; waiting < requests_in_flight && now_us() < until_us && requests > 0; waiting++, requests--)
       send_bytes(lane->connection, lane->request.bytes, lane->request.length);
     if (waiting == 0) return NULL;
     read_produce_response(lane);

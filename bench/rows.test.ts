@@ -1,0 +1,86 @@
+import { expect, test } from "vitest";
+import { cpuPerGigabyte, throughput, type Case, type Figure } from "./case.ts";
+import { digits, profileTable, table, type Run } from "./report.ts";
+import { rowsOf, type Result, type Rounds } from "./rows.ts";
+
+function rows(figures: readonly Figure[], rounds: Rounds): Result["rows"] {
+  const run: Case["run"] = () => Promise.reject(new Error("not run"));
+  return rowsOf({ id: "example", title: "Example", topology: "three", rounds: 3, figures, run }, rounds);
+}
+
+function runOf(result: Partial<Result>): Run {
+  const results = [
+    { id: "example", title: "Example", seconds: 1, rows: [], failures: [], rounds: {}, profiles: {}, ...result },
+  ];
+  return { time: "2026-11-22T20:00:00.000Z", commit: "abc1234", machine: "2 cores", minutes: 13, results };
+}
+
+const odradek = [300, 200, 100].map((megabytesPerSecond) => ({ megabytesPerSecond, cpu: 2, clientShare: 0.08 }));
+
+test("compares each figure with the peer that is best at it", () => {
+  const found = rows([throughput(2), cpuPerGigabyte(0.4)], {
+    odradek,
+    apache: [{ megabytesPerSecond: 80, cpu: 4 }],
+    kraft: [{ megabytesPerSecond: 100, cpu: 8 }],
+  });
+  const text = table(runOf({ rows: found }));
+  expect(text).toContain("| Example | MB/s | 200 (100–300) | 4.3.1: 100 | 2× | ≥ 2× | met | 2.7.1: 80 | 8 % |");
+  expect(text).toContain("| Example: CPU | s/GB | 2 (2–2) | 2.7.1: 4 | 0.5× | ≤ 0.4× | **missed** | 4.3.1: 8 | 8 % |");
+  expect(text).not.toContain("†");
+});
+
+test("ignores the rounds in which a JVM was compiling", () => {
+  const apache = [
+    { megabytesPerSecond: 10, compilerShare: 0.3 },
+    { megabytesPerSecond: 150, compilerShare: 0.01 },
+  ];
+  expect(rows([throughput(2)], { odradek, apache })).toMatchObject([
+    { met: false, peers: [{ median: 150, rounds: 1, compiling: false }] },
+  ]);
+});
+
+test("uses the later rounds, and marks the value, if the JVMs never stopped compiling", () => {
+  const apache = [10, 50].map((megabytesPerSecond) => ({ megabytesPerSecond, compilerShare: 0.2 }));
+  const text = table(runOf({ rows: rows([throughput(2)], { odradek, apache }) }));
+  expect(text).toContain("| 2.7.1: 50 † |");
+  expect(text).toContain("† The JVMs were still compiling");
+});
+
+test("judges a limit without a peer, and a ratio with another of Odradek's own values", () => {
+  const figure = { key: "many", title: "", unit: "ms", better: "less" } as const;
+  const figures = [
+    { ...figure, limit: 2 },
+    { ...figure, goal: 1.2, against: { key: "few", title: "a few" } },
+    { ...figure, goal: 1.2 },
+  ];
+  expect(rows(figures, { odradek: [{ many: 2, few: 1 }] })).toMatchObject([
+    { met: true, ratio: undefined },
+    { met: false, ratio: 2, peers: [{ side: "a few" }] },
+    { met: undefined },
+  ]);
+});
+
+test("rejects a round that lacks a figure", () => {
+  expect(() => rows([cpuPerGigabyte()], { odradek, apache: [{}] })).toThrow("example gives no cpu for apache");
+});
+
+test("lists a failure on one line", () => {
+  expect(table(runOf({ failures: ["apache, round 2: record | lost\nmore"] }))).toContain(
+    "| Example | | | | | | **failed**: apache, round 2: record \\| lost more | | |",
+  );
+});
+
+test("lists each profiled side, and omits the table without profiles", () => {
+  const profile = {
+    parts: { kernel: 40.2, compiled: 5, compiling: 3, runtime: 12, clients: 30, rest: 2, idle: 7.8 },
+    costliest: [["memmove", 6.5]],
+  } as const;
+  expect(profileTable(runOf({ profiles: { odradek: profile } }))).toContain(
+    "| example | odradek | 40 | 5 | 3 | 12 | 30 | 2 | 8 | `memmove` 6.5 |",
+  );
+  expect(profileTable(runOf({}))).toBe("");
+});
+
+test("rounds to three digits but keeps all digits before the point", () => {
+  expect([0.012345, 1.2345, 12345.6].map(digits)).toEqual(["0.0123", "1.23", "12,346"]);
+});

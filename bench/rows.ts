@@ -1,0 +1,78 @@
+import type { Case, Figure, Measured } from "./case.ts";
+import type { ContestantName } from "./contestants/contestant.ts";
+import { isWarm } from "./meter.ts";
+import type { Profile } from "./profile.ts";
+import { quantile, reaches, spread, type Spread } from "./statistics.ts";
+
+export type Rounds = Partial<Record<ContestantName, readonly Measured[]>>;
+
+/** The outcome of a case. It has no rows if Odradek failed. */
+export interface Result {
+  readonly id: string;
+  readonly title: string;
+  readonly seconds: number;
+  readonly rows: readonly Row[];
+  readonly failures: readonly string[];
+  readonly rounds: Rounds;
+  readonly profiles: Partial<Record<ContestantName, Profile>>;
+}
+
+/** One side's figure. */
+export interface Value extends Spread {
+  /** A contestant's name, or the title of a figure's `against`. */
+  readonly side: string;
+  readonly rounds: number;
+  /** Whether its JVMs were compiling in every round. */
+  readonly compiling: boolean;
+}
+
+export interface Row {
+  readonly title: string;
+  readonly figure: Figure;
+  readonly ours: Value;
+  /** The best first. */
+  readonly peers: readonly Value[];
+  /** Odradek's median ÷ the best peer's. */
+  readonly ratio: number | undefined;
+  readonly met: boolean | undefined;
+  /** The drivers' fraction of the machine in Odradek's rounds. */
+  readonly clientShare: number | undefined;
+}
+
+/** Throws RangeError if a round lacks a figure. */
+export function rowsOf(what: Case, { odradek = [], ...others }: Rounds): Row[] {
+  if (odradek.length === 0) return [];
+  const valueOf = (side: string, key: string, rounds: readonly Measured[]): Value => {
+    const warm = rounds.filter(isWarm);
+    const counted = warm.length > 0 ? warm : rounds.slice(Math.floor(rounds.length / 2));
+    const values = counted.map((measured) => measured[key] ?? Number.NaN);
+    if (!values.every(Number.isFinite)) throw new RangeError(`${what.id} gives no ${key} for ${side}`);
+    return { side, ...spread(values), rounds: counted.length, compiling: warm.length === 0 };
+  };
+  const shares = odradek.flatMap(({ clientShare }) => clientShare ?? []);
+  return what.figures.map((figure) => {
+    const { key, better, against } = figure;
+    const ours = valueOf("odradek", key, odradek);
+    const peers =
+      against === undefined
+        ? Object.entries(others).flatMap(([side, rounds]) => (rounds.length > 0 ? [valueOf(side, key, rounds)] : []))
+        : [valueOf(against.title, against.key, odradek)];
+    peers.sort((a, b) => (better === "more" ? b.median - a.median : a.median - b.median));
+    const ratio = peers[0] === undefined ? undefined : ours.median / peers[0].median;
+    return {
+      title: figure.title === "" ? what.title : `${what.title}: ${figure.title}`,
+      figure,
+      ours,
+      peers,
+      // A goal does not apply to the ratio with another build.
+      met: verdictOf(figure, ours.median, peers[0]?.side === "other" ? undefined : ratio),
+      ratio,
+      clientShare: shares.length === 0 ? undefined : quantile(shares, 0.5),
+    };
+  });
+}
+
+function verdictOf({ goal, limit, better }: Figure, value: number, ratio: number | undefined): boolean | undefined {
+  if (limit !== undefined) return reaches(value, limit, better);
+  return goal === undefined || ratio === undefined ? undefined : reaches(ratio, goal, better);
+}
