@@ -1,7 +1,7 @@
 import { makeDirectoryDurably } from "../../host/durable-directory.ts";
 import type { Host } from "../../host/host.ts";
-import { assert, must } from "../../lib/assert.ts";
-import { OperationalError, plainMessage } from "../../lib/error.ts";
+import { assert, AssertionFailure, must } from "../../lib/assert.ts";
+import { OperationalError, plainMessage, toError } from "../../lib/error.ts";
 import { fineBounds, Histogram } from "../../lib/metrics.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import type { JuteLimits } from "../jute/limits.ts";
@@ -22,7 +22,12 @@ import {
   type Directories,
 } from "./maintenance.ts";
 import { loadNewestSnapshot, removeUnfinishedSnapshots, writeSnapshot } from "./snapshots.ts";
-import { TransactionLog, type TransactionLogListener, type TransactionLogOptions } from "./transaction-log.ts";
+import {
+  changesIn,
+  TransactionLog,
+  type TransactionLogListener,
+  type TransactionLogOptions,
+} from "./transaction-log.ts";
 
 export interface DatabaseOptions extends Omit<TransactionLogOptions, "directory"> {
   readonly dataDir: string;
@@ -66,6 +71,10 @@ export class Database {
   #snapshotting = false;
   /** Number of transactions applied before they were known to be committed. */
   #tentative = 0;
+  /** Whether the last applied transaction, and so every earlier one, is known to be committed. */
+  #endsCommitted = false;
+  /** What the next start would have to replay; see `changesIn`. */
+  #changesSinceSnapshot = 0;
   #lastDurable = ZXID_ZERO;
   #logStart: Zxid = ZXID_ZERO;
 
@@ -153,6 +162,8 @@ export class Database {
   apply(transaction: Transaction): Applied {
     const applied = applyTransaction(this.#tree, transaction);
     this.window.add(transaction);
+    this.#endsCommitted = true;
+    this.#changesSinceSnapshot += changesIn(transaction);
     return applied;
   }
 
@@ -162,7 +173,9 @@ export class Database {
    */
   applyTentatively(transaction: Transaction): Applied {
     this.#tentative += 1;
-    return this.apply(transaction);
+    const applied = this.apply(transaction);
+    this.#endsCommitted = false;
+    return applied;
   }
 
   /**
@@ -183,6 +196,7 @@ export class Database {
     await this.#log.close();
     await this.#tasks.settled();
     this.#tree = tree;
+    this.#endsCommitted = false;
     this.#logStart = tree.lastZxid;
     this.window.clear();
     assert(
@@ -251,10 +265,23 @@ export class Database {
     }
   }
 
-  /** Flushes the log, waits for any snapshot in progress and closes all files. */
+  /**
+   * Flushes the log, waits for any snapshot in progress and closes all files. Writes a last snapshot if the next start
+   * would take much longer to replay the log than to read one.
+   */
   async close(): Promise<void> {
     await this.#log.close();
     await this.#tasks.settled();
+    const replayMax = Math.max(this.#options.snapCount / 10, this.#tree.nodeCount);
+    if (!this.#endsCommitted || this.#changesSinceSnapshot <= replayMax) return;
+    try {
+      await this.#writeSnapshot();
+    } catch (error) {
+      if (error instanceof AssertionFailure) throw error;
+      this.#host.log.warn("Failed to write a last snapshot; the next start replays the log instead", {
+        reason: plainMessage(toError(error)),
+      });
+    }
   }
 
   get #directories(): Directories {
@@ -308,6 +335,7 @@ export class Database {
   async #writeSnapshot(): Promise<Zxid | undefined> {
     this.#snapshotting = true;
     const tentative = this.#tentative;
+    const changes = this.#changesSinceSnapshot;
     const { clock } = this.#host;
     const startMs = clock.monotonicMs();
     try {
@@ -321,6 +349,7 @@ export class Database {
         this.#host.log.info("Snapshot aborted: the tree may hold uncommitted transactions");
         return undefined;
       }
+      this.#changesSinceSnapshot -= changes;
       this.snapshotTimes.observe(clock.monotonicMs() - startMs);
       this.#host.log.info("Wrote snapshot", { zxid: `0x${toHex(zxid)}` });
       return zxid;
@@ -365,6 +394,8 @@ export class Database {
     });
     const logs = await listFiles(this.#host.disk, this.#logDirectory, "log");
     this.#tree = snapshot?.tree ?? this.#options.newTree();
+    this.#endsCommitted = false;
+    this.#changesSinceSnapshot = 0;
     this.#logStart = this.#tree.lastZxid;
     if (snapshot === undefined && logs.length > 0 && !this.#options.trustEmptySnapshot) {
       throw new OperationalError(
@@ -447,7 +478,7 @@ export class Database {
       this.#host.log.warn("Found a gap in the transaction log at an epoch change", { what });
       this.#logStart = zxid;
     }
-    this.apply(transaction);
+    this.applyTentatively(transaction);
     return true;
   }
 }

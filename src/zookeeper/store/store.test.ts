@@ -219,6 +219,23 @@ describe("a database", () => {
     expect(await settle(database.newestSnapshotBytes())).toBeGreaterThan(100);
   });
 
+  test("writes a last snapshot when it closes with a long log, unless that may end in uncommitted transactions", async () => {
+    const snapshots = async () => (await settle(names())).filter((name) => name.startsWith("snapshot."));
+    let database = await settle(open({ snapCount: 2000 }));
+    await write(database, 300);
+    const uncommitted = workload.step();
+    database.append(uncommitted);
+    database.applyTentatively(uncommitted);
+    await settle(database.close());
+    await settle((await settle(open({ snapCount: 2000 }))).close());
+    expect(await snapshots()).toEqual(["snapshot.0"]);
+    database = await settle(open({ snapCount: 2000 }));
+    await write(database, 1);
+    await settle(database.close());
+    expect(await snapshots()).toEqual(["snapshot.0", "snapshot.12e"]);
+    expect(dump((await settle(open())).tree)).toEqual(dump(workload.tree));
+  });
+
   test("takes a snapshot at every log roll while writes continue, and loads from it", async () => {
     let database = await settle(open({ snapCount: 20 }));
     await write(database, 100);
@@ -314,7 +331,8 @@ describe("a database", () => {
   test("truncates a torn write at the end of the last log, and rejects corruption elsewhere", async () => {
     let database = await settle(open({ snapCount: 20 }));
     await write(database, 40);
-    await settle(database.close());
+    node.kill();
+    node.start();
     const logs = (await settle(names()))
       .filter((name) => name.startsWith("log."))
       .toSorted((a, b) => Number.parseInt(a.slice(4), 16) - Number.parseInt(b.slice(4), 16));

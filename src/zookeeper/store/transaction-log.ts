@@ -222,7 +222,7 @@ export class TransactionLog {
 const ZERO = Buffer.alloc(1);
 
 /** A multi counts by its writes, since they decide how long it takes to replay. Apache ZooKeeper counts it as one. */
-function changesIn({ body }: Transaction): number {
+export function changesIn({ body }: Transaction): number {
   if (body.type !== OpCode.multi) return 1;
   return Math.max(1, body.record.txns.filter(({ type }) => type !== OpCode.check).length);
 }
