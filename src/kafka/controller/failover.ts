@@ -14,7 +14,7 @@ import { afterRestarts, recognizeRestarts } from "./restarts.ts";
 import type { ControllerState } from "./state.ts";
 import { loadDeletions, resumeDeletions } from "./topic-deletion.ts";
 import { loadTopics } from "./topics.ts";
-import { readStatesWithZxid } from "./zookeeper.ts";
+import { readStatesWithZxid, type StateWithZxid } from "./zookeeper.ts";
 
 const firstRebalanceMs = 5000;
 
@@ -72,7 +72,7 @@ function* enableFeatures(state: ControllerState): Step<void> {
 }
 
 /** Returns the partitions whose leader registered again after their state was written. */
-function* loadContext(state: ControllerState): Step<Partition[]> {
+function* loadContext(state: ControllerState): Step<Map<Partition, StateWithZxid>> {
   const { context, effects, config } = state;
   const partitions = yield* loadTopics(state, yield* listChildren(paths.topics, true));
   const states = yield* readStatesWithZxid(partitions);
@@ -81,14 +81,14 @@ function* loadContext(state: ControllerState): Step<Partition[]> {
     context.brokers.set(broker.id, broker);
     effects.push({ kind: "connect", broker });
   }
-  const restarted: Partition[] = [];
+  const restarted = new Map<Partition, StateWithZxid>();
   for (const [index, stored] of states.entries()) {
     const partition = must(partitions[index], "partition");
     if (stored instanceof Error)
       state.log("error", "Failed to read partition state", { partition: nameOf(partition), error: stored });
     else if (stored !== undefined) {
       partition.leadership = stored.leadership;
-      if (afterRestarts(context, partition, stored, config.brokerId) !== undefined) restarted.push(partition);
+      if (afterRestarts(context, partition, stored, config.brokerId) !== undefined) restarted.set(partition, stored);
     }
   }
   return restarted;

@@ -35,12 +35,12 @@ export function afterRestarts(
   return nextLeadership(leadership, stayed.includes(self) ? self : (stayed[0] ?? leadership.leader), leadership.isr);
 }
 
-/** Must run before any LeaderAndIsr is sent. */
-export function* recognizeRestarts(state: ControllerState, partitions: readonly Partition[]): Step<void> {
+/** Takes the partitions with their states as last read. Must run before any LeaderAndIsr is sent. */
+export function* recognizeRestarts(state: ControllerState, read: ReadonlyMap<Partition, StateWithZxid>): Step<void> {
   const { context } = state;
-  let remaining = partitions.filter(({ topic }) => !context.deletionQueued.has(topic));
+  let remaining = [...read.keys()].filter(({ topic }) => !context.deletionQueued.has(topic));
+  let stored: (StateWithZxid | Error | undefined)[] = remaining.map((partition) => read.get(partition));
   while (remaining.length > 0) {
-    const stored = yield* readStatesWithZxid(remaining);
     const writes: StateWrite[] = [];
     for (const [index, partition] of remaining.entries()) {
       const found = stored[index];
@@ -65,6 +65,7 @@ export function* recognizeRestarts(state: ControllerState, partitions: readonly 
     }
     for (const { partition, error } of failed) failPartition(state, partition, error);
     remaining = [...retry];
+    stored = yield* readStatesWithZxid(remaining);
   }
 }
 
