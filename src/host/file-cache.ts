@@ -76,8 +76,8 @@ class Descriptors {
   #count = 0;
   #freeSlots: number;
   readonly #waiting: (() => void)[] = [];
-  /** Each open file, under its own path and under every directory above it. */
-  readonly #byPath = new Map<string, Set<CachedFile>>();
+  /** A tree: for each path, the files that are open there and the paths one level down that lead to others. */
+  readonly #byPath = new Map<string, Set<CachedFile | string>>();
   /** How many asynchronous renames and removals are in flight, by path. */
   readonly #changing = new Map<string, number>();
 
@@ -142,19 +142,23 @@ class Descriptors {
 
   /** The open files at or below a path. */
   filesAt(path: string): readonly CachedFile[] {
-    return [...(this.#byPath.get(normalize(path)) ?? [])];
+    const entries = [...(this.#byPath.get(normalize(path)) ?? [])];
+    return entries.flatMap((entry) => (typeof entry === "string" ? this.filesAt(entry) : entry));
   }
 
-  list(file: CachedFile): void {
-    for (const path of selfAndAncestors(file.path))
-      this.#byPath.set(path, (this.#byPath.get(path) ?? new Set<CachedFile>()).add(file));
+  list(entry: CachedFile | string): void {
+    const path = placeOf(entry);
+    if (path === "" || this.#byPath.get(path)?.add(entry) !== undefined) return;
+    this.#byPath.set(path, new Set([entry]));
+    this.list(path);
   }
 
-  unlist(file: CachedFile): void {
-    for (const path of selfAndAncestors(file.path)) {
-      const files = this.#byPath.get(path);
-      if (files?.delete(file) === true && files.size === 0) this.#byPath.delete(path);
-    }
+  unlist(entry: CachedFile | string): void {
+    const path = placeOf(entry);
+    const entries = this.#byPath.get(path);
+    if (entries?.delete(entry) !== true || entries.size > 0) return;
+    this.#byPath.delete(path);
+    this.unlist(path);
   }
 
   async whileChanging(paths: readonly string[], change: () => Promise<void>): Promise<void> {
@@ -406,6 +410,11 @@ const IRREGULAR = /^$|\/$|\/\/|(?:^|\/)\.\.?(?:\/|$)/;
 
 function normalize(path: string): string {
   return IRREGULAR.test(path) ? posix.normalize(`${path}/.`) : path;
+}
+
+/** Where the tree lists an entry: a file under its own path, and a path under its parent. Empty at the top. */
+function placeOf(entry: CachedFile | string): string {
+  return typeof entry === "string" ? entry.slice(0, Math.max(0, entry.lastIndexOf("/"))) : entry.path;
 }
 
 function selfAndAncestors(path: string): string[] {

@@ -93,7 +93,7 @@ export class LogAppender {
         hooks.onFailure(toError(error));
       }
     });
-    this.flusher = new Flusher(context, { ...parts, queue: this.queue, epochWriter: this.#epochWriter });
+    this.flusher = new Flusher(context, { queue: this.queue, epochWriter: this.#epochWriter, ...parts });
   }
 
   /**

@@ -5,6 +5,7 @@ import { interruptedMove } from "../files/move-marker.ts";
 import { parsePartitionDirectory, partitionName } from "../files/names.ts";
 import type { PartitionLog } from "../log.ts";
 import type { FutureLogs } from "./future-logs.ts";
+import { LoadPacer } from "./load-pacer.ts";
 import type { LogStore } from "./log-store.ts";
 import { LOG_CONCURRENCY } from "./options.ts";
 
@@ -56,6 +57,7 @@ class DirectoryLoader {
       });
     const waiting = names.toSorted();
     const recoveries = new Slots(this.#store.options.recoveriesPerDirectory);
+    const pacer = new LoadPacer(host);
     const loadNext = async (): Promise<void> => {
       for (let name = waiting.pop(); name !== undefined && directory.failure === undefined; name = waiting.pop()) {
         const found = parsePartitionDirectory(name, directory.path);
@@ -63,10 +65,8 @@ class DirectoryLoader {
           this.#store.removeLater(directory.path, `${directory.path}/${name}`);
           continue;
         }
-        // Loading is mostly synchronous, and the ZooKeeper session needs its heartbeats meanwhile.
-        await new Promise<void>((resolve) => host.timers.soon(resolve));
         const key = partitionName(found.topic, found.partition);
-        const log = await this.#store.open({
+        const options = {
           topic: found.topic,
           partition: found.partition,
           logDirectory: directory.path,
@@ -76,7 +76,8 @@ class DirectoryLoader {
           recoveryPoint: checkpoints.recoveryPoints.get(key) ?? 0,
           startOffset: checkpoints.startOffsets.get(key) ?? 0,
           highWatermark: checkpoints.highWatermarks.get(key) ?? 0,
-        });
+        };
+        const log = await pacer.run(`${directory.path}/${name}`, () => this.#store.open(options));
         // An I/O error in another log may have taken the directory offline in the meantime.
         if (directory.failure !== undefined) return log.abandon();
         this.#add(found.kind === "future" ? this.#store.futures : this.#store.current, log);

@@ -143,7 +143,7 @@ export class LogStore {
     const { cleanerOffsets } = this.directories.find((one) => one.path === options.logDirectory) ?? {};
     const wasCompacted = (cleanerOffsets?.get(options.name) ?? -1) >= options.startOffset;
     const onDamage = (found: Damage): void => void (damage = found);
-    const log = await openLog(this.context, { ...options, config, wasCompacted, onDamage });
+    const log = await openLog(this.context, { config, wasCompacted, onDamage, ...options });
     if (damage !== undefined) this.damage.set(log, damage);
     return log;
   }

@@ -487,8 +487,8 @@ class LogLoader {
 
 /** Ascending by offset. */
 function segmentFilesIn(entries: readonly DirectoryEntry[]): SegmentFile[] {
-  const files = entries.flatMap((entry) => (entry.kind === "file" ? (parseSegmentFile(entry.name) ?? []) : []));
-  return files.toSorted((a, b) => a.offset - b.offset);
+  const files = entries.map((entry) => (entry.kind === "file" ? parseSegmentFile(entry.name) : undefined));
+  return files.filter((file) => file !== undefined).toSorted((a, b) => a.offset - b.offset);
 }
 
 interface Rebuild {
