@@ -64,6 +64,7 @@ export function draw(seed: string): Draw {
     `replica.high.watermark.checkpoint.interval.ms=${shape.pick([200, 1000, 5000, 5000, 5000])}`,
     `log.flush.offset.checkpoint.interval.ms=${shape.pick([1000, 3000])}`,
     "auto.create.topics.enable=false",
+    `odradek.fast.failover.enable=${root.fork("failover").chance(3, 4)}`,
     ...(synced ? ["log.flush.interval.messages=1"] : []),
   ];
   const machines = root.fork("machines");

@@ -2,7 +2,7 @@ import type { SimNode } from "../../src/host/sim/node.ts";
 import type { Range } from "../../src/host/sim/options.ts";
 import { assertNever, must } from "../../src/lib/assert.ts";
 import { Trouble, type Fault } from "../trouble.ts";
-import type { ClusterWorld } from "./cluster-world.ts";
+import { BROKER_PORT, type ClusterWorld } from "./cluster-world.ts";
 import { choosePartition, rotBatch } from "./rot.ts";
 
 /** Which brokers a fault falls on; drawn numbers choose among them when its time comes. */
@@ -19,6 +19,7 @@ export const FAULT_KINDS = [
   "pause",
   "isolate",
   "pair",
+  "reject",
   "zookeeper",
   "clients",
   "clog",
@@ -54,6 +55,7 @@ export const LENGTHS: Readonly<Record<FaultKind, readonly [number, number]>> = {
   pause: [50, 12_000],
   isolate: [100, 10_000],
   pair: [100, 8000],
+  reject: [100, 6000],
   zookeeper: [100, 10_000],
   clients: [100, 5000],
   clog: [10, 3000],
@@ -242,6 +244,12 @@ export class BrokerTrouble extends Trouble {
         world.net.partition([victim], [others[0] ?? victim], { oneWay: die(1, 2) === 0 });
         heal();
         return true;
+      case "reject":
+        world.net.reject(die(0, 2) === 0 ? others : others.slice(0, 1), victim, BROKER_PORT);
+        // Its answer to a probe may come too late, so that it is taken for dead while it serves clients.
+        if (die(1, 2) === 0) for (const member of members) world.net.clog(victim, member, die(2, 1500));
+        heal();
+        return others.length > 0;
       case "zookeeper": {
         const [from, to] = die(0, 2) === 0 ? [victims, members] : [members, victims];
         world.net.partition(from, to, { oneWay: die(1, 3) === 0 });

@@ -23,6 +23,8 @@ export const MARKS = [
   "Controlled shutdown failed; shutting down anyway",
   "Moving leaders back to their preferred replicas",
   "Elected as controller",
+  "Removed the registration of a dead broker",
+  "Broker registration was deleted from ZooKeeper; registering again",
 ] as const;
 export type Mark = (typeof MARKS)[number];
 

@@ -30,6 +30,7 @@ const PATTERNS = [
   ["brokers", "/brokers"],
   ["broker-ids", "/brokers/ids"],
   ["broker", "/brokers/ids/:broker"],
+  ["broker-probe", "/brokers/probe-:broker-:name"],
   ["broker-sequence", "/brokers/seqid"],
   ["topics", "/brokers/topics"],
   ["topic", "/brokers/topics/:topic"],

@@ -62,6 +62,7 @@ export class Fabric {
   readonly #byName = new Map<string, Machine>();
   readonly #byAddress = new Map<string, Machine>();
   readonly #blocked = new Set<number>();
+  readonly #rejected = new Set<string>();
   readonly #cloggedUntilUs = new Map<number, number>();
   readonly #stalled = new Set<Stalled>();
 
@@ -143,9 +144,22 @@ export class Fabric {
     this.partition([node], this.machines);
   }
 
+  /** As a firewall that rejects: resets the connections from `from` to a port of `to`, and refuses new ones. */
+  reject(from: readonly Named[], to: Named, port: number): void {
+    const target = this.#machine(to);
+    for (const source of from) this.#rejected.add(portKey(this.#machine(source), target, port));
+    const doomed = [...this.ends].filter((end) => this.rejects(end.machine, end.peerMachine, end.remotePort));
+    for (const end of doomed) end.breakBoth();
+  }
+
+  rejects(from: Machine, to: Machine, port: number): boolean {
+    return this.#rejected.has(portKey(from, to, port));
+  }
+
   /** Restores every link. Stalled data is retransmitted. */
   heal(): void {
     this.#blocked.clear();
+    this.#rejected.clear();
     this.#cloggedUntilUs.clear();
     this.retryStalled();
   }
@@ -191,6 +205,10 @@ export function drawDelayUs(
   const [least, most] = [Math.round(range[0] * 1000), Math.round(range[1] * 1000)];
   const spike = prng.chance(spikes.spikesPerMille, 1000) ? prng.below(Math.round(spikes.spikeMs * 1000) + 1) : 0;
   return Math.max(1, prng.between(least, most) + spike);
+}
+
+function portKey(from: Machine, to: Machine, port: number): string {
+  return `${linkKey(from, to)}:${port}`;
 }
 
 function linkKey(from: Machine, to: Machine): number {

@@ -165,7 +165,7 @@ class Attempt implements Stalled {
     const listener = to.listeners
       .get(port)
       ?.find((socket) => socket.address === undefined || socket.address === address);
-    if (listener === undefined) {
+    if (listener === undefined || fabric.rejects(this.#machine, to, port)) {
       this.#life.after(backUs, eventKinds.refuse, () => this.#fail("ECONNREFUSED", `connection refused by ${to.name}`));
       return;
     }

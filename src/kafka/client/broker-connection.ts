@@ -67,6 +67,7 @@ export class BrokerConnection {
   #correlationId = 0;
   #failure: Error | undefined;
   #hasReceived = false;
+  readonly #onClosed: (() => void)[] = [];
 
   private constructor(host: Host, options: BrokerConnectionOptions, connection: Connection) {
     this.#host = host;
@@ -106,6 +107,10 @@ export class BrokerConnection {
 
   get closed(): boolean {
     return this.#failure !== undefined;
+  }
+
+  whenClosed(): Promise<void> {
+    return new Promise((resolve) => (this.closed ? resolve() : this.#onClosed.push(resolve)));
   }
 
   /**
@@ -307,5 +312,6 @@ export class BrokerConnection {
       waiting.timer.cancel();
       waiting.reject(error);
     }
+    for (const resolve of this.#onClosed) resolve();
   }
 }

@@ -48,6 +48,7 @@ interface Derived {
   readonly topicDefaults: TopicConfig;
   /** Where /metrics and /ready are served; undefined if disabled. */
   readonly metricsAddress: { readonly host: string | undefined; readonly port: number } | undefined;
+  readonly fastFailoverEnable: boolean;
 }
 
 /** Keys that are superseded by a derived value. */
@@ -149,6 +150,7 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
       own.values.odradekMetricsPort === undefined
         ? undefined
         : { host: own.values.odradekMetricsHost, port: own.values.odradekMetricsPort },
+    fastFailoverEnable: own.values.odradekFastFailoverEnable,
   };
   return { config, warnings: reading.warnings.map((warning) => warning.message) };
 }

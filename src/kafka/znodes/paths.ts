@@ -4,6 +4,7 @@ export const paths = {
   controllerEpoch: "/controller_epoch",
   clusterId: "/cluster/id",
   feature: "/feature",
+  brokers: "/brokers",
   brokerIds: "/brokers/ids",
   brokerSequenceId: "/brokers/seqid",
   topics: "/brokers/topics",
@@ -15,6 +16,8 @@ export const paths = {
   logDirEvents: "/log_dir_event_notification",
   producerIdBlock: "/latest_producer_id_block",
   broker: (id: number): string => `/brokers/ids/${id}`,
+  /** Odradek's own; see probes.ts. */
+  probe: (id: number, epoch: number): string => `/brokers/probe-${id}-${epoch}`,
   topic: (topic: string): string => `/brokers/topics/${topic}`,
   partitions: (topic: string): string => `/brokers/topics/${topic}/partitions`,
   partition: (topic: string, partition: number): string => `/brokers/topics/${topic}/partitions/${partition}`,

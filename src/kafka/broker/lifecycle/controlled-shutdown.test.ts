@@ -56,6 +56,7 @@ async function run(responses: readonly Response[], attempts = 3) {
         };
       },
       watchProgress: () => () => undefined,
+      hasLiveFollower: (topic) => topic !== "alone",
       attempts,
       backoffMs: BACKOFF_MS,
     }),
@@ -92,6 +93,13 @@ test("logs the remaining partitions after the last attempt, without a further ba
   expect(log).toContain("Controlled shutdown failed");
   expect(log).toContain("a-0");
   expect(log).toContain("b-0");
+});
+
+test("does not retry if no remaining partition has a live follower", async () => {
+  const { outcome, tookMs, log } = await run([{ errorCode: ErrorCode.NONE, remaining: ["alone"] }]);
+  expect([outcome, tookMs]).toEqual([false, 0]);
+  expect(log).toContain("no replica on another live broker");
+  expect((await run([{ errorCode: ErrorCode.NONE, remaining: ["alone", "a"] }, DONE])).outcome).toBe(true);
 });
 
 test("takes no longer than the timeouts and backoffs if no controller responds", async () => {

@@ -10,6 +10,7 @@ import { controlledShutdown } from "../../protocol/messages/controlled-shutdown.
 const VERSION = 3;
 /** Allows one retry after the default backoff, and leaves time to close the logs within 10 s of a SIGTERM. */
 const IDLE_MS_MAX = 6000;
+const NO_FOLLOWER = "the remaining partitions have no replica on another live broker";
 
 type Link = Pick<BrokerLink, "send" | "close">;
 
@@ -22,6 +23,8 @@ export interface ControlledShutdownOptions {
   open(endpoint: BrokerEndpoint): Link;
   /** Reports each sign that a controller is at work. Returns a function that ends the reports. */
   watchProgress(progressed: () => void): () => void;
+  /** Whether another replica of the partition is on a live broker, and so may yet catch up and take over. */
+  hasLiveFollower(topic: string, partition: number): boolean;
   /** controlled.shutdown.max.retries */
   readonly attempts: number;
   /** controlled.shutdown.retry.backoff.ms */
@@ -32,7 +35,8 @@ type Outcome = "done" | Readonly<Record<string, unknown>>;
 
 /**
  * Asks the controller to move this broker's leaderships while the broker still serves. Returns true if none remain, and
- * false, after logging why, if the attempts run out or nothing happens for IDLE_MS_MAX.
+ * false, after logging why, if the attempts run out, no follower is left to wait for, or nothing happens for
+ * IDLE_MS_MAX.
  * Source: kafka/server/KafkaServer.scala, controlledShutdown, which has no such limit and a backoff after the last
  * attempt.
  */
@@ -49,7 +53,7 @@ export async function requestControlledShutdown(options: ControlledShutdownOptio
         log.info("Controlled shutdown succeeded");
         return true;
       }
-      if (attempt === attempts) break;
+      if (attempt === attempts || outcome["reason"] === NO_FOLLOWER) break;
       // A working controller is only waiting for followers to catch up, so that backoff is not idle time.
       if (outcome["errorCode"] === ErrorCode.NONE) await idle.suspend(backoffMs);
       else await idle.sleep(backoffMs);
@@ -75,9 +79,13 @@ async function attemptOnce(options: ControlledShutdownOptions, idle: IdleLimit):
       return { controller: at.id, reason: "the controller made no progress; it is down, or ZooKeeper has no quorum" };
     const { errorCode: error, remainingPartitions } = response;
     if (error === ErrorCode.NONE && remainingPartitions.length === 0) return "done";
+    const isHopeless =
+      error === ErrorCode.NONE &&
+      !remainingPartitions.some(({ topicName, partitionIndex }) => options.hasLiveFollower(topicName, partitionIndex));
     return {
       controller: at.id,
       errorCode: error,
+      ...(isHopeless && { reason: NO_FOLLOWER }),
       remaining: remainingPartitions.map(({ topicName, partitionIndex }) => `${topicName}-${partitionIndex}`),
     };
   } catch (thrown) {

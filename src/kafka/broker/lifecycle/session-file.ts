@@ -5,6 +5,7 @@ import { errorCode } from "../../../lib/error.ts";
 import { parseProperties } from "../../../lib/properties.ts";
 import { LOCK_FILE } from "../../log/files/names.ts";
 import { paths } from "../../znodes/paths.ts";
+import { removeProbe } from "../../znodes/probes.ts";
 import { sendOne, expectCode, getData, remove, ZkCode, type Step } from "../../znodes/requests.ts";
 
 /** Stored next to meta.properties. Apache Kafka ignores it. */
@@ -76,6 +77,8 @@ export function* removeOwnNodes(brokerId: number, deadSessions: readonly bigint[
     const request = getData(path);
     const found = expectCode(request, yield* sendOne(request), ZkCode.NO_NODE);
     if (found.stat === undefined || !deadSessions.includes(found.stat.ephemeralOwner)) continue;
+    // Fails another broker's pending removal of the old registration, which would otherwise hit the new one.
+    if (path !== paths.controller) yield* removeProbe({ id: brokerId, epoch: found.stat.czxid });
     const removal = remove(path, found.stat.version);
     expectCode(removal, yield* sendOne(removal), ZkCode.NO_NODE, ZkCode.BAD_VERSION);
   }

@@ -1,7 +1,6 @@
 import { OperationalError } from "../../../lib/error.ts";
 import { Controller } from "../../controller/controller.ts";
 import type { BrokerLink } from "../../controller/ports.ts";
-import type { RegistrationWatch } from "../lifecycle/registration-watch.ts";
 import type { Membership, StartupContext } from "./context.ts";
 import { openControlLink } from "./links.ts";
 import type { Registered } from "./registration.ts";
@@ -11,7 +10,7 @@ export function createController(
   context: StartupContext,
   membership: Membership,
   { registration, sessionFile }: Registered,
-  registrationWatch: RegistrationWatch,
+  onRegistered: (sessionId: bigint, epoch: number) => void,
 ): Controller {
   const { host, log, brokerId, zookeeper, config, settings } = context;
   membership.controller = new Controller({
@@ -50,7 +49,7 @@ export function createController(
       }),
     onRegistered: (epoch) => {
       membership.brokerEpoch = epoch;
-      registrationWatch.watch(zookeeper.sessionId, epoch);
+      onRegistered(zookeeper.sessionId, epoch);
     },
     onRegistrationFailed: (error) => host.fail(error),
   });

@@ -30,7 +30,7 @@ export class RunState {
   /** Runs before every other shutdown step: the broker must keep serving while the controller moves its leaderships. */
   async beginShutdown(wantsControlledShutdown: boolean): Promise<void> {
     const context = this.#context;
-    const { host, brokerId, config, membership } = context;
+    const { host, brokerId, config, membership, metadata } = context;
     const isControlled = config.controlledShutdownEnable && wantsControlledShutdown;
     this.#code = isControlled ? BrokerState.pendingControlledShutdown : BrokerState.shuttingDown;
     this.#replicas.beginShutdown();
@@ -42,6 +42,10 @@ export class RunState {
       endpoint: () => findController(context),
       open: (endpoint) => openControlLink(context, endpoint),
       watchProgress: (progressed) => watchHandOver(context, this.#replicas.partitions, progressed),
+      hasLiveFollower: (topic, partition) =>
+        metadata
+          .partition(topic, partition)
+          ?.replicas.some((id) => id !== brokerId && metadata.broker(id) !== undefined) ?? true,
       attempts: config.controlledShutdownMaxRetries,
       backoffMs: config.controlledShutdownRetryBackoffMs,
     });

@@ -20,6 +20,7 @@ import { createConfigWatcher, loadConfigs } from "./configs.ts";
 import type { Membership, StartupContext } from "./context.ts";
 import { createController } from "./controller.ts";
 import { createCoordinators } from "./coordinators.ts";
+import { createFastFailover } from "./failover.ts";
 import { resolveIdentity } from "./identity.ts";
 import { bindListeners, type BoundListener } from "./listeners.ts";
 import { createQuotas } from "./quotas.ts";
@@ -132,12 +133,18 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     tasks: connection.tasks,
     registerAgain: (sessionId) => membership.controller?.enqueue({ kind: "newSession", sessionId }),
   });
-  const controller = createController(context, membership, registered, registrationWatch);
+  const fastFailover = createFastFailover(context);
+  const onRegistered = (sessionId: bigint, epoch: number): void => {
+    registrationWatch.watch(sessionId, epoch);
+    fastFailover?.join(epoch);
+  };
+  const controller = createController(context, membership, registered, onRegistered);
   shutdown.add(() => connection.abandonWhenStalled());
   shutdown.add(() => controller.close());
   controller.start();
   shutdown.add(() => registrationWatch.close());
-  registrationWatch.watch(registered.sessionId, membership.brokerEpoch);
+  shutdown.add(() => fastFailover?.close());
+  onRegistered(registered.sessionId, membership.brokerEpoch);
 
   const configWatcher = createConfigWatcher(context, logs, controller);
   shutdown.add(() => configWatcher.close());

@@ -2,6 +2,9 @@ import { boolean, int, string } from "../../../lib/config/key.ts";
 
 /** Odradek's own configs. Apache's broker does not know them and starts anyway. */
 export const ownKeys = {
+  "odradek.fast.failover.enable": boolean(true, {
+    doc: "Whether this broker and the others that enable it detect the death of each other's processes, and elect new leaders without waiting for zookeeper.session.timeout.ms",
+  }),
   "odradek.metrics.port": int(null, {
     min: 1,
     max: 65_535,

@@ -33,6 +33,10 @@ const en = {
     "Broker registration",
     "The broker creates this znode when it starts, with the addresses that clients are given. It ends with the broker's session, which is how the cluster learns of a crash.",
   ],
+  "broker-probe": [
+    "Liveness probe",
+    "Another broker writes here when this broker's port refuses connections. A live broker clears the znode; otherwise its registration is removed before its session expires.",
+  ],
   "broker-sequence": [
     "Broker id counter",
     "A broker without a broker.id writes here, and derives its id from the znode's new version.",
@@ -139,6 +143,10 @@ const zh: ZnodeTexts = {
   broker: [
     "Broker 注册信息",
     "Broker 启动时创建这个 znode，写入提供给客户端的地址。它随 broker 的会话结束而消失，集群由此得知 broker 崩溃。",
+  ],
+  "broker-probe": [
+    "存活探测",
+    "当这个 broker 的端口拒绝连接时，其他 broker 会写入这里。存活的 broker 会清空这个 znode；否则它的注册会在会话过期之前被删除。",
   ],
   "broker-sequence": [
     "Broker ID 计数器",

@@ -1,0 +1,133 @@
+import type { Host } from "../../../host/host.ts";
+import type { Logger } from "../../../host/log.ts";
+import { errorCode, toError } from "../../../lib/error.ts";
+import type { TaskGroup } from "../../../lib/task-group.ts";
+import type { BrokerConnection } from "../../client/broker-connection.ts";
+import type { Endpoint } from "../../znodes/broker.ts";
+import { paths } from "../../znodes/paths.ts";
+import {
+  answerProbe,
+  createProbe,
+  readProbedBrokers,
+  removeProbe,
+  removeSilentBroker,
+  sendProbe,
+  type Incarnation,
+} from "../../znodes/probes.ts";
+import type { Step } from "../../znodes/requests.ts";
+import { isOutage, type ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+import { PeerWatch } from "./peer-watch.ts";
+
+export interface FastFailoverOptions {
+  readonly host: Pick<Host, "clock" | "timers" | "fail">;
+  readonly log: Logger;
+  readonly brokerId: number;
+  readonly zookeeper: ZooKeeperSession;
+  readonly tasks: TaskGroup;
+  readonly interBrokerListener: string;
+  connect(endpoint: Endpoint): Promise<BrokerConnection>;
+}
+
+/**
+ * Removes the registration of a broker whose process has died, without waiting for its session to expire, and answers
+ * the probes by which other brokers tell whether this one has. See docs/design/failover.md.
+ */
+export class FastFailover {
+  readonly #options: FastFailoverOptions;
+  /** By broker epoch and address. */
+  readonly #peers = new Map<string, PeerWatch>();
+  readonly #unlisten: () => void;
+  #self: Incarnation | undefined;
+  #isClosed = false;
+  #hasWarned = false;
+
+  constructor(options: FastFailoverOptions) {
+    this.#options = options;
+    this.#unlisten = options.zookeeper.listen({
+      watch: ({ path }) => {
+        const self = this.#self;
+        if (self === undefined) return;
+        if (path === paths.probe(self.id, self.epoch)) options.tasks.run(() => this.#run(answerProbe(self)));
+        else if (path === paths.brokers) options.tasks.run(() => this.#watchPeers());
+      },
+      // The broker registers again in a new session.
+      sessionExpired: () => undefined,
+      sessionStarted: () => undefined,
+    });
+  }
+
+  /** Call after every registration. */
+  join(epoch: number): void {
+    const { brokerId, tasks } = this.#options;
+    if (this.#isClosed) return;
+    if (this.#self?.epoch !== epoch) this.#leave();
+    const self = (this.#self = { id: brokerId, epoch });
+    tasks.run(async () => {
+      await this.#run(createProbe(self));
+      await this.#run(answerProbe(self));
+      await this.#watchPeers();
+    });
+  }
+
+  /** Call before the listeners close, so that the other brokers do not take a shutdown for a crash. */
+  close(): void {
+    this.#isClosed = true;
+    this.#unlisten();
+    this.#leave();
+    for (const peer of this.#peers.values()) peer.close();
+  }
+
+  #leave(): void {
+    const self = this.#self;
+    if (self !== undefined) this.#options.tasks.run(() => this.#run(removeProbe(self)));
+    this.#self = undefined;
+  }
+
+  async #watchPeers(): Promise<void> {
+    const { brokerId, interBrokerListener } = this.#options;
+    const brokers = await this.#run(readProbedBrokers());
+    if (brokers === undefined || this.#isClosed) return;
+    const gone = new Map(this.#peers);
+    for (const broker of brokers) {
+      const endpoint = broker.endpoints.find(({ listenerName }) => listenerName === interBrokerListener);
+      if (broker.id === brokerId || endpoint === undefined) continue;
+      const key = `${broker.epoch}@${endpoint.host}:${endpoint.port}`;
+      if (!gone.delete(key)) this.#peers.set(key, this.#watchPeer(broker, endpoint));
+    }
+    for (const [key, peer] of gone) {
+      peer.close();
+      this.#peers.delete(key);
+    }
+  }
+
+  #watchPeer(broker: Incarnation, endpoint: Endpoint): PeerWatch {
+    const { host, log, brokerId } = this.#options;
+    return new PeerWatch({
+      host,
+      connect: () => this.#options.connect(endpoint),
+      probe: () => this.#run(sendProbe(broker, brokerId)),
+      remove: async (probeVersion) => {
+        if ((await this.#run(removeSilentBroker(broker, probeVersion))) !== true) return;
+        log.warn("Removed the registration of a dead broker", {
+          broker: broker.id,
+          reason: `${endpoint.host}:${endpoint.port} refuses connections, and the broker did not answer a probe`,
+        });
+      },
+    });
+  }
+
+  /** Resolves with undefined if the step fails. That is never fatal, because sessions still expire. */
+  async #run<T>(step: Step<T>): Promise<T | undefined> {
+    try {
+      return await this.#options.zookeeper.run(step);
+    } catch (error) {
+      if (errorCode(error) === undefined) throw error;
+      if (isOutage(error) || this.#hasWarned) return undefined;
+      this.#hasWarned = true;
+      this.#options.log.warn("Fast failover failed; a dead broker may lead until its ZooKeeper session expires", {
+        reason: toError(error).message,
+      });
+      return undefined;
+    }
+  }
+}

@@ -1,0 +1,19 @@
+import { BrokerConnection } from "../../client/broker-connection.ts";
+import { FastFailover } from "../lifecycle/fast-failover.ts";
+import type { StartupContext } from "./context.ts";
+import { controlConnectionOptions } from "./links.ts";
+
+/** Undefined if odradek.fast.failover.enable is false. */
+export function createFastFailover(context: StartupContext): FastFailover | undefined {
+  const { host, log, brokerId, zookeeper, config } = context;
+  if (!config.fastFailoverEnable) return undefined;
+  return new FastFailover({
+    host,
+    log,
+    brokerId,
+    zookeeper,
+    tasks: context.zookeeperTasks,
+    interBrokerListener: config.interBrokerListenerName,
+    connect: (endpoint) => BrokerConnection.connect(host, controlConnectionOptions(context, endpoint)),
+  });
+}
