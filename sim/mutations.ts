@@ -18,6 +18,7 @@ export interface Scenario {
     | "cluster-scenarios"
     | "damage-scenarios"
     | "ensemble-scenarios"
+    | "failover-scenarios"
     | "kafka-incidents"
     | "reassignment-scenarios"
     | "transaction-scenarios"
@@ -45,10 +46,54 @@ const REASSIGNMENT = "kafka/controller/reassignment.ts";
 const TRANSITIONS = "kafka/coordinators/transaction/transitions.ts";
 const TRANSACTION_CORE = "kafka/coordinators/transaction/transaction-core.ts";
 const CLEANER_PASS = "kafka/log/cleaner/cleaner-pass.ts";
+const PROBES = "kafka/znodes/probes.ts";
 const LEADER = "zookeeper/quorum/zab/leader-core.ts";
 const LEARNER = "zookeeper/quorum/zab/learner-core.ts";
 
 export const MUTATIONS: readonly Mutation[] = [
+  // Fast failover
+  {
+    name: "fast failover ignores the answer to a probe",
+    file: PROBES,
+    find: "remove(probePath(broker), probeVersion)",
+    replace: "remove(probePath(broker))",
+    by: { file: "failover-scenarios", title: "a live broker behind a rejecting firewall" },
+  },
+  {
+    name: "fast failover leaves /controller to the dead broker",
+    file: PROBES,
+    find: "controller?.ephemeralOwner === registration.ephemeralOwner",
+    replace: "false",
+    by: { file: "failover-scenarios", title: "a dead controller is replaced" },
+  },
+  {
+    name: "fast failover removes the next controller",
+    file: PROBES,
+    find: "version: controllerEpoch.version",
+    replace: "version: -1",
+    by: { file: "failover-scenarios", title: "a late removal spares the next controller" },
+  },
+  {
+    name: "fast failover removes a restarted broker",
+    file: "kafka/broker/lifecycle/session-file.ts",
+    find: "if (stat !== undefined && deadSessions.includes(stat.ephemeralOwner))",
+    replace: "if (false)",
+    by: { file: "failover-scenarios", title: "a late removal spares the registration" },
+  },
+  {
+    name: "fast failover takes a timeout for a refusal",
+    file: "kafka/broker/lifecycle/peer-watch.ts",
+    find: 'errorCode(error) === "ECONNREFUSED" &&',
+    replace: "",
+    by: { file: "failover-scenarios", title: "a broker whose connections time out" },
+  },
+  {
+    name: "a broker that fast failover removed stays unregistered",
+    file: "kafka/broker/lifecycle/registration-watch.ts",
+    find: "this.#options.registerAgain(watched.sessionId);",
+    replace: "",
+    by: { file: "failover-scenarios", title: "a live broker that is taken for dead" },
+  },
   // Replication
   {
     name: "acks=all is answered before the ISR has it",

@@ -29,6 +29,8 @@ export interface ScenarioOptions {
 
 const USUAL = [
   "zookeeper.session.timeout.ms=4000",
+  // Scripts build their histories in the time between a kill and the end of its session.
+  "odradek.fast.failover.enable=false",
   "replica.lag.time.max.ms=2000",
   "replica.fetch.wait.max.ms=100",
   "replica.fetch.backoff.ms=100",

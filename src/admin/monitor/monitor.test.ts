@@ -11,8 +11,8 @@ import { ClusterMonitor } from "./monitor.ts";
 import { loadOf, nodesOf, representatives, skewOf } from "./nodes.ts";
 import { healthOf } from "./sample.ts";
 
-async function watched() {
-  const cluster = await movingCluster(3);
+async function watched(settings = []) {
+  const cluster = await movingCluster(3, settings);
   const { brokers, world } = cluster;
   const { host } = brokers.clientNode;
   const bootstrap = brokers.ids.map((id) => ({ host: `kafka${id}`, port: 9092 }));
@@ -33,7 +33,9 @@ async function watched() {
 }
 
 test("follows traffic, a failover, the loss of every broker, and their return", async () => {
-  const { brokers, world, create, monitor, until, level, checkup, host, bootstrap } = await watched();
+  // Slow enough for the samples to show every stage.
+  const settings = ["odradek.fast.failover.enable=false"];
+  const { brokers, world, create, monitor, until, level, checkup, host, bootstrap } = await watched(settings);
   await create("orders", "1:2:3,2:3:1,3:1:2");
   const first = await level("healthy");
   expect(first.sample.members).toMatchObject([{ role: "standalone", id: expect.any(Number) }]);

@@ -15,7 +15,7 @@ export interface Sample {
 }
 
 /**
- * `unreachable` is registered but does not respond, as a killed broker is until its session expires. `joining` responds
+ * `unreachable` is registered but does not respond, as a frozen broker is until its session expires. `joining` responds
  * but is not registered.
  */
 export type BrokerState = "up" | "unreachable" | "joining" | "down";

@@ -53,7 +53,7 @@ test("a broker that was partitioned drops a deleted topic and learns the new id 
 });
 
 test("of two replicas killed together, the one that restarts leads although the other is still registered", async () => {
-  const brokers = await SimulatedBrokers.start(3);
+  const brokers = await SimulatedBrokers.start(3, ["odradek.fast.failover.enable=false"]);
   const admin = new ClusterAdmin(brokers.client());
   // Broker 1 is also the controller, which must fail over while broker 3 still looks alive.
   await brokers.world.settle(admin.createTopic({ name: "t", assignment: [[1, 3]] }));

@@ -6,7 +6,7 @@ import { parseProperties } from "../../../lib/properties.ts";
 import { LOCK_FILE } from "../../log/files/names.ts";
 import { paths } from "../../znodes/paths.ts";
 import { removeProbe } from "../../znodes/probes.ts";
-import { sendOne, expectCode, getData, remove, ZkCode, type Step } from "../../znodes/requests.ts";
+import { sendOne, exists, expectCode, getData, remove, ZkCode, type Step } from "../../znodes/requests.ts";
 
 /** Stored next to meta.properties. Apache Kafka ignores it. */
 const SESSION_FILE = ".zookeeper-session";
@@ -73,12 +73,16 @@ export class SessionFile {
  * elects a new controller at once.
  */
 export function* removeOwnNodes(brokerId: number, deadSessions: readonly bigint[]): Step<void> {
+  if (deadSessions.length === 0) return;
+  const { stat } = yield* sendOne(exists(paths.broker(brokerId)));
+  // Fails another broker's pending removal of the old registration, which would otherwise hit the new one. It comes
+  // first so as not to delay the new registration while the next controller is being elected.
+  if (stat !== undefined && deadSessions.includes(stat.ephemeralOwner))
+    yield* removeProbe({ id: brokerId, epoch: stat.czxid });
   for (const path of [paths.controller, paths.broker(brokerId)]) {
     const request = getData(path);
     const found = expectCode(request, yield* sendOne(request), ZkCode.NO_NODE);
     if (found.stat === undefined || !deadSessions.includes(found.stat.ephemeralOwner)) continue;
-    // Fails another broker's pending removal of the old registration, which would otherwise hit the new one.
-    if (path !== paths.controller) yield* removeProbe({ id: brokerId, epoch: found.stat.czxid });
     const removal = remove(path, found.stat.version);
     expectCode(removal, yield* sendOne(removal), ZkCode.NO_NODE, ZkCode.BAD_VERSION);
   }

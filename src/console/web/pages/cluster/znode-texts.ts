@@ -31,7 +31,7 @@ const en = {
   ],
   broker: [
     "Broker registration",
-    "The broker creates this znode when it starts, with the addresses that clients are given. It ends with the broker's session, which is how the cluster learns of a crash.",
+    "The broker creates this znode when it starts, with the addresses that clients are given. It ends with the broker's session, or when another broker finds its process dead, which is how the cluster learns of a crash.",
   ],
   "broker-probe": [
     "Liveness probe",
@@ -142,7 +142,7 @@ const zh: ZnodeTexts = {
   ],
   broker: [
     "Broker 注册信息",
-    "Broker 启动时创建这个 znode，写入提供给客户端的地址。它随 broker 的会话结束而消失，集群由此得知 broker 崩溃。",
+    "Broker 启动时创建这个 znode，写入提供给客户端的地址。它在 broker 的会话结束或其他 broker 发现其进程已退出时消失，集群由此得知 broker 崩溃。",
   ],
   "broker-probe": [
     "存活探测",
