@@ -3,7 +3,7 @@ import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
 import { KafkaCluster } from "../support/kafka-cluster.ts";
 
 const classPath = await apacheKafkaClassPath("2.7.1");
-const REMOVED = /Removed the registration of a dead broker.*/g;
+const REMOVED = /^.*Removed the registration of a dead broker.*$/gm;
 
 test.runIf(classPath !== undefined)(
   "Apache's controller replaces our dead broker early, and Apache's dead broker keeps its whole session",
