@@ -36,7 +36,7 @@ export interface Case {
   readonly title: string;
   /** `none`: the case gets `plain` clusters that are not started, and nothing else runs meanwhile. */
   readonly topology: Topology | "none";
-  /** Makes it a core case, and is its part of the run's time. After the first round, one starts only if it fits. */
+  /** Makes it a core case, and is about its part of the run's time. After the first round, one starts only if it fits. */
   readonly seconds?: number;
   /** By default Apache 2.7.1 and the newest Kafka. */
   readonly peers?: readonly ContestantName[];

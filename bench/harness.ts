@@ -11,16 +11,16 @@ export interface RunOptions {
   /** Odradek first. */
   readonly sides: readonly ContestantName[];
   readonly rounds: number;
-  /** The time that the case may take, not counting the start and warm-up of its clusters. */
-  readonly seconds: number;
+  /** How many more rounds may replace those in which a JVM was compiling. */
+  readonly repeats: number;
+  /** The time that the case may take. It is read when its clusters are up and warm. */
+  readonly seconds: () => number;
   readonly profile: boolean;
   readonly say: (line: string) => void;
 }
 
-/** How many rounds may be repeated because a JVM was compiling. */
-const REPEATS_MAX = 3;
 /** A step is abandoned after this long, so that a server that hangs costs only its own case. */
-const STEP_SECONDS_MAX = { core: 60, full: 900 } as const;
+const STEP_SECONDS_MAX = { core: 45, full: 900 } as const;
 
 interface Side {
   readonly cluster: Contestant;
@@ -60,14 +60,15 @@ export async function runCase(what: Case, clusters: Clusters, options: RunOption
   }
   const all = [...sides.values()];
   const began = performance.now();
+  const deadline = began + options.seconds() * 1000;
   for (const { cluster } of all) await step(cluster, "preparation", () => what.prepare?.(cluster));
   // Flush what the preparation wrote, so that writeback does not slow a round.
   if (what.prepare !== undefined) await run("sync", [], { timeoutMs: limit * 1000 });
 
   const isDue = ({ rounds, lastRoundMs }: Side): boolean =>
     rounds.length === 0 ||
-    (rounds.filter(isWarm).length < options.rounds && performance.now() + lastRoundMs < began + options.seconds * 1000);
-  for (let round = 1 - (what.warmups ?? 0); round <= options.rounds + REPEATS_MAX; round++) {
+    (rounds.filter(isWarm).length < options.rounds && performance.now() + lastRoundMs < deadline);
+  for (let round = 1 - (what.warmups ?? 0); round <= options.rounds + options.repeats; round++) {
     // Rotate which side goes first.
     const first = Math.max(0, round - 1) % Math.max(1, all.length);
     for (const side of [...all.slice(first), ...all.slice(0, first)]) {

@@ -35,6 +35,11 @@ const RESULTS = join(packageRoot, ".cache/bench");
 /** The order in which topologies run. Cases that create thousands of files come last. */
 const TOPOLOGIES = ["three", "acls", "ensemble", "tls", "five", "apart", "none", "one"] as const;
 
+const CORE_RUN_SECONDS = 790;
+/** The average time to start and warm up the clusters of a topology after the first. */
+const TOPOLOGY_START_SECONDS = 16;
+const REPEATS_MAX = 3;
+
 /** How long one cluster's JVMs may warm up. */
 const WARM_UP_SECONDS_MAX = { core: 55, ensemble: 35, only: 30, full: 180 } as const;
 
@@ -134,10 +139,10 @@ function sidesOf({ peers = ["apache", "kraft"], topology }: Case): ContestantNam
   return ["odradek", ...named.filter((name) => canBeKraft || name === "apache")];
 }
 
-/** One topology after another. Time that a core case leaves over or overruns carries to the next. */
+/** One topology after another. */
 async function runAll(cases: readonly Case[], keep: (result: Result) => void): Promise<void> {
   const hurried = values.full !== true && values.rounds === undefined;
-  let spareSeconds = 0;
+  const left = new Set(cases);
   for (const topology of TOPOLOGIES) {
     const here = cases.filter((each) => each.topology === topology);
     const pace = !hurried ? "full" : values.only !== undefined ? "only" : topology === "ensemble" ? topology : "core";
@@ -151,18 +156,27 @@ async function runAll(cases: readonly Case[], keep: (result: Result) => void): P
       const result = await runCase(each, clusters, {
         sides: sidesOf(each),
         rounds: each.once === true ? 1 : Number(values.rounds ?? each.rounds),
-        seconds: hurried ? (each.seconds ?? Infinity) + spareSeconds : Infinity,
+        repeats: values.scale === undefined ? REPEATS_MAX : 0,
+        seconds: () => (hurried ? secondsFor(each, [...left]) : Infinity),
         profile: values.profile === true,
         say,
       });
       // An interrupted case is not recorded as failed. The signal's handler ends the process.
       if (interrupted) await new Promise(() => undefined);
-      spareSeconds += (each.seconds ?? result.seconds) - result.seconds;
+      left.delete(each);
       keep(result);
     }
     // Their files stay until the end, because ext4 creates files slowly for a minute after many were deleted.
     await killAll().catch((error: unknown) => say(`  Failed to kill the clusters: ${String(error)}`));
   }
+}
+
+/** In a core run, the cases that are left share the remaining time in proportion to their `seconds`. */
+function secondsFor({ seconds = Infinity, topology }: Case, left: readonly Case[]): number {
+  if (values.only !== undefined) return seconds;
+  const starts = new Set(left.map((each) => each.topology).filter((each) => each !== topology)).size;
+  const remaining = CORE_RUN_SECONDS - process.uptime() - starts * TOPOLOGY_START_SECONDS;
+  return (seconds * remaining) / left.reduce((sum, each) => sum + (each.seconds ?? 0), 0);
 }
 
 async function aboutThisRun(): Promise<Pick<Run, "time" | "commit" | "machine">> {

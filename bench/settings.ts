@@ -32,6 +32,8 @@ export function brokerSettings(topology: Topology): Settings {
     "group.initial.rebalance.delay.ms": 0,
     // Deleted topics are to be gone from the disk before the next case begins.
     "log.segment.delete.delay.ms": 100,
+    // Followers are to fetch a new topic soon. The topologies that measure restarts and failover keep the default.
+    ...(topology === "plain" || topology === "apart" ? {} : { "replica.fetch.backoff.ms": 100 }),
     "auto.create.topics.enable": false,
   };
 }

@@ -4,7 +4,6 @@ import { realHost } from "../src/host/real/host.ts";
 import { BrokerConnection } from "../src/kafka/client/broker-connection.ts";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { metadata } from "../src/kafka/protocol/messages/metadata.ts";
-import { eventually } from "../test/support/processes.ts";
 import type { Contestant } from "./contestants/contestant.ts";
 import { drive } from "./drivers/run.ts";
 import { replicasOf } from "./settings.ts";
@@ -12,6 +11,7 @@ import { replicasOf } from "./settings.ts";
 /** Thousands of partitions, on a slow disk. */
 const TOPIC_MS_MAX = 300_000;
 const REQUEST_MS_MAX = 60_000;
+const DELETION_MS_MAX = { topic: 4000, replica: 20 } as const;
 
 /** The newest that Kafka 2.7.1 serves. */
 const METADATA_VERSION = 9;
@@ -123,36 +123,34 @@ export function connectTo(address: string): Promise<BrokerConnection> {
   return BrokerConnection.connect(host, { host: name, port: Number(port), clientId: "bench", ...timeouts });
 }
 
-/** Resolves when the topic's files are gone and its name is free, so that nothing is left to slow the next case. */
+/**
+ * Waits until the topic's files are gone, so that they do not slow the next round. It gives up after a while: Apache
+ * 2.7.1 deletes nothing in its first 30 s, and at times never reports that a deletion is complete.
+ */
 export async function deleteTopic(contestant: Contestant, name: string): Promise<void> {
-  const outcome = (await contestant.admin.deleteTopics([name])).get(name);
-  if (outcome?.code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return;
-  if (outcome?.code !== 0) throw new Error(`${contestant.name} does not delete topic ${name}: error ${outcome?.code}`);
-  await eventually(
-    `${contestant.name}: the files of ${name} are gone`,
-    () =>
-      contestant.logDirs.every(
-        (directory) =>
-          !readdirSync(directory).some((entry) => entry.startsWith(`${name}-`) || entry.startsWith(`${name}.`)),
-      ),
-    TOPIC_MS_MAX,
-  );
-  // The controller removes it last, after the brokers have confirmed.
-  const free = async (): Promise<boolean> =>
-    (await contestant.admin.createTopic({ name, partitions: 1, replicationFactor: 1 }, { validateOnly: true })).code ===
-    0;
-  await eventually(`${contestant.name} has forgotten ${name}`, free, TOPIC_MS_MAX);
+  const countLeft = (): number =>
+    contestant.logDirs.flatMap((directory) => readdirSync(directory)).filter((entry) => entry.startsWith(`${name}-`))
+      .length;
+  const withinMs = DELETION_MS_MAX.topic + DELETION_MS_MAX.replica * countLeft();
+  const deadline = performance.now() + withinMs;
+  const code = (await contestant.adminWithin(withinMs).deleteTopics([name])).get(name)?.code;
+  if (code !== 0 && code !== ErrorCode.REQUEST_TIMED_OUT)
+    throw new Error(`${contestant.name} does not delete topic ${name}: error ${code}`);
+  while (countLeft() > 0 && performance.now() < deadline) await sleep(20);
 }
 
-/** A topic for one run. If the run fails, the harness discards the whole cluster. */
+export const ROUND_TOPIC_PREFIX = "round-";
+let roundTopics = 0;
+
+/** A new topic for one run. If the run fails, the harness discards the whole cluster. */
 export async function withTopic<T>(
   contestant: Contestant,
-  name: string,
   partitions: number,
-  use: () => Promise<T>,
+  use: (topic: string) => Promise<T>,
 ): Promise<T> {
+  const name = `${ROUND_TOPIC_PREFIX}${++roundTopics}`;
   await createTopic(contestant, name, partitions);
-  const used = await use();
+  const used = await use(name);
   await deleteTopic(contestant, name);
   return used;
 }

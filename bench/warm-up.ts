@@ -4,7 +4,7 @@ import type { Contestant } from "./contestants/contestant.ts";
 import { isWarm, withCosts } from "./meter.ts";
 import { compilerTimes } from "./processes.ts";
 import { scaled } from "./scale.ts";
-import { withTopic } from "./topics.ts";
+import { createTopic, deleteTopic } from "./topics.ts";
 
 /** Exists while a cluster with brokers warms up. */
 export const WARM_TOPIC = "warm";
@@ -33,7 +33,11 @@ export async function warmUp(cluster: Contestant, loads: readonly Load[], second
   // On few cores, the compilers otherwise get a small share beside the many threads that serve the load.
   setCompilerPriority(cluster, COMPILER_NICENESS);
   try {
-    return await (cluster.topology === "ensemble" ? repeat() : withTopic(cluster, WARM_TOPIC, 12, repeat));
+    if (cluster.topology === "ensemble") return await repeat();
+    await createTopic(cluster, WARM_TOPIC, 12);
+    const share = await repeat();
+    await deleteTopic(cluster, WARM_TOPIC);
+    return share;
   } finally {
     setCompilerPriority(cluster, 0);
   }

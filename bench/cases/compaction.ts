@@ -10,7 +10,7 @@ import { produceBatch } from "../../test/support/produce-batch.ts";
 import type { Case } from "../case.ts";
 import type { Contestant } from "../contestants/contestant.ts";
 import { scaled } from "../scale.ts";
-import { createPartitionsEverywhere, deleteTopic } from "../topics.ts";
+import { createPartitionsEverywhere, deleteTopic, retried } from "../topics.ts";
 
 const TOPIC = "compaction";
 const RECORDS = 3_000_000;
@@ -38,8 +38,8 @@ function compaction(codec: "none" | "lz4"): Case {
     prepare: (contestant) => configure(contestant, BROKER_DEFAULTS, "log.cleaner.backoff.ms", "10"),
     clean: (contestant) => configure(contestant, BROKER_DEFAULTS, "log.cleaner.backoff.ms", undefined),
     run: async (contestant, meter) => {
-      // Not createTopic, whose record has no key.
-      await createPartitionsEverywhere(contestant, TOPIC, 1);
+      // Not createTopic, whose record has no key. The last round's topic may still hold the name.
+      await retried(() => createPartitionsEverywhere(contestant, TOPIC, 1));
       const topic = { type: "topic", name: TOPIC } as const;
       const logDir = must(contestant.logDirs[0], "a log directory");
       await configure(contestant, topic, "segment.bytes", String(scaled(SEGMENT_BYTES)));

@@ -111,8 +111,8 @@ function tail(consumers: number): Case {
     fillsGigabytes: 2,
     figures: informational,
     run: (contestant, meter) =>
-      withTopic(contestant, "tail", PARTITIONS, async () => {
-        const place = { bootstrap: contestant.bootstrap, topic: "tail", records: scaled(RECORDS / 2) };
+      withTopic(contestant, PARTITIONS, async (topic) => {
+        const place = { bootstrap: contestant.bootstrap, topic, records: scaled(RECORDS / 2) };
         const consumer = await startDriver("consume", { ...place, from: "end", consumers, ...FETCH });
         try {
           await consumer.ready;

@@ -21,11 +21,11 @@ const rebalance: Case = {
     { key: "leaveMs", title: "rebalance when one leaves", unit: "ms", better: "less" },
   ],
   run: (contestant, meter) =>
-    withTopic(contestant, "group", 3 * MEMBERS, () =>
+    withTopic(contestant, 3 * MEMBERS, (topic) =>
       meter(() =>
         driveOurs("rebalance", {
           bootstrap: contestant.bootstrap,
-          topic: "group",
+          topic,
           group: `bench-${++groups}`,
           members: MEMBERS,
           partitions: 3 * MEMBERS,
@@ -41,11 +41,11 @@ const commits: Case = {
   rounds: 3,
   figures: [{ key: "commitSeconds", title: "time", unit: "s", better: "less" }],
   run: (contestant, meter) =>
-    withTopic(contestant, "group", MEMBERS * 3, () =>
+    withTopic(contestant, MEMBERS * 3, (topic) =>
       meter(() =>
         drive("group", {
           bootstrap: contestant.bootstrap,
-          topic: "group",
+          topic,
           group: `bench-${++groups}`,
           members: MEMBERS,
           commits: scaled(10_000),

@@ -36,7 +36,7 @@ function counted(count: number, one: string, many: string): string {
 
 const partitions = [1, 300, 3000].map((count) =>
   step(`partitions-${count}`, `acks=all, ${counted(count, "partition", "partitions")}`, (contestant, meter) =>
-    withTopic(contestant, "growth", count, () => meter(() => burst(contestant, "growth", SIZE))),
+    withTopic(contestant, count, (topic) => meter(() => burst(contestant, topic, SIZE))),
   ),
 );
 
@@ -46,12 +46,12 @@ const connections = [1, 100, 2000].map((count) =>
     `connections-${count}`,
     `acks=all, ${counted(count, "extra connection", "extra connections")}`,
     (contestant, meter) =>
-      withTopic(contestant, "growth", 12, async () => {
+      withTopic(contestant, 12, async (topic) => {
         const held = await startDriver("connections", { bootstrap: contestant.bootstrap, open: count, every: 1000 });
         try {
           await held.ready;
           // The driver exits by itself only if a connection failed.
-          return await Promise.race([meter(() => burst(contestant, "growth", SIZE)), held.result]);
+          return await Promise.race([meter(() => burst(contestant, topic, SIZE)), held.result]);
         } finally {
           await held.stop();
         }
@@ -105,7 +105,7 @@ const brokers = topologies.map(([count, topology]) =>
   step(
     `brokers-${count}`,
     `acks=all, ${counted(count, "broker", "brokers")}`,
-    (contestant, meter) => withTopic(contestant, "growth", 12, () => meter(() => burst(contestant, "growth", SIZE))),
+    (contestant, meter) => withTopic(contestant, 12, (topic) => meter(() => burst(contestant, topic, SIZE))),
     { topology },
   ),
 );

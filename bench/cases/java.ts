@@ -20,10 +20,8 @@ export const javaProduceCase: Case = {
   figures: [throughput(2), cpuPerGigabyte(0.4)],
   prepare: async () => void (await toolsClassPath()),
   run: (contestant, meter) =>
-    withTopic(contestant, "java", 12, () =>
-      meter(() =>
-        javaProduce({ bootstrap: contestant.bootstrap, topic: "java", records: scaled(RECORDS), size: SIZE }),
-      ),
+    withTopic(contestant, 12, (topic) =>
+      meter(() => javaProduce({ bootstrap: contestant.bootstrap, topic, records: scaled(RECORDS), size: SIZE })),
     ),
 };
 

@@ -17,11 +17,11 @@ function latency(rate: number): Case {
       { key: "p999Ms", title: "p99.9", unit: "ms", better: "less" },
     ],
     run: (contestant, meter) =>
-      withTopic(contestant, "latency", 12, () =>
+      withTopic(contestant, 12, (topic) =>
         meter(() =>
           drive("latency", {
             bootstrap: contestant.bootstrap,
-            topic: "latency",
+            topic,
             rate,
             seconds: scaled(10),
             warmup: 2,

@@ -33,10 +33,10 @@ function loop(topology: "one" | "three", title: string): Case {
       });
       /** Adds the slowest broker's callback times during the load. */
       const produce = (more: Arguments): Promise<Measured> =>
-        withTopic(cluster, "loop", 12, () =>
+        withTopic(cluster, 12, (topic) =>
           meter(async () => {
             const before = await Promise.all(ports.map(callbacksOf));
-            const produced = await burst(cluster, "loop", SIZE, { seconds: scaled(8), ...more });
+            const produced = await burst(cluster, topic, SIZE, { seconds: scaled(8), ...more });
             const after = await Promise.all(ports.map(callbacksOf));
             const said = after.map((each, index) => timesBetween(must(before[index], "an earlier look"), each));
             return {

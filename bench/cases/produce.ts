@@ -58,7 +58,7 @@ function replayed(size: number, codec: Codec, figures: readonly Figure[]): Case 
     warmWith: [smallRequests[codec]],
     figures,
     run: (contestant, meter) =>
-      withTopic(contestant, "produce", 12, () => meter(() => replayedBurst(contestant, "produce", size, codec))),
+      withTopic(contestant, 12, (topic) => meter(() => replayedBurst(contestant, topic, size, codec))),
   };
 }
 
@@ -70,7 +70,7 @@ function librdkafka(size: number, codec: Codec, figures: readonly Figure[], part
     warmWith: [smallRequests[codec], smallBatches],
     figures,
     run: (contestant, meter) =>
-      withTopic(contestant, "produce", partitions, () => meter(() => burst(contestant, "produce", size, { codec }))),
+      withTopic(contestant, partitions, (topic) => meter(() => burst(contestant, topic, size, { codec }))),
   };
 }
 
@@ -82,8 +82,8 @@ const oneBroker: Case = {
   title: titleOf(1024, "none", "one broker, acks=1, librdkafka"),
   topology: "one",
   run: (contestant, meter) =>
-    withTopic(contestant, "produce", 12, () =>
-      meter(() => burst(contestant, "produce", 1024, { acks: "1", records: scaled(1_500_000) })),
+    withTopic(contestant, 12, (topic) =>
+      meter(() => burst(contestant, topic, 1024, { acks: "1", records: scaled(1_500_000) })),
     ),
 };
 

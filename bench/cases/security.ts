@@ -6,7 +6,7 @@ import { cpuPerGigabyte, throughput, type Case, type Load } from "../case.ts";
 import type { Contestant } from "../contestants/contestant.ts";
 import { drive } from "../drivers/run.ts";
 import { scaled } from "../scale.ts";
-import { connectTo, withTopic } from "../topics.ts";
+import { connectTo, ROUND_TOPIC_PREFIX, withTopic } from "../topics.ts";
 import { WARM_TOPIC } from "../warm-up.ts";
 import { consumeFilled, fromPageCache } from "./consume.ts";
 import { burst, BURST_FILLS_GIGABYTES, replayedBurst, smallBatches, smallRequests } from "./produce.ts";
@@ -27,7 +27,7 @@ export const tlsProduceCase: Case = {
   fillsGigabytes: BURST_FILLS_GIGABYTES,
   figures: [throughput(1.2), cpuPerGigabyte()],
   run: (contestant, meter) =>
-    withTopic(contestant, "produce", 12, () => meter(() => burst(contestant, "produce", 1024, contestant.overTls))),
+    withTopic(contestant, 12, (topic) => meter(() => burst(contestant, topic, 1024, contestant.overTls))),
 };
 
 const { seconds: _seconds, ...tlsProduceInFull } = tlsProduceCase;
@@ -52,13 +52,13 @@ export const tlsConsumeCase: Case = {
 const ACLS = 10_000;
 const ACLS_IN_A_REQUEST = 500;
 
-/** Five users on each of 2,000 literal and prefixed patterns. The first ACL lets everyone use the topic. */
+/** Five users on each of 2,000 literal and prefixed patterns. The first ACL lets everyone use each round's topic. */
 function aclAt(index: number): Acl {
   const pattern = Math.floor(index / 5);
   return {
     resourceType: "Topic",
-    name: pattern === 0 ? "produce" : `team-${pattern}`,
-    patternType: pattern % 2 === 0 ? "Literal" : "Prefixed",
+    name: pattern === 0 ? ROUND_TOPIC_PREFIX : `team-${pattern}`,
+    patternType: pattern % 2 === 0 ? "Prefixed" : "Literal",
     principal: index === 0 ? "User:ANONYMOUS" : `User:user-${index}`,
     host: "*",
     operation: "All",
@@ -95,6 +95,5 @@ export const aclsCase: Case = {
   prepare: async (contestant) => {
     if (contestant.topology === "acls") await addAcls(contestant);
   },
-  run: (contestant, meter) =>
-    withTopic(contestant, "produce", 12, () => meter(() => replayedBurst(contestant, "produce", 1024))),
+  run: (contestant, meter) => withTopic(contestant, 12, (topic) => meter(() => replayedBurst(contestant, topic, 1024))),
 };

@@ -4,8 +4,6 @@ import { scaled } from "../scale.ts";
 import { withTopic } from "../topics.ts";
 import { WARM_TOPIC } from "../warm-up.ts";
 
-const TOPIC = "transactions";
-
 const smallTransactions: Load = ({ bootstrap }) =>
   drive("transactions", { bootstrap, topic: WARM_TOPIC, producers: 16, records: 3, size: 100, seconds: 2 });
 
@@ -23,8 +21,8 @@ function transactions(producers: number, core: boolean): Case {
       { key: "p99Ms", title: "p99", unit: "ms", better: "less" },
     ],
     run: (contestant, meter) =>
-      withTopic(contestant, TOPIC, 3, async () => {
-        const place = { bootstrap: contestant.bootstrap, topic: TOPIC };
+      withTopic(contestant, 3, async (topic) => {
+        const place = { bootstrap: contestant.bootstrap, topic };
         const measured = await meter(() =>
           drive("transactions", { ...place, producers, records: 100, size: 100, seconds: scaled(3) }),
         );

@@ -22,6 +22,8 @@ export interface Contestant {
   readonly roots: readonly number[];
   /** Our own client, for creating and deleting what a case needs. */
   readonly admin: ClusterAdmin;
+  /** The same, with a timeout after which the brokers respond even if they have not finished. */
+  adminWithin(timeoutMs: number): ClusterAdmin;
   /** Starts the processes that are not running, and does not wait until they serve. */
   launch(): void;
   /** Resolves when all brokers are known and a controller is elected, and for an ensemble when it has a leader. */

@@ -145,6 +145,7 @@ export async function planKraft(topology: Topology, classPath: string): Promise<
         "node.id": index + 1,
         listeners: `${listenersOf(topology, own)},CONTROLLER://127.0.0.1:${own.quorum}`,
         "controller.listener.names": "CONTROLLER",
+        "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT",
         "controller.quorum.voters": voters,
         "log.dirs": join(nodeDirectory(directory, index), "logs"),
         // By default, nothing is deleted for the first 30 s.
@@ -158,14 +159,16 @@ export async function planKraft(topology: Topology, classPath: string): Promise<
       ["-Xmx256m", "-cp", classPath, "kafka.tools.StorageTool", "format", "-t", KRAFT_CLUSTER_ID, "-c", file],
       { timeoutMs: 60_000 },
     );
-    if (code !== 0) throw new Error(`kafka-storage format failed:\n${stdout}${stderr}`);
+    if (code !== 0) throw new Error(`kafka-storage format failed:\n${`${stdout}${stderr}`.slice(-2000)}`);
   };
-  await Promise.all(ports.map(format));
   const commands = ports.map((_, index) => ({
     program: "java",
     args: [...jvmOptions.broker, "-cp", classPath, "kafka.Kafka", brokerFile(directory, index)],
   }));
-  return new Deployment({ name: "kraft", topology, directory, ports, commands });
+  // Created first, so that its directory is removed even if formatting fails.
+  const deployment = new Deployment({ name: "kraft", topology, directory, ports, commands });
+  await Promise.all(ports.map(format));
+  return deployment;
 }
 
 /** Any UUID of Kafka's form. */
@@ -302,7 +305,11 @@ class Deployment implements Contestant {
   }
 
   get admin(): ClusterAdmin {
-    return new ClusterAdmin(this.#kafka, { timeoutMs: TOPIC_MS_MAX });
+    return this.adminWithin(TOPIC_MS_MAX);
+  }
+
+  adminWithin(timeoutMs: number): ClusterAdmin {
+    return new ClusterAdmin(this.#kafka, { timeoutMs });
   }
 
   get #kafka(): KafkaClient {

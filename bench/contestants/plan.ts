@@ -13,7 +13,7 @@ export function setOtherCheckout(directory: string): void {
 /** Plans a new cluster. Throws if this machine cannot run it. */
 export async function plan(name: ContestantName, topology: Topology): Promise<Contestant> {
   if (name === "odradek") return planOdradek(topology);
-  if (name === "open") return planOdradek("plain", { name });
+  if (name === "open") return planOdradek("three", { name });
   if (name === "other") return planOdradek(topology, { name, checkout: must(otherCheckout, "--against") });
   const version = versions[name];
   const classPath = await apacheKafkaClassPath(version);
