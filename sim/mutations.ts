@@ -76,8 +76,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "fast failover removes a restarted broker",
     file: "kafka/broker/lifecycle/session-file.ts",
-    find: "if (stat !== undefined && deadSessions.includes(stat.ephemeralOwner))",
-    replace: "if (false)",
+    find: "epoch: stat.czxid",
+    replace: "epoch: -1",
     by: { file: "failover-scenarios", title: "a late removal spares the registration" },
   },
   {
