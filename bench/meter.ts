@@ -4,6 +4,7 @@ import type { Contestant } from "./contestants/contestant.ts";
 import { drive } from "./drivers/run.ts";
 import { compilerTimes, cpuSecondsBetween, cpuTimes, MemoryWatch, ownCpuSeconds } from "./processes.ts";
 import { profiled, type Profile } from "./profile.ts";
+import { scaled } from "./scale.ts";
 
 /** A cluster counts as warm while its JIT compilers use less than this fraction of the machine. */
 export const COMPILER_SHARE_MAX = 0.05;
@@ -12,7 +13,7 @@ export const COMPILER_SHARE_MAX = 0.05;
 export function meterOf(what: Case, side: Contestant, onProfile?: (profile: Profile) => void): Meter {
   return async (driven, cluster = side) => {
     // A page that a virtual machine has returned to its host costs four times as much as the write that needs it.
-    if (what.fillsGigabytes !== undefined) await drive("touch", { bytes: what.fillsGigabytes * 1e9 });
+    if (what.fillsGigabytes !== undefined) await drive("touch", { bytes: scaled(what.fillsGigabytes * 1e9) });
     // Only on demand: reading the memory use of large processes takes 25 ms of a core, which shows in a p99.
     const watched = what.figures.some(({ key }) => key === "memory") ? () => withMemory(cluster, driven) : driven;
     if (onProfile === undefined) return withCosts(cluster, watched);

@@ -60,7 +60,8 @@ async function requestTopic(
   partitions: number,
   replicationFactor: number,
 ): Promise<void> {
-  const { code, message } = await contestant.admin.createTopic({ name, partitions, replicationFactor });
+  const configs = new Map(replicationFactor === 1 ? [["min.insync.replicas", "1"]] : []);
+  const { code, message } = await contestant.admin.createTopic({ name, partitions, replicationFactor, configs });
   if (code !== 0) throw new Error(`${contestant.name} refuses topic ${name}: error ${code} ${message ?? ""}`);
 }
 

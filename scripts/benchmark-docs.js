@@ -75,7 +75,7 @@ function chartOf(bars) {
       top: 6,
       textStyle: { ...text, fontSize: 15 },
     },
-    legend: { right: 8, top: 8, textStyle: text },
+    legend: { right: 16, top: 8, itemGap: 20, itemWidth: 14, textStyle: text },
     grid: { left: 400, right: 60, top: 48, bottom: 36 },
     xAxis: {
       min: Math.floor(Math.min(0, ...powers)),
