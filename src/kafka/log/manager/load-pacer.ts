@@ -3,8 +3,8 @@ import type { Host } from "../../../host/host.ts";
 import { errorCode } from "../../../lib/error.ts";
 import { LEADER_EPOCH_FILE, parseSegmentFile, type SegmentFile } from "../files/names.ts";
 
-/** From the page cache, a log loads in a fraction of this. */
-const SLOW_LOAD_MS = 1;
+/** Prefetching doubles the processor time of a load, which does not pay on a disk that is faster than this. */
+const SLOW_LOAD_MS = 2;
 /** One slow load may be a garbage collection or a busy processor. So many in a row are the disk. */
 const SLOW_LOADS_MIN = 8;
 /** So many logs are then prefetched, before loads are timed again. */
