@@ -28,7 +28,7 @@ export function allowEverythingFrom(host: string): string[] {
 
 /**
  * Simulated brokers with the ACL authorizer. They have only ClusterAction, the machine `adminNode` may do everything,
- * and the client machine nothing.
+ * and the client machine nothing. Broker 1 is the controller.
  */
 export class AclCluster extends SimulatedBrokers {
   readonly adminNode: SimNode = this.world.addNode("admin");
@@ -43,7 +43,11 @@ export class AclCluster extends SimulatedBrokers {
       ...`--add --cluster --operation ClusterAction --allow-principal ${ANONYMOUS_USER}`.split(" "),
       ...hosts,
     ]);
-    for (const id of cluster.ids) await cluster.start(id);
+    const isElected = (): boolean => cluster.node(1).log.lines().join().includes("Elected as controller");
+    for (const id of cluster.ids) {
+      await cluster.start(id);
+      await cluster.world.run({ until: isElected, withinMs: 60_000 });
+    }
     return cluster;
   }
 
@@ -76,5 +80,7 @@ export class AclCluster extends SimulatedBrokers {
     const host = this.clientNode.address;
     await this.world.settle(this.admin.remove([{ host }]));
     await this.world.settle(this.admin.add(grants.map((grant) => aclOf(grant, ANONYMOUS_USER, host))));
+    // The other brokers hear of the change through ZooKeeper.
+    if (this.ids.length > 1) await this.world.run({ forMs: 500 });
   }
 }

@@ -142,7 +142,10 @@ test.each(["kill", "pause"] as const)("a broker stops within 10 s after a %s of 
 });
 
 test("a slow controlled shutdown runs to its end while the controller is writing partition states", async () => {
-  const { brokers, world, stopMs } = await setUp({ partitions: 12, settings: ["zookeeper.max.in.flight.requests=1"] });
+  const { brokers, world, stopMs } = await setUp({
+    partitions: 1200,
+    settings: ["zookeeper.max.in.flight.requests=1"],
+  });
   const { zookeeperNode } = brokers;
   const zk = new ZooKeeperClient(brokers.clientNode.host, { connect: "zookeeper:2181", sessionTimeoutMs: 18_000 });
   zk.start();
@@ -150,7 +153,8 @@ test("a slow controlled shutdown runs to its end while the controller is writing
     zookeeperNode.pause();
     brokers.clientNode.host.timers.after(1000, () => zookeeperNode.resume());
   };
-  for (let partition = 0; partition < 12; partition++)
+  // The controller writes 100 states at a time.
+  for (let partition = 0; partition < 1200; partition += 100)
     await world.settle(zk.exists(paths.partitionState("t", partition), stall));
   expect(await stopMs(2)).toBeGreaterThan(10_000);
   expect(brokers.node(2).log.lines().join("\n")).toContain("Controlled shutdown succeeded");
