@@ -48,7 +48,7 @@ export async function runCase(what: Case, clusters: Clusters, options: RunOption
       say(`Last output of ${cluster.name}:\n${cluster.lastWords()}`);
       sides.delete(cluster.name);
       // Whatever state it is in would affect later cases.
-      await clusters.discard(cluster);
+      await clusters.discard(cluster).catch((another: unknown) => fail(cluster.name, "removal", another));
     }
   };
 

@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync } from "node:fs";
+import process from "node:process";
 
 /** What Linux counts CPU time in: sysconf(_SC_CLK_TCK), 100 on all its architectures. */
 const TICKS_PER_SECOND = 100;
@@ -56,6 +57,10 @@ export function processTree(roots: readonly number[]): number[] {
 export function isRunning(pid: number): boolean {
   const found = stat(pid);
   return found !== undefined && found.state !== "Z";
+}
+
+export function killIfRunning(pid: number): void {
+  ifStillThere(() => process.kill(pid, "SIGKILL"));
 }
 
 /** User and system time of processes up to now, by process id. */

@@ -102,7 +102,7 @@ async function main(): Promise<number> {
       save(soFar());
     });
   } finally {
-    await discardAll();
+    await discardAll().catch((error: unknown) => say(`Failed to remove the clusters: ${String(error)}`));
   }
   say(`\n${save(soFar())}\nSaved in ${join(RESULTS, kindOfRun())}.json and .md`);
   return results.some(({ failures }) => failures.length > 0) ? 1 : 0;

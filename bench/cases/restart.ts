@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { must } from "../../src/lib/assert.ts";
+import { run } from "../../test/support/processes.ts";
 import type { Case } from "../case.ts";
 import type { Contestant } from "../contestants/contestant.ts";
 import { scaled } from "../scale.ts";
@@ -30,6 +31,8 @@ export const restartCase: Case = {
     contestant.launch();
     await contestant.serving();
     await createTopic(contestant, TOPIC, scaled(PARTITIONS));
+    // One flush of everything is much quicker than the one for each file that a clean stop makes.
+    await run("sync", [], { timeoutMs: 120_000 });
     await contestant.stop();
     original = contestant;
   },

@@ -7,7 +7,7 @@ import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { eventually, freePort, run, ServerProcess } from "../../test/support/processes.ts";
 import { packageRoot } from "../../test/support/package-root.ts";
 import { modes } from "../members.ts";
-import { isRunning, processTree } from "../processes.ts";
+import { isRunning, killIfRunning, processTree } from "../processes.ts";
 import {
   brokerSettings,
   jvmOptions,
@@ -27,7 +27,7 @@ const WORKPLACE = process.env["ODRADEK_BENCH_DIR"] ?? tmpdir();
 /** Enough for a JVM to start alongside two others on two cores. */
 const SERVING_MS_MAX = 120_000;
 /** Processes are killed after this long. */
-const STOP_MS_MAX = 60_000;
+const STOP_MS_MAX = 120_000;
 
 /** A JVM without a core of its own needs half a minute for a few thousand partitions. */
 const TOPIC_MS_MAX = 600_000;
@@ -364,9 +364,10 @@ class Deployment implements Contestant {
 
   async kill(): Promise<void> {
     await this.#disconnect();
+    // Including the nodes of `odradek up`, which would otherwise stop cleanly and flush their logs.
     const all = processTree(this.roots);
+    for (const pid of all) killIfRunning(pid);
     await Promise.all(this.#processes.map(async (each) => each?.stop("SIGKILL")));
-    // The nodes of `odradek up` exit slightly later, when their IPC channel closes.
     await eventually(`all of ${this.name} has ended`, () => !all.some(isRunning));
     this.#processes = [];
   }
