@@ -35,7 +35,8 @@ const RESULTS = join(packageRoot, ".cache/bench");
 /** The order in which topologies run. Cases that create thousands of files come last. */
 const TOPOLOGIES = ["three", "acls", "ensemble", "tls", "five", "apart", "none", "one"] as const;
 
-const CORE_RUN_SECONDS = 790;
+/** Building and the final removal of the clusters take another minute. */
+const CORE_RUN_SECONDS = 770;
 /** The average time to start and warm up the clusters of a topology after the first. */
 const TOPOLOGY_START_SECONDS = 16;
 const REPEATS_MAX = 3;

@@ -18,7 +18,7 @@ export const restartCase: Case = {
   id: "restart-5000",
   title: "Restart after a clean stop, 5,000 partitions",
   topology: "none",
-  seconds: 150,
+  seconds: 185,
   peers: ["apache"],
   rounds: 1,
   once: true,

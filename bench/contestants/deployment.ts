@@ -397,6 +397,8 @@ class Deployment implements Contestant {
 
   async discard(): Promise<void> {
     await this.kill();
+    // In parallel, because removing thousands of logs mostly waits for the disk.
+    await Promise.all(this.logDirs.map((directory) => run("rm", ["-rf", directory], { timeoutMs: TOPIC_MS_MAX })));
     rmSync(this.#plan.directory, { recursive: true, force: true, maxRetries: 5, retryDelay: 500 });
     planned.delete(this);
   }
