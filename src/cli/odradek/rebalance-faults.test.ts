@@ -48,9 +48,8 @@ test("fills and drains a fourth broker through the controller's death, and loses
     const after = await partitions();
     const held = brokers.ids.map((id) => after.filter(({ replicas }) => replicas.includes(id)).length);
     expect(held.toSorted((a, b) => a - b)).toEqual(counts);
-    expect(
-      after.filter(({ leader, replicas, isr }) => isr.includes(replicas[0] ?? 0) && leader !== replicas[0]),
-    ).toEqual([]);
+    // The restarted broker may rejoin an ISR only after the command's election.
+    expect(after.filter(({ leader, replicas: [first] }) => first !== controllerId && leader !== first)).toEqual([]);
     expect((await odradek(line)).stdout).toContain("Nothing to move.");
     expect(await cluster.throttles()).toEqual([]);
   }
