@@ -26,9 +26,10 @@ const USAGE = `npm run bench -- [OPTIONS]
   --alone          compare with neither
   --against DIR    compare with another built checkout of Odradek
   --rounds N       run N rounds, however long they take
+  --warm-up S      warm up each cluster for at most S seconds; a core run then has less time for rounds
   --scale S        multiply sizes and durations by S, to check the harness
   --profile        profile each side's first round with perf
-Results go to .cache/bench/ after each case: core.json or full.json, or partial.json with any other option but --profile.`;
+Results go to .cache/bench/ after each case: core.json, full.json, or partial.json if options narrow the run.`;
 
 const RESULTS = join(packageRoot, ".cache/bench");
 
@@ -52,6 +53,7 @@ const { values } = parseArgs({
     alone: { type: "boolean" },
     against: { type: "string" },
     rounds: { type: "string" },
+    "warm-up": { type: "string" },
     scale: { type: "string" },
     profile: { type: "boolean" },
     list: { type: "boolean" },
@@ -119,6 +121,7 @@ async function whatPreventsARun(): Promise<string | undefined> {
   if (peers !== undefined && !/^(apache|kraft|apache,kraft)$/.test(peers))
     return "--peers must be apache, kraft or apache,kraft";
   if (rounds !== undefined && !/^[1-9]\d{0,2}$/.test(rounds)) return "--rounds must be 1 to 999";
+  if (!/^\d{1,4}$/.test(values["warm-up"] ?? "0")) return "--warm-up must be 0 to 9999";
   if (scale !== undefined && !(Number(scale) > 0 && Number(scale) <= 10))
     return "--scale must be above 0 and at most 10";
   if (against !== undefined && !existsSync(join(against, "dist/bundle")))
@@ -149,7 +152,7 @@ async function runAll(cases: readonly Case[], keep: (result: Result) => void): P
     const pace = !hurried ? "full" : values.only !== undefined ? "only" : topology === "ensemble" ? topology : "core";
     const clusters = new Clusters(topology, {
       casesOf: (name) => here.filter((each) => sidesOf(each).includes(name)),
-      warmUpSecondsMax: WARM_UP_SECONDS_MAX[pace],
+      warmUpSecondsMax: Number(values["warm-up"] ?? WARM_UP_SECONDS_MAX[pace]),
       say,
     });
     for (const each of here) {
@@ -194,7 +197,7 @@ async function aboutThisRun(): Promise<Pick<Run, "time" | "commit" | "machine">>
 }
 
 function kindOfRun(): string {
-  if (Object.keys(values).some((option) => option !== "full" && option !== "profile")) return "partial";
+  if (Object.keys(values).some((option) => !["full", "profile", "warm-up"].includes(option))) return "partial";
   return values.full === true ? "full" : "core";
 }
 

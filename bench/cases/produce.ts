@@ -88,7 +88,9 @@ const oneBroker: Case = {
 };
 
 export const produceCases: readonly Case[] = [
-  ...[1024, 100].map((size) => replayed(size, "none", [throughput(2.5), cpuPerGigabyte(0.4)])),
+  // The first case after the warm-up, whose small requests do not reach the code for large ones.
+  { ...replayed(1024, "none", [throughput(2.5), cpuPerGigabyte(0.4)]), warmups: 1, seconds: CORE_SECONDS + 12 },
+  replayed(100, "none", [throughput(2.5), cpuPerGigabyte(0.4)]),
   ...(["lz4", "zstd"] as const).map((codec) => replayed(1024, codec, [throughput(1.3), cpuPerGigabyte()])),
   ...[1024, 100].map((size) => ({
     ...librdkafka(size, "none", [throughput(2), cpuPerGigabyte(0.4)]),
