@@ -202,6 +202,9 @@ const READ_BUFFER_BYTES = 256 * 1024;
 
 /** Less than this is cheaper to copy than to read with a system call of its own. */
 const DIRECT_READ_BYTES_MIN = 32 * 1024;
+/** After a large read the next frame is probably large too, so only its start is read into the shared buffer. */
+const LARGE_READ_BYTES = 64 * 1024;
+const FRAME_START_BYTES = 4096;
 
 interface PendingWrite {
   readonly bytes: Buffer;
@@ -302,13 +305,17 @@ export class SocketConnection implements Connection {
   start(handlers: ConnectionHandlers): void {
     const keeps = handlers.chunksAreBorrowed !== true;
     const memory = (this.#shared.readBuffer ??= Buffer.allocUnsafeSlow(READ_BUFFER_BYTES));
+    let wasLarge = false;
     const nextMemory = (): Buffer => {
-      const space = this.#ending ? undefined : handlers.space?.();
-      return space !== undefined && space.length >= DIRECT_READ_BYTES_MIN ? space : memory;
+      if (this.#ending || handlers.space === undefined) return memory;
+      const space = handlers.space();
+      if (space !== undefined && space.length >= DIRECT_READ_BYTES_MIN) return space;
+      return wasLarge ? memory.subarray(0, (space?.length ?? 0) + FRAME_START_BYTES) : memory;
     };
     if (this.#transport === undefined) {
       // Handlers that keep chunks get a copy. That is cheaper than the 64 KB that Node would allocate for each read.
       this.#readInto(nextMemory, (chunk) => {
+        wasLarge = chunk.length >= LARGE_READ_BYTES || chunk.buffer !== memory.buffer;
         this.#shared.enter();
         if (!this.#ending) handlers.data(keeps ? Buffer.from(chunk) : chunk);
       });

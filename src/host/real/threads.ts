@@ -4,8 +4,8 @@ import { SHARE_ENV, Worker } from "node:worker_threads";
 import { OperationalError } from "../../lib/error.ts";
 import type { ThreadProgram, Threads } from "../threads.ts";
 
-/** A thread that is idle for this long exits, which frees its memory. */
-const IDLE_MS = 10_000;
+/** A thread that is idle for this long exits. That frees its memory, but the next one must compile its code again. */
+const IDLE_MS = 60_000;
 
 /**
  * The thread's main function. It is inline so that only the program's module has to be located. When the project runs
