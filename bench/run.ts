@@ -20,8 +20,8 @@ import { setScale } from "./scale.ts";
 
 const USAGE = `npm run bench -- [OPTIONS]
   --list           list the cases
-  --full           run all cases, not only the core ones
-  --only PATTERN   run the cases whose id matches this regular expression, against Apache 2.7.1 only
+  --full           run all cases, not only the core ones, and against the newest Kafka too
+  --only PATTERN   run the cases whose id matches this regular expression
   --peers NAMES    compare with these: apache, kraft (the newest Kafka) or apache,kraft
   --alone          compare with neither
   --against DIR    compare with another built checkout of Odradek
@@ -43,7 +43,7 @@ const TOPOLOGY_START_SECONDS = 16;
 const REPEATS_MAX = 3;
 
 /** How long one cluster's JVMs may warm up. */
-const WARM_UP_SECONDS_MAX = { core: 55, ensemble: 35, only: 30, full: 180 } as const;
+const WARM_UP_SECONDS_MAX = { core: 150, ensemble: 35, only: 30, full: 240 } as const;
 
 const { values } = parseArgs({
   options: {
@@ -136,7 +136,7 @@ function sidesOf({ peers = ["apache", "kraft"], topology }: Case): ContestantNam
   const own = peers.filter((name) => name === "open");
   if (values.against !== undefined) return ["odradek", "other"];
   if (values.alone === true || peers.length === own.length) return ["odradek", ...own];
-  if (values.peers === undefined) return ["odradek", ...(values.only === undefined ? peers : peers.slice(0, 1))];
+  if (values.peers === undefined) return ["odradek", ...(values.full === true ? peers : peers.slice(0, 1))];
   // The other topologies rely on ZooKeeper.
   const canBeKraft = topology === "three" || topology === "one" || topology === "five";
   const named = (["apache", "kraft"] as const).filter((name) => values.peers?.includes(name) === true);

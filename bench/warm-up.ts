@@ -9,8 +9,11 @@ import { createTopic, deleteTopic } from "./topics.ts";
 /** Exists while a cluster with brokers warms up. */
 export const WARM_TOPIC = "warm";
 
+/** Stays, so that brokers keep their connections to each other. Opening them anew makes both sides recompile. */
+const STANDING_TOPIC = "standing";
+
 /** V8's compiler has no threads of its own to watch, and needs about this long. */
-const MS_MIN = 4000;
+const MS_MIN = 20_000;
 const COMPILER_NICENESS = -15;
 
 /** Repeats the loads until the JVMs' compilers are nearly idle, or for `secondsMax`. Returns their last share. */
@@ -27,13 +30,14 @@ export async function warmUp(cluster: Contestant, loads: readonly Load[], second
         return {};
       });
       first = false;
-    } while (!isOver() && (elapsed() < scaled(MS_MIN) || !isWarm(pass)));
+    } while (!isOver() && (elapsed() < scaled(Math.min(MS_MIN, (secondsMax * 1000) / 3)) || !isWarm(pass)));
     return pass["compilerShare"] ?? 0;
   };
   // On few cores, the compilers otherwise get a small share beside the many threads that serve the load.
   setCompilerPriority(cluster, COMPILER_NICENESS);
   try {
     if (cluster.topology === "ensemble") return await repeat();
+    await createTopic(cluster, STANDING_TOPIC, 3);
     await createTopic(cluster, WARM_TOPIC, 12);
     const share = await repeat();
     await deleteTopic(cluster, WARM_TOPIC);

@@ -28,7 +28,21 @@ function smallReplayed(codec: string): Load {
     drive("replay", { op: "produce", bootstrap, topic: WARM_TOPIC, codec, size: 200, batch: 4000, seconds: 1 });
 }
 
+function largeReplayed(codec: string): Load {
+  return ({ bootstrap }) =>
+    drive("replay", { op: "produce", bootstrap, topic: WARM_TOPIC, codec, size: 100, records: scaled(300_000) });
+}
+
+const largeRequests = { none: largeReplayed("none"), lz4: largeReplayed("lz4"), zstd: largeReplayed("zstd") };
+
 export const smallRequests = { none: smallReplayed("none"), lz4: smallReplayed("lz4"), zstd: smallReplayed("zstd") };
+
+/** A new topic and large batches take paths that the other loads do not, and a JVM that meets them late starts again. */
+const shortRound: Load = (contestant) =>
+  withTopic(contestant, 12, async (topic) => {
+    await drive("replay", { op: "produce", ...burstOf(contestant, topic, 1024), records: scaled(30_000) });
+    return burst(contestant, topic, 1024, { records: scaled(30_000) });
+  });
 
 export function smallBatches({ bootstrap }: Contestant, more: Arguments = {}): Promise<Printed> {
   return drive("produce", {
@@ -55,7 +69,7 @@ function replayed(size: number, codec: Codec, figures: readonly Figure[]): Case 
     id: `produce-replay-${size}-${codec}`,
     title: titleOf(size, codec, "replay"),
     seconds: CORE_SECONDS,
-    warmWith: [smallRequests[codec]],
+    warmWith: [shortRound, smallRequests[codec], largeRequests[codec]],
     figures,
     run: (contestant, meter) =>
       withTopic(contestant, 12, (topic) => meter(() => replayedBurst(contestant, topic, size, codec))),
@@ -67,7 +81,7 @@ function librdkafka(size: number, codec: Codec, figures: readonly Figure[], part
     ...usual,
     id: `produce-rdkafka-${size}-${codec}${partitions === 1 ? "-single" : ""}`,
     title: titleOf(size, codec, partitions === 1 ? "one partition, librdkafka" : "librdkafka"),
-    warmWith: [smallRequests[codec], smallBatches],
+    warmWith: [shortRound, smallRequests[codec], smallBatches],
     figures,
     run: (contestant, meter) =>
       withTopic(contestant, partitions, (topic) => meter(() => burst(contestant, topic, size, { codec }))),
