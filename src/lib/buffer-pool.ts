@@ -4,8 +4,8 @@ import { assert } from "./assert.ts";
 const POOLED_BYTES_MIN = 4096;
 /** Limit on idle buffers: about what a broker at peak load releases at once and needs again within a second. */
 const FREE_BYTES_MAX = 64 * 1024 * 1024;
-/** Buffers that stay idle for this long are dropped. */
-const UNUSED_MS = 10_000;
+/** Buffers that stay idle for this long are dropped. Allocating them again costs several full collections. */
+const UNUSED_MS = 60_000;
 /** If the requested size class is empty, the next classes are tried, up to twice the size. */
 const SIZES_TRIED = 5;
 /** The fill byte for released buffers when `poisons` is set. */
