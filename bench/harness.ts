@@ -52,6 +52,8 @@ export async function runCase(what: Case, clusters: Clusters, options: RunOption
     }
   };
 
+  // Odradek warms up last, because V8 discards code and the pool its buffers while a JVM takes minutes.
+  for (const name of options.sides.toReversed()) await clusters.get(name).catch(() => undefined);
   for (const name of options.sides) {
     await clusters.get(name).then(
       (cluster) => sides.set(name, { cluster, rounds: [], lastRoundMs: 0 }),

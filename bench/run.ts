@@ -37,7 +37,7 @@ const RESULTS = join(packageRoot, ".cache/bench");
 const TOPOLOGIES = ["three", "acls", "ensemble", "tls", "five", "apart", "none", "one"] as const;
 
 /** Building and the final removal of the clusters take another minute. */
-const CORE_RUN_SECONDS = 770;
+const CORE_RUN_SECONDS = 810;
 /** The average time to start and warm up the clusters of a topology after the first. */
 const TOPOLOGY_START_SECONDS = 16;
 const REPEATS_MAX = 3;

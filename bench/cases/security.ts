@@ -14,6 +14,7 @@ import { burst, BURST_FILLS_GIGABYTES, replayedBurst, smallBatches, smallRequest
 const smallBatchesOverTls: Load = async (contestant) => {
   const { records = 0 } = await smallBatches(contestant, contestant.overTls);
   await drive("consume", { topic: WARM_TOPIC, records, ...contestant.overTls });
+  await burst(contestant, WARM_TOPIC, 1024, { records: scaled(40_000), ...contestant.overTls });
 };
 
 export const tlsProduceCase: Case = {

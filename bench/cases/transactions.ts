@@ -2,10 +2,18 @@ import type { Case, Load } from "../case.ts";
 import { drive } from "../drivers/run.ts";
 import { scaled } from "../scale.ts";
 import { withTopic } from "../topics.ts";
-import { WARM_TOPIC } from "../warm-up.ts";
 
-const smallTransactions: Load = ({ bootstrap }) =>
-  drive("transactions", { bootstrap, topic: WARM_TOPIC, producers: 16, records: 3, size: 100, seconds: 2 });
+const smallTransactions: Load = (contestant) =>
+  withTopic(contestant, 3, (topic) =>
+    drive("transactions", {
+      bootstrap: contestant.bootstrap,
+      topic,
+      producers: 16,
+      records: 30,
+      size: 100,
+      seconds: 3,
+    }),
+  );
 
 /** With one producer the clients' pauses after CONCURRENT_TRANSACTIONS count in full; with many, the brokers' work does. */
 function transactions(producers: number, core: boolean): Case {
