@@ -155,11 +155,11 @@ describe("writing", () => {
     const fixture = new LogFixture();
     fixture.append();
     expect(fixture.written).toEqual([0]);
-    fixture.append({ bytes: 200_000 });
+    fixture.append({ bytes: 100_000 });
     fixture.append();
     fixture.append();
     expect([fixture.written, fixture.log.writtenOffset, fixture.log.endOffset]).toEqual([[0], 1, 4]);
-    expect(fixture.log.queuedBytes).toBeGreaterThan(200_000);
+    expect(fixture.log.queuedBytes).toBeGreaterThan(100_000);
     expect(await fixture.read(1)).toEqual([
       [1, 1],
       [2, 2],
@@ -172,8 +172,8 @@ describe("writing", () => {
 
   test("unwritten batches stay in memory regardless of the budget", async () => {
     const fixture = new LogFixture({}, { tailBytesMax: 0 });
-    fixture.append({ bytes: 200_000 });
-    expect([fixture.log.queuedBytes > 200_000, fixture.context.tails.bytes]).toEqual([true, 0]);
+    fixture.append({ bytes: 100_000 });
+    expect([fixture.log.queuedBytes > 100_000, fixture.context.tails.bytes]).toEqual([true, 0]);
     expect(await fixture.read(0)).toEqual([[0, 0]]);
     await fixture.run(100);
     expect(fixture.context.tails.bytes).toBe(0);
@@ -182,7 +182,7 @@ describe("writing", () => {
 
   test("a duplicate of a batch that is still being written completes after it", async () => {
     const fixture = new LogFixture();
-    const batch = { producerId: 5, producerEpoch: 0, baseSequence: 0, bytes: 200_000 };
+    const batch = { producerId: 5, producerEpoch: 0, baseSequence: 0, bytes: 100_000 };
     const done: string[] = [];
     fixture.log.appendAsLeader(testBatch(batch), client, () => done.push("first"));
     fixture.log.appendAsLeader(testBatch(batch), client, () => done.push("second"));
@@ -219,7 +219,7 @@ describe("writing", () => {
     fixture.node.disk.inject = (call) => (call.operation === "write" ? "EIO" : undefined);
     const errors: (Error | undefined)[] = [];
     for (let index = 0; index < 2; index++)
-      fixture.log.appendAsLeader(testBatch({ bytes: size === "large" ? 200_000 : 10 }), client, (error) =>
+      fixture.log.appendAsLeader(testBatch({ bytes: size === "large" ? 100_000 : 10 }), client, (error) =>
         errors.push(error),
       );
     await fixture.run(100);
@@ -251,7 +251,7 @@ test("a flush and a timestamp lookup finish even if the write queue never drains
   let over = false;
   const load = (): void => {
     if (over) return;
-    fixture.append({ bytes: 200_000 });
+    fixture.append({ bytes: 100_000 });
     fixture.world.after(1, load);
   };
   load();

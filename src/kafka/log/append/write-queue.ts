@@ -5,7 +5,7 @@ import type { LogLatencies } from "../log-latencies.ts";
 import type { Segment } from "../segments/segment.ts";
 
 /** A larger synchronous write would block the event loop for longer than a thread pool round trip takes. */
-const SYNC_BYTES_MAX = 128 * 1024;
+const SYNC_BYTES_MAX = 64 * 1024;
 /**
  * A write that takes this much longer than copying its bytes must have hit the disk rather than the page cache. The
  * following writes are then asynchronous, to keep the event loop free.
