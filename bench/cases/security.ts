@@ -92,7 +92,7 @@ export const aclsCase: Case = {
   rounds: 7,
   warmWith: [smallRequests.none],
   fillsGigabytes: BURST_FILLS_GIGABYTES,
-  figures: [throughput(0.95)],
+  figures: [throughput(0.95), cpuPerGigabyte()],
   prepare: async (contestant) => {
     if (contestant.topology === "acls") await addAcls(contestant);
   },
