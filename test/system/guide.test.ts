@@ -1,6 +1,6 @@
 import { cpSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { eventually, freePort, run, ServerProcess, temporaryDirectory, type Finished } from "../support/processes.ts";
 
 /**
@@ -224,7 +224,8 @@ zookeeper.connect=${IDS.map((id) => `127.0.0.1:${portsOf(id).client}`).join(",")
     );
     const logs = (id: Id): readonly Buffer[] =>
       [0, 1, 2].map((partition) => readFileSync(join(node(id), `logs/t-${partition}/00000000000000000000.log`)));
+    // The ISR above may be from before the new controller's first update.
+    await vi.waitFor(() => expect(logs(3)).toEqual(logs(1)), 30_000);
     expect(Buffer.concat(logs(3)).length).toBeGreaterThan(0);
-    expect(logs(3)).toEqual(logs(1));
   });
 });

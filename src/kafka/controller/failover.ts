@@ -10,7 +10,7 @@ import { onPreferredElection } from "./preferred-election.ts";
 import { onReassignmentZnode } from "./reassignment-requests.ts";
 import { resumeReassignments } from "./reassignment.ts";
 import { changeReplicaStates, startReplicaStates } from "./replica-states.ts";
-import { afterRestarts, recognizeRestarts } from "./restarts.ts";
+import { afterRestarts, recognizeRestarts, type Restarts } from "./restarts.ts";
 import type { ControllerState } from "./state.ts";
 import { loadDeletions, resumeDeletions } from "./topic-deletion.ts";
 import { loadTopics } from "./topics.ts";
@@ -71,25 +71,26 @@ function* enableFeatures(state: ControllerState): Step<void> {
   state.context.finalizedFeatures = znode.features;
 }
 
-/** Returns the partitions whose leader registered again after their state was written. */
-function* loadContext(state: ControllerState): Step<Map<Partition, StateWithZxid>> {
+function* loadContext(state: ControllerState): Step<Restarts> {
   const { context, effects, config } = state;
+  const atFirst = new Set((yield* listChildren(paths.brokerIds, true)).map(Number));
   const partitions = yield* loadTopics(state, yield* listChildren(paths.topics, true));
   const states = yield* readStatesWithZxid(partitions);
-  // Read last: when a whole cluster starts, a broker that registers meanwhile need not leave every ISR and join again.
+  // Read last: when a whole cluster starts, the partitions of a broker that registers meanwhile need not go offline.
   for (const broker of (yield* readBrokers(state)).values()) {
     context.brokers.set(broker.id, broker);
     effects.push({ kind: "connect", broker });
   }
-  const restarted = new Map<Partition, StateWithZxid>();
+  const late = new Set([...context.brokers.keys()].filter((id) => !atFirst.has(id)));
+  const read = new Map<Partition, StateWithZxid>();
   for (const [index, stored] of states.entries()) {
     const partition = must(partitions[index], "partition");
     if (stored instanceof Error)
       state.log("error", "Failed to read partition state", { partition: nameOf(partition), error: stored });
     else if (stored !== undefined) {
       partition.leadership = stored.leadership;
-      if (afterRestarts(context, partition, stored, config.brokerId) !== undefined) restarted.set(partition, stored);
+      if (afterRestarts(context, partition, stored, config.brokerId, late) !== undefined) read.set(partition, stored);
     }
   }
-  return restarted;
+  return { read, late };
 }

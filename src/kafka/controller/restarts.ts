@@ -17,26 +17,39 @@ import { readStatesWithZxid, writePartitionStates, type StateWithZxid, type Stat
  */
 
 /**
- * Returns the partition's new state, or undefined if its leader has not restarted. `self` is the controller's broker,
- * which is preferred because it is certainly alive.
+ * Returns the partition's new state, or undefined if it needs none. `self` is the controller's broker, which is
+ * preferred because it is certainly alive. `late` brokers registered after the controller began to load, so it knows
+ * that they were down. They may have lost their data, and leave the ISR if another member is online.
  */
 export function afterRestarts(
   context: ControllerContext,
   partition: Partition,
   { leadership, mzxid }: StateWithZxid,
   self: number,
+  late: ReadonlySet<number> = new Set(),
 ): LeaderAndIsr | undefined {
   const hasRestarted = (broker: number): boolean => (context.brokers.get(broker)?.epoch ?? 0) > mzxid;
-  if (!hasRestarted(leadership.leader)) return undefined;
-  // A dead broker stays registered until its session expires, so the others may be dead too. Keep the ISR as it is.
-  const stayed = partition.assignment.replicas.filter(
-    (replica) => leadership.isr.includes(replica) && !hasRestarted(replica) && context.isOnline(partition, replica),
+  const isLate = (broker: number): boolean => late.has(broker) && hasRestarted(broker);
+  const early = partition.assignment.replicas.filter(
+    (replica) => leadership.isr.includes(replica) && !isLate(replica) && context.isOnline(partition, replica),
   );
-  return nextLeadership(leadership, stayed.includes(self) ? self : (stayed[0] ?? leadership.leader), leadership.isr);
+  // Other restarted replicas stay: a dead broker is registered until its session expires, so the rest may be dead too.
+  const isr = early.length === 0 ? leadership.isr : leadership.isr.filter((replica) => !isLate(replica));
+  if (!hasRestarted(leadership.leader))
+    return isr.length === leadership.isr.length ? undefined : nextLeadership(leadership, leadership.leader, isr);
+  const stayed = early.filter((replica) => !hasRestarted(replica));
+  const fallback = isLate(leadership.leader) ? early[0] : undefined;
+  return nextLeadership(leadership, stayed.includes(self) ? self : (stayed[0] ?? fallback ?? leadership.leader), isr);
 }
 
-/** Takes the partitions with their states as last read. Must run before any LeaderAndIsr is sent. */
-export function* recognizeRestarts(state: ControllerState, read: ReadonlyMap<Partition, StateWithZxid>): Step<void> {
+export interface Restarts {
+  /** The partitions that need a new state, with their states as last read. */
+  readonly read: ReadonlyMap<Partition, StateWithZxid>;
+  readonly late: ReadonlySet<number>;
+}
+
+/** Must run before any LeaderAndIsr is sent. */
+export function* recognizeRestarts(state: ControllerState, { read, late }: Restarts): Step<void> {
   const { context } = state;
   let remaining = [...read.keys()].filter(({ topic }) => !context.deletionQueued.has(topic));
   let stored: (StateWithZxid | Error | undefined)[] = remaining.map((partition) => read.get(partition));
@@ -49,7 +62,7 @@ export function* recognizeRestarts(state: ControllerState, read: ReadonlyMap<Par
       else if (found.leadership.controllerEpoch > context.epoch)
         failPartition(state, partition, writtenByNewer(state, found.leadership));
       else {
-        const leadership = afterRestarts(context, partition, found, state.config.brokerId);
+        const leadership = afterRestarts(context, partition, found, state.config.brokerId, late);
         if (leadership === undefined) partition.leadership = found.leadership;
         else writes.push({ partition, leadership });
       }

@@ -373,9 +373,10 @@ test("states are written in groups, and a concurrent change delays only the writ
   expect(errors(cluster)).toEqual([]);
 });
 
-test("a broker that registers while a new controller reads the partition states stays in the ISR", () => {
+test("a broker that registers while a new controller loads leaves each ISR that has another member", () => {
   const cluster = clusterOf(1, 2);
-  cluster.createTopic("orders", [1, 2]);
+  cluster.createTopic("orders", [1, 2], [2, 1]);
+  cluster.createTopic("single", [2]);
   cluster.settle();
   cluster.stop(1);
   cluster.stop(2);
@@ -384,7 +385,8 @@ test("a broker that registers while a new controller reads the partition states 
   while (!first.waiting.some((one) => one.op === "getData" && one.path === state)) cluster.advance(first);
   cluster.start(2);
   cluster.settle();
-  expect(cluster.partitionState("orders", 0)).toMatchObject({ leader: 1, isr: [1, 2], zkVersion: 1 });
+  for (const index of [0, 1]) expect(cluster.partitionState("orders", index)).toMatchObject({ leader: 1, isr: [1] });
+  expect(cluster.partitionState("single", 0)).toMatchObject({ leader: 2, isr: [2], zkVersion: 1 });
 });
 
 test("an ISR shrink is retried if the leader changes the state concurrently", () => {
