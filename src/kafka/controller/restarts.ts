@@ -69,7 +69,7 @@ export function* recognizeRestarts(state: ControllerState, { read, late }: Resta
     }
     const { written, failed, retry } = yield* writePartitionStates(state, writes);
     for (const { partition, leadership } of written) {
-      state.log("info", "Started a new leader epoch after an undetected leader restart", {
+      state.log("info", "Started a new leader epoch after an undetected replica restart", {
         partition: nameOf(partition),
         from: must(partition.leadership, "leadership"),
         to: leadership,
