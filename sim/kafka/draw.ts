@@ -58,7 +58,8 @@ export function draw(seed: string): Draw {
     "log.retention.check.interval.ms=1000",
     `max.incremental.fetch.session.cache.slots=${shape.pick([1, 3, 1000])}`,
     `leader.imbalance.check.interval.seconds=${shape.pick([1, 1, 2, 5])}`,
-    `leader.imbalance.per.broker.percentage=${shape.pick([0, 10])}`,
+    // Less than one partition's share, because convergence waits for every preferred leader.
+    `leader.imbalance.per.broker.percentage=${shape.pick([0, 2])}`,
     `controlled.shutdown.enable=${shape.chance(5, 6)}`,
     `controlled.shutdown.retry.backoff.ms=${shape.pick([200, 1000])}`,
     `replica.high.watermark.checkpoint.interval.ms=${shape.pick([200, 1000, 5000, 5000, 5000])}`,
