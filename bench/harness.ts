@@ -68,7 +68,7 @@ export async function runCase(what: Case, clusters: Clusters, options: RunOption
   if (what.prepare !== undefined) await run("sync", [], { timeoutMs: limit * 1000 });
 
   const isDue = ({ rounds, lastRoundMs }: Side): boolean =>
-    rounds.length === 0 ||
+    !rounds.some(isWarm) ||
     (rounds.filter(isWarm).length < options.rounds && performance.now() + lastRoundMs < deadline);
   for (let round = 1 - (what.warmups ?? 0); round <= options.rounds + options.repeats; round++) {
     // Rotate which side goes first.

@@ -40,10 +40,10 @@ const TOPOLOGIES = ["three", "acls", "ensemble", "tls", "five", "apart", "none",
 const CORE_RUN_SECONDS = 810;
 /** The average time to start and warm up the clusters of a topology after the first. */
 const TOPOLOGY_START_SECONDS = 16;
-const REPEATS_MAX = 3;
+const REPEATS_MAX = 5;
 
 /** How long one cluster's JVMs may warm up. */
-const WARM_UP_SECONDS_MAX = { core: 150, ensemble: 35, only: 30, full: 240 } as const;
+const WARM_UP_SECONDS_MAX = { core: 180, ensemble: 35, only: 30, full: 240 } as const;
 
 const { values } = parseArgs({
   options: {

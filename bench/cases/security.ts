@@ -87,7 +87,6 @@ export const aclsCase: Case = {
   id: "acls-produce",
   title: "Produce 1 KB with 10,000 ACLs, replay",
   topology: "acls",
-  seconds: 30,
   peers: ["open"],
   rounds: 7,
   warmWith: [smallRequests.none],
