@@ -15,6 +15,8 @@ export interface ThreadProgram<Input extends object, Output extends object> {
 export interface Threads {
   /** How many threads the machine can run at the same time. */
   readonly cores: number;
+  /** The CPU time that all threads of the process have used. */
+  cpuMs(): number;
   /**
    * Each call in progress has a thread to itself, so the caller limits their number. The input's buffers must not
    * change until the call settles. Rejects with ERR_THREAD if the program throws or its thread exits.

@@ -1,4 +1,5 @@
 import { availableParallelism } from "node:os";
+import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { SHARE_ENV, Worker } from "node:worker_threads";
 import { OperationalError } from "../../lib/error.ts";
@@ -51,6 +52,10 @@ export function realThreads(): Threads {
   const threads = new Set<Thread>();
   return {
     cores: availableParallelism(),
+    cpuMs() {
+      const { user, system } = process.cpuUsage();
+      return (user + system) / 1000;
+    },
     run<Input extends object, Output extends object>({ module }: ThreadProgram<Input, Output>, input: Input) {
       let thread = [...threads].find((one) => one.isIdle && one.url === module.href);
       if (thread === undefined) {

@@ -11,6 +11,8 @@ const RUN_US_MAX = 20_000;
 export function simThreads(life: Life, random: Prng): Threads {
   return {
     cores: 4,
+    // A simulated process always has a core to itself.
+    cpuMs: () => life.schedule.nowUs / 1000,
     run: (program, input) =>
       new Promise((resolve, reject) => {
         if (!life.alive) return;

@@ -116,6 +116,24 @@ test("under load, compressed batches are validated on threads, refused as usual,
   expect(onThread).toHaveBeenCalledTimes(kinds.filter((kind) => kind !== "small").length - 83);
 });
 
+test("batches are validated on threads only while the broker fills a core", async () => {
+  const { world, send, host } = await setUp();
+  const onThread = vi.spyOn(host.threads, "run");
+  let cpuMs = 0;
+  vi.spyOn(host.threads, "cpuMs").mockImplementation(() => cpuMs);
+  const record = { key: null, value: randomBytes(500_000), timestamp: 1 };
+  const used = [];
+  for (const cpuMsBefore of [0, 500, 500, 1500, 1500, 500]) {
+    cpuMs += cpuMsBefore;
+    onThread.mockClear();
+    const untilMs = world.nowMs + 1500;
+    await world.settle(Promise.all(Array.from({ length: 20 }, () => send(buildBatch([record], { codec: Codec.lz4 })))));
+    used.push(onThread.mock.calls.length > 0);
+    await world.run({ untilMs });
+  }
+  expect(used).toEqual([true, false, false, true, true, false]);
+});
+
 test("stores batches and old messages with the compression.type of the topic, or else of the broker", async () => {
   const message = {
     magic: 1,

@@ -15,6 +15,8 @@ const THREADS_MAX = 8;
 /** Threads are used once this much has arrived within a second. Below that, starting one costs more than it saves. */
 const BUSY_BYTES = 8 * 1024 * 1024;
 const WINDOW_MS = 1000;
+/** A process that gets less of a core has time to spare, or shares a full machine. Threads then only add work. */
+const BUSY_CORES = 0.8;
 /** Smaller batches, and smaller requests, take less time to validate than to pass to a thread. */
 const BATCH_BYTES_MIN = 1024;
 const REQUEST_BYTES_MIN = 32 * 1024;
@@ -30,7 +32,9 @@ export class ParallelValidation {
   readonly #host: Pick<Host, "clock" | "threads">;
   readonly #slots: Slots;
   #windowStartMs = -Infinity;
+  #windowStartCpuMs = 0;
   #windowBytes = 0;
+  #fillsCore = true;
   #busyUntilMs = -Infinity;
 
   constructor(host: Pick<Host, "clock" | "threads">) {
@@ -80,13 +84,18 @@ export class ParallelValidation {
 
   #isBusyAfter(bytes: number): boolean {
     const nowMs = this.#host.clock.monotonicMs();
-    if (nowMs - this.#windowStartMs >= WINDOW_MS) {
+    const elapsedMs = nowMs - this.#windowStartMs;
+    if (elapsedMs >= WINDOW_MS) {
+      const cpuMs = this.#host.threads.cpuMs();
+      // A window that ends in a pause says nothing about the load.
+      if (elapsedMs < 2 * WINDOW_MS) this.#fillsCore = cpuMs - this.#windowStartCpuMs >= BUSY_CORES * elapsedMs;
+      this.#windowStartCpuMs = cpuMs;
       this.#windowStartMs = nowMs;
       this.#windowBytes = 0;
     }
     this.#windowBytes += bytes;
     if (this.#windowBytes >= BUSY_BYTES) this.#busyUntilMs = nowMs + WINDOW_MS;
-    return nowMs < this.#busyUntilMs;
+    return this.#fillsCore && nowMs < this.#busyUntilMs;
   }
 }
 
