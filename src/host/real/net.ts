@@ -13,6 +13,7 @@ import {
 } from "../net.ts";
 import { ConnectionLimit } from "./descriptors.ts";
 import { decryptInto } from "./tls-read.ts";
+import { writeLargeBuffersAlone } from "./tls-write.ts";
 
 const LISTEN_BACKLOG = 511;
 
@@ -296,6 +297,7 @@ export class SocketConnection implements Connection {
   continueOn(secure: Socket | undefined, explain: (error: Error) => Error): void {
     this.#transport = this.#socket;
     if (secure === undefined) return;
+    writeLargeBuffersAlone(secure);
     this.#socket = secure.pause().on("error", (error) => {
       this.#error ??= explain(error);
       secure.destroy();

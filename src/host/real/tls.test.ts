@@ -247,6 +247,30 @@ test("large frames are decrypted in place, and survive pauses", async () => {
   expect(inPlace).toBeGreaterThan(0);
 });
 
+test("large and small writes of one turn arrive in order", async () => {
+  const { accepted, connect } = await dial(real);
+  const sender = (await connect()).connection;
+  const sent = [300_000, 5, 3000, 3000, 2_000_000, 262_144, 7].map((bytes) => randomBytes(bytes));
+  void drain(sender);
+  const taken = sent.map((bytes) => new Promise((resolve) => sender.write(bytes, resolve)));
+  sender.end();
+  const { bytes } = await drain((await accepted).connection);
+  await Promise.all(taken);
+  expect(bytes.equals(Buffer.concat(sent))).toBe(true);
+});
+
+test("a connection that is destroyed between large writes gives their buffers back", async () => {
+  const { accepted, connect } = await dial(real);
+  const sender = (await connect()).connection;
+  const closed = drain(sender);
+  const large = Buffer.alloc(4_000_000);
+  const taken = Array.from({ length: 20 }, () => new Promise((resolve) => sender.write(large, resolve)));
+  const { connection } = await accepted;
+  connection.start({ data: () => sender.destroy(), close: () => undefined });
+  await Promise.all(taken);
+  expect((await closed).error).toBeUndefined();
+});
+
 test("a damaged record closes the connection", async () => {
   const { accepted, plain, connect } = await dial(real);
   const tcp = (plain as unknown as { socket: Socket }).socket;
