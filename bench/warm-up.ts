@@ -13,7 +13,7 @@ export const WARM_TOPIC = "warm";
 const STANDING_TOPIC = "standing";
 
 /** V8's compiler has no threads of its own to watch, and needs about this long. */
-const MS_MIN = 20_000;
+const MS_MIN = 45_000;
 const COMPILER_NICENESS = -15;
 
 /** Repeats the loads until the JVMs' compilers are nearly idle, or for `secondsMax`. Returns their last share. */

@@ -16,7 +16,8 @@ function transact(contestant: Contestant, meter: Meter, given: Arguments): Promi
   });
 }
 
-const warming: Load = (contestant) => transact(contestant, (load) => load(), { producers: 16, seconds: 3 });
+const warming: Load = (contestant) =>
+  transact(contestant, (load) => load(), { producers: 48, records: 30, seconds: 3 });
 
 /** With one producer the clients' pauses after CONCURRENT_TRANSACTIONS count in full; with many, the brokers' work does. */
 function transactions(producers: number, core: boolean): Case {
