@@ -15,7 +15,7 @@ const THREADS_MAX = 8;
 /** Threads are used once this much has arrived within a second. Below that, starting one costs more than it saves. */
 const BUSY_BYTES = 8 * 1024 * 1024;
 const WINDOW_MS = 1000;
-/** A process that gets less of a core has time to spare, or shares a full machine. Threads then only add work. */
+/** A process that uses less CPU than this is not the bottleneck, or the machine is full. Threads then only add work. */
 const BUSY_CORES = 0.8;
 /** Smaller batches, and smaller requests, take less time to validate than to pass to a thread. */
 const BATCH_BYTES_MIN = 1024;
