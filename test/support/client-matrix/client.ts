@@ -47,6 +47,8 @@ export type ConsumerEvent =
   | { readonly event: "revoked"; readonly partitions: readonly number[] }
   | { readonly event: "committed"; readonly offsets: Readonly<Record<string, number>> }
   | { readonly event: "error"; readonly message: string }
+  /** It has left its group, and only frees its resources. */
+  | { readonly event: "closed" }
   | ({ readonly event: "record" } & Seen);
 
 /** One member of a group: a process, and what it has told of itself. */
@@ -95,13 +97,21 @@ export class Consumer {
       case "error":
         this.errors.push(event.message);
         return;
+      case "closed":
+        // librdkafka 2.0.2 may leak a partition that it once lost, and then never returns from rd_kafka_destroy.
+        void this.kill();
+        return;
       case "record":
         this.records.push({ partition: event.partition, offset: event.offset, key: event.key, value: event.value });
     }
   }
 }
 
+/** librdkafka logs this with debug=consumer. */
+const CLOSED = /^%7\|.*\|CLOSE\|.*: Consumer closed$/;
+
 /** The line of a driver of ours; undefined for whatever its client prints besides. */
 export function driverEvent(line: string): ConsumerEvent | undefined {
+  if (CLOSED.test(line)) return { event: "closed" };
   return line.startsWith('{"event"') ? (JSON.parse(line) as ConsumerEvent) : undefined;
 }

@@ -68,6 +68,8 @@ def consume():
         **BOOTSTRAP, **instance, "partition.assignment.strategy": "cooperative-sticky" if cooperative else "range,roundrobin",
         "group.id": OPTIONS["group"], "auto.offset.reset": "earliest", "enable.auto.commit": not one_by_one, "auto.commit.interval.ms": int(COMMIT_S * 1000),
         "session.timeout.ms": 6000, "heartbeat.interval.ms": 500, "on_commit": committed,
+        # The log says when close() has left the group.
+        "debug": "consumer",
     })
     consumer.subscribe(
         [OPTIONS["topic"]],
