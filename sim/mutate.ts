@@ -42,14 +42,14 @@ async function main(): Promise<number> {
 
 /** Returns what caught the fault; undefined if nothing did. */
 async function run(build: string, mutation: Mutation): Promise<string | undefined> {
-  const { file, by } = mutation;
+  const { file, by, firstSeed = 1 } = mutation;
   const target = path.join(build, "src", file.replace(/\.ts$/, ".js"));
   const original = fs.readFileSync(target);
   const source = applyMutation(fs.readFileSync(path.join(ROOT, "src", file), "utf8"), mutation);
   const { code } = transformSync(source, { loader: "ts", target: "node20" });
   fs.writeFileSync(target, code.replace(/(from "\.[^"]*)\.ts"/g, '$1.js"'));
   try {
-    return await (typeof by === "string" ? caughtBySeed(build, by) : caughtByScenario(build, by));
+    return await (typeof by === "string" ? caughtBySeed(build, by, firstSeed) : caughtByScenario(build, by));
   } finally {
     fs.writeFileSync(target, original);
   }
@@ -62,8 +62,9 @@ function runNode(...args: readonly string[]): Promise<string> {
   });
 }
 
-async function caughtBySeed(build: string, world: string): Promise<string | undefined> {
-  const stdout = await runNode(path.join(build, "sim/main.js"), "--world", world, "--sweep", `${SEEDS_MAX}`, "--stop");
+async function caughtBySeed(build: string, world: string, firstSeed: number): Promise<string | undefined> {
+  const seeds = ["--seed", `${firstSeed}`, "--sweep", `${SEEDS_MAX}`];
+  const stdout = await runNode(path.join(build, "sim/main.js"), "--world", world, ...seeds, "--stop");
   const [, seed, failure = ""] = /^seed (\d+) FAILED (.*)$/m.exec(stdout) ?? [];
   return seed === undefined ? undefined : describeCatch(`${world} seed ${seed}`, failure);
 }

@@ -8,6 +8,8 @@ export interface Mutation {
   readonly replace: string;
   /** What must catch it: one of a world's first seeds, or a scenario if it needs a history that seeds rarely have. */
   readonly by: "nodes" | "cluster" | "groups" | "ensemble" | Scenario;
+  /** Where the search starts, to save time: a seed that has caught it. Default: 1. */
+  readonly firstSeed?: number;
 }
 
 /** A test that must fail. */
@@ -36,7 +38,7 @@ export function applyMutation(source: string, { name, file, find, replace }: Mut
   return source.replace(pattern, () => replace);
 }
 
-/** How many seeds, from 1, may be tried for a mutation. */
+/** How many seeds may be tried for a mutation. */
 export const SEEDS_MAX = 100;
 
 const PARTITION = "kafka/replication/partition.ts";
@@ -101,6 +103,7 @@ export const MUTATIONS: readonly Mutation[] = [
     find: "if (this.isLeader && this.log.highWatermark < requiredOffset)",
     replace: "if (false)",
     by: "nodes",
+    firstSeed: 3,
   },
   {
     name: "consumers are served beyond the high watermark",
@@ -129,6 +132,7 @@ export const MUTATIONS: readonly Mutation[] = [
     find: "&& follower.logEndOffset >= highWatermark && follower.logEndOffset >= this.epochStartOffset",
     replace: "",
     by: "nodes",
+    firstSeed: 3,
   },
   {
     name: "a follower joins the ISR without what an earlier leader committed",
@@ -146,6 +150,7 @@ export const MUTATIONS: readonly Mutation[] = [
     find: "this.#state?.highWatermark(log.writtenOffset,",
     replace: "this.#state?.highWatermark(log.endOffset,",
     by: "nodes",
+    firstSeed: 37,
   },
   {
     name: "a follower does not truncate on a new epoch",
@@ -188,6 +193,7 @@ export const MUTATIONS: readonly Mutation[] = [
     find: "if (this.#options.logs.damageOf(log) !== undefined) this.#start(log, -1);",
     replace: "",
     by: "nodes",
+    firstSeed: 15,
   },
   {
     name: "acks=1 is answered for a batch that is dropped",
@@ -232,6 +238,7 @@ export const MUTATIONS: readonly Mutation[] = [
     find: "this.timeIndex.truncateTo(offset);",
     replace: "",
     by: "nodes",
+    firstSeed: 3,
   },
   {
     name: "a time index is not closed with the greatest timestamp",
@@ -282,6 +289,7 @@ export const MUTATIONS: readonly Mutation[] = [
     find: "const leader = online.find((replica) => current.isr.includes(replica) && !context.shuttingDown.has(replica));",
     replace: "const leader = online.find((replica) => !context.shuttingDown.has(replica));",
     by: "nodes",
+    firstSeed: 6,
   },
   {
     name: "brokers obey a controller that was replaced",
@@ -325,6 +333,7 @@ export const MUTATIONS: readonly Mutation[] = [
     find: "const failed = error !== ErrorCode.NONE;",
     replace: "const failed = false;",
     by: "nodes",
+    firstSeed: 3,
   },
   {
     name: "a commit of an earlier generation is taken",
@@ -332,6 +341,7 @@ export const MUTATIONS: readonly Mutation[] = [
     find: "if (generation !== group.generation)",
     replace: "if (false)",
     by: "nodes",
+    firstSeed: 18,
   },
   {
     name: "appends of commits take effect in the order of their answers",
@@ -490,6 +500,7 @@ export const MUTATIONS: readonly Mutation[] = [
     find: "await replaceFile(disk, directory, tailFile, [logHeader(), entries]);",
     replace: "return await file.sync();",
     by: "ensemble",
+    firstSeed: 10,
   },
   {
     name: "a client is answered with what its session has asked another member for",
@@ -521,6 +532,7 @@ export const MUTATIONS: readonly Mutation[] = [
     find: 'this.#effects.push({ kind: "truncate", zxid });',
     replace: "this.#busy = false;",
     by: "ensemble",
+    firstSeed: 3,
   },
   {
     name: "a leader says nothing while it reads its log for a learner",
@@ -545,6 +557,7 @@ export const MUTATIONS: readonly Mutation[] = [
     find: "if (this.#halfTicks % 2 === 0 && !this.#isQuorum(this.#present()))",
     replace: "if (false)",
     by: "ensemble",
+    firstSeed: 3,
   },
   {
     name: "a member forgets its current epoch",
