@@ -32,7 +32,15 @@ async function bundlePrograms() {
   return Object.keys(metafile.inputs);
 }
 
+/** bundle-entry.cjs reads one byte per character. esbuild escapes strings, but not regular expressions. */
+function escapeNonAscii(codeFile) {
+  const path = join(base, codeFile);
+  const escape = (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  writeFileSync(path, readFileSync(path, "utf8").replace(/[\u0080-\uffff]/g, escape));
+}
+
 function writeEntry(name, template, codeFile) {
+  escapeNonAscii(codeFile);
   const text = readFileSync(join(import.meta.dirname, template), "utf8");
   writeFileSync(join(outdir, name), text.replace("CODE_FILE", basename(codeFile)));
 }

@@ -36,3 +36,8 @@ test.each([
   expect({ status, stderr }).toEqual({ status: 0, stderr: "" });
   expect(stdout).toContain("odradek [options] [command]");
 });
+
+test("a regular expression keeps its characters outside ASCII", () => {
+  const args = [join(dist, "bundle/odradek.js"), "topics", "list", "--bootstrap-server", "127.0.0.1:1，127.0.0.1:x"];
+  expect(spawnSync(process.execPath, args, { encoding: "utf8" }).stderr).toContain('got "127.0.0.1:x"');
+});
