@@ -5,8 +5,14 @@ export const base = join(import.meta.dirname, "..");
 export const outdir = join(base, "dist/bundle");
 const { dependencies, version } = JSON.parse(readFileSync(join(base, "package.json"), "utf8"));
 
-/** Only certificates need these libraries, and inside the programs they would lengthen every start. By bundle name. */
-export const separateLibraries = { "node-forge": "node-forge", x509: "@peculiar/x509", reflect: "reflect-metadata" };
+/** Few runs need these libraries, and inside the programs they would cost every run time and memory. By bundle name. */
+export const separateLibraries = {
+  "node-forge": "node-forge",
+  x509: "@peculiar/x509",
+  reflect: "reflect-metadata",
+  jose: "jose",
+  prompts: "@clack/prompts",
+};
 const alias = Object.fromEntries(Object.entries(separateLibraries).map(([file, name]) => [name, `./${file}.js`]));
 
 /** esbuild's options for everything that runs on Node.js. */

@@ -1,7 +1,8 @@
 import { realpath } from "node:fs/promises";
 import { hostname } from "node:os";
 import { basename, dirname, resolve } from "node:path";
-import * as z from "zod";
+import { en } from "zod/locales";
+import * as z from "zod/mini";
 import type { Disk } from "../host/disk.ts";
 import { makeDirectoryDurably } from "../host/durable-directory.ts";
 import { replaceTextFile } from "../host/durable-file.ts";
@@ -73,8 +74,8 @@ const defaults = {
 /** What cannot be derived from the nodes' own files. */
 const clusterFile = z.strictObject({
   version: z.literal(1),
-  nodes: z.int().min(1).max(254),
-  secure: z.boolean().optional(),
+  nodes: z.int().check(z.minimum(1), z.maximum(254)),
+  secure: z.optional(z.boolean()),
 });
 
 const CLUSTER_FILE = "odradek.json";
@@ -182,7 +183,7 @@ async function readClusterFile(directory: string): Promise<ClusterRecord | undef
   } catch (error) {
     throw fault(toError(error).message);
   }
-  const parsed = clusterFile.safeParse(json);
+  const parsed = clusterFile.safeParse(json, { error: en().localeError });
   if (!parsed.success)
     throw fault(parsed.error.issues.map((issue) => [...issue.path, issue.message].join(": ")).join("; "));
   const line = text.split("\n").findIndex((each) => each.includes('"nodes"')) + 1;

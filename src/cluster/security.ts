@@ -1,6 +1,6 @@
 import { X509Certificate } from "node:crypto";
 import fs from "node:fs/promises";
-import * as z from "zod";
+import * as z from "zod/mini";
 import { USER_FILE_BYTES_MAX } from "../host/disk.ts";
 import { makeDirectoryDurably } from "../host/durable-directory.ts";
 import type { Host } from "../host/host.ts";
