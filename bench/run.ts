@@ -138,7 +138,7 @@ function sidesOf({ peers = ["apache", "kraft"], topology }: Case): ContestantNam
   if (values.alone === true || peers.length === own.length) return ["odradek", ...own];
   if (values.peers === undefined) return ["odradek", ...(values.full === true ? peers : peers.slice(0, 1))];
   // The other topologies rely on ZooKeeper.
-  const canBeKraft = topology === "three" || topology === "one" || topology === "five";
+  const canBeKraft = ["three", "one", "five"].includes(topology) || (topology === "none" && peers.includes("kraft"));
   const named = (["apache", "kraft"] as const).filter((name) => values.peers?.includes(name) === true);
   return ["odradek", ...named.filter((name) => canBeKraft || name === "apache")];
 }

@@ -20,7 +20,6 @@ export const startCase: Case = {
   title: "New cluster",
   topology: "none",
   seconds: 36,
-  peers: ["apache"],
   rounds: 1,
   figures: [
     { key: "seconds", title: "start to first record", unit: "s", better: "less", goal: 0.1 },
