@@ -17,6 +17,8 @@ export interface Figure {
   readonly goal?: number;
   /** The goal for Odradek's own value. */
   readonly limit?: number;
+  /** Measured for Odradek only. */
+  readonly alone?: true;
   /** Another of Odradek's own values to compare with, instead of a peer's. */
   readonly against?: { readonly key: string; readonly title: string };
 }

@@ -29,6 +29,11 @@ test("compares each figure with the peer that is best at it", () => {
   expect(text).not.toContain("†");
 });
 
+test("needs no peer's value for a figure that is Odradek's alone", () => {
+  const found = rows([{ ...throughput(), alone: true }], { odradek, apache: [{}] });
+  expect(found).toMatchObject([{ ours: { median: 200 }, peers: [], ratio: undefined }]);
+});
+
 test("ignores the rounds in which a JVM was compiling", () => {
   const apache = [
     { megabytesPerSecond: 10, compilerShare: 0.3 },

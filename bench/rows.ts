@@ -51,11 +51,13 @@ export function rowsOf(what: Case, { odradek = [], ...others }: Rounds): Row[] {
   };
   const shares = odradek.flatMap(({ clientShare }) => clientShare ?? []);
   return what.figures.map((figure) => {
-    const { key, better, against } = figure;
+    const { key, better, against, alone } = figure;
     const ours = valueOf("odradek", key, odradek);
     const peers =
       against === undefined
-        ? Object.entries(others).flatMap(([side, rounds]) => (rounds.length > 0 ? [valueOf(side, key, rounds)] : []))
+        ? Object.entries(alone ? {} : others).flatMap(([side, rounds]) =>
+            rounds.length > 0 ? [valueOf(side, key, rounds)] : [],
+          )
         : [valueOf(against.title, against.key, odradek)];
     peers.sort((a, b) => (better === "more" ? b.median - a.median : a.median - b.median));
     const ratio = peers[0] === undefined ? undefined : ours.median / peers[0].median;

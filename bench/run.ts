@@ -37,7 +37,7 @@ const RESULTS = join(packageRoot, ".cache/bench");
 const TOPOLOGIES = ["three", "acls", "ensemble", "tls", "five", "apart", "none", "one"] as const;
 
 /** Building and the final removal of the clusters take another minute. */
-const CORE_RUN_SECONDS = 810;
+const CORE_RUN_SECONDS = 780;
 /** The average time to start and warm up the clusters of a topology after the first. */
 const TOPOLOGY_START_SECONDS = 16;
 const REPEATS_MAX = 5;
@@ -132,10 +132,12 @@ async function whatPreventsARun(): Promise<string | undefined> {
   return missing === undefined ? leftBehind() : `packages are missing. Install them:\n\n    ${missing}\n`;
 }
 
-function sidesOf({ peers = ["apache", "kraft"], topology }: Case): ContestantName[] {
+function sidesOf({ peers = ["apache", "kraft"], topology, figures }: Case): ContestantName[] {
   const own = peers.filter((name) => name === "open");
   if (values.against !== undefined) return ["odradek", "other"];
   if (values.alone === true || peers.length === own.length) return ["odradek", ...own];
+  // A core run has no time for a peer that no goal depends on.
+  if (kindOfRun() === "core" && figures.every(({ limit }) => limit !== undefined)) return ["odradek"];
   if (values.peers === undefined) return ["odradek", ...(values.full === true ? peers : peers.slice(0, 1))];
   // The other topologies rely on ZooKeeper.
   const canBeKraft = ["three", "one", "five"].includes(topology) || (topology === "none" && peers.includes("kraft"));

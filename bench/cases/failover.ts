@@ -19,7 +19,7 @@ function brokerDeath(victim: "broker" | "controller"): Case {
     id: `failover-${victim}`,
     title: `${victim === "broker" ? "A broker" : "The controller"} is killed`,
     topology: "apart",
-    seconds: victim === "broker" ? 32 : 8,
+    seconds: 8,
     peers: victim === "broker" ? ["apache"] : [],
     rounds: 3,
     figures: [{ key: "seconds", title: "new leaders", unit: "s", better: "less", limit: 2 }],

@@ -18,13 +18,14 @@ export const restartCase: Case = {
   id: "restart-5000",
   title: "Restart after a clean stop, 5,000 partitions",
   topology: "none",
-  seconds: 185,
+  seconds: 180,
   peers: ["apache"],
   rounds: 1,
   once: true,
   figures: [
     { key: "inSync", title: "all replicas in sync", unit: "s", better: "less", goal: 0.05 },
-    { key: "written", title: "a record in each", unit: "s", better: "less" },
+    // Apache would need up to another minute.
+    { key: "written", title: "a record in each", unit: "s", better: "less", alone: true },
   ],
   prepare: async (contestant) => {
     if (contestant.name !== "odradek") return contestant.copyDataFrom(must(original, "Odradek's data"));
@@ -51,7 +52,7 @@ export const restartCase: Case = {
         leaderId >= 0 && isrNodes.length === brokers.length && offlineReplicas.length === 0,
     );
     const inSync = seconds();
-    await writeToEveryPartition(contestant.bootstrap, TOPIC);
+    if (contestant.name !== "apache") await writeToEveryPartition(contestant.bootstrap, TOPIC);
     const written = seconds();
     // Nothing of this side may run during the next one's restart.
     await contestant.kill();
