@@ -13,6 +13,8 @@ import { ServerRoom } from "./server-room.ts";
 import { succeed } from "./shell.ts";
 
 const STOP_MS_MAX = 15_000;
+/** The last broker may wait out two backoffs of 5 s for followers that are stopping too, and then 6 s for a quorum. */
+const STOP_ALL_MS_MAX = STOP_MS_MAX + 10_000;
 const TOPICS = ["orders", "__consumer_offsets"];
 const SERVICES = ["zookeeper", "kafka"];
 const POLL = { timeout: 30_000, interval: 300 };
@@ -40,10 +42,10 @@ async function doctor(server: BareServer) {
 
 const warningsOf = (server: BareServer) => server.succeed("journalctl -q -b -p warning -u zookeeper -u kafka");
 
-async function stopCleanly(server: BareServer): Promise<void> {
+async function stopCleanly(server: BareServer, withinMs = STOP_MS_MAX): Promise<void> {
   const begin = performance.now();
   await server.succeed("systemctl stop kafka zookeeper");
-  expect(performance.now() - begin).toBeLessThan(STOP_MS_MAX);
+  expect(performance.now() - begin).toBeLessThan(withinMs);
   for (const unit of SERVICES)
     expect(await unitState(server, unit)).toMatchObject({ ActiveState: "inactive", Result: "success" });
 }
@@ -186,7 +188,7 @@ describe.runIf(lacking === undefined)("three bare servers", () => {
   });
 
   test("all servers stop at once, and start again", async () => {
-    await onAll(stopCleanly);
+    await onAll((server) => stopCleanly(server, STOP_ALL_MS_MAX));
     await onAll((server) => server.succeed("systemctl start zookeeper kafka"));
     await waitForHealth(room, TOPICS);
     await producer.progress();
