@@ -10,6 +10,7 @@ const { NONE, NOT_LEADER_OR_FOLLOWER } = ErrorCode;
 const DIRECTORY = `${LOG_DIRECTORY}/t-0`;
 const SEGMENT = `${DIRECTORY}/00000000000000000000.log`;
 const VALUES = Array.from({ length: 20 }, (_, index) => `value-${10 + index}`);
+const DAMAGED = "Found damage in a log; this replica is out of service until it is repaired";
 const LOST = "Records are lost: no replica has them. The partition goes on with the remaining records";
 
 /** Writes the values to three replicas, kills all brokers, and flips a bit in each listed broker's given batch. */
@@ -133,5 +134,23 @@ test("the last in-sync replica waits for the others until an operator accepts th
     await s.until("it leads", () => s.leader("t") === 1);
     expect(valuesOn(s, 1)).toEqual(VALUES.slice(1));
     expect(s.cluster.node(1).disk.peek(file)).toBeUndefined();
+  });
+});
+
+test("a follower that is killed just after it has truncated flushed records does not take them for lost", async () => {
+  const settings = ["log.flush.interval.messages=1", "log.flush.offset.checkpoint.interval.ms=500"];
+  await Scenario.play({ topics: ["t"], settings }, async (s) => {
+    await s.topic("t");
+    expect(await s.write(1, "t", VALUES.slice(0, 10))).toBe(NONE);
+    s.cutOff(1);
+    expect(await s.write(1, "t", VALUES.slice(10), { acks: 1 })).toBe(NONE);
+    await s.until("another broker leads", () => (s.leader("t") ?? 1) !== 1);
+    const checkpoint = () => s.cluster.node(1).disk.peek(`${LOG_DIRECTORY}/recovery-point-offset-checkpoint`);
+    await s.until("the recovery point is checkpointed", () => checkpoint()?.includes("t 0 20\n") === true, 60_000);
+    s.world.net.heal();
+    await s.world.run({ until: () => s.replica(1, "t")?.log.endOffset === 10, withinMs: 30_000 });
+    s.kill(1);
+    expect((await s.finish()).get("t-0")).toEqual(VALUES.slice(0, 10));
+    expect(s.heard(DAMAGED)).toEqual([]);
   });
 });

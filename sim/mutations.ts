@@ -188,6 +188,13 @@ export const MUTATIONS: readonly Mutation[] = [
     by: { file: "cluster-scenarios", title: "a bit that has rotted" },
   },
   {
+    name: "a truncation leaves the checkpoints above the log's end",
+    file: "kafka/log/truncation.ts",
+    find: "await log.lowerCheckpoints(offset);",
+    replace: "",
+    by: { file: "damage-scenarios", title: "a follower that is killed just after" },
+  },
+  {
     name: "a damaged replica serves without a repair",
     file: "kafka/replication/repairs.ts",
     find: "if (this.#options.logs.damageOf(log) !== undefined) this.#start(log, -1);",

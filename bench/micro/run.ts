@@ -140,7 +140,7 @@ function addAppends(bench: Bench): { end(): void } {
     work: new RecordWork(host),
     times: new LogLatencies(),
     producerExpirationMs: Infinity,
-    saveRecoveryPoints: () => Promise.resolve(),
+    saveCheckpoints: () => Promise.resolve(),
     onIoError: (_logDirectory: string, error: Error) => host.fail(error),
   };
   let logs = 0;

@@ -32,8 +32,8 @@ export interface LogContext {
   readonly times: LogLatencies;
   /** State of producers that have been idle for this long is dropped. */
   readonly producerExpirationMs: number;
-  /** Awaited after a truncation: a stale checkpointed recovery point would mark the next writes as already flushed. */
-  saveRecoveryPoints(logDirectory: string): Promise<void>;
+  /** Resolves when the directory's checkpoints are up to date, or the directory has failed. */
+  saveCheckpoints(logDirectory: string): Promise<void>;
   /** Reports an I/O error, which takes the whole log directory offline. */
   onIoError(logDirectory: string, error: Error): void;
 }

@@ -1,6 +1,5 @@
-import { assert, AssertionFailure } from "../../lib/assert.ts";
+import { assert } from "../../lib/assert.ts";
 import { closeAll } from "../../lib/close-all.ts";
-import { OperationalError, toError } from "../../lib/error.ts";
 import { syncFile } from "../../host/durable-file.ts";
 import type { Long } from "../../lib/long.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
@@ -14,6 +13,7 @@ import {
 } from "../records/batch.ts";
 import { checkReplicated, refused, validateRecords, type Refusal } from "../records/validate.ts";
 import type { EpochEnd } from "./files/leader-epochs.ts";
+import { LogAccess } from "./log-access.ts";
 import { produceRules, type LogConfig } from "./log-config.ts";
 import {
   segmentOptions,
@@ -27,8 +27,7 @@ import {
 import { LogAppender } from "./append/log-appender.ts";
 import { LogReader, type LogRead, type TimestampOffset } from "./read/log-reader.ts";
 import { partitionName } from "./files/names.ts";
-import { replayProducers } from "./producers/producer-replay.ts";
-import { ProducerState, type ProducerEntry } from "./producers/producer-state.ts";
+import type { ProducerEntry } from "./producers/producer-state.ts";
 import {
   deletableSegments,
   oldestSnapshotNeeded,
@@ -38,11 +37,12 @@ import {
 } from "./retention.ts";
 import { SegmentDeleter } from "./segments/segment-deleter.ts";
 import { swapSegments } from "./segments/segment-swap.ts";
-import { Segment, SegmentGone } from "./segments/segment.ts";
+import { Segment } from "./segments/segment.ts";
 import type { ReadLimits } from "./read/tail-cache.ts";
 import type { AbortedTxn } from "./indexes/txn-index.ts";
 import type { WriteDone } from "./append/write-queue.ts";
-import { RecordWorkError, type RecordWork } from "./work/record-work.ts";
+import { resetLog, truncateLog, type TruncatedLog } from "./truncation.ts";
+import type { RecordWork } from "./work/record-work.ts";
 
 export type { Appended, LeaderAppend, UnexpectedOffset } from "./log-context.ts";
 
@@ -63,6 +63,7 @@ export class PartitionLog {
   onCorrupt: ((baseOffset: number) => void) | undefined;
   readonly #context: LogContext;
   readonly #directory: LogPath;
+  readonly #access: LogAccess;
   readonly #appender: LogAppender;
   readonly #reader: LogReader;
   readonly #deleter: SegmentDeleter;
@@ -73,15 +74,8 @@ export class PartitionLog {
   #firstUnstableOffset: number | undefined;
 
   readonly #skipFlushIfEmpty: boolean;
-  /** Resolves when the truncation or close in progress ends. */
-  #exclusive: Promise<void> | undefined;
-  /** Resolves when the segment swap in progress ends. */
-  #replacing: Promise<void> | undefined;
   #truncations = 0;
-  /** The number of `guarded` tasks in progress. */
-  #ioTasks = 0;
-  #state: "open" | "retired" | "closed" | "failed" = "open";
-  #failure: Error | undefined;
+  #checkpointMax = Infinity;
   /** The log in another directory that has taken over. It answers the reads that were under way. */
   #successor: PartitionLog | undefined;
 
@@ -94,16 +88,17 @@ export class PartitionLog {
     this.#skipFlushIfEmpty = parts.skipFlushIfEmpty;
     this.#startOffset = parts.startOffset;
     this.#highWatermark = Math.min(Math.max(parts.highWatermark, parts.startOffset), parts.endOffset);
+    this.#access = new LogAccess(context, parts);
     this.#appender = new LogAppender(context, parts, {
-      onFailure: (error) => this.#fail(error),
-      background: this.#background,
+      onFailure: (error) => this.#access.fail(error),
+      background: this.#access.background,
       flush: async (upTo) => {
         await this.flush(upTo);
-        return this.#state === "open" ? undefined : (this.#failure ?? this.#unusableError());
+        return this.isOpen ? undefined : (this.#access.failure ?? this.#access.unusableError());
       },
     });
     this.#reader = new LogReader(this.#appender.segments, this.#appender.tail, context);
-    this.#deleter = new SegmentDeleter(context.timers, this.#background);
+    this.#deleter = new SegmentDeleter(context.timers, this.#access.background);
     this.setHighWatermark(this.#highWatermark);
   }
 
@@ -182,12 +177,12 @@ export class PartitionLog {
   }
 
   get isOpen(): boolean {
-    return this.#state === "open";
+    return this.#access.isOpen;
   }
 
   /** Open, and neither being truncated or closed nor replacing segments. */
   get isIdle(): boolean {
-    return this.isOpen && this.#busy === undefined;
+    return this.isOpen && this.#access.busy === undefined;
   }
 
   /** Bytes appended that are not in the files yet. */
@@ -206,7 +201,7 @@ export class PartitionLog {
 
   /** The I/O error that failed the log. */
   get failure(): Error | undefined {
-    return this.#failure;
+    return this.#access.failure;
   }
 
   // ---- appends
@@ -276,7 +271,7 @@ export class PartitionLog {
     try {
       this.#appender.append(bytes, wallMs, onWritten);
     } catch (thrown) {
-      this.#ioFailed(thrown);
+      this.#access.ioFailed(thrown);
       return refused(ErrorCode.KAFKA_STORAGE_ERROR, `Disk error while writing to ${this.#directory.path}.`);
     }
     this.#refreshUnstable();
@@ -291,14 +286,14 @@ export class PartitionLog {
   }
 
   #unusable(): Refusal | undefined {
-    if (this.#state !== "open") return this.#notOpen();
-    return this.#exclusive === undefined
+    if (!this.isOpen) return this.#notOpen();
+    return this.#access.exclusive === undefined
       ? undefined
       : refused(ErrorCode.NOT_LEADER_OR_FOLLOWER, `The log of ${this.name} is being truncated.`);
   }
 
   #notOpen(): Refusal {
-    return refused(ErrorCode.KAFKA_STORAGE_ERROR, `The log of ${this.name} is ${this.#state}.`);
+    return refused(ErrorCode.KAFKA_STORAGE_ERROR, `The log of ${this.name} is ${this.#access.state}.`);
   }
 
   // ---- offsets
@@ -340,7 +335,7 @@ export class PartitionLog {
     epochs.truncateFromStart(offset);
     this.#appender.saveEpochs();
     producers.onLogStart(offset);
-    snapshots.pruneLater(this.#background, (taken) => taken < offset);
+    snapshots.pruneLater(this.#access.background, (taken) => taken < offset);
     this.#refreshUnstable();
     if (moved) this.onStartMoved?.();
   }
@@ -418,7 +413,7 @@ export class PartitionLog {
   }
 
   #unreadable(offset: number): Refusal | undefined {
-    if (this.#state !== "open") return this.#notOpen();
+    if (!this.isOpen) return this.#notOpen();
     return offset >= this.#startOffset && offset <= this.endOffset
       ? undefined
       : refused(
@@ -474,102 +469,64 @@ export class PartitionLog {
         this.#appender.saveEpochs();
         return false;
       }
-      this.#truncations++;
-      const segment = this.#appender.segments.floor(offset);
-      if (segment === undefined) this.#resetLog(offset);
-      else await this.#truncateIn(segment, offset);
-      await this.#syncTruncation();
+      await this.#truncate(truncateLog, offset);
       return true;
     });
   }
 
   /** Removes all records, leaving an empty log that starts at `offset`. */
   truncateFullyAndStartAt(offset: number): Promise<void> {
-    return this.#exclusively(async () => {
-      this.#truncations++;
-      this.#resetLog(offset);
-      await this.#syncTruncation();
-    });
+    return this.#exclusively(() => this.#truncate(resetLog, offset));
   }
 
-  /** The truncation must be durable before any append, or a crash could bring back old records among the new ones. */
-  async #syncTruncation(): Promise<void> {
+  /** No checkpoint of the recovery point or the high watermark may exceed this offset. */
+  get checkpointMax(): number {
+    return this.#checkpointMax;
+  }
+
+  /** Must precede the removal of the records from `offset` on, or recovery would take them for lost. */
+  lowerCheckpoints(offset: number): Promise<void> {
+    this.#checkpointMax = offset;
+    return this.#context.saveCheckpoints(this.logDirectory);
+  }
+
+  async #truncate(change: (log: TruncatedLog, offset: number) => Promise<void>, offset: number): Promise<void> {
+    this.#truncations++;
+    const log: TruncatedLog = {
+      context: this.#context,
+      appender: this.#appender,
+      background: this.#access.background,
+      startOffset: () => this.#startOffset,
+      lowerCheckpoints: async (to) => {
+        await this.lowerCheckpoints(to);
+        this.#access.checkOpen();
+      },
+      deleteSegments: (gone) => this.#deleteSegments(gone, "truncated"),
+      moveEnd: (startOffset, endOffset, producers) => {
+        this.#startOffset = startOffset;
+        this.#appender.resetEndOffset(endOffset, producers);
+        this.#reader.truncated();
+        this.setHighWatermark(Math.min(this.#highWatermark, endOffset));
+      },
+    };
+    await change(log, offset);
+    // It must be durable before any append, or a crash could bring back old records among the new ones.
     await this.#appender.segments.active.sync();
     await this.#context.disk.syncDirectory(this.#directory.path);
+    this.#checkpointMax = Infinity;
     this.onTruncated?.(this.#appender.segments.active.baseOffset);
-    await this.#context.saveRecoveryPoints(this.logDirectory);
+    await this.#context.saveCheckpoints(this.logDirectory);
   }
 
-  #truncateIn(segment: Segment, target: number): Promise<void> {
-    const { segments, snapshots, epochs } = this.#appender;
-    return segment.use(async () => {
-      const first = await segment.locate(target);
-      const position = first?.position ?? segment.sizeBytes;
-      const offset = Math.min(target, first?.baseOffset ?? target);
-      const max = await segment.maxTimestampBefore(offset, position);
-      await segment.loadFirstTimestamp();
-      const startOffset = Math.min(this.#startOffset, offset);
-      const state = new ProducerState();
-      await snapshots.prune((taken) => taken > offset || taken <= startOffset);
-      if (this.#appender.producers.isEmpty) {
-        state.reset(offset);
-        snapshots.resetLastSnapshotOffset(startOffset);
-      } else await replayProducers(this.#context, { state, snapshots, segments, startOffset, upTo: offset });
-      // No awaits from here on.
-      this.#deleteSegments(
-        segments.all.filter((one) => one.baseOffset > segment.baseOffset),
-        "truncated",
-      );
-      segment.truncate(offset, position, max.timestamp, max.offset, this.#context.clock.wallMs());
-      epochs.truncateFromEnd(offset);
-      this.#moveEnd(startOffset, offset, state);
-    });
-  }
-
-  #resetLog(offset: number): void {
-    const { segments, snapshots, epochs, producers } = this.#appender;
-    this.#deleteSegments(segments.all, "truncated");
-    this.#appender.addSegment(offset);
-    epochs.clear();
-    producers.reset(offset);
-    snapshots.pruneLater(this.#background, () => true);
-    snapshots.resetLastSnapshotOffset(offset);
-    this.#moveEnd(offset, offset, producers);
-  }
-
-  #moveEnd(startOffset: number, endOffset: number, producers: ProducerState): void {
-    this.#startOffset = startOffset;
-    this.#appender.resetEndOffset(endOffset, producers);
-    this.#reader.truncated();
-    this.setHighWatermark(Math.min(this.#highWatermark, endOffset));
-  }
-
-  /**
-   * Runs `task` exclusively. Pending flushes and writes finish first; meanwhile appends are rejected and flushes wait.
-   */
-  async #exclusively<T>(task: () => Promise<T>): Promise<T> {
-    while (this.#busy !== undefined) await this.#busy;
-    if (this.#state !== "open") throw this.#unusableError();
-    let end = (): void => undefined;
-    this.#exclusive = new Promise((resolve) => (end = resolve));
-    try {
+  /** Pending flushes and writes finish first; meanwhile appends are rejected and flushes wait. */
+  #exclusively<T>(task: () => Promise<T>): Promise<T> {
+    return this.#access.exclusively(async () => {
       await this.#appender.flusher.settled();
       await this.#appender.queue.settled();
       // A pending write may have failed.
-      if (this.#state !== "open") throw this.#unusableError();
-      return await task();
-    } catch (thrown) {
-      this.#ioFailed(thrown);
-      throw thrown;
-    } finally {
-      this.#exclusive = undefined;
-      end();
-    }
-  }
-
-  /** The operation that must finish before a truncation, close or segment swap can begin. */
-  get #busy(): Promise<void> | undefined {
-    return this.#exclusive ?? this.#replacing;
+      this.#access.checkOpen();
+      return task();
+    });
   }
 
   // ---- compaction
@@ -585,10 +542,7 @@ export class PartitionLog {
    * is no longer usable.
    */
   async replaceSegments(sources: readonly Segment[], cleaned: Segment, truncations: number): Promise<boolean> {
-    while (this.#busy !== undefined) await this.#busy;
-    let end = (): void => undefined;
-    this.#replacing = new Promise((resolve) => (end = resolve));
-    const replaced = await this.guarded(() =>
+    const replaced = await this.#access.swap(() =>
       cleaned.use(async () => {
         const { segments } = this.#appender;
         if (
@@ -606,10 +560,7 @@ export class PartitionLog {
           },
         });
       }),
-    ).finally(() => {
-      this.#replacing = undefined;
-      end();
-    });
+    );
     return replaced ?? false;
   }
 
@@ -617,7 +568,7 @@ export class PartitionLog {
 
   /** Whether the directory can be renamed: no operation in progress refers to a file by its path. */
   get isRenamable(): boolean {
-    return this.isIdle && this.#ioTasks === 0 && !this.#appender.isSavingEpochs;
+    return this.isIdle && this.#access.ioTasks === 0 && !this.#appender.isSavingEpochs;
   }
 
   /** Stops appends from starting flushes until `takeOver`. Under load they would leave no moment for the rename. */
@@ -632,7 +583,7 @@ export class PartitionLog {
       this.#appender.roll(offset);
       this.#appender.resetEndOffset(offset, this.#appender.producers);
     } catch (thrown) {
-      this.#ioFailed(thrown);
+      this.#access.ioFailed(thrown);
     }
   }
 
@@ -694,7 +645,7 @@ export class PartitionLog {
       this.#deleteSegments(gone, rule.why);
       this.#moveStart(Math.max(this.#startOffset, segments.first.baseOffset));
     } catch (thrown) {
-      this.#ioFailed(thrown);
+      this.#access.ioFailed(thrown);
     }
     return gone.length;
   }
@@ -724,9 +675,9 @@ export class PartitionLog {
 
   /** Makes everything below `upTo` durable and advances the recovery point to it. */
   async flush(upTo = this.endOffset): Promise<void> {
-    while (this.#exclusive !== undefined) await this.#exclusive;
+    while (this.#access.exclusive !== undefined) await this.#access.exclusive;
     // The log may have been truncated in the meantime.
-    if (this.#state === "open") await this.guarded(() => this.#appender.flusher.flush(Math.min(upTo, this.endOffset)));
+    if (this.isOpen) await this.guarded(() => this.#appender.flusher.flush(Math.min(upTo, this.endOffset)));
   }
 
   /** Flushes, trims and closes all files, so that the next startup needs no recovery. */
@@ -742,15 +693,15 @@ export class PartitionLog {
         if (snapshot !== undefined) await syncFile(this.#context.disk, snapshot);
         await this.#context.disk.syncDirectory(this.#directory.path);
       }
-      this.#state = "closed";
+      this.#access.state = "closed";
       await this.#closeFiles();
     });
   }
 
   /** Closes the log without writing, because it is being deleted or its disk failed. Later errors are not reported. */
   async abandon(): Promise<void> {
-    if (this.#state === "open") this.#state = "retired";
-    while (this.#busy !== undefined) await this.#busy;
+    if (this.isOpen) this.#access.state = "retired";
+    while (this.#access.busy !== undefined) await this.#access.busy;
     await this.#appender.queue.settled();
     // Errors from closing the files no longer matter.
     await this.#closeFiles().catch(() => undefined);
@@ -767,44 +718,8 @@ export class PartitionLog {
     await closeAll([this.#deleter, ...segments.all]);
   }
 
-  // ---- failures
-
-  readonly #background = (task: () => Promise<void>): void => {
-    this.#context.tasks.run(() => this.guarded(task));
-  };
-
-  #unusableError(): OperationalError {
-    return new OperationalError("ERR_LOG_STORAGE", `The log in ${this.#directory.path} is ${this.#state}`, {
-      cause: this.#failure,
-    });
-  }
-
-  /**
-   * Runs I/O on the log's files. An I/O error fails the log and yields undefined. A concurrently deleted segment also
-   * yields undefined, without failing the log.
-   */
-  async guarded<T>(task: () => Promise<T>): Promise<T | undefined> {
-    if (this.#state !== "open") return undefined;
-    this.#ioTasks++;
-    try {
-      return await task();
-    } catch (thrown) {
-      this.#ioFailed(thrown);
-      return undefined;
-    } finally {
-      this.#ioTasks--;
-    }
-  }
-
-  #ioFailed(thrown: unknown): void {
-    if (thrown instanceof AssertionFailure || thrown instanceof RecordWorkError) throw thrown;
-    if (!(thrown instanceof SegmentGone)) this.#fail(toError(thrown));
-  }
-
-  #fail(error: Error): void {
-    if (this.#state !== "open") return;
-    this.#state = "failed";
-    this.#failure = error;
-    this.#context.onIoError(this.logDirectory, error);
+  /** Runs I/O on the log's files. Yields undefined if that fails the log, or if a segment was deleted meanwhile. */
+  guarded<T>(task: () => Promise<T>): Promise<T | undefined> {
+    return this.#access.guarded(task);
   }
 }

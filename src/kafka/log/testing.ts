@@ -42,7 +42,7 @@ export function testContext(host: Host, limits: TestLimits = {}): TestContext {
     // `testBatch` timestamps are in 1970.
     producerExpirationMs: Infinity,
     ioErrors,
-    saveRecoveryPoints: () => Promise.resolve(),
+    saveCheckpoints: () => Promise.resolve(),
     onIoError: (_logDirectory, error) => ioErrors.push(error),
   };
 }

@@ -70,11 +70,11 @@ export class LogDirectory {
         }
       });
     };
-    this.recoveryPoints = writer(RECOVERY_POINT_FILE, (log) => log.recoveryPoint);
+    this.recoveryPoints = writer(RECOVERY_POINT_FILE, (log) => Math.min(log.recoveryPoint, log.checkpointMax));
     this.startOffsets = writer(LOG_START_FILE, (log) =>
       log.startOffset > (log.segments[0]?.baseOffset ?? 0) ? log.startOffset : undefined,
     );
-    this.highWatermarks = writer(HIGH_WATERMARK_FILE, (log) => log.highWatermark);
+    this.highWatermarks = writer(HIGH_WATERMARK_FILE, (log) => Math.min(log.highWatermark, log.checkpointMax));
     this.cleanerCheckpoint = writer(CLEANER_FILE, (log) => this.cleanerOffsets.get(log.name));
   }
 

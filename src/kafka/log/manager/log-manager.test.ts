@@ -7,6 +7,7 @@ import { LogManager } from "./log-manager.ts";
 import { logManagerDefaults, type LogManagerOptions } from "./options.ts";
 import { defaultLogConfig, type LogConfig } from "../log-config.ts";
 import type { PartitionLog } from "../log.ts";
+import { OPEN_END, type OffsetRange } from "../recovery/damage-file.ts";
 import { testBatch } from "../testing.ts";
 
 /** A simulated machine that runs a LogManager. */
@@ -307,7 +308,11 @@ describe("creating and deleting logs", () => {
 
   test.each([
     ["a read", (log: PartitionLog) => log.read({ offset: 3, maxBytes: 1000, maxOffset: 40, minOneMessage: true })],
-    ["a truncation", (log: PartitionLog) => log.truncateTo(20)],
+    [
+      "a truncation",
+      (log: PartitionLog) =>
+        log.truncateTo(20).catch((error: unknown) => expect(errorCode(error)).toBe("ERR_LOG_STORAGE")),
+    ],
   ])("%s in progress when its log is abandoned leaks no file or timer", async (_, begin) => {
     for (let before = 0; ; before++) {
       const machine = new Machine({ config: { segmentBytes: 1024 } });
@@ -354,6 +359,92 @@ describe("creating and deleting logs", () => {
     expect([...again.logs]).toEqual([]);
     await machine.run(61_000);
     expect(machine.names("/d").filter((name) => name.startsWith("t-"))).toEqual([]);
+  });
+});
+
+describe.each(["kill", "powerLoss"] as const)("a %s at any disk operation", (crash) => {
+  const END = 40;
+
+  /** Yields the restarted manager after each crash, and after the step has completed. */
+  async function* crashesOf(prepare: (machine: Machine) => Promise<() => Promise<unknown>>) {
+    for (let at = 1; ; at++) {
+      let isOver = false;
+      const machine = new Machine({ seed: at, config: { segmentBytes: 1024 } });
+      const step = await prepare(machine);
+      const { disk } = machine.node;
+      const { calls } = disk;
+      disk.inject = ({ index }) => {
+        if (index !== calls + at) return undefined;
+        machine.node[crash]();
+        return "ESHUTDOWN";
+      };
+      void step().then(
+        () => (isOver = machine.node.up),
+        () => undefined,
+      );
+      await machine.world.run({ until: () => isOver || !machine.node.up, withinMs: 60_000 });
+      disk.inject = undefined;
+      if (isOver) machine.node[crash]();
+      machine.node.start();
+      const manager = await machine.open();
+      const log = manager.get("t", 0) as PartitionLog;
+      yield { at, isOver, log, damage: manager.damageOf(log) };
+      if (isOver) return;
+    }
+  }
+
+  /** Everything is flushed, committed and checkpointed. */
+  async function filled(machine: Machine): Promise<LogManager> {
+    const manager = await machine.open();
+    const log = await machine.create(manager, "t");
+    append(log, END);
+    log.setHighWatermark(END);
+    await machine.settle(manager.close());
+    return machine.open();
+  }
+
+  test.each([
+    ["in the last segment", END - 2, (log: PartitionLog) => log.truncateTo(END - 2)],
+    ["in the first segment", 3, (log: PartitionLog) => log.truncateTo(3)],
+    ["of the whole log, backwards", 3, (log: PartitionLog) => log.truncateFullyAndStartAt(3)],
+    ["of the whole log, forwards", 100, (log: PartitionLog) => log.truncateFullyAndStartAt(100)],
+  ])("of a truncation %s does not make the removed records count as lost", async (_, target, truncate) => {
+    const ends = new Set<number>();
+    const prepare = async (machine: Machine) => {
+      const log = (await filled(machine)).get("t", 0) as PartitionLog;
+      expect(log.segments.length).toBeGreaterThan(2);
+      return () => truncate(log);
+    };
+    for await (const { at, isOver, log, damage } of crashesOf(prepare)) {
+      ends.add(log.endOffset);
+      // A power loss may store the changes out of order. That hole is like a torn write: nobody relies on its records.
+      const isTorn = ({ from, to }: OffsetRange) =>
+        crash === "powerLoss" && from >= (damage?.knownOffset ?? 0) && to !== OPEN_END;
+      expect(damage?.holes.filter((hole) => !isTorn(hole)) ?? [], `operation ${at}`).toEqual([]);
+      if (isOver) expect([log.endOffset, damage]).toEqual([target, undefined]);
+    }
+    expect([...ends]).toEqual(expect.arrayContaining([END, target]));
+  });
+
+  test("of a repair that truncates the log does not make the removed records count as lost", async () => {
+    let hole: OffsetRange | undefined;
+    const prepare = async (machine: Machine) => {
+      const before = await filled(machine);
+      await machine.settle(before.close());
+      machine.node.disk.corrupt("/d/t-0/00000000000000000000.log", 500);
+      const manager = await machine.open();
+      const log = await machine.settle(manager.repair(manager.get("t", 0) as PartitionLog, { kind: "check", from: 0 }));
+      hole = manager.damageOf(log as PartitionLog)?.holes[0];
+      return () => manager.repair(log as PartitionLog, { kind: "end", cutAt: hole?.from ?? 0 });
+    };
+    let isRepaired = false;
+    for await (const { at, log, damage } of crashesOf(prepare)) {
+      // An interrupted repair is repeated, but one that has ended stays so.
+      if (isRepaired) expect(damage, `operation ${at}`).toBeUndefined();
+      if (damage === undefined) expect(log.endOffset).toBe(hole?.from);
+      isRepaired ||= damage === undefined;
+    }
+    expect(isRepaired).toBe(true);
   });
 });
 
@@ -482,7 +573,9 @@ describe("a log directory failure", () => {
       append(log, 20);
       await machine.settle(log.flush());
       if (log.failure === undefined)
-        await machine.settle(log.truncateTo(7)).catch((error: unknown) => expect(errorCode(error)).toBe("EIO"));
+        await machine
+          .settle(log.truncateTo(7))
+          .catch((error: unknown) => expect(["EIO", "ERR_LOG_STORAGE"]).toContain(errorCode(error)));
       append(log, 5);
       log.setHighWatermark(12);
       await machine.settle(log.deleteOldSegments());

@@ -154,9 +154,10 @@ export class LogManager {
   async #reload(directory: LogDirectory, old: PartitionLog, repair: LogRepair): Promise<void> {
     this.#store.cleaner?.abort(old.name);
     await this.#store.closeLog(directory, old);
+    const endOffset = repair.kind === "end" ? Math.min(repair.cutAt, old.endOffset) : old.endOffset;
+    if (endOffset < old.endOffset) await old.lowerCheckpoints(endOffset);
     if (directory.failure !== undefined) return;
     await repairLog(this.#store.context, old, repair);
-    const endOffset = repair.kind === "end" ? Math.min(repair.cutAt, old.endOffset) : old.endOffset;
     const log = await this.#store.open({
       topic: old.topic,
       partition: old.partition,
@@ -173,7 +174,7 @@ export class LogManager {
     this.#store.current.set(log.name, this.#store.watchTruncation(log));
     // Records from another replica may be superseded here, so the whole log must be compacted again.
     log.onTruncated?.(log.startOffset);
-    // The log may be shorter now, and a stale recovery point would mark the next writes as flushed.
+    // A scan may have shortened the log, and a stale recovery point would mark the next writes as flushed.
     await directory.saveCheckpoints();
   }
 

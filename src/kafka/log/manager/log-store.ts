@@ -57,12 +57,7 @@ export class LogStore {
       work: new RecordWork(host),
       times: new LogLatencies(),
       producerExpirationMs: options.producerExpirationMs,
-      saveRecoveryPoints: async (path) => {
-        const directory = this.directories.find((one) => one.path === path);
-        directory?.recoveryPoints.request();
-        await directory?.recoveryPoints.settled();
-        await directory?.cleanerCheckpoint.settled();
-      },
+      saveCheckpoints: async (path) => this.directories.find((one) => one.path === path)?.saveCheckpoints(),
       onIoError: (path, error) => this.fail(path, error),
     };
     this.cleaner =

@@ -457,8 +457,8 @@ async function runCrashCycles(seed: number, crash: "kill" | "powerLoss"): Promis
       ]),
     );
     fixture.written.length = 0;
-    fixture.context.saveRecoveryPoints = () => {
-      model.durable = fixture.log.recoveryPoint;
+    fixture.context.saveCheckpoints = () => {
+      model.durable = Math.min(fixture.log.recoveryPoint, fixture.log.checkpointMax);
       return Promise.resolve();
     };
     let truncating: { offset: number } | undefined;

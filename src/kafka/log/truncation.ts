@@ -1,0 +1,64 @@
+import type { LogAppender } from "./append/log-appender.ts";
+import type { LogContext } from "./log-context.ts";
+import { replayProducers } from "./producers/producer-replay.ts";
+import { ProducerState } from "./producers/producer-state.ts";
+import type { Segment } from "./segments/segment.ts";
+
+/** The parts of a log that a truncation changes. The caller has exclusive access, and no writes are pending. */
+export interface TruncatedLog {
+  readonly context: LogContext;
+  readonly appender: LogAppender;
+  readonly startOffset: () => number;
+  /** Resolves when no checkpoint says that the log reaches beyond `offset`. */
+  readonly lowerCheckpoints: (offset: number) => Promise<void>;
+  readonly background: (task: () => Promise<void>) => void;
+  readonly deleteSegments: (gone: readonly Segment[]) => void;
+  readonly moveEnd: (startOffset: number, endOffset: number, producers: ProducerState) => void;
+}
+
+/** Removes the batch that contains `target`, and all after it. */
+export async function truncateLog(log: TruncatedLog, target: number): Promise<void> {
+  const { context, appender } = log;
+  const { segments, snapshots, epochs } = appender;
+  const segment = segments.floor(target);
+  if (segment === undefined) return resetLog(log, target);
+  await segment.use(async () => {
+    const first = await segment.locate(target);
+    const position = first?.position ?? segment.sizeBytes;
+    const offset = Math.min(target, first?.baseOffset ?? target);
+    await log.lowerCheckpoints(offset);
+    const max = await segment.maxTimestampBefore(offset, position);
+    await segment.loadFirstTimestamp();
+    const startOffset = Math.min(log.startOffset(), offset);
+    const state = new ProducerState();
+    await snapshots.prune((taken) => taken > offset || taken <= startOffset);
+    if (appender.producers.isEmpty) {
+      state.reset(offset);
+      snapshots.resetLastSnapshotOffset(startOffset);
+    } else await replayProducers(context, { state, snapshots, segments, startOffset, upTo: offset });
+    // No awaits from here on.
+    deleteFrom(log, segment.baseOffset + 1);
+    segment.truncate(offset, position, max.timestamp, max.offset, context.clock.wallMs());
+    epochs.truncateFromEnd(offset);
+    log.moveEnd(startOffset, offset, state);
+  });
+}
+
+/** Removes all records, leaving an empty log that starts at `offset`. */
+export async function resetLog(log: TruncatedLog, offset: number): Promise<void> {
+  // A crash before the new segment exists leaves a log that ends at 0.
+  await log.lowerCheckpoints(0);
+  const { snapshots, epochs, producers } = log.appender;
+  deleteFrom(log, 0);
+  log.appender.addSegment(offset);
+  epochs.clear();
+  producers.reset(offset);
+  snapshots.pruneLater(log.background, () => true);
+  snapshots.resetLastSnapshotOffset(offset);
+  log.moveEnd(offset, offset, producers);
+}
+
+/** Newest first, so that a crash leaves no gap. */
+function deleteFrom(log: TruncatedLog, baseOffset: number): void {
+  log.deleteSegments(log.appender.segments.all.filter((one) => one.baseOffset >= baseOffset).toReversed());
+}
