@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { must } from "../src/lib/assert.ts";
 import { LOG_DIRECTORY } from "./kafka/cluster-world.ts";
+import { DAMAGE_FOUND } from "./kafka/marks.ts";
 import { Scenario } from "./kafka/scenario.ts";
 import { recordsOf, storedLogs } from "./kafka/stored-logs.ts";
 import { filesOfNode } from "./stored-files.ts";
@@ -10,7 +11,6 @@ const { NONE, NOT_LEADER_OR_FOLLOWER } = ErrorCode;
 const DIRECTORY = `${LOG_DIRECTORY}/t-0`;
 const SEGMENT = `${DIRECTORY}/00000000000000000000.log`;
 const VALUES = Array.from({ length: 20 }, (_, index) => `value-${10 + index}`);
-const DAMAGED = "Found damage in a log; this replica is out of service until it is repaired";
 const LOST = "Records are lost: no replica has them. The partition goes on with the remaining records";
 
 /** Writes the values to three replicas, kills all brokers, and flips a bit in each listed broker's given batch. */
@@ -151,6 +151,6 @@ test("a follower that is killed just after it has truncated flushed records does
     await s.world.run({ until: () => s.replica(1, "t")?.log.endOffset === 10, withinMs: 30_000 });
     s.kill(1);
     expect((await s.finish()).get("t-0")).toEqual(VALUES.slice(0, 10));
-    expect(s.heard(DAMAGED)).toEqual([]);
+    expect(s.heard(DAMAGE_FOUND)).toEqual([]);
   });
 });

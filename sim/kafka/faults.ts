@@ -3,6 +3,7 @@ import type { Range } from "../../src/host/sim/options.ts";
 import { assertNever, must } from "../../src/lib/assert.ts";
 import { Trouble, type Fault } from "../trouble.ts";
 import { BROKER_PORT, type ClusterWorld } from "./cluster-world.ts";
+import { DAMAGE_FOUND } from "./marks.ts";
 import { choosePartition, rotBatch } from "./rot.ts";
 
 /** Which brokers a fault falls on; drawn numbers choose among them when its time comes. */
@@ -85,7 +86,7 @@ export const AMBUSHES = [
   "stopping",
   "Follower fenced by a newer leader epoch",
   "Read a corrupt batch; checking the log",
-  "Found damage in a log; this replica is out of service until it is repaired",
+  DAMAGE_FOUND,
   "Repaired a damaged replica",
 ] as const;
 

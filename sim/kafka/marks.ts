@@ -1,5 +1,7 @@
 import type { HeardLine } from "./cluster-world.ts";
 
+export const DAMAGE_FOUND = "Found damage in a log; this replica is out of service until it is repaired";
+
 /** Log messages of rare branches, which a set of seeds must reach between them. */
 export const MARKS = [
   "Truncated follower log",
@@ -10,7 +12,7 @@ export const MARKS = [
   "Fetch session rejected",
   "Partition replication failed",
   "Read a corrupt batch; checking the log",
-  "Found damage in a log; this replica is out of service until it is repaired",
+  DAMAGE_FOUND,
   "Damaged replica is waiting",
   "Repaired a damaged replica",
   "Shrinking ISR",

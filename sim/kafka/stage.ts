@@ -3,11 +3,13 @@ import type { SimNode } from "../../src/host/sim/node.ts";
 import { World } from "../../src/host/sim/world.ts";
 import { must } from "../../src/lib/assert.ts";
 import type { ClientTap } from "../zookeeper/client-tap.ts";
+import { Violation } from "../zookeeper/violation.ts";
 import { ClusterClient } from "./client.ts";
 import { ClusterWorld, type ClusterShape, type HeardLine } from "./cluster-world.ts";
 import { Convergence } from "./convergence.ts";
 import type { Scene } from "./faults.ts";
 import { Invariants } from "./invariants.ts";
+import { DAMAGE_FOUND } from "./marks.ts";
 import { clientSecurity } from "./security.ts";
 
 export interface StageOptions {
@@ -124,6 +126,8 @@ export class Stage {
   }
 
   #hear(line: HeardLine): void {
+    if (line.message === DAMAGE_FOUND && !this.cluster.node(line.broker).disk.isHarmed)
+      this.fail(new Violation("damage has a cause", `broker ${line.broker}: ${JSON.stringify(line.fields)}`));
     for (const hear of this.hearers) hear(line);
     const ambush = this.#ambushes.findIndex(({ message }) => message === line.message);
     if (ambush >= 0) for (const { hear } of this.#ambushes.splice(ambush, 1)) hear(this.cluster.node(line.broker));

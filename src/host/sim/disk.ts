@@ -59,6 +59,8 @@ export class SimDisk {
   inject: ((call: DiskCall) => string | undefined) | undefined;
   /** Number of operations so far. */
   calls = 0;
+  /** Whether a power loss or a flipped bit may ever have changed what was written. */
+  isHarmed = false;
   readonly locks = new Map<string, Life>();
   readonly works = new Set<PendingOperation>();
   readonly latencies: Prng;
@@ -92,6 +94,7 @@ export class SimDisk {
     assert(file.content.size > 0, `cannot corrupt empty file ${path}`);
     const at = position ?? this.faults.below(file.content.size);
     file.content.flipBit(at, this.faults.below(8));
+    this.isHarmed = true;
     return at;
   }
 
@@ -125,6 +128,7 @@ export class SimDisk {
   }
 
   losePower(): void {
+    this.isHarmed = true;
     losePower(this.files, this.#crashes, this.options);
   }
 }
