@@ -150,7 +150,7 @@ export const MUTATIONS: readonly Mutation[] = [
     find: "this.#state?.highWatermark(log.writtenOffset,",
     replace: "this.#state?.highWatermark(log.endOffset,",
     by: "nodes",
-    firstSeed: 37,
+    firstSeed: 78,
   },
   {
     name: "a follower does not truncate on a new epoch",
