@@ -510,11 +510,12 @@ export class PartitionLog {
       },
     };
     await change(log, offset);
-    // It must be durable before any append, or a crash could bring back old records among the new ones.
+    // The truncation must be durable before any append, or a crash could bring back old records among the new ones.
     await this.#appender.segments.active.sync();
     await this.#context.disk.syncDirectory(this.#directory.path);
     this.#checkpointMax = Infinity;
     this.onTruncated?.(this.#appender.segments.active.baseOffset);
+    // The log start offset and the cleaner's offset may have moved back, and must not cover the next appends.
     await this.#context.saveCheckpoints(this.logDirectory);
   }
 

@@ -365,7 +365,7 @@ describe("creating and deleting logs", () => {
 describe.each(["kill", "powerLoss"] as const)("a %s at any disk operation", (crash) => {
   const END = 40;
 
-  /** Yields the restarted manager after each crash, and after the step has completed. */
+  /** Yields the reloaded log and its damage after a crash at each disk operation, and after one that follows the step. */
   async function* crashesOf(prepare: (machine: Machine) => Promise<() => Promise<unknown>>) {
     for (let at = 1; ; at++) {
       let isOver = false;
