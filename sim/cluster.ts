@@ -1,5 +1,6 @@
 import { withTripwires } from "../src/host/sim/tripwires.ts";
 import type { RunOptions } from "./hunting.ts";
+import { checkEveryReplica } from "./kafka/check-every-replica.ts";
 import { draw, FAULTS_FROM_MS } from "./kafka/draw.ts";
 import { BrokerTrouble, type FaultKind } from "./kafka/faults.ts";
 import { mayBeUnclean, RECORD_TOPICS, RecordsWork, type RecordsOutcome } from "./kafka/records-work.ts";
@@ -57,12 +58,14 @@ async function run(seed: string, options: RunOptions<FaultKind>): Promise<Outcom
   await work.progress();
   await work.rest();
   await convergence.quiet();
+  await checkEveryReplica(stage);
 
   // All stop, cleanly, and what is on the disks is held against all that was seen.
   const [starts, znodes] = [convergence.starts(), convergence.znodes()];
   work.check(convergence.checkLogs(znodes, starts));
   stage.endLooking();
   await convergence.stopAll();
+  stage.lastCopies.check();
   convergence.checkLogs(znodes, starts);
   // What stopping has made of it is held to the same rules.
   convergence.znodes();

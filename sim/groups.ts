@@ -1,5 +1,6 @@
 import { withTripwires } from "../src/host/sim/tripwires.ts";
 import type { RunOptions } from "./hunting.ts";
+import { checkEveryReplica } from "./kafka/check-every-replica.ts";
 import { FAULTS_FROM_MS } from "./kafka/draw.ts";
 import { BrokerTrouble, type FaultKind } from "./kafka/faults.ts";
 import { drawGroups } from "./kafka/group-draw.ts";
@@ -55,12 +56,14 @@ async function run(seed: string, options: RunOptions<FaultKind>): Promise<Outcom
   await convergence.quiet();
   await work.leave();
   await convergence.quiet();
+  await checkEveryReplica(stage);
 
   const [starts, znodes] = [convergence.starts(), convergence.znodes()];
   convergence.checkLogs(znodes, starts);
   stage.endLooking();
   await world.settle(stage.judgeClient.close());
   await convergence.stopAll();
+  stage.lastCopies.check();
   convergence.checkLogs(znodes, starts);
   return {
     ...work.check(),

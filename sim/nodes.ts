@@ -2,6 +2,7 @@ import type { SimNode } from "../src/host/sim/node.ts";
 import { withTripwires } from "../src/host/sim/tripwires.ts";
 import { must } from "../src/lib/assert.ts";
 import type { RunOptions } from "./hunting.ts";
+import { checkEveryReplica } from "./kafka/check-every-replica.ts";
 import { BROKER_SESSION_MS_MAX } from "./kafka/draw.ts";
 import { BrokerTrouble, type BrokerFault } from "./kafka/faults.ts";
 import { GROUP_AMBUSHES, GROUP_TOPICS, GroupsWork, type GroupsOutcome } from "./kafka/groups-work.ts";
@@ -127,6 +128,7 @@ class Run {
     await this.#znodes.alive(this.#znodes.calm(() => this.#endWorkloads()));
     await world.run({ untilMs: RUN_MS_MIN });
     await convergence.quiet();
+    await checkEveryReplica(this.#stage);
     return this.#lastLook(rounds);
   }
 
@@ -221,6 +223,7 @@ class Run {
     this.#stage.endLooking();
     await world.settle(judgeClient.close());
     await convergence.stopAll();
+    this.#stage.lastCopies.check();
     convergence.checkLogs(znodes, starts);
     convergence.znodes();
     const groups = this.#groups.check();

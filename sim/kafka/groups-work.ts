@@ -168,6 +168,7 @@ export class GroupsWork {
         partition,
       });
       this.#producers.push(producer);
+      this.#stage.acknowledged.watchProducer(producer);
       producer.start();
     }
     for (const one of [...this.#crews, ...this.#committers, this.#visitor]) one.start();

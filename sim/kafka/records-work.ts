@@ -88,6 +88,8 @@ export class RecordsWork {
     const { producers, readers, unclean, retained, background } = this.#draw;
     const add = (producer: IdempotentProducer | PlainProducer): void => {
       this.#producers.push(producer);
+      if (producer instanceof IdempotentProducer)
+        stage.acknowledged.watchProducer(producer, { retained: retained && producer.options.topic === LOOSE });
       producer.start();
     };
     for (const { name: topic, partitions } of this.#topics) {

@@ -4,6 +4,8 @@ import { World } from "../../src/host/sim/world.ts";
 import { must } from "../../src/lib/assert.ts";
 import type { ClientTap } from "../zookeeper/client-tap.ts";
 import { Violation } from "../zookeeper/violation.ts";
+import { Acknowledged } from "./acknowledged.ts";
+import { LastCopies } from "./check-last-copies.ts";
 import { ClusterClient } from "./client.ts";
 import { ClusterWorld, type ClusterShape, type HeardLine } from "./cluster-world.ts";
 import { Convergence } from "./convergence.ts";
@@ -37,6 +39,8 @@ export class Stage {
   readonly judgeClient: ClusterClient;
   readonly invariants: Invariants;
   readonly convergence: Convergence;
+  readonly acknowledged = new Acknowledged();
+  readonly lastCopies: LastCopies;
   readonly tap: ClientTap | undefined;
   /** Those who hear each line that a broker logs. */
   readonly hearers: ((line: HeardLine) => void)[] = [];
@@ -64,6 +68,7 @@ export class Stage {
       lasting: (topic) => topics.includes(topic),
       keeps: (topic) => !synced && !mayBeUnclean(topic),
     });
+    this.lastCopies = new LastCopies(this.cluster, this.acknowledged);
     this.#topics = topics;
     this.#synced = synced;
   }

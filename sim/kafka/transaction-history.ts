@@ -5,7 +5,7 @@ import { partitionName } from "../../src/kafka/log/files/names.ts";
 import { Violation } from "../zookeeper/violation.ts";
 
 /** Every record carries its ID in this header, since a tombstone has no value. */
-const ID_HEADER = "id";
+export const ID_HEADER = "id";
 
 export interface Transaction {
   readonly name: string;
@@ -87,6 +87,17 @@ export class TransactionHistory {
   committed({ topic, partition }: TopicPartition): Written[] {
     return [...this.#written.values()].filter(
       (one) => one.topic === topic && one.partition === partition && isCommitted(one.transaction),
+    );
+  }
+
+  /** The committed records that compaction may not remove: no write that may be committed follows under their key. */
+  lastValues(at: TopicPartition): Written[] {
+    const latest = new Map<string | undefined, number>();
+    for (const { topic, partition, key, offset, transaction } of this.#written.values())
+      if (topic === at.topic && partition === at.partition && transaction.outcome !== "uncommitted")
+        latest.set(key, Math.max(latest.get(key) ?? 0, offset < 0 ? Infinity : offset));
+    return this.committed(at).filter(
+      ({ key, offset, valueBytes }) => valueBytes !== null && latest.get(key) === offset,
     );
   }
 

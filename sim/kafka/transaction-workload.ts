@@ -248,9 +248,12 @@ export class Copier extends Worker {
   }
 }
 
-/** A write to the compacted topic. Low keys are written often, and high ones so seldom that they outlive cleanings. */
+/**
+ * A write to the compacted topic. Low keys are written often, and high ones so seldom that they outlive cleanings. A
+ * quarter of the writes have a key that is never used again, so that no later write hides their loss.
+ */
 export function row(draws: Prng, { mayDelete }: { readonly mayDelete: boolean }): Write {
-  const key = `key${draws.below(draws.between(1, KEYS))}`;
+  const key = draws.chance(1, 4) ? `once${draws.next()}` : `key${draws.below(draws.between(1, KEYS))}`;
   return { ...TABLE, key, valueBytes: mayDelete && draws.chance(1, 4) ? null : draws.between(1, 40) };
 }
 

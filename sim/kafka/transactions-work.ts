@@ -92,6 +92,11 @@ export class TransactionsWork {
     };
     this.#writers = [0, 1].map((index) => new Writer(options("writer", index)));
     this.#copiers = Array.from({ length: draw.copiers }, (_, index) => new Copier(options("copier", index + 1)));
+    for (const at of PARTITIONS)
+      stage.acknowledged.watch({
+        ...at,
+        records: () => (at === TABLE ? this.#history.lastValues(at) : this.#history.committed(at)),
+      });
     stage.hearers.push(({ message, fields }) => {
       if (message === "Compacted log" && Object.values(fields).includes(nameOf(TABLE))) this.#cleanings += 1;
     });
