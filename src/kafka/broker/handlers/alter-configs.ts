@@ -3,7 +3,7 @@ import { alterBrokerConfigs, alterTopicConfigs } from "../../config/alter.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
 import { alterConfigs, type alterConfigsResponse } from "../../protocol/messages/alter-configs.ts";
 import type { ConfigAdmin } from "../settings/config-admin.ts";
-import { configAction, ResourceType, unsupportedResource, uniqueResources } from "./config-resources.ts";
+import { configAction, uniqueResources } from "./config-resources.ts";
 
 type Result = Input<typeof alterConfigsResponse>["responses"][number];
 
@@ -21,7 +21,6 @@ export function alterConfigsRoute(admin: ConfigAdmin): Route {
       actionOf: (resource) => configAction("AlterConfigs", resource),
     }),
     async ({ resources, validateOnly }) => {
-      const rejection = unsupportedResource(resources, [ResourceType.topic, ResourceType.broker]);
       const responses: Result[] = [];
       for (const { resourceType, resourceName, configs } of uniqueResources(resources)) {
         const rules = {
@@ -29,7 +28,7 @@ export function alterConfigsRoute(admin: ConfigAdmin): Route {
           topic: () => alterTopicConfigs(configs),
           broker: (target: Parameters<typeof alterBrokerConfigs>[1]) => alterBrokerConfigs(configs, target),
         };
-        const outcome = rejection ?? (await admin.change({ resourceType, resourceName }, rules, validateOnly));
+        const outcome = await admin.change({ resourceType, resourceName }, rules, validateOnly);
         responses.push({ ...outcome, resourceType, resourceName });
       }
       return { throttleTimeMs: 0, responses };

@@ -18,15 +18,8 @@ export function badResource(errorMessage: string): ResourceProblem {
   return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage };
 }
 
-/** The error for the whole request if it names a resource whose type is not in `allowed`. */
-export function unsupportedResource(
-  resources: readonly ResourceName[],
-  allowed: readonly number[],
-): ResourceProblem | undefined {
-  const unsupported = resources.find(({ resourceType }) => !allowed.includes(resourceType));
-  return unsupported === undefined
-    ? undefined
-    : badResource(`resource type ${unsupported.resourceType} is not supported by this request`);
+export function unsupportedResource(resourceType: number): ResourceProblem {
+  return badResource(`resource type ${resourceType} is not supported by this request`);
 }
 
 /** Only a broker itself can describe or alter its config. Source: AdminManager.getBrokerId, resourceNameToBrokerId. */

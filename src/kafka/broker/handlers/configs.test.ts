@@ -272,3 +272,24 @@ test("IncrementalAlterConfigs rejects duplicate keys, list operations on non-lis
   expect(await change(16, "c", [])).toMatchObject({ errorCode: ErrorCode.INVALID_REQUEST });
   expect(stored("topics", "t")).toEqual({});
 });
+
+test("a resource of an unsupported type fails alone", async () => {
+  const { served, stored } = await setUp();
+  const resources = (value: string) =>
+    [16, TOPIC, 0].map((resourceType) => ({
+      resourceType,
+      resourceName: "t",
+      configs: [set("retention.ms", value)],
+      configurationKeys: ["retention.ms"],
+    }));
+  const expected = [ErrorCode.INVALID_REQUEST, 0, ErrorCode.INVALID_REQUEST].map((errorCode) => ({ errorCode }));
+  for (const [api, value] of [
+    [alterConfigs, "5"],
+    [incrementalAlterConfigs, "6"],
+  ] as const) {
+    const { responses } = await served.send(api, 1, { resources: resources(value), validateOnly: false });
+    expect(responses).toMatchObject(expected);
+    expect(stored("topics", "t")).toEqual({ "retention.ms": value });
+  }
+  expect((await served.send(describeConfigs, 4, { resources: resources("") })).results).toMatchObject(expected);
+});

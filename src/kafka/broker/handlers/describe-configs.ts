@@ -42,11 +42,6 @@ export function describeConfigsRoute(services: DescribeConfigsServices): Route {
       actionOf: (resource) => configAction("DescribeConfigs", resource),
     }),
     async (request) => {
-      const rejection = unsupportedResource(request.resources, [
-        ResourceType.topic,
-        ResourceType.broker,
-        ResourceType.brokerLogger,
-      ]);
       const failed = ({ resourceType, resourceName }: ResourceName, problem: ResourceProblem): Result => ({
         ...problem,
         resourceType,
@@ -55,7 +50,6 @@ export function describeConfigsRoute(services: DescribeConfigsServices): Route {
       });
 
       const one = async (resource: (typeof request.resources)[number]): Promise<Result> => {
-        if (rejection !== undefined) return failed(resource, rejection);
         const options = {
           keys: resource.configurationKeys,
           synonyms: request.includeSynonyms,
@@ -101,6 +95,8 @@ async function entriesOf(
       return { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: toError(error).message };
     }
   }
+  if (resourceType !== ResourceType.broker && resourceType !== ResourceType.brokerLogger)
+    return unsupportedResource(resourceType);
   if (resourceType === ResourceType.broker && resourceName === "")
     return describeClusterDefaults(settings.layers, options);
   if (resourceName === "") return badResource("the broker id is missing");

@@ -13,7 +13,6 @@ import {
   badResource,
   notThisBroker,
   ResourceType,
-  unsupportedResource,
   uniqueResources,
   type ResourceProblem,
 } from "./config-resources.ts";
@@ -35,19 +34,13 @@ export function incrementalAlterConfigsRoute(admin: ConfigAdmin): Route {
       actionOf: (resource) => configAction("AlterConfigs", resource),
     }),
     async ({ resources, validateOnly }) => {
-      const rejection = unsupportedResource(resources, [
-        ResourceType.topic,
-        ResourceType.broker,
-        ResourceType.brokerLogger,
-      ]);
       const responses: Result[] = [];
       for (const resource of uniqueResources(resources)) {
         const { resourceType, resourceName } = resource;
         const outcome =
-          rejection ??
-          (resourceType === ResourceType.brokerLogger
+          resourceType === ResourceType.brokerLogger
             ? changeLoggers(resource, admin.brokerId)
-            : await change(admin, resource, validateOnly));
+            : await change(admin, resource, validateOnly);
         responses.push({ ...outcome, resourceType, resourceName });
       }
       return { throttleTimeMs: 0, responses };

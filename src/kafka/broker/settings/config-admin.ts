@@ -9,7 +9,13 @@ import { defaultEntity } from "../../znodes/names.ts";
 import { changeConfig } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { BrokerSettings } from "./broker-settings.ts";
-import { notThisBroker, ResourceType, type ResourceName, type ResourceProblem } from "../handlers/config-resources.ts";
+import {
+  notThisBroker,
+  ResourceType,
+  unsupportedResource,
+  type ResourceName,
+  type ResourceProblem,
+} from "../handlers/config-resources.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 
 export interface ConfigAdminOptions {
@@ -62,6 +68,7 @@ export class ConfigAdmin {
         };
       return write({ type: "topics", name: resourceName }, (current) => rules.topic(current));
     }
+    if (resourceType !== ResourceType.broker) return unsupportedResource(resourceType);
     if (resourceName === "")
       return write({ type: "brokers", name: defaultEntity }, (current) =>
         rules.broker(this.#target("cluster default", current)),
