@@ -336,15 +336,18 @@ test("a static member that did not rejoin is still in the next generation", () =
 
 test("in CompletingRebalance, a member that sends no SyncGroup within the rebalance timeout is removed", () => {
   plays(`
-    join a rebalance=20000 session=100000
+    join a rebalance=20000 session=15000
       ! Rebalancing group
-    join b rebalance=20000 session=100000
+    join b rebalance=20000 session=15000
     +0
       ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A c-b:A
       b <- NONE id=c-b gen=1 consumer/range leader=c-a
     sync b2 id=c-b gen=1
-    +19999
+    +10000
+    beat id=c-a gen=1
+      NONE
+    +9999
     +1
       ! Removing group members that did not send SyncGroup in time
       b2 <- REBALANCE_IN_PROGRESS
@@ -357,20 +360,40 @@ test("in CompletingRebalance, a member that sends no SyncGroup within the rebala
 
 test("in Stable, a member that sends no SyncGroup within the rebalance timeout is removed too", () => {
   plays(`
-    join a rebalance=20000 session=100000
+    join a rebalance=20000 session=15000
       ! Rebalancing group
-    join b rebalance=20000 session=100000
+    join b rebalance=20000 session=15000
     +0
       ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A c-b:A
       b <- NONE id=c-b gen=1 consumer/range leader=c-a
     sync a2 id=c-a gen=1 assign=c-a:x,c-b:y
-      append 1: g gen=1 consumer/range leader=c-a [c-a 100000/20000 A="x"] [c-b 100000/20000 A="y"]
+      append 1: g gen=1 consumer/range leader=c-a [c-a 15000/20000 A="x"] [c-b 15000/20000 A="y"]
     done 1
       a2 <- NONE consumer/range "x"
-    +20000
+    +10000
+    beat id=c-a gen=1
+      NONE
+    beat id=c-b gen=1
+      NONE
+    +10000
       ! Removing group members that did not send SyncGroup in time
       ! Rebalancing group
+  `);
+});
+
+test.each([0, -1, 100])("with a rebalance timeout of %i, a member has its session timeout to send SyncGroup", (ms) => {
+  plays(`
+    join a rebalance=${ms} session=30000
+      ! Rebalancing group
+    +0
+      ! Group started a new generation
+      a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A
+    +29999
+    sync a2 id=c-a gen=1 assign=c-a:x
+      append 1: g gen=1 consumer/range leader=c-a [c-a 30000/${ms} A="x"]
+    done 1
+      a2 <- NONE consumer/range "x"
   `);
 });
 

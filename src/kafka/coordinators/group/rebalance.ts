@@ -120,13 +120,16 @@ function respondToJoins(context: GroupContext, group: Group, now: Now): void {
     members: group.members.size,
     leader: group.leaderId,
   });
+  // Kafka 2.7.1 gives a member its session timeout to send SyncGroup, so a shorter rebalance timeout does not count.
+  let syncTimeoutMs = group.rebalanceTimeoutMs;
   for (const member of group.members.values()) {
+    syncTimeoutMs = Math.max(syncTimeoutMs, member.sessionTimeoutMs);
     context.respondToJoin(group, member, currentGeneration(group, member));
     context.restartSession(group, member, now);
     member.isNew = false;
     group.pendingSync.add(member);
   }
-  group.syncDeadline = context.deadlines.set(now.ms + group.rebalanceTimeoutMs, { kind: "sync", group });
+  group.syncDeadline = context.deadlines.set(now.ms + syncTimeoutMs, { kind: "sync", group });
 }
 
 /** The JoinGroup response for the current generation. The leader's also lists the members to assign to. */
