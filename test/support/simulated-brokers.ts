@@ -3,7 +3,7 @@ import type { Host } from "../../src/host/host.ts";
 import type { SimNode } from "../../src/host/sim/node.ts";
 import { World } from "../../src/host/sim/world.ts";
 import type { Broker } from "../../src/kafka/broker/broker.ts";
-import { BrokerConnection } from "../../src/kafka/client/broker-connection.ts";
+import { BrokerConnection, type BrokerConnectionOptions } from "../../src/kafka/client/broker-connection.ts";
 import { KafkaClient, type KafkaClientOptions } from "../../src/kafka/client/kafka-client.ts";
 import { readBrokerConfig } from "../../src/kafka/config/broker-config.ts";
 import type { LoadedBroker } from "../../src/kafka/config/load.ts";
@@ -135,13 +135,18 @@ export class SimulatedBrokers {
   }
 
   /** Connects from the client machine. The caller must run the world. */
-  connect(id: number, requestTimeoutMs = 60_000): Promise<BrokerConnection> {
+  connect(
+    id: number,
+    requestTimeoutMs = 60_000,
+    options: Partial<BrokerConnectionOptions> = {},
+  ): Promise<BrokerConnection> {
     return BrokerConnection.connect(this.clientNode.host, {
       host: `kafka${id}`,
       port: 9092,
       clientId: "test",
       connectTimeoutMs: 1000,
       requestTimeoutMs,
+      ...options,
     });
   }
 

@@ -18,12 +18,14 @@ import type { Route } from "./request.ts";
 
 /** How long a connection may take to authenticate. librdkafka allows itself the same. */
 const AUTHENTICATION_MS_MAX = 30_000;
+/** A century. Java's client converts a session's lifetime to nanoseconds, which must fit in 63 bits. */
+const SESSION_MS_MAX = 100 * 365 * 86_400_000;
 /** A client asks again after UNSUPPORTED_VERSION. */
 const API_VERSIONS_REQUESTS_MAX = 4;
 
 export interface ServedMechanism {
   start(): ServerExchange;
-  /** connections.max.reauth.ms; 0 or less if sessions last forever. */
+  /** connections.max.reauth.ms; 0 or less if only the expiry of a token ends a session. */
   readonly sessionMsMax: number;
 }
 
@@ -224,8 +226,10 @@ export class SaslSession {
     this.#mechanism = mechanism;
     this.principal ??= { type: "User", name: step.user };
     this.#owner.onAuthenticated();
-    if (served.sessionMsMax <= 0) return 0;
-    const lifetimeMs = Math.max(1, Math.min(served.sessionMsMax, (step.expiresWallMs ?? Infinity) - clock.wallMs()));
+    const credentialMs = (step.expiresWallMs ?? Infinity) - clock.wallMs();
+    const limitMs = Math.min(served.sessionMsMax > 0 ? served.sessionMsMax : Infinity, credentialMs);
+    if (limitMs === Infinity) return 0;
+    const lifetimeMs = Math.max(1, Math.min(Math.floor(limitMs), SESSION_MS_MAX));
     this.#expiresMs = clock.monotonicMs() + lifetimeMs;
     return lifetimeMs;
   }
