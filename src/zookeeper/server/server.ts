@@ -114,7 +114,11 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   async listen(): Promise<void> {
     const { clientAddress, secureClientAddress, clientPortUnification } = this.config;
     const open = async (address: ListenOptions, accept: (socket: Connection) => void): Promise<void> => {
-      this.#listeners.push(await listenWithRetry(this.host, address, accept));
+      const listener = await listenWithRetry(this.host, address, accept);
+      this.#listeners.push(listener);
+      // Scripts and test fixtures wait for Apache's words, which it logs before it has a quorum.
+      const status = `binding to port ${address.host ?? "0.0.0.0/0.0.0.0"}:${listener.port}`;
+      this.#log.info("Opened the client port", { port: listener.port, status });
       if (this.#listeners.length === 1) this.#idleTicker.start();
     };
     if (clientAddress !== undefined)

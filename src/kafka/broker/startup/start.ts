@@ -164,6 +164,8 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
       .map(({ endpoint, server }) => `${endpoint.listenerName}://${endpoint.host}:${server.port}`)
       .join(", "),
     clusterId,
+    // Scripts and test fixtures wait for Apache's words.
+    status: `[KafkaServer id=${brokerId}] started (kafka.server.KafkaServer)`,
   });
   shutdown.add(
     checkAdvertised(host, log, {
