@@ -16,6 +16,7 @@ test("kafka-server-start.sh -daemon takes --override over what the file says, an
     `broker.id=1\nlisteners=PLAINTEXT://127.0.0.1:1\nlog.dirs=${path}/logs\nzookeeper.connect=127.0.0.1:${zookeeper.port}\n`,
   );
   const overrides = ["--override", "broker.id=9", "--override", `listeners=PLAINTEXT://127.0.0.1:${port}`];
+  overrides.push("--override", "password.encoder.secret=hunter2", "--override=ssl.key.password=hunter2");
   expect(await run("env", [`LOG_DIR=${path}`, SCRIPT, "-daemon", config, ...overrides])).toEqual({
     code: 0,
     stdout: "",
@@ -32,6 +33,12 @@ test("kafka-server-start.sh -daemon takes --override over what the file says, an
         existsSync(log) &&
         readFileSync(log, "utf8").includes(`"brokerId":9,"listeners":"PLAINTEXT://127.0.0.1:${port}`),
     );
+    expect(readFileSync(log, "utf8")).toContain("[KafkaServer id=9] started");
+    const commandLine = readFileSync(`/proc/${pid}/cmdline`, "utf8");
+    expect(commandLine).toContain(` --no-java kafka.Kafka ${config} --override broker.id=9 `);
+    expect(commandLine).not.toContain("hunter2");
+    await run("env", [`MAINPID=${pid}`, SCRIPT.replace("start.sh", "stop.sh")]);
+    await eventually("it stops", () => readFileSync(log, "utf8").includes("Broker shut down"));
   } finally {
     await run("kill", ["-9", pid]);
     await zookeeper.stop();

@@ -64,6 +64,7 @@ describe.each(["/proc", "ps"])("servers found by %s", (means) => {
   test("ours and a JVM's are stopped, and nothing that only has the word in its arguments", async () => {
     const servers = [
       await start("node", "--no-java", mark, "server.properties"),
+      await start(`node start.js --no-java ${mark} server.properties --override secret=[hidden]`),
       await start("/usr/bin/java", "-Xmx1G", mark, "server.properties"),
     ];
     const others = [
@@ -74,7 +75,7 @@ describe.each(["/proc", "ps"])("servers found by %s", (means) => {
       await start("javac", mark),
     ];
     expect(await stop({}, script())).toEqual({ code: 0, stdout: "", stderr: "" });
-    expect(await Promise.all(servers.map(ends))).toEqual(["SIGTERM", "SIGTERM"]);
+    expect(await Promise.all(servers.map(ends))).toEqual(["SIGTERM", "SIGTERM", "SIGTERM"]);
     expect(others.map(runs)).toEqual(others.map(() => true));
   });
 
