@@ -9,6 +9,8 @@ import type { Connection } from "./net.ts";
 export interface Tls {
   /** Throws ERR_TLS_SETTINGS if no handshake could succeed with these credentials. */
   check(credentials: TlsCredentials): void;
+  /** Runs both sides of a handshake in memory, without checking a host name. Rejects like `accept` and `connect`. */
+  selfTest(server: Pick<TlsAcceptOptions, "credentials" | "clientAuth">, client: TlsCredentials): Promise<void>;
   accept(connection: Connection, options: TlsAcceptOptions): Promise<SecuredConnection>;
   connect(connection: Connection, options: TlsConnectOptions): Promise<SecuredConnection>;
 }
@@ -22,6 +24,9 @@ export interface TlsCredentials {
   readonly identity: TlsIdentity | undefined;
   /** Certificates in PEM format. Undefined for the public authorities that Node.js trusts. */
   readonly trusted: readonly string[] | undefined;
+  readonly trustStore?: StoreOrigin | undefined;
+  /** Accepts SHA-1 signatures and an expired authority in the trust store, as Java does. */
+  readonly allowsWeak?: boolean | undefined;
   readonly versions: readonly TlsVersion[];
   /** Standard names, as Java uses them. Empty for the defaults. */
   readonly cipherSuites: readonly string[];
@@ -32,6 +37,18 @@ export interface TlsIdentity {
   readonly key: Secret;
   /** Certificates in PEM format, the key's own first. */
   readonly chain: readonly string[];
+  readonly keyStore?: StoreOrigin | undefined;
+}
+
+/** Where keys or certificates were read from, for messages. */
+export interface StoreOrigin {
+  /** The config and its file, such as `ssl.keystore.location (/etc/kafka.jks)`. */
+  readonly name: string;
+  /** Undefined for PEM text in a config. */
+  readonly path: string | undefined;
+  readonly format: "PEM" | "PKCS12" | "JKS" | "JCEKS";
+  /** The name of the key's entry. */
+  readonly alias?: string | undefined;
 }
 
 export type ClientAuth = "required" | "requested" | "none";

@@ -10,21 +10,50 @@ export interface DerElement {
 export function derElements(bytes: Buffer): DerElement[] {
   const elements: DerElement[] = [];
   for (let at = 0; at < bytes.length;) {
-    const first = bytes.readUInt8(at + 1);
-    const lengthBytes = first < 0x80 ? 0 : first - 0x80;
-    const start = at + 2 + lengthBytes;
-    const end = start + (first < 0x80 ? first : bytes.readUIntBE(at + 2, lengthBytes));
-    if (end > bytes.length) throw new RangeError("an ASN.1 element is longer than its container");
-    elements.push({ tag: bytes.readUInt8(at), content: bytes.subarray(start, end), encoded: bytes.subarray(at, end) });
-    at = end;
+    const element = elementAt(bytes, at);
+    elements.push(element);
+    at += element.encoded.length;
   }
   return elements;
+}
+
+/** BER's marker for content that ends with two zero bytes. Windows and Bouncy Castle write PKCS12 files with it. */
+const INDEFINITE_LENGTH = 0x80;
+
+function elementAt(bytes: Buffer, at: number): DerElement {
+  const [tag, first] = [bytes.readUInt8(at), bytes.readUInt8(at + 1)];
+  const lengthBytes = first < 0x80 ? 0 : first - 0x80;
+  const start = at + 2 + lengthBytes;
+  if (first === INDEFINITE_LENGTH) {
+    let end = start;
+    while (bytes.readUInt16BE(end) !== 0) end += elementAt(bytes, end).encoded.length;
+    return { tag, content: bytes.subarray(start, end), encoded: bytes.subarray(at, end + 2) };
+  }
+  const end = start + (first < 0x80 ? first : bytes.readUIntBE(at + 2, lengthBytes));
+  if (end > bytes.length) throw new RangeError("an ASN.1 element is longer than its container");
+  return { tag, content: bytes.subarray(start, end), encoded: bytes.subarray(at, end) };
 }
 
 /** The elements inside a sequence or a set. Throws a RangeError if it is missing or malformed. */
 export function derChildren(element: DerElement | undefined): DerElement[] {
   if (element === undefined) throw new RangeError("an ASN.1 element is missing");
   return derElements(element.content);
+}
+
+export const DER_INTEGER = 0x02;
+export const DER_SEQUENCE = 0x30;
+const CONSTRUCTED = 0x20;
+
+/** The bytes of an octet string, which may be in pieces or inside an explicit tag. Throws a RangeError. */
+export function derOctets(element: DerElement | undefined): Buffer {
+  if (element !== undefined && (element.tag & CONSTRUCTED) === 0) return element.content;
+  return Buffer.concat(derChildren(element).map(derOctets));
+}
+
+/** A non-negative integer of at most six bytes. Throws a RangeError. */
+export function derInteger(element: DerElement | undefined): number {
+  const bytes = derOctets(element);
+  return bytes.readUIntBE(0, bytes.length);
 }
 
 const OBJECT_ID_BYTES_MAX = 128;

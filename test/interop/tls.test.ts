@@ -138,11 +138,12 @@ describe.runIf(classPath !== "")("TLS, with one broker of ours and one of Apache
     for (const name of ["broker.jks", "broker.p12", "java8.p12", "openssl.p12"]) {
       const keyPassword = name.endsWith(".jks") ? new Secret(KEY_PASSWORD) : undefined;
       expect((await loadIdentity(disk, [source(name)], keyPassword)).chain).toEqual([own, root]);
-      expect(await loadTrusted(disk, source(name))).toEqual([own]);
+      expect((await loadTrusted(disk, source(name))).trusted).toEqual([own]);
       await expect(loadIdentity(disk, [source(name, "wrong")])).rejects.toThrow("wrong store password");
     }
     await expect(loadIdentity(disk, [source("broker.jks")])).rejects.toThrow("wrong key password");
-    for (const name of ["trust.jks", "trust.p12"]) expect(await loadTrusted(disk, source(name))).toEqual([root]);
+    for (const name of ["trust.jks", "trust.p12"])
+      expect((await loadTrusted(disk, source(name))).trusted).toEqual([root]);
   });
 
   const kcat = (server: string, line: string, input = ""): Promise<Finished> =>

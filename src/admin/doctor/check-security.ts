@@ -56,8 +56,14 @@ function expiryFindings(uses: readonly CertificateFacts[], isLocal: boolean): Fi
       ];
 }
 
-function configFindings({ unsignedTokens = [], storeErrors = [] }: SecurityFacts): Finding[] {
+function configFindings({ unsignedTokens = [], storeErrors = [], tlsProblems = [] }: SecurityFacts): Finding[] {
   return [
+    ...tlsProblems.map(({ where, fails, reason, action }) => {
+      const fix = action.charAt(0).toUpperCase() + action.slice(1);
+      return fails
+        ? problem("tls-handshake", `TLS fails on ${where}: ${reason}.`, fix)
+        : warning("tls-certificate", `Some clients will refuse the certificate of ${where}: ${reason}.`, fix);
+    }),
     ...unsignedTokens.map((listener) =>
       warning(
         "unsigned-tokens",

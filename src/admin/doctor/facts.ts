@@ -57,6 +57,16 @@ export interface SecurityFacts {
   /** Only from a node's files: the listeners that accept unsigned tokens, and why a store could not be read. */
   readonly unsignedTokens?: readonly string[] | undefined;
   readonly storeErrors?: readonly string[] | undefined;
+  readonly tlsProblems?: readonly TlsProblemFacts[] | undefined;
+}
+
+/** What a handshake of a port with its own stores showed. */
+export interface TlsProblemFacts {
+  readonly where: string;
+  /** False if only some clients refuse the certificate. */
+  readonly fails: boolean;
+  readonly reason: string;
+  readonly action: string;
 }
 
 export interface CertificateFacts {

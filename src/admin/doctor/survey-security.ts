@@ -10,6 +10,7 @@ export function notingCertificates(inner: Host): { host: Host; certificates: () 
   const seen = new Map<string, CertificateFacts>();
   const tls: Host["tls"] = {
     check: (credentials) => inner.tls.check(credentials),
+    selfTest: (server, client) => inner.tls.selfTest(server, client),
     accept: (connection, options) => inner.tls.accept(connection, options),
     connect: async (connection, options) => {
       const where = addressText({ host: options.serverName, port: connection.remotePort });

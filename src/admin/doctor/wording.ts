@@ -51,7 +51,4 @@ export function someOf(names: readonly (string | number)[]): string {
   return names.slice(0, NAMES_SHOWN_MAX).join(", ") + (more > 0 ? ` and ${more} more` : "");
 }
 
-/** Quotes text as a single shell word. */
-export function shellWord(text: string): string {
-  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
-}
+export { shellWord } from "../../lib/shell-word.ts";

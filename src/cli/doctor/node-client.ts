@@ -1,5 +1,6 @@
 import { hostname } from "node:os";
 import type { Host } from "../../host/host.ts";
+import { ALLOW_WEAK } from "../../host/tls/keys.ts";
 import type { BrokerConfig } from "../../kafka/config/broker-config.ts";
 import { sslKeys } from "../../kafka/config/keys/ssl.ts";
 import { listenerConfig } from "../../kafka/config/listener-keys.ts";
@@ -44,6 +45,7 @@ export function ownClientProperties(
   const mechanism = listenerConfig(config, listenerName).saslMechanismInterBrokerProtocol;
   const keys = [
     ...Object.keys(sslKeys),
+    ...weakKeysOf(config),
     ...(usesSasl(protocol) ? ["sasl.jaas.config", ...Object.keys(loginKeys)] : []),
   ];
   const properties = propertiesOf(listenerConfig(config, listenerName, mechanism), keys);
@@ -66,7 +68,10 @@ export function nodePropertiesOf(nodes: readonly LoadedNode[]): ReadonlyMap<stri
 
 /** Empty if the broker connects without TLS. */
 export function brokerZooKeeperProperties(config: BrokerConfig): ReadonlyMap<string, string> {
-  return propertiesOf(config, config.zookeeperSslClientEnable ? Object.keys(zookeeperTlsKeys) : []);
+  return propertiesOf(
+    config,
+    config.zookeeperSslClientEnable ? [...Object.keys(zookeeperTlsKeys), ...weakKeysOf(config)] : [],
+  );
 }
 
 /** Where a command on a member's machine reaches it: the plain port if there is one. */
@@ -100,7 +105,11 @@ function memberClientProperties(config: MemberConfig): ReadonlyMap<string, strin
     // The address is this machine's own, and a certificate rarely names localhost.
     zookeeperSslEndpointIdentificationAlgorithm: "",
   };
-  return propertiesOf(values, Object.keys(zookeeperTlsKeys));
+  return new Map([...propertiesOf(values, Object.keys(zookeeperTlsKeys)), ...propertiesOf(config, weakKeysOf(config))]);
+}
+
+function weakKeysOf(config: BrokerConfig | MemberConfig): string[] {
+  return config.odradekSslAllowWeakCertificates ? [ALLOW_WEAK] : [];
 }
 
 function propertiesOf(config: object, keys: readonly string[]): Map<string, string> {

@@ -1,32 +1,34 @@
 import { X509Certificate } from "node:crypto";
-import type { CertificateFacts, SecurityFacts } from "../../admin/doctor/facts.ts";
+import type { CertificateFacts, SecurityFacts, TlsProblemFacts } from "../../admin/doctor/facts.ts";
 import { networkPorts } from "../../admin/doctor/survey-security.ts";
 import type { Host } from "../../host/host.ts";
 import type { TlsCredentials } from "../../host/tls.ts";
 import { peerCertificate } from "../../host/tls/peer-certificate.ts";
+import { checkOwnPort, type PortUse } from "../../host/tls/self-check.ts";
 import type { BrokerConfig } from "../../kafka/config/broker-config.ts";
 import { listenerConfig } from "../../kafka/config/listener-keys.ts";
+import { listenerUse, loadListenerCredentials } from "../../kafka/config/listener-tls-use.ts";
 import { usesSasl, usesTls } from "../../kafka/protocol/security-protocol.ts";
 import { handlerClasses } from "../../kafka/security/sasl/login-keys.ts";
-import { loadCredentials as loadKafkaCredentials } from "../../kafka/security/tls/ssl-settings.ts";
 import { errorCode, toError } from "../../lib/error.ts";
 import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
-import { tlsSettings } from "../../zookeeper/security/member-security.ts";
+import { portUse, tlsSettings } from "../../zookeeper/security/member-security.ts";
 import { loadCredentials } from "../../zookeeper/security/stores.ts";
 import { ensembleSecurityOf } from "../client-security.ts";
 import { brokerZooKeeperProperties } from "./node-client.ts";
 
 /** What a node's files say about its ports and certificates. */
 
-type Use = readonly [where: string, load: () => Promise<TlsCredentials | undefined>];
+type Use = readonly [where: string, load: () => Promise<TlsCredentials | undefined>, port?: PortUse];
 
 export async function brokerSecurity(host: Host, config: BrokerConfig): Promise<SecurityFacts> {
   const { listeners } = config;
   const uses = listeners
     .filter(({ securityProtocol }) => usesTls(securityProtocol))
-    .map(({ listenerName }): Use => [
-      `the listener ${listenerName}`,
-      () => loadKafkaCredentials(host, listenerConfig(config, listenerName)),
+    .map((endpoint): Use => [
+      `the listener ${endpoint.listenerName}`,
+      () => loadListenerCredentials(host, listenerConfig(config, endpoint.listenerName)),
+      listenerUse(host, config, endpoint),
     ]);
   const nodeProperties = brokerZooKeeperProperties(config);
   if (nodeProperties.size > 0)
@@ -62,9 +64,17 @@ export async function memberSecurity(host: Host, config: MemberConfig): Promise<
   const peers = config.mode === "quorum" ? self : undefined;
   const uses: Use[] = [];
   if (config.secureClientAddress !== undefined || config.clientPortUnification)
-    uses.push(["ZooKeeper's client port", () => loadCredentials(host, tlsSettings(config, "ssl"))]);
+    uses.push([
+      "ZooKeeper's client port",
+      () => loadCredentials(host, tlsSettings(config, "ssl")),
+      portUse(config, "ssl"),
+    ]);
   if (peers !== undefined && (sslQuorum || portUnification))
-    uses.push(["ZooKeeper's quorum", () => loadCredentials(host, tlsSettings(config, "sslQuorum"))]);
+    uses.push([
+      "ZooKeeper's quorum",
+      () => loadCredentials(host, tlsSettings(config, "sslQuorum")),
+      portUse(config, "sslQuorum"),
+    ]);
   const ofPeers =
     peers === undefined || (sslQuorum && !portUnification)
       ? []
@@ -81,19 +91,28 @@ export async function memberSecurity(host: Host, config: MemberConfig): Promise<
 async function certificatesOf(
   host: Host,
   uses: readonly Use[],
-): Promise<Pick<SecurityFacts, "certificates" | "storeErrors">> {
+): Promise<Pick<SecurityFacts, "certificates" | "storeErrors" | "tlsProblems">> {
   const certificates: CertificateFacts[] = [];
   const storeErrors: string[] = [];
-  for (const [where, load] of uses) {
+  const tlsProblems: TlsProblemFacts[] = [];
+  for (const [where, load, port] of uses) {
     try {
-      for (const { subject, expiresMs } of chainOf(await load()).map(peerCertificate))
+      const credentials = await load();
+      for (const { subject, expiresMs } of chainOf(credentials).map(peerCertificate))
         certificates.push({ where, subject, expiresMs, remainingMs: expiresMs - host.clock.wallMs() });
+      if (credentials === undefined || port === undefined) continue;
+      const { failure, cautions } = await checkOwnPort(host, credentials, port);
+      for (const problem of [...(failure === undefined ? [] : [failure]), ...cautions])
+        tlsProblems.push({ where, fails: problem === failure, reason: problem.reason, action: problem.action });
     } catch (error) {
       if (errorCode(error) === undefined) throw error;
-      storeErrors.push(toError(error).message);
+      const { message } = toError(error);
+      // Unlike a store that doctor's user may be unable to read, refused settings fail for the server too.
+      if (errorCode(error) !== "ERR_TLS_SETTINGS") storeErrors.push(message);
+      else tlsProblems.push({ where, fails: true, reason: message, action: "correct this before the next start" });
     }
   }
-  return { certificates, storeErrors };
+  return { certificates, storeErrors, tlsProblems };
 }
 
 /** The own chain, and its newest trusted issuer. The rest of a trust store may have expired without harm. */

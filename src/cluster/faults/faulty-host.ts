@@ -47,6 +47,7 @@ export class FaultyHost<Inner extends Host> {
       },
       tls: {
         check: (credentials) => inner.tls.check(credentials),
+        selfTest: (server, client) => inner.tls.selfTest(server, client),
         accept: (gated, options) => (gated as GatedConnection).secured((real) => inner.tls.accept(real, options)),
         connect: (gated, options) => (gated as GatedConnection).secured((real) => inner.tls.connect(real, options)),
       },

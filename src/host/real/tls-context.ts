@@ -1,7 +1,10 @@
 import { constants } from "node:crypto";
 import type * as NodeTls from "node:tls";
-import { OperationalError, toError } from "../../lib/error.ts";
+import { errorCode, OperationalError, toError } from "../../lib/error.ts";
 import { tlsVersions, type TlsCredentials, type TlsVersion } from "../tls.ts";
+import { portabilityProblem, weakProblem, type ChainProblem } from "../tls/chain-problems.ts";
+import { describeOwn, problemText } from "../tls/remedies.ts";
+import { parseCertificates } from "../tls/trust.ts";
 
 /** Loaded on first use, so that a plaintext node does not pay for it at startup. */
 export function nodeTls(): typeof NodeTls {
@@ -25,7 +28,8 @@ const DISABLE: Readonly<Record<TlsVersion, number>> = {
 /** Suites that Java's lists may name, and that are left out without an error. */
 const OBSOLETE_SUITE = /^(TLS|SSL)_(ECDH_|.*_(3DES|DES|RC4|DSS|NULL|anon)_|.*_SCSV$)/;
 
-function createContext({ identity, trusted, versions, cipherSuites }: TlsCredentials): NodeTls.SecureContext {
+function createContext(credentials: TlsCredentials): NodeTls.SecureContext {
+  const { identity, trusted, versions, cipherSuites, allowsWeak = false } = credentials;
   const unknown = cipherSuites.find((suite) => openSslName(suite) === undefined && !OBSOLETE_SUITE.test(suite));
   if (unknown !== undefined) throw settingsError(`the cipher suite ${unknown} is not supported`);
   const ciphers = cipherSuites.flatMap((suite) => openSslName(suite) ?? []);
@@ -40,6 +44,15 @@ function createContext({ identity, trusted, versions, cipherSuites }: TlsCredent
   // A resumed session would skip the check of the certificate against the current trust store and date.
   let secureOptions = constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION;
   for (const version of tlsVersions) if (!usable.includes(version)) secureOptions |= DISABLE[version];
+  const chain = parseCertificates(identity?.chain);
+  const refuse = (problem: ChainProblem | undefined): void => {
+    if (problem !== undefined) throw settingsError(problemText(describeOwn(problem, credentials)));
+  };
+  if (allowsWeak) {
+    refuse(weakProblem(chain, true));
+    // At this level OpenSSL judges no key or signature; tls-verify.ts does.
+    ciphers.push(...(hasSuite("TLSv1.2") && ciphers.length > 0 ? [] : defaultCiphers(ciphers)), "@SECLEVEL=0");
+  }
   try {
     return nodeTls().createSecureContext({
       ...(identity !== undefined && { key: identity.key.reveal(), cert: identity.chain.join("\n") }),
@@ -51,8 +64,16 @@ function createContext({ identity, trusted, versions, cipherSuites }: TlsCredent
       secureOptions,
     });
   } catch (error) {
+    if (/_TOO_(WEAK|SMALL)$/.test(errorCode(error) ?? ""))
+      refuse(weakProblem(chain, false) ?? portabilityProblem(chain));
     throw settingsError(`the key, certificates or cipher suites can't be used: ${toError(error).message}`);
   }
+}
+
+/** A list with a security level needs a suite of TLS 1.2, even if that version is disabled. */
+function defaultCiphers(chosen: readonly string[]): string[] {
+  const defaults = nodeTls().DEFAULT_CIPHERS.split(":");
+  return chosen.length === 0 ? defaults : defaults.filter((name) => !name.startsWith("TLS_"));
 }
 
 function settingsError(message: string): OperationalError {

@@ -15,6 +15,7 @@ const CAUSES: readonly (readonly [RegExp, TlsErrorCode, string])[] = [
     "it rejected this side's certificate",
   ],
   [/(UNSUPPORTED_PROTOCOL|ALERT_PROTOCOL_VERSION)$/, "ERR_TLS_HANDSHAKE", "no common TLS version"],
+  [/NO_SUITABLE_SIGNATURE_ALGORITHM$/, "ERR_TLS_HANDSHAKE", "it supports no signature with this side's kind of key"],
   [/NO_SHARED_CIPHER$/, "ERR_TLS_HANDSHAKE", "no common cipher suite"],
   [/ALERT_HANDSHAKE_FAILURE$/, "ERR_TLS_HANDSHAKE", "it found no common cipher suite, or wants a client certificate"],
 ];

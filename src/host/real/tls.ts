@@ -6,10 +6,12 @@ import { errorCode, toError } from "../../lib/error.ts";
 import type { Connection } from "../net.ts";
 import { beginsHandshake, type SecuredConnection, type Tls } from "../tls.ts";
 import { handshakeClosed, handshakeTimeout, PLAINTEXT_ALERT, tlsError } from "../tls/errors.ts";
-import { hostNameError, peerCertificate, subjectOf } from "../tls/peer-certificate.ts";
+import { hostNameError, peerCertificate } from "../tls/peer-certificate.ts";
 import type { SocketConnection } from "./net.ts";
 import { nodeTls, secureContext } from "./tls-context.ts";
 import { explainTlsError } from "./tls-errors.ts";
+import { selfTest } from "./tls-self-test.ts";
+import { trustError } from "./tls-verify.ts";
 
 /** What TLS needs of a connection. The deployer's tunnels have it too. */
 type Upgradable = Connection & Pick<SocketConnection, "socket" | "continueOn">;
@@ -20,6 +22,8 @@ function isUpgradable(connection: Connection): connection is Upgradable {
 
 export const realTls: Tls = {
   check: (credentials) => void secureContext(credentials),
+
+  selfTest: (server, client) => selfTest(realTls, server, client),
 
   accept(connection, { credentials, clientAuth, timeoutMs, allowsPlaintext }) {
     const peer = `${connection.remoteHost}:${connection.remotePort}`;
@@ -39,7 +43,11 @@ export const realTls: Tls = {
             const certificate = socket.getPeerX509Certificate();
             if (certificate === undefined && clientAuth === "required")
               fail(tlsError("ERR_TLS_CERTIFICATE_REQUIRED", peer, "it sent no certificate"));
-            else finish(certificate, certificate === undefined ? undefined : trustError(socket, certificate, peer));
+            else
+              finish(
+                certificate,
+                certificate && trustError(socket, certificate, { credentials, peer, role: "client" }),
+              );
           }),
         );
       };
@@ -76,7 +84,7 @@ export const realTls: Tls = {
           if (certificate === undefined) return fail(tlsError("ERR_TLS_HANDSHAKE", peer, "it sent no certificate"));
           finish(
             certificate,
-            trustError(socket, certificate, peer) ??
+            trustError(socket, certificate, { credentials, peer, role: "server" }) ??
               (verifiesHostName ? hostNameError(certificate, serverName, peer) : undefined),
           );
         }),
@@ -147,17 +155,4 @@ function handshake(
     if (tcp.destroyed) closed();
     else guarded(() => run({ tcp, secure, fail, finish, guarded }))();
   });
-}
-
-/** OpenSSL's verdict on the peer's chain. Node publishes it only for the sockets of its own servers. */
-function trustError(socket: TLSSocket, certificate: X509Certificate, peer: string): Error | undefined {
-  const error = (socket as unknown as { ssl: { verifyError(): Error | null | undefined } }).ssl.verifyError();
-  if (error === null || error === undefined) return undefined;
-  const what = `its certificate ${subjectOf(certificate)}`;
-  const dates = `(it is valid from ${certificate.validFrom} to ${certificate.validTo})`;
-  const code = errorCode(error);
-  if (code === "CERT_HAS_EXPIRED")
-    return tlsError("ERR_TLS_EXPIRED", peer, `${what} or an issuer has expired ${dates}`);
-  if (code === "CERT_NOT_YET_VALID") return tlsError("ERR_TLS_EXPIRED", peer, `${what} is not valid yet ${dates}`);
-  return tlsError("ERR_TLS_UNTRUSTED", peer, `${what} is not trusted (${error.message})`);
 }

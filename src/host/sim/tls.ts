@@ -11,9 +11,10 @@ import {
   type TlsConnectOptions,
   type TlsCredentials,
 } from "../tls.ts";
+import { chainProblem, refusalOf, type ChainProblem, type Role } from "../tls/chain-problems.ts";
 import { handshakeClosed, handshakeTimeout, PLAINTEXT_ALERT, tlsError, type TlsErrorCode } from "../tls/errors.ts";
-import { hostNameError, peerCertificate, subjectOf } from "../tls/peer-certificate.ts";
-import { dateProblem, isTrusted, parseCertificates } from "../tls/trust.ts";
+import { hostNameError, peerCertificate } from "../tls/peer-certificate.ts";
+import { parseCertificates } from "../tls/trust.ts";
 import { HeldConnection } from "../held-connection.ts";
 
 /** Begins like a real record, so that a plaintext peer reacts as it would to one. */
@@ -45,6 +46,16 @@ export class SimTls implements Tls {
     if (versions.length === 0) throw new OperationalError("ERR_TLS_SETTINGS", "no TLS version is enabled");
   }
 
+  selfTest(...[server, client]: Parameters<Tls["selfTest"]>): Promise<void> {
+    const { credentials, clientAuth } = server;
+    const problem =
+      this.#verify(parseCertificates(credentials.identity?.chain), "server", client) ??
+      (clientAuth === "none"
+        ? undefined
+        : this.#verify(parseCertificates(client.identity?.chain), "client", credentials));
+    return problem === undefined ? Promise.resolve() : Promise.reject(refusalOf(problem, "localhost"));
+  }
+
   accept(connection: Connection, options: TlsAcceptOptions): Promise<SecuredConnection> {
     const { credentials, clientAuth } = options;
     const peer = `${connection.remoteHost}:${connection.remotePort}`;
@@ -67,8 +78,11 @@ export class SimTls implements Tls {
       const [leaf] = chain;
       if (leaf === undefined && clientAuth === "required")
         throw refuse("ERR_TLS_CERTIFICATE_REQUIRED", "it sent no certificate", "it requires a client certificate");
-      const problem = leaf === undefined ? undefined : this.#verify(leaf, chain, credentials);
-      if (problem !== undefined) throw refuse(...problem, "it rejected this side's certificate");
+      const problem = leaf === undefined ? undefined : this.#verify(chain, "client", credentials);
+      if (problem !== undefined) {
+        send(held, { refusal: { code: problem.code, what: "it rejected this side's certificate" } });
+        throw refusalOf(problem, peer);
+      }
       send(held, {});
       return { connection: held, isEncrypted: true, peer: leaf === undefined ? undefined : peerCertificate(leaf) };
     });
@@ -84,8 +98,8 @@ export class SimTls implements Tls {
       const chain = parseCertificates(hello.chain);
       const [leaf] = chain;
       if (leaf === undefined) throw tlsError("ERR_TLS_HANDSHAKE", peer, "it sent no certificate");
-      const problem = this.#verify(leaf, chain, credentials);
-      if (problem !== undefined) throw tlsError(problem[0], peer, problem[1]);
+      const problem = this.#verify(chain, "server", credentials);
+      if (problem !== undefined) throw refusalOf(problem, peer);
       const wrongName = options.verifiesHostName ? hostNameError(leaf, serverName, peer) : undefined;
       if (wrongName !== undefined) throw wrongName;
       send(held, { chain: hello.clientAuth === "none" ? undefined : credentials.identity?.chain });
@@ -111,15 +125,8 @@ export class SimTls implements Tls {
     }
   }
 
-  #verify(
-    leaf: X509Certificate,
-    chain: readonly X509Certificate[],
-    credentials: TlsCredentials,
-  ): readonly [TlsErrorCode, string] | undefined {
-    const outdated = dateProblem(leaf, this.#clock.wallMs());
-    if (outdated !== undefined) return ["ERR_TLS_EXPIRED", `its ${outdated}`];
-    if (isTrusted(chain, parseCertificates(credentials.trusted))) return undefined;
-    return ["ERR_TLS_UNTRUSTED", `its certificate ${subjectOf(leaf)} is not trusted`];
+  #verify(chain: readonly X509Certificate[], role: Role, credentials: TlsCredentials): ChainProblem | undefined {
+    return chainProblem(chain, role, credentials, this.#clock.wallMs());
   }
 }
 

@@ -12,8 +12,13 @@ const ADVICE = {
 export type TlsErrorCode = keyof typeof ADVICE;
 
 /** A handshake that failed for a reason that another attempt would meet again. */
-export function tlsError(code: TlsErrorCode, peer: string, what: string): OperationalError {
-  return new OperationalError(code, `TLS handshake with ${peer} failed: ${what}; ${ADVICE[code]}`);
+export function tlsError(
+  code: TlsErrorCode,
+  peer: string,
+  what: string,
+  advice: string = ADVICE[code],
+): OperationalError {
+  return new OperationalError(code, `TLS handshake with ${peer} failed: ${what}; ${advice}`);
 }
 
 export function isTlsError(error: unknown): boolean {

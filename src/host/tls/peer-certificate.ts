@@ -1,7 +1,8 @@
 import type { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
-import { derChildren, derElements, derObjectId, type DerElement } from "../../lib/der.ts";
+import { derChildren, derObjectId, type DerElement } from "../../lib/der.ts";
 import type { PeerCertificate } from "../tls.ts";
+import { fieldsOf } from "./certificate-fields.ts";
 import { tlsError } from "./errors.ts";
 
 export function peerCertificate(certificate: X509Certificate): PeerCertificate {
@@ -39,12 +40,17 @@ const KEYWORDS: ReadonlyMap<string, string> = new Map([
   ["0.9.2342.19200300.100.1.25", "DC"],
 ]);
 
-const EXPLICIT_VERSION = 0xa0;
-
 /** The subject as Java's X500Principal.getName prints it. ACLs and mapping rules are written against that form. */
 export function subjectOf(certificate: X509Certificate): string {
-  const fields = derChildren(derChildren(derElements(certificate.raw)[0])[0]);
-  return derChildren(fields[fields[0]?.tag === EXPLICIT_VERSION ? 5 : 4])
+  return nameText(fieldsOf(certificate).subject);
+}
+
+export function issuerOf(certificate: X509Certificate): string {
+  return nameText(fieldsOf(certificate).issuer);
+}
+
+function nameText(distinguishedName: DerElement | undefined): string {
+  return derChildren(distinguishedName)
     .map((name) => derChildren(name).map(attributeText).join("+"))
     .toReversed()
     .join(",");

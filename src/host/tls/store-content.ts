@@ -1,4 +1,5 @@
 import type { KeyObject, X509Certificate } from "node:crypto";
+import type { StoreOrigin } from "../tls.ts";
 
 export interface StorePasswords {
   readonly store: string | undefined;
@@ -7,16 +8,35 @@ export interface StorePasswords {
   readonly readsKeys: boolean;
 }
 
+export interface StoredKey {
+  readonly key: KeyObject;
+  readonly alias?: string | undefined;
+}
+
 export interface StoreContent {
-  readonly keys: readonly KeyObject[];
+  readonly format: StoreOrigin["format"];
+  readonly keys: readonly StoredKey[];
   readonly certificates: readonly X509Certificate[];
   /** The certificates that count in a trust store. As in Java, the issuers in a private key's chain do not. */
   readonly trusted: readonly X509Certificate[];
+  /** What the store holds that may have been mistaken for a key or a certificate. */
+  readonly hint?: string | undefined;
 }
 
-/** A problem whose message is safe to show. */
+/** A problem whose message is safe to show. FILE in it stands for the store's path. */
 export class StoreError extends Error {}
 
+/** The store or key is encrypted in a way that can't be read, so nothing is known about the password. */
+export class UnsupportedCipher extends Error {}
+
 export function wrongPassword(of: "store" | "key", given: string | undefined): StoreError {
-  return new StoreError(given === undefined ? `the ${of} is encrypted: set its password` : `wrong ${of} password`);
+  if (given === undefined) return new StoreError(`the ${of} is encrypted: set its password`);
+  const slip = SLIPS.find(([pattern]) => pattern.test(given))?.[1];
+  return new StoreError(`wrong ${of} password${slip === undefined ? "" : ` (${slip})`}`);
 }
+
+const SLIPS: readonly (readonly [RegExp, string])[] = [
+  [/^(["']).*\1$/, "quotes around a value are part of it"],
+  [/\s#/, "a comment behind a value is part of it"],
+  [/\P{ASCII}/u, String.raw`a properties file is read as ISO 8859-1: write other characters as \uXXXX`],
+];

@@ -25,7 +25,7 @@ test("orders a PEM chain, and decrypts its key", async () => {
     /^ssl.keystore.location \(\/store\): wrong key password$/,
   );
   await expect(loadIdentity(files, [file])).rejects.toThrow("the key is encrypted: set its password");
-  expect(await loadTrusted(files, file)).toEqual([ca.root.certificate, own.certificate]);
+  expect((await loadTrusted(files, file)).trusted).toEqual([ca.root.certificate, own.certificate]);
 });
 
 const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
@@ -36,7 +36,7 @@ test.each([
     "found no certificate for the private key",
     String(privateKey.export({ type: "sec1", format: "pem" })) + own.certificate,
   ],
-  ["the content is not PEM, PKCS12 or JKS", ""],
+  ["the content is not PEM, PKCS12, JKS or JCEKS", ""],
   ["the content is damaged", own.key.replace(/\n.{8}/, "\n")],
   ["the content is damaged", Buffer.from("feedfeed000000027fffffff".padEnd(100, "0"), "hex")],
   ["the content is damaged", Buffer.from("3082ffff00", "hex")],

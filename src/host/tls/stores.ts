@@ -1,17 +1,20 @@
-import type { KeyObject, X509Certificate } from "node:crypto";
+import { X509Certificate } from "node:crypto";
 import { Secret } from "../../lib/config/key.ts";
+import { DER_SEQUENCE, derChildren, derElements } from "../../lib/der.ts";
 import { OperationalError, plainMessage, toError } from "../../lib/error.ts";
+import { shellWord } from "../../lib/shell-word.ts";
 import type { Disk } from "../disk.ts";
-import type { TlsIdentity } from "../tls.ts";
-import { JKS_MAGIC, readJks } from "./jks.ts";
+import type { StoreOrigin, TlsCredentials, TlsIdentity } from "../tls.ts";
+import { javaFormatOf, readJks } from "./jks.ts";
+import { subjectOf } from "./peer-certificate.ts";
 import { readPem } from "./pem.ts";
-import { StoreError, type StoreContent, type StorePasswords } from "./store-content.ts";
+import { StoreError, UnsupportedCipher, type StoreContent, type StorePasswords } from "./store-content.ts";
 import { isSignedBy } from "./trust.ts";
 
 /** A bundle of every public authority has about 250 KB. */
 export const STORE_BYTES_MAX = 4 * 1024 * 1024;
 
-/** A key store or trust store, or a part of one. The format (PEM, PKCS12 or JKS) is recognised from the content. */
+/** A key store or trust store, or a part of one. The format is recognised from the content. */
 export type StoreSource = {
   /** The config that names the store, for messages. */
   readonly setting: string;
@@ -29,35 +32,60 @@ export async function loadIdentity(
   sources: readonly StoreSource[],
   keyPassword?: Secret,
 ): Promise<TlsIdentity> {
-  const keys: KeyObject[] = [];
-  const certificates: X509Certificate[] = [];
+  const stores: (StoreContent & { readonly origin: StoreOrigin })[] = [];
   for (const source of sources) {
     const store = passwordOf(source);
     const content = await open(disk, source, { store, key: keyPassword?.reveal() ?? store, readsKeys: true });
-    keys.push(...content.keys);
-    certificates.push(...content.certificates);
+    stores.push({ ...content, origin: originOf(source, content) });
   }
-  for (const key of keys) {
+  const name = sources.map(nameOf).join(" and ");
+  const certificates = stores.flatMap((store) => store.certificates);
+  // A store may still hold the DSA key of a first attempt, which can't be used.
+  const keys = stores
+    .flatMap((store) => store.keys.map((stored) => ({ ...stored, origin: store.origin })))
+    .toSorted((a, b) => Number(a.key.asymmetricKeyType === "dsa") - Number(b.key.asymmetricKeyType === "dsa"));
+  for (const { key, alias, origin } of keys) {
     const own = certificates.find((certificate) => certificate.checkPrivateKey(key));
     if (own === undefined) continue;
     const pem = key.export({ type: "pkcs8", format: "pem" }).toString();
-    return { key: new Secret(pem), chain: chainOf(own, certificates).map(String) };
+    return {
+      key: new Secret(pem),
+      chain: chainOf(own, certificates).map(String),
+      keyStore: { ...origin, name, alias },
+    };
   }
   const lack = keys.length === 0 ? "no private key" : "no certificate for the private key";
-  throw new OperationalError("ERR_TLS_STORE", `${sources.map(nameOf).join(" and ")}: found ${lack}`);
+  const [first] = certificates;
+  const hint =
+    stores.find((store) => store.hint !== undefined)?.hint ??
+    (first &&
+      (keys.length === 0
+        ? "it holds only certificates, as a trust store does"
+        : `the certificate ${subjectOf(first)} is for another key: use the key from which its request was made`));
+  throw new OperationalError("ERR_TLS_STORE", `${name}: found ${lack}${hint === undefined ? "" : `; ${hint}`}`);
 }
 
-/** The certificates that a trust store trusts, in PEM format. Throws ERR_TLS_STORE. */
-export async function loadTrusted(disk: Files, source: StoreSource): Promise<string[]> {
-  const { trusted } = await open(disk, source, { store: passwordOf(source), key: undefined, readsKeys: false });
-  if (trusted.length === 0) throw new OperationalError("ERR_TLS_STORE", `${nameOf(source)}: found no certificate`);
-  return trusted.map(String);
+/** The certificates that a trust store trusts. Throws ERR_TLS_STORE. */
+export async function loadTrusted(
+  disk: Files,
+  source: StoreSource | undefined,
+): Promise<Pick<TlsCredentials, "trusted" | "trustStore">> {
+  if (source === undefined) return { trusted: undefined };
+  const content = await open(disk, source, { store: passwordOf(source), key: undefined, readsKeys: false });
+  if (content.trusted.length > 0)
+    return { trusted: content.trusted.map(String), trustStore: originOf(source, content) };
+  const hint = content.hint === undefined ? "" : `; ${content.hint}`;
+  throw new OperationalError("ERR_TLS_STORE", `${nameOf(source)}: found no certificate${hint}`);
+}
+
+function originOf(source: StoreSource, { format }: StoreContent): StoreOrigin {
+  return { name: nameOf(source), path: "path" in source ? source.path : undefined, format };
 }
 
 function chainOf(own: X509Certificate, certificates: readonly X509Certificate[]): X509Certificate[] {
   const chain = [own];
   for (const last of chain) {
-    const issuer = certificates.find((other) => isSignedBy(last, other));
+    const issuer = certificates.find((other) => last.checkIssued(other) && isSignedBy(last, other));
     if (issuer !== undefined && !chain.some((known) => known.raw.equals(issuer.raw))) chain.push(issuer);
   }
   return chain;
@@ -81,20 +109,48 @@ async function open(disk: Files, source: StoreSource, passwords: StorePasswords)
       : await disk
           .readFile(source.path, STORE_BYTES_MAX)
           .catch((error: unknown) => fail(`the file can't be read: ${plainMessage(toError(error))}`));
+  const withPath = (text: string): string =>
+    "path" in source ? text.replaceAll(" FILE", () => ` ${shellWord(source.path)}`) : text;
   try {
-    return await parse(bytes, passwords);
+    const content = await parse(bytes, passwords);
+    return { ...content, hint: content.hint && withPath(content.hint) };
   } catch (error) {
+    if (error instanceof StoreError) return fail(withPath(error.message));
+    if (error instanceof UnsupportedCipher) return fail(withPath(cipherProblem(error, bytes)));
     // Other messages come from parsers, and might quote the content.
-    return fail(error instanceof StoreError ? error.message : "the content is damaged, or is not PEM, PKCS12 or JKS");
+    return fail(`the content is damaged, or is not ${FORMATS}`);
   }
 }
 
-const DER_SEQUENCE = 0x30;
+const FORMATS = "PEM, PKCS12, JKS or JCEKS";
+const PEM_START = "-----BEGIN ";
+
+function cipherProblem({ message: algorithm }: UnsupportedCipher, bytes: Buffer): string {
+  const command = bytes.includes(PEM_START)
+    ? "openssl pkey -provider legacy -provider default -aes256 -in FILE -out new.key"
+    : "openssl pkcs12 -legacy -aes256 -in FILE -out new.pem";
+  return `it is encrypted with the unsupported algorithm ${algorithm}, so its password can't be checked: convert it with ${command}`;
+}
 
 async function parse(bytes: Buffer, passwords: StorePasswords): Promise<StoreContent> {
-  if (bytes.length >= 4 && bytes.readUInt32BE(0) === JKS_MAGIC) return readJks(bytes, passwords);
-  if (bytes[0] === DER_SEQUENCE && !bytes.includes("-----BEGIN "))
-    return (await import("./pkcs12.ts")).readPkcs12(bytes, passwords);
-  if (!bytes.includes("-----BEGIN ")) throw new StoreError("the content is not PEM, PKCS12 or JKS");
-  return readPem(bytes.toString("latin1"), passwords);
+  if (javaFormatOf(bytes) !== undefined) return readJks(bytes, passwords);
+  if (bytes.includes(PEM_START)) return readPem(bytes.toString("latin1"), passwords);
+  if (bytes[0] !== DER_SEQUENCE) throw new StoreError(`the content is not ${FORMATS}`);
+  const [first] = derChildren(derElements(bytes)[0]);
+  if (first?.encoded.equals(PKCS12_VERSION) === true) return (await import("./pkcs12.ts")).readPkcs12(bytes, passwords);
+  throw new StoreError(
+    isCertificate(bytes)
+      ? "it is a certificate in DER form: convert it with openssl x509 -inform DER -in FILE -out new.pem"
+      : `the content is not ${FORMATS}: convert a key in DER form with openssl pkey -inform DER -in FILE -out new.key`,
+  );
+}
+
+const PKCS12_VERSION = Buffer.of(0x02, 0x01, 0x03);
+
+function isCertificate(bytes: Buffer): boolean {
+  try {
+    return new X509Certificate(bytes).raw.length > 0;
+  } catch {
+    return false;
+  }
 }

@@ -49,6 +49,7 @@ interface Derived {
   /** Where /metrics and /ready are served; undefined if disabled. */
   readonly metricsAddress: { readonly host: string | undefined; readonly port: number } | undefined;
   readonly fastFailoverEnable: boolean;
+  readonly odradekSslAllowWeakCertificates: boolean;
 }
 
 /** Keys that are superseded by a derived value. */
@@ -151,6 +152,7 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
         ? undefined
         : { host: own.values.odradekMetricsHost, port: own.values.odradekMetricsPort },
     fastFailoverEnable: own.values.odradekFastFailoverEnable,
+    odradekSslAllowWeakCertificates: own.values.odradekSslAllowWeakCertificates,
   };
   return { config, warnings: reading.warnings.map((warning) => warning.message) };
 }

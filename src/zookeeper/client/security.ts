@@ -2,6 +2,7 @@ import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
 import type { Host } from "../../host/host.ts";
 import type { Connection, ConnectOptions } from "../../host/net.ts";
 import type { TlsCredentials } from "../../host/tls.ts";
+import { weakCertificateKeys } from "../../host/tls/keys.ts";
 import type { ConfigValues } from "../../lib/config/key.ts";
 import { ConfigReading } from "../../lib/config/read.ts";
 import { OperationalError } from "../../lib/error.ts";
@@ -18,6 +19,8 @@ export interface ZooKeeperSecurity {
   readonly tls?: { readonly credentials: TlsCredentials; readonly verifiesHostName: boolean } | undefined;
   readonly sasl?: DigestLogin | undefined;
 }
+
+const clientKeys = { ...zookeeperTlsKeys, ...weakCertificateKeys };
 
 type Key = keyof typeof zookeeperTlsKeys;
 
@@ -52,7 +55,7 @@ export async function loadZooKeeperSecurity(
     const value = name.endsWith(".hostnameVerification") && given.toLowerCase() === "false" ? "" : given;
     if (key !== undefined && !properties.has(key)) merged.set(key, { key, value, origin, line: undefined });
   }
-  const reading = new ConfigReading(zookeeperTlsKeys, merged, {
+  const reading = new ConfigReading(clientKeys, merged, {
     origin: "The TLS settings for ZooKeeper",
     accepts: () => true,
   });
@@ -70,7 +73,7 @@ export async function loadZooKeeperSecurity(
 
 async function loadTls(
   host: Pick<Host, "disk" | "tls">,
-  values: ConfigValues<typeof zookeeperTlsKeys>,
+  values: ConfigValues<typeof clientKeys>,
 ): Promise<ZooKeeperSecurity["tls"]> {
   if (!values.zookeeperSslClientEnable) return undefined;
   if (values.zookeeperSslCrlEnable || values.zookeeperSslOcspEnable)
@@ -89,6 +92,7 @@ async function loadTls(
       path: values.zookeeperSslTruststoreLocation,
       password: values.zookeeperSslTruststorePassword,
     },
+    allowsWeak: values.odradekSslAllowWeakCertificates,
     protocol: values.zookeeperSslProtocol,
     enabledProtocols: values.zookeeperSslEnabledProtocols,
     cipherSuites: values.zookeeperSslCipherSuites,

@@ -1,5 +1,6 @@
 import { configKey, int, list, password, string, type ConfigKey, type KeyOptions } from "../../lib/config/key.ts";
 import type { ClientAuth } from "../../host/tls.ts";
+import { weakCertificateKeys } from "../../host/tls/keys.ts";
 import { lenient } from "./key-types.ts";
 
 /** A member's keys for TLS and SASL. member-config.ts refuses what is not supported once TLS is in use. */
@@ -26,6 +27,7 @@ function clientAuth(facts: KeyOptions): ConfigKey<ClientAuth> {
 
 /** Keys that only the config file sets. */
 export const securityFileKeys = {
+  ...weakCertificateKeys,
   secureClientPort: int(0, { min: 0, max: 65_535, doc: "Port for TLS client connections; 0 means none" }),
   secureClientPortAddress: string(null, { doc: "Address to listen on for TLS clients; all addresses if unset" }),
   sslQuorum: lenient(false, { doc: "Whether members connect to each other over TLS" }),
@@ -67,7 +69,7 @@ function tlsKeys(connections: string) {
     }),
     enabledProtocols: list(null, { importance: "low", doc: `TLS versions for ${connections}` }),
     ciphersuites: list(null, { importance: "low", doc: `Cipher suites for ${connections}` }),
-    "keyStore.location": string(null, { doc: `Key store for ${connections}: PEM, PKCS12 or JKS` }),
+    "keyStore.location": string(null, { doc: `Key store for ${connections}: PEM, PKCS12, JKS or JCEKS` }),
     "keyStore.password": password({ doc: "Password of that key store" }),
     "keyStore.type": string(null, { importance: "low", doc: `Format of that key store; ${byContent}` }),
     "trustStore.location": string(null, { doc: `Trust store for ${connections}` }),

@@ -1,6 +1,8 @@
 import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
 import type { Host } from "../../host/host.ts";
+import { isWildcardAddress } from "../../host/net.ts";
 import type { ClientAuth, TlsCredentials } from "../../host/tls.ts";
+import type { PortUse } from "../../host/tls/self-check.ts";
 import type { Secret } from "../../lib/config/key.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { JAAS_FILE_PROPERTY, readJaasFile, type JaasFile } from "../../lib/jaas-file.ts";
@@ -37,7 +39,7 @@ export async function loadMemberSecurity(host: Host, config: MemberConfig): Prom
     config.secureClientPort === 0 && !config.clientPortUnification
       ? undefined
       : {
-          credentials: await credentialSource(host, tlsSettings(config, "ssl"), config.sslQuorumReloadCertFiles),
+          credentials: await credentialsOf(host, config, "ssl"),
           clientAuth: config.sslClientAuth,
         };
   return {
@@ -55,7 +57,7 @@ async function quorumSecurity(
   const tls: QuorumTls | undefined =
     config.sslQuorum || config.portUnification
       ? {
-          credentials: await credentialSource(host, tlsSettings(config, "sslQuorum"), config.sslQuorumReloadCertFiles),
+          credentials: await credentialsOf(host, config, "sslQuorum"),
           dials: config.sslQuorum,
           allowsPlaintext: config.portUnification,
           clientAuth: config.sslQuorumClientAuth,
@@ -75,6 +77,25 @@ async function quorumSecurity(
   return { tls, passwords, login, requiresSasl: config.quorumAuthServerRequireSasl, timeoutMs };
 }
 
+function credentialsOf(
+  host: Host,
+  config: MemberConfig,
+  prefix: "ssl" | "sslQuorum",
+): Promise<() => Promise<TlsCredentials>> {
+  return credentialSource(host, tlsSettings(config, prefix), portUse(config, prefix), config.sslQuorumReloadCertFiles);
+}
+
+export function portUse(config: MemberConfig, prefix: "ssl" | "sslQuorum"): PortUse {
+  const host = prefix === "sslQuorum" && config.sslQuorumHostnameVerification ? config.self?.host : undefined;
+  return {
+    isForPeers: prefix === "sslQuorum",
+    clientAuth: config[`${prefix}ClientAuth`],
+    // A member's own line may have a wildcard address, which tells nothing about its name.
+    expected:
+      host === undefined || isWildcardAddress(host) ? undefined : { host, setting: "this member's server line" },
+  };
+}
+
 export function tlsSettings(config: MemberConfig, prefix: "ssl" | "sslQuorum"): TlsSettings {
   const name = prefix === "ssl" ? "ssl" : "ssl.quorum";
   return {
@@ -88,6 +109,7 @@ export function tlsSettings(config: MemberConfig, prefix: "ssl" | "sslQuorum"): 
       path: config[`${prefix}TrustStoreLocation`],
       password: config[`${prefix}TrustStorePassword`],
     },
+    allowsWeak: config.odradekSslAllowWeakCertificates,
     protocol: config[`${prefix}Protocol`],
     enabledProtocols: config[`${prefix}EnabledProtocols`],
     cipherSuites: config[`${prefix}Ciphersuites`],

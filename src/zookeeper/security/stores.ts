@@ -1,7 +1,10 @@
 import type { Host } from "../../host/host.ts";
 import { tlsVersions, type TlsCredentials } from "../../host/tls.ts";
+import { problemText } from "../../host/tls/remedies.ts";
+import { checkOwnPort, failsAlike, logSelfCheck, type PortUse } from "../../host/tls/self-check.ts";
 import { loadIdentity, loadTrusted } from "../../host/tls/stores.ts";
 import type { Secret } from "../../lib/config/key.ts";
+import { OperationalError } from "../../lib/error.ts";
 
 export interface Store {
   /** The config that names it, for messages. */
@@ -14,6 +17,7 @@ export interface Store {
 export interface TlsSettings {
   readonly keyStore: Store;
   readonly trustStore: Store;
+  readonly allowsWeak: boolean;
   readonly protocol: string;
   readonly enabledProtocols: readonly string[] | undefined;
   readonly cipherSuites: readonly string[] | undefined;
@@ -32,7 +36,8 @@ export async function loadCredentials(
   const enabled = settings.enabledProtocols ?? (protocol === "TLS" ? ["TLSv1.2", "TLSv1.3"] : [protocol]);
   const credentials: TlsCredentials = {
     identity: isSet(keyStore) ? await loadIdentity(host.disk, [keyStore]) : undefined,
-    trusted: isSet(trustStore) ? await loadTrusted(host.disk, trustStore) : undefined,
+    ...(await loadTrusted(host.disk, isSet(trustStore) ? trustStore : undefined)),
+    allowsWeak: settings.allowsWeak,
     versions: tlsVersions.filter((version) => enabled.includes(version)),
     cipherSuites: settings.cipherSuites ?? [],
   };
@@ -42,22 +47,44 @@ export async function loadCredentials(
 
 const REREAD_MS = 10_000;
 
-/** Returns the credentials for a new connection. With `rereads`, renewed files are picked up as connections are made. */
+/**
+ * Returns the credentials for a new connection. With `rereads`, renewed files are picked up as connections are made. A
+ * member never connects to itself, so a failed handshake with its own stores does not stop the start.
+ */
 export async function credentialSource(
   host: Pick<Host, "disk" | "tls" | "clock" | "log">,
   settings: TlsSettings,
+  use: PortUse,
   rereads: boolean,
 ): Promise<() => Promise<TlsCredentials>> {
-  let current = Promise.resolve(await loadCredentials(host, settings));
+  const load = async (previous?: TlsCredentials): Promise<TlsCredentials> => {
+    const next = await loadCredentials(host, settings);
+    if (previous !== undefined && certificatesOf(previous) === certificatesOf(next)) return previous;
+    const check = await checkOwnPort(host, next, use);
+    if (
+      previous !== undefined &&
+      check.failure !== undefined &&
+      !(await failsAlike(host, previous, use, check.failure))
+    )
+      throw new OperationalError("ERR_TLS_SETTINGS", problemText(check.failure));
+    logSelfCheck(host.log, {}, check);
+    return next;
+  };
+  let current = Promise.resolve(await load());
   let readAt = host.clock.monotonicMs();
   return () => {
     if (!rereads || host.clock.monotonicMs() - readAt < REREAD_MS) return current;
     readAt = host.clock.monotonicMs();
-    const previous = current;
-    current = loadCredentials(host, settings).catch((error: unknown) => {
-      host.log.warn("Failed to reload the TLS stores; the previous certificates stay in use", { error });
-      return previous;
-    });
+    current = current.then((previous) =>
+      load(previous).catch((error: unknown) => {
+        host.log.warn("Failed to reload the TLS stores; the previous certificates stay in use", { error });
+        return previous;
+      }),
+    );
     return current;
   };
+}
+
+function certificatesOf({ identity, trusted }: TlsCredentials): string {
+  return JSON.stringify([identity?.chain, trusted]);
 }

@@ -18,6 +18,7 @@ const renewed = await ca.issue("CN=broker", [...HOSTS, "renewed"]);
 const renamed = await ca.issue("CN=other", HOSTS);
 const expired = await ca.issue("CN=broker", HOSTS, EXPIRED);
 const foreign = await otherCa.issue("CN=broker", HOSTS);
+const elsewhere = await ca.issue("CN=broker", ["elsewhere"]);
 const alice = await ca.issue("CN=alice");
 const unmapped = await ca.issue("O=nobody");
 
@@ -97,11 +98,33 @@ test("TLS against a plaintext port says so", async () => {
 test.each([
   ["it has no key", broker, ["listener.name.ssl.ssl.keystore.location="]],
   ["ssl.keystore.location (/no): the file can't be read", broker, ["listener.name.ssl.ssl.keystore.location=/no"]],
-  ["its certificate CN=broker has expired", expired, []],
-  ["its trust store does not trust its own certificate", foreign, []],
+  ["ssl.keystore.location (/tls/own.pem): its certificate CN=broker has expired", expired, []],
+  [
+    "ssl.keystore.location (/tls/own.pem): its certificate CN=broker is not trusted: the issuer CN=Other CA",
+    foreign,
+    [],
+  ],
+  ["ssl.keystore.location (/tls/own.pem): its certificate CN=broker is not for kafka1, the host in", elsewhere, []],
 ])("a broker does not start if %s", async (message, own, settings) => {
   const { world, start } = await setUp(1, settings, own);
   await expect(world.settle(start(1))).rejects.toThrow(`listener SSL can't use TLS: ${message}`);
+});
+
+const FOR_CLIENTS = ["listeners=SSL://kafka1:9092,PLAINTEXT://kafka1:9093", "inter.broker.listener.name=PLAINTEXT"];
+
+test.each([
+  [/Some clients will refuse.*the issuer CN=Other CA is neither in its chain/, foreign],
+  [/handshakes with this port will fail.*has expired.*openssl req/, expired],
+  [/handshakes with this port will fail.*not for kafka1.*subjectAltName=DNS:elsewhere,DNS:kafka1/, elsewhere],
+])("a listener for clients starts with the warning %s, and takes a better certificate", async (warning, own) => {
+  const { brokers, world, write, start, servesRenewed, log } = await setUp(1, [], own);
+  await world.settle(start(1, FOR_CLIENTS));
+  expect(log()).toMatch(warning);
+  for (const next of [renewed, elsewhere, expired]) {
+    await write(brokers.node(1), "own.pem", pem(next));
+    await world.run({ forMs: 15_000 });
+    expect(await servesRenewed()).toBe(true);
+  }
 });
 
 test("a changed file is loaded, and an unusable one leaves the previous certificate in place", async () => {
@@ -116,7 +139,7 @@ test("a changed file is loaded, and an unusable one leaves the previous certific
     await world.run({ forMs: 15_000 });
     expect(await servesRenewed()).toBe(expected);
   }
-  expect(log()).toMatch(/can't be used.*not PEM[^]*Reloaded TLS certificates[^]*can't be used.*does not trust/);
+  expect(log()).toMatch(/can't be used.*not PEM[^]*Reloaded TLS certificates[^]*can't be used.*is not trusted/);
 });
 
 test("a dynamic config replaces the certificate; its passwords are encrypted, and survive a change of the secret", async () => {

@@ -1,55 +1,76 @@
 import type { Host } from "../../../host/host.ts";
 import { Reloader } from "../../../host/tls/reloader.ts";
+import { problemText } from "../../../host/tls/remedies.ts";
+import { checkOwnPort, failsAlike, logSelfCheck, type PortUse, type SelfCheck } from "../../../host/tls/self-check.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import type { ClientTls } from "../../client/security.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { listenerConfig } from "../../config/listener-keys.ts";
+import { listenerUse, loadListenerCredentials } from "../../config/listener-tls-use.ts";
 import type { Endpoint } from "../../config/listeners.ts";
 import type { ListenerTls } from "../../network/secure-accept.ts";
 import { usesTls } from "../../protocol/security-protocol.ts";
-import { credentialsProblem } from "../../security/tls/own-certificate.ts";
+import { replacementProblem } from "../../security/tls/own-certificate.ts";
 import { parseMappingRules } from "../../security/tls/principal-mapping.ts";
-import { inputsOf, loadCredentials, verifiesHostName } from "../../security/tls/ssl-settings.ts";
+import { inputsOf, verifiesHostName } from "../../security/tls/ssl-settings.ts";
 import type { BrokerSettings } from "../settings/broker-settings.ts";
 
-type Loaded = ListenerTls & ClientTls;
+type BothSides = ListenerTls & ClientTls;
+type Loaded = BothSides & { readonly use: PortUse; readonly check: SelfCheck };
 
 /** The TLS settings of a broker's listeners. They follow dynamic configs and changes of the stores' files. */
 export class BrokerTls {
   readonly #host: Host;
+  readonly #settings: BrokerSettings;
   readonly #listeners = new Map<string, Reloader<Loaded>>();
 
-  private constructor(host: Host) {
+  private constructor(host: Host, settings: BrokerSettings) {
     this.#host = host;
+    this.#settings = settings;
   }
 
   /** Throws ERR_LISTENER. */
   static async load(host: Host, settings: BrokerSettings): Promise<BrokerTls> {
-    const tls = new BrokerTls(host);
+    const tls = new BrokerTls(host, settings);
     try {
-      for (const endpoint of tlsListeners(settings.config)) {
-        const { listenerName } = endpoint;
-        const reloader = await Reloader.start<Loaded>({
-          host,
-          log: host.log.child("tls"),
-          fields: { listener: listenerName },
-          inputs: () => inputsOf(listenerConfig(settings.config, listenerName)),
-          load: (previous) => loadListener(host, settings.config, endpoint, previous),
-        });
-        tls.#listeners.set(listenerName, reloader);
-      }
+      for (const endpoint of settings.config.listeners) await tls.add(endpoint);
     } catch (error) {
       tls.close();
       throw error;
     }
     settings.observe({
-      concerns: (name) => /(^|\.)ssl\.|^listener(s$|\.security\.)/.test(name),
+      concerns: (name) => /(^|\.)ssl\.|^(advertised\.)?listener(s$|\.security\.)/.test(name),
       check: (config) => tls.#check(config),
       changed: () => {
         for (const reloader of tls.#listeners.values()) void reloader.refresh();
       },
     });
     return tls;
+  }
+
+  /** Does nothing for a listener without TLS, or for one that is already there. Throws ERR_LISTENER. */
+  async add(endpoint: Endpoint): Promise<void> {
+    const { listenerName } = endpoint;
+    if (!usesTls(endpoint.securityProtocol) || this.#listeners.has(listenerName)) return;
+    const [host, settings] = [this.#host, this.#settings];
+    const [log, fields] = [host.log.child("tls"), { listener: listenerName }];
+    const reloader = await Reloader.start<Loaded>({
+      host,
+      log,
+      fields,
+      inputs: () => inputsOf(listenerConfig(settings.config, listenerName)),
+      load: async (previous) => {
+        const loaded = await loadListener(host, settings.config, endpoint, previous);
+        logSelfCheck(log, fields, loaded.check);
+        return loaded;
+      },
+    });
+    this.#listeners.set(listenerName, reloader);
+  }
+
+  remove(listenerName: string): void {
+    this.#listeners.get(listenerName)?.close();
+    this.#listeners.delete(listenerName);
   }
 
   /** Undefined for a listener without TLS. */
@@ -66,7 +87,7 @@ export class BrokerTls {
     for (const reloader of this.#listeners.values()) reloader.close();
   }
 
-  #view(listenerName: string): Loaded | undefined {
+  #view(listenerName: string): BothSides | undefined {
     const reloader = this.#listeners.get(listenerName);
     return (
       reloader && {
@@ -94,31 +115,41 @@ function tlsListeners({ listeners }: BrokerConfig): Endpoint[] {
   return listeners.filter(({ securityProtocol }) => usesTls(securityProtocol));
 }
 
+/**
+ * A failed handshake stops the start only on the inter-broker listener, without which the broker serves nobody. A
+ * reload is refused on any listener if it would cause the failure.
+ */
 async function loadListener(
   host: Host,
   config: BrokerConfig,
-  { listenerName, securityProtocol }: Endpoint,
+  endpoint: Endpoint,
   previous: Loaded | undefined,
 ): Promise<Loaded> {
+  const { listenerName, securityProtocol } = endpoint;
   const unusable = (problem: string): OperationalError =>
     new OperationalError("ERR_LISTENER", `listener ${listenerName} can't use TLS: ${problem}`);
   const own = listenerConfig(config, listenerName);
-  const credentials = await loadCredentials(host, own).catch((error: unknown) => {
+  const credentials = await loadListenerCredentials(host, own).catch((error: unknown) => {
     throw error instanceof OperationalError ? unusable(error.message) : error;
   });
-  const problem = credentialsProblem(credentials, {
-    previous: previous?.credentials,
-    isInterBroker: listenerName === config.interBrokerListenerName,
-    wallMs: host.clock.wallMs(),
-  });
-  if (problem !== undefined) throw unusable(problem);
-  // Kafka 2.7 never asks SASL clients for a certificate. Since 2.8 (KIP-684), the listener's own setting does.
-  const asks =
-    securityProtocol === "SSL" ||
-    config.listenerOverrides.some((one) => one.listenerName === listenerName && one.key === "ssl.client.auth");
+  const use = listenerUse(host, config, endpoint);
+  const check = await checkOwnPort(host, credentials, use);
+  const { failure } = check;
+  if (failure !== undefined) {
+    // A listener for clients may get its new host name before the certificate for it.
+    const isTolerated =
+      previous === undefined
+        ? !use.isForPeers
+        : await failsAlike(host, previous.credentials, use.isForPeers ? previous.use : use, failure);
+    if (!isTolerated) throw unusable(problemText(failure));
+  }
+  const problem = previous && use.isForPeers ? replacementProblem(previous.credentials, credentials) : undefined;
+  if (problem !== undefined) throw unusable(`${credentials.identity?.keyStore?.name}: ${problem}`);
   return {
     credentials,
-    clientAuth: asks ? own.sslClientAuth : "none",
+    use,
+    check,
+    clientAuth: use.clientAuth,
     verifiesHostName: verifiesHostName(own),
     principalNameOf: parseMappingRules(securityProtocol === "SSL" ? own.sslPrincipalMappingRules : "DEFAULT"),
   };

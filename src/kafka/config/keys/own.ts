@@ -1,3 +1,4 @@
+import { weakCertificateKeys } from "../../../host/tls/keys.ts";
 import { boolean, int, string } from "../../../lib/config/key.ts";
 
 /** Odradek's own configs. Apache's broker does not know them and starts anyway. */
@@ -16,4 +17,5 @@ export const ownKeys = {
   "odradek.replication.auto": boolean(false, {
     doc: "Whether unset replication factors and minimum ISR sizes follow the number of servers in zookeeper.connect, up to 3 and 2",
   }),
+  ...weakCertificateKeys,
 };

@@ -14,7 +14,10 @@ export const sslKeys = {
     update: "per-broker",
     doc: "Allowed TLS protocol versions; those before TLSv1.2 are never used",
   }),
-  "ssl.keystore.type": string("JKS", { update: "per-broker", doc: "Format of the key store: JKS, PKCS12 or PEM" }),
+  "ssl.keystore.type": string("JKS", {
+    update: "per-broker",
+    doc: "Format of the key store: JKS, JCEKS, PKCS12 or PEM",
+  }),
   "ssl.keystore.location": string(null, {
     update: "per-broker",
     doc: "Key store file with the broker's private key and certificate",
@@ -29,7 +32,10 @@ export const sslKeys = {
     update: "per-broker",
     doc: "The broker's certificate chain, in PEM format",
   }),
-  "ssl.truststore.type": string("JKS", { update: "per-broker", doc: "Format of the trust store: JKS, PKCS12 or PEM" }),
+  "ssl.truststore.type": string("JKS", {
+    update: "per-broker",
+    doc: "Format of the trust store: JKS, JCEKS, PKCS12 or PEM",
+  }),
   "ssl.truststore.location": string(null, {
     update: "per-broker",
     doc: "Trust store file with the trusted certificates",

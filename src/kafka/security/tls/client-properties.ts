@@ -1,5 +1,6 @@
 import type { Host } from "../../../host/host.ts";
 import type { TlsCredentials } from "../../../host/tls.ts";
+import { ALLOW_WEAK } from "../../../host/tls/keys.ts";
 import { Secret } from "../../../lib/config/key.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { fileSource, loadCredentials, pemSource, verifiesHostName, type SslSettings } from "./ssl-settings.ts";
@@ -15,6 +16,7 @@ const REFUSED = ["ssl.crl.location", "ssl.curves.list", "ssl.sigalgs.list", "ssl
 /** The properties that `clientTlsOf` reads. */
 export const clientTlsKeys: readonly string[] = [
   ...checkedSslKeys,
+  ALLOW_WEAK,
   "ssl.cipher.suites",
   "ssl.keystore.location",
   "ssl.keystore.password",
@@ -63,6 +65,7 @@ export async function clientTlsOf(
     sslTruststorePassword: secret("ssl.truststore.password"),
     sslTruststoreCertificates: secret("ssl.truststore.certificates"),
     sslEndpointIdentificationAlgorithm: text("ssl.endpoint.identification.algorithm") ?? "https",
+    odradekSslAllowWeakCertificates: text(ALLOW_WEAK)?.toLowerCase() === "true",
   };
   const credentials = await loadCredentials(host, ssl, {
     keyStore: [
@@ -80,5 +83,6 @@ export async function clientTlsOf(
 function problemOf(key: string, value: string): string | undefined {
   if (key === "enable.ssl.certificate.verification" && value.toLowerCase() !== "true")
     return "certificates are always verified: name the broker's authority in ssl.ca.location instead";
+  if (key === ALLOW_WEAK && !/^(true|false)$/i.test(value)) return "expected true or false";
   return REFUSED.includes(key) && value !== "" ? "not supported: remove it" : unsupportedSslValue(key, value);
 }

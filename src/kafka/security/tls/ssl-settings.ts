@@ -18,6 +18,7 @@ export interface SslSettings {
   readonly sslTruststorePassword: Secret | undefined;
   readonly sslTruststoreCertificates: Secret | undefined;
   readonly sslEndpointIdentificationAlgorithm: string;
+  readonly odradekSslAllowWeakCertificates: boolean;
 }
 
 /** `more` has the stores that a client names in other ways. Throws ERR_TLS_STORE or ERR_TLS_SETTINGS. */
@@ -43,7 +44,8 @@ export async function loadCredentials(
     throw new OperationalError("ERR_TLS_SETTINGS", `set only one of ${rivals.map((one) => one.setting).join(" and ")}`);
   const credentials: TlsCredentials = {
     identity: keyStore.length === 0 ? undefined : await loadIdentity(host.disk, keyStore, ssl.sslKeyPassword),
-    trusted: trustStore === undefined ? undefined : await loadTrusted(host.disk, trustStore),
+    ...(await loadTrusted(host.disk, trustStore)),
+    allowsWeak: ssl.odradekSslAllowWeakCertificates,
     versions: versionsOf(ssl),
     cipherSuites: ssl.sslCipherSuites,
   };

@@ -1,8 +1,8 @@
 /** The values that mean what Node's TLS does, for the configs that choose Java implementations and algorithms. */
 const SUPPORTED: Readonly<Record<string, readonly string[]>> = {
   "ssl.protocol": ["TLSv1.3", "TLSv1.2", "TLS", "SSL"],
-  "ssl.keystore.type": ["JKS", "PKCS12", "PEM"],
-  "ssl.truststore.type": ["JKS", "PKCS12", "PEM"],
+  "ssl.keystore.type": ["JKS", "PKCS12", "PEM", "JCEKS"],
+  "ssl.truststore.type": ["JKS", "PKCS12", "PEM", "JCEKS"],
   "ssl.endpoint.identification.algorithm": ["https", ""],
   "ssl.provider": ["", "SunJSSE"],
   "ssl.keymanager.algorithm": ["SunX509", "PKIX", "NewSunX509"],
