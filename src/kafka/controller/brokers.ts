@@ -6,7 +6,8 @@ import { sendAll, expectCode, getData, listChildren, ZkCode, type Step } from ".
 import type { LiveBroker, Replica } from "./context.ts";
 import type { ControlExchange } from "./effects.ts";
 import { bringPartitionsOnline, changePartitionStates } from "./partition-states.ts";
-import { changeReplicaStates } from "./replica-states.ts";
+import { bringReplicasOnline, changeReplicaStates } from "./replica-states.ts";
+import { recordHandledBrokers } from "./restarts.ts";
 import type { ControllerState } from "./state.ts";
 import { failReplicaDeletion, retryDeletions } from "./topic-deletion.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
@@ -39,6 +40,7 @@ export function* onBrokerChange(state: ControllerState): Step<void> {
   yield* failBrokers(state, bounced.map(idOf));
   yield* startBrokers(state, bounced);
   yield* failBrokers(state, dead);
+  if (started.length + bounced.length > 0) yield* recordHandledBrokers(state);
 }
 
 /** Handles a data change of /brokers/ids/N: new endpoints or features. */
@@ -153,10 +155,9 @@ function* startBrokers(state: ControllerState, started: readonly LiveBroker[]): 
     ),
   );
   batch.send();
-  const replicas = context.replicasOn(ids);
-  yield* changeReplicaStates(state, replicas, "online");
+  yield* bringReplicasOnline(state, ids);
   yield* bringPartitionsOnline(state);
-  yield* retryDeletions(state, new Set(replicas.map(({ partition }) => partition.topic)));
+  yield* retryDeletions(state, new Set(context.replicasOn(ids).map(({ partition }) => partition.topic)));
 }
 
 function* failBrokers(state: ControllerState, failed: readonly number[]): Step<void> {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { World } from "../../host/sim/world.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { BrokerChannel } from "./channel.ts";
+import { BrokerChannel, QUEUED_REQUESTS_MAX } from "./channel.ts";
 import type { ControlExchange, ControlRequest } from "./effects.ts";
 import type { BrokerLink } from "./ports.ts";
 
@@ -35,7 +35,13 @@ function stage(outcome: "answer" | "failure"): {
   const answered: ControlExchange[] = [];
   return {
     world,
-    channel: new BrokerChannel(host, host.log, link, (exchange) => answered.push(exchange)),
+    channel: new BrokerChannel({
+      host,
+      log: host.log,
+      link,
+      topics: new Map(),
+      onResponse: (one) => answered.push(one),
+    }),
     sent: () => sent,
     answered,
   };
@@ -55,10 +61,10 @@ test("ignores a response that arrives after close", async () => {
 test("flushed() waits for the requests queued so far, or until the channel is closed", async () => {
   const { world, channel, answered } = stage("answer");
   const told: string[] = [];
-  void channel.flushed().then(() => told.push(`nothing: ${answered.length}`));
+  void channel.flushed(1000).then(() => told.push(`nothing: ${answered.length}`));
   channel.push(request);
   channel.push(request);
-  void channel.flushed().then(() => told.push(`two: ${answered.length}`));
+  void channel.flushed(1000).then(() => told.push(`two: ${answered.length}`));
   channel.push({
     api: "stopReplica",
     body: {
@@ -70,7 +76,7 @@ test("flushed() waits for the requests queued so far, or until the channel is cl
       topicStates: [],
     },
   });
-  void channel.flushed().then(() => told.push(`all: ${answered.length}`));
+  void channel.flushed(1000).then(() => told.push(`all: ${answered.length}`));
   const running = channel.run();
   await world.run({ forMs: 25 });
   expect(told).toEqual(["nothing: 0", "two: 2"]);
@@ -102,7 +108,7 @@ test("logs an unreachable broker once, and again when it responds", async () => 
         : Promise.reject(new OperationalError("ECONNREFUSED", "away")),
     close: () => undefined,
   };
-  const channel = new BrokerChannel(host, host.log, link, () => undefined);
+  const channel = new BrokerChannel({ host, log: host.log, link, topics: new Map(), onResponse: () => undefined });
   channel.push(request);
   channel.push({
     api: "stopReplica",
@@ -128,61 +134,19 @@ test("logs an unreachable broker once, and again when it responds", async () => 
   ]);
 });
 
-test("merges queued UpdateMetadata requests, but not with the one in flight or across other requests", async () => {
-  const world = new World({ seed: 3 });
-  const { host } = world.addNode("one");
-  const sent: string[] = [];
-  const link: BrokerLink = {
-    send: (api, _version, body) => {
-      const states = (body as unknown as { topicStates: readonly { topicName: string }[] }).topicStates;
-      sent.push(`${api.name} ${states.map(({ topicName }) => topicName).join(" ")}`);
-      return new Promise((resolve, reject) => {
-        host.timers.after(10, () =>
-          sent.length > 3
-            ? resolve({ errorCode: 0, partitionErrors: [] } as never)
-            : reject(new OperationalError("ECONNREFUSED", "away")),
-        );
-      });
-    },
-    close: () => undefined,
-  };
-  let answered = 0;
-  const channel = new BrokerChannel(host, host.log, link, () => answered++);
-  const metadata = (topicName: string): ControlRequest => ({
-    api: "updateMetadata",
-    body: {
-      controllerId: 1,
-      controllerEpoch: 1,
-      topicStates: [{ topicName, partitionStates: [] }],
-      ungroupedPartitionStates: [],
-      liveBrokers: [],
-    },
-  });
-  const stop: ControlRequest = {
-    api: "stopReplica",
-    body: {
-      controllerId: 1,
-      controllerEpoch: 1,
-      deletePartitions: false,
-      ungroupedPartitions: [],
-      topics: [],
-      topicStates: [],
-    },
-  };
-  channel.push(metadata("a"));
-  const running = channel.run();
-  await world.run({ forMs: 5 });
-  for (const next of [metadata("b"), metadata("c"), metadata("d"), stop, metadata("e"), metadata("f")])
-    channel.push(next);
-  await world.settle(running);
-  expect(sent).toEqual([
-    "UpdateMetadata a",
-    "UpdateMetadata a",
-    "UpdateMetadata a",
-    "UpdateMetadata a",
-    "UpdateMetadata b c d",
-    "StopReplica ",
-    "UpdateMetadata e f",
-  ]);
-  expect(answered).toBe(4);
+test("flushed() gives up on an unresponsive broker", async () => {
+  const { world, channel } = stage("failure");
+  channel.push(request);
+  void channel.run();
+  await world.settle(channel.flushed(500));
+  expect(world.nowMs).toBeGreaterThanOrEqual(500);
+  channel.close();
+});
+
+test("merges the requests beyond the limit, and flushed() waits for the merged ones", async () => {
+  const { world, channel, answered } = stage("answer");
+  for (let count = 0; count < 1000; count++) channel.push(request);
+  void channel.run();
+  await world.settle(channel.flushed(60_000));
+  expect(answered).toHaveLength(QUEUED_REQUESTS_MAX + 1);
 });

@@ -7,8 +7,8 @@ import { toError } from "../../lib/error.ts";
 import { leaderAndIsr } from "../protocol/messages/leader-and-isr.ts";
 import { stopReplica } from "../protocol/messages/stop-replica.ts";
 import { updateMetadata } from "../protocol/messages/update-metadata.ts";
+import { Backlog } from "./backlog.ts";
 import type { ControlExchange, ControlRequest } from "./effects.ts";
-import { MetadataUpdates, type UpdateMetadataBody } from "./metadata-updates.ts";
 import type { BrokerLink } from "./ports.ts";
 
 const retryMs = 100;
@@ -18,49 +18,74 @@ const UNRESPONSIVE_GRACE_MS = 1000;
 /** What inter.broker.protocol.version 2.7 uses. */
 const versions = { leaderAndIsr: 4, updateMetadata: 6, stopReplica: 3 } as const;
 
+/** The most requests that are queued as they are. Later ones go into a Backlog. */
+export const QUEUED_REQUESTS_MAX = 16;
+
+export interface BrokerChannelOptions {
+  readonly host: Pick<Host, "clock" | "timers">;
+  readonly log: Logger;
+  readonly link: BrokerLink;
+  /** A live view of the cluster's topics, including those being deleted. */
+  readonly topics: ReadonlyMap<string, unknown>;
+  onResponse(exchange: ControlExchange): void;
+}
+
+interface Queued {
+  readonly request: ControlRequest;
+  /** How many of the pushed requests have taken effect once the broker has responded to this one. */
+  readonly completes: number;
+}
+
 /**
  * Sends the controller's requests to one broker, one at a time and in order. A request is retried until the broker
- * responds or the channel is closed, which happens when the broker leaves the cluster. Consecutive queued
- * UpdateMetadata requests are merged, so that the queue of an unresponsive broker does not grow with every ISR change.
- * LeaderAndIsr and StopReplica are never merged, because elections and deletions depend on their order.
+ * responds or the channel is closed, which happens when the broker leaves the cluster. The queue of an unresponsive
+ * broker is bounded by the number of partitions, however long it stays so.
  * Source: ControllerChannelManager.scala, RequestSendThread.
  */
 export class BrokerChannel {
+  readonly #options: BrokerChannelOptions;
   readonly #timers: Timers;
   readonly #unresponsive: Condition;
-  readonly #link: BrokerLink;
-  readonly #onResponse: (exchange: ControlExchange) => void;
   /** The first entry is in flight. */
-  readonly #queue: (ControlRequest | MetadataUpdates)[] = [];
-  /** Callers of `flushed`, in order, each with the response count it waits for. */
-  readonly #waiting: { readonly responses: number; readonly resolve: () => void }[] = [];
-  #responses = 0;
+  readonly #queue: Queued[] = [];
+  /** Follows the queue, which takes nothing new while there is a backlog. */
+  #backlog: Backlog | undefined;
+  /** Callers of `flushed`, each with the number of requests that it waits for. */
+  readonly #waiting = new Set<{ readonly requests: number; end(): void }>();
+  #pushed = 0;
+  #completed = 0;
   #closed = false;
   #running = false;
   #wake: (() => void) | undefined;
 
-  constructor(
-    host: Pick<Host, "clock" | "timers">,
-    log: Logger,
-    link: BrokerLink,
-    onResponse: (exchange: ControlExchange) => void,
-  ) {
-    this.#timers = host.timers;
-    this.#unresponsive = new Condition(host, log, { graceMs: UNRESPONSIVE_GRACE_MS });
-    this.#link = link;
-    this.#onResponse = onResponse;
+  constructor(options: BrokerChannelOptions) {
+    this.#options = options;
+    this.#timers = options.host.timers;
+    this.#unresponsive = new Condition(options.host, options.log, { graceMs: UNRESPONSIVE_GRACE_MS });
   }
 
   /** Queues a request. Returns true if the caller must call `run`. */
   push(request: ControlRequest): boolean {
-    if (request.api !== "updateMetadata" || !this.#merge(request.body)) this.#queue.push(request);
+    this.#pushed++;
+    if (this.#queue.length >= QUEUED_REQUESTS_MAX) this.#backlog ??= new Backlog(this.#options.topics);
+    if (this.#backlog === undefined) this.#queue.push({ request, completes: this.#pushed });
+    else this.#backlog.add(request);
     return !this.#running;
   }
 
-  /** Resolves when the broker has responded to all requests queued so far, or the channel is closed. */
-  flushed(): Promise<void> {
+  /** Resolves when the broker has responded to all requests queued so far, the channel is closed, or after `msMax`. */
+  flushed(msMax: number): Promise<void> {
     if (this.#queue.length === 0) return Promise.resolve();
-    return new Promise((resolve) => this.#waiting.push({ responses: this.#responses + this.#queue.length, resolve }));
+    return new Promise((resolve) => {
+      const end = (): void => {
+        timer.cancel();
+        this.#waiting.delete(waiter);
+        resolve();
+      };
+      const waiter = { requests: this.#pushed, end };
+      const timer = this.#timers.after(msMax, end);
+      this.#waiting.add(waiter);
+    });
   }
 
   /** Ends when the queue is empty or the channel closed. */
@@ -68,26 +93,20 @@ export class BrokerChannel {
     if (this.#running) return;
     this.#running = true;
     for (let first = this.#queue[0]; first !== undefined && !this.#closed; first = this.#queue[0]) {
-      const request: ControlRequest =
-        first instanceof MetadataUpdates ? { api: "updateMetadata", body: first.body() } : first;
+      const { api } = first.request;
       try {
-        const exchange = await exchangeOver(this.#link, request);
+        const exchange = await exchangeOver(this.#options.link, first.request);
         if (this.#closed) break;
-        this.#queue.shift();
-        this.#responses++;
-        while ((this.#waiting[0]?.responses ?? Infinity) <= this.#responses) this.#waiting.shift()?.resolve();
-        this.#unresponsive.end("Broker is responding to the controller again", {
-          api: request.api,
-          queued: this.#queue.length,
-        });
-        this.#onResponse(exchange);
+        this.#complete(first);
+        this.#unresponsive.end("Broker is responding to the controller again", { api, queued: this.#queue.length });
+        this.#options.onResponse(exchange);
       } catch (thrown) {
         if (this.#closed) break;
         this.#unresponsive.holds(() => ({
           message: "Broker is not responding to the controller; retrying",
           reason: toError(thrown).message,
           action: "If that broker is running, check its advertised.listeners and the firewall",
-          fields: { api: request.api, queued: this.#queue.length },
+          fields: { api, queued: this.#pushed - this.#completed },
         }));
         await this.#pause();
       }
@@ -99,21 +118,21 @@ export class BrokerChannel {
     this.#closed = true;
     this.#unresponsive.end("Stopped sending requests to the unresponsive broker");
     this.#queue.length = 0;
-    for (const { resolve } of this.#waiting.splice(0)) resolve();
-    this.#link.close();
+    this.#backlog = undefined;
+    for (const waiter of this.#waiting) waiter.end();
+    this.#options.link.close();
     this.#wake?.();
   }
 
-  #merge(body: UpdateMetadataBody): boolean {
-    const last = this.#queue.length - 1;
-    const previous = this.#queue[last];
-    if (last < 1 || previous === undefined) return false;
-    if (previous instanceof MetadataUpdates) return previous.add(body);
-    if (previous.api !== "updateMetadata") return false;
-    const updates = new MetadataUpdates(previous.body);
-    if (!updates.add(body)) return false;
-    this.#queue[last] = updates;
-    return true;
+  #complete({ completes }: Queued): void {
+    this.#queue.shift();
+    this.#completed = completes;
+    for (const waiter of this.#waiting) if (waiter.requests <= completes) waiter.end();
+    if (this.#queue.length > 0 || this.#backlog === undefined) return;
+    const requests = this.#backlog.requests();
+    this.#backlog = undefined;
+    for (const request of requests)
+      this.#queue.push({ request, completes: request === requests.at(-1) ? this.#pushed : completes });
   }
 
   #pause(): Promise<void> {

@@ -55,6 +55,8 @@ export class Controller {
   readonly #timers = new Set<Timer>();
   /** Callers waiting for the response to an event, by ticket. */
   readonly #tickets = new Map<number, (answer: ControllerResponse | undefined) => void>();
+  /** Callers of `whenDeleted`. Each checks whether its wait is over. */
+  readonly #deletionWaits = new Set<() => void>();
   #lastTicket = 0;
   #queue: ControllerEvent[] = [];
   #busy = false;
@@ -110,10 +112,31 @@ export class Controller {
    * unresponsive. Resolves at once if this broker is not the controller.
    */
   async whenPropagated(msMax: number): Promise<void> {
-    let timer: Timer | undefined;
-    const late = new Promise<void>((resolve) => (timer = this.#options.host.timers.after(msMax, resolve)));
-    await Promise.race([late, Promise.all(Array.from(this.#channels.values(), (channel) => channel.flushed()))]);
-    timer?.cancel();
+    await Promise.all(Array.from(this.#channels.values(), (channel) => channel.flushed(msMax)));
+  }
+
+  /**
+   * Waits for the end of a deletion that has begun. Resolves with true once the topic's name is free, or the deletion
+   * waits for a broker that is down or has failed, which may take days. Resolves with false after `msMax`, or if this
+   * broker is no longer the controller.
+   */
+  whenDeleted(topic: string, msMax: number): Promise<boolean> {
+    const { context } = this.#state;
+    return new Promise((resolve) => {
+      const end = (isDone: boolean): void => {
+        timer.cancel();
+        this.#deletionWaits.delete(check);
+        resolve(isDone);
+      };
+      const check = (): void => {
+        if (!this.#state.active) end(false);
+        else if (!context.deletionQueued.has(topic) || context.deletionIneligible.has(topic)) end(true);
+      };
+      const timer = this.#options.host.timers.after(msMax, () => end(false));
+      this.#deletionWaits.add(check);
+      // In the middle of an event, the context may be incomplete.
+      if (!this.#busy) check();
+    });
   }
 
   start(): void {
@@ -241,6 +264,7 @@ export class Controller {
         } finally {
           this.#reject(event);
         }
+        for (const check of this.#deletionWaits) check();
       }
       this.#conditions.update(this.#state.active ? this.#state.context : undefined);
     } finally {
@@ -284,9 +308,13 @@ export class Controller {
         const log = host.log.child(`controller to broker ${brokerId}`);
         this.#channels.set(
           brokerId,
-          new BrokerChannel(host, log, links.open(effect.broker), (exchange) =>
-            this.enqueue({ kind: "response", brokerId, exchange }),
-          ),
+          new BrokerChannel({
+            host,
+            log,
+            link: links.open(effect.broker),
+            topics: this.#state.context.topics,
+            onResponse: (exchange) => this.enqueue({ kind: "response", brokerId, exchange }),
+          }),
         );
         return;
       }

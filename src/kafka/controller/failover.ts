@@ -10,7 +10,7 @@ import { onPreferredElection } from "./preferred-election.ts";
 import { onReassignmentZnode } from "./reassignment-requests.ts";
 import { resumeReassignments } from "./reassignment.ts";
 import { changeReplicaStates, startReplicaStates } from "./replica-states.ts";
-import { afterRestarts, recognizeRestarts, type Restarts } from "./restarts.ts";
+import { afterRestarts, readHandledBrokers, recognizeRestarts, type Restarts } from "./restarts.ts";
 import type { ControllerState } from "./state.ts";
 import { loadDeletions, resumeDeletions } from "./topic-deletion.ts";
 import { loadTopics } from "./topics.ts";
@@ -74,6 +74,7 @@ function* enableFeatures(state: ControllerState): Step<void> {
 function* loadContext(state: ControllerState): Step<Restarts> {
   const { context, effects, config } = state;
   const atFirst = new Set((yield* listChildren(paths.brokerIds, true)).map(Number));
+  const handled = yield* readHandledBrokers(state);
   const partitions = yield* loadTopics(state, yield* listChildren(paths.topics, true));
   const states = yield* readStatesWithZxid(partitions);
   // Read last: when a whole cluster starts, the partitions of a broker that registers meanwhile need not go offline.
@@ -89,8 +90,9 @@ function* loadContext(state: ControllerState): Step<Restarts> {
       state.log("error", "Failed to read partition state", { partition: nameOf(partition), error: stored });
     else if (stored !== undefined) {
       partition.leadership = stored.leadership;
-      if (afterRestarts(context, partition, stored, config.brokerId, late) !== undefined) read.set(partition, stored);
+      if (afterRestarts(context, partition, stored, config.brokerId, { late, handled }) !== undefined)
+        read.set(partition, stored);
     }
   }
-  return { read, late };
+  return { read, late, handled };
 }

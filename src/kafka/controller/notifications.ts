@@ -4,7 +4,7 @@ import { decodeIsrChange, decodeLogDirEvent } from "../znodes/notifications.ts";
 import { paths } from "../znodes/paths.ts";
 import { sendAll, expectCode, getData, listChildren, ZkCode, type Step } from "../znodes/requests.ts";
 import { nameOf, type Partition } from "./context.ts";
-import { changeReplicaStates } from "./replica-states.ts";
+import { bringReplicasOnline } from "./replica-states.ts";
 import type { ControllerState } from "./state.ts";
 import { fencedRemove, readPartitionStates } from "./zookeeper.ts";
 
@@ -43,7 +43,7 @@ export function* onIsrChange(state: ControllerState): Step<void> {
  */
 export function* onLogDirEvent(state: ControllerState): Step<void> {
   const znodes = yield* readNotifications(state, paths.logDirEvents, decodeLogDirEvent);
-  yield* changeReplicaStates(state, state.context.replicasOn(new Set(znodes.values)), "online");
+  yield* bringReplicasOnline(state, new Set(znodes.values));
   yield* fencedRemove(state, znodes.paths);
 }
 

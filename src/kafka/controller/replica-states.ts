@@ -44,6 +44,14 @@ export function* changeReplicaStates(
   state.batch.send();
 }
 
+/** Sends these brokers the state of their replicas, except those that they have been told to delete. */
+export function* bringReplicasOnline(state: ControllerState, brokers: ReadonlySet<number>): Step<void> {
+  const replicas = state.context
+    .replicasOn(brokers)
+    .filter((replica) => !["deletionStarted", "deletionSuccessful"].includes(replicaState(replica)));
+  yield* changeReplicaStates(state, replicas, "online");
+}
+
 /** At failover, sends online replicas their state. Returns the others, which the caller must take offline. */
 export function* startReplicaStates(state: ControllerState): Step<Replica[]> {
   const online: Replica[] = [];

@@ -8,9 +8,9 @@ import { securityProtocols } from "../znodes/broker.ts";
 import { noLeader, type ControllerContext, type Partition } from "./context.ts";
 import type { ControllerEffect } from "./effects.ts";
 
-type LeaderAndIsrPartition = Input<typeof leaderAndIsrRequest>["topicStates"][number]["partitionStates"][number];
-type MetadataPartition = Input<typeof updateMetadataRequest>["topicStates"][number]["partitionStates"][number];
-type StopPartition = Input<typeof stopReplicaRequest>["topicStates"][number]["partitionStates"][number];
+export type LeaderAndIsrPartition = Input<typeof leaderAndIsrRequest>["topicStates"][number]["partitionStates"][number];
+export type MetadataPartition = Input<typeof updateMetadataRequest>["topicStates"][number]["partitionStates"][number];
+export type StopPartition = Input<typeof stopReplicaRequest>["topicStates"][number]["partitionStates"][number];
 
 /** Sent as the leader or leader epoch of a topic that is being deleted. Source: LeaderAndIsr.scala. */
 export const duringDelete = -2;

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import type { HandledBrokers } from "../znodes/handled-brokers.ts";
 import type { LeaderAndIsr } from "../znodes/topic.ts";
 import { ControllerContext, type LiveBroker } from "./context.ts";
 import { afterRestarts } from "./restarts.ts";
@@ -8,6 +9,7 @@ function after(
   registered: Readonly<Record<number, number>>,
   leadership: Pick<LeaderAndIsr, "leader" | "isr">,
   self = 9,
+  handled?: HandledBrokers,
 ): Partial<LeaderAndIsr> | undefined {
   const context = new ControllerContext();
   for (const [id, epoch] of Object.entries(registered))
@@ -18,6 +20,7 @@ function after(
     partition,
     { leadership: { ...leadership, leaderEpoch: 7, zkVersion: 4, controllerEpoch: 2 }, mzxid: 100 },
     self,
+    { late: new Set(), handled },
   );
   return found && { leader: found.leader, leaderEpoch: found.leaderEpoch, isr: found.isr, zkVersion: found.zkVersion };
 }
@@ -50,4 +53,21 @@ test("keeps a restarted leader in a new epoch if no in-sync replica stayed", () 
     isr: [1, 2],
     zkVersion: 4,
   });
+});
+
+test("a registration that the state's controller never handled is a restart, although the state is newer", () => {
+  const registered = { 1: 90, 2: 20, 3: 30 };
+  const state = { leader: 1, isr: [1, 2] };
+  const handled = (controllerEpoch: number, first: number): HandledBrokers => ({
+    controllerEpoch,
+    epochs: new Map([
+      [1, first],
+      [2, 20],
+    ]),
+  });
+  expect(after(registered, state, 9, handled(2, 10))).toMatchObject({ leader: 2, leaderEpoch: 8 });
+  expect(after(registered, state, 9, handled(3, 10))).toMatchObject({ leader: 2, leaderEpoch: 8 });
+  expect(after(registered, state, 9, handled(2, 90))).toBeUndefined();
+  // The state is from a later controller that keeps no record, such as Apache's.
+  expect(after(registered, state, 9, handled(1, 10))).toBeUndefined();
 });

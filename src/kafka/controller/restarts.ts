@@ -1,11 +1,20 @@
 import { must } from "../../lib/assert.ts";
-import type { Step } from "../znodes/requests.ts";
+import { toError } from "../../lib/error.ts";
+import { decodeHandledBrokers, encodeHandledBrokers, type HandledBrokers } from "../znodes/handled-brokers.ts";
+import { paths } from "../znodes/paths.ts";
+import { expectCode, getData, sendOne, setData, type Step } from "../znodes/requests.ts";
 import type { LeaderAndIsr } from "../znodes/topic.ts";
 import { nameOf, type ControllerContext, type Partition } from "./context.ts";
 import { nextLeadership } from "./leader-election.ts";
 import { writtenByNewer } from "./partition-states.ts";
 import type { ControllerState } from "./state.ts";
-import { readStatesWithZxid, writePartitionStates, type StateWithZxid, type StateWrite } from "./zookeeper.ts";
+import {
+  fencedWrites,
+  readStatesWithZxid,
+  writePartitionStates,
+  type StateWithZxid,
+  type StateWrite,
+} from "./zookeeper.ts";
 
 /**
  * Detects broker restarts that no controller saw. An Odradek broker that restarts quickly takes over the registration
@@ -14,21 +23,37 @@ import { readStatesWithZxid, writePartitionStates, type StateWithZxid, type Stat
  * records at offsets that its followers already have. So if a partition's state is older than its leader's
  * registration, an in-sync replica that did not restart becomes the leader, or else the same broker leads in a new
  * epoch. Apache's brokers don't need this: they cannot register until their old session has ended.
+ *
+ * A newer state proves nothing by itself: a controller may have written it, for example for an AlterIsr request of the
+ * dead process, and died before it saw the new registration. So controllers record the registrations that they have
+ * handled, and any other registration counts as a restart too.
  */
+
+/** What a new controller knows about the registrations, besides their epochs. */
+export interface Registrations {
+  /** Registered after the controller began to load, so it knows that they were down. */
+  readonly late: ReadonlySet<number>;
+  /** Undefined if no earlier controller has recorded any. */
+  readonly handled: HandledBrokers | undefined;
+}
 
 /**
  * Returns the partition's new state, or undefined if it needs none. `self` is the controller's broker, which is
- * preferred because it is certainly alive. `late` brokers registered after the controller began to load, so it knows
- * that they were down. They may have lost their data, and leave the ISR if another member is online.
+ * preferred because it is certainly alive. Late brokers may have lost their data, and leave the ISR if another
+ * member is online.
  */
 export function afterRestarts(
   context: ControllerContext,
   partition: Partition,
   { leadership, mzxid }: StateWithZxid,
   self: number,
-  late: ReadonlySet<number> = new Set(),
+  { late, handled }: Registrations,
 ): LeaderAndIsr | undefined {
-  const hasRestarted = (broker: number): boolean => (context.brokers.get(broker)?.epoch ?? 0) > mzxid;
+  const isCovered = handled !== undefined && leadership.controllerEpoch <= handled.controllerEpoch;
+  const hasRestarted = (broker: number): boolean => {
+    const epoch = context.brokers.get(broker)?.epoch;
+    return epoch !== undefined && (epoch > mzxid || (isCovered && handled.epochs.get(broker) !== epoch));
+  };
   const isLate = (broker: number): boolean => late.has(broker) && hasRestarted(broker);
   const early = partition.assignment.replicas.filter(
     (replica) => leadership.isr.includes(replica) && !isLate(replica) && context.isOnline(partition, replica),
@@ -42,15 +67,45 @@ export function afterRestarts(
   return nextLeadership(leadership, stayed.includes(self) ? self : (stayed[0] ?? fallback ?? leadership.leader), isr);
 }
 
-export interface Restarts {
+export interface Restarts extends Registrations {
   /** The partitions that need a new state, with their states as last read. */
   readonly read: ReadonlyMap<Partition, StateWithZxid>;
-  readonly late: ReadonlySet<number>;
 }
 
 /** Must run before any LeaderAndIsr is sent. */
-export function* recognizeRestarts(state: ControllerState, { read, late }: Restarts): Step<void> {
+export function* recognizeRestarts(state: ControllerState, restarts: Restarts): Step<void> {
+  if (restarts.read.size > 0) {
+    // The record must cover this controller's states from the first on, because a broker may restart again meanwhile.
+    yield* recordHandledBrokers(state, restarts.handled?.epochs);
+    yield* startNewEpochs(state, restarts);
+  }
+  yield* recordHandledBrokers(state);
+}
+
+export function* readHandledBrokers(state: ControllerState): Step<HandledBrokers | undefined> {
+  const read = getData(paths.brokerIds);
+  const { data } = expectCode(read, yield* sendOne(read));
+  try {
+    return decodeHandledBrokers(data);
+  } catch (thrown) {
+    state.log("warn", "Ignoring the unreadable data of /brokers/ids", { reason: toError(thrown).message });
+    return undefined;
+  }
+}
+
+/** Call once the partition states reflect the registrations, by default those of the live brokers. */
+export function* recordHandledBrokers(
+  state: ControllerState,
+  epochs: HandledBrokers["epochs"] = new Map(Array.from(state.context.brokers, ([id, { epoch }]) => [id, epoch])),
+): Step<void> {
+  const write = setData(paths.brokerIds, encodeHandledBrokers({ controllerEpoch: state.context.epoch, epochs }));
+  const [reply] = yield* fencedWrites(state, [write]);
+  expectCode(write, must(reply, "reply"));
+}
+
+function* startNewEpochs(state: ControllerState, restarts: Restarts): Step<void> {
   const { context } = state;
+  const { read } = restarts;
   let remaining = [...read.keys()].filter(({ topic }) => !context.deletionQueued.has(topic));
   let stored: (StateWithZxid | Error | undefined)[] = remaining.map((partition) => read.get(partition));
   while (remaining.length > 0) {
@@ -62,7 +117,7 @@ export function* recognizeRestarts(state: ControllerState, { read, late }: Resta
       else if (found.leadership.controllerEpoch > context.epoch)
         failPartition(state, partition, writtenByNewer(state, found.leadership));
       else {
-        const leadership = afterRestarts(context, partition, found, state.config.brokerId, late);
+        const leadership = afterRestarts(context, partition, found, state.config.brokerId, restarts);
         if (leadership === undefined) partition.leadership = found.leadership;
         else writes.push({ partition, leadership });
       }

@@ -6,6 +6,7 @@ import type { ControlExchange } from "./effects.ts";
 import { changePartitionStates } from "./partition-states.ts";
 import { abandonReassignments } from "./reassignment.ts";
 import { changeReplicaStates } from "./replica-states.ts";
+import { duringDelete } from "./request-batch.ts";
 import type { ControllerState } from "./state.ts";
 import { fencedRemove, fencedRemoveTrees } from "./zookeeper.ts";
 
@@ -96,9 +97,10 @@ export function* onStopReplicaResponse(
   const deleted: Replica[] = [];
   for (const { topicName, partitionStates } of body.topicStates) {
     if (!context.deletionStarted.has(topicName)) continue;
-    for (const { partitionIndex, deletePartition } of partitionStates) {
+    for (const { partitionIndex, deletePartition, leaderEpoch } of partitionStates) {
       const partition = context.partition(topicName, partitionIndex);
-      if (!deletePartition || partition === undefined) continue;
+      // A request with a leader epoch deleted a replica that was moved away before the topic's deletion began.
+      if (!deletePartition || leaderEpoch !== duringDelete || partition === undefined) continue;
       const ok =
         response.errorCode === ErrorCode.NONE && errors.get(`${topicName}-${partitionIndex}`) === ErrorCode.NONE;
       (ok ? deleted : failed).push({ partition, broker });

@@ -23,7 +23,7 @@ const NAMED_TOPICS_FROM = 6;
 const DISABLED_ERROR_FROM = 3;
 
 /**
- * DeleteTopics, versions 0 to 6, on the controller. Responds once the topic has left this broker's metadata, or with
+ * DeleteTopics, versions 0 to 6, on the controller. Responds once the topic can be created again, or with
  * REQUEST_TIMED_OUT after timeout_ms, while the deletion continues.
  * Source: KafkaApis.handleDeleteTopicsRequest (2.7.1 and 3.8.0), AdminManager.deleteTopics.
  */

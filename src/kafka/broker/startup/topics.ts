@@ -10,6 +10,7 @@ export function createTopicAdmin({ host, zookeeper, metadata, config, membership
     replicationFactor: config.defaultReplicationFactor,
     controllerTopics: () => membership.controller?.topics ?? [],
     explainDeletion: (topic) => membership.controller?.explainDeletion(topic),
+    whenDeleted: (topic, msMax) => membership.controller?.whenDeleted(topic, msMax),
     whenPropagated: async (msMax) => membership.controller?.whenPropagated(msMax),
   });
 }

@@ -29,6 +29,8 @@ export interface TopicAdminOptions {
   controllerTopics(): Iterable<string>;
   /** On the controller, what the deletion of a topic is waiting for, if it is being deleted. */
   explainDeletion?(topic: string): string | undefined;
+  /** On the controller, waits for a deletion that has begun; see Controller.whenDeleted. */
+  whenDeleted?(topic: string, msMax: number): Promise<boolean> | undefined;
   /** On the controller, waits up to `msMax` for all brokers to receive its queued requests. No wait elsewhere. */
   whenPropagated(msMax: number): Promise<void>;
 }
@@ -38,7 +40,7 @@ interface WriteOptions extends RunOptions {
   readonly meter?: RequestMeter | undefined;
 }
 
-/** How long an unresponsive broker may delay the response to a creation. */
+/** How long an unresponsive broker may delay the response to a creation or deletion. */
 const PROPAGATION_WAIT_MS_MAX = 500;
 
 /** The outcome for one topic. */
@@ -156,9 +158,18 @@ export class TopicAdmin {
     return created;
   }
 
-  /** Resolves with true once the topic has left this broker's metadata, and with false after `timeoutMs`. */
-  whenDeleted(name: string, timeoutMs: number): Promise<boolean> {
-    return this.#within(timeoutMs, () => !this.#options.metadata.hasTopic(name));
+  /**
+   * Resolves with true once the topic can be created again through any responsive broker, and with false after
+   * `timeoutMs`. It does not wait for a broker that is down. Apache Kafka waits only for its own metadata.
+   */
+  async whenDeleted(name: string, timeoutMs: number): Promise<boolean> {
+    const { host, metadata } = this.#options;
+    const deadlineMs = host.clock.monotonicMs() + timeoutMs;
+    const leftMs = (): number => Math.max(0, deadlineMs - host.clock.monotonicMs());
+    if (!(await this.#within(timeoutMs, () => !metadata.hasTopic(name)))) return false;
+    if ((await this.#options.whenDeleted?.(name, leftMs())) === false) return false;
+    await this.#options.whenPropagated(Math.min(leftMs(), PROPAGATION_WAIT_MS_MAX));
+    return true;
   }
 
   #within(timeoutMs: number, done: () => boolean): Promise<boolean> {
