@@ -7,6 +7,7 @@ import * as broker from "./kafka/faults.ts";
 import { drawGroups } from "./kafka/group-draw.ts";
 import { drawRounds, FAULT_KINDS } from "./nodes-draw.ts";
 import { runNodes } from "./nodes.ts";
+import { drawOperations, OPERATION_KINDS, runOperators } from "./operators.ts";
 import { draw as drawEnsemble } from "./zookeeper/draw.ts";
 import * as member from "./zookeeper/faults.ts";
 
@@ -16,6 +17,7 @@ export const WORLDS: ReadonlyMap<string, Quarry> = new Map([
   ["cluster", quarry({ kinds: broker.FAULT_KINDS, run: runCluster, plan: (seed) => drawCluster(seed).plan })],
   ["groups", quarry({ kinds: broker.FAULT_KINDS, run: runGroups, plan: (seed) => drawGroups(seed).plan })],
   ["ensemble", quarry({ kinds: member.FAULT_KINDS, run: runEnsemble, plan: (seed) => drawEnsemble(seed).plan })],
+  ["operators", quarry({ kinds: OPERATION_KINDS, run: runOperators, plan: drawOperations })],
 ]);
 
 function quarry<Kind extends string>(of: Quarry<Kind>): Quarry {

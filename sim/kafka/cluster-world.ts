@@ -47,6 +47,8 @@ export interface HeardLine {
   readonly fields: LogFields;
 }
 
+export type DiskFailure = "fullDisk" | "readOnlyDisk" | "badDisk" | "deadDisk" | "failedSync";
+
 export const BROKER_PORT = 9092;
 export const LOG_DIRECTORY = "/kafka-logs";
 /** By broker: memory that is given back at once, soon or hardly ever. */
@@ -114,6 +116,12 @@ export class ClusterWorld {
     );
     for (const node of this.members.slice(this.ensembleSize)) node.kill();
     for (const node of this.machines) if (node.up) this.#begin(node);
+  }
+
+  /** After all members were restored from older copies, their epochs and zxids are used a second time. */
+  forgetMemberHistory(): void {
+    this.histories.forget();
+    this.#memberInvariants.forget();
   }
 
   /** Those of members and of brokers. */
@@ -233,11 +241,13 @@ export class ClusterWorld {
   }
 
   /** The disk fails, in one of the ways that a node can't go on with: it stops, by design, and is started again when that is over. */
-  sicken(node: SimNode, how: "fullDisk" | "badDisk" | "failedSync", dice: number): void {
+  sicken(node: SimNode, how: DiskFailure, dice: number): void {
     const { disk } = node;
     this.#sick.set(node, node.lives);
     if (how === "fullDisk") disk.options.capacityBytes = disk.files.usedBytes + 200 * dice;
     else if (how === "failedSync") disk.options.syncErrorsPerMillion = 50_000;
+    else if (how === "readOnlyDisk") disk.options.readOnly = true;
+    else if (how === "deadDisk") disk.options.readErrorsPerMillion = disk.options.writeErrorsPerMillion = 1_000_000;
     else {
       disk.options.readErrorsPerMillion = 5000 * (dice % 2);
       disk.options.writeErrorsPerMillion = 10_000;
@@ -257,6 +267,7 @@ export class ClusterWorld {
     if (!this.#sick.has(node)) return;
     if (!node.up) this.#forgetUnsynced(node);
     options.capacityBytes = Infinity;
+    options.readOnly = false;
     options.readErrorsPerMillion = 0;
     options.writeErrorsPerMillion = 0;
     options.syncErrorsPerMillion = 0;
@@ -358,7 +369,7 @@ export class ClusterWorld {
 /** As members and brokers say it of the disk that all of theirs is on. */
 function isDiskError(error: unknown): boolean {
   const code = errorCode(error);
-  if (code === "EIO" || code === "ENOSPC" || code === "ERR_NO_LOG_DIRECTORY") return true;
+  if (code === "EIO" || code === "ENOSPC" || code === "EROFS" || code === "ERR_NO_LOG_DIRECTORY") return true;
   return error instanceof AggregateError
     ? error.errors.every(isDiskError)
     : error instanceof Error && error.cause !== undefined && isDiskError(error.cause);

@@ -84,7 +84,12 @@ export async function removeTopic(
 }
 
 /** The same, until it has so many partitions, or is found to be gone. */
-async function growTopic(client: ClusterClient, name: string, count: number, isOver: () => boolean): Promise<boolean> {
+export async function growTopic(
+  client: ClusterClient,
+  name: string,
+  count: number,
+  isOver: () => boolean,
+): Promise<boolean> {
   return untilDone(client, isOver, async (controller) => {
     const answer = await client.send(controller, createPartitions, 2, {
       topics: [{ name, count, assignments: null }],

@@ -38,6 +38,12 @@ export class Histories {
     this.#members = members;
   }
 
+  forget(): void {
+    this.#known.clear();
+    this.#read.clear();
+    this.#inherited.clear();
+  }
+
   /** A leader begins to send its snapshot to a learner. */
   snapshotSent(leader: number, learner: number, zxid: Zxid): void {
     const list = this.#inherited.get(learner) ?? [];

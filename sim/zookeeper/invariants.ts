@@ -28,6 +28,12 @@ export class MemberInvariants {
     this.#quorum = Math.floor(voters / 2) + 1;
   }
 
+  /** Forgets what is known by epoch. What is known of one member goes with its disk. */
+  forget(): void {
+    this.#leaders.clear();
+    this.#durable.clear();
+  }
+
   /** The member of the node's present life. */
   watch(node: SimNode, member: QuorumMember, isVoter = true): void {
     const known = this.#pasts.get(node);

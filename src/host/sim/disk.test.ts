@@ -264,6 +264,25 @@ describe("disk faults", () => {
     file.writeSync([Buffer.alloc(60_000, 1)], 0);
   });
 
+  test("a read-only disk refuses every change, and still reads", async () => {
+    const { world, node } = machine();
+    const { disk } = node.host;
+    const file = disk.openSync("/file", "truncate");
+    file.writeSync([bytes("old")], 0);
+    node.disk.options.readOnly = true;
+    const changes = [
+      () => file.write([bytes("new")], 0),
+      () => disk.open("/other", "truncate"),
+      () => disk.rename("/file", "/other"),
+      () => disk.remove("/file"),
+      () => disk.makeDirectory("/directory"),
+      () => disk.lock("/file"),
+    ];
+    for (const change of changes)
+      await expect(world.settle<unknown>(change())).rejects.toMatchObject({ code: "EROFS" });
+    expect(readAll(file)).toBe("old");
+  });
+
   test("corrupt() flips one bit, which a sync does not repair", async () => {
     const { world, node } = machine();
     const file = node.host.disk.openSync("/a", "write");

@@ -235,6 +235,7 @@ export class LifeDisk implements Disk {
     const { files, locks } = this.#disk;
     return this.later("lock", path, (): FileLock | undefined => {
       if (locks.has(path)) return undefined;
+      this.#mustBeWritable(path);
       files.makeDirectory(path.slice(0, Math.max(0, path.lastIndexOf("/"))));
       files.create(path);
       const life = this.#life;
@@ -308,6 +309,7 @@ export class LifeDisk implements Disk {
 
   #open(path: string, mode: OpenMode): File {
     const { files } = this.#disk;
+    if (mode !== "read") this.#mustBeWritable(path);
     const node = mode === "read" || mode === "update" ? files.file(path) : files.create(path);
     if (mode === "truncate") files.truncate(node, 0);
     const file = new SimFile({ disk: this.#disk, owner: this, path, node, writable: mode !== "read" });
@@ -316,10 +318,16 @@ export class LifeDisk implements Disk {
   }
 
   #checked<T>(operation: DiskCall["operation"], path: string, effect: () => T, part: EffectOptions["part"]): T {
+    const isThere = operation === "makeDirectory" && this.#disk.files.find(path) !== undefined;
+    if (errorClasses[operation] === "write" && !isThere) this.#mustBeWritable(path);
     const failure = this.#disk.check(operation, path);
     if (failure === undefined) return effect();
     part?.(this.#disk.faults, "failure");
     throw failure;
+  }
+
+  #mustBeWritable(path: string): void {
+    if (this.#disk.options.readOnly) throw diskError("EROFS", path);
   }
 }
 
@@ -462,8 +470,10 @@ class SimFile implements File {
   #writing(chunks: readonly Buffer[], position: number): [() => void, EffectOptions] {
     const { files, options } = this.#disk;
     const size = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
-    const part = (prng: Prng): void =>
-      files.write(this.#node, [Buffer.concat(chunks).subarray(0, prng.below(size + 1))], position);
+    const part = (prng: Prng): void => {
+      const length = prng.below(size + 1);
+      if (!options.readOnly) files.write(this.#node, [Buffer.concat(chunks).subarray(0, length)], position);
+    };
     const effect = (): void => {
       if (
         options.capacityBytes < Infinity &&

@@ -34,6 +34,8 @@ export interface DiskOptions {
   writeErrorsPerMillion: number;
   syncErrorsPerMillion: number;
   capacityBytes: number;
+  /** Every change fails with EROFS, as after the kernel has remounted a failing disk. */
+  readOnly: boolean;
   /** Age at which the kernel writes back unsynced changes. */
   writebackMs: number;
   /** Whether a power loss may keep only part of a write, and whether it may replace a write with garbage. */
@@ -97,6 +99,7 @@ export const diskDefaults: Readonly<DiskOptions> = {
   writeErrorsPerMillion: 0,
   syncErrorsPerMillion: 0,
   capacityBytes: Infinity,
+  readOnly: false,
   writebackMs: 30_000,
   tearing: true,
   garbling: true,

@@ -1,0 +1,88 @@
+import { withTripwires } from "../src/host/sim/tripwires.ts";
+import { must } from "../src/lib/assert.ts";
+import { Prng } from "../src/lib/prng.ts";
+import type { RunOptions, RunResult } from "./hunting.ts";
+import { draw } from "./kafka/draw.ts";
+import { drawFailedDisk, failDisk } from "./operators/failed-disk.ts";
+import { drawRecreatedTopic, recreateTopic } from "./operators/recreated-topic.ts";
+import {
+  drawRestoredBroker,
+  drawRestoredEnsemble,
+  drawRestoredMember,
+  restoreBroker,
+  restoreEnsemble,
+  restoreMember,
+} from "./operators/restores.ts";
+import { drawRetention, retainBesideTransactions } from "./operators/retention.ts";
+import { Site } from "./operators/site.ts";
+import { partOf, type Fault } from "./trouble.ts";
+
+/**
+ * What operators do to a cluster, one thing after another. After each, the cluster must recover and match the ledger.
+ * These have a world of their own because they break the other worlds' checks by design: a restore turns back epochs.
+ */
+
+/** Each draws its details, and returns them with the function that carries it out. */
+const OPERATIONS = {
+  failedDisk: operation(drawFailedDisk, failDisk),
+  retention: operation(drawRetention, retainBesideTransactions),
+  recreatedTopic: operation(drawRecreatedTopic, recreateTopic),
+  restoredBroker: operation(drawRestoredBroker, restoreBroker),
+  restoredMember: operation(drawRestoredMember, restoreMember),
+  restoredEnsemble: operation(drawRestoredEnsemble, restoreEnsemble),
+};
+type OperationKind = keyof typeof OPERATIONS;
+export const OPERATION_KINDS = Object.keys(OPERATIONS) as OperationKind[];
+
+/** The product does not survive the others yet. */
+const DRAWN: readonly OperationKind[] = ["failedDisk", "retention", "restoredMember"];
+const OPERATIONS_IN_A_RUN = 3;
+
+export interface Outcome extends RunResult {
+  readonly operations: readonly { readonly kind: OperationKind; readonly details: unknown }[];
+  readonly acknowledged: number;
+}
+
+function operation<Details>(
+  drawDetails: (draws: Prng) => Details,
+  act: (site: Site, details: Details) => Promise<void>,
+) {
+  return (draws: Prng) => {
+    const details = drawDetails(draws);
+    return { details, act: (site: Site) => act(site, details) };
+  };
+}
+
+/** Only the order and the first die matter. */
+export function drawOperations(seed: string): Fault<OperationKind>[] {
+  const draws = new Prng(seed).fork("operations");
+  // A standalone member is the whole ensemble.
+  const kinds = DRAWN.filter((kind) => kind !== "restoredMember" || draw(seed).shape.members > 1);
+  return Array.from({ length: OPERATIONS_IN_A_RUN }, () => ({
+    kind: draws.pick(kinds),
+    atMs: 0,
+    forMs: 0,
+    target: "any",
+    dice: [draws.next()],
+  }));
+}
+
+export function runOperators(seed: string, options: RunOptions<OperationKind> = {}): Promise<Outcome> {
+  return withTripwires(async () => {
+    const { print, onEvent } = options;
+    const { world, shape } = draw(seed);
+    const site = new Site({ seed, ...world, onEvent, ...(print && { print }) }, shape);
+    const operations: Outcome["operations"][number][] = [];
+    await site.open();
+    for (const { kind, dice } of partOf(drawOperations(seed), options)) {
+      const { details, act } = OPERATIONS[kind](new Prng(must(dice[0], "die")));
+      print?.(`operation ${kind} ${JSON.stringify(details)}`);
+      operations.push({ kind, details });
+      await act(site);
+      await site.healAndCheck();
+    }
+    const { hash, events, nowMs } = site.world;
+    const acknowledged = site.ledger.entries.filter(({ offset }) => offset >= 0).length;
+    return { hash, events, endedMs: nowMs, operations, acknowledged };
+  });
+}
