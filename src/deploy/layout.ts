@@ -37,6 +37,9 @@ export const STEP_LOCK = "/run/odradek-step.lock";
 /** A step may wait for two units to stop. */
 export const STEP_SECONDS_MAX = 900;
 
+/** The most that is read of a file on a server. */
+export const FILE_BYTES_MAX = 1024 * 1024;
+
 export const COMMAND_LINK = "/usr/local/bin/odradek";
 
 export interface Workplace {
@@ -63,6 +66,17 @@ export function securityDirectory({ paths }: ClusterSpec, service: Service): str
   return `${paths.install}/config/security/${service}`;
 }
 
+/** The directories in which root writes by plain paths, outermost first. The services' user must not own them. */
+export function rootDirectories(spec: ClusterSpec): string[] {
+  const { install } = spec.paths;
+  const keys = SERVICES.map((service) => securityDirectory(spec, service));
+  return [install, `${install}/config`, `${install}/config/security`, ...keys];
+}
+
+export function myIdPath({ paths }: ClusterSpec): string {
+  return `${paths.zookeeperData}/myid`;
+}
+
 /** The files that only the services' user may read. */
 export function privatePaths(spec: ClusterSpec, service: Service): string[] {
   return [NODE_IDENTITY_FILE, SECRETS_FILE].map((name) => `${securityDirectory(spec, service)}/${name}`);
@@ -76,7 +90,7 @@ export function managedPaths(spec: ClusterSpec): string[] {
     `${securityDirectory(spec, service)}/${AUTHORITY_FILE}`,
     ...privatePaths(spec, service),
   ]);
-  return [...paths, `${spec.paths.zookeeperData}/myid`];
+  return [...paths, myIdPath(spec)];
 }
 
 export function unitPath(service: Service): string {

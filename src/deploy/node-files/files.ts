@@ -1,4 +1,5 @@
 import { membersOf, type ClusterSpec, type MemberSpec, type NodeSpec, type Service } from "../cluster-file/spec.ts";
+import { myIdPath } from "../layout.ts";
 import { brokerSettings, memberSettings, propertiesText } from "./settings.ts";
 import { apacheLogDirectory, unitText, type UnitTemplates } from "./units.ts";
 
@@ -41,7 +42,7 @@ export function nodeFiles(
     {
       role: "myid",
       service: "zookeeper",
-      path: `${spec.paths.zookeeperData}/myid`,
+      path: myIdPath(spec),
       content: `${node.id}\n`,
       mode: 0o644,
     },

@@ -28,6 +28,12 @@ export function checkOwnership(spec: ClusterSpec, facts: ServerFacts): Finding[]
   const { install } = spec.paths;
   const entries = facts.directories.find(({ path }) => path === install)?.entries ?? [];
   const programs = entries.filter((name) => PROGRAM_ENTRIES.includes(name));
+  const { unsafePaths = [] } = facts;
+  if (unsafePaths.length > 0)
+    return unsafePaths.map((text) => {
+      const [what = "", ...remedy] = text.split(/(?<=\.) /);
+      return problem("unsafe-path", what, remedy.join(" "));
+    });
   if (programs.length === 0 || facts.release !== undefined || entries.includes(".deploy"))
     return checkUnits(spec, facts);
   return [

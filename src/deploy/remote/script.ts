@@ -16,7 +16,10 @@ export type { Script };
 
 type Value = string | number | Script | readonly (string | number)[];
 
-/** A template tag that makes each string one word, and each array a list of words. Backslashes are literal. */
+/**
+ * A template tag that makes each string one word, and each array a list of words. Backslashes are literal, except for
+ * the one that keeps a parameter expansion of bash from being a placeholder.
+ */
 export function bash(template: TemplateStringsArray, ...values: readonly Value[]): Script {
   const quoted = values.map((value) =>
     value instanceof Script
@@ -26,7 +29,8 @@ export function bash(template: TemplateStringsArray, ...values: readonly Value[]
           .map((word) => shellWord(String(word)))
           .join(" "),
   );
-  return new Script(String.raw(template, ...quoted));
+  const raw = template.raw.map((text) => text.replaceAll("\\${", "${"));
+  return new Script(String.raw({ raw }, ...quoted));
 }
 
 export function lines(scripts: readonly (Script | false)[]): Script {

@@ -3,10 +3,13 @@ import type { ClusterSpec, Service } from "../cluster-file/spec.ts";
 import {
   COMMAND_LINK,
   dataDirectories,
+  FILE_BYTES_MAX,
   managedPaths,
+  myIdPath,
   privatePaths,
   PROGRAM_ENTRIES,
   RELEASE_FILE,
+  rootDirectories,
   securityDirectory,
   SERVICES,
   settingsPath,
@@ -18,6 +21,7 @@ import { serviceDirectories, type NodeFile } from "../node-files/files.ts";
 import { isReversible, type Update } from "../plan/steps.ts";
 import type { Place } from "../remote/fleet.ts";
 import { bash, lines, type Script } from "../remote/script.ts";
+import { userPaths } from "../remote/user-paths.ts";
 import type { Release } from "../survey/facts.ts";
 import { rosterText } from "../survey/server.ts";
 
@@ -28,6 +32,8 @@ import { rosterText } from "../survey/server.ts";
  * - `started-SERVICE` if the service ran before the update
  * - `files/PATH` for a file that was replaced, and `created/PATH` for one that did not exist
  * - `programs/` with the former release, and `programs-saved` once all of it is there
+ *
+ * Plain paths are only for the installation, after `claimInstallation`. The data is reached through `userPaths`.
  */
 
 /** The marker is taken away first and put in last, so that it never describes half a release. */
@@ -52,8 +58,16 @@ function step(spec: ClusterSpec, body: readonly (Script | false)[]): Script {
           [ -e ${COMMAND_LINK} ] || ln -sfn "$install/bin/odradek" ${COMMAND_LINK} 2>/dev/null || true
         elif [ "$(readlink ${COMMAND_LINK})" = "$install/bin/odradek" ]; then rm ${COMMAND_LINK}; fi
       }`,
+    userPaths(spec),
     ...body,
   ]);
+}
+
+/** An installation by hand often belongs to the services' user, who could then have made up the undo directory. */
+function claimInstallation(spec: ClusterSpec): Script {
+  return bash`
+    for path in ${rootDirectories(spec)}; do claim "$path"; done
+    [ -z "$(writer "$work")" ] || rm -rf "$work"`;
 }
 
 const WORKPLACE = bash`mkdir -p "$install/config"; mkdir -p -m 700 "$work"`;
@@ -61,6 +75,7 @@ const WORKPLACE = bash`mkdir -p "$install/config"; mkdir -p -m 700 "$work"`;
 /** Reads the tarball from its standard input. gzip's checksum fails an incomplete upload. */
 export function stageScript(spec: ClusterSpec, { engine, version, fingerprint }: Release, top: string): Script {
   return step(spec, [
+    claimInstallation(spec),
     WORKPLACE,
     bash`
       rm -f "$staged"/${RELEASE_FILE}
@@ -76,7 +91,11 @@ export function stageScript(spec: ClusterSpec, { engine, version, fingerprint }:
 
 export function recordScript(spec: ClusterSpec, places: readonly Place[]): Script {
   const { roster } = workplace(spec);
-  return step(spec, [WORKPLACE, bash`printf %s ${rosterText(places)} >"$work/new"; mv "$work/new" ${roster}`]);
+  return step(spec, [
+    claimInstallation(spec),
+    WORKPLACE,
+    bash`printf %s ${rosterText(places)} >"$work/new"; mv "$work/new" ${roster}`,
+  ]);
 }
 
 /** Hard links leave the staged release whole, in case this is cut off or undone. */
@@ -92,25 +111,33 @@ const EXCHANGE_PROGRAMS = bash`
   for sample in "$staged"/config/*; do
     name=$(basename "$sample")
     case $name in server.properties | zookeeper.properties | '*') continue ;; esac
-    [ -e "$install/config/$name" ] || cp -a "$sample" "$install/config/"
+    [ -L "$install/config/$name" ] || [ -e "$install/config/$name" ] || cp -a "$sample" "$install/config/"
   done
   for entry in ${PUT_IN}; do [ ! -e "$staged/$entry" ] || cp -al "$staged/$entry" "$install/"; done
   link_command`;
 
 function writeFile({ path, content, mode, role }: NodeFile, user: string): Script {
+  const save =
+    role === "myid"
+      ? bash`read_file "$path" ${FILE_BYTES_MAX} >"$undo/copy" 2>/dev/null`
+      : bash`[ -L "$path" ] || [ -f "$path" ] && { cp -a "$path" "$undo/copy" || exit; }`;
+  const owner = `${mode === 0o600 ? user : "root"}:${role === "unit" ? "root" : user}`;
   return bash`
     path=${path} folder=${posix.dirname(path)}
-    if [ ! -e "$undo/files$path" ] && [ ! -e "$undo/created$path" ]; then
+    if [ ! -L "$undo/files$path" ] && [ ! -e "$undo/files$path" ] && [ ! -e "$undo/created$path" ]; then
       mkdir -p "$undo/files$folder" "$undo/created$folder"
-      if [ -e "$path" ]; then cp -a "$path" "$undo/copy"; mv "$undo/copy" "$undo/files$path"
-      else touch "$undo/created$path"; fi
+      rm -f "$undo/copy"
+      if ${save}; then mv -T "$undo/copy" "$undo/files$path"; else touch "$undo/created$path"; fi
     fi
-    mkdir -p "$folder"
-    (umask 077; printf %s ${content} >"$path.new")
-    chown ${`${mode === 0o600 ? user : "root"}:${role === "unit" ? "root" : user}`} "$path.new"
-    chmod ${mode.toString(8)} "$path.new"
-    sync "$path.new"
-    mv "$path.new" "$path"`;
+    make_directory "$folder"
+    printf %s ${content} | put_file "$path" ${mode.toString(8)} ${owner}`;
+}
+
+/** Lets the user in `$owner` read a service's settings and keys. */
+function shareFiles(spec: ClusterSpec, service: Service): Script {
+  return bash`
+    give_file ${settingsPath(spec, service)} ":$(group_of "$owner")"
+    for path in ${privatePaths(spec, service)}; do give_file "$path" "$owner:$(group_of "$owner")"; done`;
 }
 
 export function updateScript(spec: ClusterSpec, update: Update): Script {
@@ -120,6 +147,7 @@ export function updateScript(spec: ClusterSpec, update: Update): Script {
   // After a change of user, the service must be able to read settings that did not change.
   const reowned = start.filter((service) => changes && stop.includes(service));
   return step(spec, [
+    changes && claimInstallation(spec),
     release !== undefined && bash`[ -e "$staged"/${RELEASE_FILE} ] || { echo "the upload is gone" >&2; exit 1; }`,
     changes &&
       lines([
@@ -128,6 +156,8 @@ export function updateScript(spec: ClusterSpec, update: Update): Script {
           getent group ${user} >/dev/null || groupadd --system ${user}
           id ${user} >/dev/null 2>&1 ||
             useradd --system --gid ${user} --no-create-home --home-dir "$install" --shell /usr/sbin/nologin ${user}
+          owner=${user}
+          find_users
           if [ ! -d "$undo" ]; then
             rm -rf "$work/new"; mkdir "$work/new"
             for unit in ${SERVICES}; do if started $unit; then touch "$work/new/started-$unit"; fi; done
@@ -140,17 +170,15 @@ export function updateScript(spec: ClusterSpec, update: Update): Script {
     bash`bystander=; if started kafka; then bystander=kafka; fi`,
     bash`for unit in ${stop.toReversed()}; do halt $unit; done`,
     release !== undefined && EXCHANGE_PROGRAMS,
-    ...reowned.map((service) => bash`mkdir -p ${serviceDirectories(spec, service)}`),
-    ...files.map(({ file }) => writeFile(file, user)),
     ...reowned.map(
       (service) => bash`
-        chown -RH ${`${user}:${user}`} ${serviceDirectories(spec, service)}
-        chgrp ${user} ${settingsPath(spec, service)}
-        for path in ${privatePaths(spec, service)}; do [ ! -e "$path" ] || chown ${`${user}:${user}`} "$path"; done`,
+        for path in ${serviceDirectories(spec, service)}; do make_directory "$path"; hand_over "$path" "$owner"; done`,
     ),
+    ...files.map(({ file }) => writeFile(file, user)),
+    ...reowned.map((service) => shareFiles(spec, service)),
     changes && bash`systemctl daemon-reload`,
     enable.length > 0 && bash`systemctl enable --quiet ${enable}`,
-    bash`for unit in ${start}; do launch $unit; rm -f "$undo/restart-$unit"; done`,
+    ...start.flatMap((service) => [bash`launch ${service}`, changes && bash`rm -f "$undo"/restart-${service}`]),
     release === undefined && !start.includes("kafka") && bash`[ -z "$bystander" ] || systemctl start kafka`,
   ]);
 }
@@ -158,6 +186,7 @@ export function updateScript(spec: ClusterSpec, update: Update): Script {
 /** Makes an update final, unless another service has yet to be restarted for it. */
 export function confirmScript(spec: ClusterSpec): Script {
   return step(spec, [
+    claimInstallation(spec),
     bash`
       if [ -d "$undo" ] && ! compgen -G "$undo/restart-*" >/dev/null; then
         rm -rf "$work/done"
@@ -171,7 +200,9 @@ export function confirmScript(spec: ClusterSpec): Script {
 /** Puts back the programs and files of the last confirmed state, and prints the services that it starts again. */
 export function undoScript(spec: ClusterSpec, { stop, start }: Update): Script {
   const touched = SERVICES.filter((service) => stop.includes(service) || start.includes(service));
+  const myId = myIdPath(spec);
   return step(spec, [
+    claimInstallation(spec),
     bash`
       [ -d "$undo" ] || exit 0
       units=${touched.toReversed().join(" ")}
@@ -188,19 +219,26 @@ export function undoScript(spec: ClusterSpec, { stop, start }: Update): Script {
       for unit in ${SERVICES}; do
         if [ -e "$undo/created/etc/systemd/system/$unit.service" ]; then systemctl disable --quiet $unit || true; fi
       done
-      for path in ${managedPaths(spec)}; do
-        if [ -e "$undo/files$path" ]; then cp -a --remove-destination "$undo/files$path" "$path"; fi
+      for path in ${managedPaths(spec).filter((path) => path !== myId)}; do
+        if [ -L "$undo/files$path" ] || [ -f "$undo/files$path" ]; then
+          cp -aT --remove-destination "$undo/files$path" "$path"
+        fi
         if [ -e "$undo/created$path" ]; then rm -f "$path"; fi
       done
-      systemctl daemon-reload`,
+      path=${myId} folder=${posix.dirname(myId)}
+      if [ ! -L "$undo/files$path" ] && [ -f "$undo/files$path" ]; then
+        cat "$undo/files$path" | put_file "$path" 644 root
+      fi
+      if [ -e "$undo/created$path" ] && inside "$folder" true 2>/dev/null; then inside "$folder" rm -f myid; fi
+      systemctl daemon-reload
+      find_users`,
     ...SERVICES.map(
       (service) => bash`
         if [ -e "$undo"/started-${service} ] && ! started ${service}; then
           owner=$(systemctl show -p User ${service} | cut -d= -f2)
           if [ -n "$owner" ] && [ "$owner" != root ] && [ "$owner" != ${spec.user} ]; then
-            chown -RH "$owner:" ${dataDirectories(spec, service)} || true
-            chgrp "$(id -g "$owner")" ${settingsPath(spec, service)}
-            for path in ${privatePaths(spec, service)}; do [ ! -e "$path" ] || chown "$owner:" "$path"; done
+            for path in ${dataDirectories(spec, service)}; do hand_over "$path" "$owner" || true; done
+            ${shareFiles(spec, service)}
           fi
           launch ${service}
           echo @${service}
@@ -225,24 +263,30 @@ export function retireScript(spec: ClusterSpec, service: Service): Script {
 /** For services that have left the cluster, whose keys and passwords would still open it. */
 export function dismissScript(spec: ClusterSpec, services: readonly Service[]): Script {
   const directories = services.map((service) => securityDirectory(spec, service));
-  return step(spec, [...services.toReversed().map(retire), bash`rm -rf ${directories}; systemctl daemon-reload`]);
+  return step(spec, [
+    ...services.toReversed().map(retire),
+    claimInstallation(spec),
+    bash`rm -rf ${directories}; systemctl daemon-reload`,
+  ]);
 }
 
 /** Removes the programs of a server whose units are gone. The settings stay with the data, since they say where it is. */
 export function uninstallScript(spec: ClusterSpec, doomed: readonly string[] | undefined): Script {
   return step(spec, [
+    claimInstallation(spec),
     bash`
       for entry in ${TAKEN_AWAY}; do rm -rf "$install/$entry"; done
       link_command
       rm -rf "$work"`,
     doomed !== undefined &&
       bash`
-        shopt -s dotglob nullglob
-        for path in ${doomed.toSorted().toReversed()}; do
-          for entry in "$path"/*; do [ "$entry" = "$path/lost+found" ] || rm -rf --one-file-system "$entry"; done
-          rmdir "$path" 2>/dev/null || true
+        empty() { inside "$1" find . -mindepth 1 -maxdepth 1 ! -name lost+found -exec rm -rf --one-file-system {} +; }
+        for path in ${doomed.toSorted().toReversed()} "$install"/log/apache-{kafka,zookeeper}; do
+          inside "$path" true 2>/dev/null || continue
+          empty "$path" 2>/dev/null || (take_back "$path" && empty "$path")
+          inside "$(dirname "$path")" rmdir "./$(basename "$path")" 2>/dev/null || true
         done
-        rm -rf "$install/config" "$install"/log/apache-{kafka,zookeeper}
+        rm -rf "$install/config"
         rmdir "$install/log" 2>/dev/null || true
         rmdir "$install" 2>/dev/null || true`,
   ]);

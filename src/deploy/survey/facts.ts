@@ -55,6 +55,8 @@ export interface ServerFacts {
   readonly roster: readonly Place[];
   /** By path. */
   readonly files: ReadonlyMap<string, Buffer>;
+  /** What root can't use without trusting the services' user: a sentence on each path, and one on what to do. */
+  readonly unsafePaths?: readonly string[];
   readonly units: Readonly<Record<Service, UnitState>>;
   readonly setup: Setup;
   /** Those of the cluster file, those of the existing settings, and the installation directory. */

@@ -7,6 +7,7 @@ import { ENGINES, type ClusterSpec, type Service } from "../cluster-file/spec.ts
 import { javaProgram } from "../engine/problems.ts";
 import {
   dataDirectories,
+  FILE_BYTES_MAX,
   managedPaths,
   PROGRAM_ENTRIES,
   RELEASE_FILE,
@@ -18,16 +19,16 @@ import {
 import type { Place } from "../remote/fleet.ts";
 import { bash, lines, type Script } from "../remote/script.ts";
 import type { Ssh } from "../remote/ssh.ts";
+import { userPaths } from "../remote/user-paths.ts";
 import type { Release, ServerDirectory, ServerFacts, UnitState } from "./facts.ts";
 import { setupOf } from "./setup.ts";
 
-/** Reads a server with nothing but bash, coreutils and systemd, and changes nothing. */
+/** Reads a server with nothing but the base system, and changes nothing. */
 
-const FILE_BYTES_MAX = 1024 * 1024;
 const ENTRIES_MAX = 20;
 const CONNECT_SECONDS_MAX = 3;
 /** What deploying needs beyond the survey. */
-const TOOLS = ["systemctl", "journalctl", "tar", "gzip", "flock", "useradd", "groupadd", "getent"];
+const TOOLS = ["systemctl", "journalctl", "tar", "gzip", "flock", "useradd", "groupadd", "getent", "find", "setpriv"];
 
 /** `say KEY COMMAND...` prints the command's output if it succeeds. A login's own output is told apart by the "@". */
 const SAY = bash`
@@ -73,8 +74,9 @@ export async function surveyServer(
   const answers = await ask(
     ssh,
     lines([
+      bash`say begin date +%s%3N`,
+      userPaths(spec),
       bash`
-        say begin date +%s%3N
         say boot cat /proc/sys/kernel/random/boot_id
         say machine uname -m
         say glibc getconf GNU_LIBC_VERSION
@@ -83,13 +85,14 @@ export async function surveyServer(
           true
         }
         say listening listening
-        say release cat ${`${install}/${RELEASE_FILE}`}
-        say package head -c ${FILE_BYTES_MAX} ${`${install}/package.json`}
-        say libs ls ${`${install}/libs`}
-        say staged cat ${`${staged}/${RELEASE_FILE}`}
-        say undo ls ${undo}
-        say roster head -c ${FILE_BYTES_MAX} ${roster}`,
-      ...paths.map((path, index) => bash`say ${`file${index}`} head -c ${FILE_BYTES_MAX} ${path}`),
+        say release read_file ${`${install}/${RELEASE_FILE}`} ${FILE_BYTES_MAX}
+        say package read_file ${`${install}/package.json`} ${FILE_BYTES_MAX}
+        say libs inside ${`${install}/libs`} ls
+        say staged read_file ${`${staged}/${RELEASE_FILE}`} ${FILE_BYTES_MAX}
+        say undo inside ${undo} ls
+        say roster read_file ${roster} ${FILE_BYTES_MAX}`,
+      ...paths.map((path, index) => bash`say ${`file${index}`} read_file ${path} ${FILE_BYTES_MAX}`),
+      unsafePaths(spec),
       UNITS,
       bash`say end date +%s%3N`,
     ]),
@@ -110,7 +113,7 @@ export async function surveyServer(
   const undone = text("undo")?.split("\n");
   const [java, found, reached, resolved] = await Promise.all([
     spec.engine === "apache" ? javaVersion(ssh, spec) : undefined,
-    surveyDirectories(ssh, [...directories]),
+    surveyDirectories(ssh, spec, [...directories]),
     probePorts(ssh, peers),
     resolveHosts(ssh, hosts),
   ]);
@@ -126,12 +129,28 @@ export async function surveyServer(
     unfinished: undone && { toRestart: SERVICES.filter((service) => undone.includes(`restart-${service}`)) },
     roster: rosterOf(text("roster") ?? ""),
     files,
+    unsafePaths: text("unsafe")?.match(/.+/g) ?? [],
     units: unitsOf(answers),
     setup,
     directories: found,
     peers: reached,
     resolved,
   };
+}
+
+/** A file that can't be read must not pass for a missing one. */
+function unsafePaths(spec: ClusterSpec): Script {
+  return bash`
+    unsafe() {
+      check_parents ${spec.paths.install} 2>&1
+      for path in ${managedPaths(spec)}; do
+        case $(read_file "$path" 1 2>&1 >/dev/null) in *"Permission denied")
+          echo "$path can't be read by the services' user, who could have put it there." \
+            "If it is as you made it, let that user read it. Otherwise delete it."
+        esac
+      done
+    }
+    say unsafe unsafe`;
 }
 
 const UNITS = bash`
@@ -198,13 +217,15 @@ function rosterOf(text: string): Place[] {
   }));
 }
 
-/** Finds Java as Apache's scripts do under systemd. */
+/** Finds Java as Apache's scripts do under systemd, and runs it as the services' user, who may own it. */
 async function javaVersion(ssh: Ssh, spec: ClusterSpec): Promise<string | undefined> {
   const path = spec.environment.kafka.get("PATH") ?? "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
   const answers = await ask(
     ssh,
     bash`
-      version() { PATH=${path} ${javaProgram(spec)} -version 2>&1; }
+      ${userPaths(spec)}
+      read -r runner _ <<<"$users"
+      version() { run_as "$runner" env PATH=${path} ${javaProgram(spec)} -version 2>&1; }
       say java version`,
   );
   return textOf(answers, "java");
@@ -222,27 +243,26 @@ async function resolveHosts(ssh: Ssh, hosts: readonly string[]): Promise<Map<str
   return new Map(hosts.map((host) => [host, aliases(host)]));
 }
 
-async function surveyDirectories(ssh: Ssh, paths: readonly string[]): Promise<ServerDirectory[]> {
+async function surveyDirectories(ssh: Ssh, spec: ClusterSpec, paths: readonly string[]): Promise<ServerDirectory[]> {
   const answers = await ask(
     ssh,
     bash`
+      ${userPaths(spec)}
       entries() {
-        cd "$1" || return
-        ls -d meta.properties .lock myid version-2 .deploy ${PROGRAM_ENTRIES}
-        ls -A | head -n ${ENTRIES_MAX}
-        true
+        inside "$1" sh -c 'ls -d "$@"; ls -A | head -n $0' \
+          ${ENTRIES_MAX} meta.properties .lock myid version-2 .deploy ${PROGRAM_ENTRIES}
       }
-      unsettled() { ls -d "$1"/*-future "$1"/*/damage.json | head -n ${ENTRIES_MAX}; true; }
+      unsettled() { inside "$1" sh -c 'ls -d -- *-future */damage.json | head -n $0' ${ENTRIES_MAX}; }
       index=0
       for path in ${paths}; do
         near=$path
-        while [ ! -e "$near" ]; do near=$(dirname "$near"); done
-        say "real$index" readlink -f "$near"
-        say "device$index" stat -L -c %d "$near"
-        say "space$index" stat -f -c '%a %b %S %T' "$near"
+        until [ "$near" = / ] || inside "$near" true 2>/dev/null; do near=$(dirname "$near"); done
+        say "real$index" inside "$near" env pwd -P
+        say "device$index" inside "$near" stat -c %d .
+        say "space$index" inside "$near" stat -f -c '%a %b %S %T' .
         say "entries$index" entries "$path"
         say "unsettled$index" unsettled "$path"
-        say "meta$index" head -c ${FILE_BYTES_MAX} "$path/meta.properties"
+        say "meta$index" read_file "$path/meta.properties" ${FILE_BYTES_MAX}
         index=$((index + 1))
       done`,
   );
@@ -263,7 +283,7 @@ async function surveyDirectories(ssh: Ssh, paths: readonly string[]): Promise<Se
             }
           : undefined,
       entries: [...new Set(text("entries")?.match(/.+/g))],
-      unsettled: text("unsettled")?.match(/.+/g) ?? [],
+      unsettled: (text("unsettled")?.match(/.+/g) ?? []).map((name) => `${path}/${name}`),
       owner:
         meta("broker.id") === undefined
           ? undefined

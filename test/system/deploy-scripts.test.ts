@@ -1,0 +1,210 @@
+import { spawnSync } from "node:child_process";
+import { chmodSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { parseClusterFile } from "../../src/deploy/cluster-file/load.ts";
+import { nodeFiles } from "../../src/deploy/node-files/files.ts";
+import { confirmScript, undoScript, uninstallScript, updateScript } from "../../src/deploy/roll/scripts.ts";
+import { surveyServer } from "../../src/deploy/survey/server.ts";
+
+/** The deployer's scripts as root, on a temporary directory. The system's users daemon and bin run the services. */
+
+const isRoot = spawnSync("unshare", ["--mount", "sh", "-ec", "id daemon; id bin; cd /etc/systemd/system"]).status === 0;
+const SERVICES = ["zookeeper", "kafka"];
+const UNITS = { kafka: "User=kafka\n", zookeeper: "User=kafka\n" };
+
+/** Knows the units' users and whether they run. */
+const SYSTEMCTL = `#!/bin/sh
+case "$1 $3" in
+  "show User") grep -s ^User= /etc/systemd/system/$4.service || echo User= ;;
+  "show LoadState") echo LoadState=loaded ;;
+  is-active*) if [ -e "\${0%/*}/$2" ]; then echo active; else echo inactive; fi ;;
+  start*) touch "\${0%/*}/$2" ;;
+  stop*) rm -f "\${0%/*}/$2" ;;
+esac`;
+
+function server() {
+  const root = realpathSync(mkdtempSync(join(tmpdir(), "odradek-scripts-")));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  chmodSync(root, 0o755);
+  const install = `${root}/opt`;
+  const run = (script: unknown): string => {
+    const mounts = "mount -t tmpfs none /run; mount --bind units /etc/systemd/system";
+    const input = `{ set -eo pipefail; umask 022; ${mounts}\n${String(script)}\nexit; }`;
+    const env = { PATH: `${root}/stub:/usr/bin:/bin:/usr/sbin:/sbin`, LC_ALL: "C" };
+    const result = spawnSync("unshare", ["--mount", "bash", "-s"], { cwd: root, env, input, encoding: "utf8" });
+    if (result.status !== 0) throw new Error(result.stderr);
+    return result.stdout.trim();
+  };
+  spawnSync("mkdir", ["units", "stub"], { cwd: root });
+  run(`
+    cat >stub/systemctl <<'END'\n${SYSTEMCTL}\nEND
+    chmod +x stub/systemctl
+    mkdir -p victim/zookeeper/version-2 victim/apache-kafka
+    for file in file myid meta.properties zookeeper/myid apache-kafka/a; do echo broker.id=77 >victim/$file; done
+    chmod -R go-rwx victim/*`);
+  const victim = () => run("find victim -printf '%p %u:%g %m %s %C@\\n' | sort");
+  const before = victim();
+  onTestFinished(() => expect(victim()).toBe(before));
+  const specOf = (user: string) => {
+    const data = { zookeeperData: `${install}/zookeeper`, zookeeperLog: `${install}/log/zookeeper` };
+    const paths = { install, logDirs: [`${install}/logs`], chroot: "", ...data };
+    return { ...parseClusterFile("hosts: [a]", "c.yaml"), user, paths };
+  };
+  const updateOf = (user: string, id = 1): any => {
+    const spec = specOf(user);
+    const node = { ...spec.nodes[0]!, id };
+    const key = { role: "secret", service: "kafka", content: "key", mode: 0o600 };
+    const files = [
+      ...nodeFiles(spec, node, UNITS, [node]),
+      { ...key, path: `${install}/config/security/kafka/node.pem` },
+    ];
+    return { files: files.map((file) => ({ file })), enable: [], stop: SERVICES, start: SERVICES };
+  };
+  const update = (user = "daemon", id = 1) => run(updateScript(specOf(user), updateOf(user, id)));
+  return {
+    root,
+    run,
+    update,
+    deploy(user = "daemon", id = 1) {
+      update(user, id);
+      run(confirmScript(specOf(user)));
+    },
+    undo: (user = "daemon") => run(undoScript(specOf(user), updateOf(user))),
+    destroy: () =>
+      run(
+        uninstallScript(
+          specOf("daemon"),
+          ["logs", "zookeeper", "log/zookeeper"].map((name) => `${install}/${name}`),
+        ),
+      ),
+    survey: () =>
+      surveyServer({ run: async (script: unknown) => run(script) } as any, specOf("daemon"), {
+        clock: { wallMs: Date.now } as any,
+        peers: [],
+      }),
+    asUser: (script: string) => run(`setpriv --reuid daemon --regid daemon --clear-groups sh -ec '${script}'`),
+    owners: (paths: string) => run(`cd opt; stat -c %U:%G:%a ${paths}`).split("\n").join(" "),
+  };
+}
+
+describe.runIf(isRoot)("the scripts of deploy", () => {
+  test("give the user the data and the keys, and keep the rest root's", async () => {
+    const { deploy, owners, run, survey, destroy, root } = server();
+    deploy();
+    expect(owners("logs log/zookeeper zookeeper/myid config/security/kafka/node.pem")).toBe(
+      "daemon:daemon:755 daemon:daemon:755 daemon:daemon:644 daemon:daemon:600",
+    );
+    expect(owners(". log config config/server.properties ../units/kafka.service")).toBe(
+      "root:root:755 root:root:755 root:root:755 root:daemon:640 root:root:644",
+    );
+    run("mkdir opt/logs/t-0.1-future; echo broker.id=1 >opt/logs/meta.properties");
+    const { files, directories, unsafePaths } = await survey();
+    expect([String(files.get(`${root}/opt/zookeeper/myid`)), files.size, unsafePaths]).toEqual(["1\n", 6, []]);
+    expect(directories.find(({ path }) => path.endsWith("/logs"))).toMatchObject({
+      exists: true,
+      entries: ["meta.properties", "t-0.1-future"],
+      unsettled: [`${root}/opt/logs/t-0.1-future`],
+      owner: { brokerId: 1 },
+      space: { totalBytes: expect.any(Number) },
+    });
+    run("touch opt/logs/t-0.1-future/made-by-root");
+    destroy();
+    expect(run("ls")).not.toContain("opt");
+  });
+
+  test("move the data to another user, and back when that is undone", () => {
+    const { deploy, update, undo, owners, run, asUser, root } = server();
+    deploy();
+    asUser(`mkdir -m 700 opt/logs/t-0; touch opt/logs/t-0/0.log; ln -s ${root}/victim opt/logs/t-0/link`);
+    run("chown daemon opt/log");
+    const all = "logs/t-0 logs/t-0/0.log log/zookeeper config/server.properties config/security/kafka/node.pem";
+    update("bin", 2);
+    expect(owners(all)).toBe("bin:bin:700 bin:bin:644 bin:bin:755 root:bin:640 bin:bin:600");
+    undo("bin");
+    expect(owners(all)).toBe("daemon:daemon:700 daemon:daemon:644 daemon:daemon:755 root:daemon:640 daemon:daemon:600");
+    expect(run("cat opt/zookeeper/myid")).toBe("1");
+  });
+
+  test("leave the owner of a file that has another name outside", () => {
+    const { deploy, run, owners } = server();
+    run("mkdir -p opt/logs; touch outside; ln outside opt/logs/inside");
+    deploy();
+    expect(owners("logs ../outside")).toBe("daemon:daemon:755 root:root:644");
+  });
+
+  test.each(["myid.new", "myid"])("neither write nor read through a link at %s", async (name) => {
+    const { deploy, update, undo, asUser, run, survey, root } = server();
+    deploy();
+    asUser(`ln -sf ${root}/victim/file opt/zookeeper/${name}; ln -s ${root}/victim/file opt/logs/meta.properties`);
+    const { files, directories, unsafePaths } = await survey();
+    expect([...files.values()].join()).not.toContain("broker.id=77");
+    expect(directories.flatMap(({ owner }) => owner ?? [])).toEqual([]);
+    expect(unsafePaths).toEqual(name === "myid" ? [expect.stringContaining("myid can't be read")] : []);
+    update("daemon", 2);
+    expect(run("cat opt/zookeeper/myid; grep -rl id=77 opt/.deploy || true")).toBe("2");
+    asUser(`ln -sf ${root}/victim/file opt/zookeeper/${name}`);
+    undo();
+  });
+
+  test("do not follow a link in the place of a data directory", async () => {
+    const { deploy, update, asUser, run, survey, destroy, root } = server();
+    deploy();
+    // As docs/servers.md leaves it.
+    run("chown daemon opt/log");
+    asUser(
+      `rmdir opt/log/zookeeper; ln -s ${root}/victim/zookeeper opt/log; ln -s ${root}/victim opt/log/apache-kafka`,
+    );
+    expect((await survey()).directories.find(({ path }) => path.endsWith("/log/zookeeper"))).toMatchObject({
+      exists: false,
+      entries: [],
+    });
+    expect(() => update()).toThrow("log/zookeeper is not a directory that the services can use");
+    asUser(`ln -sfn ${root}/victim opt/log/zookeeper`);
+    expect(() => update()).toThrow(`daemon can change the link ${root}/opt/log/zookeeper`);
+    expect(() => destroy()).toThrow("daemon can change the link");
+  });
+
+  test("follow root's links, and the user's to a directory of its own", () => {
+    const { deploy, run, owners } = server();
+    run(`mkdir -p release/log disk/logs disk/zk; ln -s release opt; ln -s ../disk/logs opt/logs
+      ln -s ../../disk/zk opt/log/zookeeper; chown daemon release/log disk/zk`);
+    deploy();
+    expect(owners("../disk/logs zookeeper/myid")).toBe("daemon:daemon:755 daemon:daemon:644");
+  });
+
+  test("take an installation away from the user, with whatever it left there", async () => {
+    const { deploy, update, undo, run, asUser, owners, survey, root } = server();
+    deploy();
+    run("chown -R daemon:daemon opt; chmod 700 opt");
+    asUser(`cd opt; ln -sf ${root}/victim/file config/server.properties.new; ln -sf ${root}/victim/file package.json
+      ln -sf ${root}/victim/file config/security/kafka/node.pem
+      mkdir -p .deploy/undo/files/etc/systemd/system; echo User=root >.deploy/undo/files/etc/systemd/system/kafka.service`);
+    expect([...(await survey()).files.values()].join()).not.toContain("broker.id=77");
+    update();
+    expect(owners(". config config/security/kafka .deploy")).toBe(
+      "root:daemon:750 root:daemon:755 root:daemon:755 root:root:700",
+    );
+    undo();
+    expect(run("cat units/kafka.service")).toBe("User=daemon");
+    expect([...(await survey()).files.values()].join()).not.toContain("broker.id=77");
+  });
+
+  test.each(["config", "config/security", "zookeeper", "logs", "log"])(
+    "refuse the user's link at %s of an installation that it owned",
+    (name) => {
+      const { update, run, asUser, root } = server();
+      run("mkdir -p opt/config; chown -R daemon opt");
+      asUser(`rm -rf opt/${name}; ln -s ${root}/victim opt/${name}`);
+      for (let attempt = 0; attempt < 2; attempt++) expect(() => update()).toThrow(`${root}/opt/${name}`);
+    },
+  );
+
+  test("refuse an installation in a directory that the user can write to", async () => {
+    const { update, run, survey, root } = server();
+    run("chgrp daemon .; chmod g+w .");
+    expect((await survey()).unsafePaths).toEqual([expect.stringContaining(`chown -h root ${root})`)]);
+    expect(() => update()).toThrow(`daemon can change ${root},`);
+  });
+});
