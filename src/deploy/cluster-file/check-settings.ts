@@ -10,9 +10,9 @@ import { placeOf, type Properties, type Property } from "../../lib/properties.ts
 import { readMemberConfig } from "../../zookeeper/config/member-config.ts";
 import { memberKeys } from "../../zookeeper/config/member-keys.ts";
 import { isAuthProviderKey } from "../../zookeeper/config/security-keys.ts";
-import { brokerSettings, memberSettings } from "../node-files/settings.ts";
+import { brokerSettings, listenersOf, memberSettings } from "../node-files/settings.ts";
 import { acceptsUnsignedTokens, conflictWithSecurity, hidesTopics, listenerProblem } from "./check-security.ts";
-import { membersOf, type ClusterSpec } from "./spec.ts";
+import { hostAndPort, membersOf, type ClusterSpec } from "./spec.ts";
 
 /** Settings that other keys of the file decide, and that the deployer relies on. */
 const DECIDED_BY: readonly (readonly [RegExp, string])[] = [
@@ -48,6 +48,19 @@ function onlyOdradekMinds({ keys }: ConfigNote): boolean {
   const isNumeric = (key: string): boolean =>
     ["int", "short", "long", "double"].includes(BROKER.table[parseListenerKey(key)?.key ?? key]?.type ?? "");
   return keys.length > 0 && keys.every((key) => APACHE_MAY_SERVE.test(key) && !isNumeric(key));
+}
+
+/** The addresses that a broker gives to clients, and the setting that decides them. Without a host it gives its own name. */
+function advertised(broker: Properties): { property: Property; address: string }[] {
+  const [name, port] = [broker.get("advertised.host.name"), broker.get("advertised.port")];
+  const property = broker.get("advertised.listeners") ?? name ?? broker.get("listeners");
+  // A config provider may have another value on each server.
+  if (property === undefined || property.value.includes("${")) return [];
+  const endpoints =
+    property === name ? [{ host: name.value, port: Number(port?.value ?? 9092) }] : listenersOf(broker, property.key);
+  return endpoints.flatMap(({ host, port: number }) =>
+    host ? { property, address: hostAndPort(host.toLowerCase(), number) } : [],
+  );
 }
 
 /** Reads each node's finished files as its server will, so that a mistake is found before any server is touched. */
@@ -95,6 +108,7 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
   };
 
   const members = membersOf(spec);
+  const advertisers = new Map<string, number>();
   for (const node of spec.nodes) {
     const broker = screen(node.settings, brokerSettings(spec, node, members), BROKER, MEMBER);
     collect(() =>
@@ -103,6 +117,13 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
     const [listeners, authorizer] = [broker.get("listeners"), broker.get("authorizer.class.name")];
     const unfit = listenerProblem(spec, broker);
     if (listeners !== undefined && unfit !== undefined) problems.add(about(listeners, unfit));
+    for (const { property, address } of advertised(broker)) {
+      if ((advertisers.get(address) ?? node.id) !== node.id)
+        problems.add(
+          about(property, `several hosts would advertise ${address}: give each its own, under that host's settings`),
+        );
+      advertisers.set(address, node.id);
+    }
     const mechanisms = broker.get("sasl.enabled.mechanisms");
     if (spec.security && mechanisms !== undefined && acceptsUnsignedTokens(broker))
       problems.add(

@@ -59,6 +59,42 @@ hosts:
   expect(nodes[0].settings.get("num.partitions").value).toBe("3");
 });
 
+test.each([
+  ["super.users", "[User:ann, User:ben]", "User:ann;User:ben"],
+  ["super.users", '[User:CN=a,O=b, "User:CN=c,O=d"]', "User:CN=a,O=b;User:CN=c,O=d"],
+  ["sasl.enabled.mechanisms", "[PLAIN, SCRAM-SHA-256]", "PLAIN,SCRAM-SHA-256"],
+  ["listener.name.a.plain.sasl.jaas.config", "[Module required, a=b;]", "Module required a=b;"],
+  ["listener.name.a.ssl.truststore.certificates", "[one, two]", "one\ntwo"],
+])("a list under %s is joined with that key's separator: %s", (key, list, value) => {
+  const { nodes } = parseClusterFile(`${HOSTS}settings:\n  ${key}: ${list}`, "c.yaml");
+  expect(nodes[0].settings.get(key).value).toBe(value);
+});
+
+test("dotted keys stand for sections, and add to them", () => {
+  const spec = parseClusterFile(
+    `hosts: [{address: a, settings.num.partitions: 4}]
+ssh.user: me
+ssh: {port: 2222}
+paths.logDirs: /data1/kafka, /data2/kafka
+environment.kafka.A: b
+environment: {kafka.C: d}
+settings.log.retention.hours: 72`,
+    "c.yaml",
+  );
+  expect(spec).toMatchObject({ ssh: { user: "me", port: 2222 }, paths: { logDirs: ["/data1/kafka", "/data2/kafka"] } });
+  expect(Object.fromEntries(spec.environment.kafka)).toEqual({ A: "b", C: "d" });
+  expect([...spec.nodes[0].settings.values()].map(({ key, value, line }) => `${line} ${key}=${value}`)).toEqual([
+    "7 log.retention.hours=72",
+    "1 num.partitions=4",
+  ]);
+});
+
+test.each([
+  "hosts: [a]\nsettings: {advertised.listeners: PLAINTEXT://x:9092}",
+  `${HOSTS}settings: {advertised.listeners: PLAINTEXT://:9092}`,
+  "hosts: [a, {address: b, settings: {advertised.listeners: PLAINTEXT://a:9093}}]",
+])("each host advertises an address of its own in %j", (text) => expect(mistakes(text)).toEqual([]));
+
 test("a section that a YAML tool has rewritten as null is empty", () => {
   expect(parseClusterFile(`${HOSTS}paths: null\nports: ~`, "c.yaml")).toEqual(parseClusterFile(HOSTS, "c.yaml"));
 });
@@ -78,6 +114,20 @@ describe("a mistake is reported with line and key", () => {
     [`${HOSTS}user：kafka\nengine: odradek`, "c.yaml:2: it contains U+FF1A"],
     [`${HOSTS}setings: {}`, "c.yaml:2: setings: unknown key: did you mean settings?"],
     [`${HOSTS}num.partitions: 3`, "c.yaml:2: num.partitions: unknown key: a broker's setting belongs under settings"],
+    [`${HOSTS}ssl.protocol: TLS`, "c.yaml:2: ssl.protocol: unknown key: a broker's setting belongs under settings"],
+    [`${HOSTS}ssh: {port: 22}\nssh.usr: me`, "c.yaml:3: ssh.usr: unknown key: did you mean user?"],
+    [`${HOSTS}path.install: /a`, "c.yaml:2: path.install: unknown key: did you mean paths.install?"],
+    [`${HOSTS}ssh: {user: a}\nssh.user: b`, "c.yaml:3: ssh.user: this key is also set under ssh"],
+    [`${HOSTS}ports: {quorum: 2889}\nports.kafka: 80`, "c.yaml:3: ports.kafka: expected a port from 1024"],
+    ["hosts: [{address: a, ip: b}]", "c.yaml:1: hosts.ip: unknown key: did you mean address?"],
+    ["hosts: [{address: a, ssh.user: b}]", "c.yaml:1: hosts.ssh.user: unknown key: this is set for all hosts"],
+    [`${HOSTS}settings:\n  ssl.key.password: [a]`, "c.yaml:3: settings.ssl.key.password: expected one value"],
+    ...["advertised.listeners: PLAINTEXT://x:9092", "listeners: PLAINTEXT://x:9092", "advertised.host.name: x"].map(
+      (line) => [
+        `${HOSTS}settings:\n  ${line}`,
+        `c.yaml:3: ${line.split(":")[0]}: several hosts would advertise x:9092`,
+      ],
+    ),
     ["hosts:\n  - a\n  - root@b", "c.yaml:3: hosts.address: expected a host name or an IP address"],
     ["hosts:\n  - -oProxyCommand=x", "c.yaml:2: hosts.address: expected a host name"],
     ["hosts: [10.0.0.256]", "c.yaml:1: hosts.address: expected a host name"],

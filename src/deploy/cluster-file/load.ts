@@ -7,6 +7,7 @@ import { decodeText } from "../../lib/text-file.ts";
 import { checkLayout } from "./check-layout.ts";
 import { checkSettings } from "./check-settings.ts";
 import { clusterFileSchema, type ClusterFile } from "./schema.ts";
+import { isPassword, joinItems } from "./setting-lists.ts";
 import { YamlSource, type KeyPath } from "./source.ts";
 import type { ClusterSpec, NodeSpec, PathsSpec } from "./spec.ts";
 
@@ -78,19 +79,25 @@ function readPaths({ paths }: ClusterFile): PathsSpec {
 }
 
 function readNodes(content: ClusterFile, source: YamlSource, file: string): NodeSpec[] {
-  const properties = (path: KeyPath, values: Record<string, string> = {}): Properties =>
+  const properties = (path: KeyPath, values: ClusterFile["settings"] = {}): Properties =>
     new Map(
-      Object.entries(values).map(([key, value]) => [
-        key,
-        { key, value, origin: file, line: source.lineOf([...path, key]) },
-      ]),
+      Object.entries(values).map(([key, given]) => {
+        if (Array.isArray(given) && isPassword(key))
+          source.addProblem([...path, key], "expected one value: put quotes around one that begins with [");
+        const value = Array.isArray(given) ? joinItems(key, given) : given;
+        return [key, { key, value, origin: file, line: source.lineOf([...path, key]) }];
+      }),
     );
+  const common = {
+    settings: properties(["settings"], content.settings),
+    zookeeperSettings: properties(["zookeeperSettings"], content.zookeeperSettings),
+  };
   const { hosts } = content;
   // Two members tolerate no more failures than one, and four no more than three.
   let vacancies = (hosts.length >= 3 ? 3 : 1) - hosts.filter((host) => host.zookeeper === true).length;
   return hosts.map((host, index) => {
     const merged = (key: "settings" | "zookeeperSettings"): Properties =>
-      mergeProperties(properties([key], content[key]), properties(["hosts", index, key], host[key]));
+      mergeProperties(common[key], properties(["hosts", index, key], host[key]));
     return {
       id: host.id ?? index + 1,
       address: host.address,

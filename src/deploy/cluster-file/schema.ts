@@ -24,17 +24,52 @@ function integer(name: string, max: number): z.ZodType<number, string> {
   );
 }
 
-function section<Shape extends z.ZodRawShape>(shape: Shape): z.ZodObject<Shape, z.core.$strict> {
+/** The schemas of the values that have keys of their own. */
+const SECTIONS = new WeakSet<object>();
+
+/** Takes `ssh.user: me` for `ssh: {user: me}`. */
+function section<Shape extends z.ZodRawShape>(shape: Shape): z.ZodType<z.output<z.ZodObject<Shape, z.core.$strict>>> {
   const keys = Object.keys(shape);
-  return z.strictObject(shape, {
+  const inner = Object.entries(shape).flatMap(([key, schema]) =>
+    SECTIONS.has(schema instanceof z.ZodOptional ? schema.unwrap() : schema) ? key : [],
+  );
+  const object = z.strictObject(shape, {
     error: (issue) =>
       issue.code === "unrecognized_keys" ? keys.join(", ") : `expected indented lines with the keys ${keys.join(", ")}`,
   });
+  const schema = z.preprocess((value, context) => nestDottedKeys(value, inner, context), object);
+  SECTIONS.add(schema);
+  return schema;
 }
 
-/** A single item needs no list. */
-function listOf<Item>(item: z.ZodType<Item>): z.ZodType<Item[]> {
-  return z.preprocess((value) => (Array.isArray(value) ? value : [value]), z.array(item));
+function nestDottedKeys(value: unknown, sections: readonly string[], context: z.RefinementCtx): unknown {
+  if (!isMapping(value)) return value;
+  const entries = new Map(Object.entries(value));
+  for (const [key, item] of Object.entries(value)) {
+    const name = sections.find((one) => key.startsWith(`${one}.`));
+    const others = entries.get(name ?? "") ?? {};
+    if (name === undefined || !isMapping(others)) continue;
+    const rest = key.slice(name.length + 1);
+    if (Object.hasOwn(others, rest))
+      context.addIssue({
+        code: "custom",
+        path: [key],
+        message: `this key is also set under ${name}: keep one of the two`,
+      });
+    entries.delete(key);
+    entries.set(name, { ...others, [rest]: item });
+  }
+  return Object.fromEntries(entries);
+}
+
+function isMapping(value: unknown): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+/** A single item needs no list, nor do several if they have a separator. */
+function listOf<Item>(item: z.ZodType<Item>, separator?: RegExp): z.ZodType<Item[]> {
+  const split = (value: unknown): unknown => (typeof value === "string" && separator ? value.split(separator) : value);
+  return z.preprocess((value) => [value].flat().flatMap(split), z.array(item));
 }
 
 const HOST_NAME = /^(?![\d.]+$)\w[\w-]{0,62}(?:\.\w[\w-]{0,62}){0,10}\.?$/;
@@ -68,13 +103,14 @@ const serverPath = matching(
     error: "the services can't keep files there: choose a directory of their own, such as /opt/kafka or /data/kafka",
   });
 
-const settingValue = z.union(
-  [z.string(), z.undefined().transform(() => ""), z.array(z.string()).transform((items) => items.join(","))],
-  { error: "expected a value or a list: write the whole name on one line, as in log.retention.hours: 72" },
-);
+const settingValue = z.union([z.string(), z.undefined().transform(() => ""), z.array(z.string())], {
+  error: "expected a value or a list: write the whole name on one line, as in log.retention.hours: 72",
+});
 
 function names<Value>(name: z.ZodString, example: string, value: z.ZodType<Value>): z.ZodType<Record<string, Value>> {
-  return z.record(name, value, { error: `expected indented lines such as ${example}` });
+  const schema = z.record(name, value, { error: `expected indented lines such as ${example}` });
+  SECTIONS.add(schema);
+  return schema;
 }
 
 const settings = names(z.string().regex(/^[a-zA-Z\d][\w.-]*$/), "log.retention.hours: 72", settingValue);
@@ -112,7 +148,7 @@ export const clusterFileSchema = section({
   user: matching("a user name of lower-case letters, digits, _ and -", /^[a-z_][a-z\d_-]{0,31}$/).optional(),
   paths: section({
     install: serverPath.optional(),
-    logDirs: listOf(serverPath)
+    logDirs: listOf(serverPath, /\s*,\s*/)
       .refine((list) => list.length > 0, { error: "expected at least one directory" })
       .optional(),
     zookeeperData: serverPath.optional(),

@@ -65,16 +65,20 @@ export class YamlSource {
 
   /** The line of the key, or of the nearest enclosing key that the file has. */
   lineOf(path: KeyPath): number {
-    let [node, offset]: [unknown, number] = [this.#document.contents, 0];
-    for (const step of path) {
-      if (isAlias(node)) node = node.resolve(this.#document);
-      const pair = isMap(node) ? node.items.find(({ key }) => isScalar(key) && key.value === step) : undefined;
-      const named: unknown = isSeq(node) ? node.items[Number(step)] : pair?.key;
-      if (!isNode(named)) break;
-      offset = named.range?.[0] ?? offset;
-      node = pair === undefined ? named : pair.value;
-    }
-    return this.#lines.linePos(offset).line;
+    return this.#lines.linePos(this.#locate(this.#document.contents, path, 0).offset).line;
+  }
+
+  /** Finds as much of the path as there is. One dotted key may stand for several of its steps. */
+  #locate(start: unknown, path: KeyPath, offset: number): { offset: number; missing: number } {
+    const node = isAlias(start) ? start.resolve(this.#document) : start;
+    const found = path.flatMap((step, index) => {
+      const name = path.slice(0, index + 1).join(".");
+      const pair = isMap(node) ? node.items.find(({ key }) => isScalar(key) && key.value === name) : undefined;
+      const named: unknown = isSeq(node) && index === 0 ? node.items[Number(step)] : pair?.key;
+      if (!isNode(named)) return [];
+      return this.#locate(pair === undefined ? named : pair.value, path.slice(index + 1), named.range?.[0] ?? offset);
+    });
+    return found.toSorted((a, b) => a.missing - b.missing)[0] ?? { offset, missing: path.length };
   }
 
   addProblem(path: KeyPath, message: string): void {
@@ -106,14 +110,24 @@ export class YamlSource {
       return;
     }
     // The schema's message is the list of the known keys.
-    for (const key of issue.keys) {
-      const near = nearest(key, issue.message.split(", "));
-      const hint = key.includes(".")
-        ? "a broker's setting belongs under settings"
-        : `the keys here are ${issue.message}`;
-      this.addProblem([...issue.path, key], `unknown key: ${near === undefined ? hint : `did you mean ${near}?`}`);
-    }
+    for (const key of issue.keys)
+      this.addProblem([...issue.path, key], `unknown key: ${unknownKeyAdvice(key, issue.message.split(", "))}`);
   }
+}
+
+function unknownKeyAdvice(key: string, known: readonly string[]): string {
+  const isHost = known.includes("address");
+  if (isHost && /^(?:ip|ip_?addr(?:ess)?|addr|host|host_?name|name)$/i.test(key)) return "did you mean address?";
+  if (isHost && /^(?:ssh|ports|paths|environment)\./.test(key)) return "this is set for all hosts, outside hosts";
+  const [first = "", ...rest] = key.split(".");
+  const near = nearest(key, known);
+  if (near !== undefined) return `did you mean ${near}?`;
+  if (rest.length === 0 || !known.includes("settings")) return `the keys here are ${known.join(", ")}`;
+  // No key of a broker begins like one of these, as ssl.protocol does like ssh.user.
+  const section = nearest(first, ["paths", "ports", "settings", "zookeeperSettings", "environment"]);
+  return section === undefined || section === first
+    ? "a broker's setting belongs under settings"
+    : `did you mean ${[section, ...rest].join(".")}?`;
 }
 
 /** The offset of a value such as *abc or &abc, which YAML takes for an alias or an anchor. */

@@ -67,7 +67,7 @@ test.each([
   expect(javaProblems(output)).toHaveLength(count);
 });
 
-const SASL = "listeners: 'PLAINTEXT://a:9092,SASL_SSL://a:9093'";
+const SASL = "listeners: 'PLAINTEXT://:9092,SASL_SSL://:9093'";
 const JAAS = "listener.name.sasl_ssl.plain.sasl.jaas.config";
 const PLAIN = `${SASL}, sasl.enabled.mechanisms: PLAIN, ${JAAS}: 'com.example.Login required password=hunter2;'`;
 

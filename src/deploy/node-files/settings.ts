@@ -4,6 +4,7 @@ import { replicationDefaults } from "../../kafka/config/replication-defaults.ts"
 import { escapeNonAscii, mergeProperties, type Properties } from "../../lib/properties.ts";
 import * as secure from "../../secure/node-settings.ts";
 import { PROMETHEUS_PROVIDER } from "../../zookeeper/config/member-keys.ts";
+import { separatorOf } from "../cluster-file/setting-lists.ts";
 import { hostAndPort, type ClusterSpec, type MemberSpec, type NodeSpec } from "../cluster-file/spec.ts";
 import { securityDirectory } from "../layout.ts";
 
@@ -19,11 +20,11 @@ function derived(spec: ClusterSpec, node: NodeSpec, values: Values): Properties 
   );
 }
 
-/** The lists of `security: true` that the cluster file may add to, with their separators. */
-export const ADDITIVE_SETTINGS: ReadonlyMap<string, string> = new Map([
-  ["super.users", ";"],
-  ["config.providers", ","],
-  ["sasl.enabled.mechanisms", ","],
+/** The lists of `security: true` that the cluster file may add to. */
+export const ADDITIVE_SETTINGS: ReadonlySet<string> = new Set([
+  "super.users",
+  "config.providers",
+  "sasl.enabled.mechanisms",
 ]);
 
 export function listenersOf(all: Properties, key = "listeners"): readonly Endpoint[] {
@@ -53,7 +54,8 @@ export function brokerSettings(spec: ClusterSpec, node: NodeSpec, members: reado
     ...Object.fromEntries(security),
   };
   const own = new Map(node.settings);
-  for (const [key, separator] of ADDITIVE_SETTINGS) {
+  for (const key of ADDITIVE_SETTINGS) {
+    const separator = separatorOf(key);
     const [generated, property] = [security.get(key), own.get(key)];
     if (generated === undefined || property === undefined) continue;
     const items = [generated, property.value].flatMap((list) => list.split(separator)).map((item) => item.trim());
