@@ -30,7 +30,7 @@ const SCRIPT: Script = {
 /** Like Apache's tool, exits with 0 even if a partition fails. */
 export function kafkaDeleteRecords(argv: readonly string[], io: AdminIo): Promise<number> {
   return withOptions(SCRIPT, argv, io, async (options) => {
-    const deletions = await readOffsetsFile(io.host.disk, must(fileOption(options, "offset-json-file"), "the file"));
+    const deletions = await readOffsetsFile(io, must(fileOption(options, "offset-json-file"), "the file"));
     const session = await sessionOptions(options, io);
     return withAdmin(io, session, async ({ client }) => {
       io.out("Executing records delete operation");

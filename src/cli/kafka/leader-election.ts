@@ -69,9 +69,9 @@ function electionType(text: string): ElectionType {
 }
 
 /** Null means all partitions. */
-async function partitionsOf(options: GivenOptions, { host }: AdminIo): Promise<TopicPartition[] | null> {
+async function partitionsOf(options: GivenOptions, io: AdminIo): Promise<TopicPartition[] | null> {
   const file = fileOption(options, "path-to-json-file");
-  if (file !== undefined) return readPartitionsFile(host.disk, file);
+  if (file !== undefined) return readPartitionsFile(io, file);
   const [topic, partition] = [options.one("topic"), options.number("partition")];
   return topic === undefined || partition === undefined ? null : [{ topic, partition }];
 }

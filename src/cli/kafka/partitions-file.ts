@@ -1,29 +1,34 @@
 import { partitionName, type Deletion } from "../../admin/partitions.ts";
-import type { Disk } from "../../host/disk.ts";
 import type { TopicPartition } from "../../kafka/client/kafka-client.ts";
-import { toError } from "../../lib/error.ts";
+import type { AdminIo } from "../admin-session.ts";
+import type { UserFile } from "../user-file.ts";
+import { readJsonFile } from "./json-file.ts";
 import { usage } from "./script.ts";
-import { readUserText, type UserFile } from "../user-file.ts";
 
 /** The JSON files that list partitions. Every function throws ERR_USAGE, with the file's name and the entry's place. */
 
 type JsonObject = Readonly<Record<string, unknown>>;
 
-const INT_MAX = 0x7fff_ffff;
+interface Entry {
+  readonly at: TopicPartition;
+  readonly entry: JsonObject;
+  readonly place: string;
+}
 
 /** `{"partitions": [{"topic": "t", "partition": 0}]}` */
-export async function readPartitionsFile(disk: Disk, file: UserFile): Promise<TopicPartition[]> {
-  return entriesOf(await readJson(disk, file), file).map(({ at }) => at);
+export async function readPartitionsFile(io: AdminIo, file: UserFile): Promise<TopicPartition[]> {
+  return entriesOf(await readJson(io, file), file).map(({ at }) => at);
 }
 
 /** `{"version": 1, "partitions": [{"topic": "t", "partition": 0, "offset": 10}]}` */
-export async function readOffsetsFile(disk: Disk, file: UserFile): Promise<Deletion[]> {
-  const json = await readJson(disk, file);
+export async function readOffsetsFile(io: AdminIo, file: UserFile): Promise<Deletion[]> {
+  const json = await readJson(io, file);
   checkVersion(json, file);
   return entriesOf(json, file).map(({ at, entry: { offset }, place }) => {
-    if (typeof offset !== "number" || !Number.isSafeInteger(offset))
-      throw usage(`${place}: "offset" must be an integer below 2^53; -1 deletes all records`);
-    return { ...at, offset };
+    if (typeof offset !== "number" || !Number.isInteger(offset) || Math.abs(offset) > 2 ** 63)
+      throw usage(`${place}: "offset" must be an integer of at most 64 bits; -1 deletes all records`);
+    // No log gets that far, so the broker's response is the same.
+    return { ...at, offset: Math.sign(offset) * Math.min(Math.abs(offset), Number.MAX_SAFE_INTEGER) };
   });
 }
 
@@ -33,14 +38,20 @@ export interface Assignment extends TopicPartition {
   readonly logDirs: readonly string[];
 }
 
-/** `{"version": 1, "partitions": [{"topic": "t", "partition": 0, "replicas": [1, 2], "log_dirs": ["any", "/b"]}]}` */
-export async function readAssignmentFile(disk: Disk, file: UserFile): Promise<Assignment[]> {
-  const json = await readJson(disk, file);
+/**
+ * `{"version": 1, "partitions": [{"topic": "t", "partition": 0, "replicas": [1, 2], "log_dirs": ["any", "/b"]}]}`
+ * Like Apache's tool, it checks more than the types only if the assignment is to be executed.
+ */
+export async function readAssignmentFile(io: AdminIo, file: UserFile, executes: boolean): Promise<Assignment[]> {
+  const json = await readJson(io, file);
   checkVersion(json, file);
-  return entriesOf(json, file).map(({ at, entry: { replicas, log_dirs: given }, place }) => {
-    if (!Array.isArray(replicas) || !replicas.every(isBrokerId))
+  const partitions = executes ? json["partitions"] : optionalList(io, json, "partitions", file);
+  return entriesOf({ partitions }, file, executes).map(({ at, entry: { replicas, log_dirs: given }, place }) => {
+    if (!Array.isArray(replicas) || !replicas.every(isInt) || (executes && replicas.some((id) => id < 0)))
       throw usage(`${place}: "replicas" must be a list of broker ids`);
-    if (new Set(replicas).size < replicas.length) throw usage(`${place}: "replicas" lists a broker twice`);
+    if (executes && new Set(replicas).size < replicas.length) throw usage(`${place}: "replicas" lists a broker twice`);
+    const isLogDir = (value: unknown): value is string =>
+      typeof value === "string" && (!executes || value === "any" || value.startsWith("/"));
     const logDirs: unknown = given ?? replicas.map(() => "any");
     if (!Array.isArray(logDirs) || logDirs.length !== replicas.length || !logDirs.every(isLogDir))
       throw usage(`${place}: "log_dirs" must have "any" or an absolute path for each replica`);
@@ -49,10 +60,10 @@ export async function readAssignmentFile(disk: Disk, file: UserFile): Promise<As
 }
 
 /** `{"version": 1, "topics": [{"topic": "t"}]}` */
-export async function readTopicsFile(disk: Disk, file: UserFile): Promise<string[]> {
-  const json = await readJson(disk, file);
+export async function readTopicsFile(io: AdminIo, file: UserFile): Promise<string[]> {
+  const json = await readJson(io, file);
   checkVersion(json, file);
-  const { topics } = json;
+  const topics = optionalList(io, json, "topics", file);
   if (!Array.isArray(topics)) throw usage(`${file.path}: expected an object like {"topics": [{"topic": "t"}]}`);
   const names = new Set<string>();
   for (const [index, item] of (topics as unknown[]).entries()) {
@@ -64,50 +75,43 @@ export async function readTopicsFile(disk: Disk, file: UserFile): Promise<string
   return [...names];
 }
 
-function isBrokerId(value: unknown): value is number {
-  return typeof value === "number" && Number.isInteger(value) && value >= 0 && value <= INT_MAX;
+function isInt(value: unknown): value is number {
+  return typeof value === "number" && (value | 0) === value;
 }
 
-function isLogDir(value: unknown): value is string {
-  return typeof value === "string" && (value === "any" || value.startsWith("/"));
+function optionalList({ err }: AdminIo, json: JsonObject, key: string, { path }: UserFile): unknown {
+  if (json[key] === undefined) err(`Warning: ${path} has no "${key}", which counts as an empty list`);
+  return json[key] ?? [];
 }
 
 function checkVersion(json: JsonObject, { path }: UserFile): void {
   if ((json["version"] ?? 1) !== 1) throw usage(`${path}: "version" must be 1`);
 }
 
-async function readJson(disk: Disk, file: UserFile): Promise<JsonObject> {
-  const text = await readUserText(disk, file);
-  let json: unknown;
-  try {
-    json = JSON.parse(text);
-  } catch (error) {
-    throw usage(`${file.path} is not valid JSON: ${toError(error).message}`);
-  }
-  return isObject(json) ? json : {};
+async function readJson(io: AdminIo, file: UserFile): Promise<JsonObject> {
+  const json = await readJsonFile(io, file);
+  if (isObject(json)) return json;
+  throw usage(`${file.path}: expected an object like the one that --help shows`);
 }
 
-function entriesOf(
-  { partitions }: JsonObject,
-  { path }: UserFile,
-): { readonly at: TopicPartition; readonly entry: JsonObject; readonly place: string }[] {
+/** Unless it `refusesRepeats`, the last entry of a partition counts. */
+function entriesOf({ partitions }: JsonObject, { path }: UserFile, refusesRepeats = true): Entry[] {
   if (!Array.isArray(partitions))
     throw usage(`${path}: expected an object like {"partitions": [{"topic": "t", "partition": 0}]}`);
-  const seen = new Set<string>();
-  return partitions.map((item: unknown, index) => {
+  const entries = new Map<string, Entry>();
+  for (const [index, item] of (partitions as unknown[]).entries()) {
     const place = `${path}, partitions[${index}]`;
     const entry = isObject(item) ? item : {};
     const { topic, partition } = entry;
     if (typeof topic !== "string") throw usage(`${place}: "topic" must be a string`);
-    if (typeof partition !== "number" || !Number.isInteger(partition) || Math.abs(partition) > INT_MAX)
-      throw usage(`${place}: "partition" must be a 32-bit integer`);
+    if (!isInt(partition)) throw usage(`${place}: "partition" must be a 32-bit integer`);
     const at = { topic, partition };
-    if (seen.has(partitionName(at))) throw usage(`${place}: ${partitionName(at)} is listed twice`);
-    seen.add(partitionName(at));
-    return { at, entry, place };
-  });
+    if (refusesRepeats && entries.has(partitionName(at))) throw usage(`${place}: ${partitionName(at)} is listed twice`);
+    entries.set(partitionName(at), { at, entry, place });
+  }
+  return [...entries.values()];
 }
 
 function isObject(value: unknown): value is JsonObject {
-  return typeof value === "object" && value !== null;
+  return typeof value === "object" && value !== null && !Array.isArray(value);
 }

@@ -127,14 +127,14 @@ function withOneConnection(options: GivenOptions, { out }: AdminIo): GivenOption
 }
 
 /** Reads the action's file, so that a mistake in it is reported without a cluster. */
-async function actionOf(options: GivenOptions, { host }: AdminIo): Promise<(run: Run) => Promise<boolean>> {
+async function actionOf(options: GivenOptions, io: AdminIo): Promise<(run: Run) => Promise<boolean>> {
   if (options.has("list")) return list;
   if (options.has("generate")) {
-    const topics = await readTopicsFile(host.disk, must(fileOption(options, "topics-to-move-json-file"), "file"));
+    const topics = await readTopicsFile(io, must(fileOption(options, "topics-to-move-json-file"), "file"));
     return (run) => generate(run, topics);
   }
   const file = must(fileOption(options, FILE), "file");
-  const targets = await readAssignmentFile(host.disk, file);
+  const targets = await readAssignmentFile(io, file, options.has("execute"));
   if (options.has("execute")) {
     if (targets.length === 0) throw usage(`${file.path}: "partitions" is empty`);
     const empty = targets.find(({ replicas }) => replicas.length === 0);
