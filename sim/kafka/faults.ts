@@ -295,7 +295,7 @@ export class BrokerTrouble extends Trouble {
       case "badDisk":
       case "failedSync":
         for (const node of victims) {
-          cluster.sicken(node, fault.kind === "badDisk" && die(1, 3) === 0 ? "readOnlyDisk" : fault.kind, die(0, 4));
+          cluster.sicken(node, fault.kind === "badDisk" && die(1, 3) === 2 ? "readOnlyDisk" : fault.kind, die(0, 4));
           after(fault.forMs, () => cluster.mend(node));
         }
         return true;
