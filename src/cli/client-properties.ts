@@ -4,10 +4,12 @@ import type { Host } from "../host/host.ts";
 import { clientSecurityOf } from "../kafka/client/security-properties.ts";
 import type { ClientSecurity } from "../kafka/client/security.ts";
 import { securityProtocols, usesSasl, usesTls } from "../kafka/protocol/security-protocol.ts";
+import { clientLoginKeys } from "../kafka/security/sasl/client-properties.ts";
 import { clientTlsKeys } from "../kafka/security/tls/client-properties.ts";
 import { encodingWarning, likelyMistake } from "../lib/config/mistakes.ts";
 import { isProviderKey, resolveVariables, unusableProviders } from "../lib/config/providers.ts";
 import { OperationalError } from "../lib/error.ts";
+import { parseLoginModule } from "../lib/jaas.ts";
 import { parseLong } from "../lib/long-text.ts";
 import {
   decodeProperties,
@@ -102,9 +104,12 @@ export class ClientConfig {
       // One file serves the commands that connect to brokers and those that connect to ZooKeeper.
       ...Object.keys(zookeeperTlsKeys),
       ...(usesTls(protocol) ? clientTlsKeys : []),
-      ...(usesSasl(protocol) ? [...properties.keys()].filter((key) => key.startsWith("sasl.")) : []),
+      ...(usesSasl(protocol) ? clientLoginKeys : []),
     ]);
+    const jaas = usesSasl(protocol) ? properties.get("sasl.jaas.config") : undefined;
     this.notices = [
+      // Parsed here too, where its line is known.
+      ...((jaas && parseLoginModule(jaas.value, `${placeOf(jaas)}: ${jaas.key}`).slips) ?? []),
       ...noEffectNotices(properties, known),
       ...mistakeNotices(properties, used),
       ...unusableProviders(properties).map(({ property, message }) => note(property, message)),

@@ -1,4 +1,5 @@
-import { OperationalError } from "./error.ts";
+import type { OperationalError } from "./error.ts";
+import { Tokens, type Token } from "./jaas-tokens.ts";
 
 /**
  * Parses Java's login configuration (JAAS). Any word of it may be a password, so an error gives the place and never the
@@ -9,22 +10,27 @@ export interface LoginModule {
   /** The Java class, such as org.apache.kafka.common.security.plain.PlainLoginModule. */
   readonly className: string;
   readonly options: ReadonlyMap<string, string>;
+  /** Warnings about text that Java reads too, but not as its writer meant. Each gives the place. */
+  readonly slips?: readonly string[];
 }
 
 /** A file's login modules, by the name of their section, such as KafkaServer. */
 export type JaasSections = ReadonlyMap<string, readonly LoginModule[]>;
 
-export const JAAS_CHARACTERS_MAX = 4 * 1024 * 1024;
-
 const FLAGS = new Set(["required", "requisite", "sufficient", "optional"]);
-const ESCAPES: Readonly<Record<string, string>> = { a: "\u0007", b: "\b", f: "\f", n: "\n", r: "\r", t: "\t", v: "\v" };
 
 /** Parses the value of sasl.jaas.config: one login module. Throws ERR_JAAS, whose message starts with `origin`. */
 export function parseLoginModule(text: string, origin: string): LoginModule {
-  const tokens = new Tokens(text, origin);
-  const module = readModule(tokens, (value) => value);
-  if (!tokens.atEnd) throw tokens.error("expected nothing after the login module's semicolon");
-  return module;
+  const reader = { tokens: new Tokens(text, origin), isInline: true, expand: (value: string) => value };
+  const { tokens } = reader;
+  const module = readModule(reader);
+  if (tokens.atEnd()) return module;
+  const [semicolon, { at }] = [tokens.previous, tokens.next];
+  const problem = "expected nothing after the login module's semicolon";
+  if (!isText(tokens.next)) throw unexpected(reader, problem);
+  tokens.take();
+  if (tokens.isAt("=")) throw tokens.error(EARLY_SEMICOLON, semicolon?.at);
+  throw tokens.error(`${problem}; give each mechanism a config of its own`, at);
 }
 
 /** Parses a JAAS file. `${name}` in a value stands for that system property. Throws ERR_JAAS. */
@@ -41,14 +47,22 @@ export function parseJaasFile(
         throw tokens.error("the value before this names a system property that no -D option sets");
       return expanded;
     });
+  const reader = { tokens, isInline: false, expand };
   const sections = new Map<string, LoginModule[]>();
-  while (!tokens.atEnd) {
-    const name = tokens.text("a section name, such as KafkaServer");
+  while (!tokens.atEnd()) {
+    const name = readText(reader, "a section name, such as KafkaServer");
     if (sections.has(name)) throw tokens.error("an earlier section has the same name; merge the two");
-    tokens.expect("{", "{ after the section name");
+    if (isFlag(tokens.next) || tokens.isAt("="))
+      throw tokens.error(
+        "a JAAS file has sections: write the login module as KafkaServer { CLASS required OPTIONS; };",
+      );
+    if (!tokens.skip("{")) throw unexpected(reader, "expected { after the section name");
     const modules: LoginModule[] = [];
-    while (!tokens.skip("}")) modules.push(readModule(tokens, expand));
-    tokens.expect(";", "a semicolon after the section's }");
+    while (!tokens.skip("}")) {
+      if (tokens.atEnd()) throw tokens.error("expected }; to close the section");
+      modules.push(readModule(reader));
+    }
+    if (!tokens.skip(";")) throw unexpected(reader, "expected a semicolon after the section's }", tokens.previous?.end);
     sections.set(name, modules);
   }
   return sections;
@@ -66,116 +80,91 @@ function quote(text: string): string {
   return `"${text.replace(/["\\]/g, "\\$&").replaceAll("\n", "\\n").replaceAll("\r", "\\r")}"`;
 }
 
-function readModule(tokens: Tokens, expand: (value: string) => string): LoginModule {
-  const className = tokens.text("the class name of a login module");
-  const flags = "required, requisite, sufficient or optional after the login module's class name";
-  if (!FLAGS.has(tokens.peekText()?.toLowerCase() ?? "")) throw tokens.error(`expected ${flags}`);
-  tokens.text(flags);
+interface Reader {
+  readonly tokens: Tokens;
+  /** Whether the text is the value of a property rather than a file. */
+  readonly isInline: boolean;
+  readonly expand: (value: string) => string;
+}
+
+const EARLY_SEMICOLON =
+  "this semicolon ends the login module, but options follow: keep only the one after the last option";
+
+function readModule(reader: Reader): LoginModule {
+  const { tokens, isInline } = reader;
+  const [before, first] = [tokens.previous, tokens.next];
+  const className = readText(reader, "the class name of a login module");
+  if (!isFlag(tokens.next)) {
+    if (tokens.isAt("=") && before?.value === ";") throw tokens.error(EARLY_SEMICOLON, before.at);
+    if (tokens.isAt("=")) throw tokens.error("expected the class name of a login module before the options", first.at);
+    if (tokens.isAt("{"))
+      throw isInline
+        ? tokens.error("only a JAAS file has sections: keep just the login module, without the name and braces")
+        : tokens.error("expected }; to close the section before this one", first.at);
+    if (first.kind === "quoted" && /\s/.test(className))
+      throw tokens.error("quotes around the whole value are part of it: remove them", first.at);
+    throw unexpected(
+      reader,
+      "expected required, requisite, sufficient or optional after the login module's class name",
+    );
+  }
+  tokens.take();
   const options = new Map<string, string>();
   while (!tokens.skip(";")) {
-    const key = tokens.text('an option such as username="…", or the semicolon that ends the login module');
-    tokens.expect("=", "= after an option's name; put values in double quotes");
-    options.set(key, expand(tokens.text("an option's value in double quotes")));
+    const [last, { at }] = [tokens.previous, tokens.next];
+    if (tokens.isAt("}")) throw tokens.error("expected a semicolon after the login module's last option", last?.end);
+    const key = readText(reader, 'an option such as username="…", or the semicolon that ends the login module');
+    if (isFlag(tokens.next)) throw tokens.error("expected a semicolon before the next login module", last?.end);
+    if (!tokens.skip("=")) throw unexpected(reader, "expected = after an option's name; put values in double quotes");
+    if (options.has(key)) tokens.addSlip(at, "this option is set twice, and only this value counts: remove one");
+    options.set(key, reader.expand(readText(reader, "an option's value in double quotes")));
   }
-  return { className, options };
+  const slips = tokens.takeSlips();
+  return { className, options, ...(slips.length > 0 && { slips }) };
 }
 
-interface Token {
-  readonly kind: "text" | "symbol" | "end";
-  readonly value: string;
-  readonly at: number;
+function isText({ kind }: Token): boolean {
+  return kind === "word" || kind === "quoted";
 }
 
-/** Splits the input as java.io.StreamTokenizer does, except that a word may start with a digit. */
-class Tokens {
-  readonly #input: string;
-  readonly #origin: string;
-  #at = 0;
-  #next: Token;
+function isFlag(token: Token): boolean {
+  return isText(token) && FLAGS.has(token.value.toLowerCase());
+}
 
-  constructor(input: string, origin: string) {
-    if (input.length > JAAS_CHARACTERS_MAX)
-      throw new OperationalError("ERR_JAAS", `${origin} is longer than ${JAAS_CHARACTERS_MAX} characters`);
-    this.#input = input;
-    this.#origin = origin;
-    this.#next = this.#read();
-  }
+function readText(reader: Reader, expected: string): string {
+  if (!isText(reader.tokens.next)) throw unexpected(reader, `expected ${expected}`);
+  return reader.tokens.take().value;
+}
 
-  get atEnd(): boolean {
-    return this.#next.kind === "end";
-  }
+function unexpected(reader: Reader, problem: string, at?: number): OperationalError {
+  const cause = likelyCause(reader);
+  return reader.tokens.error(
+    cause === undefined ? problem : `${problem}; ${cause}`,
+    cause === undefined ? at : undefined,
+  );
+}
 
-  peekText(): string | undefined {
-    return this.#next.kind === "text" ? this.#next.value : undefined;
-  }
-
-  text(expected: string): string {
-    const value = this.peekText();
-    if (value === undefined) throw this.error(`expected ${expected}`);
-    this.#next = this.#read();
-    return value;
-  }
-
-  skip(symbol: string): boolean {
-    if (this.#next.kind !== "symbol" || this.#next.value !== symbol) return false;
-    this.#next = this.#read();
-    return true;
-  }
-
-  expect(symbol: string, expected: string): void {
-    if (!this.skip(symbol)) throw this.error(`expected ${expected}`);
-  }
-
-  error(problem: string, at = this.#next.at): OperationalError {
-    const lines = this.#input.slice(0, at).split(/\r\n|\r|\n/);
-    const place = `line ${lines.length}, column ${(lines.at(-1)?.length ?? 0) + 1}`;
-    return new OperationalError("ERR_JAAS", `${this.#origin}: invalid JAAS syntax at ${place}: ${problem}`);
-  }
-
-  #read(): Token {
-    // oxlint-disable-next-line no-control-regex -- Java treats every control character as white space
-    while (this.#match(/[\u0000- ]+|\/\/[^\r\n]*/y) !== undefined || this.#skipBlockComment());
-    const at = this.#at;
-    const first = this.#input[at];
-    if (first === undefined) return { kind: "end", value: "", at };
-    if (first === '"' || first === "'") return { kind: "text", value: this.#readQuoted(first), at };
-    const word = this.#match(/[\w$*.\u00a0-\uffff-]+/y);
-    if (word !== undefined) return { kind: "text", value: word, at };
-    this.#at++;
-    return { kind: "symbol", value: first, at };
-  }
-
-  #skipBlockComment(): boolean {
-    if (!this.#input.startsWith("/*", this.#at)) return false;
-    const end = this.#input.indexOf("*/", this.#at + 2);
-    if (end === -1) throw this.error("this comment has no closing */", this.#at);
-    this.#at = end + 2;
-    return true;
-  }
-
-  #readQuoted(mark: string): string {
-    const start = this.#at++;
-    let value = "";
-    for (;;) {
-      const char = this.#input[this.#at++];
-      if (char === mark) return value;
-      if (char === undefined || char === "\n" || char === "\r")
-        throw this.error("this quote is not closed on its line", start);
-      value += char === "\\" ? this.#readEscape() : char;
-    }
-  }
-
-  #readEscape(): string {
-    const octal = this.#match(/[0-3][0-7]{0,2}|[4-7][0-7]?/y);
-    if (octal !== undefined) return String.fromCharCode(Number.parseInt(octal, 8));
-    const char = this.#input[this.#at++] ?? "";
-    return ESCAPES[char] ?? char;
-  }
-
-  #match(pattern: RegExp): string | undefined {
-    pattern.lastIndex = this.#at;
-    const found = pattern.exec(this.#input)?.[0];
-    if (found !== undefined) this.#at += found.length;
-    return found;
+/** A symbol that touches an unquoted value may be part of a password, so it is not named. */
+function likelyCause({ tokens: { previous, next }, isInline }: Reader): string | undefined {
+  if (next.kind === "end")
+    return isInline && previous !== undefined
+      ? "if the value continues on the next line, end each line but the last with a backslash and nothing after it, or write it on one line"
+      : undefined;
+  if (next.kind !== "symbol") return undefined;
+  const isTouching = previous?.end === next.at;
+  if (isTouching && previous.kind === "word" && next.value !== ";")
+    return "a value with punctuation needs double quotes";
+  if (isTouching && previous.kind === "symbol" && previous.value === "=" && next.value !== "\\") return undefined;
+  switch (next.value) {
+    case "#":
+      return `# does not start a comment here: ${isInline ? "move the comment to a line of its own" : "use //"}`;
+    case ",":
+      return "separate options with spaces, not with commas";
+    case "\\":
+      return "remove the backslash: JAAS needs none before a quote or at the end of a line";
+    case ";":
+      return previous?.kind === "symbol" && previous.value !== "=" ? "remove the extra semicolon" : undefined;
+    default:
+      return undefined;
   }
 }

@@ -43,10 +43,12 @@ export function ownClientProperties(
   const { interBrokerSecurityProtocol: protocol, interBrokerListenerName: listenerName } = config;
   if (protocol === "PLAINTEXT") return undefined;
   const mechanism = listenerConfig(config, listenerName).saslMechanismInterBrokerProtocol;
+  // A broker only warns about a login class that it would not use, whereas a client refuses it.
+  const usedLoginKeys = Object.entries(loginKeys).flatMap(([key, { effect }]) => (effect === "refused" ? [] : [key]));
   const keys = [
     ...Object.keys(sslKeys),
     ...weakKeysOf(config),
-    ...(usesSasl(protocol) ? ["sasl.jaas.config", ...Object.keys(loginKeys)] : []),
+    ...(usesSasl(protocol) ? ["sasl.jaas.config", ...usedLoginKeys] : []),
   ];
   const properties = propertiesOf(listenerConfig(config, listenerName, mechanism), keys);
   properties.set("security.protocol", protocol);

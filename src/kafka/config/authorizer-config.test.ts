@@ -36,6 +36,25 @@ test.each([
   expect(() => read(ENABLED, line)).toThrow(message);
 });
 
+test.each([
+  ["User:ann,User:ben", "this is one principal: separate principals with semicolons"],
+  ["User:CN=a,O=b, User:CN=c", "separate principals with semicolons"],
+  ["User:ann User:ben", "separate principals with semicolons"],
+  ["User:ann,ben", "write User:NAME for each name"],
+  ["User:ann;user:ben", "entry 2 matches nobody: a principal starts with exactly User:"],
+  ["User: ann", "remove the space"],
+  ["User:*", "no wildcard"],
+  ["User:CN=ann, O=shop", "without spaces"],
+  ["User:/O=shop/CN=ann", "OpenSSL's form"],
+  ["User:emailAddress=a@b,CN=ann", "email address"],
+  ['"User:ann;User:ben"', "quotes are part of the value"],
+  ["User:ann；User:ben", "U+FF1B"],
+])("warns about super.users=%s", (value, slip) => {
+  const { warnings } = read(ENABLED, `super.users=${value}`);
+  expect(warnings).toEqual([expect.stringContaining(slip)]);
+  expect(warnings[0]).toMatch(/^file:3: super\.users=/);
+});
+
 test("warns that super.users protects nothing without an authorizer", () => {
   const { config, warnings } = read("super.users=User:root");
   expect(config.authorizer).toBeUndefined();

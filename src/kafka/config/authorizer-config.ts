@@ -2,6 +2,7 @@ import { ConfigReading } from "../../lib/config/read.ts";
 import type { Properties } from "../../lib/properties.ts";
 import type { brokerKeys } from "./broker-keys.ts";
 import { authorizerKeys, splitSuperUsers } from "./keys/authorizer.ts";
+import { superUserSlips } from "./super-user-slips.ts";
 
 export interface AuthorizerConfig {
   readonly superUsers: readonly { readonly type: string; readonly name: string }[];
@@ -36,8 +37,12 @@ export function readAuthorizerConfig(
     if (TUNING.test(overridden)) broker.warn(property, `has no effect: ${reason}`);
     else broker.addProblem(property, `can't differ from ${overridden}: ${reason}`);
   }
-  const { values, problems } = new ConfigReading(authorizerKeys, properties, { origin, accepts: () => true });
+  const { values, problems, warnings } = new ConfigReading(authorizerKeys, properties, { origin, accepts: () => true });
   broker.problems.push(...problems);
+  broker.warnings.push(
+    ...warnings.filter(({ message }) => !broker.warnings.some((known) => known.message === message)),
+  );
+  for (const slip of superUserSlips(values.superUsers)) broker.warn(properties.get("super.users"), slip);
   return {
     superUsers: splitSuperUsers(values.superUsers).map((text) => {
       const colon = text.indexOf(":");

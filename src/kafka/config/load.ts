@@ -6,6 +6,7 @@ import { decodeProperties, mergeProperties, type Properties, type Property } fro
 import { hideSecrets } from "../../lib/secrets.ts";
 import { usesSasl } from "../protocol/security-protocol.ts";
 import { readBrokerConfig, type BrokerReading } from "./broker-config.ts";
+import { checkJaasTexts } from "./jaas-checks.ts";
 import { withReplicationDefaults } from "./replication-defaults.ts";
 import { keepStoredSettings } from "./stored-settings.ts";
 
@@ -43,10 +44,12 @@ export async function loadBrokerConfig(
   const kept = await keepStoredSettings(disk, resolved, given);
   const properties = withReplicationDefaults(kept.properties);
   const { config, warnings } = readBrokerConfig(properties, path);
-  const jaasFile = config.listeners.some(({ securityProtocol }) => usesSasl(securityProtocol))
+  const hasSasl = config.listeners.some(({ securityProtocol }) => usesSasl(securityProtocol));
+  const jaasFile = hasSasl
     ? await loadJaasFile(environment, (file) => disk.readFile(file, USER_FILE_BYTES_MAX))
     : undefined;
-  return { static: properties, environment, config, jaasFile, warnings: [...kept.warnings, ...warnings] };
+  const slips = hasSasl ? checkJaasTexts(config, properties, jaasFile) : [];
+  return { static: properties, environment, config, jaasFile, warnings: [...kept.warnings, ...warnings, ...slips] };
 }
 
 /**

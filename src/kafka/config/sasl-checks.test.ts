@@ -14,11 +14,14 @@ const read = (...lines) => readBrokerConfig(properties(...lines), "f");
 test.each([
   ["sasl.enabled.mechanisms=PLAIN,GSSAPI", "Kerberos (GSSAPI) is not supported"],
   [`${OWN}.sasl.enabled.mechanisms=DIGEST-MD5`, "expected one of PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER"],
-  ["sasl.kerberos.service.name=kafka", "Kerberos (GSSAPI) is not supported"],
   ["delegation.token.master.key=hunter2", "delegation tokens are not supported"],
   ["delegation.token.secret.key=hunter2", "delegation tokens are not supported"],
-  ["sasl.login.class=com.example.Login", "Java classes can't be loaded"],
-  ["sasl.client.callback.handler.class=com.example.Handler", "Java classes can't be loaded"],
+  [`${OWN}.plain.sasl.login.class=com.example.Login`, "Java classes can't be loaded"],
+  [`${OWN}.oauth.sasl.server.callback.handler.class=com.example.Jwt`, "Java classes can't be loaded"],
+  ["sasl.server.callback.handler.class=com.example.Ldap", "Java classes can't be loaded"],
+  [`${OWN}.sasl.enabled.mechanism=hunter2`, "this SASL config is not supported"],
+  [`${OWN}.plain.sasl.jaas.confg=hunter2`, "this SASL config is not supported"],
+  [`${OWN}.plain.sasl.server.callback.handler=hunter2`, "this SASL config is not supported"],
   [`${OWN}.plain.sasl.server.callback.handler.class=com.example.Ldap`, "Java classes can't be loaded"],
   [`${OWN}.oauthbearer.sasl.login.callback.handler.class=com.example.Tokens`, "Java classes can't be loaded"],
   [`${OWN}.oauthbearer.sasl.oauthbearer.jwks.url=hunter2`, "this SASL config is not supported"],
@@ -29,6 +32,31 @@ test.each([
   expect(() => read(...SASL, line)).not.toThrow("hunter2");
   expect(read(line).warnings).toEqual([expect.stringMatching(/has no effect: no listener .*uses SASL|unknown key/)]);
   expect(read(line).warnings.join()).not.toContain("hunter2");
+});
+
+test.each([
+  ["sasl.mechanism=PLAIN", "only clients read it"],
+  [`${OWN}.sasl.mechanism=PLAIN`, "only clients read it"],
+  ["sasl.password=hunter2", "only clients read it"],
+  ["sasl.kerberos.service.name=kafka", "no listener uses Kerberos"],
+  [`${OWN}.sasl.kerberos.principal.to.local.rules=RULE:[1:$1]`, "no listener uses Kerberos"],
+  [`${OWN}.gssapi.sasl.kerberos.service.name=kafka`, "unknown key"],
+  [`${OWN}.gssapi.sasl.jaas.config=hunter2`, "does not enable GSSAPI"],
+  [`${OWN}.scram-sha-256.sasl.server.callback.handler.class=a.B`, "does not enable SCRAM-SHA-256"],
+  [`${OWN}.scram_sha_256.sasl.jaas.config=hunter2`, "expected one of plain, scram-sha-256"],
+  ["sasl.mechanism.controller.protocol=PLAIN", "unknown key"],
+  ["sasl.login.class=com.example.Login", "only with the prefix"],
+  ["sasl.client.callback.handler.class=com.example.Handler", "brokers do not log in with SASL"],
+  ["delegation.token.expiry.time.ms=1", "delegation tokens are not supported"],
+])("%s does nothing in Apache's broker, and gets one warning", (line, reason) => {
+  const { warnings } = read(...SASL, line);
+  expect(warnings).toEqual([expect.stringMatching(new RegExp(`^f:4: .*${reason}`))]);
+  expect(warnings.join()).not.toContain("hunter2");
+});
+
+test("a callback handler for the login between brokers is refused", () => {
+  const between = ["inter.broker.listener.name=SASL_PLAINTEXT", "sasl.mechanism.inter.broker.protocol=PLAIN"];
+  expect(() => read(...SASL, ...between, "sasl.client.callback.handler.class=a.B")).toThrow("Java classes");
 });
 
 test("Kafka's default mechanism, Kerberos, is refused for clients and between brokers", () => {

@@ -1,13 +1,14 @@
-import type { ConfigReading } from "../../lib/config/read.ts";
+import type { ConfigNote, ConfigReading } from "../../lib/config/read.ts";
 import type { Properties, Property } from "../../lib/properties.ts";
 import { hidden } from "../../lib/secrets.ts";
 import { usesSasl } from "../protocol/security-protocol.ts";
-import { NO_DELEGATION_TOKENS } from "../security/sasl/login-keys.ts";
 import { mechanismProblem } from "../security/sasl/login-modules.ts";
+import { mechanisms } from "../security/sasl/mechanism.ts";
 import type { brokerKeys } from "./broker-keys.ts";
 import { saslKeys } from "./keys/sasl.ts";
 import { isBrokerKey, listenerConfig, parseListenerKey, type ListenerOverride } from "./listener-keys.ts";
 import type { Endpoint } from "./listeners.ts";
+import { clientKeyAdvice, isKnownMechanism, unknownKeyProblem, whyIgnored, type SaslUse } from "./stray-sasl-keys.ts";
 
 type Reading = ConfigReading<typeof brokerKeys>;
 
@@ -32,7 +33,14 @@ export function checkSasl(
   listenerOverrides: readonly ListenerOverride[],
 ): void {
   const names = saslListeners(listeners);
-  for (const property of properties.values()) if (isSaslKey(property.key)) checkProperty(reading, property, names);
+  const useOf = (concerned: readonly string[]): SaslUse => ({
+    mechanisms: concerned.flatMap(
+      (name) => listenerConfig({ ...reading.values, listenerOverrides }, name).saslEnabledMechanisms,
+    ),
+    isInterBroker: concerned.includes(interBrokerListenerName),
+  });
+  for (const property of properties.values())
+    if (isSaslKey(property.key)) checkProperty(reading, property, names, useOf);
   for (const name of names) {
     const config = listenerConfig({ ...reading.values, listenerOverrides }, name);
     const refuse = (key: "sasl.enabled.mechanisms" | "sasl.mechanism.inter.broker.protocol", problem: string): void => {
@@ -51,23 +59,50 @@ export function checkSasl(
   }
 }
 
-function checkProperty(reading: Reading, property: Property, names: readonly string[]): void {
+function withdraw(notes: ConfigNote[], key: string, saying = ""): void {
+  const found = notes.findIndex(
+    ({ keys, message }) => keys.length === 1 && keys[0] === key && message.includes(saying),
+  );
+  if (found !== -1) notes.splice(found, 1);
+}
+
+function checkProperty(
+  reading: Reading,
+  property: Property,
+  names: readonly string[],
+  useOf: (listenerNames: readonly string[]) => SaslUse,
+): void {
   const { key } = property;
   const listener = parseListenerKey(key);
   const name = listener?.key ?? key;
   if (!isBrokerKey(name)) {
-    // A misspelled key may be the one that makes the broker check signatures. Its value may be a secret.
-    const problem = key.startsWith("delegation.") ? NO_DELEGATION_TOKENS : "this SASL config is not supported";
-    if (names.length > 0) reading.addProblem({ ...property, written: hidden }, `${problem}; correct it or remove it`);
-  } else if (listener === undefined ? names.length === 0 : !names.includes(listener.listenerName)) {
-    const found = reading.problems.findIndex(({ keys }) => keys.length === 1 && keys[0] === key);
-    if (found !== -1) reading.problems.splice(found, 1);
+    if (names.length === 0) return;
+    // Its value may be a secret.
+    const quoted = { ...property, written: hidden };
+    const [problem, advice] = [unknownKeyProblem(key, useOf(names)), clientKeyAdvice(key)];
+    if (problem !== undefined) reading.addProblem(quoted, `${problem}; correct it or remove it`);
+    else if (advice !== undefined) {
+      withdraw(reading.warnings, key, "unknown key");
+      reading.warn(quoted, `has no effect: ${advice}`);
+    }
+    return;
+  }
+  const concerned = names.filter((one) => (listener?.listenerName ?? one) === one);
+  const reason =
+    concerned.length === 0
+      ? `no listener ${listener ? `named ${listener.listenerName} ` : ""}uses SASL`
+      : whyIgnored(name, listener?.mechanism, useOf(concerned));
+  if (reason !== undefined) {
+    withdraw(reading.problems, key);
+    withdraw(reading.warnings, key, "has no effect");
     const spec = Object.hasOwn(saslKeys, name) ? saslKeys[name as keyof typeof saslKeys] : undefined;
     if (listener !== undefined || property.value.trim() !== spec?.default?.text)
-      reading.warn(
-        property,
-        `has no effect: no listener ${listener ? `named ${listener.listenerName} ` : ""}uses SASL`,
-      );
+      reading.warn(property, `has no effect: ${reason}`);
+  } else if (listener?.mechanism !== undefined && !isKnownMechanism(listener.mechanism)) {
+    reading.warn(
+      property,
+      `has no effect: expected one of ${mechanisms.join(", ").toLowerCase()} after the listener's name`,
+    );
   } else if (name === "sasl.jaas.config" && listener?.mechanism === undefined) {
     reading.warn(property, "is ignored, as in Kafka: use listener.name.<listener>.<mechanism>.sasl.jaas.config");
   }

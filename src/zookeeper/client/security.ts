@@ -10,7 +10,7 @@ import { loadJaasFile, type JaasFile } from "../../lib/jaas-file.ts";
 import { systemProperties, type Environment } from "../../lib/java-options.ts";
 import type { Properties } from "../../lib/properties.ts";
 import type { DigestLogin } from "../security/digest-md5.ts";
-import { loginIn } from "../security/logins.ts";
+import { loginIn, slipsIn } from "../security/logins.ts";
 import { loadCredentials } from "../security/stores.ts";
 import { zookeeperTlsKeys } from "./tls-keys.ts";
 
@@ -44,7 +44,7 @@ const KEY_OF_PROPERTY: Readonly<Record<string, Key>> = {
  * the JAAS section Client. Throws a ConfigError, ERR_JAAS, ERR_TLS_STORE or ERR_TLS_SETTINGS.
  */
 export async function loadZooKeeperSecurity(
-  host: Pick<Host, "disk" | "tls">,
+  host: Pick<Host, "disk" | "tls" | "log">,
   properties: Properties,
   environment: Environment,
 ): Promise<ZooKeeperSecurity> {
@@ -65,9 +65,11 @@ export async function loadZooKeeperSecurity(
     option("zookeeper.sasl.client")?.toLowerCase() === "false"
       ? undefined
       : await loadJaasFile(environment, (path) => host.disk.readFile(path, USER_FILE_BYTES_MAX));
+  const section = option("zookeeper.sasl.clientconfig") ?? "Client";
+  for (const slip of slipsIn(jaas, [section])) host.log.warn(slip);
   return {
     tls: await loadTls(host, reading.values),
-    sasl: loginIn(jaas, option("zookeeper.sasl.clientconfig") ?? "Client"),
+    sasl: loginIn(jaas, section),
   };
 }
 

@@ -19,8 +19,18 @@ export function loginIn(file: JaasFile | undefined, section: string): DigestLogi
   if (options === undefined) return undefined;
   const [user, password] = [options.get("username"), options.get("password")];
   if (user === undefined || password === undefined)
-    throw new OperationalError("ERR_JAAS", `${file?.path}: the section ${section} needs a username and a password`);
+    throw new OperationalError(
+      "ERR_JAAS",
+      [`${file?.path}: the section ${section} needs a username and a password`, ...slipsIn(file, [section])].join(
+        "; see ",
+      ),
+    );
   return { user, password: new Secret(password) };
+}
+
+/** The warnings about the text of these sections, or of all. */
+export function slipsIn(file: JaasFile | undefined, sections = [...(file?.sections.keys() ?? [])]): string[] {
+  return sections.flatMap((section) => file?.sections.get(section) ?? []).flatMap(({ slips = [] }) => slips);
 }
 
 /** Apache uses DIGEST-MD5 with any module that is not Kerberos, and guides often name Kafka's PlainLoginModule. */

@@ -7,7 +7,7 @@ import type { Secret } from "../../lib/config/key.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { JAAS_FILE_PROPERTY, readJaasFile, type JaasFile } from "../../lib/jaas-file.ts";
 import type { MemberConfig } from "../config/member-config.ts";
-import { loginIn, passwordsIn } from "./logins.ts";
+import { loginIn, passwordsIn, slipsIn } from "./logins.ts";
 import type { QuorumSecurity, QuorumTls } from "./quorum-network.ts";
 import { credentialSource, type TlsSettings } from "./stores.ts";
 
@@ -30,6 +30,7 @@ export async function loadMemberSecurity(host: Host, config: MemberConfig): Prom
     location === undefined
       ? undefined
       : await readJaasFile(location, JAAS_FILE_PROPERTY, (path) => host.disk.readFile(path, USER_FILE_BYTES_MAX));
+  for (const slip of slipsIn(jaas)) host.log.warn(slip);
   const passwords = passwordsIn(jaas, config.saslServerconfig);
   if (config.sessionRequireClientSASLAuth && passwords === undefined)
     throw missingSection(jaas, config.saslServerconfig, "sessionRequireClientSASLAuth");

@@ -76,32 +76,32 @@ export const saslKeys = {
   "sasl.kerberos.service.name": string(null, {
     update: "per-broker",
     doc: "Kerberos service name of the brokers",
-    refused: NO_KERBEROS,
+    noEffect: NO_KERBEROS,
   }),
   "sasl.kerberos.kinit.cmd": string("/usr/bin/kinit", {
     update: "per-broker",
     doc: "Path of the kinit command",
-    refused: NO_KERBEROS,
+    noEffect: NO_KERBEROS,
   }),
   "sasl.kerberos.ticket.renew.window.factor": double(0.8, {
     update: "per-broker",
     doc: "Fraction of a Kerberos ticket's lifetime after which it is renewed",
-    refused: NO_KERBEROS,
+    noEffect: NO_KERBEROS,
   }),
   "sasl.kerberos.ticket.renew.jitter": double(0.05, {
     update: "per-broker",
     doc: "Random jitter applied to the ticket renewal time",
-    refused: NO_KERBEROS,
+    noEffect: NO_KERBEROS,
   }),
   "sasl.kerberos.min.time.before.relogin": long(60_000, {
     update: "per-broker",
     doc: "Minimum time between two ticket renewals",
-    refused: NO_KERBEROS,
+    noEffect: NO_KERBEROS,
   }),
   "sasl.kerberos.principal.to.local.rules": list(["DEFAULT"], {
     update: "per-broker",
     doc: "Rules that map a Kerberos principal to a user name",
-    refused: NO_KERBEROS,
+    noEffect: NO_KERBEROS,
   }),
 
   "delegation.token.master.key": password({
@@ -111,17 +111,17 @@ export const saslKeys = {
   "delegation.token.max.lifetime.ms": long(604_800_000, {
     min: 1,
     doc: "Maximum lifetime of a delegation token, including renewals",
-    refused: NO_DELEGATION_TOKENS,
+    noEffect: NO_DELEGATION_TOKENS,
   }),
   "delegation.token.expiry.time.ms": long(86_400_000, {
     min: 1,
     doc: "How long a delegation token is valid unless renewed",
-    refused: NO_DELEGATION_TOKENS,
+    noEffect: NO_DELEGATION_TOKENS,
   }),
   "delegation.token.expiry.check.interval.ms": long(3_600_000, {
     importance: "low",
     min: 1,
     doc: "Interval between removals of expired delegation tokens",
-    refused: NO_DELEGATION_TOKENS,
+    noEffect: NO_DELEGATION_TOKENS,
   }),
 };

@@ -5,8 +5,7 @@ import { OperationalError } from "../../../lib/error.ts";
 import { loadJaasFile } from "../../../lib/jaas-file.ts";
 import { parseLoginModule } from "../../../lib/jaas.ts";
 import type { Environment } from "../../../lib/java-options.ts";
-import { hideSecrets } from "../../../lib/secrets.ts";
-import { loginKeys, NO_KERBEROS } from "./login-keys.ts";
+import { loginKeys } from "./login-keys.ts";
 import { checkJaas, mechanismProblem, MODULE_CLASSES, type Jaas } from "./login-modules.ts";
 import { createLogin } from "./login.ts";
 import { isMechanism, type ClientLogin, type Mechanism } from "./mechanism.ts";
@@ -21,7 +20,16 @@ const OPTION_KEYS: ReadonlyMap<string, string> = new Map([
   ["sasl.oauthbearer.client.secret", "clientSecret"],
   ["sasl.oauthbearer.scope", "scope"],
 ]);
-const OTHER_KEYS = ["sasl.mechanism", "sasl.mechanisms", "sasl.jaas.config", "sasl.oauthbearer.method"];
+
+/** The properties that `clientLoginOf` reads. As in Java, other SASL properties are ignored. */
+export const clientLoginKeys: readonly string[] = [
+  ...Object.keys(loginKeys),
+  ...OPTION_KEYS.keys(),
+  "sasl.mechanism",
+  "sasl.mechanisms",
+  "sasl.jaas.config",
+  "sasl.oauthbearer.method",
+];
 
 /** Builds a client's login from its properties, by Java's or librdkafka's names. Throws ERR_CONFIG or ERR_JAAS. */
 export async function clientLoginOf(
@@ -33,11 +41,6 @@ export async function clientLoginOf(
     throw new OperationalError("ERR_CONFIG", `sasl.mechanism: ${mechanismProblem(mechanism)}`);
   const origin = "the client's configuration";
   const own = [...properties].filter(([key]) => key.startsWith("sasl."));
-  for (const [key] of own)
-    if (!Object.hasOwn(loginKeys, key) && !OPTION_KEYS.has(key) && !OTHER_KEYS.includes(key)) {
-      const problem = key.startsWith("sasl.kerberos.") ? NO_KERBEROS : "this config is not supported";
-      throw new OperationalError("ERR_CONFIG", `${hideSecrets(key)}: ${problem}; remove it from ${origin}`);
-    }
   const given = new Map(own.map(([key, value]) => [key, { key, value, origin, line: undefined }]));
   const reading = new ConfigReading(loginKeys, given, { origin, accepts: () => true });
   reading.throwIfInvalid();

@@ -20,8 +20,18 @@ export interface Jaas {
   readonly modules: readonly LoginModule[];
 }
 
-export function jaasError({ origin }: Jaas, problem: string): OperationalError {
-  return new OperationalError("ERR_CONFIG", `${origin}: ${problem}`);
+export function slipsOf(modules: readonly LoginModule[]): string[] {
+  return modules.flatMap(({ slips = [] }) => slips);
+}
+
+/** Adds the likely cause of a problem with these modules, if their text has a slip. */
+export function withSlip({ modules }: Jaas, problem: string): string {
+  const [slip] = slipsOf(modules);
+  return slip === undefined ? problem : `${problem}; see ${slip}`;
+}
+
+export function jaasError(jaas: Jaas, problem: string): OperationalError {
+  return new OperationalError("ERR_CONFIG", withSlip(jaas, `${jaas.origin}: ${problem}`));
 }
 
 /** The listener's section of the file, or else KafkaServer. Source: JaasContext.java. */

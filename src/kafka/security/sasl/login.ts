@@ -1,9 +1,17 @@
 import type { Host } from "../../../host/host.ts";
 import { Secret } from "../../../lib/config/key.ts";
-import { OperationalError } from "../../../lib/error.ts";
+import { errorCode, OperationalError, toError } from "../../../lib/error.ts";
 import { isFile } from "./identity-provider.ts";
 import { handlerClasses, providerTimeoutMs, type LoginValues } from "./login-keys.ts";
-import { jaasError, loginModuleOf, MODULE_CLASSES, optionsOf, wholeOption, type Jaas } from "./login-modules.ts";
+import {
+  jaasError,
+  loginModuleOf,
+  MODULE_CLASSES,
+  optionsOf,
+  wholeOption,
+  withSlip,
+  type Jaas,
+} from "./login-modules.ts";
 import type { ClientLogin, Mechanism } from "./mechanism.ts";
 import { isExtension, oauthBearerLogin } from "./oauthbearer.ts";
 import { plainLogin } from "./plain.ts";
@@ -18,7 +26,17 @@ type Options = ReadonlyMap<string, string>;
 
 /** Builds the login of a client, or of a broker at other brokers. Throws ERR_CONFIG. */
 export function createLogin(host: Host, mechanism: Mechanism, jaas: Jaas, values: LoginValues): ClientLogin {
-  if (mechanism === "OAUTHBEARER") return tokenLogin(host, jaas, values);
+  const login = mechanism === "OAUTHBEARER" ? tokenLogin(host, jaas, values) : passwordLogin(host, mechanism, jaas);
+  return (send) =>
+    login(send).catch((error: unknown) => {
+      const code = errorCode(error);
+      throw code === "SASL_AUTHENTICATION_FAILED"
+        ? new OperationalError(code, withSlip(jaas, toError(error).message))
+        : error;
+    });
+}
+
+function passwordLogin(host: Host, mechanism: Exclude<Mechanism, "OAUTHBEARER">, jaas: Jaas): ClientLogin {
   const options = loginModuleOf(jaas, mechanism)?.options;
   const [user = "", password = ""] = [options?.get("username"), options?.get("password")];
   if (user === "" || password === "")
