@@ -1,22 +1,27 @@
 /** A semaphore: runs at most `count` tasks at once, and queues the others in FIFO order. */
 export class Slots {
-  #free: number;
+  readonly #count: () => number;
   readonly #waiting: (() => void)[] = [];
+  #used = 0;
 
-  constructor(count: number) {
-    this.#free = count;
+  /** A function is asked again whenever a task arrives or ends. */
+  constructor(count: number | (() => number)) {
+    this.#count = typeof count === "number" ? () => count : count;
   }
 
   async run<T>(task: () => Promise<T>): Promise<T> {
-    if (this.#free > 0) this.#free--;
-    // A finishing task passes its slot directly to the next waiter.
+    this.#admitWaiting();
+    if (this.#used < this.#count()) this.#used++;
     else await new Promise<void>((resolve) => this.#waiting.push(resolve));
     try {
       return await task();
     } finally {
-      const next = this.#waiting.shift();
-      if (next === undefined) this.#free++;
-      else next();
+      this.#used--;
+      this.#admitWaiting();
     }
+  }
+
+  #admitWaiting(): void {
+    for (; this.#waiting.length > 0 && this.#used < this.#count(); this.#used++) this.#waiting.shift()?.();
   }
 }

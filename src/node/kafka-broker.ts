@@ -30,6 +30,7 @@ export async function startLoadedBroker(
     config: { ...config, logDirs: config.logDirs.map((directory) => resolve(directory)) },
     layers: { static: properties, clusterDefault: new Map(), perBroker: new Map() },
     jaasFile,
+    environment,
     zookeeperSecurity: await loadZooKeeperSecurity(host, properties, environment),
     signal,
     wrapRoutes,

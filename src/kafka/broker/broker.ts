@@ -26,7 +26,7 @@ export class Broker {
 
   /** The bound port of each listener, by listener name. */
   get ports(): ReadonlyMap<string, number> {
-    return new Map(this.#parts.listeners.map(({ endpoint, server }) => [endpoint.listenerName, server.port]));
+    return new Map(this.#parts.listeners.bound.map(({ endpoint, server }) => [endpoint.listenerName, server.port]));
   }
 
   /** The online partitions that have a replica on this broker. */

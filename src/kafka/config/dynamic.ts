@@ -4,8 +4,8 @@ import type { Properties } from "../../lib/properties.ts";
 import { readBrokerConfig, type BrokerConfig } from "./broker-config.ts";
 import { brokerKeys, type BrokerKey } from "./broker-keys.ts";
 import { dynamicOnlyKeys } from "./keys/coordinator.ts";
+import { listenerChangeProblem } from "./listener-changes.ts";
 import { isBrokerKey, parseListenerKey } from "./listener-keys.ts";
-import { saslChangeProblem } from "./sasl-checks.ts";
 
 /**
  * The sources of a broker's configs; later ones take precedence (kafka/server/DynamicBrokerConfig.scala). The two
@@ -90,10 +90,9 @@ export function validateDynamic(
   }
   const next: BrokerLayers =
     scope === "broker" ? { ...layers, perBroker: settings } : { ...layers, clusterDefault: settings };
-  const saslProblem = saslChangeProblem(current.listeners, effectiveProperties(layers), effectiveProperties(next));
-  if (saslProblem !== undefined) return saslProblem;
   try {
-    return threadProblem(readBrokerConfig(effectiveProperties(next), "the broker's configuration").config, current);
+    const { config } = readBrokerConfig(effectiveProperties(next), "the broker's configuration");
+    return listenerChangeProblem(current, config) ?? threadProblem(config, current);
   } catch (error) {
     return toError(error).message;
   }

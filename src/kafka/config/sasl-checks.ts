@@ -107,16 +107,3 @@ function checkProperty(
     reading.warn(property, "is ignored, as in Kafka: use listener.name.<listener>.<mechanism>.sasl.jaas.config");
   }
 }
-
-/** As in Kafka, a SASL listener keeps the configs that it started with. Returns why a change is refused, if it is. */
-export function saslChangeProblem(
-  listeners: readonly Endpoint[],
-  now: Properties,
-  next: Properties,
-): string | undefined {
-  if (saslListeners(listeners).length === 0) return undefined;
-  const changed = [...now.keys(), ...next.keys()].find(
-    (key) => isSaslKey(key) && now.get(key)?.value !== next.get(key)?.value,
-  );
-  return changed && `${changed} can't be changed while the broker is running`;
-}

@@ -80,13 +80,13 @@ export class Server {
     return this.#listener?.port ?? this.#options.port;
   }
 
-  /** Binds the port, waiting up to a minute for its address to exist. Requests are not handled until `process`. */
-  async bind(): Promise<void> {
-    this.#listener = await listenWithRetry(
-      this.#host,
-      { host: this.#options.host, port: this.#options.port },
-      (connection) => this.#accept(connection),
-    );
+  /** Binds the port, by default waiting up to a minute for its address to exist. Requests wait for `process`. */
+  async bind({ waitsForAddress = true } = {}): Promise<void> {
+    const address = { host: this.#options.host, port: this.#options.port };
+    const accept = (connection: Connection): void => this.#accept(connection);
+    this.#listener = await (waitsForAddress
+      ? listenWithRetry(this.#host, address, accept)
+      : this.#host.net.listen(address, accept));
     this.#scheduleIdleCheck();
   }
 

@@ -155,6 +155,10 @@ export class FetcherCore {
     return this.#byName.size;
   }
 
+  get followed(): readonly Followed[] {
+    return [...this.#byName.values()];
+  }
+
   /** False once the partition has been unfollowed, has failed or has been followed with a new assignment. */
   isCurrent(followed: Followed): boolean {
     return this.#byName.get(followed.name) === followed;

@@ -71,6 +71,14 @@ export class ReplicaFetcher {
     return this.#core.size;
   }
 
+  get leader(): number {
+    return this.#options.leader;
+  }
+
+  get followed(): readonly Followed[] {
+    return this.#core.followed;
+  }
+
   follow(name: string, replica: FollowedReplica, leaderEpoch: number): void {
     this.#core.follow(name, replica, leaderEpoch);
     this.#wake?.();

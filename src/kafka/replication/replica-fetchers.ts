@@ -2,7 +2,7 @@ import type { Host } from "../../host/host.ts";
 import { javaAbs, javaHash } from "../../lib/java-hash.ts";
 import type { TaskGroup } from "../../lib/task-group.ts";
 import { partitionName } from "../log/files/names.ts";
-import type { FetcherConfig } from "./fetcher-core.ts";
+import type { FetcherConfig, Followed } from "./fetcher-core.ts";
 import type { FollowedReplica, Followers } from "./ports.ts";
 import { ReplicaFetcher, type LeaderLink } from "./replica-fetcher.ts";
 
@@ -30,10 +30,14 @@ export class ReplicaFetchers implements Followers {
   readonly #fetchers = new Map<string, ReplicaFetcher>();
   /** Includes fetchers that are closing, since their local work may still be in progress. */
   readonly #running = new Set<ReplicaFetcher>();
+  /** Partitions that a resize has taken from one fetcher and not yet given to another. */
+  readonly #moving = new Map<string, Followed>();
+  #fetchersPerLeader: number;
   #closed = false;
 
   constructor(options: FetcherOptions) {
     this.#options = options;
+    this.#fetchersPerLeader = options.fetchersPerLeader;
   }
 
   /** The number of running or closing fetchers. */
@@ -48,14 +52,38 @@ export class ReplicaFetchers implements Followers {
     if (this.#closed) return;
     for (const { replica, leaderEpoch } of replicas) {
       const { topic, partition } = replica;
-      const fetcher = this.#fetcher(leader, fetcherOf(topic, partition, this.#options.fetchersPerLeader));
-      fetcher.follow(partitionName(topic, partition), replica, leaderEpoch);
+      const name = partitionName(topic, partition);
+      this.#fetcher(leader, fetcherOf(topic, partition, this.#fetchersPerLeader)).follow(name, replica, leaderEpoch);
     }
   }
 
   async unfollow(names: Iterable<string>): Promise<void> {
     const all = [...names];
+    for (const name of all) this.#moving.delete(name);
     await Promise.all([...this.#running].map((fetcher) => fetcher.unfollow(all)));
+  }
+
+  /** Spreads the partitions over a new number of fetchers per leader. */
+  resize(fetchersPerLeader: number): void {
+    if (this.#closed || fetchersPerLeader === this.#fetchersPerLeader) return;
+    this.#fetchersPerLeader = fetchersPerLeader;
+    for (const fetcher of this.#fetchers.values()) {
+      const moving = fetcher.followed.filter(({ replica: { topic, partition, log } }) => {
+        // A log without leader epochs is truncated to its high watermark when it is followed, and would lose records
+        // that it has acknowledged. It moves when its leader changes.
+        if (log.latestEpoch === undefined && log.endOffset > log.highWatermark) return false;
+        return this.#fetchers.get(`${fetcher.leader}/${fetcherOf(topic, partition, fetchersPerLeader)}`) !== fetcher;
+      });
+      for (const followed of moving) this.#moving.set(followed.name, followed);
+      const stopped = fetcher.unfollow(moving.map(({ name }) => name));
+      this.#options.tasks.run(async () => {
+        await stopped;
+        const left = moving.filter((followed) => this.#moving.get(followed.name) === followed);
+        for (const { name } of left) this.#moving.delete(name);
+        this.follow(fetcher.leader, left);
+        this.closeIdle();
+      });
+    }
   }
 
   /** Closes the fetchers that have no partitions. */

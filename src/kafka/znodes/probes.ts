@@ -55,13 +55,13 @@ export function* answerProbe(broker: Incarnation): Step<void> {
   expectCode(answer, yield* sendOne(answer), ZkCode.NO_NODE);
 }
 
-/** Reads and watches the list of brokers whose current registration has a probe znode. */
+/** Reads and watches the registrations that have a probe znode, and the list of them. */
 export function* readProbedBrokers(): Step<ProbedBroker[]> {
   const listed = (yield* listChildren(paths.brokers, true)).flatMap((name): Incarnation[] => {
     const match = /^probe-(\d{1,10})-(\d{1,16})$/.exec(name);
     return match === null ? [] : [{ id: Number(match[1]), epoch: Number(match[2]) }];
   });
-  const replies = yield* sendAll(listed.map(({ id }) => getData(paths.broker(id))));
+  const replies = yield* sendAll(listed.map(({ id }) => getData(paths.broker(id), true)));
   return listed.flatMap(({ id, epoch }, index) => {
     const { data, stat } = must(replies[index], "reply");
     return stat?.czxid === epoch ? [{ ...decodeBrokerRegistration(id, data), epoch }] : [];

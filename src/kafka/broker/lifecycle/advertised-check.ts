@@ -30,7 +30,7 @@ export function checkAdvertised(host: Host, log: Logger, options: AdvertisedChec
   let closed = false;
 
   const check = async (address: Address, bound: Address | undefined): Promise<void> => {
-    const reason = await failureOf(host, address);
+    const reason = await connectFailure(host, address);
     if (closed) return;
     const fields = { advertised: urlOf(address), listening: bound && urlOf(bound) };
     if (address.listenerName !== options.interBrokerListener) {
@@ -68,7 +68,8 @@ export function checkAdvertised(host: Host, log: Logger, options: AdvertisedChec
   };
 }
 
-async function failureOf({ net }: Host, { host, port }: Address): Promise<string | undefined> {
+/** Why the address accepts no connection, or undefined if it does. */
+export async function connectFailure({ net }: Host, { host, port }: Address): Promise<string | undefined> {
   try {
     (await net.connect({ host, port, timeoutMs: CONNECT_MS_MAX })).destroy();
     return undefined;

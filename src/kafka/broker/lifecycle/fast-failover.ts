@@ -4,7 +4,7 @@ import { errorCode, toError } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import type { BrokerConnection } from "../../client/broker-connection.ts";
 import type { Endpoint } from "../../znodes/broker.ts";
-import { paths } from "../../znodes/paths.ts";
+import { brokerOfPath, paths } from "../../znodes/paths.ts";
 import {
   answerProbe,
   createProbe,
@@ -44,11 +44,12 @@ export class FastFailover {
   constructor(options: FastFailoverOptions) {
     this.#options = options;
     this.#unlisten = options.zookeeper.listen({
-      watch: ({ path }) => {
+      watch: ({ kind, path }) => {
         const self = this.#self;
         if (self === undefined) return;
         if (path === paths.probe(self.id, self.epoch)) options.tasks.run(() => this.#run(answerProbe(self)));
-        else if (path === paths.brokers) options.tasks.run(() => this.#watchPeers());
+        else if (path === paths.brokers || (kind === "dataChanged" && brokerOfPath(path) !== undefined))
+          options.tasks.run(() => this.#watchPeers());
       },
       // The broker registers again in a new session.
       sessionExpired: () => undefined,

@@ -1,7 +1,17 @@
+import { isDeepStrictEqual } from "node:util";
 import { OperationalError } from "../../../lib/error.ts";
-import { decodeBrokerRegistration, type BrokerRegistration } from "../../znodes/broker.ts";
+import { decodeBrokerRegistration, encodeBrokerRegistration, type BrokerRegistration } from "../../znodes/broker.ts";
 import { paths } from "../../znodes/paths.ts";
-import { sendAll, getData, listChildren, ZkCode, type Step } from "../../znodes/requests.ts";
+import {
+  sendAll,
+  sendOne,
+  expectCode,
+  getData,
+  listChildren,
+  setData,
+  ZkCode,
+  type Step,
+} from "../../znodes/requests.ts";
 
 /**
  * Throws ERR_ENDPOINT_IN_USE if another broker has registered one of these endpoints.
@@ -21,5 +31,21 @@ export function* checkEndpointsUnused(registration: BrokerRegistration): Step<vo
       `broker ${other.id} has already registered ${taken.host}:${taken.port}: ` +
         `change listeners or advertised.listeners of broker ${registration.id}`,
     );
+  }
+}
+
+/**
+ * Writes the current endpoints to the registration, if this session owns it. The broker epoch stays.
+ * Source: KafkaZkClient.updateBrokerInfo.
+ */
+export function* updateRegistration(current: () => BrokerRegistration, sessionId: bigint, nowMs: number): Step<void> {
+  const { id } = current();
+  for (;;) {
+    const read = getData(paths.broker(id));
+    const { data, stat } = expectCode(read, yield* sendOne(read), ZkCode.NO_NODE);
+    if (stat?.ephemeralOwner !== sessionId) return;
+    if (isDeepStrictEqual(decodeBrokerRegistration(id, data).endpoints, current().endpoints)) return;
+    const write = setData(paths.broker(id), encodeBrokerRegistration(current(), nowMs), stat.version);
+    if (expectCode(write, yield* sendOne(write), ZkCode.NO_NODE, ZkCode.BAD_VERSION).code === ZkCode.OK) return;
   }
 }

@@ -1,4 +1,6 @@
+import { isDeepStrictEqual } from "node:util";
 import type { Host } from "../../../host/host.ts";
+import { must } from "../../../lib/assert.ts";
 import { Secret } from "../../../lib/config/key.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { JAAS_FILE_PROPERTY, type JaasFile } from "../../../lib/jaas-file.ts";
@@ -6,7 +8,9 @@ import { parseLoginModule } from "../../../lib/jaas.ts";
 import { clientSasl } from "../../client/sasl-login.ts";
 import type { ClientSasl } from "../../client/security.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
+import { saslInputs } from "../../config/listener-changes.ts";
 import { listenerConfig } from "../../config/listener-keys.ts";
+import type { Endpoint } from "../../config/listeners.ts";
 import type { ListenerSasl, ServedMechanism } from "../../network/sasl-session.ts";
 import { usesSasl } from "../../protocol/security-protocol.ts";
 import { handlerClasses, providerTimeoutMs } from "../../security/sasl/login-keys.ts";
@@ -26,53 +30,116 @@ const KEY_SET_URL = "sasl.oauthbearer.jwks.endpoint.url";
 
 export interface BrokerSaslOptions {
   readonly host: Host;
-  readonly config: BrokerConfig;
-  readonly jaasFile: JaasFile | undefined;
   readonly users: EntityConfigs;
+  jaasFile(): Promise<JaasFile | undefined>;
 }
 
 /** The SASL mechanisms of a broker's listeners, and its own login at other brokers. */
 export class BrokerSasl {
   readonly #options: BrokerSaslOptions;
-  readonly #listeners = new Map<string, ListenerSasl>();
-  readonly #validators: SignedTokenValidator[] = [];
+  /** The views that `server` and `client` return keep an entry, whose content a reload replaces. */
+  readonly #listeners = new Map<string, { current: ListenerLogins }>();
 
   constructor(options: BrokerSaslOptions) {
     this.#options = options;
   }
 
-  /** Rejects with ERR_CONFIG, ERR_JAAS or ERR_IDENTITY_PROVIDER. */
-  async load(): Promise<void> {
-    const { config } = this.#options;
-    for (const { listenerName, securityProtocol } of config.listeners) {
-      if (!usesSasl(securityProtocol)) continue;
-      const { saslEnabledMechanisms, saslServerMaxReceiveSize } = listenerConfig(config, listenerName);
-      const mechanisms = new Map<string, ServedMechanism>();
-      for (const mechanism of new Set(saslEnabledMechanisms.filter(isMechanism))) {
-        const own = listenerConfig(config, listenerName, mechanism);
-        const start = await this.#exchanges(listenerName, mechanism, own);
-        mechanisms.set(mechanism, { start, sessionMsMax: own.connectionsMaxReauthMs });
-      }
-      this.#listeners.set(listenerName, {
-        mechanisms,
-        frameBytesMax: Math.min(saslServerMaxReceiveSize, config.socketRequestMaxBytes),
-        failureDelayMs: config.connectionFailedAuthenticationDelayMs,
-      });
-    }
+  /**
+   * Loads a listener's mechanisms if it is new or its configs have changed. They apply to later logins.
+   * Rejects with ERR_CONFIG, ERR_JAAS or ERR_IDENTITY_PROVIDER.
+   */
+  async load(config: BrokerConfig, endpoint: Endpoint): Promise<void> {
+    const current = await this.#loadChanged(config, endpoint);
+    if (current === undefined) return;
+    const entry = this.#listeners.get(endpoint.listenerName);
+    entry?.current.close();
+    if (entry === undefined) this.#listeners.set(endpoint.listenerName, { current });
+    else entry.current = current;
+  }
+
+  /** Rejects as `load` would, and changes nothing. */
+  async check(config: BrokerConfig, endpoint: Endpoint): Promise<void> {
+    (await this.#loadChanged(config, endpoint))?.close();
+  }
+
+  remove(listenerName: string): void {
+    this.#listeners.get(listenerName)?.current.close();
+    this.#listeners.delete(listenerName);
   }
 
   /** Undefined for a listener without SASL. */
   server(listenerName: string): ListenerSasl | undefined {
-    return this.#listeners.get(listenerName);
+    const entry = this.#listeners.get(listenerName);
+    return (
+      entry && {
+        ...entry.current.limits,
+        get mechanisms() {
+          return entry.current.mechanisms;
+        },
+      }
+    );
   }
 
-  /** For connections to the same listener of other brokers. Undefined for a listener without SASL. */
+  /** For connections to the inter-broker listener of other brokers. Undefined if it does not use SASL. */
   client(listenerName: string): ClientSasl | undefined {
-    const { host, config } = this.#options;
-    if (!this.#listeners.has(listenerName)) return undefined;
-    const mechanism = listenerConfig(config, listenerName).saslMechanismInterBrokerProtocol as Mechanism;
-    const values = listenerConfig(config, listenerName, mechanism);
-    return clientSasl(mechanism, createLogin(host, mechanism, this.#jaas(listenerName, mechanism), values));
+    const entry = this.#listeners.get(listenerName);
+    return entry && { authenticate: (send, at) => must(entry.current.client, "own login").authenticate(send, at) };
+  }
+
+  close(): void {
+    for (const { current } of this.#listeners.values()) current.close();
+  }
+
+  async #loadChanged(config: BrokerConfig, endpoint: Endpoint): Promise<ListenerLogins | undefined> {
+    const { listenerName, securityProtocol } = endpoint;
+    if (!usesSasl(securityProtocol)) return undefined;
+    const loaded = this.#listeners.get(listenerName)?.current.config;
+    if (loaded && isDeepStrictEqual(saslInputs(loaded, listenerName), saslInputs(config, listenerName)))
+      return undefined;
+    const logins = new ListenerLogins(this.#options, config, await this.#options.jaasFile());
+    try {
+      await logins.load(listenerName);
+    } catch (error) {
+      logins.close();
+      throw error;
+    }
+    return logins;
+  }
+}
+
+/** One listener's mechanisms under one config. */
+class ListenerLogins {
+  readonly config: BrokerConfig;
+  readonly mechanisms = new Map<string, ServedMechanism>();
+  limits: Omit<ListenerSasl, "mechanisms"> = { frameBytesMax: 0, failureDelayMs: 0 };
+  /** Set for the inter-broker listener. */
+  client: ClientSasl | undefined;
+  readonly #options: BrokerSaslOptions;
+  readonly #jaasFile: JaasFile | undefined;
+  readonly #validators: SignedTokenValidator[] = [];
+
+  constructor(options: BrokerSaslOptions, config: BrokerConfig, jaasFile: JaasFile | undefined) {
+    this.#options = options;
+    this.config = config;
+    this.#jaasFile = jaasFile;
+  }
+
+  async load(listenerName: string): Promise<void> {
+    const { config } = this;
+    const values = listenerConfig(config, listenerName);
+    for (const mechanism of new Set(values.saslEnabledMechanisms.filter(isMechanism))) {
+      const own = listenerConfig(config, listenerName, mechanism);
+      const start = await this.#exchanges(listenerName, mechanism, own);
+      this.mechanisms.set(mechanism, { start, sessionMsMax: own.connectionsMaxReauthMs });
+    }
+    this.limits = {
+      frameBytesMax: Math.min(values.saslServerMaxReceiveSize, config.socketRequestMaxBytes),
+      failureDelayMs: config.connectionFailedAuthenticationDelayMs,
+    };
+    if (listenerName !== config.interBrokerListenerName) return;
+    const mechanism = values.saslMechanismInterBrokerProtocol as Mechanism;
+    const [jaas, own] = [this.#jaas(listenerName, mechanism), listenerConfig(config, listenerName, mechanism)];
+    this.client = clientSasl(mechanism, createLogin(this.#options.host, mechanism, jaas, own));
   }
 
   close(): void {
@@ -142,7 +209,7 @@ export class BrokerSasl {
 
   /** The mechanism's own setting, or else the file's section. */
   #jaas(listenerName: string, mechanism: Mechanism): Jaas {
-    const { config, jaasFile } = this.#options;
+    const [config, jaasFile] = [this.config, this.#jaasFile];
     const [listener, prefix] = [listenerName.toLowerCase(), mechanism.toLowerCase()];
     const key = `listener.name.${listener}.${prefix}.sasl.jaas.config`;
     const setting = config.listenerOverrides.findLast(

@@ -42,7 +42,7 @@ export class BrokerTls {
       concerns: (name) => /(^|\.)ssl\.|^(advertised\.)?listener(s$|\.security\.)/.test(name),
       check: (config) => tls.#check(config),
       changed: () => {
-        for (const reloader of tls.#listeners.values()) void reloader.refresh();
+        for (const { listenerName } of settings.config.listeners) void tls.#listeners.get(listenerName)?.refresh();
       },
     });
     return tls;

@@ -1,6 +1,6 @@
 import type { Logger } from "../../../host/log.ts";
 import type { Random } from "../../../host/random.ts";
-import { toError } from "../../../lib/error.ts";
+import { OperationalError, toError } from "../../../lib/error.ts";
 import { readBrokerConfig, type BrokerConfig } from "../../config/broker-config.ts";
 import {
   acceptDynamic,
@@ -10,6 +10,7 @@ import {
   type DynamicScope,
   type ThrottleRates,
 } from "../../config/dynamic.ts";
+import { listenerChangeProblem } from "../../config/listener-changes.ts";
 import { decodePasswords, encodePasswords } from "../../config/stored-passwords.ts";
 import { decodeConfig, type EntityConfig } from "../../znodes/config.ts";
 import { defaultEntity } from "../../znodes/names.ts";
@@ -20,11 +21,11 @@ import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 
 /** A component that has to load something when some configs change. */
 export interface SettingsObserver {
-  concerns(name: string): boolean;
+  concerns?(name: string): boolean;
   /** Called before a change of such a config is stored. A rejection refuses the change. */
-  check(next: BrokerConfig): Promise<void>;
+  check?(next: BrokerConfig): Promise<void>;
   /** Called after any change has been applied. */
-  changed(): void;
+  changed?(): void;
 }
 
 /**
@@ -39,6 +40,8 @@ export class BrokerSettings {
   #layers: BrokerLayers;
   #config: BrokerConfig;
   #rates: ThrottleRates;
+  /** The first load comes before the listeners open, so it may change anything about them. */
+  #isLoaded = false;
 
   constructor(
     brokerId: number,
@@ -71,6 +74,7 @@ export class BrokerSettings {
     const names = [defaultEntity, String(this.#brokerId)];
     const found = await zookeeper.run(readEntities(names));
     for (const [index, name] of names.entries()) this.apply(name, found[index] ?? new Map());
+    this.#isLoaded = true;
     if (decodePasswords(found[1] ?? new Map(), this.#config).outdated.size > 0) await this.#encodeAgain(zookeeper);
   }
 
@@ -103,12 +107,12 @@ export class BrokerSettings {
     const all = [...before.keys(), ...after.keys()];
     const changed = all.filter((name) => before.get(name) !== after.get(name));
     const names = changed.length > 0 ? changed : all;
-    const observers = this.#observers.filter((observer) => names.some((name) => observer.concerns(name)));
+    const observers = this.#observers.filter((observer) => names.some((name) => observer.concerns?.(name)));
     if (observers.length === 0) return undefined;
     return async () => {
       const properties = effectiveProperties({ ...this.#layers, perBroker: after });
       const { config } = readBrokerConfig(properties, "the broker's configuration");
-      for (const observer of observers) await observer.check(config);
+      for (const observer of observers) await observer.check?.(config);
     };
   }
 
@@ -120,7 +124,7 @@ export class BrokerSettings {
 
   /**
    * Applies the content of a znode under /config/brokers. Invalid keys are logged and skipped. If the keys conflict
-   * with each other, none is applied.
+   * with each other, or need a restart, none is applied.
    */
   apply(name: string, stored: EntityConfig): void {
     const scope = this.scopeOf(name);
@@ -135,10 +139,13 @@ export class BrokerSettings {
     const layers =
       scope === "broker" ? { ...this.#layers, perBroker: accepted } : { ...this.#layers, clusterDefault: accepted };
     try {
-      this.#config = readBrokerConfig(effectiveProperties(layers), "the broker's configuration").config;
+      const { config } = readBrokerConfig(effectiveProperties(layers), "the broker's configuration");
+      const problem = this.#isLoaded ? listenerChangeProblem(this.#config, config) : undefined;
+      if (problem !== undefined) throw new OperationalError("ERR_CONFIG", problem);
+      this.#config = config;
       this.#layers = layers;
       this.#rates = throttleRates(layers);
-      for (const observer of this.#observers) observer.changed();
+      for (const observer of this.#observers) observer.changed?.();
     } catch (error) {
       this.#log.error("Failed to apply dynamic broker config", {
         path: paths.config("brokers", name),

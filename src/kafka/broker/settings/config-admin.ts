@@ -33,6 +33,8 @@ export interface ConfigRules {
   broker(target: BrokerTarget): AlterOutcome;
 }
 
+/** The errors by which a check refuses a change. */
+const REFUSALS = new Set(["ERR_CONFIG", "ERR_LISTENER", "ERR_JAAS", "ERR_IDENTITY_PROVIDER", "ERR_ENDPOINT_IN_USE"]);
 const DONE: ResourceProblem = { errorCode: ErrorCode.NONE, errorMessage: null };
 
 /**
@@ -76,7 +78,7 @@ export class ConfigAdmin {
     return notThisBroker(resourceName, brokerId) ?? this.#changeOwn(rules, validateOnly);
   }
 
-  /** A change that names key stores is first checked by loading them, which can't happen in the midst of a write. */
+  /** Key stores and ports are first checked by opening them, which can't happen in the midst of a write. */
   async #changeOwn(rules: ConfigRules, validateOnly: boolean): Promise<ResourceProblem> {
     const { brokerId, settings } = this.#options;
     let checked: EntityConfig | undefined;
@@ -100,7 +102,7 @@ export class ConfigAdmin {
         await pending[0]();
       }
     } catch (error) {
-      if (!(error instanceof OperationalError) || !["ERR_CONFIG", "ERR_LISTENER"].includes(error.code)) throw error;
+      if (!(error instanceof OperationalError) || !REFUSALS.has(error.code)) throw error;
       return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: error.message };
     }
   }

@@ -1,6 +1,7 @@
 import { OperationalError } from "../../../lib/error.ts";
 import { Controller } from "../../controller/controller.ts";
 import type { BrokerLink } from "../../controller/ports.ts";
+import type { Advertiser } from "../lifecycle/advertiser.ts";
 import type { Membership, StartupContext } from "./context.ts";
 import { openControlLink } from "./links.ts";
 import type { Registered } from "./registration.ts";
@@ -9,7 +10,8 @@ import type { Registered } from "./registration.ts";
 export function createController(
   context: StartupContext,
   membership: Membership,
-  { registration, sessionFile }: Registered,
+  { sessionFile }: Registered,
+  advertiser: Pick<Advertiser, "registration">,
   onRegistered: (sessionId: bigint, epoch: number) => void,
 ): Controller {
   const { host, log, brokerId, zookeeper, config, settings } = context;
@@ -25,7 +27,9 @@ export function createController(
       autoLeaderRebalanceEnable: config.autoLeaderRebalanceEnable,
       leaderImbalancePerBrokerPercentage: config.leaderImbalancePerBrokerPercentage,
       leaderImbalanceCheckIntervalMs: config.leaderImbalanceCheckIntervalSeconds * 1000,
-      registration,
+      get registration() {
+        return advertiser.registration;
+      },
     },
     zookeeper,
     links: {

@@ -25,7 +25,9 @@ export function createQuotas({ host, log, config, settings, entities }: StartupC
       settings.config.listenerOverrides.findLast(
         ({ listenerName, key }) => listenerName === name && key === "max.connection.creation.rate",
       )?.value as number | undefined,
-    protectedListener: config.listeners.length > 1 ? config.interBrokerListenerName : undefined,
+    get protectedListener() {
+      return settings.config.listeners.length > 1 ? config.interBrokerListenerName : undefined;
+    },
   });
   for (const configs of entities)
     configs.watch((name, entityConfig) => {

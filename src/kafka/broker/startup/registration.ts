@@ -9,19 +9,17 @@ import { checkEndpointsUnused } from "../lifecycle/registration.ts";
 import { removeOwnNodes, SessionFile } from "../lifecycle/session-file.ts";
 import type { Membership, StartupContext } from "./context.ts";
 import type { Identity } from "./identity.ts";
-import type { BoundListener } from "./listeners.ts";
 
 const REGISTRATION_RETRY_MS = 500;
 
 export interface RegistrationInputs {
   readonly membership: Membership;
   readonly logs: LogManager;
-  readonly listeners: readonly BoundListener[];
+  readonly registration: BrokerRegistration;
   readonly owners: Identity["owners"];
 }
 
 export interface Registered {
-  readonly registration: BrokerRegistration;
   readonly sessionFile: SessionFile;
   /** The session that owns the registration. */
   readonly sessionId: bigint;
@@ -30,8 +28,7 @@ export interface Registered {
 /** Registers the broker in ZooKeeper, sets the broker epoch, and writes meta.properties to new log directories. */
 export async function register(context: StartupContext, inputs: RegistrationInputs): Promise<Registered> {
   const { host, brokerId, clusterId, zookeeper } = context;
-  const { membership, logs, listeners, owners } = inputs;
-  const registration = registrationOf(context, listeners);
+  const { membership, logs, registration, owners } = inputs;
   await zookeeper.run(checkEndpointsUnused(registration));
   const sessionDirectory = must(
     logs.directories.find((directory) => directory.failure === undefined),
@@ -49,7 +46,7 @@ export async function register(context: StartupContext, inputs: RegistrationInpu
     if (directory.failure === undefined && !owners.has(directory.path))
       await writeDirectoryOwner(host.disk, directory.path, { brokerId, clusterId });
   }
-  return { registration, sessionFile, sessionId };
+  return { sessionFile, sessionId };
 }
 
 /**
@@ -91,23 +88,4 @@ async function registerWhenFree(
     unlisten();
     taken.close();
   }
-}
-
-function registrationOf(
-  { host, brokerId, config }: StartupContext,
-  listeners: readonly BoundListener[],
-): BrokerRegistration {
-  const boundPort = new Map(listeners.map(({ endpoint, server }) => [endpoint.listenerName, server.port]));
-  return {
-    id: brokerId,
-    endpoints: config.advertisedListeners.map(({ listenerName, host: address, port, securityProtocol }) => ({
-      listenerName,
-      host: address === "" ? host.hostName : address,
-      port: port === 0 ? must(boundPort.get(listenerName), `the port of listener ${listenerName}`) : port,
-      securityProtocol,
-    })),
-    rack: config.brokerRack ?? null,
-    jmxPort: -1,
-    features: new Map(),
-  };
 }

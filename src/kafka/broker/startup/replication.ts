@@ -89,11 +89,11 @@ export function createReplication(context: StartupContext, storage: Storage): Re
 }
 
 function createFetchers(
-  { host, brokerId, config, metadata, interBrokerSecurity }: StartupContext,
+  { host, brokerId, config, settings, metadata, interBrokerSecurity }: StartupContext,
   tasks: TaskGroup,
   throttles: Throttles,
 ): ReplicaFetchers {
-  return new ReplicaFetchers({
+  const fetchers = new ReplicaFetchers({
     host,
     tasks,
     fetchersPerLeader: config.numReplicaFetchers,
@@ -121,4 +121,6 @@ function createFetchers(
       });
     },
   });
+  settings.observe({ changed: () => fetchers.resize(settings.config.numReplicaFetchers) });
+  return fetchers;
 }

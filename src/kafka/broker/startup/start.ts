@@ -1,5 +1,6 @@
 import type { Host } from "../../../host/host.ts";
 import type { JaasFile } from "../../../lib/jaas-file.ts";
+import type { Environment } from "../../../lib/java-options.ts";
 import type { Family } from "../../../lib/metrics.ts";
 import type { ZooKeeperSecurity } from "../../../zookeeper/client/security.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
@@ -9,7 +10,8 @@ import type { TransactionCoordinator } from "../../coordinators/transaction/tran
 import type { Authorizer } from "../../network/authorizer.ts";
 import type { Route } from "../../network/request.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
-import { checkAdvertised } from "../lifecycle/advertised-check.ts";
+import { Advertiser } from "../lifecycle/advertiser.ts";
+import type { ListenerSet } from "../lifecycle/listener-set.ts";
 import { RegistrationWatch } from "../lifecycle/registration-watch.ts";
 import { MetadataCache } from "../metadata/metadata-cache.ts";
 import { TopicIds } from "../metadata/topic-ids.ts";
@@ -22,7 +24,7 @@ import { createController } from "./controller.ts";
 import { createCoordinators } from "./coordinators.ts";
 import { createFastFailover } from "./failover.ts";
 import { resolveIdentity } from "./identity.ts";
-import { bindListeners, type BoundListener } from "./listeners.ts";
+import { bindListeners } from "./listeners.ts";
 import { createQuotas } from "./quotas.ts";
 import { register } from "./registration.ts";
 import { createReplication } from "./replication.ts";
@@ -39,6 +41,8 @@ export interface BrokerOptions {
   readonly config: BrokerConfig;
   readonly layers: BrokerLayers;
   readonly jaasFile?: JaasFile | undefined;
+  /** Names the JAAS file for a SASL listener that only the dynamic configs have. */
+  readonly environment?: Environment | undefined;
   /** The memory limit, across all logs, for caching recently appended batches. */
   readonly tailBytesMax?: number | undefined;
   /** Applies if authorizer.class.name is not set. Without either, every request is allowed. */
@@ -55,7 +59,7 @@ export interface BrokerOptions {
 export interface StartedBroker {
   readonly brokerId: number;
   readonly clusterId: string;
-  readonly listeners: readonly BoundListener[];
+  readonly listeners: Pick<ListenerSet, "bound">;
   readonly replicas: ReplicaManager;
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
@@ -123,7 +127,8 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   const quotas = createQuotas(context);
   const served = options.wrapRoutes?.(routes.all, (id) => context.topicIds.nameOf(id)) ?? routes.all;
   const { listeners, requests } = await bindListeners(context, served, quotas, shutdown);
-  const registered = await register(context, { membership, logs, listeners, owners });
+  const advertiser = new Advertiser(context, listeners);
+  const registered = await register(context, { membership, logs, registration: advertiser.registration, owners });
   signal?.throwIfAborted();
 
   const registrationWatch = new RegistrationWatch({
@@ -137,8 +142,9 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   const onRegistered = (sessionId: bigint, epoch: number): void => {
     registrationWatch.watch(sessionId, epoch);
     fastFailover?.join(epoch);
+    advertiser.publish();
   };
-  const controller = createController(context, membership, registered, onRegistered);
+  const controller = createController(context, membership, registered, advertiser, onRegistered);
   shutdown.add(() => connection.abandonWhenStalled());
   shutdown.add(() => controller.close());
   controller.start();
@@ -157,23 +163,18 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   shutdown.add(() => coordinators.close());
   shutdown.add(() => logs.work.close());
 
-  for (const { server } of listeners) server.process();
+  listeners.start(() => advertiser.update());
   log.info("Broker started", {
     brokerId,
-    listeners: listeners
+    listeners: listeners.bound
       .map(({ endpoint, server }) => `${endpoint.listenerName}://${endpoint.host}:${server.port}`)
       .join(", "),
     clusterId,
     // Scripts and test fixtures wait for Apache's words.
     status: `[KafkaServer id=${brokerId}] started (kafka.server.KafkaServer)`,
   });
-  shutdown.add(
-    checkAdvertised(host, log, {
-      advertised: registered.registration.endpoints,
-      bound: listeners.map(({ endpoint, server }) => ({ ...endpoint, port: server.port })),
-      interBrokerListener: context.config.interBrokerListenerName,
-    }),
-  );
+  shutdown.add(() => advertiser.close());
+  advertiser.start();
   signal?.removeEventListener("abort", abort);
 
   const state = new RunState(context, replicas);
@@ -192,7 +193,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     offlineLogDirectories: () => logs.directories.filter((directory) => directory.failure !== undefined).length,
     controller,
     groups,
-    connections: () => listeners.map(({ endpoint, server }) => [endpoint.listenerName, server.connectionCount]),
+    connections: () => listeners.bound.map(({ endpoint, server }) => [endpoint.listenerName, server.connectionCount]),
     state: () => state.code,
   }).concat(
     replication.families,

@@ -34,8 +34,12 @@ export async function openStorage(context: StartupContext, options: StorageOptio
     directories: options.directories,
     failed: options.failedDirectories,
     configOf: (topic) => topicConfigs.of(topic),
-    fileDeleteDelayMs: config.logSegmentDeleteDelayMs,
-    recoveriesPerDirectory: config.numRecoveryThreadsPerDataDir,
+    get fileDeleteDelayMs() {
+      return settings.config.logSegmentDeleteDelayMs;
+    },
+    get recoveriesPerDirectory() {
+      return settings.config.numRecoveryThreadsPerDataDir;
+    },
     retentionCheckMs: config.logRetentionCheckIntervalMs,
     flushCheckMs: config.logFlushSchedulerIntervalMs,
     recoveryPointCheckpointMs: config.logFlushOffsetCheckpointIntervalMs,

@@ -32,7 +32,7 @@ export class LogManager {
 
   private constructor(store: LogStore, futures: FutureLogs) {
     this.#store = store;
-    this.#repairRecoveries = new Slots(store.options.recoveriesPerDirectory);
+    this.#repairRecoveries = new Slots(() => store.options.recoveriesPerDirectory);
     this.futures = futures;
     this.maintenance = new Maintenance(store);
     this.times = store.context.times;
