@@ -106,6 +106,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "host",
     "codec",
     "kafka/protocol",
+    "kafka/records",
     "kafka/client",
     "kafka/security",
     "kafka/znodes",

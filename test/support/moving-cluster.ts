@@ -6,6 +6,7 @@ import { kafkaReassignPartitions } from "../../src/cli/kafka/reassign-partitions
 import { producerPerfTest } from "../../src/cli/kafka/producer-perf-test.ts";
 import { addRebalance } from "../../src/cli/odradek/rebalance.ts";
 import { addTopics } from "../../src/cli/odradek/topics.ts";
+import { addVerify } from "../../src/cli/odradek/verify.ts";
 import type { ConfigResource } from "../../src/kafka/client/cluster-admin.ts";
 import { listReassignments } from "../../src/kafka/client/reassignments.ts";
 import { errorCode, toError } from "../../src/lib/error.ts";
@@ -27,7 +28,7 @@ export async function movingCluster(count: number, settings: readonly string[] =
     const io = Object.assign(new PrintedIo(operator.up ? operator.host : operator.start()), { terminal });
     let code: number | string | undefined;
     const program = new Command("odradek").exitOverride().configureOutput({ writeErr: io.err });
-    for (const add of [addTopics, addRebalance])
+    for (const add of [addTopics, addRebalance, addVerify])
       add(program, "/nowhere", async (command) => void (code = await command(io)));
     const ended = program
       .parseAsync([...line.split(" "), "--bootstrap", bootstrap], { from: "user" })

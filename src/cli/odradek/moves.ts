@@ -1,13 +1,13 @@
 import { InvalidArgumentError, type Command } from "commander";
 import type { Admin } from "../../admin/admin.ts";
 import { counted, sizeText } from "../../admin/doctor/wording.ts";
-import { Mover } from "../../admin/rebalance/execute.ts";
+import { Mover, type Progress } from "../../admin/rebalance/execute.ts";
 import type { Goal } from "../../admin/rebalance/plan.ts";
 import { moveToGoal, THROTTLE_DEFAULT, THROTTLE_MIN, type Executed } from "../../admin/rebalance/reach.ts";
 import type { AdminIo } from "../admin-session.ts";
 import { planLines } from "../print/plan.ts";
 import type { ClusterOptions } from "./cluster-command.ts";
-import { MoveProgress } from "./move-progress.ts";
+import { ProgressBar } from "./progress-bar.ts";
 
 /** What `rebalance` and `topics alter --replication-factor` share. */
 
@@ -41,7 +41,7 @@ export async function withMover<T>(
 ): Promise<T> {
   const { throttle = THROTTLE_DEFAULT, timeout: timeoutMs } = options;
   const human = options.json === true ? { ...io, out: io.err, terminal: undefined } : io;
-  const progress = new MoveProgress(human);
+  const progress = new ProgressBar(human);
   const afterBar = (write: AdminIo["out"]) => (line: string) => {
     progress.stop();
     write(line);
@@ -49,7 +49,7 @@ export async function withMover<T>(
   const mover = new Mover(admin, {
     bytesPerSecond: throttle === false ? undefined : throttle,
     timeoutMs,
-    onProgress: (state) => progress.show(state),
+    onProgress: (state) => showMoves(progress, state),
     onNotice: afterBar(io.err),
   });
   try {
@@ -78,4 +78,11 @@ export function reachGoal(admin: Admin, goal: Goal, options: MoveOptions, io: Ad
     if (executed.leadersElected > 0) say(`Elected ${counted(executed.leadersElected, "preferred leader")}.`);
     return executed;
   });
+}
+
+function showMoves(bar: ProgressBar, { movesDone, moves, bytesDone, bytes, waitingFor }: Progress): void {
+  const text =
+    `${movesDone} of ${moves} partitions, ${sizeText(bytesDone)} of ${sizeText(bytes)}` +
+    (waitingFor.length === 0 ? "" : `; waiting for broker ${waitingFor.join(", ")}, which is down`);
+  bar.show(bytes > 0 ? bytesDone / bytes : movesDone / moves, text, movesDone >= moves);
 }

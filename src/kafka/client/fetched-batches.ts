@@ -55,8 +55,7 @@ const DECOMPRESSED_BYTES_MAX = 0x4000_0000;
 export function readFetched({ topic, partition, bytes, from, aborted }: FetchedBytes): FetchedRecords {
   const records: ConsumedRecord[] = [];
   const reader = new RecordReader();
-  const pendingAborts = aborted?.toSorted((a, b) => a.firstOffset - b.firstOffset) ?? [];
-  const aborting = new Set<number>();
+  const aborts = new AbortFilter(aborted);
   let next = from;
   let leaderEpoch: number | undefined;
   for (
@@ -68,13 +67,8 @@ export function readFetched({ topic, partition, bytes, from, aborted }: FetchedB
     if (!isBatchChecksumValid(bytes, at, size))
       return { records, next, leaderEpoch, problem: `the batch at offset ${next} is corrupt` };
     const last = batchLastOffset(bytes, at);
-    for (let [abort] = pendingAborts; abort !== undefined && abort.firstOffset <= last; [abort] = pendingAborts)
-      aborting.add((pendingAborts.shift() as typeof abort).producerId);
-    const producerId = batchProducerId(bytes, at);
     const epoch = batchLeaderEpoch(bytes, at);
-    if (batchIsControl(bytes, at)) {
-      if (readEndTxnMarker(bytes, at, size)?.committed === false) aborting.delete(producerId);
-    } else if (!batchIsTransactional(bytes, at) || !aborting.has(producerId)) {
+    if (!aborts.isAborted(bytes, at, size) && !batchIsControl(bytes, at)) {
       const timestampType = batchTimestampType(bytes, at);
       reader.open(bytes, at, size, DECOMPRESSED_BYTES_MAX);
       while (reader.next()) {
@@ -104,4 +98,28 @@ export function readFetched({ topic, partition, bytes, from, aborted }: FetchedB
     leaderEpoch = epoch;
   }
   return { records, next, leaderEpoch, problem: undefined };
+}
+
+/** Recognizes the batches of aborted transactions in one Fetch response. */
+export class AbortFilter {
+  /** The transactions that have not begun, the next one last. */
+  readonly #pending: NonNullable<FetchedBytes["aborted"]>[number][];
+  readonly #aborting = new Set<number>();
+
+  constructor(aborted: FetchedBytes["aborted"]) {
+    this.#pending = aborted?.toSorted((a, b) => b.firstOffset - a.firstOffset) ?? [];
+  }
+
+  /** Must be called for every batch in order. False for a control batch. */
+  isAborted(bytes: Buffer, at: number, size: number): boolean {
+    const last = batchLastOffset(bytes, at);
+    for (let next = this.#pending.at(-1); next !== undefined && next.firstOffset <= last; next = this.#pending.at(-1)) {
+      this.#aborting.add(next.producerId);
+      this.#pending.pop();
+    }
+    const producerId = batchProducerId(bytes, at);
+    if (!batchIsControl(bytes, at)) return batchIsTransactional(bytes, at) && this.#aborting.has(producerId);
+    if (readEndTxnMarker(bytes, at, size)?.committed === false) this.#aborting.delete(producerId);
+    return false;
+  }
 }
