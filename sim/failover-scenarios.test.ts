@@ -157,3 +157,66 @@ test("a late removal spares the next controller", async () => {
     expect(await removal.statOf(paths.controller)).toBeDefined();
   });
 });
+
+/** Stops the brokers' event loops, while their kernels and clocks keep running. */
+async function stall(s: Scenario, brokers: readonly number[], ms: number): Promise<void> {
+  for (const broker of brokers) s.cluster.node(broker).pause();
+  await s.run(ms);
+  for (const broker of brokers) s.cluster.node(broker).resume();
+}
+
+function expectUndisturbed(s: Scenario): void {
+  expect([s.heard(REMOVED), s.heard("ZooKeeper session expired")]).toEqual([[], []]);
+  expect(s.heard("Elected as controller")).toHaveLength(1);
+}
+
+test.each(["broker", "controller"] as const)(
+  "a busy %s keeps its session, its connection to ZooKeeper and its registration",
+  async (role) => {
+    await Scenario.play(OPTIONS, async (s) => {
+      const leader = await leaderOf(s, role);
+      // The pauses put the stalls at different points between two pings.
+      for (const pauseMs of [300, 1100, 1600, 2300, 3200, 4900]) {
+        await s.run(pauseMs);
+        await stall(s, [leader], 8000);
+      }
+      await s.run(1000);
+      expectUndisturbed(s);
+      expect([s.leader("t"), s.heard("Connected to ZooKeeper", leader).length]).toEqual([leader, 1]);
+      expect((await s.finish()).get("t-0")).toEqual(["before"]);
+    });
+  },
+);
+
+test("a busy broker behind a rejecting firewall keeps its registration, also when the others restart", async () => {
+  await Scenario.play(OPTIONS, async (s) => {
+    const leader = await leaderOf(s, "controller");
+    const [other] = s.others(leader);
+    reject(s, leader);
+    await s.run(1000);
+    await stall(s, [leader], 6000);
+    await s.run(1000);
+    await s.stop(other);
+    s.start(other);
+    await stall(s, [leader], 6000);
+    await s.run(1000);
+    expectUndisturbed(s);
+    expect((await s.finish()).get("t-0")).toEqual(["before"]);
+  });
+});
+
+test("a stall of the observers does not count towards the time that a broker has to answer a probe", async () => {
+  await Scenario.play(OPTIONS, async (s) => {
+    const leader = await leaderOf(s, "controller");
+    reject(s, leader);
+    // As on one overloaded machine: the probes are sent, all brokers stall, and the observers run again first.
+    s.cluster.node(leader).pause();
+    await s.run(50);
+    await stall(s, s.others(leader), 3000);
+    await s.run(100);
+    s.cluster.node(leader).resume();
+    await s.run(6000);
+    expectUndisturbed(s);
+    expect((await s.finish()).get("t-0")).toEqual(["before"]);
+  });
+});

@@ -151,7 +151,7 @@ const noStat = statResponse.encode({
 });
 
 describe("connecting", () => {
-  test("requests a session, uses the granted timeout and pings after a third of it", async () => {
+  test("requests a session, uses the granted timeout and pings after a sixth of it", async () => {
     const { client, peer, until, world } = await scene();
     const first = await peer(0);
     expect(first.connect).toMatchObject({
@@ -168,8 +168,8 @@ describe("connecting", () => {
     await until(() => first.of(OpCode.ping).length > 0);
     const [ping] = first.of(OpCode.ping);
     expect(ping?.xid).toBe(Xid.ping);
-    expect(ping && ping.atMs - since).toBeGreaterThanOrEqual(2000);
-    expect(ping && ping.atMs - since).toBeLessThan(3100);
+    expect(ping && ping.atMs - since).toBeGreaterThanOrEqual(900);
+    expect(ping && ping.atMs - since).toBeLessThan(1100);
   });
 
   test("resumes a session passed in the options", async () => {

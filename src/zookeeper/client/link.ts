@@ -2,6 +2,7 @@ import { Writer } from "../../codec/writer.ts";
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import type { Connection } from "../../host/net.ts";
+import { PeerTimeout } from "../../host/peer-timeout.ts";
 import { beginsTlsRecord } from "../../host/tls/errors.ts";
 import { FrameDecoder } from "../../lib/frames.ts";
 import { OpCode, Xid } from "../protocol/op-codes.ts";
@@ -23,36 +24,33 @@ interface LinkHandlers {
   ended(reason: string): void;
 }
 
-interface LinkTimeouts {
-  readonly sessionMs: () => number;
-  /** The timeout for the connect response, short enough to try the other servers before the session expires. */
-  readonly handshakeMs: number;
-}
-
 /**
- * One framed connection. It pings after sending nothing for a third of the session timeout, and closes after receiving
- * nothing for two thirds.
+ * One framed connection. It closes after receiving nothing for two thirds of the session timeout. It pings after sending
+ * nothing for a sixth, twice as often as Apache's client, whose pings have their own thread: the session then survives
+ * an event loop that is late by the other five sixths.
  */
 export class Link {
   readonly #host: Host;
   readonly #connection: Connection;
-  readonly #timeouts: LinkTimeouts;
   readonly #handlers: LinkHandlers;
   readonly #decoder = new FrameDecoder({ frameBytesMax: REPLY_BYTES_MAX });
-  #timer: Timer | undefined;
-  #receivedAt: number;
+  readonly #silence: PeerTimeout;
+  #silenceMsMax: number;
+  #pingTimer: Timer | undefined;
   #sentAt: number;
   #hasReceived = false;
-  #pings = false;
   #ended = false;
 
-  constructor(host: Host, connection: Connection, timeouts: LinkTimeouts, handlers: LinkHandlers) {
+  /** `handshakeMs` is short enough to try the other servers before the session expires. */
+  constructor(host: Host, connection: Connection, handshakeMs: number, handlers: LinkHandlers) {
     this.#host = host;
     this.#connection = connection;
-    this.#timeouts = timeouts;
     this.#handlers = handlers;
-    this.#receivedAt = host.clock.monotonicMs();
-    this.#sentAt = this.#receivedAt;
+    this.#silenceMsMax = handshakeMs;
+    this.#silence = new PeerTimeout(host, () =>
+      this.end(`no data from the server for ${Math.round(this.#silenceMsMax)} ms`),
+    );
+    this.#sentAt = host.clock.monotonicMs();
   }
 
   start(firstFrame: Buffer): void {
@@ -61,14 +59,14 @@ export class Link {
       close: (error) => this.end(error?.message ?? "closed by the server"),
     });
     this.send(firstFrame);
-    this.#scheduleIdleCheck();
+    this.#silence.start(this.#silenceMsMax);
   }
 
   /** Starts pinging. Called once the session is established. */
-  keepAlive(): void {
-    this.#pings = true;
-    this.#timer?.cancel();
-    this.#scheduleIdleCheck();
+  keepAlive(sessionMs: number): void {
+    this.#silenceMsMax = (sessionMs * 2) / 3;
+    this.#silence.start(this.#silenceMsMax);
+    this.#schedulePing(sessionMs / 6);
   }
 
   send(frame: Buffer): void {
@@ -82,13 +80,15 @@ export class Link {
   end(reason: string): void {
     if (this.#ended) return;
     this.#ended = true;
-    this.#timer?.cancel();
+    this.#pingTimer?.cancel();
+    this.#silence.close();
     this.#connection.destroy();
     this.#handlers.ended(reason);
   }
 
   #receive(chunk: Buffer): void {
-    this.#receivedAt = this.#host.clock.monotonicMs();
+    if (this.#ended) return;
+    this.#silence.start(this.#silenceMsMax);
     if (!this.#hasReceived && beginsTlsRecord(chunk))
       return this.end("this port needs TLS: set zookeeper.ssl.client.enable=true");
     this.#hasReceived = true;
@@ -98,17 +98,12 @@ export class Link {
     if (!readable) this.end(`invalid frame length ${this.#decoder.refusedLength}`);
   }
 
-  #scheduleIdleCheck(): void {
-    const timeoutMs = this.#timeouts.sessionMs();
-    const readTimeoutMs = this.#pings ? (timeoutMs * 2) / 3 : this.#timeouts.handshakeMs;
-    this.#timer = this.#host.timers.after(Math.min(timeoutMs / 6, readTimeoutMs), () => {
-      const now = this.#host.clock.monotonicMs();
-      if (now - this.#receivedAt >= readTimeoutMs) {
-        this.end(`no data from the server for ${Math.round(now - this.#receivedAt)} ms`);
-        return;
-      }
-      if (this.#pings && now - this.#sentAt >= timeoutMs / 3) this.send(packet(Xid.ping, OpCode.ping, Buffer.alloc(0)));
-      this.#scheduleIdleCheck();
+  #schedulePing(intervalMs: number): void {
+    const sentAt = this.#sentAt;
+    const { clock, timers } = this.#host;
+    this.#pingTimer = timers.after(Math.max(0, sentAt + intervalMs - clock.monotonicMs()), () => {
+      if (this.#sentAt === sentAt) this.send(packet(Xid.ping, OpCode.ping, Buffer.alloc(0)));
+      this.#schedulePing(intervalMs);
     });
   }
 }

@@ -245,26 +245,21 @@ export class ClientSession {
     let established = false;
     const handshake = new Handshake(this.#options.security?.sasl, this.#host.random);
     await new Promise<void>((resolve) => {
-      const link = new Link(
-        this.#host,
-        connection,
-        { sessionMs: () => this.#timeoutMs, handshakeMs: attemptMs },
-        {
-          frame: (frame) => {
-            if (established) return this.#receive(frame);
-            const step = handshake.receive(frame);
-            established = step.kind === "granted";
-            return this.#advanceHandshake(step, link, server);
-          },
-          ended: (reason) => {
-            if (this.#state !== "authFailed")
-              this.#failures.set(server, established ? reason : `${NO_SESSION_GRANTED} (${reason})`);
-            if (this.#isActive())
-              this.#log.debug("Connection to ZooKeeper closed", { server: `${server.host}:${server.port}`, reason });
-            resolve();
-          },
+      const link = new Link(this.#host, connection, attemptMs, {
+        frame: (frame) => {
+          if (established) return this.#receive(frame);
+          const step = handshake.receive(frame);
+          established = step.kind === "granted";
+          return this.#advanceHandshake(step, link, server);
         },
-      );
+        ended: (reason) => {
+          if (this.#state !== "authFailed")
+            this.#failures.set(server, established ? reason : `${NO_SESSION_GRANTED} (${reason})`);
+          if (this.#isActive())
+            this.#log.debug("Connection to ZooKeeper closed", { server: `${server.host}:${server.port}`, reason });
+          resolve();
+        },
+      });
       this.#link = link;
       link.start(connectFrame(this.#session, this.#options.sessionTimeoutMs, this.#lastZxidSeen));
     });
@@ -305,7 +300,7 @@ export class ClientSession {
   }
 
   #begin({ session, timeoutMs }: Grant, link: Link, server: ServerAddress): void {
-    link.keepAlive();
+    link.keepAlive(timeoutMs);
     this.#failures.clear();
     this.#hasConnected = true;
     const resumed = this.#session?.id === session.id;
@@ -396,6 +391,7 @@ export class ClientSession {
     this.#state = state;
     this.#link?.end("closed by the client");
     this.#dialer.stop();
+    this.#stall.close();
     this.#requests.failAll(state === "closed" ? ErrorCode.connectionLoss : ErrorCode.authFailed);
     this.#notify((listener) => listener.disconnected?.());
   }
