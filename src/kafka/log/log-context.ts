@@ -10,6 +10,7 @@ import type { LogLatencies } from "./log-latencies.ts";
 import type { LeaderEpochs } from "./files/leader-epochs.ts";
 import type { LogConfig } from "./log-config.ts";
 import type { ProducerState } from "./producers/producer-state.ts";
+import type { KnownGaps } from "./recovery/known-gaps.ts";
 import type { SegmentCache } from "./segments/segment-cache.ts";
 import type { SegmentList } from "./segments/segment-list.ts";
 import type { SegmentOptions } from "./segments/segment.ts";
@@ -53,6 +54,7 @@ export interface LogParts {
   readonly config: LogConfig;
   readonly segments: SegmentList;
   readonly epochs: LeaderEpochs;
+  readonly gaps: KnownGaps;
   readonly producers: ProducerState;
   readonly snapshots: SnapshotFiles;
   readonly startOffset: number;

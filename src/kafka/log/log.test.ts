@@ -300,7 +300,8 @@ describe("segment rolling", () => {
     const fixture = new LogFixture();
     fixture.replicate({ baseOffset: 0 });
     fixture.replicate({ baseOffset: 2 ** 31 - 1 }, { baseOffset: 2 ** 31 + 5 });
-    expect(bases(fixture)).toEqual([0, 2 ** 31 + 5]);
+    fixture.replicate({ baseOffset: 2 ** 33 });
+    expect(bases(fixture)).toEqual([0, 2 ** 31, 2 ** 33]);
   });
 
   test("preallocates active indexes, and trims them on roll after the final time index entry", async () => {
@@ -345,11 +346,11 @@ describe("a follower", () => {
   });
 
   test.each([0, 1024 * 1024])(
-    "serves reads across gaps within and between segments, with a tail cache of %i bytes",
+    "serves reads across gaps, which stay inside segments, with a tail cache of %i bytes",
     async (tailBytesMax) => {
       const fixture = new LogFixture({ segmentBytes: 3 * testBatch().length }, { tailBytesMax });
       for (const baseOffset of [0, 10, 20, 35, 36, 50, 70]) fixture.replicate({ baseOffset });
-      expect(fixture.log.segments.map((segment) => segment.baseOffset)).toEqual([0, 35, 70]);
+      expect(fixture.log.segments.map((segment) => segment.baseOffset)).toEqual([0, 21, 51]);
       for (const limits of [{ maxBytes: 1 }, {}]) {
         const offsets: number[] = [];
         for (let offset = 0; offset < fixture.log.endOffset; offset = (offsets.at(-1) ?? Infinity) + 1)

@@ -29,12 +29,15 @@ import { LogReader, type LogRead, type TimestampOffset } from "./read/log-reader
 import { partitionName } from "./files/names.ts";
 import type { ProducerEntry } from "./producers/producer-state.ts";
 import {
+  belowOffset,
   deletableSegments,
   oldestSnapshotNeeded,
   retentionRules,
   type RetentionRule,
   type RetentionView,
 } from "./retention.ts";
+import { BatchChecker, type CheckedLog } from "./recovery/batch-checker.ts";
+import type { KnownGaps } from "./recovery/known-gaps.ts";
 import { SegmentDeleter } from "./segments/segment-deleter.ts";
 import { swapSegments } from "./segments/segment-swap.ts";
 import { Segment } from "./segments/segment.ts";
@@ -65,6 +68,7 @@ export class PartitionLog {
   readonly #directory: LogPath;
   readonly #access: LogAccess;
   readonly #appender: LogAppender;
+  readonly #checked: CheckedLog;
   readonly #reader: LogReader;
   readonly #deleter: SegmentDeleter;
 
@@ -97,7 +101,14 @@ export class PartitionLog {
         return this.isOpen ? undefined : (this.#access.failure ?? this.#access.unusableError());
       },
     });
-    this.#reader = new LogReader(this.#appender.segments, this.#appender.tail, context);
+    this.#checked = {
+      segments: parts.segments,
+      epochs: parts.epochs,
+      gaps: parts.gaps,
+      startOffset: () => this.#startOffset,
+      endOffset: () => this.endOffset,
+    };
+    this.#reader = new LogReader(this.#checked, this.#appender.tail, context);
     this.#deleter = new SegmentDeleter(context.timers, this.#access.background);
     this.setHighWatermark(this.#highWatermark);
   }
@@ -422,6 +433,10 @@ export class PartitionLog {
         );
   }
 
+  checkerFor(segment: Segment): BatchChecker {
+    return new BatchChecker(this.#checked, segment);
+  }
+
   /** Aborted transactions that overlap [from, to), for read_committed consumers. May include extra ones. */
   abortedTransactions(from: number, to: number): AbortedTxn[] {
     return this.#reader.abortedTransactions(from, to);
@@ -501,6 +516,10 @@ export class PartitionLog {
         await this.lowerCheckpoints(to);
         this.#access.checkOpen();
       },
+      epochsSaved: async () => {
+        await this.#appender.epochsSaved();
+        this.#access.checkOpen();
+      },
       deleteSegments: (gone) => this.#deleteSegments(gone, "truncated"),
       moveEnd: (startOffset, endOffset, producers) => {
         this.#startOffset = startOffset;
@@ -513,6 +532,7 @@ export class PartitionLog {
     // The truncation must be durable before any append, or a crash could bring back old records among the new ones.
     await this.#appender.segments.active.sync();
     await this.#context.disk.syncDirectory(this.#directory.path);
+    await this.#checked.gaps.truncated(this.#appender.segments.active.baseOffset);
     this.#checkpointMax = Infinity;
     this.onTruncated?.(this.#appender.segments.active.baseOffset);
     // The log start offset and the cleaner's offset may have moved back, and must not cover the next appends.
@@ -531,6 +551,11 @@ export class PartitionLog {
   }
 
   // ---- compaction
+
+  /** Updates the record of what the cleaner has changed. No truncation or close overlaps with the write. */
+  async recordCompaction(update: (gaps: KnownGaps) => Promise<void>): Promise<void> {
+    await this.#access.swap(() => update(this.#checked.gaps));
+  }
 
   /** Creates a `.cleaned` segment that will replace the one at `baseOffset` and possibly those that follow it. */
   createCleaned(baseOffset: number): Segment {
@@ -623,7 +648,7 @@ export class PartitionLog {
       (await this.guarded(() => retentionRules(this.config, this.#retentionView(), this.#context.clock.wallMs()))) ??
       [];
     let count = 0;
-    for (const rule of rules) count += this.#deleteBy(rule);
+    for (const rule of rules) count += (await this.guarded(() => this.#deleteBy(rule))) ?? 0;
     return count;
   }
 
@@ -636,18 +661,20 @@ export class PartitionLog {
     };
   }
 
-  #deleteBy(rule: RetentionRule): number {
+  async #deleteBy(rule: RetentionRule): Promise<number> {
     if (!this.isIdle || this.#successor !== undefined) return 0;
     const { segments } = this.#appender;
-    const gone = deletableSegments(this.#retentionView(), rule);
-    if (gone.length === 0) return 0;
-    try {
-      if (gone.length === segments.all.length) this.#appender.roll(this.endOffset);
-      this.#deleteSegments(gone, rule.why);
-      this.#moveStart(Math.max(this.#startOffset, segments.first.baseOffset));
-    } catch (thrown) {
-      this.#access.ioFailed(thrown);
-    }
+    const unwanted = deletableSegments(this.#retentionView(), rule).length;
+    if (unwanted === 0) return 0;
+    if (unwanted === segments.all.length) this.#appender.roll(this.endOffset);
+    this.#moveStart(Math.max(this.#startOffset, (segments.all[unwanted] ?? segments.active).baseOffset));
+    const startOffset = this.#startOffset;
+    const truncations = this.#truncations;
+    // An epoch history that starts before the first segment would show that segments are missing.
+    await this.#appender.epochsSaved();
+    if (!this.isIdle || truncations !== this.#truncations) return 0;
+    const gone = deletableSegments(this.#retentionView(), belowOffset(segments, startOffset));
+    this.#deleteSegments(gone, rule.why);
     return gone.length;
   }
 

@@ -26,6 +26,9 @@ export function deletableSegments(view: RetentionView, rule: RetentionRule): rea
     return (
       (next?.baseOffset ?? view.endOffset) > view.highWatermark ||
       (next === undefined && segment.sizeBytes === 0) ||
+      // On a follower, the high watermark can be ahead of the files.
+      segment.writtenBytes < segment.sizeBytes ||
+      next?.stage === "pending" ||
       !rule.unwanted(segment)
     );
   });
@@ -52,11 +55,14 @@ export async function retentionRules(config: LogConfig, view: RetentionView, wal
       unwanted: (segment) => (bytes = (bytes ?? view.segments.sizeBytes) - segment.sizeBytes) >= config.retentionBytes,
     });
   }
-  rules.push({
+  return [...rules, belowOffset(view.segments, view.startOffset)];
+}
+
+export function belowOffset(segments: SegmentList, startOffset: number): RetentionRule {
+  return {
     why: "below the log start offset",
-    unwanted: (segment) => (view.segments.after(segment)?.baseOffset ?? Infinity) <= view.startOffset,
-  });
-  return rules;
+    unwanted: (segment) => (segments.after(segment)?.baseOffset ?? Infinity) <= startOffset,
+  };
 }
 
 /**

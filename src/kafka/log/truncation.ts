@@ -11,6 +11,7 @@ export interface TruncatedLog {
   readonly startOffset: () => number;
   /** Resolves when no checkpoint says that the log reaches beyond `offset`. */
   readonly lowerCheckpoints: (offset: number) => Promise<void>;
+  readonly epochsSaved: () => Promise<void>;
   readonly background: (task: () => Promise<void>) => void;
   readonly deleteSegments: (gone: readonly Segment[]) => void;
   readonly moveEnd: (startOffset: number, endOffset: number, producers: ProducerState) => void;
@@ -49,9 +50,11 @@ export async function resetLog(log: TruncatedLog, offset: number): Promise<void>
   // A crash before the new segment exists leaves a log that ends at 0.
   await log.lowerCheckpoints(0);
   const { snapshots, epochs, producers } = log.appender;
+  // An epoch history that starts before the first segment would show that segments are missing.
+  epochs.clear();
+  await log.epochsSaved();
   deleteFrom(log, 0);
   log.appender.addSegment(offset);
-  epochs.clear();
   producers.reset(offset);
   snapshots.pruneLater(log.background, () => true);
   snapshots.resetLastSnapshotOffset(offset);

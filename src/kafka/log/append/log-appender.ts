@@ -14,6 +14,7 @@ import {
 import { formatLeaderEpochs } from "../files/checkpoint.ts";
 import { Flusher } from "./flusher.ts";
 import type { LeaderEpochs } from "../files/leader-epochs.ts";
+import { fitsSegment } from "../indexes/offset-index.ts";
 import type { LogConfig } from "../log-config.ts";
 import { segmentOptions, type LogContext, type LogParts, type LogPath } from "../log-context.ts";
 import { LEADER_EPOCH_FILE } from "../files/names.ts";
@@ -115,7 +116,7 @@ export class LogAppender {
       ) {
         if (at > chunkAt) this.#write(bytes.subarray(chunkAt, at), ignore);
         chunkAt = at;
-        this.roll(rollBase(bytes, at));
+        this.roll(rollBase(bytes, at, this.offset));
       }
       this.#applyBatch(bytes, at, size);
       at += size;
@@ -181,25 +182,33 @@ export class LogAppender {
     if (!this.#firstSegmentDurable) this.#context.disk.syncDirectorySync(this.#directory.path);
     this.#firstSegmentDurable = true;
     old.deactivate();
-    this.queue.afterWritten(old, (error) => {
-      if (error === undefined) this.#trim(old);
-    });
+    // The files must be a prefix of the log whenever the process dies, so the new segment gets its name only after the
+    // old one has been written.
+    const isWritten = old.stage === "live" && old.writtenBytes === old.sizeBytes;
+    if (isWritten) old.trim();
     this.producers.endOffset = base;
     this.snapshots.take(this.producers);
-    this.addSegment(base);
+    this.addSegment(base, isWritten ? "live" : "pending");
+    const { active } = this.segments;
+    if (!isWritten)
+      this.queue.afterWritten(old, (error) => {
+        if (error === undefined) this.#finishRoll(old, active);
+      });
     if (!this.defersFlushes) this.#hooks.background(async () => void (await this.#hooks.flush(base)));
   }
 
-  #trim(segment: Segment): void {
+  #finishRoll(old: Segment, next: Segment): void {
     try {
-      segment.trim();
+      old.trim();
+      next.moveTo("live");
+      this.flusher.newFiles = true;
     } catch (error) {
       this.#hooks.onFailure(toError(error));
     }
   }
 
-  addSegment(baseOffset: number): void {
-    this.segments.add(Segment.create(segmentOptions(this.#context, this.#directory, this.config, baseOffset)));
+  addSegment(baseOffset: number, stage: "live" | "pending" = "live"): void {
+    this.segments.add(Segment.create(segmentOptions(this.#context, this.#directory, this.config, baseOffset), stage));
     this.flusher.newFiles = true;
   }
 
@@ -212,6 +221,12 @@ export class LogAppender {
     if (!this.epochs.changed) return;
     this.epochs.changed = false;
     this.#epochWriter.request();
+  }
+
+  /** Resolves when the leader epoch checkpoint is up to date and durable, or the log has failed. */
+  epochsSaved(): Promise<void> {
+    this.saveEpochs();
+    return this.#epochWriter.settled();
   }
 
   /** Resets the log end offset after segments were truncated or replaced. No writes may be pending. */
@@ -227,8 +242,12 @@ export class LogAppender {
   }
 }
 
-/** A v0/v1 wrapper does not store its first offset, so use the lowest base from which its last offset is indexable. */
-function rollBase(bytes: Buffer, at: number): number {
+/**
+ * A segment starts where the previous one ends, also on a follower that is copying a gap, because a gap between segments
+ * shows damage. Only a batch too far ahead to index gets a later base; a v0/v1 wrapper does not store its first offset.
+ */
+function rollBase(bytes: Buffer, at: number, endOffset: number): number {
+  if (fitsSegment(endOffset, batchLastOffset(bytes, at))) return endOffset;
   return batchMagic(bytes, at) < 2 ? Math.max(0, batchLastOffset(bytes, at) - 0x7fff_ffff) : batchBaseOffset(bytes, at);
 }
 

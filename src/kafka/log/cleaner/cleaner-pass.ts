@@ -84,6 +84,8 @@ export class CleanerPass {
       sized.push({ segment, offsetIndexBytes: offsets, timeIndexBytes: times });
     }
     this.#checkAborted();
+    const below = this.#log.segments.find((one) => one.baseOffset >= endOffset)?.baseOffset ?? firstUncleanable;
+    await this.#log.recordCompaction((gaps) => gaps.beginCompaction(below));
     const transactions = new CleanedTransactions();
     const { segmentBytes, segmentIndexBytes } = this.#log.config;
     for (const group of groupSegments(sized, {
@@ -96,6 +98,12 @@ export class CleanerPass {
         { endOffset, horizonMs, transactions },
       );
     }
+    const segments = this.#log.segments
+      .filter((one) => one.baseOffset < below)
+      .map((one) => [one.baseOffset, one.sizeBytes] as const);
+    this.#checkAborted();
+    await this.#log.recordCompaction((gaps) => gaps.save({ cleanerOffset: endOffset, segments }));
+    this.#checkAborted();
     return { kind: "cleaned", endOffset, bytesBefore: this.#bytesBefore, bytesAfter: this.#bytesAfter };
   }
 

@@ -37,6 +37,11 @@ export class LeaderEpochs {
     return this.#entries.at(-1)?.epoch;
   }
 
+  /** Undefined for an offset before the first entry. */
+  epochAt(offset: number): number | undefined {
+    return this.#entries.findLast((entry) => entry.startOffset <= offset)?.epoch;
+  }
+
   /** Records an epoch's start, unless it is already the latest and started earlier. Drops conflicting entries. */
   assign(epoch: number, startOffset: number): void {
     assert(epoch >= 0 && startOffset >= 0, `leader epoch ${epoch} cannot start at offset ${startOffset}`);

@@ -63,8 +63,12 @@ export function segmentFileName(offset: number, kind: SegmentFileKind): string {
   return `${String(offset).padStart(20, "0")}.${kind}`;
 }
 
-/** `cleaned` and `swap` are the stages in which a compacted segment replaces others. `deleted` awaits removal. */
-export type SegmentStage = "live" | "cleaned" | "swap" | "deleted";
+/**
+ * `cleaned` and `swap` are the stages in which a compacted segment replaces others. `deleted` awaits removal. A new
+ * segment is `pending` until the previous one is written. It is named like a `cleaned` one, which every version of
+ * Kafka discards at startup.
+ */
+export type SegmentStage = "live" | "pending" | "cleaned" | "swap" | "deleted";
 
 export interface SegmentFile {
   readonly offset: number;
@@ -74,7 +78,7 @@ export interface SegmentFile {
 
 /** The file name suffix for a stage. */
 export function stageSuffix(stage: SegmentStage): string {
-  return stage === "live" ? "" : `.${stage}`;
+  return stage === "live" ? "" : `.${stage === "pending" ? "cleaned" : stage}`;
 }
 
 const SEGMENT_FILE = /^(\d+)\.(log|index|timeindex|txnindex|snapshot)(?:\.(deleted|cleaned|swap))?$/;
@@ -89,6 +93,8 @@ export function parseSegmentFile(name: string): SegmentFile | undefined {
 }
 
 export const LEADER_EPOCH_FILE = "leader-epoch-checkpoint";
+/** Odradek's own; see topic-identity.ts. */
+export const TOPIC_IDENTITY_FILE = "topic-identity";
 export const CLEAN_SHUTDOWN_FILE = ".kafka_cleanshutdown";
 export const LOCK_FILE = ".lock";
 export const META_PROPERTIES_FILE = "meta.properties";

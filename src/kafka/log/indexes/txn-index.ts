@@ -63,6 +63,12 @@ export class TxnIndex {
     return false;
   }
 
+  /** The producer whose abort marker has this offset, if any. */
+  producerAbortedAt(offset: number): number | undefined {
+    const slot = this.#firstEndingFrom(offset);
+    return slot < this.table.count && this.#lastOffset(slot) === offset ? this.entry(slot).producerId : undefined;
+  }
+
   /** Drops transactions whose markers are at or above `offset`. */
   truncateTo(offset: number): void {
     let count = this.table.count;

@@ -136,9 +136,9 @@ export class LogStore {
     let damage: Damage | undefined;
     const config = this.options.configOf(options.topic);
     const { cleanerOffsets } = this.directories.find((one) => one.path === options.logDirectory) ?? {};
-    const wasCompacted = (cleanerOffsets?.get(options.name) ?? -1) >= options.startOffset;
+    const cleanerOffset = cleanerOffsets?.get(options.name);
     const onDamage = (found: Damage): void => void (damage = found);
-    const log = await openLog(this.context, { config, wasCompacted, onDamage, ...options });
+    const log = await openLog(this.context, { config, cleanerOffset, onDamage, ...options });
     if (damage !== undefined) this.damage.set(log, damage);
     return log;
   }

@@ -9,6 +9,7 @@ import {
   batchMaxTimestamp,
   declaredBatchSize,
 } from "../../records/batch.ts";
+import type { CheckedLog } from "../recovery/batch-checker.ts";
 import { areBatchesIntact, isGapIntact, type CorruptRead } from "../recovery/read-check.ts";
 import { scanBatches } from "../segments/scan.ts";
 import type { SegmentList } from "../segments/segment-list.ts";
@@ -41,6 +42,7 @@ export interface TimestampOffset {
 
 /** Reads a log from the tail cache or from the segment files. */
 export class LogReader {
+  readonly #log: CheckedLog;
   readonly #segments: SegmentList;
   readonly #tail: TailCache;
   readonly #buffers: BufferPool;
@@ -49,8 +51,9 @@ export class LogReader {
   readonly #positions = new Map<number, { readonly segment: Segment; readonly position: number }>();
   #truncations = 0;
 
-  constructor(segments: SegmentList, tail: TailCache, { buffers, work }: { buffers: BufferPool; work: RecordWork }) {
-    this.#segments = segments;
+  constructor(log: CheckedLog, tail: TailCache, { buffers, work }: { buffers: BufferPool; work: RecordWork }) {
+    this.#log = log;
+    this.#segments = log.segments;
     this.#tail = tail;
     this.#buffers = buffers;
     this.#work = work;
@@ -81,10 +84,15 @@ export class LogReader {
       segment !== undefined;
       segment = this.#segments.after(segment)
     ) {
+      const truncations = this.#truncations;
+      const wasClosed = !segment.active && segment.writtenBytes === segment.sizeBytes;
       const read = await this.#file(segment, limits);
       if (read !== undefined) return read;
       // The cleaner may have replaced this segment and its neighbours in the meantime.
-      if (segment.stage === "deleted") throw new SegmentGone();
+      if (segment.stage === "deleted" || truncations !== this.#truncations) throw new SegmentGone();
+      const from = Math.max(limits.offset, segment.baseOffset);
+      if (wasClosed && !this.#log.gaps.explains({ from, to: this.#segments.after(segment)?.baseOffset ?? from }))
+        return { kind: "corrupt", baseOffset: segment.baseOffset };
     }
     return nothingAt(limits.offset);
   }
@@ -108,12 +116,18 @@ export class LogReader {
     // After a truncation, different batches may be at that position.
     if (truncations !== this.#truncations) throw new SegmentGone();
     const range = batchRange(bytes, limits);
-    if (!areBatchesIntact(bytes, range.end, segment.writtenBytes - position)) return corrupt;
+    const offsets = {
+      from: segment.baseOffset,
+      to: this.#segments.after(segment)?.baseOffset ?? this.#log.endOffset(),
+    };
+    // The read starts at the batch that has the offset, so one that ends before it has a wrong base offset.
+    if (range.start > 0 || !areBatchesIntact(bytes, range.end, segment.writtenBytes - position, offsets))
+      return corrupt;
     if (range.nextOffset > limits.offset) this.#remember(range.nextOffset, segment, position + range.end);
     return {
       kind: "read",
-      chunks: range.end > range.start ? [bytes.subarray(range.start, range.end)] : [],
-      bytes: range.end - range.start,
+      chunks: range.end > 0 ? [bytes.subarray(0, range.end)] : [],
+      bytes: range.end,
       nextOffset: range.nextOffset,
     };
   }

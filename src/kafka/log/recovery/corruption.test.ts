@@ -57,8 +57,8 @@ test.each([0, 1])(
       const { endOffset } = log.log;
       const last = (await log.read(endOffset - 2)).join();
       if (last !== `${endOffset - 2},${endOffset - 1}`) problems.push(`bit ${bit}: the last segment reads ${last}`);
-      // Nothing protects the base offset (bytes 0 to 7) or the leader epoch (12 to 15).
-      const isProtected = bit >> 3 >= 16 || (bit >> 3 >= 8 && bit >> 3 < 12);
+      // Only the scrubber checks the leader epoch, in bytes 12 to 15.
+      const isProtected = bit >> 3 >= 16 || bit >> 3 < 12;
       if (isProtected && [...reported].join() !== "0") problems.push(`bit ${bit} is not reported`);
     }
     expect(problems).toEqual([]);

@@ -77,15 +77,24 @@ export async function writeDamageFile(disk: Disk, directory: string, { damage, m
 }
 
 /** Makes the next load of the log scan it for damage from the segment with offset `from` on. */
-export async function markSuspect(disk: Disk, directory: string, from: number, knownOffset: number): Promise<void> {
+export async function markSuspect(
+  disk: Disk,
+  directory: string,
+  from: number,
+  knownOffset: number,
+  holes: readonly OffsetRange[] = [],
+): Promise<Damage> {
   const { damage = { recoverFrom: from, knownOffset, holes: [], epochs: [] }, missing } = await readDamageFile(
     disk,
     directory,
   );
-  await writeDamageFile(disk, directory, {
-    damage: { ...damage, recoverFrom: Math.min(damage.recoverFrom, from) },
-    missing,
-  });
+  const marked = {
+    ...damage,
+    recoverFrom: Math.min(damage.recoverFrom, from),
+    holes: [...damage.holes, ...holes].toSorted((a, b) => a.from - b.from),
+  };
+  await writeDamageFile(disk, directory, { damage: marked, missing });
+  return marked;
 }
 
 /** For log messages. Both ends are inclusive, as in "5-9, 20-end". */

@@ -1,8 +1,8 @@
-import type { DirectoryEntry } from "../../../host/disk.ts";
-import { replaceTextFile } from "../../../host/durable-file.ts";
+import { replaceTextFile, syncFile } from "../../../host/durable-file.ts";
 import { closeAll } from "../../../lib/close-all.ts";
 import { OperationalError, errorCode } from "../../../lib/error.ts";
 import {
+  NO_LEADER_EPOCH,
   NO_PRODUCER_ID,
   batchBaseOffset,
   isBatchChecksumValid,
@@ -18,7 +18,7 @@ import { LeaderEpochs } from "../files/leader-epochs.ts";
 import type { LogConfig } from "../log-config.ts";
 import { segmentOptions, type LogContext, type LogPath } from "../log-context.ts";
 import { PartitionLog } from "../log.ts";
-import { LEADER_EPOCH_FILE, parseSegmentFile, segmentFileName, type SegmentFile } from "../files/names.ts";
+import { LEADER_EPOCH_FILE, TOPIC_IDENTITY_FILE, segmentFileName, type SegmentFile } from "../files/names.ts";
 import { fitsSegment } from "../indexes/offset-index.ts";
 import { replayProducers } from "../producers/producer-replay.ts";
 import { ProducerState } from "../producers/producer-state.ts";
@@ -31,12 +31,16 @@ import {
   DAMAGE_FILE,
   formatRanges,
   markSuspect,
+  OPEN_END,
   readDamageFile,
   UNDAMAGED,
   writeDamageFile,
   type Damage,
   type DamageFile,
 } from "./damage-file.ts";
+import { completeInterrupted, segmentFilesIn } from "./interrupted.ts";
+import { COMPACTION_FILE, KnownGaps, readCompaction, type Compaction } from "./known-gaps.ts";
+import { missingSegments } from "./missing-files.ts";
 import { salvage } from "./salvage.ts";
 
 const WINDOW_BYTES = 1024 * 1024;
@@ -61,8 +65,8 @@ export interface OpenLogOptions extends NewLogOptions {
   readonly recoveryPoint: number;
   readonly startOffset: number;
   readonly highWatermark: number;
-  /** The log has compacted segments, and so gaps, whatever its cleanup.policy is now. */
-  readonly wasCompacted?: boolean;
+  /** From the cleaner's checkpoint. A log that has one may have gaps, whatever its cleanup.policy is now. */
+  readonly cleanerOffset?: number | undefined;
   /** Called before the log is returned if it has lost records. It must then be repaired before it is used. */
   readonly onDamage?: (damage: Damage) => void;
 }
@@ -84,6 +88,7 @@ export function createLog(context: LogContext, options: NewLogOptions): Partitio
     directory,
     segments: new SegmentList([segment]),
     epochs: new LeaderEpochs(),
+    gaps: new KnownGaps(context.disk, directory),
     producers: new ProducerState(),
     snapshots: new SnapshotFiles(context.disk, directory, []),
     startOffset: 0,
@@ -125,8 +130,8 @@ export async function openLog(context: LogContext, options: OpenLogOptions): Pro
   throw new OperationalError("EIO", `${directory} has new corrupt batches each time it is read. Replace the disk`);
 }
 
-function isCompacted({ config, wasCompacted }: OpenLogOptions): boolean {
-  return wasCompacted === true || config.cleanupPolicy.includes("compact");
+function isCompacted({ config, cleanerOffset, startOffset }: OpenLogOptions): boolean {
+  return (cleanerOffset ?? -1) >= startOffset || config.cleanupPolicy.includes("compact");
 }
 
 /** Everything below was flushed or committed. */
@@ -152,11 +157,15 @@ class LogLoader {
   readonly #context: LogContext;
   readonly #options: OpenLogOptions;
   readonly #directory: LogPath;
+  #gaps: KnownGaps;
+  /** Of the last batch that recovery has read. */
+  #lastEpoch = NO_LEADER_EPOCH;
 
   constructor(context: LogContext, options: OpenLogOptions) {
     this.#context = context;
     this.#options = options;
     this.#directory = { path: `${options.logDirectory}/${options.name}` };
+    this.#gaps = new KnownGaps(context.disk, this.#directory);
   }
 
   async open(): Promise<PartitionLog> {
@@ -164,10 +173,17 @@ class LogLoader {
     const { disk } = this.#context;
     const entries = disk.readDirectorySync(this.#directory.path);
     const has = (name: string): boolean => entries.some((entry) => entry.name === name);
-    let found = await this.#completeInterruptedOperations(segmentFilesIn(entries));
-    const { damage: marked, missing } = has(DAMAGE_FILE) ? await readDamageFile(disk, this.#directory.path) : UNDAMAGED;
+    const listed = segmentFilesIn(entries);
+    let found = await completeInterrupted(this.#context, this.#directory.path, listed);
+    const file = has(DAMAGE_FILE) ? await readDamageFile(disk, this.#directory.path) : UNDAMAGED;
+    const { missing } = file;
+    const epochs = has(LEADER_EPOCH_FILE) ? await readLeaderEpochs(disk, this.#directory.path) : new LeaderEpochs();
+    const compaction = has(COMPACTION_FILE) ? await readCompaction(disk, this.#directory.path) : undefined;
+    await this.#loadGaps(found, compaction, has(TOPIC_IDENTITY_FILE), missing);
+    const isEmptied = listed.every(({ kind }) => kind !== "log");
+    const marked = await this.#markMissingSegments(found, { file, epochs, compaction, isEmptied });
     const clean = this.#options.clean && marked === undefined;
-    const damage = marked && (await this.#salvage(marked, missing));
+    const damage = marked && (await this.#salvage(marked, missing, epochs));
     if (damage !== undefined) found = this.#list();
     const { segments, damaged } = await this.#segmentsOf(found);
     if (damage !== undefined) this.salvagedFrom = segments.floor(damage.recoverFrom)?.baseOffset ?? 0;
@@ -176,10 +192,15 @@ class LogLoader {
       this.#directory,
       found.filter((file) => file.kind === "snapshot").map((file) => file.offset),
     );
-    const epochs = has(LEADER_EPOCH_FILE) ? await readLeaderEpochs(disk, this.#directory.path) : new LeaderEpochs();
     const rebuild = { segments, snapshots, epochs, startOffset: checkpointedStart };
     const recoveryPoint = damage?.recoverFrom ?? this.#options.recoveryPoint;
-    const recoverFrom = clean ? undefined : await this.#firstToRecover(segments, damaged, recoveryPoint);
+    // Only the batches can restore a lost epoch history. The file is written even if they have no epochs.
+    const lacksEpochs = !has(LEADER_EPOCH_FILE) && segments.sizeBytes > 0;
+    if (lacksEpochs) epochs.changed = true;
+    const recoverFrom =
+      clean && !lacksEpochs
+        ? undefined
+        : await this.#firstToRecover(segments, damaged, lacksEpochs ? 0 : recoveryPoint);
     for (const segment of damaged) {
       if (recoverFrom !== undefined && segment.baseOffset >= recoverFrom) continue;
       const producers = await this.#producersAt(segment.baseOffset, rebuild);
@@ -219,6 +240,7 @@ class LogLoader {
       directory: this.#directory,
       segments,
       epochs,
+      gaps: this.#gaps.including(damage?.holes ?? []),
       producers,
       snapshots,
       startOffset,
@@ -228,13 +250,69 @@ class LogLoader {
     });
   }
 
-  async #salvage(marked: Damage, missing: DamageFile["missing"]): Promise<Damage> {
+  /** Determines how far the cleaner may have got, and records it unless the log's own file already does. */
+  async #loadGaps(
+    files: readonly SegmentFile[],
+    compaction: Compaction | undefined,
+    isOwn: boolean,
+    lost: DamageFile["missing"],
+  ): Promise<void> {
+    const { cleanerOffset, recoveryPoint } = this.#options;
+    const bases = files.filter((file) => file.kind === "log").map((file) => file.offset);
+    // Apache Kafka and earlier releases keep no such file, and their followers leave gaps between segments too.
+    const isUnrecorded =
+      compaction === undefined && isCompacted(this.#options) && (!isOwn || cleanerOffset !== undefined);
+    const below = Math.max(
+      bases.find((base) => base >= (cleanerOffset ?? 0)) ?? bases.at(-1) ?? 0,
+      isUnrecorded ? (bases.findLast((base) => base <= recoveryPoint) ?? 0) : (compaction?.below ?? 0),
+    );
+    this.#gaps = new KnownGaps(this.#context.disk, this.#directory, below > (bases[0] ?? 0) ? below : 0, lost);
+    if (below > Math.max(bases[0] ?? 0, compaction?.below ?? 0)) await this.#gaps.save();
+  }
+
+  /** Adds the offsets of missing segments to the log's damage, and returns that. */
+  async #markMissingSegments(
+    files: readonly SegmentFile[],
+    found: { file: DamageFile; epochs: LeaderEpochs; compaction: Compaction | undefined; isEmptied: boolean },
+  ): Promise<Damage | undefined> {
+    const { disk, log } = this.#context;
+    const { startOffset, cleanerOffset, recoveryPoint } = this.#options;
+    const { damage, missing } = found.file;
+    const { pass, below = 0 } = found.compaction ?? {};
+    // A truncation lowers the recovery point first, and the cleaner's checkpoint last.
+    const isPassCurrent = damage === undefined && pass?.cleanerOffset === cleanerOffset && below <= recoveryPoint;
+    const holes = missingSegments({
+      files,
+      startOffset,
+      firstEpochOffset: found.epochs.entries[0]?.startOffset,
+      cleaned: isPassCurrent ? (pass?.segments ?? []) : [],
+      sizeOf: (offset) => disk.statSync(this.#path({ offset, kind: "log" }))?.size ?? 0,
+    }).filter((hole) => !missing.some((lost) => lost.from <= hole.from && hole.to <= lost.to));
+    if (found.isEmptied && holes.length === 0) holes.push({ from: startOffset, to: OPEN_END });
+    const [first] = holes;
+    if (first === undefined) return damage;
+    log.error("Segments of a log are missing; this replica is out of service until it is repaired", {
+      log: this.#directory.path,
+      lostOffsets: formatRanges(holes),
+    });
+    // The scan starts in the segment before, so that it sees the gap.
+    const from = Math.max(0, first.from - 1);
+    const marked = await markSuspect(disk, this.#directory.path, from, knownOffset(this.#options), holes);
+    // An empty segment keeps the log start offset in place. Followers would delete their records below a later one.
+    if (!files.some((file) => file.kind === "log" && file.offset <= first.from)) {
+      await syncFile(disk, this.#path({ offset: first.from, kind: "log" }));
+      await disk.syncDirectory(this.#directory.path);
+    }
+    return marked;
+  }
+
+  async #salvage(marked: Damage, missing: DamageFile["missing"], stored: LeaderEpochs): Promise<Damage> {
     const { clean, recoveryPoint, startOffset, recoveries } = this.#options;
     const directory = this.#directory.path;
     const damage = clean ? marked : { ...marked, recoverFrom: Math.min(marked.recoverFrom, recoveryPoint) };
-    const epochs = await readLeaderEpochs(this.#context.disk, directory);
-    const compacted = isCompacted(this.#options);
-    return recoveries.run(() => salvage(this.#context, { directory, damage, missing, epochs, startOffset, compacted }));
+    const epochs = LeaderEpochs.of(stored.entries);
+    const log = { directory, damage, missing, epochs, startOffset, clean, gaps: this.#gaps };
+    return recoveries.run(() => salvage(this.#context, { ...log, compacted: isCompacted(this.#options) }));
   }
 
   /** Called once the log is recovered and durable. A repair that has no holes left ends here. */
@@ -250,65 +328,12 @@ class LogLoader {
       this.#context.log.warn("Log has gaps where damaged records were lost", { log, offsets: formatRanges(missing) });
   }
 
-  #path(file: Pick<SegmentFile, "offset" | "kind">, stage = ""): string {
-    return `${this.#directory.path}/${segmentFileName(file.offset, file.kind)}${stage}`;
-  }
-
-  /** Completes deletions and segment swaps that a shutdown interrupted. Returns the remaining files. */
-  async #completeInterruptedOperations(files: readonly SegmentFile[]): Promise<SegmentFile[]> {
-    const { disk } = this.#context;
-    for (const file of files) if (file.stage === "deleted") await disk.remove(this.#path(file, ".deleted"));
-    const cleaned = files.filter((file) => file.stage === "cleaned");
-    const firstCleaned = Math.min(...cleaned.map((file) => file.offset));
-    const swaps = files.filter((file) => file.stage === "swap");
-    if (cleaned.length === 0 && swaps.length === 0) return files.filter((file) => file.stage === "live");
-    // A swap is committed only when all its files have left the `.cleaned` stage; the first segment is renamed last.
-    for (const swap of swaps) {
-      const isAlive =
-        swap.kind !== "log" &&
-        swap.offset < firstCleaned &&
-        !swaps.some((one) => one.kind === "log" && one.offset === swap.offset);
-      // The `.log` is already live but this index is not. Remove the offset index to force a rebuild of all indexes.
-      if (isAlive) await this.#removeOffsetIndex(swap.offset);
-      if (swap.kind !== "log" || swap.offset >= firstCleaned) await disk.remove(this.#path(swap, ".swap"));
-    }
-    for (const file of cleaned) await disk.remove(this.#path(file, ".cleaned"));
-    for (const swap of swaps) {
-      if (swap.kind === "log" && swap.offset < firstCleaned) await this.#completeSwap(swap);
-    }
-    return this.#list().filter((file) => file.stage === "live");
-  }
-
-  async #removeOffsetIndex(offset: number): Promise<void> {
-    await this.#context.disk.remove(this.#path({ offset, kind: "index" }));
-    await this.#context.disk.syncDirectory(this.#directory.path);
+  #path(file: Pick<SegmentFile, "offset" | "kind">): string {
+    return `${this.#directory.path}/${segmentFileName(file.offset, file.kind)}`;
   }
 
   #list(): SegmentFile[] {
     return segmentFilesIn(this.#context.disk.readDirectorySync(this.#directory.path));
-  }
-
-  /** Replaces the segments that the swap file covers. Its indexes are rebuilt later. */
-  async #completeSwap(swap: SegmentFile): Promise<void> {
-    const { disk } = this.#context;
-    let endOffset = swap.offset;
-    const file = await disk.open(this.#path(swap, ".swap"), "read");
-    try {
-      await scanBatches(file, 0, file.sizeSync(), { bodies: "none", windowBytes: WINDOW_BYTES }, (buffer, at) => {
-        endOffset = batchLastOffset(buffer, at) + 1;
-      });
-    } finally {
-      await file.close();
-    }
-    this.#context.log.info("Completing interrupted segment swap", {
-      log: this.#directory.path,
-      baseOffset: swap.offset,
-    });
-    for (const old of this.#list()) {
-      const replaced = old.offset === swap.offset || (old.offset > swap.offset && old.offset < endOffset);
-      if (old.stage === "live" && old.kind !== "snapshot" && replaced) await disk.remove(this.#path(old));
-    }
-    await disk.rename(this.#path(swap, ".swap"), this.#path(swap));
   }
 
   /** `damaged` lists the segments whose indexes must be rebuilt. */
@@ -331,7 +356,11 @@ class LogLoader {
       if (kinds.has("txnindex")) await segment.loadTxns();
       if (!kinds.has("timeindex"))
         await (await disk.open(this.#path({ offset: baseOffset, kind: "timeindex" }), "write")).close();
-      const problem = kinds.has("index") ? segment.txns.problem(baseOffset) : "the offset index is missing";
+      const problem = !kinds.has("index")
+        ? "the offset index is missing"
+        : kinds.has("timeindex")
+          ? segment.txns.problem(baseOffset)
+          : "the time index is missing";
       if (problem === undefined) continue;
       damaged.push(segment);
       this.#context.log.warn("Rebuilding segment indexes", { log: this.#directory.path, baseOffset, problem });
@@ -408,6 +437,11 @@ class LogLoader {
         const skips = first > endOffset && !allowsGaps && batchMagic(buffer, at) >= 2;
         if (skips || first < endOffset || last < first || last >= (nextBase ?? Infinity)) throw new Suspect(baseOffset);
         if (!fitsSegment(baseOffset, last)) throw salvaged ? this.#overflow(baseOffset, last) : new Suspect(baseOffset);
+        if (epochs !== undefined && batchMagic(buffer, at) >= 2) {
+          const epoch = batchLeaderEpoch(buffer, at);
+          if (epoch < this.#lastEpoch && !salvaged) throw new Suspect(baseOffset);
+          this.#lastEpoch = epoch;
+        }
         endOffset = last + 1;
         segment.trackBatch(buffer, at, size);
         applyBatch(segment, producers, epochs, buffer, at, size);
@@ -426,7 +460,7 @@ class LogLoader {
           bytesCut: sizeBytes - scan.position,
         });
       }
-      if (!allowsGaps && endOffset < (nextBase ?? 0)) throw new Suspect(baseOffset);
+      if (!salvaged && !this.#gaps.explains({ from: endOffset, to: nextBase ?? 0 })) throw new Suspect(baseOffset);
       await segment.finishRecovery(sizeBytes);
     });
   }
@@ -460,17 +494,17 @@ class LogLoader {
 
   async #remove(segment: Segment): Promise<void> {
     await segment.close();
-    for (const kind of ["log", "index", "timeindex", "txnindex"] as const)
+    for (const kind of ["index", "timeindex", "txnindex", "log"] as const)
       await this.#context.disk.remove(this.#path({ offset: segment.baseOffset, kind }));
   }
 
   async #finalProducers(
-    { segments, snapshots, startOffset }: Rebuild,
+    { segments, snapshots, epochs, startOffset }: Rebuild,
     endOffset: number,
     clean: boolean,
   ): Promise<ProducerState> {
     const state = new ProducerState();
-    if (clean && snapshots.offsets.length === 0) {
+    if (clean && snapshots.offsets.length === 0 && epochs.entries.length === 0) {
       // The log predates producer state, so there is nothing to replay. Empty snapshots avoid a scan next time.
       for (const offset of [...segments.all.slice(-2).map((segment) => segment.baseOffset), endOffset]) {
         state.reset(offset);
@@ -483,12 +517,6 @@ class LogLoader {
     snapshots.take(state);
     return state;
   }
-}
-
-/** Ascending by offset. */
-function segmentFilesIn(entries: readonly DirectoryEntry[]): SegmentFile[] {
-  const files = entries.map((entry) => (entry.kind === "file" ? parseSegmentFile(entry.name) : undefined));
-  return files.filter((file) => file !== undefined).toSorted((a, b) => a.offset - b.offset);
 }
 
 interface Rebuild {

@@ -1,6 +1,7 @@
-import { declaredBatchSize, isBatchChecksumValid } from "../../records/batch.ts";
+import { batchBaseOffset, batchLastOffset, declaredBatchSize, isBatchChecksumValid } from "../../records/batch.ts";
 import { scanBatches } from "../segments/scan.ts";
 import type { Segment } from "../segments/segment.ts";
+import type { OffsetRange } from "./damage-file.ts";
 
 /** Checks on reads from segment files. Recovery reads only the end of a log, so these find the damage in the rest. */
 
@@ -14,17 +15,21 @@ export interface CorruptRead {
 
 /**
  * Whether the batches in bytes[0, end) are valid, and always the first one. `bytes` starts with a batch, `leftBytes`
- * before the end of the file, and may end inside one.
+ * before the end of the file, and may end inside one. `offsets` are those of the segment.
  */
-export function areBatchesIntact(bytes: Buffer, end: number, leftBytes: number): boolean {
-  for (let at = 0; at === 0 || at < end;) {
+export function areBatchesIntact(bytes: Buffer, end: number, leftBytes: number, offsets: OffsetRange): boolean {
+  let at = 0;
+  let next = offsets.from;
+  do {
     const size = declaredBatchSize(bytes, at, bytes.length);
     if (size <= 0 || size > leftBytes - at) return false;
-    if (size > bytes.length - at) return true;
-    if (!isBatchChecksumValid(bytes, at, size)) return false;
+    if (size > bytes.length - at) break;
+    if (!isBatchChecksumValid(bytes, at, size) || batchBaseOffset(bytes, at) < next) return false;
+    next = batchLastOffset(bytes, at) + 1;
     at += size;
-  }
-  return true;
+  } while (at < end);
+  // No checksum covers a base offset. One that has grown overlaps the next batch, or leaves the segment's range.
+  return next <= offsets.to && (declaredBatchSize(bytes, at, bytes.length) <= 0 || batchBaseOffset(bytes, at) >= next);
 }
 
 /** Whether the batches that a search for `offset` has skipped, up to `position`, are valid: else they may contain it. */
@@ -32,8 +37,11 @@ export function isGapIntact(segment: Segment, offset: number, position = segment
   return segment.use(async (file) => {
     const start = Math.min(segment.offsetIndex.positionFor(offset), position);
     const options = { bodies: "all", windowBytes: WINDOW_BYTES } as const;
+    let next = segment.baseOffset;
     const scan = await scanBatches(file, start, position, options, (buffer, at, size) => {
-      return !isBatchChecksumValid(buffer, at, size);
+      if (!isBatchChecksumValid(buffer, at, size) || batchBaseOffset(buffer, at) < next) return true;
+      next = batchLastOffset(buffer, at) + 1;
+      return false;
     });
     return scan.reason === "end";
   });

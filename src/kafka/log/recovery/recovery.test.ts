@@ -137,8 +137,9 @@ describe("after an unclean shutdown, recovery", () => {
   });
 
   test.each([0, 3, -1])("cuts only batch %i if one of its bits has flipped, and keeps it aside", async (index) => {
-    // Every byte of the base offset and the length, then the magic byte, the checksum, the header and the records.
-    for (const byte of [0, 3, 4, 7, 8, 9, 10, 11, 16, 18, 26, 80]) {
+    // Every byte of the length, then the magic byte, the checksum, the header and the records. Nothing confirms the
+    // base offset of the last batch, so that one cannot be corrected.
+    for (const byte of [...(index < 0 ? [0, 3, 4, 7] : []), 8, 9, 10, 11, 16, 18, 26, 80]) {
       const fixture = new LogFixture();
       for (let count = 0; count < 6; count++) fixture.append({ bytes: 60 });
       const before = await fixture.readAll();
@@ -364,9 +365,20 @@ describe("after a clean shutdown, loading", () => {
     }
   });
 
-  test("writes empty snapshots instead of scanning a log that predates producer state", async () => {
+  test.each([".snapshot", ".timeindex", "leader-epoch-checkpoint"])("rebuilds a missing %s", async (suffix) => {
+    const fixture = filled();
+    const before = await observableState(fixture);
+    await fixture.settle(fixture.log.close());
+    for (const file of fixture.files().keys())
+      if (file.endsWith(suffix)) fixture.node.host.disk.removeSync(`${fixture.directory}/${file}`);
+    await fixture.reopen({ clean: true, recoveryPoint: fixture.log.endOffset });
+    expect(await observableState(fixture)).toEqual(before);
+  });
+
+  test("writes empty snapshots instead of scanning a log that predates leader epochs and producer state", async () => {
     const fixture = filled();
     await fixture.settle(fixture.log.close());
+    fixture.write("leader-epoch-checkpoint", Buffer.alloc(0));
     for (const file of fixture.files().keys())
       if (file.endsWith(".snapshot")) fixture.node.host.disk.removeSync(`${fixture.directory}/${file}`);
     await fixture.reopen({ clean: true });

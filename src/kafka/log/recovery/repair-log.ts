@@ -30,7 +30,8 @@ export async function repairLog(
   const files = new SegmentFiles(context.disk, log.directory);
   switch (repair.kind) {
     case "check":
-      return markSuspect(context.disk, log.directory, repair.from, log.endOffset);
+      await markSuspect(context.disk, log.directory, repair.from, log.endOffset);
+      return;
     case "vanished": {
       const damage = { recoverFrom: 0, knownOffset: 0, holes: [{ from: 0, to: OPEN_END }], epochs: [] };
       return writeDamageFile(context.disk, log.directory, { damage, missing: [] });

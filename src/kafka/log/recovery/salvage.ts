@@ -1,17 +1,22 @@
 import type { File } from "../../../host/disk.ts";
 import {
+  BATCH_PREFIX_BYTES,
   batchBaseOffset,
   batchLastOffset,
+  batchLastOffsetDelta,
   batchLeaderEpoch,
   batchMagic,
   isBatchChecksumValid,
+  setBatchOffsetAndEpoch,
 } from "../../records/batch.ts";
 import { LeaderEpochs } from "../files/leader-epochs.ts";
 import { fitsSegment } from "../indexes/offset-index.ts";
 import type { LogContext } from "../log-context.ts";
 import { scanBatches } from "../segments/scan.ts";
+import { correctEpoch } from "./batch-checker.ts";
 import { measureCorruptBytes } from "./corrupt-bytes.ts";
 import { OPEN_END, formatRanges, writeDamageFile, type Damage, type OffsetRange } from "./damage-file.ts";
+import type { KnownGaps } from "./known-gaps.ts";
 import { SegmentFiles, type Span, type StoredSegment } from "./segment-files.ts";
 
 const WINDOW_BYTES = 1024 * 1024;
@@ -23,14 +28,18 @@ export interface SalvageOptions {
   /** From the leader epoch checkpoint. */
   readonly epochs: LeaderEpochs;
   readonly startOffset: number;
-  /** Gaps between offsets are normal. */
+  /** The log was closed cleanly, so its epoch history and its end offset are exact. */
+  readonly clean: boolean;
+  readonly gaps: KnownGaps;
+  /** Gaps inside a segment are normal. */
   readonly compacted: boolean;
 }
 
 /**
  * Removes the corrupt bytes from a log's files and keeps every valid batch, so that what is lost becomes a gap in the
  * offsets. Records those holes first, and copies the bytes aside unless they are only a torn tail: an incomplete write
- * with no valid batch after it, above everything known to be flushed or committed.
+ * with no valid batch after it, above everything known to be flushed or committed. A batch whose only fault is a base
+ * offset or leader epoch that its neighbours determine is corrected instead.
  */
 export async function salvage(context: LogContext, options: SalvageOptions): Promise<Damage> {
   const { directory, missing } = options;
@@ -45,11 +54,12 @@ export async function salvage(context: LogContext, options: SalvageOptions): Pro
       await file.close();
     }
   }
-  const { holes, cuts, emptied } = survey.finish(segments);
+  const { holes, cuts, corrected, emptied } = survey.finish(segments);
   const damage = { ...options.damage, holes, epochs: survey.epochs.entries };
   await writeDamageFile(context.disk, directory, { damage, missing });
   const keptIn: string[] = [];
   for (const segment of segments.toReversed()) {
+    for (const batch of corrected) if (batch.segment === segment) await correct(context, batch);
     const own = cuts.filter((cut) => cut.segment === segment);
     for (const cut of own) if (!cut.torn) keptIn.push(await files.setAside(segment, cut, context.clock.wallMs()));
     if (emptied.includes(segment)) await files.remove(segment);
@@ -66,6 +76,28 @@ export async function salvage(context: LogContext, options: SalvageOptions): Pro
   return damage;
 }
 
+/** Overwrites the header in place. If a crash tears that write, the checksum still holds and the next scan repeats it. */
+async function correct({ disk, log }: LogContext, { segment, start, baseOffset, leaderEpoch }: Batch): Promise<void> {
+  const file = await disk.open(segment.path, "update");
+  try {
+    const header = Buffer.alloc(BATCH_PREFIX_BYTES);
+    await file.read(header, start);
+    const found = { baseOffset: batchBaseOffset(header, 0), leaderEpoch: batchLeaderEpoch(header, 0) };
+    setBatchOffsetAndEpoch(header, 0, baseOffset, leaderEpoch);
+    await file.write([header], start);
+    await file.sync();
+    log.warn("Corrected the header of a batch; no records were lost", {
+      file: segment.path,
+      position: start,
+      baseOffset,
+      leaderEpoch,
+      found,
+    });
+  } finally {
+    await file.close();
+  }
+}
+
 function spansAround(cuts: readonly Span[], sizeBytes: number): Span[] {
   return [...cuts, { start: sizeBytes }].map(({ start }, index) => ({ start: cuts[index - 1]?.end ?? 0, end: start }));
 }
@@ -74,15 +106,29 @@ interface Cut extends Span {
   readonly segment: StoredSegment;
   /** An interrupted write explains these bytes. */
   torn: boolean;
+  /** Set if the bytes are a batch with a valid checksum whose offsets do not fit. */
+  readonly batch?: Batch;
 }
 
 interface Batch extends Span {
   readonly segment: StoredSegment;
   readonly baseOffset: number;
   readonly lastOffset: number;
+  readonly offsetCount: number;
+  /** The base offset of the next segment. */
+  readonly offsetLimit: number;
   readonly leaderEpoch: number;
   /** v0 and v1 store only their last offset. */
   readonly legacy: boolean;
+}
+
+interface Findings {
+  readonly holes: readonly OffsetRange[];
+  readonly cuts: readonly Cut[];
+  /** Batches with the base offset and leader epoch that they must have. */
+  readonly corrected: readonly Batch[];
+  /** The segments after the last valid batch, which must go so that the log ends with that batch. */
+  readonly emptied: readonly StoredSegment[];
 }
 
 /** Sorts a log's bytes into valid batches and cuts, and collects the offsets that are lost. */
@@ -97,6 +143,10 @@ class Survey {
   #next: number;
   /** The checksum does not cover the base offset, so a batch is accepted only once its successor agrees with it. */
   #held: Batch | undefined;
+  /** The last two accepted batches. The leader epoch of the later one is not checked yet. */
+  #before: Batch | undefined;
+  #last: Batch | undefined;
+  readonly #corrected: Batch[] = [];
 
   constructor(options: SalvageOptions, baseOffset: number) {
     this.#options = options;
@@ -116,14 +166,17 @@ class Survey {
           end: start + size,
           baseOffset: batchBaseOffset(buffer, at),
           lastOffset: batchLastOffset(buffer, at),
+          offsetCount: batchMagic(buffer, at) < 2 ? 1 : batchLastOffsetDelta(buffer, at) + 1,
           leaderEpoch: batchLeaderEpoch(buffer, at),
+          offsetLimit: nextBase ?? OPEN_END,
           legacy: batchMagic(buffer, at) < 2,
         };
-        this.#visit(batch, nextBase ?? OPEN_END);
+        this.#visit(batch);
         return false;
       });
       if (scan.reason === "end") break;
       this.#acceptHeld();
+      this.#settleEpoch(undefined);
       const from = Math.max(this.#next, baseOffset);
       const to = nextBase ?? baseOffset + 2 ** 31;
       const corrupt = await measureCorruptBytes(file, scan.position, sizeBytes, { from, to });
@@ -135,8 +188,8 @@ class Survey {
     this.#acceptHeld();
   }
 
-  #visit(batch: Batch, offsetLimit: number): void {
-    const { baseOffset, lastOffset, segment } = batch;
+  #visit(batch: Batch): void {
+    const { baseOffset, lastOffset, offsetLimit, segment } = batch;
     const held = this.#held;
     const overtaken = held !== undefined && held.baseOffset > this.#next && baseOffset <= held.lastOffset;
     if (overtaken && baseOffset > this.#next) this.#rejectHeld();
@@ -149,13 +202,15 @@ class Survey {
   /** For the log's last batch, which has no successor: whether an unexplained gap of one bit precedes it. */
   #hasFlippedOffset({ baseOffset, lastOffset, legacy, segment }: Batch): boolean {
     const gap = { from: Math.max(this.#next, segment.baseOffset), to: baseOffset };
-    if (legacy || !Number.isInteger(Math.log2(gap.to - gap.from))) return false;
+    if (this.#isExact && gap.to > gap.from && isPowerOfTwo(lastOffset + 1 - this.#options.damage.knownOffset))
+      return true;
+    if (legacy || !isPowerOfTwo(gap.to - gap.from)) return false;
     if (this.#options.compacted) return !fitsSegment(segment.baseOffset, lastOffset);
     return this.#recent.length === 0 && !overlaps([...this.#options.missing, ...this.#options.damage.holes], gap);
   }
 
   #rejectHeld(): void {
-    if (this.#held !== undefined) this.#cut({ ...this.#held, torn: false });
+    if (this.#held !== undefined) this.#cut({ ...this.#held, torn: false, batch: this.#held });
     this.#held = undefined;
   }
 
@@ -167,18 +222,60 @@ class Survey {
   #acceptHeld(): void {
     const batch = this.#held;
     if (batch === undefined) return;
-    const { damage, missing, compacted } = this.#options;
+    const { damage, gaps, startOffset } = this.#options;
+    this.#restoreOffset(batch.baseOffset);
     const gap = { from: this.#next, to: batch.baseOffset };
     // Without an fsync, a crash can lose the end of one segment and keep the next.
-    const lostSegmentEnd = !compacted && batch.segment.baseOffset > gap.from && !overlaps(missing, gap);
+    const lostSegmentEnd = !gaps.explains({ from: Math.max(gap.from, startOffset), to: batch.segment.baseOffset });
     if (gap.to > gap.from && (this.#recent.length > 0 || lostSegmentEnd || overlaps(damage.holes, gap))) {
       this.#holes.push(gap);
       for (const cut of this.#recent) cut.torn = false;
     }
-    this.#sawEpoch(batch.leaderEpoch, batch.baseOffset);
+    this.#accept(batch);
+    this.#held = undefined;
+  }
+
+  #accept(batch: Batch): void {
+    this.#settleEpoch(batch);
+    this.#last = batch;
     this.#recent = [];
     this.#next = batch.lastOffset + 1;
-    this.#held = undefined;
+  }
+
+  /** Takes back the batch that was just rejected, if it exactly fills the offsets below `to` but for one bit. */
+  #restoreOffset(to: number): void {
+    const batch = this.#recent.length === 1 ? this.#recent[0]?.batch : undefined;
+    const baseOffset = this.#next;
+    if (batch === undefined || batch.legacy || baseOffset + batch.offsetCount !== to) return;
+    const isOneBit = !Number.isSafeInteger(batch.baseOffset) || isPowerOfTwo(Math.abs(batch.baseOffset - baseOffset));
+    if (!isOneBit || baseOffset < batch.segment.baseOffset || to > batch.offsetLimit) return;
+    const restored = { ...batch, baseOffset, lastOffset: to - 1 };
+    this.#cuts.pop();
+    this.#corrected.push(restored);
+    this.#accept(restored);
+  }
+
+  /** Checks the leader epoch of the last accepted batch, now that the next one is known or there is none. */
+  #settleEpoch(after: Batch | undefined): void {
+    let batch = this.#last;
+    if (batch === undefined) return;
+    // Once a repair has begun, the history may lack the epochs of the batches that it has copied.
+    const canCheck = this.#isFirstScan && (after !== undefined || this.#isExact);
+    const leaderEpoch = canCheck ? correctEpoch(this.epochs, this.#before, batch, after) : batch.leaderEpoch;
+    if (leaderEpoch !== batch.leaderEpoch) this.#corrected.push((batch = { ...batch, leaderEpoch }));
+    this.#sawEpoch(leaderEpoch, batch.baseOffset);
+    this.#before = batch;
+    this.#last = undefined;
+  }
+
+  /** Whether the epoch history and `knownOffset` describe the log exactly as it was before the damage. */
+  get #isExact(): boolean {
+    return this.#options.clean && this.#isFirstScan && this.#options.damage.knownOffset > 0;
+  }
+
+  get #isFirstScan(): boolean {
+    const { holes, epochs } = this.#options.damage;
+    return holes.length === 0 && epochs.length === 0;
   }
 
   /** The checkpoint is written in the background, so it may lack the latest epochs. */
@@ -186,19 +283,26 @@ class Survey {
     if (epoch > (this.epochs.latestEpoch ?? -1)) this.epochs.assign(epoch, offset);
   }
 
-  /** `emptied`: the segments after the last valid batch, which must go so that the log ends with that batch. */
-  finish(segments: readonly StoredSegment[]): { holes: OffsetRange[]; cuts: Cut[]; emptied: StoredSegment[] } {
-    const { damage, startOffset, compacted } = this.#options;
+  finish(segments: readonly StoredSegment[]): Findings {
+    const { damage, startOffset, gaps } = this.#options;
+    this.#restoreOffset(damage.knownOffset);
+    this.#settleEpoch(undefined);
     const wasOpen = overlaps(damage.holes, { from: this.#next, to: OPEN_END });
-    const keepsEnd = compacted && !wasOpen && this.#recent.length === 0;
+    const lastGap = { from: Math.max(this.#next, startOffset), to: segments.at(-1)?.baseOffset ?? 0 };
+    const keepsEnd = gaps.explains(lastGap) && !wasOpen && this.#recent.length === 0;
     const emptied = keepsEnd ? [] : segments.filter((segment) => segment.baseOffset > this.#next);
     const endOffset = Math.max(this.#next, startOffset, keepsEnd ? (segments.at(-1)?.baseOffset ?? 0) : 0);
     if (wasOpen || endOffset < damage.knownOffset || this.#recent.some((cut) => !cut.torn)) {
       this.#holes.push({ from: endOffset, to: OPEN_END });
       for (const cut of this.#recent) cut.torn = false;
     }
-    return { holes: this.#holes.filter((hole) => hole.to > startOffset), cuts: this.#cuts, emptied };
+    const holes = this.#holes.filter((hole) => hole.to > startOffset);
+    return { holes, cuts: this.#cuts, corrected: this.#corrected, emptied };
   }
+}
+
+function isPowerOfTwo(value: number): boolean {
+  return Number.isInteger(Math.log2(value));
 }
 
 function overlaps(ranges: readonly OffsetRange[], { from, to }: OffsetRange): boolean {

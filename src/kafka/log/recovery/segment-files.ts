@@ -63,9 +63,25 @@ export class SegmentFiles {
     await this.disk.syncDirectory(this.directory);
   }
 
-  /** The next load removes its indexes. */
   async remove(segment: StoredSegment): Promise<void> {
+    await this.#removeIndexes(segment);
     await this.disk.remove(segment.path);
+    await this.disk.syncDirectory(this.directory);
+  }
+
+  /** Renames the segment to an earlier base offset. */
+  async rebase(segment: StoredSegment, baseOffset: number): Promise<StoredSegment> {
+    const moved = { ...this.empty(baseOffset), sizeBytes: segment.sizeBytes };
+    await this.#removeIndexes(segment);
+    await this.disk.rename(segment.path, moved.path);
+    await this.disk.syncDirectory(this.directory);
+    return moved;
+  }
+
+  /** Must be durable before the `.log` file goes: an index without one shows that a segment has been lost. */
+  async #removeIndexes({ baseOffset }: StoredSegment): Promise<void> {
+    for (const kind of ["index", "timeindex", "txnindex"] as const)
+      await this.disk.remove(`${this.directory}/${segmentFileName(baseOffset, kind)}`);
     await this.disk.syncDirectory(this.directory);
   }
 

@@ -108,7 +108,7 @@ export class Segment implements Cached {
   }
 
   /** Creates an empty active segment, overwriting any existing files. A `cleaned` segment will replace others. */
-  static create(options: SegmentOptions, stage: "live" | "cleaned" = "live"): Segment {
+  static create(options: SegmentOptions, stage: "live" | "pending" | "cleaned" = "live"): Segment {
     const segment = new Segment(options);
     segment.stage = stage;
     try {
@@ -123,7 +123,7 @@ export class Segment implements Cached {
   #createFiles(): void {
     const { disk, config } = this.#options;
     this.#log = disk.openSync(this.#path("log"), "truncate");
-    if (config.preallocate && this.stage === "live") {
+    if (config.preallocate && this.stage !== "cleaned") {
       this.#log.truncateSync(config.segmentBytes);
       this.#preallocated = true;
     }

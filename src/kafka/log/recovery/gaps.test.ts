@@ -1,0 +1,192 @@
+import { describe, expect, test } from "vitest";
+import { buildEndTxnMarker } from "../../records/control.ts";
+import { CleanerFixture } from "../cleaner/testing.ts";
+import { segmentFileName, TOPIC_IDENTITY_FILE } from "../files/names.ts";
+import { scanBatches } from "../segments/scan.ts";
+import { LogFixture, testBatch } from "../testing.ts";
+import { OPEN_END } from "./damage-file.ts";
+import { repairLog } from "./repair-log.ts";
+
+const SIZE = testBatch().length;
+const POLICIES = ["delete", "compact"];
+
+/** Segments 0, 3, 6 and 9 with three batches each. The leader epoch changes at offset 4. */
+function fourSegments(policy = "delete") {
+  const fixture = new CleanerFixture({ segmentBytes: 3 * SIZE, cleanupPolicy: [policy] });
+  for (let offset = 0; offset < 12; offset++) fixture.append({ leaderEpoch: offset < 4 ? 0 : 3 });
+  fixture.write(TOPIC_IDENTITY_FILE, Buffer.alloc(0));
+  return fixture;
+}
+
+function remove(fixture, pattern) {
+  for (const file of fixture.files().keys())
+    if (pattern.test(file)) fixture.node.host.disk.removeSync(`${fixture.directory}/${file}`);
+}
+
+/** Returns the holes as [from, to], or undefined if the log is fit for use. */
+async function reopen(fixture, options = {}) {
+  let holes;
+  const onDamage = (damage) => (holes = damage.holes.map(({ from, to }) => [from, to]));
+  await fixture.reopen({ clean: true, recoveryPoint: fixture.log.endOffset, onDamage, ...options });
+  return holes;
+}
+
+/** The base offsets of the segments that the log's checker rejects. */
+async function rejected(fixture) {
+  const bases = [];
+  for (const segment of fixture.log.segments) {
+    const checker = fixture.log.checkerFor(segment);
+    const options = { bodies: "all", windowBytes: 4096 };
+    const scan = await fixture.settle(
+      segment.use((file) => scanBatches(file, 0, segment.sizeBytes, options, (...batch) => !checker.accepts(...batch))),
+    );
+    if (scan.reason !== "end" || !checker.acceptsEnd()) bases.push(segment.baseOffset);
+  }
+  return bases;
+}
+
+async function check(fixture, from) {
+  await fixture.settle(fixture.log.close());
+  await fixture.settle(repairLog(fixture.context, fixture.log, { kind: "check", from }));
+  return reopen(fixture);
+}
+
+test.each(POLICIES)("a kill at any moment of queued rolls leaves a prefix of a %s log", async (policy) => {
+  const lengths = new Set();
+  for (let events = 0, done = false; !done; events++) {
+    const fixture = new LogFixture({ segmentBytes: 250_000, cleanupPolicy: [policy] });
+    for (let count = 0; count < 7; count++) fixture.append({ bytes: 100_000 });
+    let left = events;
+    await fixture.world.run({ until: () => (done = fixture.written.length === 7) || left-- === 0, withinMs: 1000 });
+    fixture.node.kill();
+    fixture.node.start();
+    expect(await reopen(fixture, { clean: false, recoveryPoint: 0 })).toBeUndefined();
+    const offsets = (await fixture.readAll()).map(([first]) => first);
+    expect(offsets).toEqual(offsets.map((_, index) => index));
+    expect(fixture.log.endOffset).toBe(offsets.length);
+    expect(offsets.length).toBeGreaterThanOrEqual(fixture.written.length);
+    lengths.add(offsets.length);
+  }
+  expect(lengths.size).toBeGreaterThan(3);
+});
+
+describe.each(POLICIES)("in a %s log that the cleaner has not touched", (policy) => {
+  test("recovery reports a segment that has lost its end", async () => {
+    const fixture = fourSegments(policy);
+    await fixture.settle(fixture.log.close());
+    fixture.write(segmentFileName(3, "log"), fixture.content(segmentFileName(3, "log")).subarray(0, SIZE));
+    expect(await reopen(fixture, { clean: false, recoveryPoint: 3 })).toEqual([[4, 6]]);
+  });
+
+  test.each([
+    ["every file", /./, [[0, OPEN_END]]],
+    ["every .log file", /\.log$/, [[0, OPEN_END]]],
+    ["the first segment", /^0+\./, [[0, 3]]],
+    ["the first .log file and the epochs", /^0+\.log$|epoch/, [[0, 3]]],
+    ["a .log file in the middle", /03\.log$/, [[3, 6]]],
+    ["the last .log file", /09\.log$/, [[9, OPEN_END]]],
+  ])("loading reports the loss of %s, even without checkpoints", async (_, pattern, holes) => {
+    const fixture = fourSegments(policy);
+    await fixture.settle(fixture.log.close());
+    remove(fixture, pattern);
+    for (let life = 0; life < 2; life++) {
+      expect(await reopen(fixture, { recoveryPoint: 0 })).toEqual(holes);
+      expect(fixture.log.startOffset).toBe(0);
+      await fixture.settle(fixture.log.close());
+    }
+  });
+
+  test("a read and the checker find a segment that has left no trace", async () => {
+    const fixture = fourSegments(policy);
+    await fixture.settle(fixture.log.close());
+    remove(fixture, /03\./);
+    await reopen(fixture);
+    const reported = [];
+    fixture.log.onCorrupt = (base) => reported.push(base);
+    await expect(fixture.read(3)).rejects.toThrow("damaged");
+    expect([reported, await rejected(fixture)]).toEqual([[0], [0]]);
+    expect(await check(fixture, 0)).toEqual([[3, 6]]);
+  });
+});
+
+describe("in a log that has been compacted", () => {
+  /** Every record has the same key, so only the last one of the closed segments is left. */
+  async function compacted() {
+    const fixture = fourSegments("compact");
+    fixture.log.setHighWatermark(12);
+    await fixture.settle(fixture.log.flush());
+    expect(await fixture.settle(fixture.cleaner.cleanOnce())).toBe(true);
+    expect(await fixture.readAll()).toHaveLength(4);
+    await fixture.settle(fixture.log.close());
+    return fixture;
+  }
+
+  test("the cleaner's gaps are no damage, even without any checkpoint", async () => {
+    const fixture = await compacted();
+    expect(await reopen(fixture, { clean: false, recoveryPoint: 0 })).toBeUndefined();
+    expect(await rejected(fixture)).toEqual([]);
+    expect(await fixture.readAll()).toHaveLength(4);
+  });
+
+  test("nor are those that Apache Kafka or an earlier release has left", async () => {
+    const fixture = await compacted();
+    remove(fixture, /compaction|identity/);
+    expect(await reopen(fixture)).toBeUndefined();
+    expect(await rejected(fixture)).toEqual([]);
+  });
+
+  test("loading reports a compacted segment that is gone", async () => {
+    const fixture = await compacted();
+    remove(fixture, /06\./);
+    expect(await reopen(fixture, { cleanerOffset: fixture.firstDirty })).toEqual([[3, 9]]);
+  });
+});
+
+test("retention that is killed at any disk operation leaves no damage", async () => {
+  for (let fatal = 0, done = false; !done; fatal++) {
+    const fixture = fourSegments();
+    fixture.log.config = { ...fixture.log.config, retentionBytes: 3 * SIZE };
+    fixture.log.setHighWatermark(12);
+    await fixture.settle(fixture.log.flush());
+    let left = fatal;
+    fixture.node.disk.inject = () => (left-- <= 0 ? "EIO" : undefined);
+    done = (await fixture.settle(fixture.log.deleteOldSegments())) > 0;
+    fixture.node.kill();
+    fixture.node.disk.inject = undefined;
+    fixture.node.start();
+    expect([fatal, await reopen(fixture, { clean: false })]).toEqual([fatal, undefined]);
+  }
+});
+
+test.each([0, 2, 3, 4, 7, 11])("a flip in the offset or epoch of batch %i is found and corrected", async (batch) => {
+  for (const [byte, bit] of [0, 4, 7, 12, 15].flatMap((one) => [1, 2, 0x80].map((mask) => [one, mask]))) {
+    const fixture = fourSegments();
+    await fixture.settle(fixture.log.flush());
+    const base = batch - (batch % 3);
+    const intact = Buffer.from(fixture.content(segmentFileName(base, "log")));
+    const flipped = Buffer.from(intact);
+    flipped[(batch % 3) * SIZE + byte] ^= bit;
+    fixture.write(segmentFileName(base, "log"), flipped);
+    expect([byte, bit, await rejected(fixture)]).toEqual([byte, bit, [base]]);
+    expect([byte, bit, await check(fixture, base)]).toEqual([byte, bit, undefined]);
+    expect(fixture.content(segmentFileName(base, "log"))).toEqual(intact);
+    expect(await rejected(fixture)).toEqual([]);
+  }
+});
+
+test("the checker finds an aborted transaction that the index lacks, and a check restores it", async () => {
+  const fixture = new LogFixture();
+  fixture.append({ producerId: 7, producerEpoch: 0, baseSequence: 0, transactional: true });
+  fixture.appendBytes(
+    buildEndTxnMarker(7, 0, { committed: false, coordinatorEpoch: 0, timestamp: 1 }),
+    0,
+    "coordinator",
+  );
+  expect(await rejected(fixture)).toEqual([]);
+  await fixture.settle(fixture.log.close());
+  remove(fixture, /txnindex/);
+  await reopen(fixture);
+  expect(await rejected(fixture)).toEqual([0]);
+  expect(await check(fixture, 0)).toBeUndefined();
+  expect(fixture.log.abortedTransactions(0, 2)).toHaveLength(1);
+});

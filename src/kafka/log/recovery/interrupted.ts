@@ -1,0 +1,80 @@
+import type { DirectoryEntry } from "../../../host/disk.ts";
+import { batchLastOffset } from "../../records/batch.ts";
+import { parseSegmentFile, segmentFileName, stageSuffix, type SegmentFile } from "../files/names.ts";
+import type { LogContext } from "../log-context.ts";
+import { scanBatches } from "../segments/scan.ts";
+
+const WINDOW_BYTES = 1024 * 1024;
+
+/** Ascending by offset. */
+export function segmentFilesIn(entries: readonly DirectoryEntry[]): SegmentFile[] {
+  const files = entries.map((entry) => (entry.kind === "file" ? parseSegmentFile(entry.name) : undefined));
+  return files.filter((file) => file !== undefined).toSorted((a, b) => a.offset - b.offset);
+}
+
+/** Completes or undoes the deletions, rolls and segment swaps that a shutdown interrupted. Returns the remaining files. */
+export async function completeInterrupted(
+  context: LogContext,
+  directory: string,
+  files: readonly SegmentFile[],
+): Promise<readonly SegmentFile[]> {
+  if (files.every((file) => file.stage === "live")) return files;
+  const { disk } = context;
+  const logs = files.filter((file) => file.kind === "log");
+  const live = new Set(logs.filter((log) => log.stage === "live").map((log) => log.offset));
+  const renamed = new Set(logs.filter((log) => !live.has(log.offset)).map((log) => log.offset));
+  // These go first: an index without any `.log` file would show that a segment has been lost.
+  for (const file of files)
+    if (file.stage === "live" && file.kind !== "snapshot" && renamed.has(file.offset))
+      await disk.remove(pathOf(directory, file));
+  for (const file of files) if (file.stage === "deleted") await disk.remove(pathOf(directory, file));
+  const cleaned = files.filter((file) => file.stage === "cleaned");
+  const firstCleaned = Math.min(...cleaned.map((file) => file.offset));
+  const swaps = files.filter((file) => file.stage === "swap");
+  // A swap is committed only when all its files have left the `.cleaned` stage; the first segment is renamed last.
+  for (const swap of swaps) {
+    const isAlive =
+      swap.kind !== "log" &&
+      swap.offset < firstCleaned &&
+      !swaps.some((one) => one.kind === "log" && one.offset === swap.offset);
+    // The `.log` is already live but this index is not. Remove the offset index to force a rebuild of all indexes.
+    if (isAlive) {
+      await disk.remove(pathOf(directory, { offset: swap.offset, kind: "index", stage: "live" }));
+      await disk.syncDirectory(directory);
+    }
+    if (swap.kind !== "log" || swap.offset >= firstCleaned) await disk.remove(pathOf(directory, swap));
+  }
+  for (const file of cleaned) await disk.remove(pathOf(directory, file));
+  for (const swap of swaps) {
+    if (swap.kind === "log" && swap.offset < firstCleaned) await completeSwap(context, directory, swap);
+  }
+  return segmentFilesIn(disk.readDirectorySync(directory)).filter((file) => file.stage === "live");
+}
+
+/** Replaces the segments that the swap file covers. Its indexes are rebuilt later. */
+async function completeSwap({ disk, log }: LogContext, directory: string, swap: SegmentFile): Promise<void> {
+  let endOffset = swap.offset;
+  const file = await disk.open(pathOf(directory, swap), "read");
+  try {
+    await scanBatches(file, 0, file.sizeSync(), { bodies: "none", windowBytes: WINDOW_BYTES }, (buffer, at) => {
+      endOffset = batchLastOffset(buffer, at) + 1;
+    });
+  } finally {
+    await file.close();
+  }
+  log.info("Completing interrupted segment swap", { log: directory, baseOffset: swap.offset });
+  const replaced = segmentFilesIn(disk.readDirectorySync(directory)).filter(
+    ({ offset, stage, kind }) =>
+      stage === "live" &&
+      kind !== "snapshot" &&
+      offset >= swap.offset &&
+      (offset === swap.offset || offset < endOffset),
+  );
+  for (const old of replaced) if (old.kind !== "log") await disk.remove(pathOf(directory, old));
+  for (const old of replaced) if (old.kind === "log") await disk.remove(pathOf(directory, old));
+  await disk.rename(pathOf(directory, swap), pathOf(directory, { ...swap, stage: "live" }));
+}
+
+function pathOf(directory: string, { offset, kind, stage }: SegmentFile): string {
+  return `${directory}/${segmentFileName(offset, kind)}${stageSuffix(stage)}`;
+}
