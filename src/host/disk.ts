@@ -12,6 +12,11 @@ export interface Disk {
   readFile(path: string, bytesMax?: number): Promise<Buffer>;
   /** Reads the whole file, or returns undefined if it has more than SMALL_FILE_BYTES_MAX. Throws ENOENT. */
   readSmallFileSync(path: string): Buffer | undefined;
+  /**
+   * Like `File.read`, but from the disk itself where the system allows that: it neither uses nor fills the page cache.
+   * Writes to the file may have to wait for it.
+   */
+  readUncached(path: string, into: Buffer, position: number): Promise<number>;
   /** Lists entries in no particular order. Rejects with ENOENT if the directory does not exist. */
   readDirectory(path: string): Promise<DirectoryEntry[]>;
   readDirectorySync(path: string): DirectoryEntry[];

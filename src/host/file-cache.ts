@@ -36,6 +36,7 @@ export class FileCache {
       openSync: (path, mode) => new CachedFile(descriptors, disk, path, mode).openSync(),
       readFile: (path, bytesMax) => descriptors.borrow(() => disk.readFile(path, bytesMax)),
       readSmallFileSync: (path) => descriptors.borrowSync(() => disk.readSmallFileSync(path)),
+      readUncached: (path, into, position) => descriptors.borrow(() => disk.readUncached(path, into, position)),
       readDirectorySync: (path) => descriptors.borrowSync(() => disk.readDirectorySync(path)),
       readDirectory: (path) => descriptors.borrow(() => disk.readDirectory(path)),
       syncDirectory: (path) => descriptors.borrow(() => disk.syncDirectory(path)),

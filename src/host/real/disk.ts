@@ -16,6 +16,7 @@ import {
 } from "../disk.ts";
 import { tryLock } from "./file-lock.ts";
 import type { DataSync } from "./sync-thread.ts";
+import { readUncached } from "./uncached-read.ts";
 
 /** IOV_MAX: the maximum number of buffers in one writev. */
 const WRITEV_CHUNKS_MAX = 1024;
@@ -50,6 +51,7 @@ const pathOperations: Omit<Disk, "open" | "openSync"> = {
       file.closeSync();
     }
   },
+  readUncached,
   readDirectorySync(path) {
     return fs.readdirSync(path, { withFileTypes: true }).map((entry) => ({
       name: entry.name,

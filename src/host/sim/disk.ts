@@ -164,6 +164,10 @@ export class LifeDisk implements Disk {
     });
   }
 
+  readUncached(path: string, into: Buffer, position: number): Promise<number> {
+    return this.later("read", path, () => this.#disk.files.file(path).content.read(into, position));
+  }
+
   readDirectory(path: string): Promise<DirectoryEntry[]> {
     return this.later("list", path, () => this.#list(path));
   }
