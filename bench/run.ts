@@ -10,7 +10,7 @@ import { allCases } from "./cases/all.ts";
 import { Clusters } from "./clusters.ts";
 import type { ContestantName } from "./contestants/contestant.ts";
 import { discardAll, killAll, leftBehind } from "./contestants/deployment.ts";
-import { setOtherCheckout } from "./contestants/plan.ts";
+import { setOtherCheckout, setOwnSettings } from "./contestants/plan.ts";
 import { buildDrivers, whatIsMissing } from "./drivers/build.ts";
 import { runCase } from "./harness.ts";
 import { canProfile } from "./profile.ts";
@@ -25,6 +25,7 @@ const USAGE = `npm run bench -- [OPTIONS]
   --peers NAMES    compare with these: apache, kraft (the newest Kafka) or apache,kraft
   --alone          compare with neither
   --against DIR    compare with another built checkout of Odradek
+  --set KEY=VALUE  add a config to this checkout's brokers; with --against . it measures that config
   --rounds N       run N rounds, however long they take
   --warm-up S      warm up each cluster for at most S seconds; a core run then has less time for rounds
   --scale S        multiply sizes and durations by S, to check the harness
@@ -52,6 +53,7 @@ const { values } = parseArgs({
     peers: { type: "string" },
     alone: { type: "boolean" },
     against: { type: "string" },
+    set: { type: "string", multiple: true },
     rounds: { type: "string" },
     "warm-up": { type: "string" },
     scale: { type: "string" },
@@ -83,6 +85,7 @@ async function main(): Promise<number> {
   }
   setScale(Number(values.scale ?? 1));
   if (values.against !== undefined) setOtherCheckout(resolve(values.against));
+  setOwnSettings(values.set ?? []);
   await buildDrivers();
   // The terminal, npm and timeout(1) may each repeat the signal, which must not interrupt the cleanup.
   const onSignal = (): void => {
@@ -120,6 +123,7 @@ async function whatPreventsARun(): Promise<string | undefined> {
   const { peers, against, rounds, scale, profile } = values;
   if (peers !== undefined && !/^(apache|kraft|apache,kraft)$/.test(peers))
     return "--peers must be apache, kraft or apache,kraft";
+  if (values.set?.some((line) => !/^[\w.]+=.*$/.test(line)) === true) return "--set must be KEY=VALUE";
   if (rounds !== undefined && !/^[1-9]\d{0,2}$/.test(rounds)) return "--rounds must be 1 to 999";
   if (!/^\d{1,4}$/.test(values["warm-up"] ?? "0")) return "--warm-up must be 0 to 9999";
   if (scale !== undefined && !(Number(scale) > 0 && Number(scale) <= 10))
