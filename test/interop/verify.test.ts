@@ -38,14 +38,15 @@ test.runIf(classPath !== undefined)("verify compares Apache's replicas", { timeo
   await producer.disconnect();
   const admin = kafka.admin();
   await admin.connect();
+  await admin.fetchTopicOffsets("t");
   await admin.deleteTopicRecords({ topic: "t", partitions: [{ partition: 0, offset: "3" }] });
   await admin.disconnect();
 
   // Only the first broker compacts.
   await odradek("topics alter c --set min.cleanable.dirty.ratio=0.01");
   const script = `--bootstrap-server ${first.bootstrap} --alter --entity-type brokers --entity-name 2 --add-config`;
-  const throttle = [...script.split(" "), "log.cleaner.io.max.bytes.per.second=1"];
-  expect(await run(join(packageRoot, "bin/kafka-configs.sh"), throttle)).toMatchObject({ code: 0 });
+  const idle = [...script.split(" "), "log.cleaner.backoff.ms=3600000"];
+  expect(await run(join(packageRoot, "bin/kafka-configs.sh"), idle)).toMatchObject({ code: 0 });
   const size = (broker) => broker.segments("c", 0).reduce((sum, path) => sum + readFileSync(path).length, 0);
   const written = size(first);
   await odradek("topics alter c --set cleanup.policy=compact");

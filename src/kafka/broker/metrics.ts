@@ -6,6 +6,7 @@ import type { GroupCoordinator } from "../coordinators/group/group-coordinator.t
 import { cleanerFamilies } from "../log/cleaner/metrics.ts";
 import type { LogManager } from "../log/manager/log-manager.ts";
 import type { LogLatencies } from "../log/log-latencies.ts";
+import { scrubberFamilies } from "../log/scrubber/metrics.ts";
 import type { ApiMetrics, RequestMetrics } from "../network/request-metrics.ts";
 import type { Partition } from "../replication/partition.ts";
 import type { ReplicaManager } from "../replication/replica-manager.ts";
@@ -20,7 +21,7 @@ export interface BrokerSources {
   readonly replicas: Pick<ReplicaManager, "partitions" | "offlineCount" | "traffic" | "repairs">;
   readonly inSyncMin: InSyncMin;
   readonly logLatencies: LogLatencies;
-  readonly logs: Pick<LogManager, "cleaner" | "directories">;
+  readonly logs: Pick<LogManager, "cleaner" | "directories" | "maintenance">;
   readonly offlineLogDirectories: () => number;
   readonly controller: Pick<Controller, "active" | "context">;
   readonly groups: Pick<GroupCoordinator, "list">;
@@ -82,6 +83,7 @@ export function brokerFamilies(sources: BrokerSources): readonly Family[] {
     ...partitionFamilies(sources),
     ...logFamilies(sources),
     ...cleanerFamilies(sources.logs, sources.clock),
+    ...scrubberFamilies(sources.logs.maintenance.scrubber, sources.clock),
     ...controllerFamilies(sources),
     ...serverFamilies(sources),
   ];

@@ -49,6 +49,8 @@ interface Derived {
   /** Where /metrics and /ready are served; undefined if disabled. */
   readonly metricsAddress: { readonly host: string | undefined; readonly port: number } | undefined;
   readonly fastFailoverEnable: boolean;
+  /** Undefined if it is disabled. */
+  readonly scrubber: { readonly periodMs: number; readonly bytesPerSecond: number } | undefined;
   readonly odradekSslAllowWeakCertificates: boolean;
 }
 
@@ -152,6 +154,9 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
         ? undefined
         : { host: own.values.odradekMetricsHost, port: own.values.odradekMetricsPort },
     fastFailoverEnable: own.values.odradekFastFailoverEnable,
+    scrubber: own.values.odradekScrubberEnable
+      ? { periodMs: own.values.odradekScrubberPeriodMs, bytesPerSecond: own.values.odradekScrubberIoMaxBytesPerSecond }
+      : undefined,
     odradekSslAllowWeakCertificates: own.values.odradekSslAllowWeakCertificates,
   };
   return { config, warnings: reading.warnings.map((warning) => warning.message) };

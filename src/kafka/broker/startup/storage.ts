@@ -47,6 +47,7 @@ export async function openStorage(context: StartupContext, options: StorageOptio
     highWatermarkCheckpointMs: config.replicaHighWatermarkCheckpointIntervalMs,
     producerExpirationMs: config.transactionalIdExpirationMs,
     cleaner: cleanerConfig(settings),
+    scrubber: config.scrubber,
     onDirectoryFailed: (_directory, _error, partitions) => {
       for (const listener of listeners) listener(partitions);
       // Before registration no report is needed: the controller sees the failure in the responses to its first requests.

@@ -1,5 +1,5 @@
 import { weakCertificateKeys } from "../../../host/tls/keys.ts";
-import { boolean, int, string } from "../../../lib/config/key.ts";
+import { boolean, int, long, string } from "../../../lib/config/key.ts";
 
 /** Odradek's own configs. Apache's broker does not know them and starts anyway. */
 export const ownKeys = {
@@ -18,4 +18,15 @@ export const ownKeys = {
     doc: "Whether unset replication factors and minimum ISR sizes follow the number of servers in zookeeper.connect, up to 3 and 2",
   }),
   ...weakCertificateKeys,
+  "odradek.scrubber.enable": boolean(true, {
+    doc: "Whether the broker verifies all its log segments in the background, and repairs the damage that it finds",
+  }),
+  "odradek.scrubber.period.ms": long(14 * 24 * 3_600_000, {
+    min: 100,
+    doc: "Time within which the scrubber reads every stored byte; one pass over the logs takes half of it",
+  }),
+  "odradek.scrubber.io.max.bytes.per.second": long(8 * 1024 * 1024, {
+    min: 1024,
+    doc: "Most that the scrubber reads per second, from all log directories together; a read counts as at least 64 KiB",
+  }),
 };

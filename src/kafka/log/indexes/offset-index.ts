@@ -57,6 +57,10 @@ export class OffsetIndex {
     return count === 0 ? 0 : this.#position(count - 1);
   }
 
+  entry(slot: number): { readonly offset: number; readonly position: number } {
+    return { offset: this.#offset(slot), position: this.#position(slot) };
+  }
+
   /** Drops entries at and above `offset`. */
   truncateTo(offset: number): void {
     this.table.truncate(this.#slotsWhere((slot) => this.#offset(slot) < offset));

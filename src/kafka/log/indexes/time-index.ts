@@ -63,6 +63,10 @@ export class TimeIndex {
     return count === 0 ? this.baseOffset : this.#offset(count - 1);
   }
 
+  entry(slot: number): { readonly timestamp: Long; readonly offset: number } {
+    return { timestamp: this.#timestamp(slot), offset: this.#offset(slot) };
+  }
+
   /** Drops entries at and above `offset`. */
   truncateTo(offset: number): void {
     this.table.truncate(countWhere(this.table.count, (slot) => this.#offset(slot) < offset));

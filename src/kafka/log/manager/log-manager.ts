@@ -180,12 +180,12 @@ export class LogManager {
 
   /** Flushes and closes all logs, and writes the clean shutdown marker in every online directory. */
   async close(): Promise<void> {
+    this.maintenance.close();
     await this.#store.stop();
     await Promise.all(
       this.#store.live().map((directory) => this.#store.onDisk(directory.path, () => this.#closeDirectory(directory))),
     );
     await this.#store.abandon();
-    this.maintenance.close();
   }
 
   async #closeDirectory(directory: LogDirectory): Promise<void> {

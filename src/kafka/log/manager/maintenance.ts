@@ -1,26 +1,39 @@
 import { Condition } from "../../../host/condition.ts";
 import type { LogDirectory } from "../files/log-directory.ts";
 import { heldByFutureTimestamp, heldLogsReport, type HeldLog } from "../future-timestamps.ts";
+import { Scrubber } from "../scrubber/scrubber.ts";
 import type { LogStore } from "./log-store.ts";
 import { DELAY_MS_MAX } from "./options.ts";
 
 /** Delays the first background tasks, because the disk is busy just after startup. */
 const FIRST_TASK_DELAY_MS = 30_000;
 
-/** The periodic tasks of a broker's logs: retention, flushes, checkpoints and the expiry of producers. */
+/** The periodic tasks of a broker's logs: retention, flushes, checkpoints, scrubbing and the expiry of producers. */
 export class Maintenance {
+  /** Undefined if it is disabled. */
+  readonly scrubber: Scrubber | undefined;
   readonly #store: LogStore;
   readonly #retentionBlocked: Condition;
 
   constructor(store: LogStore) {
-    const { host } = store.options;
+    const { host, scrubber: config } = store.options;
     this.#store = store;
     this.#retentionBlocked = new Condition(host, host.log, { lasting: true });
+    this.scrubber =
+      config &&
+      new Scrubber({
+        host,
+        config,
+        logs: store.current,
+        isUnderRepair: (log) => store.damage.has(log) || store.busy.has(log.name),
+        directory: () => store.live()[0]?.path,
+      });
   }
 
   /** Starts the cleaner and the periodic tasks. */
   start(): void {
     this.#store.cleaner?.start();
+    this.#store.tasks.run(async () => this.scrubber?.run());
     const { options } = this.#store;
     const every = this.#every.bind(this);
     every(FIRST_TASK_DELAY_MS, options.retentionCheckMs, () => this.deleteOldSegments());
@@ -40,6 +53,7 @@ export class Maintenance {
   }
 
   close(): void {
+    this.scrubber?.close();
     this.#retentionBlocked.close();
   }
 

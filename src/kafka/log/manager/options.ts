@@ -1,6 +1,7 @@
 import type { Host } from "../../../host/host.ts";
 import type { CleanerConfig } from "../cleaner/cleaner.ts";
 import type { LogConfig } from "../log-config.ts";
+import type { ScrubberConfig } from "../scrubber/scrubber.ts";
 
 /** The longest delay that a timer supports. */
 export const DELAY_MS_MAX = 2 ** 31 - 1;
@@ -36,6 +37,8 @@ export interface LogManagerOptions {
   readonly openSegmentBytesMax: number;
   /** Undefined disables compaction. */
   readonly cleaner: CleanerConfig | undefined;
+  /** Undefined disables the scrubber. */
+  readonly scrubber: ScrubberConfig | undefined;
   /** Called when a log directory fails after startup. `partitions` names the logs that went offline. */
   onDirectoryFailed(directory: string, error: Error, partitions: readonly string[]): void;
 }
@@ -54,4 +57,5 @@ export const logManagerDefaults = {
   tailBytesMax: 32 * 1024 * 1024,
   openSegmentBytesMax: 64 * 1024 * 1024,
   cleaner: undefined,
+  scrubber: undefined,
 } as const;
