@@ -16,6 +16,8 @@ export type LogRepair =
   | { readonly kind: "check"; readonly from: number }
   /** The log was just created in place of one that has vanished. */
   | { readonly kind: "vanished" }
+  /** The log is intact, but another replica may have committed records after its end. */
+  | { readonly kind: "outdated" }
   /** Insert batches from another replica: for each hole that gets any, single batches in ascending order. */
   | { readonly kind: "fill"; readonly fills: readonly (readonly Buffer[])[] }
   /** End the repair. The log is truncated at `cutAt`, and the holes below that stay as gaps. */
@@ -35,6 +37,11 @@ export async function repairLog(
     case "vanished": {
       const damage = { recoverFrom: 0, knownOffset: 0, holes: [{ from: 0, to: OPEN_END }], epochs: [] };
       return writeDamageFile(context.disk, log.directory, { damage, missing: [] });
+    }
+    case "outdated": {
+      const { directory, endOffset } = log;
+      await markSuspect(context.disk, directory, endOffset, 0, [{ from: endOffset, to: OPEN_END }]);
+      return;
     }
     case "fill":
       for (const batches of repair.fills) await fill(files, batches);
