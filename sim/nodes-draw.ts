@@ -5,23 +5,30 @@ import { draw as drawRecords } from "./kafka/draw.ts";
 import * as broker from "./kafka/faults.ts";
 import { drawGroups, GROUP_TARGETS, TOMBSTONES_STAY_MS } from "./kafka/group-draw.ts";
 import type { GroupsDraw } from "./kafka/groups-work.ts";
+import { MAINTENANCE_KINDS, type MaintenanceFault } from "./kafka/maintenance.ts";
 import type { RecordsDraw } from "./kafka/records-work.ts";
+import { STORAGE_KINDS, STORAGE_LENGTHS, type StorageFault } from "./kafka/storage-faults.ts";
 import { drawTransactions, type TransactionsDraw } from "./kafka/transaction-draw.ts";
 import { drawPlan, type Fault } from "./trouble.ts";
 import { draw as drawMembers, type Draw as MembersDraw } from "./zookeeper/draw.ts";
 import * as member from "./zookeeper/faults.ts";
 
 /** Of the faults of members those that brokers have no like of. */
-const MEMBER_KINDS = ["storm", "absence", "fork", "hop", "burst"] as const satisfies readonly member.FaultKind[];
+export const MEMBER_KINDS = ["storm", "absence", "fork", "hop", "burst"] as const satisfies readonly member.FaultKind[];
 type MemberKind = (typeof MEMBER_KINDS)[number];
 
-export const FAULT_KINDS = [...broker.FAULT_KINDS, ...MEMBER_KINDS] as const;
+export const FAULT_KINDS = [...broker.FAULT_KINDS, ...MEMBER_KINDS, ...STORAGE_KINDS, ...MAINTENANCE_KINDS] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
 
-export type NodesFault = broker.BrokerFault | Fault<MemberKind, member.Target>;
+export type NodesFault = broker.BrokerFault | Fault<MemberKind, member.Target> | StorageFault | MaintenanceFault;
 
-export function isMemberFault(fault: NodesFault): fault is Fault<MemberKind, member.Target> {
-  return MEMBER_KINDS.some((kind) => kind === fault.kind);
+export function faultsOf<Kind extends FaultKind>(
+  plan: readonly NodesFault[],
+  kinds: readonly Kind[],
+): Extract<NodesFault, { readonly kind: Kind }>[] {
+  return plan.filter((fault): fault is Extract<NodesFault, { kind: Kind }> =>
+    kinds.some((kind) => kind === fault.kind),
+  );
 }
 
 /** What a seed stands for where nodes are whole. */
@@ -128,6 +135,20 @@ export function drawRounds(seed: string, minutes: number): readonly (readonly No
           pauseMsMax: draws.pick([2000, 5000]),
         }),
       );
+    plan.push(...drawStorageFaults(root.fork(`storage/${round}`), untilMs, round));
     return plan.toSorted((a, b) => a.atMs - b.atMs).map((fault) => (round === 0 ? fault : { ...fault, round }));
   });
+}
+
+const DRAWN_KINDS: readonly FaultKind[] = [];
+
+/** Maintenance follows the last round, and is planned with the first. */
+function drawStorageFaults(draws: Prng, untilMs: number, round: number): NodesFault[] {
+  const fault = <Kind>(kind: Kind, atMs: number, forMs: number) =>
+    ({ kind, atMs, forMs, target: "any", dice: [draws.next()] }) as const;
+  const during = STORAGE_KINDS.filter(() => draws.chance(1, 2)).map((kind) =>
+    fault(kind, draws.below(draws.pick([1000, 1000, untilMs])), draws.between(...STORAGE_LENGTHS[kind])),
+  );
+  const afterwards = round === 0 && draws.chance(1, 2) ? [fault(draws.pick(MAINTENANCE_KINDS), 0, 0)] : [];
+  return [...during, ...afterwards].filter(({ kind }) => DRAWN_KINDS.includes(kind));
 }

@@ -4,18 +4,30 @@ import { must } from "../src/lib/assert.ts";
 import type { RunOptions } from "./hunting.ts";
 import { checkEveryReplica } from "./kafka/check-every-replica.ts";
 import { BROKER_SESSION_MS_MAX } from "./kafka/draw.ts";
-import { BrokerTrouble, type BrokerFault } from "./kafka/faults.ts";
+import { BrokerTrouble, FAULT_KINDS as BROKER_KINDS } from "./kafka/faults.ts";
 import { GROUP_AMBUSHES, GROUP_TOPICS, GroupsWork, type GroupsOutcome } from "./kafka/groups-work.ts";
+import { KeyedWork } from "./kafka/keyed-work.ts";
+import { maintain, MAINTENANCE_KINDS } from "./kafka/maintenance.ts";
 import { MOVE_AMBUSHES, MovesWork } from "./kafka/moves-work.ts";
 import { mayBeUnclean, RECORD_TOPICS, RecordsWork, type RecordsOutcome } from "./kafka/records-work.ts";
 import { Stage } from "./kafka/stage.ts";
+import { STORAGE_KINDS, StorageTrouble } from "./kafka/storage-faults.ts";
+import { KEYED_TOPIC } from "./kafka/stored-logs.ts";
 import {
   TRANSACTION_AMBUSHES,
   TRANSACTION_TOPICS,
   TransactionsWork,
   type TransactionsOutcome,
 } from "./kafka/transactions-work.ts";
-import { drawNodes, drawRounds, isMemberFault, type FaultKind, type NodesDraw, type NodesFault } from "./nodes-draw.ts";
+import {
+  drawNodes,
+  drawRounds,
+  faultsOf,
+  MEMBER_KINDS,
+  type FaultKind,
+  type NodesDraw,
+  type NodesFault,
+} from "./nodes-draw.ts";
 import { partOf, planEndMs } from "./trouble.ts";
 import { ClientTap } from "./zookeeper/client-tap.ts";
 import { staleMsMax } from "./zookeeper/draw.ts";
@@ -62,6 +74,7 @@ class Run {
   readonly #minutes: number;
   readonly #stage: Stage;
   readonly #records: RecordsWork;
+  readonly #keyed: KeyedWork;
   readonly #groups: GroupsWork;
   readonly #transactions: TransactionsWork;
   readonly #moves: MovesWork;
@@ -75,7 +88,7 @@ class Run {
     const rounds = drawRounds(seed, this.#minutes);
     const plan = partOf(rounds.flat(), options);
     this.#rounds = rounds.map((_, index) => plan.filter(({ round = 0 }) => round === index));
-    const topics = [...RECORD_TOPICS, ...GROUP_TOPICS, ...TRANSACTION_TOPICS];
+    const topics = [...RECORD_TOPICS, ...GROUP_TOPICS, ...TRANSACTION_TOPICS, KEYED_TOPIC];
     this.#stage = new Stage({
       seed,
       ...drawn,
@@ -90,6 +103,7 @@ class Run {
       for (const hear of this.#onSync.splice(0)) hear(begin);
     };
     this.#records = new RecordsWork(this.#stage, drawn.records);
+    this.#keyed = new KeyedWork(this.#stage);
     this.#groups = new GroupsWork(this.#stage, drawn.groups);
     this.#transactions = new TransactionsWork(this.#stage, drawn.transactions);
     this.#moves = new MovesWork(this.#stage, topics);
@@ -110,7 +124,9 @@ class Run {
     await this.#records.makeTopics();
     await this.#groups.prepare();
     await this.#transactions.prepare();
+    await this.#keyed.prepare();
     this.#records.start();
+    this.#keyed.start();
     this.#groups.start();
     this.#transactions.start();
     if (this.#draw.lost !== undefined) await this.#replace(this.#draw.lost);
@@ -118,12 +134,13 @@ class Run {
     for (const plan of this.#rounds) {
       if (rounds > 0 && world.nowMs >= this.#minutes * 60_000) break;
       this.#moves.start();
-      await world.run({ forMs: CALM_MS });
       await this.#round(plan);
       rounds += 1;
     }
     this.#groups.windDown();
+    await this.#maintain();
     this.#transactions.windDown();
+    await this.#keyed.rest();
     await this.#records.rest();
     await this.#znodes.alive(this.#znodes.calm(() => this.#endWorkloads()));
     await world.run({ untilMs: RUN_MS_MIN });
@@ -161,6 +178,11 @@ class Run {
   /** Faults; then all heals, comes together, and goes on with its work. */
   async #round(plan: readonly NodesFault[]): Promise<void> {
     const { world, cluster, convergence } = this.#stage;
+    const burst = (): void => this.#keyed.burst();
+    const storage = new StorageTrouble({ stage: this.#stage, synced: this.#draw.synced, burst });
+    // These need a working cluster, so they get a head start.
+    storage.begin(faultsOf(plan, STORAGE_KINDS), world.nowMs);
+    await world.run({ forMs: CALM_MS });
     const startMs = world.nowMs;
     const brokers = new BrokerTrouble(
       this.#stage.scene({
@@ -171,24 +193,31 @@ class Run {
     );
     const members = new MemberTrouble(this.#memberScene());
     this.#transactions.expectFaults(plan.map(({ atMs }) => startMs + atMs));
-    brokers.begin(
-      plan.filter((fault): fault is BrokerFault => !isMemberFault(fault)),
-      startMs,
-    );
-    members.begin(
-      plan.filter((fault) => isMemberFault(fault)),
-      startMs,
-    );
+    brokers.begin(faultsOf(plan, BROKER_KINDS), startMs);
+    members.begin(faultsOf(plan, MEMBER_KINDS), startMs);
     await world.run({ untilMs: startMs + planEndMs(plan) });
     this.#stage.endAmbushes();
     this.#onSync.length = 0;
+    storage.end();
     members.heal();
     brokers.heal();
-    for (const [kind, count] of [...brokers.happened, ...members.happened])
+    for (const [kind, count] of [...brokers.happened, ...members.happened, ...storage.happened])
       this.#happened.set(kind, (this.#happened.get(kind) ?? 0) + count);
     await convergence.until("stops end", () => (cluster.stopping ? "a node that stops" : undefined));
     await this.#moves.rest();
-    await convergence.agreed({ preferred: true });
+    await this.#recover();
+  }
+
+  async #maintain(): Promise<void> {
+    for (const fault of faultsOf(this.#rounds.flat(), MAINTENANCE_KINDS)) {
+      await this.#records.endChurn();
+      if (await maintain(this.#stage, fault)) this.#happened.set(fault.kind, 1);
+      await this.#recover();
+    }
+  }
+
+  async #recover(): Promise<void> {
+    await this.#stage.convergence.agreed({ preferred: true });
     await this.#znodes.alive(this.#znodes.converge());
     await this.#records.progress();
     await this.#transactions.progress();

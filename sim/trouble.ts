@@ -84,9 +84,14 @@ export class Trouble {
   schedule<F extends Fault>(plan: readonly F[], startMs: number, strike: (fault: F) => boolean): void {
     for (const fault of plan) {
       this.after(startMs + fault.atMs - this.#world.nowMs, () => {
-        if (strike(fault)) this.happened.set(fault.kind, (this.happened.get(fault.kind) ?? 0) + 1);
+        if (strike(fault)) this.count(fault.kind);
       });
     }
+  }
+
+  /** For a fault that learns only later whether it came to pass. */
+  count(kind: string): void {
+    this.happened.set(kind, (this.happened.get(kind) ?? 0) + 1);
   }
 
   /** Not at all, once all is healed. */

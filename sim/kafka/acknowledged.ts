@@ -68,8 +68,13 @@ export class Acknowledged {
   }
 }
 
-export function acknowledgedBy({ acknowledged, options }: IdempotentProducer): AcknowledgedRecord[] {
-  return Array.from(acknowledged, ([index, offset]) => ({ id: `${options.name}:${index}`, offset }));
+export function acknowledgedBy(
+  { acknowledged, options }: IdempotentProducer,
+  mustStay: (index: number) => boolean = () => true,
+): AcknowledgedRecord[] {
+  return [...acknowledged]
+    .filter(([index]) => mustStay(index))
+    .map(([index, offset]) => ({ id: `${options.name}:${index}`, offset }));
 }
 
 /** Transactional workloads name a record in a header, and the others at the start of its value. */

@@ -139,7 +139,11 @@ export class ClusterWorld {
 
   /** The broker, where its present life has come so far that it serves. */
   running(brokerId: number): Broker | undefined {
-    const node = this.node(brokerId);
+    const broker = this.#brokerOn(this.node(brokerId));
+    return broker?.brokerId === brokerId ? broker : undefined;
+  }
+
+  #brokerOn(node: SimNode): Broker | undefined {
     const running = this.#running.get(node);
     return node.up && running?.life === node.lives ? running.broker : undefined;
   }
@@ -154,15 +158,21 @@ export class ClusterWorld {
     this.#begin(node);
   }
 
-  #begin(node: SimNode): void {
+  /** Starts a stopped broker under another id, for one life. `running` does not return it. */
+  restartAs(node: SimNode, brokerId: number): void {
+    node.start();
+    this.#begin(node, brokerId);
+  }
+
+  #begin(node: SimNode, brokerId?: number): void {
     if (this.members.includes(node)) this.#startMember(node);
-    if (this.brokers.includes(node)) this.#startBroker(node);
+    if (this.brokers.includes(node)) this.#startBroker(node, brokerId);
   }
 
   /** As SIGTERM to a broker: its process ends once it has stopped. One that has not come to serve yet ends at once. */
   terminate(brokerId: number): void {
     const node = this.node(brokerId);
-    const broker = this.running(brokerId);
+    const broker = this.#brokerOn(node);
     const life = node.lives;
     // A process that stands still hears no signal.
     if (!node.up || node.paused || this.#stopping.get(node)?.life === life) return;
@@ -330,7 +340,7 @@ export class ClusterWorld {
     started.then(keep).catch((error: unknown) => host.fail(toError(error)));
   }
 
-  #startBroker(node: SimNode): void {
+  #startBroker(node: SimNode, brokerId?: number): void {
     const { host } = node;
     const { shape } = this;
     const life = node.lives;
@@ -338,7 +348,7 @@ export class ClusterWorld {
     const rack = shape.racks?.[id - 1];
     const lines = [
       ...shape.brokerSettings,
-      `broker.id=${id}`,
+      `broker.id=${brokerId ?? id}`,
       `listeners=${shape.secured === true ? "SASL_PLAINTEXT" : "PLAINTEXT"}://${node.name}:${BROKER_PORT}`,
       ...(shape.secured === true ? SECURED_SETTINGS : []),
       `log.dirs=${LOG_DIRECTORY}`,

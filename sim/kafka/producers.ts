@@ -16,6 +16,8 @@ export interface ProducerOptions {
   readonly valueBytesMax: number;
   /** Of a record's value now and then; 0: never. */
   readonly largeBytes: number;
+  /** Without it, records have no key. */
+  readonly keyOf?: (index: number) => string;
 }
 
 /** What a broker may answer where nothing is wrong with the batch. */
@@ -63,7 +65,10 @@ abstract class PartitionProducer {
   #acknowledgedMs: number | undefined;
   protected readonly client: ClusterClient;
   protected over = false;
+  /** The value sizes of the next batches, which have one record each and follow each other without a pause. */
+  protected bursting: number[] = [];
   #stale = true;
+  #wake: () => void = () => undefined;
   #running: Promise<void> | undefined;
 
   constructor(client: ClusterClient, options: ProducerOptions) {
@@ -84,18 +89,33 @@ abstract class PartitionProducer {
     await this.client.close();
   }
 
+  burst(valueBytes: readonly number[]): void {
+    this.bursting = [...valueBytes];
+    this.#wake();
+  }
+
+  /** A burst ends the pause. */
+  protected think(ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      this.#wake = resolve;
+      this.client.host.timers.after(ms, resolve);
+    });
+  }
+
   protected abstract run(): Promise<void>;
 
   protected makeBatch(): Batch {
     const { draws, host } = this.client;
-    const { name, largeBytes, valueBytesMax } = this.options;
+    const { name, valueBytesMax, keyOf } = this.options;
     const first = this.created;
-    const large = largeBytes > 0 && draws.chance(1, 25);
+    const burstBytes = this.bursting.shift();
+    const largeBytes = burstBytes ?? this.options.largeBytes;
+    const large = burstBytes !== undefined || (largeBytes > 0 && draws.chance(1, 25));
     const count = large ? 1 : draws.pick([1, 1, 2, 5, 16]);
     // A batch has to fit the smallest segment.
     const bytesMax = count > 5 ? Math.min(valueBytesMax, 150) : valueBytesMax;
     const records = Array.from({ length: count }, (_, index) => ({
-      key: null,
+      key: keyOf === undefined ? null : Buffer.from(keyOf(first + index)),
       value: valueOf(name, first + index, large ? largeBytes : draws.between(12, bytesMax)),
       timestamp: host.clock.wallMs(),
     }));
@@ -209,7 +229,7 @@ export class IdempotentProducer extends PartitionProducer {
       flying.add(sent);
       // A leader without a trace of this producer takes any sequence number for the first.
       if (flying.size >= (this.#isKnown ? window : 1)) await Promise.race(flying);
-      if (draws.chance(1, 2)) await this.client.pause(draws.below(pauseMsMax * 1000 + 1) / 1000);
+      if (this.bursting.length === 0 && draws.chance(1, 2)) await this.think(draws.below(pauseMsMax * 1000 + 1) / 1000);
     }
     await Promise.all(flying);
     this.#outOfOrder = 0;

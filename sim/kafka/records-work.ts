@@ -139,6 +139,11 @@ export class RecordsWork {
     });
   }
 
+  /** No more topics or partitions are created. */
+  endChurn(): Promise<void> {
+    return this.#stage.convergence.within("clients come to rest", this.#churn.rest(), () => "topic changes");
+  }
+
   /** All come to rest, and everything is read. */
   async rest(): Promise<void> {
     const { convergence, judgeClient } = this.#stage;

@@ -101,7 +101,7 @@ function intactCopies(cluster: ClusterWorld, node: SimNode, options: RotOptions)
 }
 
 /** The valid batches in a partition's files. */
-function batchesOf(node: SimNode, name: string): StoredBatch[] {
+export function batchesOf(node: SimNode, name: string): StoredBatch[] {
   const files = filesOfNode(node);
   if (!files.list(LOG_DIRECTORY).some((entry) => entry.name === name)) return [];
   return segmentsIn(files, name).flatMap((baseOfSegment) => {

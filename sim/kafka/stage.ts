@@ -1,4 +1,4 @@
-import type { WorldOptions } from "../../src/host/sim/options.ts";
+import type { Range, WorldOptions } from "../../src/host/sim/options.ts";
 import type { SimNode } from "../../src/host/sim/node.ts";
 import { World } from "../../src/host/sim/world.ts";
 import { must } from "../../src/lib/assert.ts";
@@ -44,7 +44,11 @@ export class Stage {
   readonly tap: ClientTap | undefined;
   /** Those who hear each line that a broker logs. */
   readonly hearers: ((line: HeardLine) => void)[] = [];
-  readonly #topics: readonly string[];
+  readonly topics: readonly string[];
+  readonly mayBeUnclean: (topic: string) => boolean;
+  /** Of a broker's disk that is not slowed down. */
+  readonly diskLatencyMs: Range;
+  readonly #print: StageOptions["print"];
   readonly #synced: boolean;
   #ambushes: { readonly message: string; readonly hear: (broker: SimNode) => void }[] = [];
   #looking = true;
@@ -69,7 +73,10 @@ export class Stage {
       keeps: (topic) => !synced && !mayBeUnclean(topic),
     });
     this.lastCopies = new LastCopies(this.cluster, this.acknowledged);
-    this.#topics = topics;
+    this.topics = topics;
+    this.mayBeUnclean = mayBeUnclean;
+    this.diskLatencyMs = this.cluster.node(1).disk.options.latencyMs;
+    this.#print = print;
     this.#synced = synced;
   }
 
@@ -97,7 +104,7 @@ export class Stage {
       ...more,
       cluster: this.cluster,
       controller: () => known(this.judgeClient.controllerId),
-      topics: this.#topics,
+      topics: this.topics,
       synced: this.#synced,
       onLine: (message, hear) => this.#ambushes.push({ message, hear }),
     };
@@ -113,6 +120,11 @@ export class Stage {
     this.world.after(0, () => {
       throw violation;
     });
+  }
+
+  /** Says in the printed log what a fault has done. */
+  note(text: string): void {
+    this.#print?.(`${this.world.nowMs.toFixed(3)} FAULT ${text}`);
   }
 
   endLooking(): void {

@@ -48,16 +48,22 @@ export interface StoredLog {
 export function partitionDirectories(files: StoredFiles): string[] {
   return files
     .list(LOG_DIRECTORY)
-    .filter(({ isDirectory }) => isDirectory)
+    .filter(({ name, isDirectory }) => isDirectory && name !== SET_ASIDE_DIRECTORY)
     .map(({ name }) => name);
 }
 
 /** The name that workloads and scenarios give to a compacted topic. */
 export const COMPACTED_TOPIC = "table";
+/** Compacted in most seeds. */
+export const KEYED_TOPIC = "keyed";
+/** Holds the bytes that a broker has set aside. */
+const SET_ASIDE_DIRECTORY = "__set_aside-0";
 
 /** Each replica compacts such a log by itself, at times of its own. */
 export function isCompacted(name: string): boolean {
-  return [GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC, COMPACTED_TOPIC].some((topic) => name.startsWith(`${topic}-`));
+  return [GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC, COMPACTED_TOPIC, KEYED_TOPIC].some((topic) =>
+    name.startsWith(`${topic}-`),
+  );
 }
 
 export function isOffsetsLog(name: string): boolean {

@@ -1,0 +1,62 @@
+import { acknowledgedBy } from "./acknowledged.ts";
+import { IdempotentProducer } from "./producers.ts";
+import type { Stage } from "./stage.ts";
+import { KEYED_TOPIC } from "./stored-logs.ts";
+import { makeTopic } from "./topic-churn.ts";
+
+const SEGMENT_BYTES = 100_000;
+/** A broker queues a write of more than 64 KiB, and the next large batch does not fit in the same segment. */
+const BURST_BYTES = [70_000, 200, 200, 35_000, 70_000, 200, 200, 35_000];
+
+/** A producer on a compacted topic. Two records of three have a key of their own, and the third leaves gaps. */
+export class KeyedWork {
+  readonly #stage: Stage;
+  readonly #producer: IdempotentProducer;
+
+  constructor(stage: Stage) {
+    this.#stage = stage;
+    const at = { topic: KEYED_TOPIC, partition: 0 };
+    this.#producer = new IdempotentProducer(stage.client(stage.clientNode(0)), {
+      ...at,
+      name: "keyed",
+      window: 5,
+      pauseMsMax: 1500,
+      valueBytesMax: 100,
+      largeBytes: 0,
+      keyOf: (index) => (isOverwritten(index) ? "overwritten" : String(index)),
+    });
+    stage.acknowledged.watch({
+      ...at,
+      records: () => acknowledgedBy(this.#producer, (index) => !isOverwritten(index)),
+    });
+  }
+
+  async prepare(): Promise<void> {
+    const { world, judgeClient } = this.#stage;
+    const settings = {
+      "cleanup.policy": world.prng("keyed").pick(["compact", "compact", "compact,delete", "delete"]),
+      "segment.bytes": String(SEGMENT_BYTES),
+      "segment.ms": "4000",
+      "min.insync.replicas": "2",
+    };
+    await world.settle(makeTopic(judgeClient, { name: KEYED_TOPIC, partitions: 1, replicas: 3, settings }));
+  }
+
+  start(): void {
+    this.#producer.start();
+  }
+
+  /** Makes the log roll several times while writes are queued. */
+  burst(): void {
+    // In the client's own turn, so that what follows counts as its work.
+    this.#stage.clientNode(0).host.timers.after(0, () => this.#producer.burst(BURST_BYTES));
+  }
+
+  rest(): Promise<void> {
+    return this.#stage.convergence.within("clients come to rest", this.#producer.rest(), () => "the keyed producer");
+  }
+}
+
+function isOverwritten(index: number): boolean {
+  return index % 3 === 0;
+}

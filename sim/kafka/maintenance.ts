@@ -1,0 +1,203 @@
+import type { SimNode } from "../../src/host/sim/node.ts";
+import { META_PROPERTIES_FILE, partitionName } from "../../src/kafka/log/files/names.ts";
+import { batchIsControl, BATCH_PREFIX_BYTES } from "../../src/kafka/records/batch.ts";
+import { assertNever, must } from "../../src/lib/assert.ts";
+import { Prng } from "../../src/lib/prng.ts";
+import type { Fault } from "../trouble.ts";
+import type { RecordSource } from "./acknowledged.ts";
+import { checkEveryReplica, readReplica } from "./check-every-replica.ts";
+import { LOG_DIRECTORY } from "./cluster-world.ts";
+import { IdempotentProducer } from "./producers.ts";
+import { removablePartitions, removeFiles } from "./removals.ts";
+import { batchesOf } from "./rot.ts";
+import type { Stage } from "./stage.ts";
+import { makeTopic, removeTopic } from "./topic-churn.ts";
+import { kafkaClient, transactionalProducer } from "./transaction-clients.ts";
+import { TransactionHistory } from "./transaction-history.ts";
+import { record } from "./transaction-workload.ts";
+
+/**
+ * Mishaps of several steps, each on a healed cluster whose clients keep working. No topic may be created meanwhile,
+ * since it could be assigned to a broker id that never returns.
+ */
+
+export const MAINTENANCE_KINDS = ["shutdown", "newId", "markerRot"] as const;
+export type MaintenanceKind = (typeof MAINTENANCE_KINDS)[number];
+export type MaintenanceFault = Fault<MaintenanceKind, "any">;
+
+const NEW_ID = 101;
+const TRANSACTION_TIMEOUT_MS = 60_000;
+
+/** Returns whether the fault came to pass. Brokers may still be starting. */
+export function maintain(stage: Stage, { kind, dice }: MaintenanceFault): Promise<boolean> {
+  const draws = new Prng(String(dice[0]));
+  switch (kind) {
+    case "shutdown":
+      return shutDownAndRemove(stage, draws);
+    case "newId":
+      return startUnderNewId(stage, draws);
+    case "markerRot":
+      return rotMarker(stage, draws);
+    default:
+      return assertNever(kind);
+  }
+}
+
+/** The brokers stop one by one, which leaves the last ones alone in their ISRs. One of those loses files. */
+async function shutDownAndRemove(stage: Stage, draws: Prng): Promise<boolean> {
+  const { cluster, world } = stage;
+  const order = draws.shuffle([...cluster.brokerIds]);
+  // Once the ensemble has lost its quorum, ISRs no longer change.
+  const quorum = (order.length >> 1) + 1;
+  const victim = must(order.at(-draws.between(1, quorum - 1)), "victim");
+  const partitions = removablePartitions(stage, victim).filter(() => draws.chance(2, 3));
+  for (const id of order) await stop(stage, id);
+  const removed = removeFiles(stage, cluster.node(victim), partitions, draws);
+  for (const id of draws.shuffle(order)) {
+    cluster.restart(cluster.node(id));
+    await world.run({ forMs: draws.below(draws.pick([10, 2000])) });
+  }
+  return removed;
+}
+
+/** A broker that holds the only copy of a partition runs under another id for a while, and gets its own back. */
+async function startUnderNewId(stage: Stage, draws: Prng): Promise<boolean> {
+  const { cluster, world, convergence, acknowledged } = stage;
+  const id = draws.pick(cluster.brokerIds);
+  const node = cluster.node(id);
+  const at = await createTopic(stage, "only-copy", [id]);
+  const options = { ...at, name: "only", window: 1, pauseMsMax: 50, valueBytesMax: 100, largeBytes: 0 };
+  const producer = new IdempotentProducer(stage.client(stage.judge), options);
+  const unwatch = acknowledged.watchProducer(producer);
+  producer.start();
+  await convergence.until("records are acknowledged", () => (producer.acknowledged.size > 10 ? undefined : at.topic));
+  await convergence.within("clients come to rest", producer.rest(), () => at.topic);
+
+  await stop(stage, id);
+  const meta = `${LOG_DIRECTORY}/${META_PROPERTIES_FILE}`;
+  const { files } = node.disk;
+  files.rename(meta, `/${META_PROPERTIES_FILE}`);
+  // It may take the logs that it set aside for lost when it returns.
+  node.disk.isHarmed = true;
+  stage.note(`${node.name} starts as broker ${NEW_ID}`);
+  cluster.restartAs(node, NEW_ID);
+  await world.run({ forMs: draws.between(2000, 7000) });
+  await stop(stage, id);
+  if (draws.chance(1, 2)) files.rename(`/${META_PROPERTIES_FILE}`, meta);
+  else files.remove(meta);
+  cluster.restart(node);
+
+  await inService(stage, at, 1);
+  await checkEveryReplica(
+    stage,
+    [...acknowledged.sources].filter(({ topic }) => topic === at.topic),
+  );
+  await deleteTopic(stage, at.topic, unwatch);
+  return true;
+}
+
+/**
+ * A bit flips in the same transaction marker on every replica. No aborted record may appear, also after the producer's
+ * next commit. Only the transaction of that marker may turn from committed to aborted.
+ */
+async function rotMarker(stage: Stage, draws: Prng): Promise<boolean> {
+  const { cluster, world, convergence, acknowledged } = stage;
+  const replicas = draws.shuffle([...cluster.brokerIds]).slice(0, draws.pick([1, 1, 2]));
+  const at = await createTopic(stage, "markers", replicas);
+  const history = new TransactionHistory();
+  const source: RecordSource = { ...at, records: () => history.committed(at) };
+  const unwatch = acknowledged.watch(source);
+  const client = kafkaClient(cluster, stage.judge, "markers");
+  const producer = transactionalProducer(client, "markers", TRANSACTION_TIMEOUT_MS);
+  const transact = async (commits: boolean): Promise<void> => {
+    await producer.begin();
+    const transaction = history.begin("markers");
+    for (let count = draws.between(1, 3); count > 0; count--)
+      await record(history, producer, transaction, { ...at, valueBytes: draws.between(1, 400) });
+    if (!commits) return producer.abort();
+    transaction.outcome = "unknown";
+    await producer.commit();
+    transaction.outcome = "committed";
+  };
+  const check = async (): Promise<void> => {
+    await inService(stage, at, replicas.length);
+    for (const broker of replicas) {
+      const reading = readReplica(stage, broker, at);
+      await convergence.within("every replica can be read", reading, () => `${at.topic} on broker ${broker}`);
+      for (const one of (await reading).records) history.read(`a reader of broker ${broker}`, one);
+    }
+    await inService(stage, at, replicas.length);
+    await checkEveryReplica(stage, [source]);
+  };
+  await world.settle(producer.init());
+  for (let count = draws.between(2, 5); count > 0; count--) await world.settle(transact(draws.chance(1, 2)));
+  await inService(stage, at, replicas.length);
+
+  const crashes = draws.chance(1, 3);
+  for (const id of replicas) {
+    if (crashes) cluster.node(id).kill();
+    else await stop(stage, id);
+  }
+  const index = draws.below(history.transactions.length);
+  const transaction = must(history.transactions[index], "transaction");
+  const byte = draws.next();
+  for (const id of replicas) flipMarker(cluster.node(id), partitionName(at.topic, at.partition), index, byte);
+  stage.note(`flipped a bit in the marker of ${transaction.name}, which is ${transaction.outcome}`);
+  const affected = new Set(history.committed(at).flatMap((one) => (one.transaction === transaction ? one.id : [])));
+  acknowledged.excuseService(at, ({ id }) => affected.has(id));
+  for (const id of replicas) cluster.restart(cluster.node(id));
+
+  await convergence.agreed({ preferred: false });
+  await check();
+  await world.settle(transact(true));
+  await check();
+  await world.settle(client.close());
+  await deleteTopic(stage, at.topic, unwatch);
+  return true;
+}
+
+function flipMarker(node: SimNode, name: string, index: number, byte: number): void {
+  const markers = batchesOf(node, name).filter(({ bytes }) => batchIsControl(bytes, 0));
+  const { path, position, bytes } = must(markers[index], `marker ${index}`);
+  node.disk.corrupt(path, position + BATCH_PREFIX_BYTES + (byte % (bytes.length - BATCH_PREFIX_BYTES)));
+}
+
+async function stop({ cluster, convergence }: Stage, id: number): Promise<void> {
+  cluster.terminate(id);
+  await convergence.until("a stop ends", () => (cluster.node(id).up ? `broker ${id}` : undefined));
+}
+
+async function createTopic(
+  { world, judgeClient }: Stage,
+  topic: string,
+  replicas: readonly number[],
+): Promise<{ readonly topic: string; readonly partition: number }> {
+  const settings = { "min.insync.replicas": "1", "segment.bytes": "4096" };
+  await world.settle(
+    makeTopic(judgeClient, {
+      name: topic,
+      partitions: 1,
+      replicas: replicas.length,
+      assignments: [replicas],
+      settings,
+    }),
+  );
+  return { topic, partition: 0 };
+}
+
+async function deleteTopic(stage: Stage, topic: string, unwatch: () => void): Promise<void> {
+  stage.lastCopies.check();
+  unwatch();
+  await stage.convergence.within("topics can be deleted", removeTopic(stage.judgeClient, topic), () => topic);
+}
+
+/** Waits until the topic has a leader, and all its replicas are in sync with no transaction open. */
+function inService({ convergence }: Stage, { topic }: { readonly topic: string }, count: number): Promise<void> {
+  return convergence.until("a partition returns to service", () => {
+    const replicas = convergence.running.flatMap(({ partitions }) => partitions.filter((one) => one.topic === topic));
+    const leader = replicas.find(({ isLeader, inSync }) => isLeader && inSync.length === count);
+    if (leader === undefined) return `${topic} has no leader with ${count} replicas in sync`;
+    const late = replicas.find(({ log }) => log.lastStableOffset < leader.log.endOffset);
+    return late && `${topic} is stable up to ${late.log.lastStableOffset} of ${leader.log.endOffset}`;
+  });
+}
