@@ -32,11 +32,11 @@ const inZooKeeper = (step) =>
 const stored = (id) => inZooKeeper(readConfig({ type: "brokers", name: String(id) }));
 
 /** Sets the configs, or deletes those that are null. Returns the refusal, if any. */
-async function change(id, values, validateOnly = false) {
+async function change(id, values, validateOnly = false, cluster = brokers) {
   const configs = Object.entries(values).map(([name, value]) => ({ name, value, configOperation: value ? 0 : 1 }));
   const resources = [{ resourceType: 4, resourceName: String(id), configs }];
-  const { responses } = await brokers.send(id, apis.incrementalAlterConfigs, 1, { resources, validateOnly });
-  await world.run({ forMs: 500 });
+  const { responses } = await cluster.send(id, apis.incrementalAlterConfigs, 1, { resources, validateOnly });
+  await cluster.world.run({ forMs: 500 });
   expect(responses[0].errorCode).toBe(responses[0].errorMessage === null ? 0 : ErrorCode.INVALID_REQUEST);
   return responses[0].errorMessage;
 }
@@ -171,6 +171,24 @@ test("num.replica.fetchers changes the number of connections to a leader, under 
   expect(brokers.broker(2).partitions.find(({ partition }) => partition === 0).log.endOffset).toBe(written);
 });
 
-test("no change of a listener was taken for a dead broker", () => {
-  expect(world.report()).not.toContain("Removed the registration of a dead broker");
+test("the controller and fast failover follow a new inter-broker address", async () => {
+  const moved = new SimulatedBrokers(2);
+  await moved.start(1);
+  // The second listener stands for a forwarded port.
+  moved.launch(2, [
+    `listeners=${INSIDE},FORWARDED://:9093`,
+    "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,FORWARDED:PLAINTEXT",
+    "advertised.listeners=PLAINTEXT://kafka2:9093",
+  ]);
+  await moved.whenAllRunning();
+  await moved.world.run({ forMs: 500 });
+  expect(await change(2, { "advertised.listeners": "PLAINTEXT://kafka2:9092" }, false, moved)).toBe(null);
+  expect(await change(2, { listeners: INSIDE }, false, moved)).toBe(null);
+  const topics = [{ name: "t", numPartitions: 2, replicationFactor: 2, assignments: [], configs: [] }];
+  await moved.send(1, apis.createTopics, 5, { topics, timeoutMs: 9000 });
+  await moved.world.run({ until: () => moved.broker(2).partitions.length === 2, withinMs: 1000 });
+  expect(moved.world.report()).not.toContain("Removed the registration");
+  moved.kill(2);
+  await moved.world.run({ forMs: 1000 });
+  expect(moved.world.report()).toContain("kafka2:9092 refuses connections");
 });

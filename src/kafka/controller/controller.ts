@@ -311,7 +311,7 @@ export class Controller {
           new BrokerChannel({
             host,
             log,
-            link: links.open(effect.broker),
+            link: links.open(effect.broker, () => this.#state.context.brokers.get(brokerId)),
             topics: this.#state.context.topics,
             onResponse: (exchange) => this.enqueue({ kind: "response", brokerId, exchange }),
           }),

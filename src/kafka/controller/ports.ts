@@ -42,5 +42,6 @@ export interface BrokerLink {
 }
 
 export interface BrokerLinks {
-  open(broker: LiveBroker): BrokerLink;
+  /** `current` returns the latest registration, whose endpoints can change within a broker epoch. */
+  open(broker: LiveBroker, current: () => LiveBroker | undefined): BrokerLink;
 }

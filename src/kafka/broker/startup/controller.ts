@@ -1,4 +1,7 @@
+import { isDeepStrictEqual } from "node:util";
 import { OperationalError } from "../../../lib/error.ts";
+import type { Endpoint } from "../../config/listeners.ts";
+import type { LiveBroker } from "../../controller/context.ts";
 import { Controller } from "../../controller/controller.ts";
 import type { BrokerLink } from "../../controller/ports.ts";
 import type { Advertiser } from "../lifecycle/advertiser.ts";
@@ -32,18 +35,7 @@ export function createController(
       },
     },
     zookeeper,
-    links: {
-      open: (broker) => {
-        const listenerName = config.interBrokerListenerName;
-        const endpoint = broker.endpoints.find((each) => each.listenerName === listenerName);
-        return endpoint === undefined
-          ? unreachable(
-              `broker ${broker.id} has no listener ${listenerName}, which is this broker's inter-broker listener: ` +
-                "check listeners and inter.broker.listener.name on both brokers",
-            )
-          : openControlLink(context, endpoint);
-      },
-    },
+    links: { open: (broker, current) => followingLink(context, broker, current) },
     beforeRegistration: (sessions) =>
       sessionFile.write(sessions).catch((error: unknown) => {
         log.error(
@@ -58,6 +50,34 @@ export function createController(
     onRegistrationFailed: (error) => host.fail(error),
   });
   return membership.controller;
+}
+
+/** A link that moves, between two requests, to the address that the broker now advertises. */
+function followingLink(context: StartupContext, broker: LiveBroker, current: () => LiveBroker | undefined): BrokerLink {
+  const listenerName = context.config.interBrokerListenerName;
+  const endpointOf = ({ endpoints }: LiveBroker): Endpoint | undefined =>
+    endpoints.find((each) => each.listenerName === listenerName);
+  const open = (at: Endpoint | undefined): BrokerLink =>
+    at === undefined
+      ? unreachable(
+          `broker ${broker.id} has no listener ${listenerName}, which is this broker's inter-broker listener: ` +
+            "check listeners and inter.broker.listener.name on both brokers",
+        )
+      : openControlLink(context, at);
+  let endpoint = endpointOf(broker);
+  let link = open(endpoint);
+  return {
+    send: (api, version, request) => {
+      const now = current();
+      if (now?.epoch === broker.epoch && !isDeepStrictEqual(endpointOf(now), endpoint)) {
+        link.close();
+        endpoint = endpointOf(now);
+        link = open(endpoint);
+      }
+      return link.send(api, version, request);
+    },
+    close: () => link.close(),
+  };
 }
 
 /** A link that fails every request. One misconfigured broker must look unreachable, not stop the controller. */
