@@ -27,3 +27,11 @@ export function javaHashMapOrder(keys: readonly string[], capacity = 16): string
   };
   return keys.toSorted((a, b) => bucketOf(a) - bucketOf(b));
 }
+
+/** The iteration order of Scala 2.13's mutable HashMap and HashSet, to which `items` were added one at a time. */
+export function scalaHashOrder<T>(items: readonly T[], hashOf: (item: T) => number): T[] {
+  let buckets = 16;
+  while (items.length >= 0.75 * buckets) buckets *= 2;
+  const spread = (item: T): number => hashOf(item) ^ (hashOf(item) >>> 16);
+  return items.toSorted((a, b) => (spread(a) & (buckets - 1)) - (spread(b) & (buckets - 1)) || spread(a) - spread(b));
+}

@@ -1,10 +1,8 @@
-import { decodeRecord } from "../../kafka/coordinators/group/group-records.ts";
 import type { StoredGroup } from "../../kafka/coordinators/group/types.ts";
-import { decodeTransaction } from "../../kafka/coordinators/transaction/transaction-records.ts";
 import { decodeAssignment } from "../../kafka/protocol/consumer-protocol.ts";
-import { OperationalError } from "../../lib/error.ts";
 import { javaHashMapOrder } from "../../lib/java-hash.ts";
 import { deserializerNamed } from "../deserializers.ts";
+import { readOffsetsRecord, readTransactionRecord } from "../print/internal-records.ts";
 import type { FieldFormatter } from "../print/records.ts";
 
 /** What to print of a record. Null omits the field. */
@@ -37,10 +35,8 @@ export function fieldsDecoder(showKey: FieldFormatter, showValue: FieldFormatter
 
 /** Decodes a record of `__consumer_offsets`. Source: GroupMetadataManager.formatRecordKeyAndValue. */
 export function decodeOffsetsRecord(key: Buffer | null, value: Buffer | null): DecodedRecord {
-  const record = decodeRecord(key ?? Buffer.alloc(0), value);
+  const record = readOffsetsRecord(key ?? Buffer.alloc(0), value);
   switch (record.kind) {
-    case "unknown":
-      throw new OperationalError("ERR_FORMAT", `not a record of __consumer_offsets: ${record.reason}`);
     case "group":
       return {
         key: `group_metadata::group=${record.groupId}`,
@@ -59,9 +55,7 @@ export function decodeOffsetsRecord(key: Buffer | null, value: Buffer | null): D
 
 /** Decodes a record of `__transaction_state`. Source: TransactionLog.formatRecordKeyAndValue. */
 export function decodeTransactionRecord(key: Buffer | null, value: Buffer | null): DecodedRecord {
-  const record = decodeTransaction(key ?? Buffer.alloc(0), value);
-  if (typeof record === "string")
-    throw new OperationalError("ERR_FORMAT", `not a record of __transaction_state: ${record}`);
+  const record = readTransactionRecord(key ?? Buffer.alloc(0), value);
   const keyText = `transaction_metadata::transactionalId=${record.transactionalId}`;
   if (record.value === null) return { key: keyText, payload: DELETED };
   const { producerId, producerEpoch, state, partitions, updateWallMs, timeoutMs } = record.value;

@@ -5,6 +5,7 @@ import { parseBootstrap } from "../bootstrap.ts";
 import { ClientConfig, readLiteralProperties, readProperties, readTextProperties } from "../client-properties.ts";
 import { consume, type ConsumeRequest } from "../consume.ts";
 import { deserializerNamed } from "../deserializers.ts";
+import { INTERNAL_FORMATTERS } from "../print/internal-records.ts";
 import { DEFAULT_FORMAT, formatRecord, type RecordFormat, type FieldFormatter } from "../print/records.ts";
 import { interruptExitCode, type ToolIo } from "../tool-io.ts";
 import { conflict, type GivenOptions, type OptionSpec } from "./jopt.ts";
@@ -39,7 +40,9 @@ export const CONSOLE_CONSUMER_OPTIONS: readonly OptionSpec[] = [
   {
     name: "formatter",
     arg: "required",
-    help: "kafka.tools.DefaultMessageFormatter, LoggingMessageFormatter or NoOpMessageFormatter.",
+    help:
+      "kafka.tools.DefaultMessageFormatter, LoggingMessageFormatter or NoOpMessageFormatter, or one of Kafka's " +
+      "formatters for __consumer_offsets and __transaction_state.",
   },
   {
     name: "property",
@@ -225,11 +228,18 @@ const FORMAT_PROPERTIES = [
 
 async function formatOf(options: GivenOptions, io: ToolIo): Promise<(record: ConsumedRecord) => Buffer> {
   const named = options.one("formatter") ?? "kafka.tools.DefaultMessageFormatter";
+  const internal = INTERNAL_FORMATTERS.get(named);
+  if (internal !== undefined)
+    return ({ key, value }) => {
+      const line = key === null ? undefined : internal(key, value);
+      return line === undefined ? NOTHING : Buffer.from(`${line}\n`);
+    };
   const kind = FORMATTER.exec(named)?.[1];
   if (kind === undefined)
     throw usage(
       `--formatter ${named}: Java classes can't be loaded; the built-in formatters are ` +
-        "kafka.tools.DefaultMessageFormatter, LoggingMessageFormatter and NoOpMessageFormatter",
+        "kafka.tools.DefaultMessageFormatter, LoggingMessageFormatter and NoOpMessageFormatter, and " +
+        `${[...INTERNAL_FORMATTERS.keys()].join(", ")}. In a shell, put a name with a $ in single quotes`,
     );
   const properties = await readTextProperties(
     { disk: io.host.disk, file: fileOption(options, "formatter-config"), pairs: pairOption(options, "property") },
