@@ -1,17 +1,21 @@
 import process from "node:process";
+import type { Admin } from "../../admin/admin.ts";
 import { realHost } from "../../host/real/host.ts";
 import { protocolOf } from "../../kafka/client/security.ts";
-import { errorText, OperationalError, toError } from "../../lib/error.ts";
+import { createPersistentPaths } from "../../kafka/znodes/operations.ts";
+import { paths } from "../../kafka/znodes/paths.ts";
+import type { Step } from "../../kafka/znodes/requests.ts";
+import { errorCode, errorText, OperationalError, toError } from "../../lib/error.ts";
 import { multiline } from "../../lib/printable.ts";
 import { hideAssignedSecrets } from "../../lib/secrets.ts";
-import type { AdminIo, SessionOptions } from "../admin-session.ts";
+import { withAdmin, type AdminIo, type SessionOptions } from "../admin-session.ts";
 import { parseBootstrap } from "../bootstrap.ts";
 import { ClientConfig, readProperties } from "../client-properties.ts";
 import { processIo } from "../tool-process.ts";
 import { parseArguments, type GivenOptions, type OptionSpec } from "./jopt.ts";
 import { ScriptExit } from "./script.ts";
 import { VERSION_LINE } from "./version.ts";
-import { scriptSecurity } from "./with-zookeeper.ts";
+import { inZooKeeper, scriptSecurity } from "./with-zookeeper.ts";
 import { brokersInZooKeeper } from "./zookeeper-brokers.ts";
 
 /** One of Kafka's admin scripts. */
@@ -72,7 +76,7 @@ export const CONNECTION_OR_ZOOKEEPER_SPECS: readonly OptionSpec[] = [
   {
     name: "zookeeper",
     arg: "required",
-    help: "ZooKeeper connect string (host:port,.../chroot) for finding the brokers, instead of --bootstrap-server.",
+    help: "ZooKeeper connect string (host:port,.../chroot), instead of --bootstrap-server.",
   },
 ];
 
@@ -109,6 +113,33 @@ export async function sessionOptions(options: GivenOptions, io: AdminIo, timeout
     requestTimeoutMs: timeoutMs ?? settings.number("request.timeout.ms", 1) ?? 30_000,
     totalTimeoutMs,
   };
+}
+
+export interface AdminWork {
+  atBroker(admin: Admin): Promise<void>;
+  /** For --zookeeper, if no broker has a listener of the client's security protocol. */
+  onZnodes(): Step<void>;
+  /** Whether `onZnodes` may prepare a cluster whose brokers have never run. */
+  readonly mayBeFirst?: boolean;
+}
+
+/** Works through a broker if it can, because a broker checks more and knows its defaults. */
+export async function administer(options: GivenOptions, io: AdminIo, work: AdminWork): Promise<void> {
+  let session: SessionOptions;
+  try {
+    session = await sessionOptions(options, io);
+  } catch (error) {
+    if (errorCode(error) !== "ERR_NO_BROKERS") throw error;
+    return inZooKeeper(options.one("zookeeper") ?? "", options, io.host, async (zookeeper) => {
+      if (work.mayBeFirst === true) {
+        // If this fails, so does the next step, with a better message.
+        await zookeeper.client.createChroot();
+        await zookeeper.run(createPersistentPaths());
+      } else if (!(await zookeeper.client.exists(paths.brokerIds)).ok) throw error;
+      await zookeeper.run(work.onZnodes());
+    });
+  }
+  return withAdmin(io, session, (admin) => work.atBroker(admin));
 }
 
 /** Returns an error message unless exactly one of the options is given. */

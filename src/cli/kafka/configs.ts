@@ -4,7 +4,7 @@ import { alterConfigs, describeConfigs, parseConfigs, type ConfigEdit } from "..
 import type { ConfigResourceType } from "../../kafka/client/cluster-admin.ts";
 import { must } from "../../lib/assert.ts";
 import { errorText, toError } from "../../lib/error.ts";
-import { printText, withAdmin, type AdminIo } from "../admin-session.ts";
+import { printText, type AdminIo } from "../admin-session.ts";
 import { mistakeNotices, readLiteralProperties } from "../client-properties.ts";
 import { configsText, updatedLine } from "../print/configs.ts";
 import { conflict, type GivenOptions, type OptionSpec } from "./jopt.ts";
@@ -13,14 +13,15 @@ import {
   exactlyOne,
   isUsageError,
   adminOptions,
-  sessionOptions,
+  administer,
   usageError,
   type Script,
 } from "./admin-script.ts";
-import { fileOption, ScriptExit } from "./script.ts";
+import { fileOption, ScriptExit, usage } from "./script.ts";
 import { alterEntity, describeEntities } from "./quota-configs.ts";
 import { selectionOf, type Selection } from "./quota-entities.ts";
 import { parseUserConfigs } from "./user-configs.ts";
+import { alterZnode, describeZnodes } from "./zookeeper-configs.ts";
 
 /** kafka-configs.sh. Source of flags and outputs: core/…/admin/ConfigCommand.scala of Apache Kafka 2.7.1. */
 
@@ -161,12 +162,18 @@ async function describe(options: GivenOptions, io: AdminIo): Promise<void> {
   if ("filter" in entity) return describeEntities(entity, options, io);
   const { type, name } = entity;
   const all = options.has("all");
-  await withAdmin(io, await sessionOptions(options, io), async ({ cluster }) => {
-    for (const result of await describeConfigs(cluster, { type, name })) {
-      // Like Apache's tool, print the heading even if the resource returned an error.
-      printText(io.out, configsText(result.resource, result.entries, { all }));
-      throwIfFailed(result);
-    }
+  await administer(options, io, {
+    atBroker: async ({ cluster }) => {
+      for (const result of await describeConfigs(cluster, { type, name })) {
+        // Like Apache's tool, print the heading even if the resource returned an error.
+        printText(io.out, configsText(result.resource, result.entries, { all }));
+        throwIfFailed(result);
+      }
+    },
+    onZnodes: () => {
+      if (all) throw usage("--all needs the brokers' configs: use --bootstrap-server and --command-config");
+      return describeZnodes(entity, io);
+    },
   });
 }
 
@@ -175,8 +182,14 @@ async function alter(options: GivenOptions, io: AdminIo): Promise<void> {
   const edit = await editOf("filter" in entity ? parseUserConfigs : parseConfigs, options, io);
   if ("filter" in entity) return alterEntity(entity, edit, options, io);
   const { type, name = "" } = entity;
-  await withAdmin(io, await sessionOptions(options, io), ({ cluster }) => alterConfigs(cluster, { type, name }, edit));
-  printText(io.out, updatedLine({ type, name }));
+  await administer(options, io, {
+    atBroker: async ({ cluster }) => {
+      await alterConfigs(cluster, { type, name }, edit);
+      printText(io.out, updatedLine({ type, name }));
+    },
+    onZnodes: () => alterZnode(entity, edit, io),
+    mayBeFirst: type === "broker",
+  });
 }
 
 async function editOf(parse: typeof parseConfigs, options: GivenOptions, { host, err }: AdminIo): Promise<ConfigEdit> {

@@ -15,29 +15,29 @@ import {
 import { isScram } from "../../kafka/security/sasl/mechanism.ts";
 import { changeConfig, createPersistentPaths, readConfig } from "../../kafka/znodes/operations.ts";
 import { configEntityOf, findEntityConfigs, withQuotaChanges, type FoundConfigs } from "../../kafka/znodes/quotas.ts";
-import { ZooKeeperSession } from "../../kafka/znodes/zookeeper-session.ts";
+import type { ZooKeeperSession } from "../../kafka/znodes/zookeeper-session.ts";
 import { must } from "../../lib/assert.ts";
 import { javaDouble } from "../../lib/config/key.ts";
-import { OperationalError } from "../../lib/error.ts";
 import { withAdmin, type AdminIo } from "../admin-session.ts";
 import { sessionOptions } from "./admin-script.ts";
 import type { GivenOptions } from "./jopt.ts";
 import { entityText, updatedText, type Selection } from "./quota-entities.ts";
 import { usage } from "./script.ts";
 import { credentialChanges, credentialsLine, storedCredentials } from "./user-configs.ts";
-import { scriptSecurity, withZooKeeper } from "./with-zookeeper.ts";
+import { inZooKeeper } from "./with-zookeeper.ts";
+import { requireSet } from "./zookeeper-configs.ts";
 
 /**
  * kafka-configs.sh for users, clients and addresses. With --zookeeper it needs no broker, so that the brokers' own user
  * can be made first. Source of the outputs: ConfigCommand.scala of Apache Kafka 2.7.1.
  */
 
-const ZOOKEEPER_MS_MAX = 30_000;
-
 export async function describeEntities({ filter }: Selection, options: GivenOptions, io: AdminIo): Promise<void> {
   const connect = options.one("zookeeper");
   if (connect !== undefined) {
-    const { found, errors } = await inZooKeeper(connect, options, io, (zookeeper) => readZnodes(zookeeper, filter));
+    const { found, errors } = await inZooKeeper(connect, options, io.host, (zookeeper) =>
+      readZnodes(zookeeper, filter),
+    );
     for (const { entity, config } of found) {
       const shown = [...config].map(([key, value]) => `${key}=${value}`).join(",");
       io.out(`Configs for ${entityText(entity, "default")} are ${shown}`);
@@ -86,7 +86,7 @@ export async function alterEntity(
   const connect = options.one("zookeeper");
   if (connect !== undefined) {
     const stored = await storedCredentials(io.host, credentials.set);
-    await inZooKeeper(connect, options, io, async (zookeeper) => {
+    await inZooKeeper(connect, options, io.host, async (zookeeper) => {
       // If this fails, so does the next step, with a better message.
       await zookeeper.client.createChroot();
       await zookeeper.run(createPersistentPaths());
@@ -116,19 +116,4 @@ export async function alterEntity(
 function quotaChanges({ set, unset }: ConfigEdit): QuotaChanges {
   const added = [...set].map(([key, text]) => [key, isQuotaKey(key) ? parseQuotaValue(key, text) : NaN] as const);
   return new Map([...added, ...unset.map((key) => [key, null] as const)].filter(([key]) => !isScram(key)));
-}
-
-function requireSet(keys: readonly string[], present: readonly string[]): void {
-  const missing = keys.filter((key) => !present.includes(key));
-  if (missing.length > 0) throw new OperationalError("RESOURCE_NOT_FOUND", `Invalid config(s): ${missing.join(",")}`);
-}
-
-async function inZooKeeper<T>(
-  connect: string,
-  options: GivenOptions,
-  io: AdminIo,
-  work: (zookeeper: ZooKeeperSession) => Promise<T>,
-): Promise<T> {
-  const security = await scriptSecurity(options, io.host);
-  return withZooKeeper(connect, ZOOKEEPER_MS_MAX, io.host, (client) => work(new ZooKeeperSession(client)), security);
 }

@@ -12,9 +12,12 @@ import {
 } from "../../admin/topics.ts";
 import { throwIfFailed, type Admin } from "../../admin/admin.ts";
 import { ZERO_UUID } from "../../codec/model.ts";
-import type { ConfigChange, TopicDescription } from "../../kafka/client/cluster-admin.ts";
+import type { ConfigChange, NewTopic, TopicDescription } from "../../kafka/client/cluster-admin.ts";
+import { isInternalTopic } from "../../kafka/protocol/internal-topics.ts";
+import { paths } from "../../kafka/znodes/paths.ts";
+import { listChildren, type Step } from "../../kafka/znodes/requests.ts";
 import { errorText, OperationalError, toError } from "../../lib/error.ts";
-import { printText, withAdmin, type AdminIo } from "../admin-session.ts";
+import { printText, type AdminIo } from "../admin-session.ts";
 import { collisionWarning, partitionLine, topicLine, topicList } from "../print/topics.ts";
 import { conflict, type GivenOptions, type OptionSpec } from "./jopt.ts";
 import {
@@ -22,11 +25,19 @@ import {
   exactlyOne,
   isUsageError,
   adminOptions,
-  sessionOptions,
+  administer,
   usageError,
   type Script,
 } from "./admin-script.ts";
-import { ScriptExit } from "./script.ts";
+import { ScriptExit, usage } from "./script.ts";
+import {
+  alterInZooKeeper,
+  createInZooKeeper,
+  deleteInZooKeeper,
+  describeInZooKeeper,
+  listInZooKeeper,
+  type TopicReport,
+} from "./zookeeper-topics.ts";
 
 /** kafka-topics.sh. Source of flags and outputs: core/…/admin/TopicCommand.scala of Apache Kafka 2.7.1. */
 
@@ -161,8 +172,11 @@ export async function kafkaTopics(argv: readonly string[], io: AdminIo): Promise
   const options = adminOptions(SCRIPT, argv, io);
   if (typeof options === "number") return options;
   try {
-    const action = actionOf(options, io);
-    await withAdmin(io, await sessionOptions(options, io), action);
+    const request = requestOf(options);
+    await administer(options, io, {
+      atBroker: actionOf(options, request, io),
+      onZnodes: () => onZnodes(options, request, io),
+    });
     return 0;
   } catch (thrown) {
     const error = toError(thrown);
@@ -173,28 +187,28 @@ export async function kafkaTopics(argv: readonly string[], io: AdminIo): Promise
   }
 }
 
-/** Parses the remaining arguments and returns the action to run against the cluster. */
-function actionOf(options: GivenOptions, io: AdminIo): (admin: Admin) => Promise<void> {
-  const { out } = io;
-  const assignmentText = options.one("replica-assignment");
-  const assignment =
-    assignmentText === undefined || assignmentText === ""
-      ? undefined
-      : parseReplicaAssignment(assignmentText, "--replica-assignment");
-  const configs = parseTopicConfigs(options.all("config"), "--config");
-  const topic = options.one("topic");
+/** The topic to create. With --alter, its fields are the changes. */
+function requestOf(options: GivenOptions): NewTopic & { readonly configs: ReadonlyMap<string, string> } {
+  const assignment = options.one("replica-assignment") || undefined;
+  return {
+    name: options.one("topic") ?? "",
+    partitions: options.number("partitions"),
+    replicationFactor: options.number("replication-factor"),
+    assignment: assignment === undefined ? undefined : parseReplicaAssignment(assignment, "--replica-assignment"),
+    configs: parseTopicConfigs(options.all("config"), "--config"),
+  };
+}
+
+type Request = ReturnType<typeof requestOf>;
+
+function actionOf(options: GivenOptions, request: Request, { out }: AdminIo): (admin: Admin) => Promise<void> {
+  const { assignment, configs } = request;
   const matches = matcherOf(options);
   const select = async ({ cluster }: Admin): Promise<TopicDescription[]> =>
     selectTopics(cluster, { matches: () => true, internal: !options.has("exclude-internal") }).then((all) =>
       all.filter(matches),
     );
-  const selectExisting = async (admin: Admin): Promise<TopicDescription[]> => {
-    const found = await select(admin);
-    const asked = topic ?? options.one("topic-id");
-    if (found.length === 0 && asked !== undefined && !options.has("if-exists"))
-      throw new OperationalError("UNKNOWN_TOPIC_OR_PARTITION", `Topic '${asked}' does not exist as expected`);
-    return found;
-  };
+  const selectExisting = async (admin: Admin): Promise<TopicDescription[]> => existing(await select(admin), options);
   if (options.has("list"))
     return async (admin) => printText(out, topicList((await select(admin)).map(({ name }) => name)));
   if (options.has("describe")) return async (admin) => describe(admin, await selectExisting(admin), options, out);
@@ -221,25 +235,42 @@ function actionOf(options: GivenOptions, io: AdminIo): (admin: Admin) => Promise
         throwIfFailed(outcome);
     };
   }
-  const name = topic ?? "";
   return async ({ cluster }) => {
-    printText(out, collisionWarning(name));
-    const created = await createTopic(
-      cluster,
-      {
-        name,
-        partitions: options.number("partitions"),
-        replicationFactor: options.number("replication-factor"),
-        assignment,
-        configs,
-      },
-      { ifNotExists: options.has("if-not-exists") },
-    );
-    if (created) out(`Created topic ${name}.`);
+    printText(out, collisionWarning(request.name));
+    if (await createTopic(cluster, request, { ifNotExists: options.has("if-not-exists") }))
+      out(`Created topic ${request.name}.`);
   };
 }
 
-function matcherOf(options: GivenOptions): (topic: TopicDescription) => boolean {
+function* onZnodes(options: GivenOptions, request: Request, io: AdminIo): Step<void> {
+  if (options.has("create")) return yield* createInZooKeeper(request, options.has("if-not-exists"), io);
+  if (options.has("topic-id")) throw usage("--topic-id needs a broker: use --bootstrap-server and --command-config");
+  const matches = matcherOf(options);
+  const topics = (yield* listChildren(paths.topics))
+    .filter((name) => matches({ name, id: ZERO_UUID }) && !(options.has("exclude-internal") && isInternalTopic(name)))
+    .toSorted();
+  if (options.has("list")) return yield* listInZooKeeper(topics, io);
+  existing(topics, options);
+  if (options.has("delete")) return yield* deleteInZooKeeper(topics, io);
+  if (options.has("describe")) return yield* describeInZooKeeper(topics, reportOf(options), io);
+  const edit = { set: request.configs, unset: options.all("delete-config").map((name) => name.trim()) };
+  return yield* alterInZooKeeper(topics, { edit, count: request.partitions, assignment: request.assignment }, io);
+}
+
+/** Throws if the options ask for a topic and none was found, unless they allow that. */
+function existing<T>(found: T[], options: GivenOptions): T[] {
+  const asked = options.one("topic") ?? options.one("topic-id");
+  if (found.length === 0 && asked !== undefined && !options.has("if-exists"))
+    throw new OperationalError("UNKNOWN_TOPIC_OR_PARTITION", `Topic '${asked}' does not exist as expected`);
+  return found;
+}
+
+function reportOf(options: GivenOptions): TopicReport {
+  const filter = [...FILTERS].find(([name]) => options.has(name))?.[1];
+  return { filter, onlyOverrides: options.has("topics-with-overrides") };
+}
+
+function matcherOf(options: GivenOptions): (topic: Pick<TopicDescription, "name" | "id">) => boolean {
   const wanted = options.one("topic-id");
   if (wanted !== undefined) return ({ id }) => id === wanted && id !== ZERO_UUID;
   const topic = options.one("topic");
@@ -253,8 +284,7 @@ async function describe(
   options: GivenOptions,
   out: AdminIo["out"],
 ): Promise<void> {
-  const filter = [...FILTERS].find(([name]) => options.has(name))?.[1];
-  const overrides = options.has("topics-with-overrides");
+  const { filter, onlyOverrides: overrides } = reportOf(options);
   for (const { topic, configs, minIsr } of await describeTopics(cluster, topics)) {
     if (filter === undefined && (!overrides || configs.length > 0))
       printText(out, topicLine(topic, { configs, withId: options.has("topic-id") }));

@@ -1,5 +1,6 @@
 import type { Host } from "../../host/host.ts";
 import { secureAcl } from "../../kafka/znodes/security.ts";
+import { ZooKeeperSession } from "../../kafka/znodes/zookeeper-session.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
@@ -11,6 +12,9 @@ import { usage } from "./script.ts";
 
 /** The same as in kafka-topics.sh and kafka-configs.sh of Kafka 2.7.1. */
 const SESSION_TIMEOUT_MS = 30_000;
+
+/** How long a script may work on the znodes. */
+const WORK_MS_MAX = 30_000;
 
 export const ZK_TLS_SPEC: OptionSpec = {
   name: "zk-tls-config-file",
@@ -67,4 +71,15 @@ export async function withZooKeeper<T>(
     limit.cancel();
     await client.close();
   }
+}
+
+/** Like `withZooKeeper`, with the security that the script's options give. */
+export async function inZooKeeper<T>(
+  connect: string,
+  options: GivenOptions,
+  host: Host,
+  work: (zookeeper: ZooKeeperSession) => Promise<T>,
+): Promise<T> {
+  const security = await scriptSecurity(options, host);
+  return withZooKeeper(connect, WORK_MS_MAX, host, (client) => work(new ZooKeeperSession(client)), security);
 }

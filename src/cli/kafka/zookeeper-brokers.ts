@@ -1,10 +1,12 @@
 import type { Endpoint } from "../../kafka/client/kafka-client.ts";
-import { decodeBrokerRegistration } from "../../kafka/znodes/broker.ts";
+import { decodeBrokerRegistration, type BrokerRegistration } from "../../kafka/znodes/broker.ts";
 import { paths } from "../../kafka/znodes/paths.ts";
+import { expectCode, getData, listChildren, sendAll, ZkCode, type Step } from "../../kafka/znodes/requests.ts";
+import { ZooKeeperSession } from "../../kafka/znodes/zookeeper-session.ts";
+import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
-import { ErrorCode } from "../../zookeeper/protocol/errors.ts";
 import type { AdminIo } from "../admin-session.ts";
 import { endpointText } from "../bootstrap.ts";
 import { withZooKeeper } from "./with-zookeeper.ts";
@@ -35,22 +37,9 @@ export async function brokersInZooKeeper(
 }
 
 async function registered(client: ZooKeeperClient, connect: string, protocol: string): Promise<Endpoint[]> {
-  const listed = await client.getChildren(paths.brokerIds);
-  if (!listed.ok && listed.code !== ErrorCode.noNode)
-    throw new OperationalError(
-      "ERR_ZOOKEEPER",
-      `${paths.brokerIds} can't be read at ${connect}: ZooKeeper error ${listed.code}`,
-    );
-  const ids = (listed.ok ? listed.value.children : []).map(Number).toSorted((a, b) => a - b);
-  const found = await Promise.all(
-    ids.map((id) =>
-      client
-        .getData(paths.broker(id))
-        .then((node) => (node.ok ? decodeBrokerRegistration(id, node.value.data).endpoints : [])),
-    ),
-  );
+  const found = await new ZooKeeperSession(client).run(readRegistrations());
   const brokers = found
-    .flatMap((endpoints) => endpoints.filter(({ securityProtocol }) => securityProtocol === protocol).slice(0, 1))
+    .flatMap(({ endpoints }) => endpoints.filter(({ securityProtocol }) => securityProtocol === protocol).slice(0, 1))
     .map(({ host, port }) => ({ host, port }));
   if (brokers.length === 0)
     throw new OperationalError(
@@ -59,4 +48,14 @@ async function registered(client: ZooKeeperClient, connect: string, protocol: st
         "--bootstrap-server, or add the chroot path from the brokers' zookeeper.connect",
     );
   return brokers;
+}
+
+/** In ascending id order. */
+export function* readRegistrations(): Step<BrokerRegistration[]> {
+  const ids = (yield* listChildren(paths.brokerIds)).map(Number).toSorted((a, b) => a - b);
+  const replies = yield* sendAll(ids.map((id) => getData(paths.broker(id))));
+  return ids.flatMap((id, index) => {
+    const { code, data } = expectCode(getData(paths.broker(id)), must(replies[index], "reply"), ZkCode.NO_NODE);
+    return code === ZkCode.OK ? [decodeBrokerRegistration(id, data)] : [];
+  });
 }

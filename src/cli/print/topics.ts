@@ -6,14 +6,18 @@ export function topicList(names: readonly string[]): Formatted {
   return formatted`${joined(names, "\n")}\n`;
 }
 
+const DELETING = "MarkedForDeletion: true";
+
 export interface TopicLineOptions {
   /** In the order in which they are printed. */
   readonly configs: readonly { readonly name: string; readonly value: string | null }[];
   /** Also print the topic id, as newer Kafka versions do. */
   readonly withId?: boolean;
+  readonly isDeleting?: boolean;
 }
 
-export function topicLine(topic: TopicDescription, { configs, withId = false }: TopicLineOptions): Formatted {
+export function topicLine(topic: TopicDescription, options: TopicLineOptions): Formatted {
+  const { configs, withId = false, isDeleting = false } = options;
   const [first] = topic.partitions;
   const fields = [
     `Topic: ${topic.name}`,
@@ -21,18 +25,19 @@ export function topicLine(topic: TopicDescription, { configs, withId = false }: 
     `PartitionCount: ${topic.partitions.length}`,
     `ReplicationFactor: ${first === undefined ? 0 : replicationFactor(first)}`,
     `Configs: ${configs.map(({ name, value }) => `${name}=${value ?? "null"}`).join(",")}`,
+    ...(isDeleting ? [DELETING] : []),
   ];
   return formatted`${joined(fields, "\t")}\n`;
 }
 
-export function partitionLine(topic: string, partition: PartitionDescription): Formatted {
+export function partitionLine(topic: string, partition: PartitionDescription, isDeleting = false): Formatted {
   const { index, leader, replicas, isr, adding, removing } = partition;
   const moves =
     adding.length + removing.length > 0
       ? formatted`\tAdding Replicas: ${adding.join(",")}\tRemoving Replicas: ${removing.join(",")}`
       : "";
   const brokers = formatted`Leader: ${leader < 0 ? "none" : leader}\tReplicas: ${replicas.join(",")}\tIsr: ${isr.join(",")}`;
-  return formatted`\tTopic: ${topic}\tPartition: ${index}\t${brokers}${moves}\n`;
+  return formatted`\tTopic: ${topic}\tPartition: ${index}\t${brokers}${moves}${isDeleting ? formatted`\t${DELETING}` : ""}\n`;
 }
 
 /** Excludes replicas that a reassignment is still adding. */

@@ -13,14 +13,15 @@ function isPassword(name: string): boolean {
 }
 
 /** The content of a broker's znode for these configs. Throws ERR_CONFIG if a password among them can't be encrypted. */
-export function encodePasswords(settings: Settings, config: BrokerConfig, random: Random): Settings {
+export function encodePasswords(
+  settings: Settings,
+  config: BrokerConfig,
+  random: Random,
+  remedy = "set password.encoder.secret in the broker's server.properties, and restart it",
+): Settings {
   const encode = (name: string, password: string): string => {
     const secret = config.passwordEncoderSecret;
-    if (secret === undefined)
-      throw new OperationalError(
-        "ERR_CONFIG",
-        `${name} can't be stored: set password.encoder.secret in the broker's server.properties, and restart it`,
-      );
+    if (secret === undefined) throw new OperationalError("ERR_CONFIG", `${name} can't be stored: ${remedy}`);
     const encoding = {
       keyFactoryAlgorithm: config.passwordEncoderKeyfactoryAlgorithm ?? "PBKDF2WithHmacSHA512",
       cipherAlgorithm: config.passwordEncoderCipherAlgorithm,
