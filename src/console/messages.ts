@@ -6,7 +6,7 @@ import type { NodeControl } from "./server/node-control.ts";
 export interface SecuritySettings {
   /** Client properties, with their variables resolved. */
   readonly properties: readonly (readonly [key: string, value: string])[];
-  /** The command's environment, whose JVM options may name ZooKeeper's stores and login. */
+  /** The command's environment, whose JVM options may name stores and logins. */
   readonly environment: Environment;
 }
 

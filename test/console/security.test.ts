@@ -16,6 +16,10 @@ import { expectAccessible, openPage, screenshot, useConsole } from "./harness.ts
 const c = useConsole(["--secure", "--nodes", "1"]);
 const SOON = { timeout: 15_000 };
 
+function bearer(): Record<string, string> {
+  return { authorization: `Bearer ${readFileSync(c.ready.consoleTokenFile ?? "", "utf8").trim()}` };
+}
+
 async function signIn(page: Page, tokenFile = c.ready.consoleTokenFile): Promise<Page> {
   await page.locator("input[type=password]").fill(readFileSync(tokenFile ?? "", "utf8").trim());
   await page.keyboard.press("Enter");
@@ -73,12 +77,30 @@ test("gives no data without the token, and with it shows the secured nodes and z
     expect([path, (await fetch(`${c.url}/api/${path}`)).status]).toEqual([path, 401]);
   const page = await signIn(await c.open("/"));
   await page.getByText("Healthy").first().waitFor();
-  const get = async (path: string) => (await page.request.get(`/api/${path}`)).json();
+  const get = async (path: string) => (await page.request.get(`/api/${path}`, { headers: bearer() })).json();
   expect((await get("findings")).findings.filter(({ severity }) => severity === "problem")).toEqual([]);
   expect((await get("zookeeper")).members).toMatchObject([{ role: expect.stringMatching(/leader|standalone/) }]);
   await screenshot(page, "secure-overview");
   await page.goto("/zookeeper?path=/brokers/ids/1");
   await page.getByRole("main").getByText("SASL_SSL://").first().waitFor();
+});
+
+test("a session serves a new tab, its streams and its downloads, without a cookie", async () => {
+  const first = await signIn(await c.open("/"));
+  await first.getByText("Healthy").first().waitFor();
+  const post = (path: string, data: object) => first.request.post(`/api/${path}`, { headers: bearer(), data });
+  await post("topics", { topic: "saved", partitions: 1 });
+  const page = await first.context().newPage();
+  await page.goto("/records?topic=saved&live=1");
+  await page.getByText("Waiting for records").first().waitFor();
+  await post("topics/saved/records", { value: "a new record" });
+  await page.getByText("a new record").first().waitFor();
+  await page.getByRole("button", { name: "Download", exact: true }).click();
+  const link = page.getByRole("dialog").getByRole("link");
+  const [download] = await Promise.all([page.waitForEvent("download"), link.click()]);
+  expect(JSON.parse(readFileSync(await download.path(), "utf8"))).toMatchObject({ value: "a new record" });
+  await first.request.delete("/api/topics/saved", { headers: bearer() });
+  expect(await page.context().cookies()).toEqual([]);
 });
 
 test("a user, its ACLs and its quota hold for a client until they are removed", async () => {

@@ -1,9 +1,11 @@
-import { afterAll, describe, expect, test } from "vitest";
+import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import { routes as realRoutes } from "../../src/console/routes/index.ts";
 import { BODY_BYTES_MAX, createApp, type AppOptions } from "../../src/console/server/app.ts";
 import { openContext } from "../../src/console/server/context.ts";
 import { download, NO_INPUT, route, splitKey, stream } from "../../src/console/server/route.ts";
+import { SESSION_MS, TICKET_MS } from "../../src/console/server/sessions.ts";
+import { realClock } from "../../src/host/real/clock.ts";
 import { realHost } from "../../src/host/real/host.ts";
 import { OperationalError } from "../../src/lib/error.ts";
 import { freePort } from "../support/processes.ts";
@@ -149,18 +151,62 @@ describe("Host and Origin", () => {
 });
 
 describe("a token", () => {
-  const request = serve({ token: TOKEN });
+  const [request, restarted] = [serve({ token: TOKEN }), serve({ token: TOKEN })];
 
   test.each([{}, { authorization: "Bearer x" }, { authorization: `Bearer ${TOKEN}x` }, { cookie: "odradek-8080=" }])(
     "is required: %j",
     async (headers) => expect(await outcome(request("GET /api/echo/1", headers))).toBe("401 ERR_TOKEN"),
   );
 
-  test("gives a cookie that does not contain it", async () => {
-    const cookie = (await request("GET /api/echo/1", { authorization: `Bearer ${TOKEN}` })).headers.get("set-cookie")!;
-    expect(cookie).toMatch(/^odradek-8080=[\w-]{43}; Path=\/api; HttpOnly; SameSite=Strict$/);
-    expect(cookie).not.toContain(TOKEN);
-    expect(await outcome(request("GET /api/echo/1", { cookie: cookie.split(";")[0]! }))).toBe("ok");
+  const bearer = { authorization: `Bearer ${TOKEN}` };
+  const signIn = async () => ({
+    "odradek-session": (await (await request("POST /api/sign-in", bearer)).json()).session,
+  });
+  const wait = (ms: number): void => {
+    const clock = vi.spyOn(realClock, "wallMs").mockReturnValue(Date.now() + ms);
+    onTestFinished(() => clock.mockRestore());
+  };
+
+  test("gives no cookie, which other ports would receive", async () => {
+    for (const key of ["GET /api/echo/1", "POST /api/sign-in"]) {
+      const { status, headers } = await request(key, bearer);
+      expect([status, headers.get("set-cookie")]).toEqual([200, null]);
+    }
+  });
+
+  test("gives a session for one origin of one console, which can't be extended", async () => {
+    const session = await signIn();
+    expect(await outcome(request("GET /api/echo/1", session))).toBe("ok");
+    for (const refused of [
+      request("GET /api/echo/1", { ...session, host: "localhost:3000" }),
+      request("GET /api/echo/1", { "odradek-session": `9${session["odradek-session"]}` }),
+      request(`GET /api/echo/1?ticket=${session["odradek-session"]}`),
+      request("POST /api/sign-in", session),
+      restarted("GET /api/echo/1", session),
+    ])
+      expect(await outcome(refused)).toBe("401 ERR_TOKEN");
+  });
+
+  test("a session expires, and its streams with it", async () => {
+    const session = await signIn();
+    const events = await request("GET /api/ticks", session);
+    wait(SESSION_MS + 1000);
+    expect(await outcome(request("GET /api/echo/1", session))).toBe("401 ERR_TOKEN");
+    expect(await events.text()).toMatch(/event: error\ndata: .*ERR_TOKEN.*\n\n$/);
+    expect(await outcome(request("GET /api/echo/1", bearer))).toBe("ok");
+  });
+
+  test("a ticket opens one address for a minute", async () => {
+    const ask = async (url: string) =>
+      (await (await request("POST /api/ticket", await signIn(), JSON.stringify({ url }))).json()).url;
+    const url = await ask("/api/echo/1?name=a%20b%26");
+    expect(await (await request(`GET ${url}`)).json()).toEqual({ id: 1, name: "a b&" });
+    expect(await outcome(request(`GET ${await ask("/api/file")}`))).toBe("ok");
+    for (const key of [`GET ${url.replace("/1", "/2")}`, `GET ${url}&list=[1]`, `POST ${await ask("/api/fail")}`])
+      expect(await outcome(request(key))).toBe("401 ERR_TOKEN");
+    expect(await outcome(request("POST /api/ticket", {}, '{"url": "/api/file"}'))).toBe("401 ERR_TOKEN");
+    wait(TICKET_MS + 1000);
+    expect(await outcome(request(`GET ${url}`))).toBe("401 ERR_TOKEN");
   });
 });
 

@@ -1,13 +1,15 @@
 import { Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
+import { z } from "zod";
 import { toError } from "../../lib/error.ts";
 import { assetResponse, type Assets } from "./assets.ts";
 import type { ConsoleContext } from "./context.ts";
 import { describeError, HttpError } from "./errors.ts";
-import { checkHost, checkOrigin, checkToken, securityHeaders } from "./guards.ts";
+import { checkHost, checkOrigin, securityHeaders } from "./guards.ts";
 import { inputReader } from "./input.ts";
 import { downloadResponse, eventResponse } from "./responses.ts";
 import { splitKey, type Download, type Routes } from "./route.ts";
+import { Sessions } from "./sessions.ts";
 
 export interface AppOptions {
   readonly routes: Routes;
@@ -19,6 +21,8 @@ export interface AppOptions {
 
 /** Room for a record of Kafka's default maximum size, written in hex. */
 export const BODY_BYTES_MAX = 4 * 1024 * 1024;
+
+const readTicketInput = inputReader(z.object({ url: z.string().startsWith("/api/") }));
 
 export function createApp(context: ConsoleContext, options: AppOptions): Hono {
   const { routes, assets = new Map(), allowedHosts = [], token } = options;
@@ -35,8 +39,15 @@ export function createApp(context: ConsoleContext, options: AppOptions): Hono {
   });
   app.use(securityHeaders, checkHost(allowedHosts));
   app.use("/api/*", checkOrigin);
-  if (token !== undefined) app.use("/api/*", checkToken(token));
+  const sessions = new Sessions(token, context.host.clock);
+  app.use("/api/*", sessions.guard);
   app.use("/api/*", bodyLimit({ maxSize: BODY_BYTES_MAX, onError: tooLarge }));
+
+  app.post("/api/sign-in", (c) => Response.json(sessions.open(c)));
+  app.post("/api/ticket", async (c) => {
+    const { url } = (await readTicketInput(c.req)) as { url: string };
+    return Response.json({ url: sessions.ticketed(c, url) });
+  });
 
   for (const [key, route] of Object.entries(routes)) {
     const { method, path } = splitKey(key);
@@ -48,7 +59,8 @@ export function createApp(context: ConsoleContext, options: AppOptions): Hono {
       const result = await route.handle((await read(c.req)) as never, context, signal);
       if (route.kind === "json") return Response.json(result ?? null);
       if (route.kind === "download") return downloadResponse(result as Download);
-      return eventResponse(result as AsyncIterable<unknown>, (error) => failure(error, signal).body);
+      const events = checkedBeforeEach(result as AsyncIterable<unknown>, () => sessions.check(c));
+      return eventResponse(events, (error) => failure(error, signal).body);
     });
   }
 
@@ -58,6 +70,14 @@ export function createApp(context: ConsoleContext, options: AppOptions): Hono {
   app.get("*", () => assetResponse(assets, "index.html") ?? notFound());
   app.all("*", notFound);
   return app;
+}
+
+/** A stream must not outlast the session that opened it. */
+async function* checkedBeforeEach(events: AsyncIterable<unknown>, check: () => void): AsyncGenerator {
+  for await (const event of events) {
+    check();
+    yield event;
+  }
 }
 
 function notFound(): never {

@@ -1,6 +1,4 @@
-import { createHash, timingSafeEqual } from "node:crypto";
-import type { Context, MiddlewareHandler } from "hono";
-import { getCookie, setCookie } from "hono/cookie";
+import type { MiddlewareHandler } from "hono";
 import { HttpError } from "./errors.ts";
 
 const HEADERS = {
@@ -42,23 +40,3 @@ export const checkOrigin: MiddlewareHandler = (c, next) => {
   if (isOwn && (site === undefined || site === "same-origin" || site === "none")) return next();
   throw new HttpError(403, "ERR_ORIGIN", "the console takes no requests from other sites' pages");
 };
-
-const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
-const same = (a: string, b: string): boolean => timingSafeEqual(digest(a), digest(b));
-
-/** Cookies ignore ports, so each console on a machine needs a name of its own. */
-const cookieName = (c: Context): string => `odradek-${/:(\d+)$/.exec(c.req.header("host") ?? "")?.[1] ?? "console"}`;
-
-/** Takes the token as a bearer token, and gives a cookie for it: a download link can send no header. */
-export function checkToken(token: string): MiddlewareHandler {
-  const session = digest(`session ${token}`).toString("base64url");
-  return async (c, next) => {
-    const bearer = /^Bearer (.+)$/i.exec(c.req.header("authorization") ?? "")?.[1];
-    if (!(bearer === undefined ? same(getCookie(c, cookieName(c)) ?? "", session) : same(bearer, token)))
-      throw new HttpError(401, "ERR_TOKEN", "this console needs its token: send it as Authorization: Bearer TOKEN");
-    await next();
-    const secure = c.req.header("x-forwarded-proto") === "https";
-    if (bearer !== undefined)
-      setCookie(c, cookieName(c), session, { path: "/api", httpOnly: true, sameSite: "Strict", secure });
-  };
-}

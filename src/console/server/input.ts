@@ -1,6 +1,7 @@
 import type { HonoRequest } from "hono";
 import { z } from "zod";
 import { HttpError } from "./errors.ts";
+import { TICKET_PARAMETER } from "./sessions.ts";
 
 export interface Field {
   readonly name: string;
@@ -24,7 +25,8 @@ export function inputReader(schema: z.ZodObject): (request: HonoRequest) => Prom
   const fromUrl = (values: Record<string, string>): object =>
     Object.fromEntries(Object.entries(values).map(([name, text]) => [name, texts.has(name) ? text : jsonOr(text)]));
   return async (request) => {
-    const given = { ...fromUrl(request.query()), ...(await bodyOf(request)), ...fromUrl(request.param()) };
+    const { [TICKET_PARAMETER]: _ticket, ...query } = request.query();
+    const given = { ...fromUrl(query), ...(await bodyOf(request)), ...fromUrl(request.param()) };
     const result = strict.safeParse(given);
     if (result.success) return result.data;
     const problems = result.error.issues.map(({ path, message }) => `${path.join(".") || "input"}: ${message}`);

@@ -13,8 +13,9 @@ export async function loadSecurity(host: Host, settings: SecuritySettings | unde
   const located = properties.map(
     ([key, value]) => [key, { key, value, origin: "the console's credentials", line: undefined }] as const,
   );
+  const withOptions = { ...host, environment };
   return {
-    security: await clientSecurityOf(host, new Map(properties)),
-    zookeeperSecurity: await loadZooKeeperSecurity(host, new Map(located), environment),
+    security: await clientSecurityOf(withOptions, new Map(properties)),
+    zookeeperSecurity: await loadZooKeeperSecurity(withOptions, new Map(located), environment),
   };
 }

@@ -1,5 +1,6 @@
 import type { routes } from "../../routes/index.ts";
 import type { ErrorBody } from "../../server/errors.ts";
+import { withStorage } from "./storage.ts";
 
 type Api = typeof routes;
 export type KeyOf<Kind> = { [Key in keyof Api]: Api[Key]["kind"] extends Kind ? Key : never }[keyof Api];
@@ -33,11 +34,16 @@ function requestOf(key: string, input: unknown): { method: string; url: string; 
   return { method, url: `/api${path}${query === "" ? "" : `?${query}`}` };
 }
 
+/** The origin's storage shares the session with other tabs. Where it is blocked, the session lasts until a reload. */
+const SESSION_KEY = "odradek.session";
+let unstoredSession = "";
+
 async function send(key: string, input: unknown, signal?: AbortSignal, headers = {}): Promise<Response> {
   const { url, ...request } = requestOf(key, input);
+  const session = unstoredSession || (withStorage((storage) => storage.getItem(SESSION_KEY)) ?? "");
   const response = await fetch(url, {
     ...request,
-    headers: { "content-type": "application/json", ...headers },
+    headers: { "content-type": "application/json", "odradek-session": session, ...headers },
     signal: signal ?? null,
   }).catch((error: unknown) => {
     throw signal?.aborted === true ? error : new ApiError({ code: OFFLINE, message: String(error) });
@@ -57,9 +63,20 @@ export async function api<Key extends KeyOf<"json">>(
   return (await send(key, input, signal)).json() as Promise<OutputOf<Key>>;
 }
 
-/** Exchanges the token for a cookie. */
+/** Exchanges the token for a session. */
 export async function signIn(token: string): Promise<void> {
-  await send("GET /session", {}, undefined, { authorization: `Bearer ${token.replace(/[^!-~]/g, "")}` });
+  const headers = { authorization: `Bearer ${token.replace(/[^!-~]/g, "")}` };
+  const { session } = (await (await send("POST /sign-in", {}, undefined, headers)).json()) as { session: string };
+  const isStored = withStorage((storage) => {
+    storage.setItem(SESSION_KEY, session);
+    return true;
+  });
+  unstoredSession = isStored === true ? "" : session;
+}
+
+/** An address of the API that works for a minute without the session's header. */
+export async function withTicket(url: string): Promise<string> {
+  return ((await (await send("POST /ticket", { url })).json()) as { url: string }).url;
 }
 
 export function downloadUrl<Key extends KeyOf<"download">>(key: Key, input: InputOf<Key>): string {

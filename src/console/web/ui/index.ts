@@ -1,9 +1,10 @@
 export { Link, useParams } from "wouter";
 export { navigate } from "wouter/use-browser-location";
 export { Chart, type Series } from "./chart.tsx";
-export { api, ApiError, downloadUrl, type InputOf, type OutputOf } from "./client.ts";
+export { api, ApiError, type InputOf, type OutputOf } from "./client.ts";
 export * from "./controls.tsx";
 export * from "./dialog.tsx";
+export { DownloadLink } from "./download-link.tsx";
 export * from "./format.ts";
 export * from "./layout.tsx";
 export * from "./messages.ts";

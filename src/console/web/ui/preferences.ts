@@ -1,4 +1,5 @@
 import { useSyncExternalStore } from "react";
+import { withStorage } from "./storage.ts";
 
 export interface Preference<T> {
   readonly use: () => T;
@@ -30,15 +31,6 @@ function preference<T extends string>(
       for (const listener of listeners) listener();
     },
   };
-}
-
-/** A browser that blocks storage throws. */
-function withStorage<T>(work: (storage: Storage) => T): T | undefined {
-  try {
-    return work(localStorage);
-  } catch {
-    return undefined;
-  }
 }
 
 export type Language = "en" | "zh";

@@ -2,7 +2,7 @@ import { useMemo, useState, type ReactNode } from "react";
 import type { Payload } from "../../../../admin/record-formats.ts";
 import { bytesOf, hexDump, jsonTokens, textOf, visible } from "./payload.ts";
 import { Inline } from "./record-lists.tsx";
-import { Button, Card, Loaded, Notice, Segmented, downloadUrl, useApi, useFormat } from "../../ui/index.ts";
+import { Button, Card, DownloadLink, Loaded, Notice, Segmented, useApi, useFormat } from "../../ui/index.ts";
 import { timestampText } from "./parts.tsx";
 import { useText } from "./text.ts";
 
@@ -104,9 +104,9 @@ function PayloadView({
       <div className="data-part-head">
         <h3>{name}</h3>
         <span className="muted">{format.bytes(payload.bytes)}</span>
-        <a href={downloadUrl("GET /topics/:topic/record/bytes", { ...place, part })} download>
+        <DownloadLink route="GET /topics/:topic/record/bytes" input={{ ...place, part }}>
           {t("records.raw")}
-        </a>
+        </DownloadLink>
         <Segmented
           label={t("records.encoding", { field: name })}
           value={view}

@@ -1,7 +1,7 @@
 import { useState, type ReactNode } from "react";
 import { hexToBase64 } from "./payload.ts";
 import type { Selection, Start } from "./record-lists.tsx";
-import { Dialog, Field, Input, Segmented, Select, TextArea, downloadUrl } from "../../ui/index.ts";
+import { Dialog, DownloadLink, Field, Input, Segmented, Select, TextArea } from "../../ui/index.ts";
 import { call, FormDialog } from "./forms.tsx";
 import { pairsOf } from "./parts.tsx";
 import { useText } from "./text.ts";
@@ -110,13 +110,13 @@ export function DownloadRecords({ selection, start, onClose }: DialogProps & { r
           onChange={(event) => setLimit(event.target.value)}
         />
       </Field>
-      <a
+      <DownloadLink
         className="button button-primary"
-        download
-        href={downloadUrl("GET /topics/:topic/records/download", { ...selection, ...start, format, limit: count })}
+        route="GET /topics/:topic/records/download"
+        input={{ ...selection, ...start, format, limit: count }}
       >
         {t("records.download")}
-      </a>
+      </DownloadLink>
     </Dialog>
   );
 }
