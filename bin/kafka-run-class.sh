@@ -1,5 +1,6 @@
 #!/bin/sh
-# Runs the program that replaces one of Apache Kafka's classes: kafka-run-class.sh [-daemon] [-name NAME] CLASS [ARGUMENT]...
+# Runs the program that replaces one of Apache Kafka's classes: kafka-run-class.sh [-daemon] [-name NAME]
+# [JAVA OPTION]... CLASS [ARGUMENT]...
 set -eu
 bin=$(dirname "$(readlink -f "$0")")
 daemon=
@@ -12,6 +13,15 @@ while [ $# -gt 0 ]; do
       if [ $# -eq 0 ]; then break; fi
       export EXTRA_ARGS="-name $1"
       ;;
+    -cp | -classpath | --class-path | --add-opens | --add-exports | --add-modules)
+      shift
+      if [ $# -eq 0 ]; then break; fi
+      ;;
+    -D*)
+      export ODRADEK_JAVA_OPTIONS="${ODRADEK_JAVA_OPTIONS:-} '$(printf %s "$1" | sed "s/'/'\"'\"'/g")'"
+      ;;
+    -X* | @?*) export ODRADEK_JAVA_OPTIONS="${ODRADEK_JAVA_OPTIONS:-} $1" ;;
+    -server | -ea | -verbose:* | -javaagent:* | -agentlib:* | --add-*=*) ;;
     *) break ;;
   esac
   shift

@@ -10,6 +10,7 @@ import { encodingWarning, likelyMistake } from "../lib/config/mistakes.ts";
 import { isProviderKey, resolveVariables, unusableProviders } from "../lib/config/providers.ts";
 import { OperationalError } from "../lib/error.ts";
 import { parseLoginModule } from "../lib/jaas.ts";
+import { keyStoreOptionWarning } from "../lib/java-options.ts";
 import { parseLong } from "../lib/long-text.ts";
 import {
   decodeProperties,
@@ -107,7 +108,10 @@ export class ClientConfig {
       ...(usesSasl(protocol) ? clientLoginKeys : []),
     ]);
     const jaas = usesSasl(protocol) ? properties.get("sasl.jaas.config") : undefined;
+    const hasKey = [...properties.keys()].some((key) => /^ssl\.key(?:store)?\.(?:location|key|pem)$/.test(key));
+    const keyStore = usesTls(protocol) && !hasKey && keyStoreOptionWarning(process.env, "ssl.keystore.location");
     this.notices = [
+      ...(keyStore ? [keyStore] : []),
       // Parsed here too, where its line is known.
       ...((jaas && parseLoginModule(jaas.value, `${placeOf(jaas)}: ${jaas.key}`).slips) ?? []),
       ...noEffectNotices(properties, known),

@@ -1,6 +1,6 @@
 import process from "node:process";
 import { JAAS_FILE_PROPERTY } from "../lib/jaas-file.ts";
-import { systemProperties } from "../lib/java-options.ts";
+import { systemProperties, TRUST_STORE_PROPERTY } from "../lib/java-options.ts";
 import { hideAssignedSecrets } from "../lib/secrets.ts";
 import { ObservedBroker } from "../node/observed-broker.ts";
 import { VERSION_LINE } from "./kafka/version.ts";
@@ -18,7 +18,9 @@ if (process.argv.includes("--version")) {
   console.log(VERSION_LINE);
   process.exit(0);
 }
-const jaasOptions = systemProperties(process.env).filter(({ name }) => name === JAAS_FILE_PROPERTY);
-warnOfJavaSettings(new Set(jaasOptions.map(({ origin }) => origin)));
+const used = systemProperties(process.env).filter(
+  ({ name }) => name === JAAS_FILE_PROPERTY || name.startsWith(TRUST_STORE_PROPERTY) || name.startsWith("zookeeper."),
+);
+warnOfJavaSettings(new Set(used.map(({ origin }) => origin)), "ssl.keystore.location");
 const host = serverHost();
 void runServer((signal) => ObservedBroker.start(host, configPath, args, [], signal));

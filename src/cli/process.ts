@@ -5,6 +5,7 @@ import { PRIORITY } from "../host/log-text.ts";
 import { realHost, type RealHost } from "../host/real/host.ts";
 import { isJournal, logLevelOf, logStyleOf } from "../host/real/log-settings.ts";
 import { errorText, OperationalError, toError } from "../lib/error.ts";
+import { keyStoreOptionWarning } from "../lib/java-options.ts";
 import { printable, type Printable } from "../lib/printable.ts";
 import { failureExitCode } from "./exit-code.ts";
 
@@ -87,9 +88,11 @@ const JAVA_SETTINGS = [
   "SERVER_JVMFLAGS",
 ];
 
-/** Warns of JVM variables left in units and scripts, except those in `read`, which were used. */
-export function warnOfJavaSettings(read: ReadonlySet<string> = new Set()): void {
+/** Warns of JVM variables left in units and scripts, except those in `read`, which were used, and those that name a file. */
+export function warnOfJavaSettings(read: ReadonlySet<string>, keyStoreSetting: string): void {
+  const warning = keyStoreOptionWarning(process.env, keyStoreSetting);
+  if (warning !== undefined) tell("warn", warning);
   for (const name of JAVA_SETTINGS)
-    if (process.env[name] !== undefined && !read.has(name))
+    if (process.env[name] !== undefined && !read.has(name) && !/(?<!\S)@|VMOptionsFile/.test(process.env[name]))
       tell("warn", `${name} is set and has no effect: there is no JVM here`);
 }

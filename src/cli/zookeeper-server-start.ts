@@ -8,7 +8,7 @@ import { runServer, serverArguments, serverHost, tell, warnOfJavaSettings } from
 /** zookeeper-server-start.sh zookeeper.properties */
 const options = readJavaOptions(process.env);
 for (const option of options.values()) tell("info", `${quoteProperty(option)}, from ${option.origin}`);
-warnOfJavaSettings(new Set(Array.from(options.values(), ({ origin }) => origin)));
+warnOfJavaSettings(new Set(Array.from(options.values(), ({ origin }) => origin)), "ssl.keyStore.location");
 const host = serverHost();
 void runServer(async () => {
   const given = memberArguments(serverArguments(process.argv), options);

@@ -1,5 +1,8 @@
 export type Environment = Readonly<Record<string, string | undefined>>;
 
+/** Where our scripts put the options of kafka-run-class.sh, and the content of files such as `@jvm.options`. */
+const FROM_SCRIPTS = "ODRADEK_JAVA_OPTIONS";
+
 /** The environment variables that reach the JVM under Apache's scripts. Later ones take precedence. */
 const VARIABLES = [
   "JAVA_TOOL_OPTIONS",
@@ -10,10 +13,19 @@ const VARIABLES = [
   "KAFKA_JMX_OPTS",
   "KAFKA_LOG4J_OPTS",
   "KAFKA_OPTS",
+  "EXTRA_ARGS",
   "SERVER_JVMFLAGS",
   "JVMFLAGS",
+  FROM_SCRIPTS,
   "_JAVA_OPTIONS",
 ] as const;
+
+/** Java splits these itself, and removes quotes. The shell splits the others at every blank, and keeps quotes. */
+const QUOTED: readonly string[] = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", FROM_SCRIPTS, "_JAVA_OPTIONS"];
+
+/** Java's default for every TLS connection that has no trust store of its own. */
+export const TRUST_STORE_PROPERTY = "javax.net.ssl.trustStore";
+export const TRUST_PASSWORD_PROPERTY = "javax.net.ssl.trustStorePassword";
 
 export interface SystemProperty {
   readonly name: string;
@@ -24,11 +36,29 @@ export interface SystemProperty {
 
 /** Every `-Dname=value` that Apache's scripts would pass to the JVM. Later ones take precedence. */
 export function systemProperties(environment: Environment): SystemProperty[] {
-  return VARIABLES.flatMap((origin) =>
-    [...(environment[origin] ?? "").matchAll(/(?<!\S)-D([^\s=]+)=?(\S*)/g)].map(([, name = "", value = ""]) => ({
-      name,
-      value,
-      origin,
-    })),
+  return VARIABLES.flatMap((variable) =>
+    wordsOf(environment[variable] ?? "", QUOTED.includes(variable)).flatMap((word) => {
+      const [, name, value = ""] = /^-D([^=]+)=?(.*)$/s.exec(word) ?? [];
+      return name === undefined
+        ? []
+        : { name, value, origin: variable === FROM_SCRIPTS ? "Java's arguments" : variable };
+    }),
   );
+}
+
+/** The one that counts, unless it is empty. */
+export function systemProperty(environment: Environment, name: string): SystemProperty | undefined {
+  const last = systemProperties(environment).findLast((property) => property.name === name);
+  return last?.value === "" ? undefined : last;
+}
+
+/** Neither Kafka nor ZooKeeper uses Java's default key store, though tutorials often set it. */
+export function keyStoreOptionWarning(environment: Environment, setting: string): string | undefined {
+  const option = systemProperty(environment, "javax.net.ssl.keyStore");
+  return option && `-D${option.name} in ${option.origin} has no effect, as under Apache's scripts: set ${setting}`;
+}
+
+function wordsOf(text: string, hasQuotes: boolean): string[] {
+  if (!hasQuotes) return text.split(/\s+/);
+  return (text.match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? []).map((word) => word.replace(/"([^"]*)"|'([^']*)'/g, "$1$2"));
 }

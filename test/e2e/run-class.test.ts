@@ -20,6 +20,22 @@ test("runs a tool by its class, and lists the classes when given another", async
 });
 
 test.each([
+  ["before the class", (path) => [["-Xmx1g", "-cp", "a.jar", `-Djavax.net.ssl.trustStore=${path}`], {}]],
+  ["in JAVA_TOOL_OPTIONS", (path) => [[], { JAVA_TOOL_OPTIONS: `-Djavax.net.ssl.trustStore="${path}"` }]],
+  ["in a file", () => [[], { KAFKA_OPTS: `-Xmx1g @${join(directory.path, "jvm.options")}` }]],
+])("takes a Java option %s", async (_where, given) => {
+  const [store, config] = [join(directory.path, "Ann's #1 store"), join(directory.path, "client.properties")];
+  writeFileSync(store, "not a store");
+  writeFileSync(config, "security.protocol=SSL\n");
+  const lines = `-Djavax.net.ssl.trustStore="${store}" # it's this one\n#-Djavax.net.ssl.trustStore=/other\n`;
+  writeFileSync(join(directory.path, "jvm.options"), lines);
+  const [options, env] = given(store);
+  const args = ["kafka.admin.TopicCommand", "--bootstrap-server", "127.0.0.1:1", "--command-config", config, "--list"];
+  const { stdout, stderr } = await run(SCRIPT, [...options, ...args], { env: { ...process.env, ...env } });
+  expect(stdout + stderr).toContain(`(${store}): the content is not PEM`);
+});
+
+test.each([
   ["-daemon -name b1 -loggc kafka.Kafka s.properties", "kafka-server-start.sh|-name b1|-daemon|s.properties|"],
   ["org.apache.zookeeper.server.quorum.QuorumPeerMain z.cfg", "zookeeper-server-start.sh||z.cfg|"],
   ["org.apache.zookeeper.ZooKeeperMain -server z:1 ls /a_b", "zookeeper-shell.sh||z:1|ls|/a b|"],

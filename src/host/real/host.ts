@@ -43,6 +43,12 @@ export function realHost(options: RealHostOptions): RealHost {
   const timers = realTimers(callbacks.enter);
   const lines = realLogger({ level, style });
   const log = options.foldsLogLines === true && level !== "debug" ? folding(lines, timers) : lines;
+  const disk = fileCache.over(
+    createDisk({
+      enter: callbacks.enter,
+      ...(options.dedicatedSyncThread === true && { dataSync: threadedDataSync() }),
+    }),
+  );
   return {
     callbacks,
     environment: process.env,
@@ -50,14 +56,9 @@ export function realHost(options: RealHostOptions): RealHost {
     timers,
     net: createNetwork(callbacks.enter, new ConnectionLimit(log.child("network"))),
     tls: realTls,
-    disk: fileCache.over(
-      createDisk({
-        enter: callbacks.enter,
-        ...(options.dedicatedSyncThread === true && { dataSync: threadedDataSync() }),
-      }),
-    ),
+    disk,
     fileIdentity: realFileIdentity,
-    http: realHttpClient,
+    http: realHttpClient({ disk, log, environment: process.env }),
     random: realRandom,
     threads: realThreads(),
     log,

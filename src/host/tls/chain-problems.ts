@@ -188,7 +188,9 @@ function trustProblem(path: readonly X509Certificate[], { trusted, trustStore }:
   const [leaf, top] = [path[0], path.at(-1)];
   if (leaf === undefined || top === undefined) return undefined;
   const store =
-    trusted === undefined ? "the public authorities (no trust store is set)" : (trustStore?.name ?? "the trust store");
+    trusted === undefined
+      ? `the public authorities (${trustStore?.name ?? "no trust store is set"})`
+      : (trustStore?.name ?? "the trust store");
   const untrusted = (why: string, advice: string, remedy: Remedy): ChainProblem => ({
     ...problemOf(leaf, 0, `is not trusted: ${why}`, advice),
     remedy,

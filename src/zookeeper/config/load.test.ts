@@ -117,3 +117,12 @@ test("a connect string may omit hosts, ports and brackets", () => {
     "::2 2181",
   ]);
 });
+
+test("Java's default trust store serves the ports that have none", async () => {
+  const KAFKA_OPTS = "-Djavax.net.ssl.trustStore=/t.jks -Djavax.net.ssl.trustStorePassword=secret";
+  const text = "dataDir=/d\nsecureClientPort=2281\nssl.keyStore.location=/k\nssl.quorum.trustStore.location=/q.pem";
+  const { config, warnings } = await load(text, { KAFKA_OPTS });
+  expect([config.sslTrustStoreLocation, config.sslTrustStorePassword.reveal()]).toEqual(["/t.jks", "secret"]);
+  expect([config.sslQuorumTrustStoreLocation, config.sslQuorumTrustStorePassword]).toEqual(["/q.pem", undefined]);
+  expect(warnings).toEqual([]);
+});

@@ -3,6 +3,7 @@ import { likelyMistake } from "../../lib/config/mistakes.ts";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
 import { decodeProperties, mergeProperties, placeOf, type Properties, type Property } from "../../lib/properties.ts";
 import { decodeText } from "../../lib/text-file.ts";
+import { withDefaultTrustStore } from "./java-options.ts";
 import { readMemberConfig, type MemberFiles, type MemberReading } from "./member-config.ts";
 
 /**
@@ -15,7 +16,7 @@ export async function loadMemberConfig(
   path: string,
   options: Properties = new Map(),
 ): Promise<MemberReading> {
-  const main = mergeProperties(options, await load(disk, path));
+  const main = withDefaultTrustStore(mergeProperties(options, await load(disk, path)));
   const dataDir = main.get("dataDir")?.value.trim() ?? "";
   const myId = dataDir === "" ? undefined : await readIfExists(disk, `${dataDir}/myid`);
   return readMemberConfig({

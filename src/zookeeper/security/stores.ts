@@ -1,8 +1,9 @@
 import type { Host } from "../../host/host.ts";
 import { tlsVersions, type TlsCredentials } from "../../host/tls.ts";
+import { loadTrustedOrDefault, type TrustHost } from "../../host/tls/default-trust.ts";
 import { problemText } from "../../host/tls/remedies.ts";
 import { checkOwnPort, failsAlike, logSelfCheck, type PortUse } from "../../host/tls/self-check.ts";
-import { loadIdentity, loadTrusted } from "../../host/tls/stores.ts";
+import { loadIdentity } from "../../host/tls/stores.ts";
 import type { Secret } from "../../lib/config/key.ts";
 import { OperationalError } from "../../lib/error.ts";
 
@@ -29,14 +30,14 @@ export function isSet(store: Store): store is Store & { readonly path: string } 
 
 /** Throws ERR_TLS_STORE or ERR_TLS_SETTINGS. */
 export async function loadCredentials(
-  host: Pick<Host, "disk" | "tls">,
+  host: TrustHost & Pick<Host, "tls">,
   settings: TlsSettings,
 ): Promise<TlsCredentials> {
   const { keyStore, trustStore, protocol } = settings;
   const enabled = settings.enabledProtocols ?? (protocol === "TLS" ? ["TLSv1.2", "TLSv1.3"] : [protocol]);
   const credentials: TlsCredentials = {
     identity: isSet(keyStore) ? await loadIdentity(host.disk, [keyStore]) : undefined,
-    ...(await loadTrusted(host.disk, isSet(trustStore) ? trustStore : undefined)),
+    ...(await loadTrustedOrDefault(host, isSet(trustStore) ? trustStore : undefined)),
     allowsWeak: settings.allowsWeak,
     versions: tlsVersions.filter((version) => enabled.includes(version)),
     cipherSuites: settings.cipherSuites ?? [],

@@ -1,6 +1,7 @@
 import type { Host } from "../../../host/host.ts";
 import { tlsVersions, type TlsCredentials, type TlsVersion } from "../../../host/tls.ts";
-import { loadIdentity, loadTrusted, type StoreSource } from "../../../host/tls/stores.ts";
+import { loadTrustedOrDefault, type TrustHost } from "../../../host/tls/default-trust.ts";
+import { loadIdentity, type StoreSource } from "../../../host/tls/stores.ts";
 import { Secret } from "../../../lib/config/key.ts";
 import { OperationalError } from "../../../lib/error.ts";
 
@@ -23,7 +24,7 @@ export interface SslSettings {
 
 /** `more` has the stores that a client names in other ways. Throws ERR_TLS_STORE or ERR_TLS_SETTINGS. */
 export async function loadCredentials(
-  host: Pick<Host, "disk" | "tls">,
+  host: TrustHost & Pick<Host, "tls">,
   ssl: SslSettings,
   more?: { readonly keyStore: readonly StoreSource[]; readonly trustStore: readonly StoreSource[] },
 ): Promise<TlsCredentials> {
@@ -44,7 +45,7 @@ export async function loadCredentials(
     throw new OperationalError("ERR_TLS_SETTINGS", `set only one of ${rivals.map((one) => one.setting).join(" and ")}`);
   const credentials: TlsCredentials = {
     identity: keyStore.length === 0 ? undefined : await loadIdentity(host.disk, keyStore, ssl.sslKeyPassword),
-    ...(await loadTrusted(host.disk, trustStore)),
+    ...(await loadTrustedOrDefault(host, trustStore)),
     allowsWeak: ssl.odradekSslAllowWeakCertificates,
     versions: versionsOf(ssl),
     cipherSuites: ssl.sslCipherSuites,
