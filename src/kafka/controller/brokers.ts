@@ -81,7 +81,8 @@ export function* takeReplicasOffline(state: ControllerState, replicas: readonly 
   const leaderless = context.partitionsWhere(
     (partition) =>
       partition.leadership !== undefined &&
-      !context.isOnline(partition, partition.leadership.leader) &&
+      // A broker that is shutting down leads until it is gone.
+      !context.isOnline(partition, partition.leadership.leader, true) &&
       !context.deletionQueued.has(partition.topic),
   );
   yield* changePartitionStates(state, leaderless, "offline");

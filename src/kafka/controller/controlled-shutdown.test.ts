@@ -280,3 +280,16 @@ test("a controller that is fenced midway does not respond, and the next one comp
   expect(shutDown(cluster, 2)).toEqual(done);
   expect(cluster.partitionState("orders", 0)).toMatchObject({ leader: 3, isr: [3, 1] });
 });
+
+test("a partition that a stopping broker still leads stays online when another broker goes", () => {
+  const cluster = clusterOf(1, 2, 3);
+  cluster.createTopic("single", [2]);
+  cluster.settle();
+  shutDown(cluster, 2);
+  cluster.stop(3);
+  cluster.settle();
+  expect(cluster.controller.state.context.partition("single", 0)?.state).toBe("online");
+  cluster.stop(2);
+  cluster.settle();
+  expect(cluster.controller.state.context.partition("single", 0)?.state).toBe("offline");
+});
