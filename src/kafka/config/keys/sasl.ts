@@ -11,7 +11,7 @@ import {
 /** SASL and delegation tokens. Those that Kafka 2.7.1 lacks are 3.8's. None is refused unless a listener uses SASL. */
 export const saslKeys = {
   "connections.max.reauth.ms": long(0, {
-    doc: "How long a SASL session lasts before the client must re-authenticate; 0 means forever",
+    doc: "How long a SASL session lasts before the client must re-authenticate; 0 means until its token, if any, expires",
   }),
   "sasl.mechanism.inter.broker.protocol": string("GSSAPI", {
     update: "per-broker",
