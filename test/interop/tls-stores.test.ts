@@ -73,11 +73,13 @@ describe("a store opens with its password, and with no other", () => {
   test("a JCEKS key with a password of its own", async () => {
     await shop.run(converted("-deststoretype JCEKS -srcalias own -destkeypass another"));
     expect((await identityOf("hunter2", "another")).keyStore).toMatchObject({ format: "JCEKS", alias: "own" });
-    await expect(identityOf("hunter2")).rejects.toThrow("wrong key password");
+    await expect(identityOf("hunter2")).rejects.toThrow("the key has its own. Set ssl.key.password");
   });
 
-  test("PKCS12 with a password that is not ASCII, or with BER's indefinite length", async () => {
+  test("PKCS12 with a password that is empty or not ASCII, or with BER's indefinite length", async () => {
     for (const options of ["", "-legacy"]) {
+      await shop.run(pkcs12(options).replace("hunter2", ""));
+      expect((await identityOf("")).chain).toHaveLength(2);
       await shop.run(`export LC_ALL=C.UTF-8; ${pkcs12(options).replace("hunter2", "密码é")}`);
       expect((await identityOf("密码é")).chain).toHaveLength(2);
     }

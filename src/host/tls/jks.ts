@@ -2,7 +2,14 @@ import { timingSafeEqual, X509Certificate, type KeyObject } from "node:crypto";
 import { derChildren, derElements, derObjectId, derOctets } from "../../lib/der.ts";
 import { digestOf, utf16 } from "./key-derivation.ts";
 import { decryptKey, pkcs8Key } from "./pbe.ts";
-import { StoreError, wrongPassword, type StoreContent, type StoredKey, type StorePasswords } from "./store-content.ts";
+import {
+  StoreError,
+  wrongKeyPassword,
+  wrongPassword,
+  type StoreContent,
+  type StoredKey,
+  type StorePasswords,
+} from "./store-content.ts";
 
 const FORMATS: Readonly<Record<string, "JKS" | "JCEKS">> = { feedfeed: "JKS", cececece: "JCEKS" };
 const PRIVATE_KEY_ENTRY = 1;
@@ -51,21 +58,22 @@ export async function readJks(bytes: Buffer, passwords: StorePasswords): Promise
     const key = kind === PRIVATE_KEY_ENTRY ? take(integer(4)) : undefined;
     const chain: X509Certificate[] = [];
     for (let left = key === undefined ? 1 : integer(4); left > 0; left--) chain.push(certificate());
-    if (key !== undefined && passwords.readsKeys) keys.push({ key: await readKey(key, passwords.key), alias });
+    if (key !== undefined && passwords.readsKeys) keys.push({ key: await readKey(key, passwords), alias });
     certificates.push(...chain);
     trusted.push(...chain.slice(0, 1));
   }
   return { format: javaFormatOf(bytes) ?? "JKS", keys, certificates, trusted };
 }
 
-async function readKey(bytes: Buffer, password: string | undefined): Promise<KeyObject> {
+async function readKey(bytes: Buffer, passwords: StorePasswords): Promise<KeyObject> {
+  const password = passwords.key;
   const [info] = derElements(bytes);
   const [algorithm, data] = derChildren(info);
   const key =
     derObjectId(derChildren(algorithm)[0]) === JKS_KEY_PROTECTION
       ? unmaskKey(derOctets(data), password ?? "")
       : await decryptKey(info, password ?? "");
-  if (key === undefined) throw wrongPassword("key", password);
+  if (key === undefined) throw wrongKeyPassword(passwords);
   return key;
 }
 

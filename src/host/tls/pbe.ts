@@ -40,13 +40,18 @@ export async function decryptSequence(cipher: Cipher, data: Buffer): Promise<Buf
 export async function decryptKey(info: DerElement | undefined, password: string): Promise<KeyObject | undefined> {
   const [algorithm, data] = derChildren(info);
   try {
-    return createPrivateKey({ key: info?.encoded ?? "", format: "der", type: "pkcs8", passphrase: password });
+    const key = await decrypt(algorithm, derOctets(data), password);
+    return key && pkcs8Key(key);
   } catch (error) {
-    if (errorCode(error) === "ERR_OSSL_BAD_DECRYPT") return undefined;
+    if (!(error instanceof UnsupportedCipher)) throw error;
+    // OpenSSL has further algorithms, such as scrypt and Camellia.
+    try {
+      return createPrivateKey({ key: info?.encoded ?? "", format: "der", type: "pkcs8", passphrase: password });
+    } catch (refusal) {
+      if (errorCode(refusal) === "ERR_OSSL_BAD_DECRYPT") return undefined;
+      throw error;
+    }
   }
-  // OpenSSL's other errors do not tell a cipher that it lacks from a wrong password.
-  const key = await decrypt(algorithm, derOctets(data), password);
-  return key && pkcs8Key(key);
 }
 
 export function pkcs8Key(key: Buffer): KeyObject {

@@ -106,6 +106,8 @@ function namesOf({ subjectAltName = "" }: X509Certificate, hostName: string | un
   return [...new Set([...listed.filter((name) => /^(DNS|IP):/.test(name)), ...added])].join(",");
 }
 
-function openSslSubject({ subject = "" }: X509Certificate): string {
+function openSslSubject(certificate: X509Certificate): string {
+  // Despite its type, an empty subject is undefined.
+  const subject = (certificate.subject as string | undefined) ?? "";
   return shellWord(`/${subject.replaceAll("/", "\\/").replaceAll("\n", "/")}`);
 }

@@ -35,6 +35,15 @@ export function wrongPassword(of: "store" | "key", given: string | undefined): S
   return new StoreError(`wrong ${of} password${slip === undefined ? "" : ` (${slip})`}`);
 }
 
+/** For a store that has opened with its own password. */
+export function wrongKeyPassword({ store, key }: StorePasswords): StoreError {
+  if (key === undefined || key !== store) return wrongPassword("key", key);
+  return new StoreError(
+    "wrong key password: the store's is right, but the key has its own. Set ssl.key.password, " +
+      "or for ZooKeeper make them equal with keytool -keypasswd -keystore FILE -alias ALIAS",
+  );
+}
+
 const SLIPS: readonly (readonly [RegExp, string])[] = [
   [/^(["']).*\1$/, "quotes around a value are part of it"],
   [/\s#/, "a comment behind a value is part of it"],

@@ -19,6 +19,10 @@ const renamed = await ca.issue("CN=other", HOSTS);
 const expired = await ca.issue("CN=broker", HOSTS, EXPIRED);
 const foreign = await otherCa.issue("CN=broker", HOSTS);
 const elsewhere = await ca.issue("CN=broker", ["elsewhere"]);
+const early = await ca.issue("CN=broker", HOSTS, {
+  notBefore: new Date("2099-01-01"),
+  notAfter: new Date("2100-01-01"),
+});
 const alice = await ca.issue("CN=alice");
 const unmapped = await ca.issue("O=nobody");
 
@@ -99,6 +103,7 @@ test.each([
   ["it has no key", broker, ["listener.name.ssl.ssl.keystore.location="]],
   ["ssl.keystore.location (/no): the file can't be read", broker, ["listener.name.ssl.ssl.keystore.location=/no"]],
   ["ssl.keystore.location (/tls/own.pem): its certificate CN=broker has expired", expired, []],
+  ["ssl.keystore.location (/tls/own.pem): its certificate CN=broker is not valid before", early, []],
   [
     "ssl.keystore.location (/tls/own.pem): its certificate CN=broker is not trusted: the issuer CN=Other CA",
     foreign,

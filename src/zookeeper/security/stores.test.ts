@@ -1,0 +1,33 @@
+import { expect, test } from "vitest";
+import { EXPIRED, TestAuthority } from "../../../test/support/certificates.ts";
+import { World } from "../../host/sim/world.ts";
+import { credentialSource } from "./stores.ts";
+
+const ca = await TestAuthority.create();
+const [expired, valid, elsewhere] = await Promise.all([
+  ca.issue("CN=member", ["m1"], EXPIRED),
+  ca.issue("CN=member", ["m1"]),
+  ca.issue("CN=member", ["elsewhere"]),
+]);
+
+test("a member warns about its own certificate, and keeps it if the next one would fail", async () => {
+  const world = new World({ seed: 1, logLinesMax: 100 });
+  const node = world.addNode("m1");
+  let own = expired;
+  const readFile = async (path) => Buffer.from(path === "/ca.pem" ? ca.root.certificate : own.key + own.certificate);
+  const settings = {
+    keyStore: { setting: "ssl.quorum.keyStore.location", path: "/own.pem" },
+    trustStore: { setting: "ssl.quorum.trustStore.location", path: "/ca.pem" },
+    protocol: "TLS",
+  };
+  const use = { isForPeers: true, clientAuth: "required", expected: { host: "m1", setting: "server.1" } };
+  const source = await credentialSource({ ...node.host, disk: { readFile } }, settings, use, true);
+  for (own of [valid, elsewhere]) {
+    await world.run({ forMs: 11_000 });
+    expect((await source()).identity.chain).toEqual([valid.certificate]);
+  }
+  expect(node.log.lines()).toEqual([
+    expect.stringMatching(/will fail.*keyStore.location \(\/own.pem\): its certificate CN=member has expired/),
+    expect.stringMatching(/previous certificates stay in use[^]*is not for m1/),
+  ]);
+});
