@@ -1,4 +1,5 @@
 import type { Bench } from "tinybench";
+import { Pace } from "../../src/host/request-pacer.ts";
 import { produceRequirement } from "../../src/kafka/broker/handlers/produce.ts";
 import { handleAuthorized } from "../../src/kafka/network/authorize-request.ts";
 import { allowAll, type Authorizer } from "../../src/kafka/network/authorizer.ts";
@@ -37,6 +38,7 @@ export function addAuthorization(bench: Bench, encoded: Buffer, apiVersion: numb
     apiVersion,
     connectionId: "",
     connectionNumber: 0,
+    pace: new Pace(),
   });
   const authorize = (context: RequestContext): void => {
     if (handleAuthorized(produceRoute, request, context) !== noResponse) throw new Error("the request was denied");

@@ -1,8 +1,9 @@
 import { assert } from "../lib/assert.ts";
+import type { Steps } from "../lib/steps.ts";
 import { lengthEncoding, placeOf, type LengthEncoding, type RecordShape } from "./encoding.ts";
 import { Reader } from "./reader.ts";
 import { covers, defaultOf, type Field, type Fields, type ScalarKind, type Type } from "./model.ts";
-import { isDefault } from "./values.ts";
+import { isDefault, shortened } from "./values.ts";
 import { Writer } from "./writer.ts";
 
 export interface Compiled {
@@ -10,26 +11,43 @@ export interface Compiled {
   write(writer: Writer, value: unknown): void;
 }
 
+export interface CompiledSteps {
+  read(reader: Reader): Steps<unknown>;
+  write(writer: Writer, value: unknown): Steps<void>;
+}
+
+interface Declared extends RecordShape {
+  readonly fields: Fields;
+  readonly versions: { first: number; last: number };
+  readonly name: string;
+}
+
+/** A step reads or writes this many array elements, which costs about as much as handling a fifth as many. */
+const STEP_ELEMENTS = 1000;
+const STEP_COST = 200;
+
 /**
  * Generates straight-line read and write functions for one version of a record. The generated source contains only
  * names and values from the declaration. Each nested struct gets its own functions, so that they stay small enough to
  * inline.
  */
-export function compile(
-  record: RecordShape & {
-    readonly fields: Fields;
-    readonly versions: { first: number; last: number };
-    readonly name: string;
-  },
-  version: number,
-): Compiled {
+export function compile(record: Declared, version: number): Compiled {
+  return generate(record, version, false) as Compiled;
+}
+
+/** Like `compile`, for large values: the functions can be interrupted between array elements. */
+export function compileSteps(record: Declared, version: number): CompiledSteps {
+  return generate(record, version, true) as CompiledSteps;
+}
+
+function generate(record: Declared, version: number, inSteps: boolean): unknown {
   assert(covers(record.versions, version), `${record.name} has no version ${version}`);
-  const generator = new Generator(record, version);
-  const root = generator.struct(record.fields);
+  const generator = new Generator(record, version, inSteps);
+  const root = generator.struct(record.fields, inSteps);
   const source = `"use strict";\n${generator.source}return { read: read${root}, write: write${root} };`;
   // oxlint-disable-next-line no-new-func, typescript/no-implied-eval -- compiles only our own schemas
-  const build = new Function("Reader", "Writer", "isDefault", "defaultOf", "fields", "empty", source);
-  return build(Reader, Writer, isDefault, defaultOf, generator.fieldTable, EMPTY) as Compiled;
+  const build = new Function("Reader", "Writer", "isDefault", "shortened", "defaultOf", "fields", "empty", source);
+  return build(Reader, Writer, isDefault, shortened, defaultOf, generator.fieldTable, EMPTY);
 }
 
 /** An empty buffer is immutable, so all absent byte fields can share this one. */
@@ -44,17 +62,19 @@ class Generator {
   readonly #shape: RecordShape;
   readonly #version: number;
   readonly #flexible: boolean;
+  readonly #inSteps: boolean;
   #structs = 0;
   #locals = 0;
 
-  constructor(shape: RecordShape, version: number) {
+  constructor(shape: RecordShape, version: number, inSteps: boolean) {
+    this.#inSteps = inSteps;
     this.#shape = shape;
     this.#version = version;
     this.#flexible = covers(shape.flexible, version);
   }
 
   /** Emits read<n> and write<n> for a struct and returns n. */
-  struct(fields: Fields): number {
+  struct(fields: Fields, yields: boolean): number {
     const id = this.#structs++;
     const plain: [string, Field][] = [];
     const tagged: [string, Field][] = [];
@@ -77,9 +97,22 @@ class Generator {
       write += this.#writeTagged(tagged);
     }
     const literal = Object.keys(fields).map((name) => `${name}: ${local(name)}`);
-    this.source += `function read${id}(r) {\n${read}return { ${literal.join(", ")} };\n}\n`;
-    this.source += `function write${id}(w, o) {\n${write}}\n`;
+    const keyword = yields ? "function*" : "function";
+    this.source += `${keyword} read${id}(r) {\n${read}return { ${literal.join(", ")} };\n}\n`;
+    this.source += `${keyword} write${id}(w, o) {\n${write}}\n`;
     return id;
+  }
+
+  /** The start of a call that reads or writes a nested struct. */
+  #call(verb: "read" | "write", fields: Fields): string {
+    const yields = this.#inSteps && hasArray(fields);
+    return `${yields ? "yield* " : ""}${verb}${this.struct(fields, yields)}`;
+  }
+
+  /** Follows each array element. `cursor` is the name of the reader or writer. */
+  #step(cursor: string): string {
+    if (!this.#inSteps) return "";
+    return `if (--${cursor}.stepLeft < 0) { ${cursor}.stepLeft = ${STEP_ELEMENTS}; yield ${STEP_COST}; }\n`;
   }
 
   #fieldIndex(field: Field): number {
@@ -127,17 +160,20 @@ class Generator {
         const [length, index] = [this.#local("n"), this.#local("i")];
         const encoding = lengthEncoding(this.#shape, field, this.#version, "other");
         // Jute treats a count below -1 as an empty list.
-        const count = this.#shape.wire === "jute" ? `r.count(${length} < -1 ? 0 : ${length})` : `r.count(${length})`;
+        const count =
+          this.#shape.wire === "jute"
+            ? `r.count(${length} < -1 ? 0 : ${length})`
+            : `r.${field.isShort === true ? "shortCount" : "count"}(${length})`;
         const element = this.#local("e");
         const fill =
-          `${target} = [];\nfor (let ${index} = 0, c = ${count}; ${index} < c && !r.bad; ${index}++) {\n` +
+          `${target} = [];\nfor (let ${index} = 0, c = ${count}, weight = r.weight; ${index} < c && !r.bad; ${index}++) {\n` +
           `let ${element};\n${this.#readInto(element, elementField(field), type.element)}${target}.push(${element});\n` +
-          "}\n";
+          `r.weight = weight;\n${this.#step("r")}}\n`;
         const read = `const ${length} = ${readLength(encoding)};\n`;
         return nullable ? `${read}if (${length} === -1) ${target} = null; else {\n${fill}}\n` : `${read}${fill}`;
       }
       case "struct":
-        return `${target} = read${this.struct(type.fields)}(r);\n`;
+        return `${target} = ${this.#call("read", type.fields)}(r);\n`;
       default:
         return `${target} = r.${scalarMethod(type.kind)}();\n`;
     }
@@ -153,7 +189,8 @@ class Generator {
         const length = this.#local("n");
         return orNull(
           encoding,
-          `const ${length} = Buffer.byteLength(${value});\n${writeLength(encoding, length)}w.utf8(${value}, ${length});\n`,
+          (field.isMessage === true ? `${value} = shortened(${value});\n` : "") +
+            `const ${length} = Buffer.byteLength(${value});\n${writeLength(encoding, length)}w.utf8(${value}, ${length});\n`,
         );
       }
       case "bytes":
@@ -176,11 +213,11 @@ class Generator {
         return orNull(
           encoding,
           `${writeLength(encoding, `${value}.length`)}for (let ${element} of ${value}) {\n` +
-            `${this.#write(element, elementField(field), type.element)}}\n`,
+            `${this.#write(element, elementField(field), type.element)}${this.#step("w")}}\n`,
         );
       }
       case "struct":
-        return `write${this.struct(type.fields)}(w, ${value});\n`;
+        return `${this.#call("write", type.fields)}(w, ${value});\n`;
       default:
         return `w.${scalarMethod(type.kind)}(${value});\n`;
     }
@@ -193,7 +230,7 @@ class Generator {
         `${this.#readInto(local(name), field, field.type)}if (r.position !== end) r.fail();\nbreak; }\n`,
     );
     return (
-      "for (let i = 0, c = r.count(r.uvarint()); i < c && !r.bad; i++) {\n" +
+      "for (let i = 0, c = r.taggedCount(); i < c && !r.bad; i++) {\n" +
       "const tag = r.uvarint(), size = r.uvarint();\nif (size > r.remaining) r.fail();\nswitch (tag) {\n" +
       `${cases.join("")}default: r.skip(size);\n}\n}\n`
     );
@@ -226,6 +263,12 @@ class Generator {
 
 function local(name: string): string {
   return `_${name}`;
+}
+
+function hasArray(fields: Fields): boolean {
+  return Object.values(fields).some(
+    ({ type }) => type.kind === "array" || (type.kind === "struct" && hasArray(type.fields)),
+  );
 }
 
 function isTaggedAnywhere(field: Field): boolean {

@@ -1,7 +1,7 @@
 import { lengthEncoding, placeOf, type LengthEncoding, type RecordShape } from "./encoding.ts";
 import { covers, defaultOf, type Field, type Fields, type Type } from "./model.ts";
 import type { Reader } from "./reader.ts";
-import { isDefault } from "./values.ts";
+import { isDefault, shortened } from "./values.ts";
 import { Writer } from "./writer.ts";
 
 /**
@@ -50,7 +50,7 @@ function readStruct(context: ReadContext, fields: Fields): Values {
         : defaultOf(field);
   }
   if (!covers(shape.flexible, version)) return result;
-  const count = reader.count(reader.uvarint());
+  const count = reader.taggedCount();
   for (let i = 0; i < count && !reader.bad; i++) {
     const tag = reader.uvarint();
     const size = reader.uvarint();
@@ -89,9 +89,12 @@ function readValue(context: ReadContext, field: Field, type: Type, nullable: boo
     case "array": {
       const length = readLength(reader, lengthEncoding(shape, field, version, "other"));
       if (length === -1 && nullable) return null;
-      const count = reader.count(shape.wire === "jute" && length < -1 ? 0 : length);
+      const count = reader[field.isShort === true ? "shortCount" : "count"](
+        shape.wire === "jute" && length < -1 ? 0 : length,
+      );
       const result: unknown[] = [];
-      while (result.length < count && !reader.bad) result.push(readValue(context, field, type.element, false));
+      for (const { weight } = reader; result.length < count && !reader.bad; reader.weight = weight)
+        result.push(readValue(context, field, type.element, false));
       return result;
     }
     default:
@@ -132,9 +135,11 @@ function writeValue(context: WriteContext, field: Field, type: Type, value: unkn
   const encoding = lengthEncoding(shape, field, version, type.kind === "string" ? "string" : "other");
   if (value === null) return writeLength(writer, encoding, -1);
   switch (type.kind) {
-    case "string":
-      writeLength(writer, encoding, Buffer.byteLength(value as string));
-      return writer.utf8(value as string, Buffer.byteLength(value as string));
+    case "string": {
+      const text = field.isMessage === true ? shortened(value as string) : (value as string);
+      writeLength(writer, encoding, Buffer.byteLength(text));
+      return writer.utf8(text, Buffer.byteLength(text));
+    }
     case "bytes":
       writeLength(writer, encoding, (value as Buffer).length);
       return writer.bytes(value as Buffer);

@@ -71,6 +71,10 @@ export interface Field<Decoded = unknown, Input = unknown, Optional extends bool
   /** If false, lengths keep the non-compact encoding even in flexible versions. */
   readonly compact: boolean;
   readonly default: unknown;
+  /** A string for people to read, which is shortened if it is too long to write. */
+  readonly isMessage?: boolean;
+  /** A list that describes one item, and so has a low limit of its own in a request. */
+  readonly isShort?: boolean;
   /** Inference only; never set. */
   readonly infer?: { readonly decoded: Decoded; readonly input: Input; readonly optional: Optional };
 }

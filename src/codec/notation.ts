@@ -65,6 +65,8 @@ export const int64Exact = scalar<bigint>("int64Exact");
 export const float64 = scalar<number>("float64");
 export const uuid = scalar<string>("uuid");
 export const string = scalar<string>("string");
+/** An error message. */
+export const text: typeof string = (versions, options) => ({ ...string(versions, options), isMessage: true });
 export const bytes = scalar<Buffer>("bytes");
 export const records = scalar<readonly Buffer[]>("records");
 
@@ -94,6 +96,11 @@ export function list<T, const O extends FieldOptions<readonly []>>(
   options?: O,
 ): Field<T[] | NullIf<O>, readonly T[] | NullIf<O>, Optional<O>> {
   return field({ kind: "array", element: element(versions).type }, versions, options);
+}
+
+/** Marks a list that is handled in one piece, such as a topic's configs. A request may hold SHORT_LIST_MAX elements in it. */
+export function short<F extends Field>(listField: F): F {
+  return { ...listField, isShort: true };
 }
 
 /** Declares a message. `flexible` are the versions with compact lengths and tagged fields. */

@@ -1,12 +1,24 @@
 import type { Long } from "../lib/long.ts";
 
 /**
- * Limit on the total number of array elements in one frame: millions of empty elements take few bytes but much memory
- * and time. This is twice the size of the largest realistic request: UpdateMetadata with 200,000 partitions, the
- * recommended maximum for a ZooKeeper-based cluster (Jun Rao, 2018), at eleven elements per partition (five in-sync
- * replicas).
+ * The default limit on the items of one frame: millions of empty array elements take few bytes but much memory and time.
+ * It is twice the state of a cluster with 200,000 partitions of five replicas each.
  */
-const ELEMENTS_MAX = 4_400_000;
+const ITEMS_MAX = 4_400_000;
+
+/** Kafka's limit on a string, in every message version. */
+export const STRING_BYTES_MAX = 0x7fff;
+/** No structure of Kafka's has more than a handful. */
+export const TAGGED_FIELDS_MAX = 100;
+export const SHORT_LIST_MAX = 1000;
+/** A string of a request counts as an item for each so many bytes. */
+const ITEM_BYTES = 256;
+/**
+ * V8 hashes a string of more than 16,383 characters by its length alone, so a map of such strings takes quadratic time.
+ * A string that may reach that length as part of a key therefore counts as LONG_STRING_ITEMS.
+ */
+const LONG_STRING_BYTES = 16_000;
+const LONG_STRING_ITEMS = 1000;
 
 /**
  * Reads primitives from a buffer. Errors are sticky: an out-of-range length, an unexpected null or an unsafe integer
@@ -19,14 +31,36 @@ export class Reader {
   position: number;
   readonly end: number;
   bad = false;
-  /** Total number of array elements so far. */
-  #elements = 0;
+  /** The limit that made the input `bad`, if any. */
+  exceeded: "items" | "string" | "short list" | "tagged fields" | undefined = undefined;
+  /** The array elements and tagged fields so far, and after `restartLimited` the long strings too. */
+  items = 0;
+  /**
+   * How many items an array element counts as. The strings of the structures around it add to that, because keys, records
+   * and responses repeat them for each element. The code that reads an array restores it after each element.
+   */
+  weight = 1;
+  /** For reading in steps: the elements that are left of this one. */
+  stepLeft = 0;
+  #itemsMax = ITEMS_MAX;
+  #isLimited = false;
 
   constructor(buffer: Buffer, start = 0, end = buffer.length) {
     this.buffer = buffer;
     this.#view = new DataView(buffer.buffer, buffer.byteOffset, buffer.length);
     this.position = start;
     this.end = end;
+  }
+
+  /** Starts again at `position`, with the limits of a request from an untrusted peer. */
+  restartLimited(position: number, itemsMax: number): void {
+    this.position = position;
+    this.bad = false;
+    this.exceeded = undefined;
+    this.items = 0;
+    this.weight = 1;
+    this.#itemsMax = itemsMax;
+    this.#isLimited = true;
   }
 
   get remaining(): number {
@@ -132,7 +166,24 @@ export class Reader {
 
   string(length: number): string {
     const at = this.#take(length);
-    return at < 0 ? "" : this.buffer.toString("utf8", at, at + length);
+    if (at < 0) return "";
+    return length >= ITEM_BYTES && this.#isLimited
+      ? this.#longString(at, length)
+      : this.buffer.toString("utf8", at, at + length);
+  }
+
+  #longString(at: number, length: number): string {
+    const text = length > STRING_BYTES_MAX ? undefined : this.buffer.toString("utf8", at, at + length);
+    // An invalid byte becomes a replacement character, which takes three when the string is stored or sent back.
+    if (text === undefined || Buffer.byteLength(text) > STRING_BYTES_MAX) {
+      this.#exceed("string");
+      return "";
+    }
+    const items = length < LONG_STRING_BYTES ? Math.floor(length / ITEM_BYTES) : LONG_STRING_ITEMS;
+    this.weight += items;
+    this.stepLeft -= items;
+    if ((this.items += items) > this.#itemsMax) this.#exceed("items");
+    return text;
   }
 
   /** A view of the next `length` bytes: no copy, and it keeps the whole buffer alive. */
@@ -143,13 +194,30 @@ export class Reader {
 
   /**
    * Validates an element count before the elements are allocated. Sets `bad` if the count exceeds the remaining bytes
-   * (every element takes at least one), or if the total exceeds ELEMENTS_MAX.
+   * (every element takes at least one), or if the total exceeds the limit.
    */
   count(count: number): number {
-    if (!this.bad && count >= 0 && count <= this.end - this.position && (this.#elements += count) <= ELEMENTS_MAX)
-      return count;
+    if (this.bad || count < 0 || count > this.end - this.position) this.bad = true;
+    else if ((this.items += count * this.weight) > this.#itemsMax) this.#exceed("items");
+    return this.bad ? 0 : count;
+  }
+
+  shortCount(count: number): number {
+    if (count > SHORT_LIST_MAX && count <= this.remaining && this.#isLimited) this.#exceed("short list");
+    return this.count(count);
+  }
+
+  /** Reads the number of a structure's tagged fields. */
+  taggedCount(): number {
+    const count = this.uvarint();
+    if (count > TAGGED_FIELDS_MAX && count <= this.remaining && this.#isLimited) this.#exceed("tagged fields");
+    if (count > 0) this.stepLeft -= Math.min(count, TAGGED_FIELDS_MAX);
+    return this.count(count);
+  }
+
+  #exceed(limit: Reader["exceeded"]): void {
     this.bad = true;
-    return 0;
+    this.exceeded = limit;
   }
 }
 

@@ -1,4 +1,5 @@
-import { compile, type Compiled } from "./compile.ts";
+import { runSteps, type Steps } from "../lib/steps.ts";
+import { compile, compileSteps, type Compiled, type CompiledSteps } from "./compile.ts";
 import { Reader } from "./reader.ts";
 import {
   covers,
@@ -22,7 +23,8 @@ export class Schema<F extends Fields> {
   readonly versions: VersionRange;
   readonly flexible: VersionRange;
   readonly #compiled: (Compiled | undefined)[] = [];
-  #encoded: WeakMap<object, { readonly version: number; readonly bytes: Buffer }> | undefined;
+  readonly #compiledSteps: (CompiledSteps | undefined)[] = [];
+  #encoded: WeakMap<object, { readonly version: number; readonly chunks: readonly Buffer[] }> | undefined;
 
   constructor(options: { name: string; wire: Wire; fields: F; versions: string; flexible: string }) {
     this.name = options.name;
@@ -36,6 +38,10 @@ export class Schema<F extends Fields> {
     return (this.#compiled[version] ??= compile(this, version));
   }
 
+  #stepCodec(version: number): CompiledSteps {
+    return (this.#compiledSteps[version] ??= compileSteps(this, version));
+  }
+
   isFlexible(version: number): boolean {
     return covers(this.flexible, version);
   }
@@ -45,10 +51,24 @@ export class Schema<F extends Fields> {
     return this.#codec(version).read(reader) as DecodedOf<F>;
   }
 
+  readInSteps(reader: Reader, version: number): Steps<DecodedOf<F>> {
+    return this.#stepCodec(version).read(reader) as Steps<DecodedOf<F>>;
+  }
+
   write(writer: Writer, value: InputOf<F>, version = 0): void {
+    if (!this.#writeCached(writer, value, version)) this.#codec(version).write(writer, value);
+  }
+
+  /** The value must not change until the last step. */
+  *writeInSteps(writer: Writer, value: InputOf<F>, version: number): Steps<void> {
+    if (!this.#writeCached(writer, value, version)) yield* this.#stepCodec(version).write(writer, value);
+  }
+
+  #writeCached(writer: Writer, value: InputOf<F>, version: number): boolean {
     const encoded = this.#encoded?.get(value);
-    if (encoded?.version === version) writer.bytes(encoded.bytes);
-    else this.#codec(version).write(writer, value);
+    if (encoded?.version !== version) return false;
+    for (const chunk of encoded.chunks) writer.bytes(chunk);
+    return true;
   }
 
   /**
@@ -56,8 +76,13 @@ export class Schema<F extends Fields> {
    * value must not be changed afterwards.
    */
   encodeAhead(value: InputOf<F>, version: number): void {
-    const bytes = this.encode(value, version);
-    (this.#encoded ??= new WeakMap()).set(value, { version, bytes });
+    runSteps(this.encodeAheadInSteps(value, version));
+  }
+
+  *encodeAheadInSteps(value: InputOf<F>, version: number): Steps<void> {
+    const writer = new Writer();
+    yield* this.writeInSteps(writer, value, version);
+    (this.#encoded ??= new WeakMap()).set(value, { version, chunks: writer.finish() });
   }
 
   /** Returns undefined if `bytes` are malformed. Trailing bytes are ignored. */

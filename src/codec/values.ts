@@ -5,6 +5,14 @@ export function isDefault(field: Field, value: unknown): boolean {
   return equal(defaultOf(field), value);
 }
 
+/** Three bytes for each of these characters still fit a Kafka string. */
+const MESSAGE_LENGTH_MAX = 10_000;
+
+/** An error message may quote input of any length, and must not make its response impossible to encode. */
+export function shortened(message: string): string {
+  return message.length <= MESSAGE_LENGTH_MAX ? message : `${message.slice(0, MESSAGE_LENGTH_MAX)}...`;
+}
+
 function equal(a: unknown, b: unknown): boolean {
   if (Object.is(a, b)) return true;
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;

@@ -5,6 +5,9 @@ import type { Long } from "../lib/long.ts";
 /** Buffers of at least this size are referenced instead of copied. */
 const REFERENCE_BYTES_MIN = 1024;
 
+/** A larger chunk is closed instead of being copied to a larger buffer. */
+const CHUNK_BYTES = 1024 * 1024;
+
 const INT16_MAX = 0x7fff;
 
 /**
@@ -12,6 +15,8 @@ const INT16_MAX = 0x7fff;
  * of chunks for one gathered write.
  */
 export class Writer {
+  /** For writing in steps: the elements that are left of this one. */
+  stepLeft = 0;
   #buffer: Buffer;
   #view: DataView;
   #position = 0;
@@ -52,8 +57,9 @@ export class Writer {
 
   /** Moves the open chunk to a larger buffer. Closed chunks stay where they are. */
   #grow(length: number): number {
+    if (this.#position - this.#chunkStart >= CHUNK_BYTES) this.#closeChunk();
     const open = this.#position - this.#chunkStart;
-    const grown = Buffer.allocUnsafe(Math.max(2 * this.#buffer.length, 2 * (open + length)));
+    const grown = Buffer.allocUnsafe(2 * Math.max(Math.min(this.#buffer.length, CHUNK_BYTES), open + length));
     this.#buffer.copy(grown, 0, this.#chunkStart, this.#position);
     this.#buffer = grown;
     this.#view = new DataView(grown.buffer, grown.byteOffset, grown.length);
@@ -162,6 +168,7 @@ export class Writer {
   /** Writes UTF-8 bytes without a length prefix. `byteLength` must be `Buffer.byteLength(value)`. */
   utf8(value: string, byteLength: number): void {
     const at = this.#reserve(byteLength);
+    this.stepLeft -= byteLength >> 8;
     this.#buffer.write(value, at, byteLength, "utf8");
   }
 

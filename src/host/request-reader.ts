@@ -20,6 +20,8 @@ export interface ReceivedRequest {
 export interface RequestReaderOptions {
   readonly budget: RequestBudget;
   readonly frameBytesMax: number;
+  /** Called with the first four bytes of each frame, before it gets any memory. False closes the reader. */
+  admits?(prefix: Buffer, length: number): boolean;
   /**
    * Classifies a request that needs memory from the budget by the first four bytes of its frame. Undefined postpones it
    * to a later `next`: a request that could not be handled yet must not hold memory that others need.
@@ -123,6 +125,8 @@ export class RequestReader implements Claimant {
     else if (state === "waiting" && this.#lane !== undefined) budget.stopWaiting(this.#lane, this);
     // The frame is left to the garbage collector, because the socket may still read into its `space`.
     this.#frame = undefined;
+    this.#filled = 0;
+    this.#isWatched = false;
     this.#input = EMPTY;
     this.#inputAt = 0;
     budget.forget(this);
@@ -181,7 +185,10 @@ export class RequestReader implements Claimant {
       this.refusedLength = this.#length;
       return false;
     }
-    return this.#fillHead(LENGTH_BYTES + Math.min(PREFIX_BYTES, this.#length));
+    if (!this.#fillHead(LENGTH_BYTES + Math.min(PREFIX_BYTES, this.#length))) return false;
+    if (this.#state !== "head" || this.#options.admits?.(this.#prefix, this.#length) !== false) return true;
+    this.close();
+    return false;
   }
 
   #fillHead(bytes: number): boolean {

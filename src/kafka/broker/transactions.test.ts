@@ -111,7 +111,7 @@ test("bad input gets Kafka's error codes and changes nothing", async () => {
   expect(await cluster.commitOffset(producer, 1, {}, 4)).toBe("TRANSACTION_ABORTABLE");
 
   const two = [producer, { ...producer, producerId: 99 }].flatMap(
-    (each) => produceRequest(each, "t", 0, "v").topicData,
+    (each, partition) => produceRequest(each, "t", partition, "v").topicData,
   );
   expect(
     produceErrors(

@@ -1,3 +1,4 @@
+import { STRING_BYTES_MAX } from "../protocol/request-limits.ts";
 import type { ConfigKey } from "../../lib/config/key.ts";
 import { repeated } from "../../lib/repeated.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
@@ -103,6 +104,9 @@ function withChanges(
     if (configOperation === ConfigOperation.append) settings.set(name, [...before, ...given].join(","));
     else if (configOperation === ConfigOperation.subtract) settings.set(name, without(before, given).join(","));
     else return refused(ErrorCode.INVALID_REQUEST, `unknown operation ${configOperation} on ${name}`);
+    // DescribeConfigs could not return it.
+    if (configOperation === ConfigOperation.append && Buffer.byteLength(settings.get(name) ?? "") > STRING_BYTES_MAX)
+      return refused(ErrorCode.INVALID_CONFIG, `${name} would be longer than ${STRING_BYTES_MAX} bytes`);
   }
   return check(settings);
 }

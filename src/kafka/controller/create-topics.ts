@@ -1,6 +1,7 @@
 import type { Decoded } from "../../codec/schema.ts";
 import type { Random } from "../../host/random.ts";
 import { repeated } from "../../lib/repeated.ts";
+import { runSteps, type Steps } from "../../lib/steps.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { createTopicsRequest } from "../protocol/messages/create-topics.ts";
 import { encodeConfig, type EntityConfig } from "../znodes/config.ts";
@@ -15,7 +16,7 @@ export interface TopicRules {
   /** Live brokers, by ascending id. */
   readonly brokers: readonly Candidate[];
   /** All topics in the cluster, including those being deleted. */
-  readonly topics: ReadonlySet<string>;
+  readonly topics: Iterable<string>;
   /** num.partitions and default.replication.factor, for a -1 in the request. */
   readonly numPartitions: number;
   readonly replicationFactor: number;
@@ -44,6 +45,12 @@ const nameLengthMax = 249;
 export const topicBytesMax = 1_000_000;
 /** More partitions than this cannot fit, even with the shortest encoding. */
 export const partitionsMax = topicBytesMax / '"0":[1],'.length;
+/** The topic's znode and its config are written in one request. */
+const topicAndConfigBytesMax = 1_040_000;
+
+/** A few bytes of a request can ask for any number of partitions, and each must be placed. */
+export const NEW_PARTITIONS_MAX = 250_000;
+export const tooManyPartitions = `the topics of one request may have ${NEW_PARTITIONS_MAX} partitions in all; split the request`;
 
 /**
  * Validates each topic of a CreateTopics request and assigns its replicas, in request order. The first failed check
@@ -53,15 +60,32 @@ export const partitionsMax = topicBytesMax / '"0":[1],'.length;
  */
 export function planTopics(requested: readonly CreatableTopic[], rules: TopicRules): TopicPlan[] {
   const twice = repeated(requested.map(({ name }) => name));
-  const topics = new TopicNames(rules.topics);
-  return requested.map((topic) => {
-    const plan = twice.has(topic.name)
+  return runSteps(planTopicsInSteps(requested, rules, ({ name }) => twice.has(name)));
+}
+
+export function* planTopicsInSteps(
+  requested: readonly CreatableTopic[],
+  rules: TopicRules,
+  isRepeated: (topic: CreatableTopic) => boolean,
+): Steps<TopicPlan[]> {
+  const topics = new TopicNames();
+  for (const name of rules.topics) {
+    topics.add(name);
+    yield 0.5;
+  }
+  const plans: TopicPlan[] = [];
+  const budget = { partitions: NEW_PARTITIONS_MAX };
+  for (const topic of requested) {
+    const before = budget.partitions;
+    const plan = isRepeated(topic)
       ? reject(topic, ErrorCode.INVALID_REQUEST, "the request names the topic more than once")
-      : planTopic(topic, topics, rules);
+      : planTopic(topic, topics, rules, budget);
     // Topics in one request must not collide with each other either, unless they are only validated.
     if (plan.kind === "create" && !rules.validateOnly) topics.add(topic.name);
-    return plan;
-  });
+    plans.push(plan);
+    yield 5 + topic.configs.length + before - budget.partitions;
+  }
+  return plans;
 }
 
 /**
@@ -95,7 +119,12 @@ export function topicNameProblem(name: string): string | undefined {
     : "a topic's name may hold ASCII letters, digits, '.', '_' and '-' only";
 }
 
-function planTopic(topic: CreatableTopic, topics: TopicNames, rules: TopicRules): TopicPlan {
+function planTopic(
+  topic: CreatableTopic,
+  topics: TopicNames,
+  rules: TopicRules,
+  budget: { partitions: number },
+): TopicPlan {
   if (!rules.mayCreate(topic.name))
     return reject(topic, ErrorCode.TOPIC_AUTHORIZATION_FAILED, "not authorized to create the topic");
   if (topics.has(topic.name)) return reject(topic, ErrorCode.TOPIC_ALREADY_EXISTS, `topic ${topic.name} exists`);
@@ -109,10 +138,13 @@ function planTopic(topic: CreatableTopic, topics: TopicNames, rules: TopicRules)
       "a replica assignment can't be combined with a partition count or replication factor",
     );
   }
+  const counted = topic.numPartitions === unset ? rules.numPartitions : topic.numPartitions;
+  const partitions = manual ? topic.assignments.length : counted;
+  if (partitions > partitionsMax) return reject(topic, ErrorCode.INVALID_PARTITIONS, tooLarge);
+  if (partitions > budget.partitions) return reject(topic, ErrorCode.POLICY_VIOLATION, tooManyPartitions);
+  budget.partitions -= Math.max(partitions, 0);
   let replicas: readonly (readonly number[])[] = [];
   if (!manual) {
-    const partitions = topic.numPartitions === unset ? rules.numPartitions : topic.numPartitions;
-    if (partitions > partitionsMax) return reject(topic, ErrorCode.INVALID_PARTITIONS, tooLarge);
     const placed = placeReplicas(
       rules.brokers,
       partitions,
@@ -137,11 +169,13 @@ function planTopic(topic: CreatableTopic, topics: TopicNames, rules: TopicRules)
     if (problem !== undefined) return reject(topic, ErrorCode.INVALID_REPLICA_ASSIGNMENT, problem);
     replicas = [...assigned].toSorted(([a], [b]) => a - b).map(([, brokers]) => brokers);
   }
-  if (encodeTopic(znodeOf(replicas)).length > topicBytesMax)
-    return reject(topic, ErrorCode.INVALID_PARTITIONS, tooLarge);
+  const topicBytes = encodeTopic(znodeOf(replicas)).length;
+  if (topicBytes > topicBytesMax) return reject(topic, ErrorCode.INVALID_PARTITIONS, tooLarge);
   const config = new Map(topic.configs.map(({ name, value }) => [name, value ?? ""]));
   const configProblem = rules.problemOf(config, topic.name);
   if (configProblem !== undefined) return reject(topic, ErrorCode.INVALID_CONFIG, configProblem);
+  if (topicBytes + encodeConfig(config).length > topicAndConfigBytesMax)
+    return reject(topic, ErrorCode.INVALID_CONFIG, "the config is larger than ZooKeeper accepts");
   return { kind: "create", name: topic.name, config, replicas };
 }
 
@@ -160,10 +194,6 @@ export const placementErrors = {
 class TopicNames {
   /** Keyed by the name as used in metrics, where '.' becomes '_'. */
   readonly #byFlatName = new Map<string, Set<string>>();
-
-  constructor(names: Iterable<string>) {
-    for (const name of names) this.add(name);
-  }
 
   add(name: string): void {
     const flat = flatName(name);

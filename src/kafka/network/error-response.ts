@@ -1,5 +1,6 @@
 import { defaultOf, type Field, type Fields } from "../../codec/model.ts";
 import type { Decoded, Input } from "../../codec/schema.ts";
+import { runSteps, type Steps } from "../../lib/steps.ts";
 import type { Api } from "../protocol/api.ts";
 import { apis } from "../protocol/apis.ts";
 import type { ErrorCode } from "../protocol/error-codes.ts";
@@ -132,14 +133,23 @@ const OUTLINERS: { readonly [Name in keyof typeof apis]: Outliner<(typeof apis)[
   deleteAcls: ({ filters }) => ({ filterResults: filters.map(noItems) }),
   describeConfigs: (request) => ({ results: resourcesOf(request) }),
   alterConfigs: (request) => ({ responses: resourcesOf(request) }),
-  alterReplicaLogDirs: ({ dirs }) => ({
-    results: dirs.flatMap(({ topics }) =>
-      topics.map(({ name, partitions }) => ({
-        topicName: name,
-        partitions: partitions.map((partitionIndex) => ({ partitionIndex })),
+  alterReplicaLogDirs: ({ dirs }) => {
+    // Several directories may name a partition.
+    const named = new Map<string, number[]>();
+    for (const { topics } of dirs) {
+      for (const { name, partitions } of topics) {
+        const before = named.get(name);
+        if (before === undefined) named.set(name, partitions.slice());
+        else for (const partition of partitions) before.push(partition);
+      }
+    }
+    return {
+      results: Array.from(named, ([topicName, all]) => ({
+        topicName,
+        partitions: (all.length > 1 ? [...new Set(all)] : all).map((partitionIndex) => ({ partitionIndex })),
       })),
-    ),
-  }),
+    };
+  },
   describeLogDirs: noItems,
   createPartitions: ({ topics }) => ({ results: topics.map(({ name }) => ({ name })) }),
   deleteGroups: ({ groupsNames }) => ({ results: groupsNames.map((groupId) => ({ groupId })) }),
@@ -179,26 +189,52 @@ const outlinerByKey = new Map(
  * A Produce with acks=0 has no response, so closing the connection is the only way to tell its client.
  */
 export function errorReply(api: Api, request: Decoded<Api["request"]>, version: number, code: ErrorCode): Reply<Api> {
+  return runSteps(errorReplyInSteps(api, request, version, code));
+}
+
+export function* errorReplyInSteps(...[api, request, version, code]: Parameters<typeof errorReply>): Steps<Reply<Api>> {
   if (api.key === apis.produce.key && request["acks"] === 0) return closeConnection;
   const outline = outlinerByKey.get(api.key)?.(request, version) ?? {};
-  return complete(api.response.fields, outline, code);
+  const [reply] = yield* complete([outline], templateOf(api.response.fields, code));
+  return reply as Struct;
 }
 
 type Struct = Readonly<Record<string, unknown>>;
 
-function complete(fields: Fields, outline: Struct, code: ErrorCode): Struct {
+/** A failed item without what identifies it, and the templates of its lists of further items. */
+interface Template {
+  readonly values: Struct;
+  readonly lists: readonly (readonly [string, Template])[];
+}
+
+function templateOf(fields: Fields, code: ErrorCode): Template {
   const valueOf = (name: string, field: Field): unknown => {
-    const { type } = field;
-    const given = outline[name];
     if (name === "errorCode" || name === "partitionErrorCode") return code;
     // Without a message, clients print their own text for the code.
     if (name === "errorMessage") return null;
-    if (given === undefined) return isUnknownNumber(name, field) ? -1 : defaultOf(field);
-    if (type.kind !== "array" || type.element.kind !== "struct") return given;
-    const { element } = type;
-    return (given as readonly Struct[]).map((item) => complete(element.fields, item, code));
+    return isUnknownNumber(name, field) ? -1 : defaultOf(field);
   };
-  return Object.fromEntries(Object.entries(fields).map(([name, field]) => [name, valueOf(name, field)]));
+  const entries = Object.entries(fields);
+  return {
+    values: Object.fromEntries(entries.map(([name, field]) => [name, valueOf(name, field)])),
+    lists: entries.flatMap(([name, { type }]) =>
+      type.kind === "array" && type.element.kind === "struct"
+        ? [[name, templateOf(type.element.fields, code)] as const]
+        : [],
+    ),
+  };
+}
+
+function* complete(outlines: readonly Struct[], { values, lists }: Template): Steps<Struct[]> {
+  const items: Struct[] = [];
+  for (const outline of outlines) {
+    const item: Record<string, unknown> = Object.assign({}, values, outline);
+    for (const [name, template] of lists)
+      if (outline[name] !== undefined) item[name] = yield* complete(outline[name] as Struct[], template);
+    items.push(item);
+    yield 0.5;
+  }
+  return items;
 }
 
 /** Offsets, ids and epochs are -1 in an error, because 0 would be a valid one. */

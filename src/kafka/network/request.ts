@@ -1,7 +1,9 @@
 import type { VersionRange } from "../../codec/model.ts";
 import type { Decoded, Input } from "../../codec/schema.ts";
+import type { Pace } from "../../host/request-pacer.ts";
 import type { Api } from "../protocol/api.ts";
 import type { ErrorCode } from "../protocol/error-codes.ts";
+import { requestLimitsOf, type RequestLimits } from "../protocol/request-limits.ts";
 import type { Action, AuthorizationContext } from "./authorizer.ts";
 import type { RequestMeter } from "./request-meter.ts";
 
@@ -14,6 +16,10 @@ export interface RequestContext extends AuthorizationContext {
   readonly connectionId: string;
   /** Increases with each connection that the listener accepts. */
   readonly connectionNumber: number;
+  /** A handler passes every loop over the request's items, or over what the cluster holds, through this. */
+  readonly pace: Pace;
+  /** The items that the request named more than once. Its lists now hold each of them once (`RequestLimits`). */
+  readonly repeated?: ReadonlySet<unknown> | undefined;
   /** Undefined if no quota applies to the request. */
   meter?: RequestMeter | undefined;
 }
@@ -87,6 +93,7 @@ export interface Route {
   readonly versions: VersionRange;
   /** From this version on, a request is handled without waiting for earlier responses on its connection. */
   readonly pipelinedFrom: number;
+  readonly limits: RequestLimits;
   readonly requires: Requirement<Api>;
   readonly handle: Handler<Api>;
   readonly purposeOf: Purpose<Api> | undefined;
@@ -117,6 +124,7 @@ export function route<A extends Api>(
     api,
     versions: { first: options.firstVersion ?? first, last },
     pipelinedFrom: options.pipelinedFrom ?? Infinity,
+    limits: requestLimitsOf(api),
     requires,
     handle,
     purposeOf: options.purposeOf,

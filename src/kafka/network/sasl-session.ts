@@ -14,6 +14,7 @@ import { NO_TOKEN, type ServerExchange, type ServerStep } from "../security/sasl
 import type { Principal } from "./authorizer.ts";
 import { encodeResponse } from "./encode-response.ts";
 import { errorReply } from "./error-response.ts";
+import { SMALL_LOGIN_BYTES, type LargeLogins } from "./large-logins.ts";
 import type { Route } from "./request.ts";
 
 /** How long a connection may take to authenticate. librdkafka allows itself the same. */
@@ -22,6 +23,13 @@ const AUTHENTICATION_MS_MAX = 30_000;
 const SESSION_MS_MAX = 100 * 365 * 86_400_000;
 /** A client asks again after UNSUPPORTED_VERSION. */
 const API_VERSIONS_REQUESTS_MAX = 4;
+/**
+ * A request that has no part in a login is refused by its API key. Up to this size it gets Kafka's ILLEGAL_SASL_STATE,
+ * which repeats its items. A larger one is not read at all.
+ */
+const ANSWERED_BYTES_MAX = 512;
+const ANSWERED_ITEMS_MAX = 32;
+const LOGIN_KEYS: ReadonlySet<number> = new Set([apiVersions.key, saslHandshake.key, saslAuthenticate.key]);
 
 export interface ServedMechanism {
   start(): ServerExchange;
@@ -44,7 +52,10 @@ export interface SessionOwner {
   /** Identify the connection in logs. */
   readonly fields: LogFields;
   readonly routes: ReadonlyMap<number, Route>;
+  readonly largeLogins: LargeLogins;
   write(chunks: readonly Buffer[]): void;
+  /** Discards what the client has sent and will send. */
+  dropInput(): void;
   onAuthenticated(): void;
   /** The session is no longer busy. */
   onReady(): void;
@@ -88,6 +99,7 @@ export class SaslSession {
   #expiresMs = Infinity;
   #apiVersionsRequests = 0;
   #timer: Timer | undefined;
+  readonly #evict = (): void => this.#fail("too many connections are sending large requests before authentication");
 
   constructor(sasl: ListenerSasl, owner: SessionOwner) {
     this.#sasl = sasl;
@@ -102,10 +114,26 @@ export class SaslSession {
 
   /** For a closed connection. Requests of a valid session that it has already received are still admitted. */
   close(): void {
+    this.#owner.largeLogins.delete(this.#evict);
     this.#timer?.cancel();
     if (this.#state.kind === "authenticated") return;
     this.#state = { kind: "failed" };
     this.isBusy = false;
+  }
+
+  /** Whether the frame that begins with `prefix` may be read. If not, the authentication has failed. */
+  expects(prefix: Buffer, length: number): boolean {
+    if (this.principal !== undefined || length <= ANSWERED_BYTES_MAX) return true;
+    const state = this.#state;
+    const apiKey = prefix.readInt16BE(0);
+    if (LOGIN_KEYS.has(apiKey) || (state.kind === "exchanging" && state.isBare)) {
+      if (length > SMALL_LOGIN_BYTES) this.#owner.largeLogins.add(this.#evict);
+      return true;
+    }
+    const name = this.#owner.routes.get(apiKey)?.api.name;
+    const request = name === undefined ? "an unknown request" : `a ${name} request`;
+    this.#fail(state.kind === "exchanging" ? `${request} instead of SaslAuthenticate` : insteadOfHandshake(request));
+    return false;
   }
 
   /** Whether the frame is a request for the routes. If not, it goes to `receive`. */
@@ -114,6 +142,7 @@ export class SaslSession {
     const apiKey = frame.length < 2 ? -1 : frame.readInt16BE(0);
     if (kind === "authenticated")
       return this.#expiresMs === Infinity || (apiKey !== saslHandshake.key && receivedMs <= this.#expiresMs);
+    this.#owner.largeLogins.delete(this.#evict);
     return (
       kind === "handshake" && apiKey === apiVersions.key && this.#apiVersionsRequests++ < API_VERSIONS_REQUESTS_MAX
     );
@@ -138,8 +167,10 @@ export class SaslSession {
     if (route === undefined || version < route.versions.first || version > route.versions.last)
       return "an unknown request";
     const { api } = route;
-    if (only !== undefined && api.key !== only) return `a ${api.name} request`;
-    reader.position = 0;
+    const isLogin = LOGIN_KEYS.has(api.key);
+    if ((only !== undefined && api.key !== only) || (!isLogin && frame.length > ANSWERED_BYTES_MAX))
+      return `a ${api.name} request`;
+    reader.restartLimited(0, isLogin ? route.limits.itemsMax : ANSWERED_ITEMS_MAX);
     const { correlationId } = requestHeader.read(reader, requestHeaderVersion(api, version));
     const body = api.request.read(reader, version);
     return reader.bad ? `a malformed ${api.name} request` : { api, version, correlationId, body };
@@ -147,7 +178,7 @@ export class SaslSession {
 
   #handshake(request: Request | string): void {
     if (typeof request === "string") {
-      this.#fail(`${request} instead of SaslHandshake; check the client's security.protocol`);
+      this.#fail(insteadOfHandshake(request));
       return;
     }
     const { mechanism } = request.body as Decoded<typeof saslHandshake.request>;
@@ -246,6 +277,8 @@ export class SaslSession {
     this.#logFailure(reason, user);
     this.#state = { kind: "failed" };
     this.isBusy = true;
+    this.#owner.largeLogins.delete(this.#evict);
+    this.#owner.dropInput();
     this.#after(this.#sasl.failureDelayMs, () => {
       this.#owner.write(response);
       this.#owner.end();
@@ -266,18 +299,17 @@ export class SaslSession {
   }
 }
 
+function insteadOfHandshake(request: string): string {
+  return `${request} instead of SaslHandshake; check the client's security.protocol`;
+}
+
 function encode({ api, version, correlationId }: Request, body: Input<Api["response"]>): readonly Buffer[] {
   return encodeResponse(api, version, correlationId, body);
 }
 
 function illegalStateResponse(request: Request): readonly Buffer[] {
   const reply = errorReply(request.api, request.body, request.version, ErrorCode.ILLEGAL_SASL_STATE);
-  try {
-    return typeof reply === "symbol" ? [] : encode(request, reply);
-  } catch {
-    // The response repeats the request's names, and one that was invalid UTF-8 may now be too long to encode.
-    return [];
-  }
+  return typeof reply === "symbol" ? [] : encode(request, reply);
 }
 
 function bareFrame(token: Buffer): Buffer {

@@ -1,20 +1,22 @@
-import { Reader } from "../../codec/reader.ts";
 import type { Decoded } from "../../codec/schema.ts";
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
 import type { Connection } from "../../host/net.ts";
-import type { Lane, RequestBudget, RequestKind } from "../../host/request-budget.ts";
+import type { RequestBudget, RequestKind } from "../../host/request-budget.ts";
+import { Pace, type RequestPacer } from "../../host/request-pacer.ts";
 import { RequestReader, type ReceivedRequest } from "../../host/request-reader.ts";
 import { AssertionFailure, must } from "../../lib/assert.ts";
 import { errorCode, toError } from "../../lib/error.ts";
+import type { Steps } from "../../lib/steps.ts";
 import type { Api } from "../protocol/api.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
-import { requestHeader, requestHeaderVersion } from "../protocol/header.ts";
-import { handleAuthorized } from "./authorize-request.ts";
-import type { Authorizer, Principal } from "./authorizer.ts";
-import { encodeResponse } from "./encode-response.ts";
+import { handleAuthorized, handleAuthorizedInSteps } from "./authorize-request.ts";
+import { isAuthorized, onCluster, type Authorizer, type Principal } from "./authorizer.ts";
+import { IncomingRequest } from "./decode-request.ts";
+import { encodeResponse, encodeResponseInSteps } from "./encode-response.ts";
 import { errorReply } from "./error-response.ts";
+import type { LargeLogins } from "./large-logins.ts";
 import type { RequestMeter, RequestMeters } from "./request-meter.ts";
 import type { ApiMetrics, RequestMetrics } from "./request-metrics.ts";
 import type { RequestQueueLimit } from "./request-queue-limit.ts";
@@ -27,6 +29,12 @@ const REQUESTS_MAX = 100;
 const IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024;
 /** A connection handles no further request while more response bytes than this are unsent. */
 const UNSENT_BYTES_MAX = 16 * 1024 * 1024;
+/** Once a connection's requests have held the event loop for this long, further ones wait for its next turn. */
+const TURN_MS = 10;
+/** Each request counts as at least this long. */
+const REQUEST_MS_MIN = 0.005;
+/** After a gap this long, a connection's requests no longer count as one run. */
+const GAP_MS = 1;
 /** Expected failures of a handler, which another attempt or another broker may not have. */
 const TRANSIENT_FAILURES = new Set(["ERR_STOPPING", "ERR_ZOOKEEPER_SESSION", "ERR_ZOOKEEPER_STALLED"]);
 
@@ -40,6 +48,8 @@ interface ConnectionOptions {
   readonly requestBytesMax: number;
   readonly budget: RequestBudget;
   readonly queueLimit: RequestQueueLimit;
+  readonly pacer: RequestPacer;
+  readonly largeLogins: LargeLogins;
   /** The transport's principal. SASL replaces it. */
   readonly principal: Principal;
   readonly sasl: ListenerSasl | undefined;
@@ -125,6 +135,13 @@ export class ServerConnection {
   /** Set while the client is throttled: no request begins until it fires (KIP-219). */
   #muteTimer: Timer | undefined;
   #mutedUntilMs = 0;
+  /** A large request is being decoded or authorized. No other may overtake it on the way to its handler. */
+  #isPreparing = false;
+  /** How long requests may have held the event loop since the connection last let go of it. */
+  #heldMs = 0;
+  #isYielding = false;
+  /** Names the client for the pacer. */
+  #client: string;
   #paused = false;
   #advancing = false;
   /** When data last arrived, a response was last completed, or the socket last drained. */
@@ -132,10 +149,12 @@ export class ServerConnection {
 
   constructor(options: ConnectionOptions) {
     this.#options = options;
+    this.#client = `${options.connection.remoteHost} ${options.principal.name}`;
     this.#session = options.sasl && this.#createSession(options.sasl);
     this.#reader = new RequestReader(options.host, {
       budget: options.budget,
       frameBytesMax: options.sasl?.frameBytesMax ?? options.requestBytesMax,
+      admits: (prefix, length) => this.#session?.expects(prefix, length) ?? true,
       kindOf: (prefix) => this.#kindOf(prefix),
       onReady: () => this.#advance(),
       onStalled: (reason, requestBytes) => this.#timeOut(reason, requestBytes),
@@ -179,16 +198,21 @@ export class ServerConnection {
   }
 
   #createSession(sasl: ListenerSasl): SaslSession {
-    const { host, log, routes, connection, listenerName, requestBytesMax } = this.#options;
+    const { host, log, routes, connection, listenerName, requestBytesMax, largeLogins } = this.#options;
     return new SaslSession(sasl, {
       host,
       log,
       routes,
+      largeLogins,
       fields: { listener: listenerName, from: connection.remoteHost },
       write: (chunks) => {
         for (const chunk of chunks) connection.write(chunk);
       },
-      onAuthenticated: () => this.#reader.setFrameBytesMax(requestBytesMax),
+      dropInput: () => this.#reader.close(),
+      onAuthenticated: () => {
+        this.#reader.setFrameBytesMax(requestBytesMax);
+        this.#client = `${connection.remoteHost} ${this.#principal.name}`;
+      },
       onReady: () => this.#advance(),
       end: () => this.#endAfterResponses(),
     });
@@ -196,7 +220,9 @@ export class ServerConnection {
 
   #receive(chunk: Buffer): void {
     if (this.#ended) return;
-    this.idleSince = this.#receivedMs = this.#options.host.clock.monotonicMs();
+    this.#receivedMs = this.#options.host.clock.monotonicMs();
+    if (this.#receivedMs - this.idleSince >= GAP_MS && !this.#isYielding) this.#heldMs = 0;
+    this.idleSince = this.#receivedMs;
     this.#reader.push(chunk);
     this.#advance();
     this.#reader.keepInput();
@@ -236,12 +262,12 @@ export class ServerConnection {
       this.#pending.shift();
       this.#options.queueLimit.queued--;
       const receivedMs = must(this.#pendingSince.shift(), "a request's arrival time");
-      let slot: Slot | undefined;
+      let isKept = false;
       if (this.#session === undefined || this.#session.admits(next.frame, receivedMs))
-        slot = this.#handle(next.frame, next.lane, receivedMs);
+        isKept = this.#decode(next, receivedMs);
       else if (this.#isClosed) this.#dropPending();
       else this.#session.receive(next.frame);
-      if (slot?.route.releasesFrame !== true) this.#reader.release(next.lane, next.frame.length);
+      if (!isKept) this.#reader.release(next.lane, next.frame.length);
     }
   }
 
@@ -272,37 +298,94 @@ export class ServerConnection {
   /** Looks only at the frame's API key and version. */
   #mayBegin(frame: Buffer): boolean {
     if (!this.#begun || this.#options.connection.bufferedBytes > UNSENT_BYTES_MAX) return false;
-    if (this.#muteTimer !== undefined) return false;
-    if (this.#slots.length === 0) return this.#session?.isBusy !== true;
+    if (this.#muteTimer !== undefined || this.#isPreparing) return false;
+    if (this.#slots.length === 0) return this.#session?.isBusy !== true && !this.#yields();
     if (frame.length < 4 || this.#slots.length >= REQUESTS_MAX || this.#inFlightBytes >= IN_FLIGHT_BYTES_MAX)
       return false;
     const route = this.#options.routes.get(frame.readInt16BE(0));
     return (
-      route !== undefined && frame.readInt16BE(2) >= route.pipelinedFrom && this.#slots.every((slot) => slot.pipelined)
+      route !== undefined &&
+      frame.readInt16BE(2) >= route.pipelinedFrom &&
+      this.#slots.every((slot) => slot.pipelined) &&
+      !this.#yields()
     );
   }
 
-  /** Returns undefined if the request is invalid. */
-  #handle(frame: Buffer, lane: Lane | undefined, receivedMs: number): Slot | undefined {
-    const { clock } = this.#options.host;
-    const begunMs = clock.monotonicMs();
-    const reader = new Reader(frame);
-    const apiKey = reader.int16();
-    const version = reader.int16();
-    reader.position = 0;
-    const route = this.#options.routes.get(apiKey);
-    if (route === undefined) return this.#reject(`unsupported API key ${apiKey}`);
-    const { api, versions } = route;
-    const supported = version >= versions.first && version <= versions.last;
-    if (!supported && api.key !== API_VERSIONS)
-      return this.#reject(
-        `unsupported ${api.name} version ${version}; supported: ${versions.first} to ${versions.last}`,
-      );
-    const header = requestHeader.read(reader, supported ? requestHeaderVersion(api, version) : 2);
-    if (reader.bad) return this.#reject(`malformed request header (${api.name} version ${version})`);
-    const body = supported ? api.request.read(reader, version) : undefined;
-    if (reader.bad) return this.#reject(`malformed request body (${api.name} version ${version})`);
+  /** Keeps a client that sends many requests at once from having them all handled in one turn. */
+  #yields(): boolean {
+    if (this.#heldMs < TURN_MS) return false;
+    if (this.#isYielding) return true;
+    this.#isYielding = true;
+    this.#options.host.timers.soon(() => {
+      this.#isYielding = false;
+      this.#heldMs = 0;
+      this.#advance();
+    });
+    return true;
+  }
 
+  /** Returns true if the request keeps its memory for now, and releases it later. */
+  #decode(received: ReceivedRequest, receivedMs: number): boolean {
+    const { host, routes, pacer } = this.#options;
+    const begunMs = host.clock.monotonicMs();
+    const request = IncomingRequest.open(received.frame, routes);
+    const outcome = typeof request === "string" ? request : request.decode();
+    if (typeof outcome === "string" || typeof request === "string") {
+      this.#reject(String(outcome));
+      return false;
+    }
+    if (outcome) return this.#handle(request, received, new Pace(pacer, this.#client), receivedMs, begunMs);
+    if (this.#session !== undefined && this.#session.principal === undefined) {
+      this.#reject("too many items before authentication");
+      return false;
+    }
+    this.#isPreparing = true;
+    this.#decodeLarge(request, received, receivedMs).catch((error: unknown) => host.fail(toError(error)));
+    return true;
+  }
+
+  async #decodeLarge(request: IncomingRequest, received: ReceivedRequest, receivedMs: number): Promise<void> {
+    const { host, pacer, authorizer, connection } = this.#options;
+    const { itemsMax, brokerItemsMax } = request.route.limits;
+    const peer = { authorizer, principal: this.#principal, clientHost: connection.remoteHost };
+    const isBroker = brokerItemsMax !== undefined && isAuthorized(peer, onCluster("ClusterAction"));
+    // The cluster's own requests never wait behind those of a client on the same machine.
+    const pace = new Pace(pacer, isBroker ? "" : this.#client);
+    await pace.pause();
+    const outcome = await pace.run(request.decodeInSteps(isBroker ? brokerItemsMax : itemsMax));
+    await pace.pause();
+    if (outcome !== true) this.#reject(outcome);
+    if (this.#ended) this.#isPreparing = false;
+    if (this.#ended || !this.#handle(request, received, pace, receivedMs, host.clock.monotonicMs()))
+      this.#reader.release(received.lane, received.frame.length);
+    this.#advance();
+  }
+
+  *#authorizeLarge(
+    route: Route,
+    body: Decoded<Api["request"]>,
+    context: RequestContext,
+  ): Steps<Reply<Api> | Promise<Reply<Api>>> {
+    try {
+      return yield* handleAuthorizedInSteps(route, body, context);
+    } finally {
+      this.#isPreparing = false;
+      this.#options.host.timers.soon(() => this.#advance());
+    }
+  }
+
+  /** Returns true if the request keeps its memory until it has been answered. */
+  #handle(
+    request: IncomingRequest,
+    received: ReceivedRequest,
+    pace: Pace,
+    receivedMs: number,
+    begunMs: number,
+  ): boolean {
+    const { clock } = this.#options.host;
+    const { route, version, header, body } = request;
+    const { api } = route;
+    const { frame } = received;
     const context: RequestContext = {
       listenerName: this.#options.listenerName,
       clientHost: this.#options.connection.remoteHost,
@@ -312,35 +395,56 @@ export class ServerConnection {
       apiVersion: version,
       connectionId: this.#options.id,
       connectionNumber: this.#options.number,
+      pace,
+      repeated: request.repeated,
       meter: undefined,
     };
     const meter = (context.meter = this.#options.meters?.meterOf(api, body, context));
     const metrics = this.#options.metrics.of(api, body === undefined ? undefined : route.purposeOf?.(body));
     const slot = new Slot(route, version, metrics, frame.length, receivedMs, begunMs);
     // Other handlers may wait for as long as their client likes, so they must not keep memory from the budget.
-    if (route.releasesFrame) slot.held = { frame, lane };
-    const responseVersion = supported ? version : 0;
-    const encode = (reply: Reply<Api>): NonNullable<Slot["chunks"]> => {
+    if (route.releasesFrame) slot.held = received;
+    const responseVersion = body === undefined ? 0 : version;
+    const throttled = (reply: Reply<Api>): Reply<Api> => {
       const throttleTimeMs = meter === undefined ? 0 : this.#mute(meter.completed());
+      return throttleTimeMs === 0 || typeof reply === "symbol" ? reply : { ...reply, throttleTimeMs };
+    };
+    const encode = (reply: Reply<Api>): NonNullable<Slot["chunks"]> => {
       if (typeof reply === "symbol") return reply === noResponse ? [] : reply;
       if (meter === undefined) return encodeResponse(api, responseVersion, header.correlationId, reply);
-      const response = throttleTimeMs === 0 ? reply : { ...reply, throttleTimeMs };
-      return this.#metered(meter, () => encodeResponse(api, responseVersion, header.correlationId, response));
+      return this.#metered(meter, () => encodeResponse(api, responseVersion, header.correlationId, reply));
     };
-    const failed = (error: unknown): void =>
-      this.#complete(slot, this.#fail(slot, body ?? {}, toError(error), encode), clock.monotonicMs());
+    const failed = (error: unknown): void => {
+      const chunks = this.#fail(slot, body ?? {}, toError(error), (reply) => encode(throttled(reply)));
+      this.#complete(slot, chunks, clock.monotonicMs());
+    };
     const complete = (reply: Reply<Api>, completedMs: number): void => {
       if (route.releaseResponse !== undefined && typeof reply !== "symbol")
         slot.onSent = this.#trackRelease((wasSent) => route.releaseResponse?.(reply, responseVersion, wasSent));
-      this.#complete(slot, encode(reply), completedMs);
+      const response = throttled(reply);
+      if (!pace.isLong || typeof response === "symbol") {
+        this.#complete(slot, encode(response), completedMs);
+        return;
+      }
+      const encoded = (chunks: readonly Buffer[]): void => {
+        meter?.encoded(sizeOf(chunks), pace.busyMs);
+        this.#complete(slot, chunks, completedMs);
+      };
+      pace
+        .run(encodeResponseInSteps(api, responseVersion, header.correlationId, response))
+        .then(encoded)
+        .catch(failed);
     };
     this.#slots.push(slot);
     this.#inFlightBytes += frame.length;
     if (this.#isClosed && !slot.pipelined) this.#dropPending();
     try {
       // An ApiVersions request of an unknown version gets a version 0 response; its body is not read (KIP-511).
-      const reply = handleAuthorized(route, body ?? {}, context);
+      const reply = this.#isPreparing
+        ? pace.run(this.#authorizeLarge(route, body ?? {}, context))
+        : handleAuthorized(route, body ?? {}, context);
       slot.handledMs = clock.monotonicMs();
+      this.#heldMs += Math.max(slot.handledMs - begunMs, REQUEST_MS_MIN);
       if (meter !== undefined) this.#mute(meter.handled(frame.length, slot.handledMs - begunMs));
       if (reply instanceof Promise) {
         reply.then((value) => complete(value, clock.monotonicMs())).catch(failed);
@@ -350,17 +454,14 @@ export class ServerConnection {
     } catch (error) {
       failed(error);
     }
-    return slot;
+    return route.releasesFrame;
   }
 
   #metered(meter: RequestMeter, encode: () => readonly Buffer[]): readonly Buffer[] {
     const { clock } = this.#options.host;
     const startMs = clock.monotonicMs();
     const chunks = encode();
-    meter.encoded(
-      chunks.reduce((sum, chunk) => sum + chunk.length, 0),
-      clock.monotonicMs() - startMs,
-    );
+    meter.encoded(sizeOf(chunks), clock.monotonicMs() - startMs);
     return chunks;
   }
 
@@ -382,7 +483,7 @@ export class ServerConnection {
   #complete(slot: Slot, chunks: NonNullable<Slot["chunks"]>, completedMs: number): void {
     slot.chunks = chunks;
     slot.completedMs = completedMs;
-    this.idleSince = completedMs;
+    this.idleSince = Math.max(this.idleSince, completedMs);
     this.#inFlightBytes -= slot.requestBytes;
     const { held } = slot;
     if (held !== undefined) {
@@ -403,6 +504,8 @@ export class ServerConnection {
         connection.write(chunk, index === first.chunks.length - 1 ? first.onSent : undefined);
       const sentMs = host.clock.monotonicMs();
       first.metrics.record(first, sendingMs, sentMs);
+      // The handler may have worked or waited since it returned. A pipelined one waits.
+      if (!first.pipelined) this.#heldMs += sentMs - first.handledMs;
       sendingMs = sentMs;
     }
     if (this.#ended && this.#slots.length === 0) this.#options.connection.end();
@@ -420,7 +523,7 @@ export class ServerConnection {
   }
 
   #finish(): void {
-    if (!this.#ended && (this.#pending.length > 0 || this.#slots.length > 0)) return;
+    if (!this.#ended && (this.#pending.length > 0 || this.#slots.length > 0 || this.#isPreparing)) return;
     this.#muteTimer?.cancel();
     this.#options.onDone();
   }
@@ -446,7 +549,6 @@ export class ServerConnection {
     try {
       return encode(errorReply(api, request, slot.version, ErrorCode.UNKNOWN_SERVER_ERROR));
     } catch {
-      // The response repeats the request's names, and one that was invalid UTF-8 may now be too long to encode.
       return closeConnection;
     }
   }
@@ -492,4 +594,6 @@ export class ServerConnection {
   }
 }
 
-const API_VERSIONS = 18;
+function sizeOf(chunks: readonly Buffer[]): number {
+  return chunks.reduce((sum, chunk) => sum + chunk.length, 0);
+}

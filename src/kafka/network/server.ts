@@ -4,9 +4,11 @@ import { listenWithRetry } from "../../host/listen-with-retry.ts";
 import type { Logger } from "../../host/log.ts";
 import type { Connection, Listener } from "../../host/net.ts";
 import { RequestBudget } from "../../host/request-budget.ts";
+import { RequestPacer } from "../../host/request-pacer.ts";
 import { errorCode, toError } from "../../lib/error.ts";
 import { allowAll, ANONYMOUS, type Authorizer, type Principal } from "./authorizer.ts";
 import { DELAYED_CONNECTIONS_MAX, type Admission, type ConnectionQuotas } from "./connection-quotas.ts";
+import { LargeLogins } from "./large-logins.ts";
 import type { RequestMeters } from "./request-meter.ts";
 import { RequestMetrics } from "./request-metrics.ts";
 import { RequestQueueLimit } from "./request-queue-limit.ts";
@@ -52,6 +54,8 @@ export class Server {
   readonly #metrics: RequestMetrics;
   readonly #budget: RequestBudget;
   readonly #queueLimit: RequestQueueLimit;
+  readonly #pacer: RequestPacer;
+  readonly #largeLogins = new LargeLogins();
   readonly #connections = new Set<ServerConnection>();
   /** Connections in their TLS handshake. They count towards the connection limits. */
   readonly #handshaking = new Set<Connection>();
@@ -68,6 +72,7 @@ export class Server {
     this.#options = options;
     this.#routes = new Map(routes.map((route) => [route.api.key, route]));
     this.#metrics = metrics;
+    this.#pacer = new RequestPacer(host);
     this.#budget = options.budget ?? new RequestBudget(host, { bytesMax: Infinity, stallMsMax: Infinity });
     this.#queueLimit = options.queueLimit ?? new RequestQueueLimit(Infinity);
   }
@@ -173,6 +178,8 @@ export class Server {
       requestBytesMax: this.#options.requestBytesMax,
       budget: this.#budget,
       queueLimit: this.#queueLimit,
+      pacer: this.#pacer,
+      largeLogins: this.#largeLogins,
       principal,
       sasl: this.#options.sasl,
       authorizer: this.#options.authorizer ?? allowAll,

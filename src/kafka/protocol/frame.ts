@@ -1,6 +1,7 @@
 import type { Fields } from "../../codec/model.ts";
 import type { Input, Schema } from "../../codec/schema.ts";
 import { Writer } from "../../codec/writer.ts";
+import type { Steps } from "../../lib/steps.ts";
 
 interface Part<F extends Fields> {
   readonly schema: Schema<F>;
@@ -10,10 +11,28 @@ interface Part<F extends Fields> {
 
 /** Encodes a message for the wire: int32 length, header, body. Record batches are not copied. */
 export function encodeFrame<H extends Fields, B extends Fields>(header: Part<H>, body: Part<B>): readonly Buffer[] {
+  const writer = beginFrame(header);
+  body.schema.write(writer, body.value, body.version);
+  return endFrame(writer);
+}
+
+export function* encodeFrameInSteps<H extends Fields, B extends Fields>(
+  header: Part<H>,
+  body: Part<B>,
+): Steps<readonly Buffer[]> {
+  const writer = beginFrame(header);
+  yield* body.schema.writeInSteps(writer, body.value, body.version);
+  return endFrame(writer);
+}
+
+function beginFrame<H extends Fields>(header: Part<H>): Writer {
   const writer = new Writer();
   writer.int32(0);
   header.schema.write(writer, header.value, header.version);
-  body.schema.write(writer, body.value, body.version);
+  return writer;
+}
+
+function endFrame(writer: Writer): readonly Buffer[] {
   const length = writer.length - 4;
   const chunks = writer.finish();
   Writer.patchInt32(chunks, 0, length);

@@ -1,4 +1,5 @@
 import type { Timers } from "../../host/clock.ts";
+import type { Pace } from "../../host/request-pacer.ts";
 import type { EpochEnd } from "../log/files/leader-epochs.ts";
 import type { AbortedTxn } from "../log/indexes/txn-index.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
@@ -38,6 +39,8 @@ export interface FetchOptions {
    * of each partition until `maxBytes` is used up.
    */
   readonly firstBatch: "whole once" | "whole each";
+  /** Set for a request with so many partitions that reading them must pause. */
+  readonly pace?: Pace | undefined;
 }
 
 export interface ReadOptions extends Pick<FetchOptions, "bound" | "leaderOnly"> {
@@ -151,6 +154,7 @@ async function readAll(targets: readonly FetchTarget[], options: FetchOptions): 
   const budget = new ReadBudget(options);
   const results: Fetched[] = [];
   for (const target of targets) {
+    if (options.pace?.spend(1) === true) await options.pace.pause();
     const { partition, preferredReplica } = target;
     const fetched = await readPartition(
       partition,

@@ -34,6 +34,9 @@ import {
 } from "./requests.ts";
 import { decodeTopic, type TopicZnode } from "./topic.ts";
 
+/** ZooKeeper disconnects a client that sends more than jute.maxbuffer, 1 MiB. */
+const CONFIG_BYTES_MAX = 1_000_000;
+
 /** ZooKeeper operations that any broker may run. Source: core/src/main/scala/kafka/zk/KafkaZkClient.scala. */
 
 /** Creates a persistent znode and any missing parents, which get no data. Returns OK or NODE_EXISTS. */
@@ -188,6 +191,11 @@ export function* changeConfig(
     const next = change(() => decodeConfig(path, found.data));
     if (next === undefined) return;
     written = encodeConfig(next);
+    if (written.length > CONFIG_BYTES_MAX)
+      throw new OperationalError(
+        "ERR_ZNODE",
+        `the config in ${path} would exceed ${CONFIG_BYTES_MAX} bytes; set fewer or shorter values`,
+      );
     if (found.code === ZkCode.NO_NODE) {
       if ((yield* createWithParents(path, written)) === ZkCode.OK) break;
       continue;

@@ -16,6 +16,15 @@ export interface SessionRequest {
   readonly nowMs: number;
 }
 
+interface Options extends ConsumerSessionOptions {
+  /** How many replicas this broker has. Without it, sessions may be of any size. */
+  localPartitions?(): number;
+}
+
+/** How many more partitions than this broker has a session may hold. A client with more must use full fetches. */
+const SURPLUS_PARTITIONS_MAX = 100;
+const TOPIC_LENGTH_MAX = 249;
+
 /** A session that is this old, or has been idle this long, can be evicted. */
 const EVICTION_MS = 120_000;
 
@@ -24,10 +33,10 @@ const EVICTION_MS = 120_000;
  * pay nothing for them. Source: FetchManager and FetchSessionCache in kafka/server/FetchSession.scala.
  */
 export class ConsumerSessions {
-  readonly #options: ConsumerSessionOptions;
+  readonly #options: Options;
   readonly #cache: FetchSessionCache<ConsumerSession>;
 
-  constructor(options: SessionCacheOptions & ConsumerSessionOptions) {
+  constructor(options: SessionCacheOptions & Options) {
     this.#options = options;
     this.#cache = new FetchSessionCache(options);
   }
@@ -51,16 +60,35 @@ export class ConsumerSessions {
     if (session.byTopicId !== request.byTopicId) return ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR;
     this.#cache.resume(session);
     session.lastUsedMs = request.nowMs;
-    session.update(request.partitions, request.forgotten);
-    if (session.size > 0) return session;
+    const { partitions, forgotten } = request;
+    const sizeBefore = session.size;
+    let fits = this.#fits(partitions) && this.#hasRoom(forgotten.length - sizeBefore);
+    if (fits) session.update(partitions, forgotten);
+    fits &&= session.size <= sizeBefore || this.#hasRoom(session.size);
+    if (fits && session.size > 0) return session;
     this.#cache.drop(session);
-    return [];
+    return fits ? [] : ErrorCode.FETCH_SESSION_ID_NOT_FOUND;
+  }
+
+  #fits(partitions: readonly PartitionKey[]): boolean {
+    return this.#hasRoom(partitions.length) && partitions.every(({ topic }) => topic.length <= TOPIC_LENGTH_MAX);
+  }
+
+  #hasRoom(partitions: number): boolean {
+    const surplus = partitions - SURPLUS_PARTITIONS_MAX;
+    return surplus <= 0 || surplus <= (this.#options.localPartitions?.() ?? Infinity);
   }
 
   /** Creates a session from a full fetch and its results, if it asks for one and there is room. Returns its id. */
   create(request: SessionRequest, results: readonly Fetched[]): number {
     const { sessionEpoch, partitions, byTopicId, nowMs } = request;
-    if (sessionEpoch !== INITIAL_EPOCH || partitions.length === 0 || !this.#reserveSlot(request)) return NO_SESSION;
+    if (
+      sessionEpoch !== INITIAL_EPOCH ||
+      partitions.length === 0 ||
+      !this.#fits(partitions) ||
+      !this.#reserveSlot(request)
+    )
+      return NO_SESSION;
     const session = this.#cache.add((id) => new ConsumerSession(id, byTopicId, nowMs, this.#options));
     for (const [index, requested] of partitions.entries()) session.add(requested, must(results[index], "a result"));
     session.endRequest();

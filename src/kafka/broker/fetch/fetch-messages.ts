@@ -85,6 +85,7 @@ async function convertAll(
   for (const [index, result] of fetched.entries()) {
     const [requested, from] = [targets[index], ahead[index]];
     if (requested === undefined || from === undefined) continue;
+    if (options.pace?.spend(1) === true) await options.pace.pause();
     const converted = await convert(
       { requested, from, result, bytesMax: Math.min(requested.maxBytes, room) },
       options,

@@ -15,6 +15,10 @@ interface Outcome {
   readonly errorMessage: string | null;
 }
 
+const CREATIONS_AT_ONCE = 250;
+/** Each filter is compared with every ACL. */
+const FILTERS_AT_ONCE = 25;
+
 const DISABLED: Outcome = {
   errorCode: ErrorCode.SECURITY_DISABLED,
   errorMessage: "this broker has no authorizer: every client may perform every operation",
@@ -30,11 +34,12 @@ export function aclRoutes(store?: AclStore): Route[] {
     route(
       describeAcls,
       () => [onCluster("Describe")],
-      (request) => {
+      async (request, { pace }) => {
         if (store === undefined) return { throttleTimeMs: 0, ...DISABLED, resources: [] };
         const filter = parsed(filterFromFields, request);
         if (filter instanceof Error) return { throttleTimeMs: 0, ...outcomeOf(filter), resources: [] };
-        const resources = byPattern(store.find(filter)).map(({ entries }) => {
+        const resources = await pace.map(byPattern(store.find(filter)), ({ entries }) => {
+          pace.spend(entries.length);
           const acls = entries.map(aclToFields);
           return { ...must(acls[0], "a pattern's first ACL"), acls };
         });
@@ -44,22 +49,30 @@ export function aclRoutes(store?: AclStore): Route[] {
     route(
       createAcls,
       () => [onCluster("Alter")],
-      async ({ creations }) => {
-        if (store === undefined) return { throttleTimeMs: 0, results: creations.map(() => DISABLED) };
-        const acls = creations.map((one) => parsed(aclFromFields, { ...one, patternType: one.resourcePatternType }));
-        return { throttleTimeMs: 0, results: (await forValid(acls, (valid) => store.add(valid))).map(outcomeOf) };
+      async ({ creations }, { pace }) => {
+        if (store === undefined) return { throttleTimeMs: 0, results: await pace.map(creations, () => DISABLED) };
+        const results = await pace.inBatches(creations, CREATIONS_AT_ONCE, async (batch) => {
+          const acls = batch.map((one) => parsed(aclFromFields, { ...one, patternType: one.resourcePatternType }));
+          return (await forValid(acls, (valid) => store.add(valid))).map(outcomeOf);
+        });
+        return { throttleTimeMs: 0, results };
       },
     ),
     route(
       deleteAcls,
       () => [onCluster("Alter")],
-      async ({ filters }) => {
+      async ({ filters }, { pace }) => {
         if (store === undefined)
           return { throttleTimeMs: 0, filterResults: filters.map(() => ({ ...DISABLED, matchingAcls: [] })) };
-        const all = filters.map((filter) => parsed(filterFromFields, filter));
-        const filterResults = (await forValid(all, (valid) => store.remove(valid))).map((result) => {
+        const removed = await pace.inBatches(filters, FILTERS_AT_ONCE, (batch) =>
+          forValid(
+            batch.map((filter) => parsed(filterFromFields, filter)),
+            (valid) => store.remove(valid),
+          ),
+        );
+        const filterResults = await pace.map(removed, async (result) => {
           const { deleted, error } = result instanceof Error ? { deleted: [], error: result } : result;
-          const matchingAcls = deleted.map((acl) => ({ ...outcomeOf(undefined), ...aclToFields(acl) }));
+          const matchingAcls = await pace.map(deleted, (acl) => ({ ...outcomeOf(undefined), ...aclToFields(acl) }));
           return { ...outcomeOf(error), matchingAcls };
         });
         return { throttleTimeMs: 0, filterResults };
@@ -82,7 +95,8 @@ async function forValid<T, R>(
   items: readonly (T | Error)[],
   run: (valid: T[]) => Promise<readonly R[]>,
 ): Promise<(R | Error)[]> {
-  const results = await run(items.filter((item): item is T => !(item instanceof Error)));
+  const valid = items.filter((item): item is T => !(item instanceof Error));
+  const results = valid.length === 0 ? [] : await run(valid);
   let next = 0;
   return items.map((item) => (item instanceof Error ? item : (results[next++] as R)));
 }

@@ -26,33 +26,35 @@ export function addPartitionsToTxnRoute(transactions: TransactionCoordinator, me
     const empty = { errorCode: ErrorCode.NONE, resultsByTransaction: [], resultsByTopicV3AndBelow: [] };
     if (context.apiVersion <= LAST_CLIENT_VERSION)
       return { ...empty, resultsByTopicV3AndBelow: await resultsOf(onlyTransaction(request), context) };
-    const results = request.transactions.map(async (transaction) => ({
+    const results = await context.pace.map(request.transactions, async (transaction) => ({
       transactionalId: transaction.transactionalId,
       topicResults: await resultsOf(transaction, context),
     }));
-    return { ...empty, resultsByTransaction: await Promise.all(results) };
+    return { ...empty, resultsByTransaction: results };
   });
 
   async function resultsOf(transaction: Transaction, context: RequestContext): Promise<TopicResults> {
-    const { apiVersion } = context;
+    const { apiVersion, pace } = context;
     const { topics, verifyOnly } = transaction;
-    const partitions = topics.flatMap((topic) =>
+    const partitions = await pace.flatMap(topics, (topic) =>
       topic.partitions.map((partition) => ({ topic: topic.name, partition })),
     );
     const request = { ...transaction, partitions };
     const errors = verifyOnly ? transactions.view.verify(request) : await add(request, context);
     let next = 0;
-    return topics.map((topic) => ({
-      name: topic.name,
-      resultsByPartition: topic.partitions.map((partitionIndex) => {
-        const error = abortableFor(apiVersion >= ABORTABLE_FROM, errors[next++] ?? ErrorCode.UNKNOWN_SERVER_ERROR);
+    return pace.map(topics, async (topic) => {
+      const first = next;
+      next += topic.partitions.length;
+      const resultsByPartition = await pace.map(topic.partitions, (partitionIndex, at) => {
+        const error = abortableFor(apiVersion >= ABORTABLE_FROM, errors[first + at] ?? ErrorCode.UNKNOWN_SERVER_ERROR);
         return { partitionIndex, partitionErrorCode: fencedFor(apiVersion >= PRODUCER_FENCED_FROM, error) };
-      }),
-    }));
+      });
+      return { name: topic.name, resultsByPartition };
+    });
   }
 
   async function add(request: VerifyRequest, context: RequestContext): Promise<ErrorCode[]> {
-    const errors = request.partitions.map(({ topic, partition }): ErrorCode => {
+    const errors = await context.pace.map(request.partitions, ({ topic, partition }): ErrorCode => {
       if (
         context.apiVersion <= LAST_CLIENT_VERSION &&
         (isInternalTopic(topic) || !permits(context, addPartitionsToTxn, onTopic("Write", topic)))

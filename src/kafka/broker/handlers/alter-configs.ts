@@ -3,7 +3,7 @@ import { alterBrokerConfigs, alterTopicConfigs } from "../../config/alter.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
 import { alterConfigs, type alterConfigsResponse } from "../../protocol/messages/alter-configs.ts";
 import type { ConfigAdmin } from "../settings/config-admin.ts";
-import { configAction, uniqueResources } from "./config-resources.ts";
+import { configAction } from "./config-resources.ts";
 
 type Result = Input<typeof alterConfigsResponse>["responses"][number];
 
@@ -20,18 +20,17 @@ export function alterConfigsRoute(admin: ConfigAdmin): Route {
       results: "responses",
       actionOf: (resource) => configAction("AlterConfigs", resource),
     }),
-    async ({ resources, validateOnly }) => {
-      const responses: Result[] = [];
-      for (const { resourceType, resourceName, configs } of uniqueResources(resources)) {
+    async ({ resources, validateOnly }, { pace }) => {
+      const alter = async ({ resourceType, resourceName, configs }: (typeof resources)[number]): Promise<Result> => {
         const rules = {
           replaces: true,
           topic: () => alterTopicConfigs(configs),
           broker: (target: Parameters<typeof alterBrokerConfigs>[1]) => alterBrokerConfigs(configs, target),
         };
         const outcome = await admin.change({ resourceType, resourceName }, rules, validateOnly);
-        responses.push({ ...outcome, resourceType, resourceName });
-      }
-      return { throttleTimeMs: 0, responses };
+        return { ...outcome, resourceType, resourceName };
+      };
+      return { throttleTimeMs: 0, responses: await pace.map(resources, alter, 1) };
     },
   );
 }

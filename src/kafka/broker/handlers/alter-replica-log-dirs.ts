@@ -12,22 +12,37 @@ export function alterReplicaLogDirsRoute(moves: Pick<LogMoves, "alter">): Route 
   return route(
     alterReplicaLogDirs,
     () => [onCluster("Alter")],
-    async ({ dirs }) => {
+    async ({ dirs }, { pace }) => {
       const wanted = new Map<string, Map<number, string>>();
-      for (const { path, topics } of dirs) {
-        for (const { name, partitions } of topics) {
-          const paths = wanted.get(name) ?? new Map<number, string>();
-          for (const partition of partitions) paths.set(partition, path);
-          wanted.set(name, paths);
-        }
-      }
-      const results = [];
-      for (const [topicName, paths] of wanted) {
-        const partitions = [];
-        for (const [partitionIndex, path] of paths)
-          partitions.push({ partitionIndex, errorCode: await moves.alter(topicName, partitionIndex, path) });
-        results.push({ topicName, partitions });
-      }
+      await pace.map(
+        dirs,
+        ({ path, topics }) =>
+          pace.map(
+            topics,
+            ({ name, partitions }) => {
+              const paths = wanted.get(name) ?? new Map<number, string>();
+              wanted.set(name, paths);
+              return pace.map(partitions, (partition) => void paths.set(partition, path));
+            },
+            1,
+          ),
+        1,
+      );
+      const results = await pace.map(
+        wanted,
+        async ([topicName, paths]) => ({
+          topicName,
+          partitions: await pace.map(
+            paths,
+            async ([partitionIndex, path]) => ({
+              partitionIndex,
+              errorCode: await moves.alter(topicName, partitionIndex, path),
+            }),
+            1,
+          ),
+        }),
+        1,
+      );
       return { throttleTimeMs: 0, results };
     },
   );

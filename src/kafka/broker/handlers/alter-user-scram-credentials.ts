@@ -34,7 +34,7 @@ export function alterUserScramCredentialsRoute(zookeeper: ZooKeeperSession, isCo
     alterUserScramCredentials,
     // As in Kafka, any other broker answers NOT_CONTROLLER before it authorizes. The handler runs in the same turn.
     () => (isController() ? [onCluster("Alter")] : []),
-    async ({ deletions, upsertions }) => {
+    async ({ deletions, upsertions }, { pace }) => {
       const mayAlter = isController();
       const byUser = new Map<string, Change[]>();
       for (const change of [...deletions, ...upsertions]) {
@@ -42,9 +42,11 @@ export function alterUserScramCredentialsRoute(zookeeper: ZooKeeperSession, isCo
         if (changes === undefined) byUser.set(change.name, [change]);
         else changes.push(change);
       }
-      const results = [];
-      for (const [user, changes] of byUser)
-        results.push({ user, ...(mayAlter ? await alter(zookeeper, user, changes) : NOT_CONTROLLER) });
+      const results = await pace.map(
+        byUser,
+        async ([user, changes]) => ({ user, ...(mayAlter ? await alter(zookeeper, user, changes) : NOT_CONTROLLER) }),
+        1,
+      );
       return { throttleTimeMs: 0, results };
     },
   );
@@ -85,5 +87,6 @@ function credentialProblem({ iterations, salt, saltedPassword }: Request["upsert
   if (iterations < ITERATIONS_MIN) return "Too few iterations";
   if (iterations > ITERATIONS_MAX) return "Too many iterations";
   if (salt.length > SALT_BYTES_MAX) return `The salt must be at most ${SALT_BYTES_MAX} bytes`;
+  if (saltedPassword.length > SALT_BYTES_MAX) return `The salted password must be at most ${SALT_BYTES_MAX} bytes`;
   return saltedPassword.length === 0 ? "The salted password must not be empty" : undefined;
 }

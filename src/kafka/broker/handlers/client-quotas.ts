@@ -27,9 +27,9 @@ export function clientQuotaRoutes(zookeeper: Pick<ZooKeeperSession, "run">): Rou
     route(
       describeClientQuotas,
       () => [onCluster("DescribeConfigs")],
-      async (request) => {
+      async (request, { pace }) => {
         try {
-          const entries = (await zookeeper.run(findQuotas(quotaFilterFromFields(request)))).map((quota) => ({
+          const entries = await pace.map(await zookeeper.run(findQuotas(quotaFilterFromFields(request))), (quota) => ({
             entity: entityToFields(quota.entity),
             values: Object.entries(quota.values).map(([key, value]) => ({ key, value })),
           }));
@@ -42,20 +42,20 @@ export function clientQuotaRoutes(zookeeper: Pick<ZooKeeperSession, "run">): Rou
     route(
       alterClientQuotas,
       () => [onCluster("AlterConfigs")],
-      async (request) => {
-        const entries = [];
-        for (const { entity: fields, ops } of request.entries) {
+      async (request, { pace }) => {
+        const alter = async ({ entity: fields, ops }: (typeof request.entries)[number]) => {
+          pace.spend(fields.length + ops.length);
           try {
             const entity = entityFromFields(fields);
             const changes = new Map(ops.map(({ key, value, remove }) => [key, remove ? null : value]));
             checkQuotaChanges(entity, changes);
             if (!request.validateOnly) await zookeeper.run(changeQuotas(entity, changes));
-            entries.push({ ...SUCCESS, entity: fields });
+            return { ...SUCCESS, entity: fields };
           } catch (error) {
-            entries.push({ ...failureOf(error), entity: fields });
+            return { ...failureOf(error), entity: fields };
           }
-        }
-        return { throttleTimeMs: 0, entries };
+        };
+        return { throttleTimeMs: 0, entries: await pace.map(request.entries, alter, 1) };
       },
     ),
   ];

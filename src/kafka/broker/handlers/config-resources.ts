@@ -30,13 +30,6 @@ export function notThisBroker(name: string, brokerId: number): ResourceProblem |
     : badResource(`this is broker ${brokerId}: send the request to broker ${name}`);
 }
 
-/** Keeps the last entry for each resource. */
-export function uniqueResources<R extends ResourceName>(resources: readonly R[]): readonly R[] {
-  return [
-    ...new Map(resources.map((resource) => [`${resource.resourceType} ${resource.resourceName}`, resource])).values(),
-  ];
-}
-
 /** Topic configs are authorized on the topic, broker and logger configs on the cluster. */
 export function configAction(
   operation: "DescribeConfigs" | "AlterConfigs",

@@ -1,5 +1,6 @@
 import type { Input } from "../../../codec/schema.ts";
-import { repeated } from "../../../lib/repeated.ts";
+import { WAITING_ITEMS_MAX } from "../../../host/request-pacer.ts";
+import { NEW_PARTITIONS_MAX, partitionsMax, tooManyPartitions } from "../../controller/create-topics.ts";
 import { onTopic } from "../../network/authorizer.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
@@ -28,31 +29,38 @@ export function createPartitionsRoute(services: CreatePartitionsServices): Route
       actionOf: ({ name }) => onTopic("Alter", name),
       errorFirst: () => (services.deleting() === undefined ? ErrorCode.NOT_CONTROLLER : undefined),
     }),
-    async ({ topics, timeoutMs, validateOnly }, { meter }) => {
+    async ({ topics, timeoutMs, validateOnly }, { meter, pace, repeated }) => {
       const deleting = services.deleting();
-      const byName = new Map(topics.map((topic) => [topic.name, topic]));
-      const twice = repeated(topics.map((topic) => topic.name));
+      let partitionsLeft = NEW_PARTITIONS_MAX;
 
-      const one = async (topic: (typeof topics)[number]): Promise<Result> => {
+      /** Resolves with the new number of partitions. */
+      const grow = async (topic: (typeof topics)[number]): Promise<Result | { name: string; count: number }> => {
         const { name } = topic;
-        const failed = (errorCode: ErrorCode, errorMessage: string | null = null): Result => ({
-          name,
-          errorCode,
-          errorMessage,
-        });
-        if (deleting === undefined) return failed(ErrorCode.NOT_CONTROLLER);
-        if (twice.has(name))
-          return failed(ErrorCode.INVALID_REQUEST, `topic ${name} appears more than once in the request`);
-        if (deleting.has(name)) return failed(ErrorCode.INVALID_TOPIC_EXCEPTION, `topic ${name} is being deleted`);
+        if (deleting === undefined) return resultOf(name, ErrorCode.NOT_CONTROLLER);
+        if (repeated?.has(topic) === true)
+          return resultOf(name, ErrorCode.INVALID_REQUEST, `topic ${name} appears more than once in the request`);
+        if (deleting.has(name))
+          return resultOf(name, ErrorCode.INVALID_TOPIC_EXCEPTION, `topic ${name} is being deleted`);
+        const count = topic.count > partitionsMax ? 0 : Math.max(topic.count, 0);
+        if (count > partitionsLeft) return resultOf(name, ErrorCode.POLICY_VIOLATION, tooManyPartitions);
+        partitionsLeft -= count;
+        pace.spend(count);
         const growth = await services.topics.addPartitions(topic, validateOnly, meter);
-        if (growth.kind === "refused") return failed(growth.errorCode, growth.message);
-        const done =
-          validateOnly ||
-          (timeoutMs > 0 && (await services.topics.whenCreated(name, growth.znode.partitions.size, timeoutMs)));
-        return failed(done ? ErrorCode.NONE : ErrorCode.REQUEST_TIMED_OUT);
+        if (growth.kind === "refused") return resultOf(name, growth.errorCode, growth.message);
+        return { name, count: growth.znode.partitions.size };
       };
 
-      return { throttleTimeMs: 0, results: await Promise.all(Array.from(byName.values(), one)) };
+      const results = await pace.map(await pace.map(topics, grow, WAITING_ITEMS_MAX), async (grown) => {
+        if ("errorCode" in grown) return grown;
+        const done =
+          validateOnly || (timeoutMs > 0 && (await services.topics.whenCreated(grown.name, grown.count, timeoutMs)));
+        return resultOf(grown.name, done ? ErrorCode.NONE : ErrorCode.REQUEST_TIMED_OUT);
+      });
+      return { throttleTimeMs: 0, results };
     },
   );
+}
+
+function resultOf(name: string, errorCode: ErrorCode, errorMessage: string | null = null): Result {
+  return { name, errorCode, errorMessage };
 }

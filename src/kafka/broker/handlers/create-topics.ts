@@ -19,6 +19,8 @@ type Result = Input<typeof createTopicsResponse>["topics"][number];
 
 const CONFIGS_FROM = 5;
 const TOPIC_IDS_FROM = 7;
+/** The cost of describing a topic's configs. */
+const DESCRIBED_TOPIC_ITEMS = 20;
 
 /**
  * CreateTopics, versions 0 to 7, on the controller. Responds once every partition has a leader in this broker's
@@ -33,19 +35,27 @@ export function createTopicsRoute(services: CreateTopicsServices): Route {
     errorFirst: () => (services.isController() ? undefined : ErrorCode.NOT_CONTROLLER),
   });
   return route(createTopics, requires, async (request, context) => {
+    const { meter, pace, repeated } = context;
     if (!services.isController())
       return {
-        topics: request.topics.map(({ name }) => ({ name, errorCode: ErrorCode.NOT_CONTROLLER, errorMessage: null })),
+        topics: await pace.map(request.topics, ({ name }) => ({
+          name,
+          errorCode: ErrorCode.NOT_CONTROLLER,
+          errorMessage: null,
+        })),
       };
     const outcomes = await services.topics.create(request.topics, {
       validateOnly: request.validateOnly,
-      meter: context.meter,
+      meter,
+      pace,
+      repeated,
     });
 
     const describe = async (outcome: TopicOutcome): Promise<Result> => {
       if (outcome.kind === "failed")
         return { name: outcome.name, errorCode: outcome.errorCode, errorMessage: outcome.message, configs: null };
       const { plan } = outcome;
+      pace.spend(DESCRIBED_TOPIC_ITEMS);
       const timedOut =
         !request.validateOnly &&
         (request.timeoutMs <= 0 ||
@@ -79,11 +89,7 @@ export function createTopicsRoute(services: CreateTopicsServices): Route {
       };
     };
 
-    // A topic that appears twice gets one result.
-    const byName = new Map(
-      outcomes.map((outcome) => [outcome.kind === "failed" ? outcome.name : outcome.plan.name, outcome]),
-    );
-    return { topics: await Promise.all([...byName.values()].map(describe)) };
+    return { topics: await pace.map(outcomes, describe) };
   });
 }
 

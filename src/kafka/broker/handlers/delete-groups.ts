@@ -4,6 +4,9 @@ import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { deleteGroups } from "../../protocol/messages/delete-groups.ts";
 
+/** Each deletion appends a batch and logs a line. */
+const DELETIONS_AT_ONCE = 100;
+
 /**
  * DeleteGroups, versions 0 to 2. A group that appears twice gets one result.
  * Source: KafkaApis.handleDeleteGroupsRequest.
@@ -12,13 +15,12 @@ export function deleteGroupsRoute(groups: Pick<GroupCoordinator, "deleteGroups">
   return route(
     deleteGroups,
     eachItem(deleteGroups, { items: "groupsNames", results: "results", actionOf: (id) => onGroup("Delete", id) }),
-    (request) => {
-      const ids = [...new Set(request.groupsNames)];
-      const errors = groups.deleteGroups(ids);
-      return {
-        throttleTimeMs: 0,
-        results: ids.map((groupId, index) => ({ groupId, errorCode: errors[index] ?? ErrorCode.NONE })),
-      };
+    async ({ groupsNames }, { pace }) => {
+      const results = await pace.inBatches(groupsNames, DELETIONS_AT_ONCE, (ids) => {
+        const errors = groups.deleteGroups(ids);
+        return ids.map((groupId, index) => ({ groupId, errorCode: errors[index] ?? ErrorCode.NONE }));
+      });
+      return { throttleTimeMs: 0, results };
     },
   );
 }

@@ -23,7 +23,7 @@ export function deleteRecordsRoute({ metadata, replicas, timers }: DeleteRecords
   return route(
     deleteRecords,
     eachItem(deleteRecords, { items: "topics", results: "topics", actionOf: ({ name }) => onTopic("Delete", name) }),
-    async ({ topics, timeoutMs }) => {
+    async ({ topics, timeoutMs }, { pace }) => {
       const one = (topic: string, partition: number, offset: number): RecordsDeleted | Promise<RecordsDeleted> => {
         if (metadata.partition(topic, partition) === undefined)
           return { error: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, lowWatermark: -1 };
@@ -39,16 +39,14 @@ export function deleteRecordsRoute({ metadata, replicas, timers }: DeleteRecords
         });
       };
 
-      const results = topics.map(async ({ name, partitions }) => ({
+      const results = await pace.map(topics, async ({ name, partitions }) => ({
         name,
-        partitions: await Promise.all(
-          partitions.map(async ({ partitionIndex, offset }) => {
-            const { error, lowWatermark } = await one(name, partitionIndex, offset);
-            return { partitionIndex, lowWatermark, errorCode: error };
-          }),
-        ),
+        partitions: await pace.map(partitions, async ({ partitionIndex, offset }) => {
+          const { error, lowWatermark } = await one(name, partitionIndex, offset);
+          return { partitionIndex, lowWatermark, errorCode: error };
+        }),
       }));
-      return { throttleTimeMs: 0, topics: await Promise.all(results) };
+      return { throttleTimeMs: 0, topics: results };
     },
   );
 }

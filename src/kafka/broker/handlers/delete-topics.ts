@@ -21,6 +21,8 @@ type Result = Input<typeof deleteTopicsResponse>["responses"][number];
 
 const NAMED_TOPICS_FROM = 6;
 const DISABLED_ERROR_FROM = 3;
+/** The cost of a deletion's requests to ZooKeeper. */
+const DELETION_ITEMS = 20;
 
 /**
  * DeleteTopics, versions 0 to 6, on the controller. Responds once the topic can be created again, or with
@@ -32,7 +34,7 @@ export function deleteTopicsRoute(services: DeleteTopicsServices): Route {
     const requested =
       context.apiVersion >= NAMED_TOPICS_FROM
         ? request.topics
-        : request.topicNames.map((name) => ({ name, topicId: ZERO_UUID }));
+        : await context.pace.map(request.topicNames, (name) => ({ name, topicId: ZERO_UUID }));
     const rejection = requestError(services, context.apiVersion);
 
     const one = async ({ name, topicId }: (typeof requested)[number]): Promise<Result> => {
@@ -48,6 +50,7 @@ export function deleteTopicsRoute(services: DeleteTopicsServices): Route {
       if (!services.metadata.hasTopic(topic)) return failed(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
       if (context.meter?.admitMutations(services.metadata.partitions(topic).length) === false)
         return failed(ErrorCode.THROTTLING_QUOTA_EXCEEDED);
+      context.pace.spend(DELETION_ITEMS);
       const id =
         context.apiVersion >= NAMED_TOPICS_FROM ? ((await services.topicIds.idOf(topic)) ?? ZERO_UUID) : ZERO_UUID;
       if (!(await services.topics.delete(topic))) return failed(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
@@ -56,7 +59,7 @@ export function deleteTopicsRoute(services: DeleteTopicsServices): Route {
     };
 
     if (rejection === undefined) await services.topicIds.learn(requested, services.metadata);
-    return { responses: await Promise.all(requested.map(one)) };
+    return { responses: await context.pace.map(requested, one) };
   });
 }
 

@@ -1,4 +1,6 @@
+import { STRING_BYTES_MAX } from "../../../codec/reader.ts";
 import type { Input } from "../../../codec/schema.ts";
+import { WAITING_ITEMS_MAX } from "../../../host/request-pacer.ts";
 import { errorCode, toError } from "../../../lib/error.ts";
 import { describeBroker, describeClusterDefaults, describeTopic, type ConfigEntry } from "../../config/describe.ts";
 import { topicNameProblem } from "../../controller/create-topics.ts";
@@ -41,7 +43,7 @@ export function describeConfigsRoute(services: DescribeConfigsServices): Route {
       results: "results",
       actionOf: (resource) => configAction("DescribeConfigs", resource),
     }),
-    async (request) => {
+    async (request, { apiVersion, pace }) => {
       const failed = ({ resourceType, resourceName }: ResourceName, problem: ResourceProblem): Result => ({
         ...problem,
         resourceType,
@@ -56,8 +58,14 @@ export function describeConfigsRoute(services: DescribeConfigsServices): Route {
           documentation: request.includeDocumentation,
         };
         const configs = await entriesOf(services, resource, options);
-        return "errorCode" in configs
-          ? failed(resource, configs)
+        if ("errorCode" in configs) return failed(resource, configs);
+        pace.spend(configs.length + (resource.configurationKeys?.length ?? 0));
+        const tooLong = describeConfigs.response.isFlexible(apiVersion) ? undefined : configs.find(isTooLong);
+        return tooLong !== undefined
+          ? failed(resource, {
+              errorCode: ErrorCode.UNSUPPORTED_VERSION,
+              errorMessage: `${tooLong.name} is longer than the ${STRING_BYTES_MAX} bytes that this version of DescribeConfigs can return`,
+            })
           : {
               errorCode: ErrorCode.NONE,
               errorMessage: null,
@@ -67,9 +75,14 @@ export function describeConfigsRoute(services: DescribeConfigsServices): Route {
             };
       };
 
-      return { throttleTimeMs: 0, results: await Promise.all(request.resources.map(one)) };
+      return { throttleTimeMs: 0, results: await pace.map(request.resources, one, WAITING_ITEMS_MAX) };
     },
   );
+}
+
+/** Tools that write to ZooKeeper can store such a value. It must not fail the other resources. */
+function isTooLong({ value }: ConfigEntry): boolean {
+  return value !== null && 3 * value.length > STRING_BYTES_MAX && Buffer.byteLength(value) > STRING_BYTES_MAX;
 }
 
 async function entriesOf(

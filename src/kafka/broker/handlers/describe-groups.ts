@@ -16,7 +16,7 @@ export function describeGroupsRoute(groups: Pick<GroupCoordinator, "describe">):
   return route(
     describeGroups,
     eachItem(describeGroups, { items: "groups", results: "groups", actionOf: (id) => onGroup("Describe", id) }),
-    (request, context) => {
+    async (request, context) => {
       const describe = (groupId: string): Described => {
         const { error, state, protocolType, protocolName, members } = groups.describe(groupId);
         if (error !== ErrorCode.NONE)
@@ -29,6 +29,7 @@ export function describeGroupsRoute(groups: Pick<GroupCoordinator, "describe">):
             members: [],
             authorizedOperations: NOT_REQUESTED,
           };
+        context.pace.spend(members.length);
         const stable = state === "Stable";
         return {
           errorCode: ErrorCode.NONE,
@@ -49,7 +50,7 @@ export function describeGroupsRoute(groups: Pick<GroupCoordinator, "describe">):
             : NOT_REQUESTED,
         };
       };
-      return { groups: request.groups.map(describe) };
+      return { groups: await context.pace.map(request.groups, describe) };
     },
   );
 }

@@ -23,11 +23,16 @@ export function describeLogDirsRoute({ logs, replicas }: DescribeLogDirsServices
   return route(
     describeLogDirs,
     () => [onCluster("Describe")],
-    ({ topics }) => {
-      const requested =
-        topics === null ? undefined : new Map(topics.map(({ topic, partitions }) => [topic, new Set(partitions)]));
-      const found = [...describedBy(logs.logs, false), ...describedBy(logs.futureLogs, true)].filter(
-        ({ log }) => requested === undefined || requested.get(log.topic)?.has(log.partition) === true,
+    async ({ topics }, { pace }) => {
+      const requested = new Map<string, Set<number>>();
+      await pace.map(topics ?? [], ({ topic, partitions }) => {
+        const indexes = requested.get(topic) ?? new Set();
+        requested.set(topic, indexes);
+        return pace.map(partitions, (partition) => void indexes.add(partition));
+      });
+      const found = await pace.filter(
+        [...describedBy(logs.logs, false), ...describedBy(logs.futureLogs, true)],
+        ({ log }) => topics === null || requested.get(log.topic)?.has(log.partition) === true,
       );
       const results = logs.directories.map(({ path, failure }): Result => {
         if (failure !== undefined) return { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, logDir: path, topics: [] };

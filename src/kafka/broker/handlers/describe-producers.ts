@@ -16,20 +16,16 @@ export function describeProducersRoute(replicas: Pick<ReplicaManager, "find">): 
   return route(
     describeProducers,
     eachItem(describeProducers, { items: "topics", results: "topics", actionOf: ({ name }) => onTopic("Read", name) }),
-    (request) => {
-      const wanted = new Map<string, Set<number>>();
-      for (const { name, partitionIndexes } of request.topics) {
-        const indexes = wanted.get(name) ?? new Set();
-        for (const index of partitionIndexes) indexes.add(index);
-        wanted.set(name, indexes);
-      }
-      return {
-        topics: Array.from(wanted, ([name, indexes]) => ({
-          name,
-          partitions: Array.from(indexes, (index) => describe(name, index)),
-        })),
-      };
-    },
+    async ({ topics }, { pace }) => ({
+      topics: await pace.map(topics, async ({ name, partitionIndexes }) => ({
+        name,
+        partitions: await pace.map(partitionIndexes, (index) => {
+          const described = describe(name, index);
+          pace.spend(described.activeProducers.length);
+          return described;
+        }),
+      })),
+    }),
   );
 
   function describe(topic: string, partitionIndex: number): PartitionResponse {

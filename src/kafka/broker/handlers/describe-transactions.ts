@@ -28,14 +28,15 @@ export function describeTransactionsRoute(transactions: TransactionCoordinator):
       results: "transactionStates",
       actionOf: (id) => onTransactionalId("Describe", id),
     }),
-    ({ transactionalIds }, context) => ({
-      transactionStates: Array.from(new Set(transactionalIds), (id) => describe(id, context)),
+    async ({ transactionalIds }, context) => ({
+      transactionStates: await context.pace.map(transactionalIds, (id) => describe(id, context)),
     }),
   );
 
   function describe(transactionalId: string, context: RequestContext): Described {
     const found = transactions.view.describe(transactionalId);
     if (typeof found === "number") return { ...NOTHING, transactionalId, errorCode: found };
+    context.pace.spend(found.partitions.size);
     return {
       transactionalId,
       errorCode: ErrorCode.NONE,

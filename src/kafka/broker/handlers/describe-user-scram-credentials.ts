@@ -1,6 +1,5 @@
 import type { Input } from "../../../codec/schema.ts";
 import { errorCode } from "../../../lib/error.ts";
-import { repeated } from "../../../lib/repeated.ts";
 import { onCluster } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
@@ -24,14 +23,12 @@ export function describeUserScramCredentialsRoute(zookeeper: ZooKeeperSession): 
   return route(
     describeUserScramCredentials,
     () => [onCluster("Describe")],
-    async ({ users }) => {
+    async ({ users }, { pace, repeated }) => {
       const { configs } = await zookeeper.run(readAllConfigs("users"), { unlessStalled: true });
-      const asked = (users ?? []).map(({ name }) => name);
-      const twice = repeated(asked);
       const results =
-        asked.length === 0
+        users === null || users.length === 0
           ? describeAll(configs)
-          : [...new Set(asked)].map((user) => describeAsked(user, configs, twice.has(user)));
+          : await pace.map(users, (user) => describeAsked(user.name, configs, repeated?.has(user) === true));
       return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, errorMessage: null, results };
     },
   );

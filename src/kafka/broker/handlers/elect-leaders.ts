@@ -1,11 +1,13 @@
 import type { Clock, Timers } from "../../../host/clock.ts";
 import type { Input } from "../../../codec/schema.ts";
+import type { Pace } from "../../../host/request-pacer.ts";
 import type { Controller } from "../../controller/controller.ts";
 import type { Elected, NamedPartition } from "../../controller/effects.ts";
 import { onCluster } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { electLeaders, type electLeadersResponse } from "../../protocol/messages/elect-leaders.ts";
+import { byTopicInSteps } from "../by-topic.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 
 export interface ElectLeadersServices {
@@ -22,6 +24,8 @@ interface PartitionResult extends NamedPartition {
 
 /** Source: clients/…/common/ElectionType.java. */
 const STRATEGIES = ["preferred", "unclean"] as const;
+/** The controller handles one batch without a pause. */
+const ELECTIONS_AT_ONCE = 5000;
 
 /**
  * ElectLeaders, versions 0 to 2, on the controller. Responds once the new leaders are in this broker's metadata; those
@@ -33,33 +37,34 @@ export function electLeadersRoute(services: ElectLeadersServices): Route {
   return route(
     electLeaders,
     () => [onCluster("Alter")],
-    async ({ electionType, topicPartitions, timeoutMs }) => {
+    async ({ electionType, topicPartitions, timeoutMs }, { pace }) => {
       const strategy = STRATEGIES[electionType];
       if (strategy === undefined)
         return { throttleTimeMs: 0, errorCode: ErrorCode.INVALID_REQUEST, replicaElectionResults: [] };
-      const named = topicPartitions?.flatMap(({ topic, partitions }) =>
-        partitions.map((partition) => ({ topic, partition })),
-      );
-      const all =
-        named ??
-        metadata.topics.flatMap((topic) => metadata.partitions(topic).map(({ partition }) => ({ topic, partition })));
+      const requested = await (topicPartitions === null
+        ? pace.flatMap(metadata.topics, (topic) =>
+            metadata.partitions(topic).map(({ partition }) => ({ topic, partition })),
+          )
+        : pace.flatMap(topicPartitions, ({ topic, partitions }) =>
+            partitions.map((partition) => ({ topic, partition })),
+          ));
       const deadlineMs = clock.monotonicMs() + timeoutMs;
-      const requested = [...new Map(all.map((one) => [`${one.topic}-${one.partition}`, one])).values()];
-      const elected = await services.controller()?.electLeaders(requested, strategy);
-      if (elected === undefined)
-        return toResponse(
-          requested.map(({ topic, partition }) => ({
-            topic,
-            partition,
-            errorCode: ErrorCode.NOT_CONTROLLER,
-            errorMessage: null,
-          })),
-        );
+      const notController: PartitionResult[] = [];
+      const elected = await pace.inBatches(requested, ELECTIONS_AT_ONCE, async (batch) => {
+        const outcomes = await services.controller()?.electLeaders(batch, strategy);
+        if (outcomes !== undefined) return outcomes;
+        for (const { topic, partition } of batch)
+          notController.push({ topic, partition, errorCode: ErrorCode.NOT_CONTROLLER, errorMessage: null });
+        return [];
+      });
       const waiting = elected.filter(({ outcome }) => outcome.kind === "leader");
       await whenKnown(services, waiting, deadlineMs - clock.monotonicMs());
-      const results = elected.map((one) => resultOf(one, isKnown(metadata, one)));
+      const results = (await pace.map(elected, (one) => resultOf(one, isKnown(metadata, one)))).concat(notController);
       return toResponse(
-        named === undefined ? results.filter(({ errorCode }) => errorCode !== ErrorCode.ELECTION_NOT_NEEDED) : results,
+        pace,
+        topicPartitions === null
+          ? results.filter(({ errorCode }) => errorCode !== ErrorCode.ELECTION_NOT_NEEDED)
+          : results,
       );
     },
   );
@@ -97,20 +102,17 @@ function whenKnown(
   });
 }
 
-function toResponse(results: readonly PartitionResult[]): Input<typeof electLeadersResponse> {
-  const byTopic = new Map<string, PartitionResult[]>();
-  for (const one of results) {
-    const partitions = byTopic.get(one.topic) ?? [];
-    byTopic.set(one.topic, partitions);
-    partitions.push(one);
-  }
-  const replicaElectionResults = Array.from(byTopic, ([topic, partitions]) => ({
-    topic,
-    partitionResult: partitions.map(({ partition, errorCode, errorMessage }) => ({
+async function toResponse(
+  pace: Pace,
+  results: readonly PartitionResult[],
+): Promise<Input<typeof electLeadersResponse>> {
+  const topics = await pace.run(
+    byTopicInSteps(results, ({ partition, errorCode, errorMessage }) => ({
       partitionId: partition,
       errorCode,
       errorMessage,
     })),
-  }));
+  );
+  const replicaElectionResults = topics.map(({ name, partitions }) => ({ topic: name, partitionResult: partitions }));
   return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, replicaElectionResults };
 }

@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { ZERO_UUID } from "../../../codec/model.ts";
 import type { Decoded, Input } from "../../../codec/schema.ts";
 import { Writer } from "../../../codec/writer.ts";
+import { Pace } from "../../../host/request-pacer.ts";
 import { World } from "../../../host/sim/world.ts";
 import { allowAll, ANONYMOUS } from "../../network/authorizer.ts";
 import type { RequestContext } from "../../network/request.ts";
@@ -89,6 +90,7 @@ async function ask(requested: Requested, apiVersion: number, told: FollowerFetch
     apiVersion,
     connectionId: "",
     connectionNumber: 0,
+    pace: new Pace(),
   };
   const response = (await handler.handle(request(requested), context)) as Input<typeof fetchResponse>;
   return { fetches, response, bytes: encoded(response, Math.min(apiVersion, 12)) };

@@ -20,7 +20,13 @@ import {
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { ConsumerSession, resultOf, type PartitionResult } from "../fetch/consumer-session.ts";
 import type { ConsumerSessions, SessionRequest } from "../fetch/consumer-sessions.ts";
-import { CONSUMER_REPLICA_ID, ConsumerView, type FetchPartition, type ViewServices } from "../fetch/consumer-view.ts";
+import {
+  CONSUMER_REPLICA_ID,
+  ConsumerView,
+  type FetchPartition,
+  type PartitionKey,
+  type ViewServices,
+} from "../fetch/consumer-view.ts";
 import { fetchMessages } from "../fetch/fetch-messages.ts";
 
 export interface FetchServices extends ViewServices {
@@ -97,7 +103,9 @@ async function fetchAsConsumer(
   requestsInFlight: number,
 ): Promise<Input<typeof fetchResponse>> {
   const { apiVersion } = context;
+  const pace = context.pace.isLong ? context.pace : undefined;
   const sessionRequest = sessionRequestOf(request, apiVersion, services.clock.monotonicMs());
+  if (pace !== undefined) await pace.pause();
   const begun = services.sessions.begin(sessionRequest);
   if (typeof begun === "number") return { errorCode: begun, responses: [] };
   const session = begun instanceof ConsumerSession ? begun : undefined;
@@ -106,13 +114,14 @@ async function fetchAsConsumer(
     // A throttled full fetch creates no session.
     if (quotaBytes === 0) return { sessionId: session?.id ?? NO_SESSION, responses: [] };
     const shareBytes = Math.max(SHARE_BYTES_MIN, Math.floor(RESPONSES_BYTES / requestsInFlight));
-    const options = optionsOf(request, apiVersion, quotaBytes, Math.min(services.fetchBytesMax, shareBytes));
+    const options = optionsOf(request, context, quotaBytes, Math.min(services.fetchBytesMax, shareBytes));
     const { isolationLevel, rackId } = request;
     const view = new ConsumerView(services, { replicaId: replicaIdOf(request), isolationLevel, rackId }, context);
     if (begun instanceof ConsumerSession)
       return { sessionId: begun.id, responses: grouped(await begun.fetch(view, options), apiVersion) };
     if (sessionRequest.byTopicId) await view.learnTopicIds(begun);
-    const targets = begun.map((requested) => view.targetOf(requested));
+    const targetOf = (requested: FetchPartition) => view.targetOf(requested);
+    const targets = pace === undefined ? begun.map(targetOf) : await pace.map(begun, targetOf);
     const fetched =
       apiVersion < BATCHES_FROM
         ? await fetchMessages(targets, { ...options, magic: apiVersion < FORMAT_1_FROM ? 0 : 1 }, services)
@@ -122,6 +131,7 @@ async function fetchAsConsumer(
       if (typeof partition !== "number") partition.traffic.fetched(one.bytes, isFailure(one));
       return resultOf(must(begun[index], "a result's partition"), one);
     });
+    if (pace !== undefined) await pace.pause();
     return { sessionId: services.sessions.create(sessionRequest, fetched), responses: grouped(results, apiVersion) };
   } finally {
     session?.endRequest();
@@ -134,14 +144,17 @@ function sessionRequestOf(request: Request, apiVersion: number, nowMs: number): 
     sessionEpoch: apiVersion < SESSIONS_FROM ? FINAL_EPOCH : request.sessionEpoch,
     byTopicId: apiVersion >= TOPIC_IDS_FROM,
     partitions: partitionsOf(request),
-    forgotten: request.forgottenTopicsData.flatMap(({ topic, topicId, partitions }) =>
-      partitions.map((partition) => ({ topic, topicId, partition })),
-    ),
+    forgotten: forgottenOf(request),
     nowMs,
   };
 }
 
-function optionsOf(request: Request, apiVersion: number, quotaBytes: number, bytesMax: number): FetchOptions {
+function optionsOf(
+  request: Request,
+  { apiVersion, pace }: RequestContext,
+  quotaBytes: number,
+  bytesMax: number,
+): FetchOptions {
   const committed = request.isolationLevel === READ_COMMITTED ? "lastStableOffset" : "highWatermark";
   return {
     bound: replicaIdOf(request) === LOG_COPY_REPLICA_ID ? "end" : committed,
@@ -150,6 +163,7 @@ function optionsOf(request: Request, apiVersion: number, quotaBytes: number, byt
     maxBytes: Math.min(request.maxBytes, quotaBytes, bytesMax),
     maxWaitMs: request.maxWaitMs,
     firstBatch: apiVersion < RESPONSE_LIMIT_FROM ? "whole each" : "whole once",
+    pace: pace.isLong ? pace : undefined,
   };
 }
 
@@ -178,9 +192,7 @@ async function fetchAsReplica(
     maxBytes: Math.min(request.maxBytes, fetchBytesMax),
     maxWaitMs: request.maxWaitMs,
     partitions: partitionsOf(request),
-    forgotten: request.forgottenTopicsData.flatMap(({ topic, partitions: forgotten }) =>
-      forgotten.map((partition) => ({ topic, partition })),
-    ),
+    forgotten: forgottenOf(request).map(({ topic, partition }) => ({ topic, partition })),
   });
   for (const { fetched } of partitions) replicas.traffic.replicationBytesOut += fetched.bytes;
   return {
@@ -194,9 +206,17 @@ async function fetchAsReplica(
 }
 
 function partitionsOf(request: Request): FetchPartition[] {
-  return request.topics.flatMap(({ topic, topicId, partitions }) =>
-    partitions.map(
-      ({ partition, currentLeaderEpoch, fetchOffset, lastFetchedEpoch, logStartOffset, partitionMaxBytes }) => ({
+  const all: FetchPartition[] = [];
+  for (const { topic, topicId, partitions } of request.topics) {
+    for (const {
+      partition,
+      currentLeaderEpoch,
+      fetchOffset,
+      lastFetchedEpoch,
+      logStartOffset,
+      partitionMaxBytes: maxBytes,
+    } of partitions)
+      all.push({
         topic,
         topicId,
         partition,
@@ -204,10 +224,17 @@ function partitionsOf(request: Request): FetchPartition[] {
         fetchOffset,
         lastFetchedEpoch,
         logStartOffset,
-        maxBytes: partitionMaxBytes,
-      }),
-    ),
-  );
+        maxBytes,
+      });
+  }
+  return all;
+}
+
+function forgottenOf(request: Request): PartitionKey[] {
+  const all: PartitionKey[] = [];
+  for (const { topic, topicId, partitions } of request.forgottenTopicsData)
+    for (const partition of partitions) all.push({ topic, topicId, partition });
+  return all;
 }
 
 /** Groups consecutive partitions of the same topic under one entry. */

@@ -72,7 +72,10 @@ export function findCoordinatorRoute(services: FindCoordinatorServices): Route {
       return { key, nodeId: at.id, host: at.host, port: at.port, errorCode: ErrorCode.NONE, errorMessage: null };
     };
     if (context.apiVersion < KEYS_FROM) return { ...locate(request.key), coordinators: [] };
-    return { ...noCoordinator("", ErrorCode.NONE, null), coordinators: request.coordinatorKeys.map(locate) };
+    return {
+      ...noCoordinator("", ErrorCode.NONE, null),
+      coordinators: await context.pace.map(request.coordinatorKeys, locate),
+    };
   });
 
   function leaderFor(

@@ -337,7 +337,6 @@ describe("OffsetDelete", () => {
             { partitionIndex: 0, errorCode: 0 },
             { partitionIndex: 1, errorCode: ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC },
             { partitionIndex: 2, errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION },
-            { partitionIndex: 0, errorCode: 0 },
           ],
         },
         { name: "no", partitions: [{ partitionIndex: 0, errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION }] },

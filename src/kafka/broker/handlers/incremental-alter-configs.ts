@@ -8,14 +8,7 @@ import {
   type incrementalAlterConfigsResponse,
 } from "../../protocol/messages/incremental-alter-configs.ts";
 import type { ConfigAdmin } from "../settings/config-admin.ts";
-import {
-  configAction,
-  badResource,
-  notThisBroker,
-  ResourceType,
-  uniqueResources,
-  type ResourceProblem,
-} from "./config-resources.ts";
+import { configAction, badResource, notThisBroker, ResourceType, type ResourceProblem } from "./config-resources.ts";
 
 type Requested = Decoded<typeof incrementalAlterConfigsRequest>["resources"][number];
 type Result = Input<typeof incrementalAlterConfigsResponse>["responses"][number];
@@ -33,17 +26,16 @@ export function incrementalAlterConfigsRoute(admin: ConfigAdmin): Route {
       results: "responses",
       actionOf: (resource) => configAction("AlterConfigs", resource),
     }),
-    async ({ resources, validateOnly }) => {
-      const responses: Result[] = [];
-      for (const resource of uniqueResources(resources)) {
+    async ({ resources, validateOnly }, { pace }) => {
+      const alter = async (resource: Requested): Promise<Result> => {
         const { resourceType, resourceName } = resource;
         const outcome =
           resourceType === ResourceType.brokerLogger
             ? changeLoggers(resource, admin.brokerId)
             : await change(admin, resource, validateOnly);
-        responses.push({ ...outcome, resourceType, resourceName });
-      }
-      return { throttleTimeMs: 0, responses };
+        return { ...outcome, resourceType, resourceName };
+      };
+      return { throttleTimeMs: 0, responses: await pace.map(resources, alter, 1) };
     },
   );
 }

@@ -9,10 +9,10 @@ import { listGroups } from "../../protocol/messages/list-groups.ts";
  * along with COORDINATOR_LOAD_IN_PROGRESS. Source: KafkaApis.handleListGroupsRequest (3.8.0).
  */
 export function listGroupsRoute(groups: Pick<GroupCoordinator, "list">): Route {
-  return route(listGroups, "none", (request, context) => {
+  return route(listGroups, "none", async (request, context) => {
     const listed = groups.list(request.statesFilter, request.typesFilter);
     const describeCluster = onCluster("Describe");
-    const visible = listed.groups.filter(({ groupId }) =>
+    const visible = await context.pace.filter(listed.groups, ({ groupId }) =>
       isAuthorized(context, { ...onGroup("Describe", groupId), impliedBy: describeCluster }),
     );
     return {

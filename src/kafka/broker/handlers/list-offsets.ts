@@ -1,5 +1,5 @@
 import type { Input } from "../../../codec/schema.ts";
-import { repeated } from "../../../lib/repeated.ts";
+import { WAITING_ITEMS_MAX } from "../../../host/request-pacer.ts";
 import type { Long } from "../../../lib/long.ts";
 import { onTopic, orAsBroker } from "../../network/authorizer.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
@@ -43,11 +43,7 @@ export function listOffsetsRoute(replicas: ReplicaManager): Route {
           ? "lastStableOffset"
           : "highWatermark";
       const leaderOnly = request.replicaId !== DEBUGGING;
-      const twice = repeated(
-        request.topics.flatMap((topic) =>
-          topic.partitions.map((partition) => `${topic.name}-${partition.partitionIndex}`),
-        ),
-      );
+      const { pace, repeated } = context;
 
       const resultOf = async (
         topic: string,
@@ -62,7 +58,7 @@ export function listOffsetsRoute(replicas: ReplicaManager): Route {
           offset: -1,
           leaderEpoch: -1,
         });
-        if (twice.has(`${topic}-${partitionIndex}`) && context.apiVersion > 0) return failed(ErrorCode.INVALID_REQUEST);
+        if (repeated?.has(requested) === true && context.apiVersion > 0) return failed(ErrorCode.INVALID_REQUEST);
         const partition = replicas.find(topic, partitionIndex);
         if (typeof partition === "number") return failed(partition);
         // Damaged replicas are stopped, and still ask each other.
@@ -84,11 +80,17 @@ export function listOffsetsRoute(replicas: ReplicaManager): Route {
         return { ...failed(ErrorCode.NONE), ...found };
       };
 
-      const topics = await Promise.all(
-        request.topics.map(async (topic) => ({
+      const topics = await pace.map(
+        request.topics,
+        async (topic) => ({
           name: topic.name,
-          partitions: await Promise.all(topic.partitions.map((requested) => resultOf(topic.name, requested))),
-        })),
+          partitions: await pace.map(
+            topic.partitions,
+            (requested) => resultOf(topic.name, requested),
+            WAITING_ITEMS_MAX,
+          ),
+        }),
+        WAITING_ITEMS_MAX,
       );
       return { topics };
     },

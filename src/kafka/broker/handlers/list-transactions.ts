@@ -14,7 +14,7 @@ const KNOWN_STATES = new Set<string>([...TRANSACTION_STATES, "Dead", "PrepareEpo
  * that the client may describe. Source: TransactionStateManager.listTransactionStates at 3.8.0.
  */
 export function listTransactionsRoute(transactions: TransactionCoordinator, clock: Clock): Route {
-  return route(listTransactions, "none", ({ stateFilters, producerIdFilters, durationFilter }, context) => {
+  return route(listTransactions, "none", async ({ stateFilters, producerIdFilters, durationFilter }, context) => {
     const { view } = transactions;
     if (view.isLoading)
       return { errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, unknownStateFilters: [], transactionStates: [] };
@@ -22,7 +22,8 @@ export function listTransactionsRoute(transactions: TransactionCoordinator, cloc
     const producerIds = new Set(producerIdFilters);
     const startedBefore = durationFilter < 0 ? Infinity : clock.wallMs() - durationFilter;
     const transactionStates = [];
-    for (const [transactionalId, { state, producerId, startWallMs }] of view.transactions()) {
+    for (const [transactionalId, { state, producerId, startWallMs }] of Array.from(view.transactions())) {
+      if (context.pace.spend(1)) await context.pace.pause();
       if (states.size > 0 && !states.has(state)) continue;
       if (producerIds.size > 0 && !producerIds.has(producerId)) continue;
       if (startWallMs < startedBefore && isAuthorized(context, onTransactionalId("Describe", transactionalId)))

@@ -1,5 +1,7 @@
 import { ZERO_UUID } from "../../../codec/model.ts";
 import type { Decoded, Input } from "../../../codec/schema.ts";
+import type { Pace } from "../../../host/request-pacer.ts";
+import { topicNameProblem } from "../../controller/create-topics.ts";
 import { isAuthorized, onTopic, permits } from "../../network/authorizer.ts";
 import { route, type RequestContext, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
@@ -17,7 +19,7 @@ export interface MetadataServices {
   readonly topicIds: TopicIds;
   readonly autoCreateTopics: boolean;
   /** Creates a topic with the broker's defaults. Resolves with the error code. */
-  createTopic(topic: string): Promise<number>;
+  createTopic(topic: string, pace: Pace): Promise<number>;
   readonly offsetsTopic: Pick<CoordinatorTopic, "ensure">;
   readonly transactionTopic: Pick<CoordinatorTopic, "ensure">;
 }
@@ -33,6 +35,8 @@ const TOPIC_IDS_FROM = 10;
 const LOOK_UP_BY_ID_FROM = 12;
 /** A cached response can take megabytes, and clients use few distinct versions. */
 const CACHED_RESPONSES_MAX = 8;
+/** Further topics of a request get LEADER_NOT_AVAILABLE, and are created when the client asks again. */
+const AUTO_CREATIONS_MAX = 1000;
 
 /**
  * Metadata, versions 0 to 12. Returns the live brokers' endpoints for the request's listener, and topics with their
@@ -66,7 +70,10 @@ export function metadataRoute(services: MetadataServices): Route {
     ].join(" ");
     const known = cachedResponses.get(key);
     if (known !== undefined) return known;
-    const response = describeAll(request, context);
+    const response = describeAll(request, context).then(async (described) => {
+      await context.pace.run(metadataResponse.encodeAheadInSteps(described, context.apiVersion));
+      return described;
+    });
     if (cachedResponses.size >= CACHED_RESPONSES_MAX) cachedResponses.clear();
     cachedResponses.set(key, response);
     const evict = (): boolean => cachedResponses.delete(key);
@@ -78,14 +85,18 @@ export function metadataRoute(services: MetadataServices): Route {
   }
 
   async function describeAll(request: Request, context: RequestContext): Promise<Response> {
-    const visible = cache.topics.filter((name) => isAuthorized(context, onTopic("Describe", name)));
-    const topics = await Promise.all(visible.map((name) => knownTopic(name, context)));
-    const response = responseWith(topics, request, context);
-    metadataResponse.encodeAhead(response, context.apiVersion);
-    return response;
+    const { pace } = context;
+    const visible = await pace.filter(cache.topics, (name) => isAuthorized(context, onTopic("Describe", name)));
+    const topics = await pace.map(visible, (name) => knownTopic(name, context));
+    // A topic may have been deleted during a pause.
+    return responseWith(
+      topics.filter(({ errorCode }) => errorCode === ErrorCode.NONE),
+      request,
+      context,
+    );
   }
 
-  function responseWith(topics: readonly Topic[], request: Request, context: RequestContext): Response {
+  async function responseWith(topics: readonly Topic[], request: Request, context: RequestContext): Promise<Response> {
     return {
       brokers: cache.brokers.flatMap((broker) => {
         const endpoint = broker.endpoints.get(context.listenerName);
@@ -94,7 +105,7 @@ export function metadataRoute(services: MetadataServices): Route {
       clusterId: services.clusterId,
       controllerId: cache.controllerId ?? -1,
       topics: request.includeTopicAuthorizedOperations
-        ? topics.map((topic) => ({
+        ? await context.pace.map(topics, (topic) => ({
             ...topic,
             topicAuthorizedOperations:
               topic.name === null || topic.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED
@@ -110,27 +121,42 @@ export function metadataRoute(services: MetadataServices): Route {
 
   async function namedTopics(request: Request, context: RequestContext): Promise<Topic[]> {
     const named = request.topics ?? [];
-    const topics: Topic[] = [];
+    const { pace } = context;
     const badId =
       context.apiVersion < LOOK_UP_BY_ID_FROM &&
       named.some((topic) => topic.name === null || topic.topicId !== ZERO_UUID);
-    if (!badId) await services.topicIds.learn(named, cache);
+    if (badId)
+      return pace.map(named, ({ name, topicId }) => failedTopic(name ?? "", ErrorCode.INVALID_REQUEST, topicId));
+    await services.topicIds.learn(named, cache);
     const seen = new Set<string>();
-    for (const topic of named) {
-      if (badId) topics.push(failedTopic(topic.name ?? "", ErrorCode.INVALID_REQUEST, topic.topicId));
-      else if (topic.name === null || topic.topicId !== ZERO_UUID) topics.push(await topicById(topic.topicId, context));
-      else if (!seen.has(topic.name))
-        topics.push(await topicByName(topic.name, request.allowAutoTopicCreation, context));
-      if (topic.name !== null) seen.add(topic.name);
+    const creations = {
+      isAllowed: request.allowAutoTopicCreation && services.autoCreateTopics,
+      left: AUTO_CREATIONS_MAX,
+    };
+    const topics: Topic[] = [];
+    for (const { name, topicId } of named) {
+      if (pace.spend(1)) await pace.pause();
+      const isById = name === null || topicId !== ZERO_UUID;
+      // A client that may not describe a topic must not learn that an id and a name belong together.
+      const known = isById ? services.topicIds.nameOf(topicId) : name;
+      const isNamed = known !== undefined && (!isById || isAuthorized(context, onTopic("Describe", known)));
+      const key = isNamed ? `name ${known}` : `id ${topicId}`;
+      if (seen.has(key)) continue;
+      seen.add(key);
+      topics.push(await (isById ? topicById(topicId, context) : topicByName(name, creations, context)));
     }
     return topics;
   }
 
-  async function topicByName(name: string, mayCreate: boolean, context: RequestContext): Promise<Topic> {
+  async function topicByName(
+    name: string,
+    creations: { readonly isAllowed: boolean; left: number },
+    context: RequestContext,
+  ): Promise<Topic> {
     if (!permits(context, metadata, onTopic("Describe", name)))
       return { ...failedTopic(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED), isInternal: false };
     if (cache.hasTopic(name)) return knownTopic(name, context);
-    const autoCreates = mayCreate && services.autoCreateTopics;
+    const autoCreates = creations.isAllowed;
     if (autoCreates && !permits(context, metadata, createTopicAction(name)))
       return failedTopic(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
     if (isInternalTopic(name)) {
@@ -140,7 +166,8 @@ export function metadataRoute(services: MetadataServices): Route {
       return outcome === ErrorCode.NONE ? knownTopic(name, context) : failedTopic(name, outcome);
     }
     if (!autoCreates) return failedTopic(name, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-    const error = await services.createTopic(name);
+    if (topicNameProblem(name) !== undefined) return failedTopic(name, ErrorCode.INVALID_TOPIC_EXCEPTION);
+    const error = creations.left-- > 0 ? await services.createTopic(name, context.pace) : ErrorCode.NONE;
     return failedTopic(
       name,
       error === ErrorCode.NONE || error === ErrorCode.TOPIC_ALREADY_EXISTS ? ErrorCode.LEADER_NOT_AVAILABLE : error,
@@ -156,7 +183,10 @@ export function metadataRoute(services: MetadataServices): Route {
   }
 
   async function knownTopic(name: string, context: RequestContext): Promise<Topic> {
-    const partitions = cache.partitions(name).map((partition) => describePartition(partition, context));
+    if (!cache.hasTopic(name)) return failedTopic(name, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+    const partitions = await context.pace.map(cache.partitions(name), (partition) =>
+      describePartition(partition, context),
+    );
     const id = context.apiVersion < TOPIC_IDS_FROM ? undefined : await services.topicIds.idOf(name);
     return { errorCode: ErrorCode.NONE, name, topicId: id ?? ZERO_UUID, isInternal: isInternalTopic(name), partitions };
   }

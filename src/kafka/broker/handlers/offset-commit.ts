@@ -1,4 +1,5 @@
 import type { Decoded, Input } from "../../../codec/schema.ts";
+import { WAITING_ITEMS_MAX, type Pace } from "../../../host/request-pacer.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import type { CommitPartition } from "../../coordinators/group/types.ts";
 import { OperationalError } from "../../../lib/error.ts";
@@ -34,9 +35,9 @@ export function offsetCommitRoute(services: OffsetCommitServices): Route {
     actionOf: ({ name }) => onTopic("Read", name),
     whole: ({ groupId }) => [onGroup("Read", groupId)],
   });
-  return route(offsetCommit, requires, (request, { apiVersion }) => {
-    return commitKnownPartitions(services.metadata, request.topics, (wanted) =>
-      apiVersion === 0 ? store(request.groupId, wanted) : commit(wanted),
+  return route(offsetCommit, requires, (request, { apiVersion, pace }) => {
+    return commitKnownPartitions(services.metadata, pace, request.topics, (wanted) =>
+      apiVersion === 0 ? store(pace, request.groupId, wanted) : commit(wanted),
     );
 
     function commit(wanted: readonly CommitPartition[]): Promise<readonly ErrorCode[]> {
@@ -51,9 +52,10 @@ export function offsetCommitRoute(services: OffsetCommitServices): Route {
     }
   });
 
-  function store(group: string, wanted: readonly CommitPartition[]): Promise<ErrorCode[]> {
-    return Promise.all(
-      wanted.map(async ({ topic, partition, offset, metadata }) => {
+  function store(pace: Pace, group: string, wanted: readonly CommitPartition[]): Promise<ErrorCode[]> {
+    return pace.map(
+      wanted,
+      async ({ topic, partition, offset, metadata }) => {
         if (metadata.length > services.offsetMetadataMax) return ErrorCode.OFFSET_METADATA_TOO_LARGE;
         try {
           await services.zookeeper.run(writeConsumerOffset(group, topic, partition, offset));
@@ -62,7 +64,8 @@ export function offsetCommitRoute(services: OffsetCommitServices): Route {
           if (error instanceof OperationalError) return ErrorCode.UNKNOWN_SERVER_ERROR;
           throw error;
         }
-      }),
+      },
+      WAITING_ITEMS_MAX,
     );
   }
 }
@@ -74,39 +77,44 @@ interface RequestedTopic {
   readonly partitions: readonly (Omit<RequestedPartition, "commitTimestamp"> & Partial<RequestedPartition>)[];
 }
 
-/** Passes the known partitions to `commit`, each once, and builds the response from its error codes. */
+/** Passes the known partitions to `commit`, and builds the response from its error codes. */
 export async function commitKnownPartitions(
   metadata: MetadataCache,
+  pace: Pace,
   topics: readonly RequestedTopic[],
   commit: (partitions: readonly CommitPartition[]) => Promise<readonly ErrorCode[]>,
 ): Promise<Input<typeof offsetCommit.response>> {
-  const known = new Map<string, CommitPartition>();
+  const known: CommitPartition[] = [];
+  /** The result of each known partition. */
+  const pending: { errorCode: ErrorCode }[] = [];
+  const results = [];
   for (const { name, partitions } of topics) {
-    for (const { partitionIndex, commitTimestamp, ...committed } of partitions) {
+    const partitionResults = [];
+    for (const {
+      partitionIndex,
+      commitTimestamp,
+      committedOffset,
+      committedLeaderEpoch,
+      committedMetadata,
+    } of partitions) {
+      if (pace.spend(1)) await pace.pause();
+      const result = { partitionIndex, errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION };
+      partitionResults.push(result);
       if (metadata.partition(name, partitionIndex) === undefined) continue;
-      known.set(keyOf(name, partitionIndex), {
+      pending.push(result);
+      known.push({
         topic: name,
         partition: partitionIndex,
-        offset: committed.committedOffset,
-        leaderEpoch: committed.committedLeaderEpoch,
-        metadata: committed.committedMetadata ?? "",
+        offset: committedOffset,
+        leaderEpoch: committedLeaderEpoch,
+        metadata: committedMetadata ?? "",
         commitWallMs: commitTimestamp === UNSET ? undefined : commitTimestamp,
       });
     }
+    results.push({ name, partitions: partitionResults });
+    if (pace.spend(1)) await pace.pause();
   }
-  const outcomes = known.size === 0 ? [] : await commit([...known.values()]);
-  const errors = new Map(Array.from(known.keys(), (key, at) => [key, outcomes[at] ?? ErrorCode.UNKNOWN_SERVER_ERROR]));
-  return {
-    topics: topics.map(({ name, partitions }) => ({
-      name,
-      partitions: partitions.map(({ partitionIndex }) => ({
-        partitionIndex,
-        errorCode: errors.get(keyOf(name, partitionIndex)) ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-      })),
-    })),
-  };
-}
-
-function keyOf(topic: string, partition: number): string {
-  return `${partition}/${topic}`;
+  const outcomes = known.length === 0 ? [] : await commit(known);
+  for (const [at, result] of pending.entries()) result.errorCode = outcomes[at] ?? ErrorCode.UNKNOWN_SERVER_ERROR;
+  return { topics: results };
 }

@@ -19,31 +19,27 @@ export function offsetDeleteRoute(services: OffsetDeleteServices): Route {
   return route(
     offsetDelete,
     ({ groupId }) => [onGroup("Delete", groupId)],
-    (request, context) => {
-      const denied = new Set<string>();
-      const known = new Map<string, TopicPartition>();
-      for (const { name, partitions } of request.topics) {
-        if (!permits(context, offsetDelete, onTopic("Read", name))) denied.add(name);
-        for (const { partitionIndex } of partitions) {
-          if (!denied.has(name) && services.metadata.partition(name, partitionIndex) !== undefined)
-            known.set(`${partitionIndex}/${name}`, { topic: name, partition: partitionIndex });
-        }
-      }
-      const { error, partitions: errors } = services.groups.deleteOffsets(request.groupId, [...known.values()]);
+    async (request, context) => {
+      const { pace } = context;
+      const known: TopicPartition[] = [];
+      /** The result of each known partition. */
+      const pending: { errorCode: ErrorCode }[] = [];
+      const topics = await pace.map(request.topics, async ({ name, partitions }) => {
+        const isAllowed = permits(context, offsetDelete, onTopic("Read", name));
+        const errorCode = isAllowed ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.TOPIC_AUTHORIZATION_FAILED;
+        const results = await pace.map(partitions, ({ partitionIndex }) => {
+          const result = { partitionIndex, errorCode };
+          if (!isAllowed || services.metadata.partition(name, partitionIndex) === undefined) return result;
+          known.push({ topic: name, partition: partitionIndex });
+          pending.push(result);
+          return result;
+        });
+        return { name, partitions: results };
+      });
+      const { error, partitions: errors } = services.groups.deleteOffsets(request.groupId, known);
       if (error !== ErrorCode.NONE) return { errorCode: error, topics: [] };
-      const outcomes = new Map([...known.keys()].map((key, index) => [key, errors[index] ?? ErrorCode.NONE]));
-      return {
-        errorCode: ErrorCode.NONE,
-        topics: request.topics.map(({ name, partitions }) => ({
-          name,
-          partitions: partitions.map(({ partitionIndex }) => ({
-            partitionIndex,
-            errorCode: denied.has(name)
-              ? ErrorCode.TOPIC_AUTHORIZATION_FAILED
-              : (outcomes.get(`${partitionIndex}/${name}`) ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION),
-          })),
-        })),
-      };
+      for (const [at, result] of pending.entries()) result.errorCode = errors[at] ?? ErrorCode.NONE;
+      return { errorCode: ErrorCode.NONE, topics };
     },
   );
 }

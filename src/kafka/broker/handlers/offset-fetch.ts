@@ -1,4 +1,5 @@
 import type { Input } from "../../../codec/schema.ts";
+import { WAITING_ITEMS_MAX, type Pace } from "../../../host/request-pacer.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import type { FetchedOffset } from "../../coordinators/group/types.ts";
@@ -9,7 +10,7 @@ import { offsetFetch, type offsetFetchResponse } from "../../protocol/messages/o
 import { readConsumerOffset } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
-import { byTopic } from "../by-topic.ts";
+import { byTopicInSteps } from "../by-topic.ts";
 
 export interface OffsetFetchServices {
   readonly groups: Pick<GroupCoordinator, "fetchOffsets">;
@@ -32,56 +33,66 @@ const GROUPS_FROM = 8;
  */
 export function offsetFetchRoute(services: OffsetFetchServices): Route {
   return route(offsetFetch, "byHandler", async (request, context) => {
-    const { apiVersion } = context;
+    const { apiVersion, pace } = context;
     const mayDescribe = (groupId: string): boolean => permits(context, offsetFetch, onGroup("Describe", groupId));
-    const fetchOffsets = (groupId: string, wanted: Wanted | null): ReturnType<GroupCoordinator["fetchOffsets"]> => {
+    const fetchOffsets = async (
+      groupId: string,
+      wanted: Wanted | null,
+    ): Promise<ReturnType<GroupCoordinator["fetchOffsets"]>> => {
       if (!mayDescribe(groupId)) return { error: ErrorCode.GROUP_AUTHORIZATION_FAILED, offsets: [] };
       if (wanted === null) {
         const { error, offsets } = services.groups.fetchOffsets(groupId, null, request.requireStable);
-        return { error, offsets: offsets.filter(({ topic }) => isAuthorized(context, onTopic("Describe", topic))) };
+        return {
+          error,
+          offsets: await pace.filter(offsets, ({ topic }) => isAuthorized(context, onTopic("Describe", topic))),
+        };
       }
-      const { allowed, refused } = authorized(wanted, context);
+      const { allowed, refused } = await authorized(wanted, context);
       const { error, offsets } = services.groups.fetchOffsets(groupId, allowed, request.requireStable);
-      return { error, offsets: [...offsets, ...refused] };
+      return { error, offsets: offsets.concat(refused) };
     };
     if (apiVersion >= GROUPS_FROM) {
-      const groups = request.groups.map(({ groupId, topics }) => {
-        const { error, offsets } = fetchOffsets(groupId, wantedOf(topics));
-        return { groupId, topics: error === ErrorCode.NONE ? topicsOf(offsets) : [], errorCode: error };
-      });
+      const groups = await pace.map(
+        request.groups,
+        async ({ groupId, topics }) => {
+          const { error, offsets } = await fetchOffsets(groupId, wantedOf(topics));
+          return { groupId, topics: error === ErrorCode.NONE ? await topicsOf(pace, offsets) : [], errorCode: error };
+        },
+        1,
+      );
       return { topics: [], groups };
     }
     const wanted = wantedOf(request.topics);
+    const allFailed = async (error: ErrorCode) => ({
+      topics: await topicsOf(pace, await failed(pace, wanted ?? [], error)),
+      groups: [],
+    });
     if (apiVersion === 0) {
-      if (!mayDescribe(request.groupId))
-        return { topics: topicsOf(failed(wanted ?? [], ErrorCode.GROUP_AUTHORIZATION_FAILED)), groups: [] };
-      const { allowed, refused } = authorized(wanted ?? [], context);
-      return { topics: topicsOf([...(await stored(request.groupId, allowed)), ...refused]), groups: [] };
+      if (!mayDescribe(request.groupId)) return allFailed(ErrorCode.GROUP_AUTHORIZATION_FAILED);
+      const { allowed, refused } = await authorized(wanted ?? [], context);
+      return {
+        topics: await topicsOf(pace, (await stored(pace, request.groupId, allowed)).concat(refused)),
+        groups: [],
+      };
     }
-    const { error, offsets } = fetchOffsets(request.groupId, wanted);
-    if (error === ErrorCode.NONE) return { topics: topicsOf(offsets), groups: [] };
-    if (apiVersion >= GROUP_ERROR_FROM) return { topics: [], errorCode: error, groups: [] };
-    return { topics: topicsOf(failed(wanted ?? [], error)), groups: [] };
+    const { error, offsets } = await fetchOffsets(request.groupId, wanted);
+    if (error === ErrorCode.NONE) return { topics: await topicsOf(pace, offsets), groups: [] };
+    return apiVersion >= GROUP_ERROR_FROM ? { topics: [], errorCode: error, groups: [] } : allFailed(error);
   });
 
-  function stored(group: string, wanted: Wanted): Promise<FetchedOffset[]> {
-    return Promise.all(
-      wanted.flatMap(({ topic, partitions }) =>
-        partitions.map(async (partition) => {
-          if (services.metadata.partition(topic, partition) === undefined)
-            return nothing(topic, partition, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-          try {
-            const offset = await services.zookeeper.run(readConsumerOffset(group, topic, partition));
-            return offset === undefined
-              ? nothing(topic, partition, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-              : { ...nothing(topic, partition, ErrorCode.NONE), offset };
-          } catch (error) {
-            if (error instanceof OperationalError) return nothing(topic, partition, ErrorCode.UNKNOWN_SERVER_ERROR);
-            throw error;
-          }
-        }),
-      ),
-    );
+  async function stored(pace: Pace, group: string, wanted: Wanted): Promise<FetchedOffset[]> {
+    const read = async (unknown: FetchedOffset): Promise<FetchedOffset> => {
+      const { topic, partition } = unknown;
+      if (services.metadata.partition(topic, partition) === undefined) return unknown;
+      try {
+        const offset = await services.zookeeper.run(readConsumerOffset(group, topic, partition));
+        return offset === undefined ? unknown : { ...nothing(topic, partition, ErrorCode.NONE), offset };
+      } catch (error) {
+        if (error instanceof OperationalError) return nothing(topic, partition, ErrorCode.UNKNOWN_SERVER_ERROR);
+        throw error;
+      }
+    };
+    return pace.map(await failed(pace, wanted, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION), read, WAITING_ITEMS_MAX);
   }
 }
 
@@ -91,28 +102,37 @@ function wantedOf(
   return topics?.map(({ name, partitionIndexes }) => ({ topic: name, partitions: partitionIndexes })) ?? null;
 }
 
-function authorized(wanted: Wanted, context: RequestContext): { allowed: Wanted; refused: FetchedOffset[] } {
-  const denied = new Set(wanted.filter(({ topic }) => !permits(context, offsetFetch, onTopic("Describe", topic))));
-  return {
-    allowed: wanted.filter((one) => !denied.has(one)),
-    refused: failed([...denied], ErrorCode.TOPIC_AUTHORIZATION_FAILED),
-  };
+async function authorized(
+  wanted: Wanted,
+  context: RequestContext,
+): Promise<{ allowed: Wanted; refused: FetchedOffset[] }> {
+  const { pace } = context;
+  const allowed: Wanted[number][] = [];
+  const denied: Wanted[number][] = [];
+  await pace.map(wanted, (one) =>
+    (permits(context, offsetFetch, onTopic("Describe", one.topic)) ? allowed : denied).push(one),
+  );
+  return { allowed, refused: await failed(pace, denied, ErrorCode.TOPIC_AUTHORIZATION_FAILED) };
 }
 
-function failed(wanted: Wanted, error: ErrorCode): FetchedOffset[] {
-  return wanted.flatMap(({ topic, partitions }) => partitions.map((partition) => nothing(topic, partition, error)));
+function failed(pace: Pace, wanted: Wanted, error: ErrorCode): Promise<FetchedOffset[]> {
+  return pace.flatMap(wanted, ({ topic, partitions }) =>
+    partitions.map((partition) => nothing(topic, partition, error)),
+  );
 }
 
 function nothing(topic: string, partition: number, error: ErrorCode): FetchedOffset {
   return { topic, partition, offset: -1, leaderEpoch: -1, metadata: "", error };
 }
 
-function topicsOf(offsets: readonly FetchedOffset[]): Topic[] {
-  return byTopic(offsets, ({ partition, offset, leaderEpoch, metadata, error }) => ({
-    partitionIndex: partition,
-    committedOffset: offset,
-    committedLeaderEpoch: leaderEpoch,
-    metadata,
-    errorCode: error,
-  }));
+function topicsOf(pace: Pace, offsets: readonly FetchedOffset[]): Promise<Topic[]> {
+  return pace.run(
+    byTopicInSteps(offsets, ({ partition, offset, leaderEpoch, metadata, error }) => ({
+      partitionIndex: partition,
+      committedOffset: offset,
+      committedLeaderEpoch: leaderEpoch,
+      metadata,
+      errorCode: error,
+    })),
+  );
 }

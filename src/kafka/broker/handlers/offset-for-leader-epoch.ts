@@ -15,10 +15,10 @@ export function offsetForLeaderEpochRoute(replicas: ReplicaManager): Route {
     results: "topics",
     actionOf: ({ topic }) => orAsBroker(onTopic("Describe", topic)),
   });
-  return route(offsetForLeaderEpoch, requires, (request) => ({
-    topics: request.topics.map((topic) => ({
+  return route(offsetForLeaderEpoch, requires, async (request, { pace }) => ({
+    topics: await pace.map(request.topics, async (topic) => ({
       topic: topic.topic,
-      partitions: topic.partitions.map(({ partition: index, currentLeaderEpoch, leaderEpoch }) => {
+      partitions: await pace.map(topic.partitions, ({ partition: index, currentLeaderEpoch, leaderEpoch }) => {
         const failed = (errorCode: number) => ({ errorCode, partition: index, leaderEpoch: -1, endOffset: -1 });
         const partition = replicas.find(topic.topic, index);
         if (typeof partition === "number") return failed(partition);

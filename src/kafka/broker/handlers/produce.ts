@@ -64,6 +64,9 @@ const BATCHES_FROM = 3;
 /** Only brokers with KIP-679 have this version, and they do not ask for IdempotentWrite. */
 const WRITE_SUFFICES_FROM = 9;
 
+/** The cost of a partition, without its records: RecordWork paces those. */
+const PARTITION_ITEMS = 0.25;
+
 export const produceRequirement = eachItem(produce, {
   items: "topicData",
   results: "responses",
@@ -116,6 +119,7 @@ interface Target {
   readonly topic: string;
   readonly index: number;
   readonly records: Buffer | null;
+  readonly isRepeated: boolean;
 }
 
 /** The appends of one request. */
@@ -137,8 +141,13 @@ class Appends {
     this.#context = context;
     const targets: Target[] = [];
     for (const { name, partitionData } of request.topicData)
-      for (const { index, records } of partitionData)
-        targets.push({ topic: name, index, records: records?.[0] ?? null });
+      for (const data of partitionData)
+        targets.push({
+          topic: name,
+          index: data.index,
+          records: data.records?.[0] ?? null,
+          isRepeated: context.repeated?.has(data) === true,
+        });
     this.#targets = targets;
     this.#transaction = TransactionalProduce.of(services, request.transactionalId, context.apiVersion, targets);
   }
@@ -166,11 +175,14 @@ class Appends {
   /** Resolves when `acks` is satisfied for every partition. */
   async responses(): Promise<{ name: string; partitionResponses: PartitionResponse[] }[]> {
     const responses = [];
+    const { pace } = this.#context;
     let next = 0;
     for (const { name, partitionData } of this.#request.topicData) {
       const partitionResponses: PartitionResponse[] = [];
-      for (const { index } of partitionData)
+      for (const { index } of partitionData) {
+        if (pace.spend(PARTITION_ITEMS)) await pace.pause();
         partitionResponses.push(describe(index, await must(this.#outcomes[next++], "the outcome of an append")));
+      }
       responses.push({ name, partitionResponses });
     }
     return responses;
@@ -186,6 +198,8 @@ class Appends {
     for (;;) {
       const target = this.#targets[this.#outcomes.length];
       if (target === undefined) return undefined;
+      const { pace } = this.#context;
+      if (pace.spend(PARTITION_ITEMS)) return pace.pause();
       const partition = this.#partitionOf(target);
       if ("error" in partition) {
         this.#outcomes.push(partition);
@@ -206,11 +220,12 @@ class Appends {
   }
 
   /** Returns the failure instead if the batch is refused without looking at its records. */
-  #partitionOf({ topic, index, records }: Target): Partition | Produced {
+  #partitionOf({ topic, index, records, isRepeated }: Target): Partition | Produced {
     const { metadata, replicas } = this.#services;
     const { acks } = this.#request;
     if (this.#transaction?.failure !== undefined) return this.#transaction.failure;
     if (metadata.partition(topic, index) === undefined) return failedProduce(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+    if (isRepeated) return failedProduce(ErrorCode.INVALID_REQUEST, "The request names the partition more than once.");
     if (records === null)
       return failedProduce(ErrorCode.INVALID_RECORD, "The request holds no records for the partition.");
     const malformed = checkProduceFormat(records, this.#context.apiVersion);

@@ -5,7 +5,10 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import { toBrokerId } from "../../protocol/ids.ts";
 import { alterPartitionReassignments } from "../../protocol/messages/alter-partition-reassignments.ts";
 import { listPartitionReassignments } from "../../protocol/messages/list-partition-reassignments.ts";
-import { byTopic } from "../by-topic.ts";
+import { byTopicInSteps } from "../by-topic.ts";
+
+/** The controller handles one batch without a pause. */
+const REASSIGNMENTS_AT_ONCE = 5000;
 
 const ACCEPTED = { throttleTimeMs: 0, errorCode: ErrorCode.NONE, errorMessage: null };
 const NOT_CONTROLLER = {
@@ -26,39 +29,48 @@ export function reassignmentRoutes(
     route(
       alterPartitionReassignments,
       () => [onCluster("Alter")],
-      async ({ topics }) => {
-        const listed = topics.flatMap(({ name, partitions }) =>
+      async ({ topics }, { pace }) => {
+        const requested = await pace.flatMap(topics, ({ name, partitions }) =>
           partitions.map(({ partitionIndex, replicas }) => ({ topic: name, partition: partitionIndex, replicas })),
         );
-        const requested = [...new Map(listed.map((one) => [`${one.partition} ${one.topic}`, one])).values()];
-        const refusals = await controller()?.alterReassignments(requested);
-        if (refusals === undefined) return { ...NOT_CONTROLLER, responses: [] };
-        const responses = byTopic(requested, ({ partition }, index) => ({
-          partitionIndex: partition,
-          errorCode: refusals[index]?.errorCode ?? ErrorCode.NONE,
-          errorMessage: refusals[index]?.message ?? null,
-        }));
+        let isController = true as boolean;
+        const refusals = await pace.inBatches(requested, REASSIGNMENTS_AT_ONCE, async (batch) => {
+          const outcomes = isController ? await controller()?.alterReassignments(batch) : undefined;
+          isController = outcomes !== undefined;
+          return outcomes ?? [];
+        });
+        if (!isController) return { ...NOT_CONTROLLER, responses: [] };
+        const responses = await pace.run(
+          byTopicInSteps(requested, ({ partition }, index) => ({
+            partitionIndex: partition,
+            errorCode: refusals[index]?.errorCode ?? ErrorCode.NONE,
+            errorMessage: refusals[index]?.message ?? null,
+          })),
+        );
         return { ...ACCEPTED, responses };
       },
     ),
     route(
       listPartitionReassignments,
       () => [onCluster("Describe")],
-      async ({ topics }) => {
+      async ({ topics }, { pace }) => {
         const ongoing = await controller()?.listReassignments();
         if (ongoing === undefined) return { ...NOT_CONTROLLER, topics: [] };
-        const asked = new Set(
-          topics?.flatMap(({ name, partitionIndexes }) => partitionIndexes.map((index) => `${index} ${name}`)),
+        const asked = new Set<string>();
+        await pace.map(topics ?? [], ({ name, partitionIndexes }) =>
+          pace.map(partitionIndexes, (index) => void asked.add(`${index} ${name}`)),
         );
         const shown = ongoing.filter(({ topic, partition }) => topics === null || asked.has(`${partition} ${topic}`));
         return {
           ...ACCEPTED,
-          topics: byTopic(shown, ({ partition, replicas, adding, removing }) => ({
-            partitionIndex: partition,
-            replicas: replicas.map(toBrokerId),
-            addingReplicas: adding.map(toBrokerId),
-            removingReplicas: removing.map(toBrokerId),
-          })),
+          topics: await pace.run(
+            byTopicInSteps(shown, ({ partition, replicas, adding, removing }) => ({
+              partitionIndex: partition,
+              replicas: replicas.map(toBrokerId),
+              addingReplicas: adding.map(toBrokerId),
+              removingReplicas: removing.map(toBrokerId),
+            })),
+          ),
         };
       },
     ),

@@ -34,8 +34,8 @@ export function txnOffsetCommitRoute({ groups, metadata, verifier }: TxnOffsetCo
     actionOf: ({ name }) => onTopic("Read", name),
     whole: ({ transactionalId, groupId }) => [onTransactionalId("Write", transactionalId), onGroup("Read", groupId)],
   });
-  return route(txnOffsetCommit, requires, (request, { apiVersion }) =>
-    commitKnownPartitions(metadata, request.topics, async (partitions) => {
+  return route(txnOffsetCommit, requires, (request, { apiVersion, pace }) =>
+    commitKnownPartitions(metadata, pace, request.topics, async (partitions) => {
       const outcome = await commit(request, partitions);
       return (typeof outcome === "number" ? partitions.map(() => outcome) : outcome).map((error) =>
         error === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS && apiVersion < LOAD_IN_PROGRESS_FROM

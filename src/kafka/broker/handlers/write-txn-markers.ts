@@ -30,15 +30,19 @@ export function writeTxnMarkersRoute(writer: MarkerWriter): Route {
     async (request, context) => {
       // A producer's transactions share an epoch, so a late copy of a marker would end the next one.
       const sender = COORDINATOR.exec(context.clientId ?? "")?.[1];
-      if (sender !== undefined && connections.isLate(Number(sender), context)) return closeConnection;
+      const isLate = (): boolean => sender !== undefined && connections.isLate(Number(sender), context);
+      if (isLate()) return closeConnection;
+      const { pace } = context;
       return {
-        markers: await all(request.markers, async (marker) => ({
+        markers: await pace.map(request.markers, async (marker) => ({
           producerId: marker.producerId,
-          topics: await all(marker.topics, async ({ name, partitionIndexes }) => ({
+          topics: await pace.map(marker.topics, async ({ name, partitionIndexes }) => ({
             name,
-            partitions: await all(partitionIndexes, async (partitionIndex) => ({
+            partitions: await pace.map(partitionIndexes, async (partitionIndex) => ({
               partitionIndex,
-              errorCode: await write(marker, name, partitionIndex),
+              // A request that paused may have become late.
+              errorCode:
+                pace.isLong && isLate() ? ErrorCode.REQUEST_TIMED_OUT : await write(marker, name, partitionIndex),
             })),
           })),
         })),
@@ -52,8 +56,4 @@ export function writeTxnMarkersRoute(writer: MarkerWriter): Route {
     if (producerEpoch < 0) return ErrorCode.INVALID_PRODUCER_EPOCH;
     return writer.write({ producerId, producerEpoch, committed, coordinatorEpoch }, topic, partition);
   }
-}
-
-function all<T, R>(items: readonly T[], start: (item: T) => Promise<R>): Promise<R[]> {
-  return Promise.all(items.map(start));
 }

@@ -36,7 +36,7 @@ export class MetadataCache {
   readonly #topics = new Map<string, Map<number, PartitionMetadata>>();
   #controllerId: number | undefined;
   #controllerEpoch = 0;
-  #waiters: (() => boolean)[] = [];
+  readonly #waiters = new Set<() => boolean>();
   #version = 0;
 
   /** Increases with every change. */
@@ -89,16 +89,14 @@ export class MetadataCache {
         });
       }
     }
-    this.#waiters = this.#waiters.filter((waiter) => !waiter());
+    for (const waiter of Array.from(this.#waiters)) if (waiter()) this.#waiters.delete(waiter);
     return deleted;
   }
 
   /** Calls `done` after each update until it returns true. Returns a function that cancels the watch. */
   watch(done: () => boolean): () => void {
-    this.#waiters.push(done);
-    return () => {
-      this.#waiters = this.#waiters.filter((waiter) => waiter !== done);
-    };
+    this.#waiters.add(done);
+    return () => void this.#waiters.delete(done);
   }
 
   get controllerId(): number | undefined {

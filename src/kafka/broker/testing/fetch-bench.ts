@@ -1,5 +1,6 @@
 import { ZERO_UUID } from "../../../codec/model.ts";
 import type { Decoded, Input } from "../../../codec/schema.ts";
+import { Pace } from "../../../host/request-pacer.ts";
 import type { TopicConfig } from "../../config/topic-config.ts";
 import { offsetsIn } from "../../log/testing.ts";
 import { RecordWork } from "../../log/work/record-work.ts";
@@ -108,6 +109,7 @@ export class FetchBench extends PartitionBench {
       apiVersion: 12,
       connectionId: "",
       connectionNumber: 0,
+      pace: new Pace(),
       ...context,
     })) as Input<typeof fetchResponse>;
     const partitions = response.responses.flatMap(({ topic, topicId, partitions: results }) =>

@@ -1,4 +1,5 @@
 import type { Host } from "../../../host/host.ts";
+import { Pace, WAITING_ITEMS_MAX } from "../../../host/request-pacer.ts";
 import { must } from "../../../lib/assert.ts";
 import { createTopicConfigs } from "../../config/alter.ts";
 import {
@@ -8,7 +9,13 @@ import {
   type PartitionsToAdd,
 } from "../../controller/add-partitions.ts";
 import type { Candidate } from "../../controller/assignment.ts";
-import { createTopic, planTopics, type CreatableTopic, type TopicPlan } from "../../controller/create-topics.ts";
+import {
+  createTopic,
+  planTopicsInSteps,
+  type CreatableTopic,
+  type TopicPlan,
+  type TopicRules,
+} from "../../controller/create-topics.ts";
 import type { RequestMeter } from "../../network/request-meter.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { queueTopicDeletion } from "../../znodes/operations.ts";
@@ -38,6 +45,9 @@ export interface TopicAdminOptions {
 interface WriteOptions extends RunOptions {
   readonly validateOnly: boolean;
   readonly meter?: RequestMeter | undefined;
+  readonly pace?: Pace | undefined;
+  /** The topics that the request named more than once. */
+  readonly repeated?: ReadonlySet<unknown> | undefined;
 }
 
 /** How long an unresponsive broker may delay the response to a creation or deletion. */
@@ -60,8 +70,8 @@ export class TopicAdmin {
   }
 
   /** Creates a topic with the broker's defaults, without waiting for its leaders. */
-  createWithDefaults(name: string): Promise<ErrorCode> {
-    return this.autoCreate({ name, numPartitions: -1, replicationFactor: -1, assignments: [], configs: [] });
+  createWithDefaults(name: string, pace?: Pace): Promise<ErrorCode> {
+    return this.autoCreate({ name, numPartitions: -1, replicationFactor: -1, assignments: [], configs: [] }, pace);
   }
 
   /**
@@ -69,13 +79,13 @@ export class TopicAdmin {
    * rack error to. Resolves with LEADER_NOT_AVAILABLE while ZooKeeper is down, because the client's request may also
    * name existing topics. Source: AdminZkClient.getBrokerMetadatas, RackAwareMode.Safe.
    */
-  async autoCreate(topic: CreatableTopic): Promise<ErrorCode> {
+  async autoCreate(topic: CreatableTopic, pace?: Pace): Promise<ErrorCode> {
     const candidates = this.#candidates();
     const brokers = candidates.some(({ rack }) => rack === null)
       ? candidates.map(({ id }) => ({ id, rack: null }))
       : candidates;
     try {
-      const [outcome] = await this.#create([topic], { validateOnly: false, brokers, unlessStalled: true });
+      const [outcome] = await this.#create([topic], { validateOnly: false, brokers, pace, unlessStalled: true });
       return outcome === undefined || outcome.kind === "done" ? ErrorCode.NONE : outcome.errorCode;
     } catch (error) {
       if (isOutage(error)) return ErrorCode.LEADER_NOT_AVAILABLE;
@@ -98,9 +108,10 @@ export class TopicAdmin {
     options: WriteOptions & { readonly brokers: readonly Candidate[] },
   ): Promise<TopicOutcome[]> {
     const { host, metadata, numPartitions, replicationFactor } = this.#options;
-    const plans = planTopics(requested, {
+    const { pace = new Pace(), repeated } = options;
+    const rules: TopicRules = {
       brokers: options.brokers,
-      topics: new Set([...metadata.topics, ...this.#options.controllerTopics()]),
+      topics: [...metadata.topics, ...this.#options.controllerTopics()],
       numPartitions,
       replicationFactor,
       validateOnly: options.validateOnly,
@@ -110,14 +121,18 @@ export class TopicAdmin {
         const outcome = createTopicConfigs(Array.from(config, ([name, value]) => ({ name, value })));
         return outcome.kind === "refused" ? outcome.message : undefined;
       },
-    });
-    return Promise.all(
-      plans.map(async (plan) => {
+    };
+    const plans = await pace.run(planTopicsInSteps(requested, rules, (topic) => repeated?.has(topic) === true));
+    return pace.map(
+      plans,
+      (plan) => {
+        if (plan.kind === "create") pace.spend(plan.replicas.length);
         if (plan.kind !== "refused") return this.#write(plan, options);
         const deletion =
           plan.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS ? this.#options.explainDeletion?.(plan.name) : undefined;
         return failed(plan.name, plan.errorCode, deletion ?? plan.message);
-      }),
+      },
+      WAITING_ITEMS_MAX,
     );
   }
 

@@ -7,7 +7,9 @@ import { TaskGroup } from "../../../lib/task-group.ts";
 import { randomUuidText } from "../../../lib/uuid.ts";
 import { ErrorCode, errorName } from "../../protocol/error-codes.ts";
 import { GROUP_METADATA_TOPIC } from "../../protocol/internal-topics.ts";
+import { Codec } from "../../records/batch.ts";
 import { buildBatch } from "../../records/build.ts";
+import { DECOMPRESSED_BYTES_MAX } from "../../records/compression.ts";
 import type { Partition } from "../../replication/partition.ts";
 import { produceTo, type InSyncMin } from "../../replication/produce.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
@@ -261,7 +263,8 @@ export class GroupCoordinator {
   #append({ partition, records, acks, token, producer }: Extract<GroupEffect, { readonly kind: "append" }>): void {
     const { host, config, inSyncMin } = this.#options;
     const found = this.#options.replicas().find(GROUP_METADATA_TOPIC, partition);
-    const batch = this.#batchOf(records, producer);
+    const batch =
+      typeof found === "number" ? undefined : this.#batchOf(records, producer, found.log.config.maxMessageBytes);
     if (typeof found === "number" || batch === undefined) {
       if (producer !== undefined) this.#core.staged(token, undefined);
       this.#appended(partition, token, typeof found === "number" ? found : ErrorCode.RECORD_LIST_TOO_LARGE, -1);
@@ -285,16 +288,21 @@ export class GroupCoordinator {
     });
   }
 
-  /** Returns undefined if a record cannot be encoded. */
-  #batchOf(records: readonly StoredRecord[], producer: OffsetProducer | undefined): Buffer | undefined {
+  /** Returns undefined if a record cannot be encoded, or as soon as the batch is known to exceed `bytesMax`. */
+  #batchOf(
+    records: readonly StoredRecord[],
+    producer: OffsetProducer | undefined,
+    bytesMax: number,
+  ): Buffer | undefined {
     const timestamp = this.#options.host.clock.wallMs();
+    const { codec } = this.#options.config;
+    let bytesLeft = codec === Codec.none ? bytesMax : DECOMPRESSED_BYTES_MAX;
     const encoded = [];
     for (const record of records) {
       const bytes = encodeRecord(record);
-      if (bytes === undefined) return undefined;
+      if (bytes === undefined || (bytesLeft -= bytes.key.length + (bytes.value?.length ?? 0)) < 0) return undefined;
       encoded.push({ key: bytes.key, value: bytes.value, timestamp });
     }
-    const { codec } = this.#options.config;
     if (producer === undefined) return buildBatch(encoded, { codec });
     const { producerId, producerEpoch } = producer;
     return buildBatch(encoded, { codec, producerId, producerEpoch, baseSequence: 0, transactional: true });

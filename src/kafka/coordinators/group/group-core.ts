@@ -242,13 +242,13 @@ export class GroupCore {
   } {
     let error: ErrorCode = ErrorCode.NONE;
     const groups: { groupId: string; protocolType: string; state: string }[] = [];
-    const wanted = states.map((state) => state.toLowerCase());
+    const wanted = new Set(states.map((state) => state.toLowerCase()));
     const none = types.length > 0 && !types.some((type) => type.toLowerCase() === "classic");
     for (const home of this.#partitions.values()) {
       if (home.state === "loading") error = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
       if (none) continue;
       for (const { id, protocolType, state } of home.groups.values()) {
-        if (wanted.length === 0 || wanted.includes(state.toLowerCase()))
+        if (wanted.size === 0 || wanted.has(state.toLowerCase()))
           groups.push({ groupId: id, protocolType: protocolType ?? "", state });
       }
     }

@@ -15,6 +15,9 @@ const allowedFrom: Readonly<Record<GroupState, readonly GroupState[]>> = {
   Stable: ["CompletingRebalance"],
 };
 
+/** Subscriptions are parsed in every rebalance. Beyond this size they count as unknown, which keeps every offset. */
+const SUBSCRIPTION_BYTES_MAX = 2 * 1024 * 1024;
+
 /** A partition of the offsets topic that this broker leads, and the groups stored in it. */
 export interface GroupsPartition {
   readonly partition: number;
@@ -315,8 +318,14 @@ export class Group {
   #computeSubscribedTopics(): ReadonlySet<string> | undefined {
     if (!this.isConsumerGroup) return undefined;
     const topics = new Set<string>();
+    let bytesLeft = SUBSCRIPTION_BYTES_MAX;
+    let previous: Buffer | undefined;
     for (const member of this.members.values()) {
-      const subscription = subscribedTopics(member.metadataFor(this.#protocolName ?? ""));
+      const metadata = member.metadataFor(this.#protocolName ?? "");
+      if (previous?.equals(metadata) === true) continue;
+      previous = metadata;
+      if ((bytesLeft -= metadata.length) < 0) return undefined;
+      const subscription = subscribedTopics(metadata);
       if (subscription === undefined) return undefined;
       for (const topic of subscription) topics.add(topic);
     }

@@ -14,6 +14,9 @@ const newMemberJoinTimeoutMs = 300_000;
 /** Above this many assigned but unused member ids, the oldest is dropped. */
 const pendingMembersMax = 10_000;
 
+/** A longer member id might not fit a Kafka string, and the group could be neither stored nor described. */
+const memberPrefixLengthMax = 10_000;
+
 export function joinGroup(context: GroupContext, group: Group, request: JoinRequest, ticket: number, now: Now): void {
   const error =
     request.memberId === ""
@@ -63,7 +66,7 @@ function joinNew(
   if (!group.supports(request.protocolType, request.protocols))
     return rejected(ErrorCode.INCONSISTENT_GROUP_PROTOCOL, "");
   const { instanceId } = request;
-  const memberId = `${instanceId ?? request.clientId}-${request.memberSuffix}`;
+  const memberId = `${(instanceId ?? request.clientId).slice(0, memberPrefixLengthMax)}-${request.memberSuffix}`;
   if (instanceId === null) {
     if (!request.requireKnownMemberId) {
       add(context, group, request, memberId, ticket, now);

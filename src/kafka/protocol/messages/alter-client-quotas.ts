@@ -1,4 +1,4 @@
-import { array, bool, float64, int16, int32, message, string } from "../../../codec/notation.ts";
+import { array, bool, float64, int16, int32, message, short, string, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 import { quotaEntity } from "./describe-client-quotas.ts";
 
@@ -8,7 +8,7 @@ export const alterClientQuotasRequest = message(
   {
     entries: array("0+", "EntryData", {
       entity: quotaEntity,
-      ops: array("0+", "OpData", { key: string("0+"), value: float64("0+"), remove: bool("0+") }),
+      ops: short(array("0+", "OpData", { key: string("0+"), value: float64("0+"), remove: bool("0+") })),
     }),
     validateOnly: bool("0+"),
   },
@@ -21,7 +21,7 @@ export const alterClientQuotasResponse = message(
     throttleTimeMs: int32("0+"),
     entries: array("0+", "EntryData", {
       errorCode: int16("0+"),
-      errorMessage: string("0+", { nullable: "0+" }),
+      errorMessage: text("0+", { nullable: "0+" }),
       entity: quotaEntity,
     }),
   },

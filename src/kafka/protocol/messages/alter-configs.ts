@@ -1,4 +1,4 @@
-import { array, bool, int16, int32, int8, message, string } from "../../../codec/notation.ts";
+import { array, bool, int16, int32, int8, message, short, string, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 
 export const alterConfigsRequest = message(
@@ -8,10 +8,12 @@ export const alterConfigsRequest = message(
     resources: array("0+", "AlterConfigsResource", {
       resourceType: int8("0+"),
       resourceName: string("0+"),
-      configs: array("0+", "AlterableConfig", {
-        name: string("0+"),
-        value: string("0+", { nullable: "0+" }),
-      }),
+      configs: short(
+        array("0+", "AlterableConfig", {
+          name: string("0+"),
+          value: string("0+", { nullable: "0+" }),
+        }),
+      ),
     }),
     validateOnly: bool("0+"),
   },
@@ -24,7 +26,7 @@ export const alterConfigsResponse = message(
     throttleTimeMs: int32("0+"),
     responses: array("0+", "AlterConfigsResourceResponse", {
       errorCode: int16("0+"),
-      errorMessage: string("0+", { nullable: "0+" }),
+      errorMessage: text("0+", { nullable: "0+" }),
       resourceType: int8("0+"),
       resourceName: string("0+"),
     }),

@@ -1,4 +1,4 @@
-import { array, int16, int32, int64, list, message, string } from "../../../codec/notation.ts";
+import { array, int16, int32, int64, list, message, short, string } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 import { brokerId, leaderEpoch } from "../ids.ts";
 
@@ -13,7 +13,7 @@ export const alterIsrRequest = message(
       partitions: array("0+", "PartitionData", {
         partitionIndex: int32("0+"),
         leaderEpoch: leaderEpoch("0+"),
-        newIsr: list("0+", brokerId),
+        newIsr: short(list("0+", brokerId)),
         currentIsrVersion: int32("0+"),
       }),
     }),

@@ -1,4 +1,4 @@
-import { array, int16, int32, list, message, string } from "../../../codec/notation.ts";
+import { array, int16, int32, list, message, short, string, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 
 export const alterPartitionReassignmentsRequest = message(
@@ -10,7 +10,7 @@ export const alterPartitionReassignmentsRequest = message(
       name: string("0+"),
       partitions: array("0+", "ReassignablePartition", {
         partitionIndex: int32("0+"),
-        replicas: list("0+", int32, { nullable: "0+", default: null }),
+        replicas: short(list("0+", int32, { nullable: "0+", default: null })),
       }),
     }),
   },
@@ -22,13 +22,13 @@ export const alterPartitionReassignmentsResponse = message(
   {
     throttleTimeMs: int32("0+"),
     errorCode: int16("0+"),
-    errorMessage: string("0+", { nullable: "0+" }),
+    errorMessage: text("0+", { nullable: "0+" }),
     responses: array("0+", "ReassignableTopicResponse", {
       name: string("0+"),
       partitions: array("0+", "ReassignablePartitionResponse", {
         partitionIndex: int32("0+"),
         errorCode: int16("0+"),
-        errorMessage: string("0+", { nullable: "0+" }),
+        errorMessage: text("0+", { nullable: "0+" }),
       }),
     }),
   },

@@ -1,4 +1,4 @@
-import { array, bytes, int16, int32, int8, message, string } from "../../../codec/notation.ts";
+import { array, bytes, int16, int32, int8, message, string, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 
 export const alterUserScramCredentialsRequest = message(
@@ -27,7 +27,7 @@ export const alterUserScramCredentialsResponse = message(
     results: array("0+", "AlterUserScramCredentialsResult", {
       user: string("0+"),
       errorCode: int16("0+"),
-      errorMessage: string("0+", { nullable: "0+" }),
+      errorMessage: text("0+", { nullable: "0+" }),
     }),
   },
 );

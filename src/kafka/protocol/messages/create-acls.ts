@@ -1,4 +1,4 @@
-import { array, int16, int32, int8, message, string } from "../../../codec/notation.ts";
+import { array, int16, int32, int8, message, string, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 
 export const createAclsRequest = message(
@@ -24,7 +24,7 @@ export const createAclsResponse = message(
     throttleTimeMs: int32("0+"),
     results: array("0+", "AclCreationResult", {
       errorCode: int16("0+"),
-      errorMessage: string("0+", { nullable: "0+" }),
+      errorMessage: text("0+", { nullable: "0+" }),
     }),
   },
 );

@@ -1,4 +1,4 @@
-import { array, bool, int16, int32, list, message, string } from "../../../codec/notation.ts";
+import { array, bool, int16, int32, list, message, short, string, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 import { brokerId } from "../ids.ts";
 
@@ -13,7 +13,7 @@ export const createPartitionsRequest = message(
         "0+",
         "CreatePartitionsAssignment",
         {
-          brokerIds: list("0+", brokerId),
+          brokerIds: short(list("0+", brokerId)),
         },
         { nullable: "0+" },
       ),
@@ -31,7 +31,7 @@ export const createPartitionsResponse = message(
     results: array("0+", "CreatePartitionsTopicResult", {
       name: string("0+"),
       errorCode: int16("0+"),
-      errorMessage: string("0+", { nullable: "0+", default: null }),
+      errorMessage: text("0+", { nullable: "0+", default: null }),
     }),
   },
 );

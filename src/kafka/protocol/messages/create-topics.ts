@@ -1,4 +1,4 @@
-import { array, bool, int16, int32, int8, list, message, string, uuid } from "../../../codec/notation.ts";
+import { array, bool, int16, int32, int8, list, message, short, string, text, uuid } from "../../../codec/notation.ts";
 import { ZERO_UUID } from "../../../codec/model.ts";
 import { api } from "../api.ts";
 import { brokerId } from "../ids.ts";
@@ -13,12 +13,14 @@ export const createTopicsRequest = message(
       replicationFactor: int16("0+"),
       assignments: array("0+", "CreatableReplicaAssignment", {
         partitionIndex: int32("0+"),
-        brokerIds: list("0+", brokerId),
+        brokerIds: short(list("0+", brokerId)),
       }),
-      configs: array("0+", "CreateableTopicConfig", {
-        name: string("0+"),
-        value: string("0+", { nullable: "0+" }),
-      }),
+      configs: short(
+        array("0+", "CreateableTopicConfig", {
+          name: string("0+"),
+          value: string("0+", { nullable: "0+" }),
+        }),
+      ),
     }),
     timeoutMs: int32("0+", { default: 60000 }),
     validateOnly: bool("1+", { default: false }),
@@ -34,7 +36,7 @@ export const createTopicsResponse = message(
       name: string("0+"),
       topicId: uuid("7+", { default: ZERO_UUID }),
       errorCode: int16("0+"),
-      errorMessage: string("1+", { nullable: "0+", default: "" }),
+      errorMessage: text("1+", { nullable: "0+", default: "" }),
       topicConfigErrorCode: int16("5+", { tag: 0 }),
       numPartitions: int32("5+", { default: -1 }),
       replicationFactor: int16("5+", { default: -1 }),

@@ -1,4 +1,4 @@
-import { array, int16, int32, int8, message, string } from "../../../codec/notation.ts";
+import { array, int16, int32, int8, message, string, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 import { aclFilter } from "./describe-acls.ts";
 
@@ -17,10 +17,10 @@ export const deleteAclsResponse = message(
     throttleTimeMs: int32("0+"),
     filterResults: array("0+", "DeleteAclsFilterResult", {
       errorCode: int16("0+"),
-      errorMessage: string("0+", { nullable: "0+" }),
+      errorMessage: text("0+", { nullable: "0+" }),
       matchingAcls: array("0+", "DeleteAclsMatchingAcl", {
         errorCode: int16("0+"),
-        errorMessage: string("0+", { nullable: "0+" }),
+        errorMessage: text("0+", { nullable: "0+" }),
         resourceType: int8("0+"),
         resourceName: string("0+"),
         patternType: int8("1+", { default: 3 }),

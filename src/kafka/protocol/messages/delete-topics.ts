@@ -1,4 +1,4 @@
-import { array, int16, int32, list, message, string, uuid } from "../../../codec/notation.ts";
+import { array, int16, int32, list, message, string, text, uuid } from "../../../codec/notation.ts";
 import { ZERO_UUID } from "../../../codec/model.ts";
 import { api } from "../api.ts";
 
@@ -24,7 +24,7 @@ export const deleteTopicsResponse = message(
       name: string("0+", { nullable: "6+" }),
       topicId: uuid("6+", { default: ZERO_UUID }),
       errorCode: int16("0+"),
-      errorMessage: string("5+", { nullable: "5+", default: null }),
+      errorMessage: text("5+", { nullable: "5+", default: null }),
     }),
   },
 );

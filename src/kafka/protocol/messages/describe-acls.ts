@@ -1,4 +1,4 @@
-import { array, int16, int32, int8, message, string } from "../../../codec/notation.ts";
+import { array, int16, int32, int8, message, string, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 
 /** Shared with DeleteAcls, which takes a list of filters. */
@@ -20,7 +20,7 @@ export const describeAclsResponse = message(
   {
     throttleTimeMs: int32("0+"),
     errorCode: int16("0+"),
-    errorMessage: string("0+", { nullable: "0+" }),
+    errorMessage: text("0+", { nullable: "0+" }),
     resources: array("0+", "DescribeAclsResource", {
       resourceType: int8("0+"),
       resourceName: string("0+"),

@@ -1,21 +1,25 @@
-import { array, bool, float64, int16, int32, int8, message, string } from "../../../codec/notation.ts";
+import { array, bool, float64, int16, int32, int8, message, short, string, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 
 /** Shared with AlterClientQuotas. A null name is the default entity of its type. */
-export const quotaEntity = array("0+", "EntityData", {
-  entityType: string("0+"),
-  entityName: string("0+", { nullable: "0+" }),
-});
+export const quotaEntity = short(
+  array("0+", "EntityData", {
+    entityType: string("0+"),
+    entityName: string("0+", { nullable: "0+" }),
+  }),
+);
 
 export const describeClientQuotasRequest = message(
   "DescribeClientQuotasRequest",
   { versions: "0-1", flexible: "1+" },
   {
-    components: array("0+", "ComponentData", {
-      entityType: string("0+"),
-      matchType: int8("0+"),
-      match: string("0+", { nullable: "0+" }),
-    }),
+    components: short(
+      array("0+", "ComponentData", {
+        entityType: string("0+"),
+        matchType: int8("0+"),
+        match: string("0+", { nullable: "0+" }),
+      }),
+    ),
     strict: bool("0+"),
   },
 );
@@ -26,7 +30,7 @@ export const describeClientQuotasResponse = message(
   {
     throttleTimeMs: int32("0+"),
     errorCode: int16("0+"),
-    errorMessage: string("0+", { nullable: "0+" }),
+    errorMessage: text("0+", { nullable: "0+" }),
     entries: array(
       "0+",
       "EntryData",

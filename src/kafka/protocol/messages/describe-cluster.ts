@@ -1,4 +1,4 @@
-import { array, bool, int16, int32, int8, message, string } from "../../../codec/notation.ts";
+import { array, bool, int16, int32, int8, message, string, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 import { brokerId } from "../ids.ts";
 
@@ -17,7 +17,7 @@ export const describeClusterResponse = message(
   {
     throttleTimeMs: int32("0+"),
     errorCode: int16("0+"),
-    errorMessage: string("0+", { nullable: "0+", default: null }),
+    errorMessage: text("0+", { nullable: "0+", default: null }),
     endpointType: int8("1+", { default: 1 }),
     clusterId: string("0+"),
     controllerId: brokerId("0+", { default: -1 }),

@@ -1,4 +1,4 @@
-import { array, bool, int16, int32, int8, list, message, string } from "../../../codec/notation.ts";
+import { array, bool, int16, int32, int8, list, message, short, string, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 
 export const describeConfigsRequest = message(
@@ -8,7 +8,7 @@ export const describeConfigsRequest = message(
     resources: array("0+", "DescribeConfigsResource", {
       resourceType: int8("0+"),
       resourceName: string("0+"),
-      configurationKeys: list("0+", string, { nullable: "0+" }),
+      configurationKeys: short(list("0+", string, { nullable: "0+" })),
     }),
     includeSynonyms: bool("1+", { default: false }),
     includeDocumentation: bool("3+", { default: false }),
@@ -22,7 +22,7 @@ export const describeConfigsResponse = message(
     throttleTimeMs: int32("0+"),
     results: array("0+", "DescribeConfigsResult", {
       errorCode: int16("0+"),
-      errorMessage: string("0+", { nullable: "0+" }),
+      errorMessage: text("0+", { nullable: "0+" }),
       resourceType: int8("0+"),
       resourceName: string("0+"),
       configs: array("0+", "DescribeConfigsResourceResult", {

@@ -1,4 +1,4 @@
-import { array, int16, int32, int64, list, message, string, timestamp } from "../../../codec/notation.ts";
+import { array, int16, int32, int64, list, message, string, text, timestamp } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 
 export const describeProducersRequest = message(
@@ -22,7 +22,7 @@ export const describeProducersResponse = message(
       partitions: array("0+", "PartitionResponse", {
         partitionIndex: int32("0+"),
         errorCode: int16("0+"),
-        errorMessage: string("0+", { nullable: "0+", default: null }),
+        errorMessage: text("0+", { nullable: "0+", default: null }),
         activeProducers: array("0+", "ProducerState", {
           producerId: int64("0+"),
           producerEpoch: int32("0+"),

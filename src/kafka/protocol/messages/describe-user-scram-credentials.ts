@@ -1,4 +1,4 @@
-import { array, int16, int32, int8, message, string } from "../../../codec/notation.ts";
+import { array, int16, int32, int8, message, string, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 
 export const describeUserScramCredentialsRequest = message(
@@ -15,11 +15,11 @@ export const describeUserScramCredentialsResponse = message(
   {
     throttleTimeMs: int32("0+"),
     errorCode: int16("0+"),
-    errorMessage: string("0+", { nullable: "0+" }),
+    errorMessage: text("0+", { nullable: "0+" }),
     results: array("0+", "DescribeUserScramCredentialsResult", {
       user: string("0+"),
       errorCode: int16("0+"),
-      errorMessage: string("0+", { nullable: "0+" }),
+      errorMessage: text("0+", { nullable: "0+" }),
       credentialInfos: array("0+", "CredentialInfo", {
         mechanism: int8("0+"),
         iterations: int32("0+"),

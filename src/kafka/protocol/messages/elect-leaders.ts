@@ -1,4 +1,4 @@
-import { array, int16, int32, int8, list, message, string } from "../../../codec/notation.ts";
+import { array, int16, int32, int8, list, message, string, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 
 export const electLeadersRequest = message(
@@ -30,7 +30,7 @@ export const electLeadersResponse = message(
       partitionResult: array("0+", "PartitionResult", {
         partitionId: int32("0+"),
         errorCode: int16("0+"),
-        errorMessage: string("0+", { nullable: "0+" }),
+        errorMessage: text("0+", { nullable: "0+" }),
       }),
     }),
   },

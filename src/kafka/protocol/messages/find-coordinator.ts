@@ -1,4 +1,4 @@
-import { array, int16, int32, int8, list, message, string } from "../../../codec/notation.ts";
+import { array, int16, int32, int8, list, message, string, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 import { brokerId } from "../ids.ts";
 
@@ -18,7 +18,7 @@ export const findCoordinatorResponse = message(
   {
     throttleTimeMs: int32("1+", { default: 0 }),
     errorCode: int16("0-3"),
-    errorMessage: string("1-3", { nullable: "1-3", default: "" }),
+    errorMessage: text("1-3", { nullable: "1-3", default: "" }),
     nodeId: brokerId("0-3"),
     host: string("0-3"),
     port: int32("0-3"),
@@ -28,7 +28,7 @@ export const findCoordinatorResponse = message(
       host: string("4+"),
       port: int32("4+"),
       errorCode: int16("4+"),
-      errorMessage: string("4+", { nullable: "4+", default: "" }),
+      errorMessage: text("4+", { nullable: "4+", default: "" }),
     }),
   },
 );

@@ -1,4 +1,4 @@
-import { array, bool, int16, int32, int8, message, string } from "../../../codec/notation.ts";
+import { array, bool, int16, int32, int8, message, short, string, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 
 export const incrementalAlterConfigsRequest = message(
@@ -8,11 +8,13 @@ export const incrementalAlterConfigsRequest = message(
     resources: array("0+", "AlterConfigsResource", {
       resourceType: int8("0+"),
       resourceName: string("0+"),
-      configs: array("0+", "AlterableConfig", {
-        name: string("0+"),
-        configOperation: int8("0+"),
-        value: string("0+", { nullable: "0+" }),
-      }),
+      configs: short(
+        array("0+", "AlterableConfig", {
+          name: string("0+"),
+          configOperation: int8("0+"),
+          value: string("0+", { nullable: "0+" }),
+        }),
+      ),
     }),
     validateOnly: bool("0+"),
   },
@@ -25,7 +27,7 @@ export const incrementalAlterConfigsResponse = message(
     throttleTimeMs: int32("0+"),
     responses: array("0+", "AlterConfigsResourceResponse", {
       errorCode: int16("0+"),
-      errorMessage: string("0+", { nullable: "0+" }),
+      errorMessage: text("0+", { nullable: "0+" }),
       resourceType: int8("0+"),
       resourceName: string("0+"),
     }),

@@ -1,4 +1,4 @@
-import { array, bool, bytes, int16, int32, message, string } from "../../../codec/notation.ts";
+import { array, bool, bytes, int16, int32, message, short, string } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 
 export const joinGroupRequest = message(
@@ -11,10 +11,12 @@ export const joinGroupRequest = message(
     memberId: string("0+"),
     groupInstanceId: string("5+", { nullable: "5+", default: null }),
     protocolType: string("0+"),
-    protocols: array("0+", "JoinGroupRequestProtocol", {
-      name: string("0+"),
-      metadata: bytes("0+"),
-    }),
+    protocols: short(
+      array("0+", "JoinGroupRequestProtocol", {
+        name: string("0+"),
+        metadata: bytes("0+"),
+      }),
+    ),
     reason: string("8+", { nullable: "8+", default: null }),
   },
 );

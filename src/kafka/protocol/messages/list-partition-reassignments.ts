@@ -1,4 +1,4 @@
-import { array, int16, int32, list, message, string } from "../../../codec/notation.ts";
+import { array, int16, int32, list, message, string, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 import { brokerId } from "../ids.ts";
 
@@ -25,7 +25,7 @@ export const listPartitionReassignmentsResponse = message(
   {
     throttleTimeMs: int32("0+"),
     errorCode: int16("0+"),
-    errorMessage: string("0+", { nullable: "0+" }),
+    errorMessage: text("0+", { nullable: "0+" }),
     topics: array("0+", "OngoingTopicReassignment", {
       name: string("0+"),
       partitions: array("0+", "OngoingPartitionReassignment", {

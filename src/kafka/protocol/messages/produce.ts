@@ -1,4 +1,4 @@
-import { array, int16, int32, long, message, records, string, struct } from "../../../codec/notation.ts";
+import { array, int16, int32, long, message, records, string, struct, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 import { brokerId, leaderEpoch, offset } from "../ids.ts";
 
@@ -40,7 +40,7 @@ export const produceResponse = message(
           },
           { default: [] },
         ),
-        errorMessage: string("8+", { nullable: "8+", default: null }),
+        errorMessage: text("8+", { nullable: "8+", default: null }),
         currentLeader: struct(
           "10+",
           "LeaderIdAndEpoch",

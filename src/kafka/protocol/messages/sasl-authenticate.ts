@@ -1,4 +1,4 @@
-import { bytes, int16, long, message, string } from "../../../codec/notation.ts";
+import { bytes, int16, long, message, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 
 export const saslAuthenticateRequest = message(
@@ -14,7 +14,7 @@ export const saslAuthenticateResponse = message(
   { versions: "0-2", flexible: "2+" },
   {
     errorCode: int16("0+"),
-    errorMessage: string("0+", { nullable: "0+" }),
+    errorMessage: text("0+", { nullable: "0+" }),
     authBytes: bytes("0+"),
     sessionLifetimeMs: long("1+", { default: 0 }),
   },

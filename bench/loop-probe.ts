@@ -1,0 +1,27 @@
+import { readFileSync } from "node:fs";
+import process from "node:process";
+import { isMainThread } from "node:worker_threads";
+
+/**
+ * Loaded into a server with --import. On SIGUSR2 it prints the longest hold of the event loop since the last signal, by
+ * the clock and in CPU time of the main thread. The second does not grow when other processes compete for the machine.
+ */
+
+const cpuMs = (): number => Number(readFileSync("/proc/thread-self/schedstat", "latin1").split(" ")[0]) / 1e6;
+
+if (isMainThread) {
+  let last = { clockMs: performance.now(), cpuMs: cpuMs() };
+  let longest = { clockMs: 0, cpuMs: 0 };
+  const sample = (): void => {
+    const now = { clockMs: performance.now(), cpuMs: cpuMs() };
+    longest.clockMs = Math.max(longest.clockMs, now.clockMs - last.clockMs);
+    longest.cpuMs = Math.max(longest.cpuMs, now.cpuMs - last.cpuMs);
+    last = now;
+  };
+  setInterval(sample, 1).unref();
+  process.on("SIGUSR2", () => {
+    sample();
+    process.stderr.write(`loop-probe ${JSON.stringify(longest)}\n`);
+    longest = { clockMs: 0, cpuMs: 0 };
+  });
+}

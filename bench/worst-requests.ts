@@ -1,0 +1,157 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import process from "node:process";
+import { parseArgs } from "node:util";
+import { realHost } from "../src/host/real/host.ts";
+import { packageRoot } from "../test/support/package-root.ts";
+import { eventually, freePort, ServerProcess, temporaryDirectory } from "../test/support/processes.ts";
+import { Target, TARGET_SETTINGS, type Sender } from "../test/support/worst-request-target.ts";
+import {
+  itemsMaxOf,
+  listsOf,
+  WORST_ROWS,
+  worstRequest,
+  type Shape,
+  type WorstRow,
+} from "../test/support/worst-requests.ts";
+import { loadAverage, memoryMb } from "./processes.ts";
+
+/** Sends each API's worst cases to a real broker, and reports the longest hold of its event loop for each. */
+
+const GOAL_MS = 100;
+const PARTITIONS = 1000;
+
+const { values: options } = parseArgs({
+  options: { only: { type: "string", default: "" }, all: { type: "boolean", default: false } },
+});
+
+/** Without --all, only the most expensive combinations, and of the large limit of brokers only what a cluster needs. */
+function casesOf(row: WorstRow, path: readonly string[]): [Shape, Sender][] {
+  const shapes = ["most", "repeated", "longest"] as const;
+  if (options.all)
+    return shapes.flatMap((shape) =>
+      (["unauthenticated", "denied", "allowed"] as const).map((sender): [Shape, Sender] => [shape, sender]),
+    );
+  const [first] = listsOf(row);
+  if (path.join() !== first?.join()) return [["most", "allowed"]];
+  return [
+    ["most", "unauthenticated"],
+    ["most", "denied"],
+    ["most", "allowed"],
+    ["repeated", "allowed"],
+    ["longest", "allowed"],
+  ];
+}
+
+interface Hold {
+  readonly clockMs: number;
+  readonly cpuMs: number;
+}
+
+const directory = temporaryDirectory();
+const servers: ServerProcess[] = [];
+let onHold: (hold: Hold) => void = () => undefined;
+
+async function start(
+  script: string,
+  settings: Readonly<Record<string, string | number>>,
+  readyText: string,
+  env = {},
+): Promise<ServerProcess> {
+  const file = join(directory.path, `${script}.properties`);
+  writeFileSync(
+    file,
+    Object.entries(settings)
+      .map(([key, value]) => `${key}=${value}\n`)
+      .join(""),
+  );
+  const onLine = (line: string): void => {
+    if (line.startsWith("loop-probe ")) onHold(JSON.parse(line.slice("loop-probe ".length)) as Hold);
+  };
+  const server = new ServerProcess(join(packageRoot, "bin", script), [file], { env, onLine });
+  servers.unshift(server);
+  await eventually(`${script} is ready`, () => server.output.includes(readyText));
+  return server;
+}
+
+try {
+  const [clientPort, port] = [await freePort(), await freePort()];
+  await start(
+    "zookeeper-server-start.sh",
+    { dataDir: join(directory.path, "zookeeper"), clientPort, clientPortAddress: "127.0.0.1" },
+    "binding to port",
+  );
+  const settings = {
+    ...TARGET_SETTINGS,
+    "broker.id": 1,
+    listeners: `SASL_PLAINTEXT://127.0.0.1:${port}`,
+    "log.dirs": join(directory.path, "logs"),
+    "zookeeper.connect": `127.0.0.1:${clientPort}`,
+    "connection.failed.authentication.delay.ms": 0,
+  };
+  const NODE_OPTIONS = `${process.env["NODE_OPTIONS"] ?? ""} --import ${new URL("loop-probe.js", import.meta.url).href}`;
+  const broker = await start("kafka-server-start.sh", settings, "Broker started", { NODE_OPTIONS });
+  const longestHold = (): Promise<Hold> =>
+    Promise.race([
+      new Promise<Hold>((resolve) => {
+        onHold = resolve;
+        broker.child.kill("SIGUSR2");
+      }),
+      broker.ended().then(() => Promise.reject(new Error(`the broker has ended:\n${broker.output.slice(-2000)}`))),
+    ]);
+  const target = new Target(realHost({ logLevel: "silent" }), { host: "127.0.0.1", port });
+  const topicId = await target.prepare(PARTITIONS);
+
+  console.log(
+    "| Request | List | Shape | Sender | Items | Request, KB | Response, KB | Time, ms | Longest hold, ms | In CPU time, ms |",
+  );
+  console.log("|---|---|---|---|--:|--:|--:|--:|--:|--:|");
+  const holds: (Hold & { readonly title: string })[] = [];
+  let memoryMax = 0;
+  for (const row of WORST_ROWS.filter(({ api }) => new RegExp(options.only, "i").test(api.name))) {
+    for (const path of listsOf(row)) {
+      for (const [shape, sender] of casesOf(row, path)) {
+        const itemsMax = Math.min(
+          itemsMaxOf(row, sender === "allowed"),
+          (sender === "allowed" && row.itemsMax) || Infinity,
+          options.all ? Infinity : 1_200_000,
+        );
+        const request = worstRequest(row, path, { shape, itemsMax, topicId });
+        if (request === undefined) continue;
+        await longestHold();
+        const startMs = performance.now();
+        const response = await target.exchange(sender, request.chunks);
+        const tookMs = performance.now() - startMs;
+        const hold = await longestHold();
+        memoryMax = Math.max(memoryMax, memoryMb(broker.child.pid ?? 0).rss);
+        const title = [`${row.api.name} ${row.version}`, path.join("."), shape, sender];
+        holds.push({ ...hold, title: title.join(" ") });
+        const figures = [
+          request.count,
+          request.bytes / 1000,
+          response === "closed" ? response : response / 1000,
+          tookMs,
+          hold.clockMs,
+          hold.cpuMs,
+        ];
+        console.log(
+          `| ${[...title, ...figures.map((one) => (typeof one === "number" ? Math.round(one) : one))].join(" | ")} |`,
+        );
+      }
+    }
+  }
+  for (const [key, name] of [
+    ["clockMs", "By the clock"],
+    ["cpuMs", "In CPU time"],
+  ] as const) {
+    const [worst] = holds.toSorted((a, b) => b[key] - a[key]);
+    const over = holds.filter((hold) => hold[key] > GOAL_MS).length;
+    console.log(
+      `\n${name}: ${over} of ${holds.length} over ${GOAL_MS} ms; longest ${worst?.[key].toFixed(0)} ms (${worst?.title})`,
+    );
+  }
+  console.log(`\nThe broker's highest RSS after a request: ${memoryMax.toFixed(0)} MB. Load average: ${loadAverage()}`);
+} finally {
+  for (const server of servers) await server.stop("SIGKILL");
+  directory.remove();
+}

@@ -1,0 +1,69 @@
+import type { Steps } from "../../lib/steps.ts";
+import type { DistinctList, Item } from "../protocol/request-limits.ts";
+
+const STEP_ITEMS = 256;
+/** Comparing an item costs about a third of handling it. */
+const STEP_COST = STEP_ITEMS / 3;
+
+/** Where the first of equal items is kept. */
+interface Place {
+  readonly list: unknown[];
+  readonly index: number;
+}
+
+/** Removes repeated items from a decoded request, in place. */
+export class DistinctItems {
+  /** The items that were kept in the place of several. Undefined if there is none. */
+  repeated: Set<unknown> | undefined;
+  #count = 0;
+
+  *reduce(parent: Item, lists: readonly DistinctList[]): Steps<void> {
+    for (const list of lists) {
+      const items = parent[list.field] as unknown[] | null;
+      if (items === null || items.length === 0) continue;
+      if (list.partitions !== undefined) yield* this.#reduceTopics(items as Item[], list, list.partitions);
+      else if (items.length > 1) yield* this.#reduceItems(items, list, new Map());
+      if (list.inner !== undefined) for (const item of items) yield* this.reduce(item as Item, [list.inner]);
+    }
+  }
+
+  /** Topics are not merged, because the order of a Fetch's partitions decides which of them get records. */
+  *#reduceTopics(topics: Item[], { keyOf }: DistinctList, partitions: DistinctList): Steps<void> {
+    /** A topic that has appeared once with one partition, as most do, needs no map. */
+    const seen = new Map<unknown, Map<unknown, Place> | unknown[]>();
+    let kept = 0;
+    for (const topic of topics) {
+      const key = keyOf?.(topic);
+      const items = topic[partitions.field] as unknown[];
+      const before = seen.get(key);
+      if (before === undefined && items.length <= 1) seen.set(key, items);
+      else {
+        const places = before instanceof Map ? before : new Map<unknown, Place>();
+        seen.set(key, places);
+        if (Array.isArray(before)) yield* this.#reduceItems(before, partitions, places);
+        yield* this.#reduceItems(items, partitions, places);
+      }
+      if (before === undefined || items.length > 0) topics[kept++] = topic;
+      if (++this.#count % STEP_ITEMS === 0) yield STEP_COST;
+    }
+    topics.length = kept;
+  }
+
+  *#reduceItems(items: unknown[], { keyOf }: DistinctList, places: Map<unknown, Place>): Steps<void> {
+    let kept = 0;
+    for (const item of items) {
+      const key = keyOf === undefined ? item : keyOf(item as Item);
+      const first = places.get(key);
+      if (first === undefined) {
+        places.set(key, { list: items, index: kept });
+        items[kept++] = item;
+      } else {
+        this.repeated?.delete(first.list[first.index]);
+        first.list[first.index] = item;
+        (this.repeated ??= new Set()).add(item);
+      }
+      if (++this.#count % STEP_ITEMS === 0) yield STEP_COST;
+    }
+    items.length = kept;
+  }
+}

@@ -1,0 +1,159 @@
+import { beforeAll, expect, test } from "vitest";
+import { apis } from "../../src/kafka/protocol/apis.ts";
+import { SimulatedBrokers } from "./simulated-brokers.ts";
+import { Target, TARGET_SETTINGS, type Sender } from "./worst-request-target.ts";
+import { itemsMaxOf, listsOf, WORST_ROWS, worstRequest, type Shape, type WorstRow } from "./worst-requests.ts";
+
+/** The calls that count as work. No code under test reports its own: these are what decoding, lookups and encoding use. */
+const COUNTED: readonly (readonly [object, readonly string[]])[] = [
+  [Map.prototype, ["get", "set", "has"]],
+  [Set.prototype, ["add", "has"]],
+  [DataView.prototype, ["getInt8", "getInt16", "getInt32", "setInt8", "setInt16", "setInt32"]],
+];
+
+async function counting<T>(counter: { work: number }, run: () => Promise<T>): Promise<T> {
+  const restores = COUNTED.flatMap(([prototype, names]) =>
+    names.map((name) => {
+      const methods = prototype as Record<string, (this: unknown, a: unknown, b: unknown, c: unknown) => unknown>;
+      const original = methods[name] as (typeof methods)[string];
+      methods[name] = function (a, b, c) {
+        counter.work++;
+        return original.call(this, a, b, c);
+      };
+      return () => (methods[name] = original);
+    }),
+  );
+  try {
+    return await run();
+  } finally {
+    for (const restore of restores) restore();
+  }
+}
+
+export interface BoundsOptions {
+  /** Requests are cut down to this many items. */
+  readonly itemsMax: number;
+  readonly shapes: readonly Shape[];
+}
+
+/** The most work of the broker between two turns of its event loop. */
+const TURN_WORK_MAX = 400_000;
+const WORK_PER_ITEM_MAX = 1000;
+const WORK_BEFORE_LOGIN_MAX = 1000;
+/** An item's result, without the names that it repeats. The configs of a created topic are the largest. */
+const RESULT_BYTES_MAX = 1200;
+/** More than the descriptions of everything in this cluster. */
+const EXISTING_BYTES_MAX = 20_000;
+const LOG_LINES_MAX = 30;
+
+/** Sends every row's worst cases to a simulated broker, and checks the work and the bytes that each one costs. */
+export function testRequestBounds({ itemsMax, shapes }: BoundsOptions): void {
+  let brokers: SimulatedBrokers;
+  let target: Target;
+  let topicId: string;
+  let lineCount = 0;
+  let lastLine = "";
+  const counter = { work: 0, turnStart: 0, longestTurn: 0 };
+
+  beforeAll(async () => {
+    const settings = Object.entries(TARGET_SETTINGS).map(([key, value]) => `${key}=${value}`);
+    brokers = new SimulatedBrokers(1, {
+      settings: [...settings, "listeners=SASL_PLAINTEXT://kafka1:9092"],
+      logLinesMax: 100_000,
+    });
+    await brokers.start(1);
+    const { log } = brokers.node(1);
+    const add = log.add.bind(log);
+    log.add = (line) => {
+      lineCount++;
+      lastLine = JSON.stringify(line.fields ?? {});
+      add(line);
+    };
+    target = new Target(brokers.clientNode.host, { host: "kafka1", port: 9092 });
+    topicId = await brokers.world.settle(target.prepare(3));
+    const endTurn = (): void => {
+      counter.longestTurn = Math.max(counter.longestTurn, counter.work - counter.turnStart);
+      counter.turnStart = counter.work;
+    };
+    for (const node of [brokers.node(1), brokers.zookeeperNode, brokers.clientNode]) node.afterEvent.push(endTurn);
+  });
+
+  async function costOf(row: WorstRow, path: readonly string[], shape: Shape, sender: Sender) {
+    const limit = itemsMaxOf(row, sender === "allowed");
+    const isCut = shape === "most" || shape === "repeated";
+    const items = isCut
+      ? Math.min(limit, itemsMax, row.itemsMax ?? Infinity)
+      : shape === "longest"
+        ? Math.min(limit, Math.max(itemsMax, 10_000))
+        : limit;
+    const request = worstRequest(row, path, { shape, itemsMax: items, topicId });
+    if (request === undefined) return undefined;
+    const linesBefore = lineCount;
+    const reset = (): void => void Object.assign(counter, { work: 0, turnStart: 0, longestTurn: 0 });
+    const response = await counting(counter, () =>
+      brokers.world.settle(target.exchange(sender, request.chunks, reset), 600_000),
+    );
+    return { request, items, response, lines: lineCount - linesBefore, ...counter };
+  }
+
+  test("every advertised API has a row", async () => {
+    const admin = await brokers.world.settle(target.connect());
+    const { apiKeys } = await brokers.world.settle(admin.send(apis.apiVersions, 0, { clientSoftwareName: "" }));
+    expect(apiKeys.filter(({ apiKey }) => !WORST_ROWS.some(({ api }) => api.key === apiKey))).toEqual([]);
+  });
+
+  test.each(WORST_ROWS.map((row) => [row.api.name, row.version, row] as const))(
+    "%s %i",
+    async (_name, _version, row) => {
+      for (const [index, path] of listsOf(row).entries()) {
+        const stranger = index === 0 ? await costOf(row, path, "most", "unauthenticated") : undefined;
+        if (stranger !== undefined)
+          expect.soft(stranger.longestTurn, "before login").toBeLessThan(WORK_BEFORE_LOGIN_MAX);
+        if (stranger !== undefined && stranger.request.bytes > 1000)
+          expect.soft(stranger.response, "before login").toBe("closed");
+
+        for (const sender of ["denied", "allowed"] as const) {
+          for (const shape of shapes) {
+            const title = `${path.join(".")}, ${shape}, ${sender}`;
+            const cost = await costOf(row, path, shape, sender);
+            if (cost === undefined) continue;
+            const { request, response } = cost;
+            expect.soft(cost.longestTurn, `work in one turn: ${title}`).toBeLessThan(TURN_WORK_MAX);
+            expect.soft(cost.lines, `log lines: ${title}`).toBeLessThan(LOG_LINES_MAX);
+            if (shape === "too many" || shape === "too long") {
+              expect.soft(response, title).toBe("closed");
+              expect
+                .soft(lastLine, title)
+                .toMatch(shape === "too many" ? /more than \d+ (items|configs)/ : /a string of more than 32767 bytes/);
+              continue;
+            }
+            expect.soft(cost.work, `work: ${title}`).toBeLessThan(TURN_WORK_MAX + WORK_PER_ITEM_MAX * cost.items);
+            let bytesMax = EXISTING_BYTES_MAX + 3 * request.bytes + RESULT_BYTES_MAX * request.count;
+            if (shape === "longest") bytesMax *= 2;
+            // The one result may be an error, with a message.
+            if (shape === "repeated" && row.answersRepeats === undefined && !request.isShort)
+              bytesMax = Number((await costOf(row, path, "single", sender))?.response) + 200;
+            expect.soft(response, title).not.toBe("closed");
+            expect.soft(Number(response) || 0, `response bytes: ${title}`).toBeLessThan(bytesMax);
+          }
+        }
+      }
+    },
+  );
+
+  test("nothing that was stored breaks the oldest listings, and no handler has thrown", async () => {
+    const { world } = brokers;
+    const admin = await world.settle(target.connect());
+    const { groups } = await world.settle(admin.send(apis.listGroups, 0, { statesFilter: [], typesFilter: [] }));
+    const request = { groups: groups.map(({ groupId }) => groupId), includeAuthorizedOperations: false };
+    const described = await world.settle(admin.send(apis.describeGroups, 0, request));
+    expect(described.groups.length).toBeGreaterThan(0);
+    expect(described.groups.map(({ errorCode }) => errorCode)).toEqual(groups.map(() => 0));
+    expect(
+      brokers
+        .node(1)
+        .log.lines()
+        .filter((line) => line.includes("unexpected error")),
+    ).toEqual([]);
+  });
+}
