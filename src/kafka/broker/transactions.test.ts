@@ -111,7 +111,7 @@ test("bad input gets Kafka's error codes and changes nothing", async () => {
   expect(await cluster.commitOffset(producer, 1, {}, 4)).toBe("TRANSACTION_ABORTABLE");
 
   const two = [producer, { ...producer, producerId: 99 }].flatMap(
-    (each, partition) => produceRequest(each, "t", partition, "v").topicData,
+    (each, at) => produceRequest(each, at === 0 ? "t" : "u", 0, "v").topicData,
   );
   expect(
     produceErrors(

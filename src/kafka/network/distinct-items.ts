@@ -44,7 +44,7 @@ export class DistinctItems {
         yield* this.#reduceItems(items, partitions, places);
       }
       if (before === undefined || items.length > 0) topics[kept++] = topic;
-      if (++this.#count % STEP_ITEMS === 0) yield STEP_COST;
+      if (this.#endsStep(key)) yield STEP_COST;
     }
     topics.length = kept;
   }
@@ -62,8 +62,15 @@ export class DistinctItems {
         first.list[first.index] = item;
         (this.repeated ??= new Set()).add(item);
       }
-      if (++this.#count % STEP_ITEMS === 0) yield STEP_COST;
+      if (this.#endsStep(key)) yield STEP_COST;
     }
     items.length = kept;
+  }
+
+  #endsStep(key: unknown): boolean {
+    this.#count += typeof key === "string" ? 1 + (key.length >> 6) : 1;
+    if (this.#count < STEP_ITEMS) return false;
+    this.#count = 0;
+    return true;
   }
 }

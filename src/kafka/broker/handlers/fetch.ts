@@ -1,6 +1,7 @@
 import { ZERO_UUID } from "../../../codec/model.ts";
 import type { Decoded, Input } from "../../../codec/schema.ts";
 import type { Clock, Timers } from "../../../host/clock.ts";
+import { SLICE_ITEMS, type Pace } from "../../../host/request-pacer.ts";
 import type { BufferPool } from "../../../lib/buffer-pool.ts";
 import { must } from "../../../lib/assert.ts";
 import type { RecordWork } from "../../log/work/record-work.ts";
@@ -8,7 +9,7 @@ import { onCluster, permits } from "../../network/authorizer.ts";
 import { route, type Handler, type RequestContext, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { fetch, type fetchResponse } from "../../protocol/messages/fetch.ts";
-import { FINAL_EPOCH, NO_SESSION } from "../../replication/fetch-session.ts";
+import { FINAL_EPOCH, INITIAL_EPOCH, NO_SESSION } from "../../replication/fetch-session.ts";
 import {
   failedFetch,
   fetchFrom,
@@ -60,6 +61,7 @@ const READ_COMMITTED = 1;
 const RESPONSES_BYTES = 128 * 1024 * 1024;
 const SHARE_BYTES_MIN = 1024 * 1024;
 const CLUSTER_ACTION = onCluster("ClusterAction");
+const SESSION_NOT_FOUND = { errorCode: ErrorCode.FETCH_SESSION_ID_NOT_FOUND, responses: [] };
 
 type Request = Decoded<typeof fetch.request>;
 type TopicResponse = Input<typeof fetchResponse>["responses"][number];
@@ -173,7 +175,7 @@ export function replicaIdOf(request: Request): number {
 }
 
 /**
- * The fetch takes effect as an acknowledgement before the first await. Brokers with inter.broker.protocol.version 2.7
+ * The fetch takes effect as an acknowledgement before the first await, unless it is long. Brokers with inter.broker.protocol.version 2.7
  * never fetch by topic id.
  */
 async function fetchAsReplica(
@@ -181,17 +183,22 @@ async function fetchAsReplica(
   request: Request,
   context: RequestContext,
 ): Promise<Input<typeof fetchResponse>> {
-  if (!permits(context, fetch, CLUSTER_ACTION)) return deniedToReplica(request, context.apiVersion);
+  if (!permits(context, fetch, CLUSTER_ACTION)) return deniedToReplica(request, context);
   if (context.apiVersion >= TOPIC_IDS_FROM) return { errorCode: ErrorCode.INVALID_REQUEST, responses: [] };
+  let requested = partitionsOf(request);
+  let unknown: PartitionResult[] = [];
+  if (requested.length > SLICE_ITEMS)
+    ({ requested, unknown } = await withoutUnknown(replicas, requested, context.pace));
+  if (unknown.length > 0 && isIncremental(request, context.apiVersion)) return SESSION_NOT_FOUND;
   const { errorCode, sessionId, partitions } = await replicas.sessions.fetch({
     replicaId: replicaIdOf(request),
     clientId: context.clientId ?? "",
     sessionId: context.apiVersion < SESSIONS_FROM ? NO_SESSION : request.sessionId,
-    sessionEpoch: context.apiVersion < SESSIONS_FROM ? FINAL_EPOCH : request.sessionEpoch,
+    sessionEpoch: context.apiVersion < SESSIONS_FROM || unknown.length > 0 ? FINAL_EPOCH : request.sessionEpoch,
     minBytes: request.minBytes,
     maxBytes: Math.min(request.maxBytes, fetchBytesMax),
-    maxWaitMs: request.maxWaitMs,
-    partitions: partitionsOf(request),
+    maxWaitMs: unknown.length > 0 ? 0 : request.maxWaitMs,
+    partitions: requested,
     forgotten: forgottenOf(request).map(({ topic, partition }) => ({ topic, partition })),
   });
   for (const { fetched } of partitions) replicas.traffic.replicationBytesOut += fetched.bytes;
@@ -199,10 +206,35 @@ async function fetchAsReplica(
     errorCode,
     sessionId,
     responses: grouped(
-      partitions.map(({ topic, partition, fetched }) => ({ topic, topicId: ZERO_UUID, partition, fetched })),
+      partitions
+        .map(({ topic, partition, fetched }) => ({ topic, topicId: ZERO_UUID, partition, fetched }))
+        .concat(unknown),
       context.apiVersion,
     ),
   };
+}
+
+/**
+ * A follower's session handles its partitions without a pause, so it must not get many more than this broker has. If
+ * there are that many, they are answered here, and the fetch gets no session.
+ */
+async function withoutUnknown(
+  replicas: ReplicaManager,
+  all: FetchPartition[],
+  pace: Pace,
+): Promise<{ requested: FetchPartition[]; unknown: PartitionResult[] }> {
+  const requested: FetchPartition[] = [];
+  const unknown: PartitionResult[] = [];
+  await pace.map(all, (one) => {
+    const found = replicas.find(one.topic, one.partition);
+    if (typeof found === "number") unknown.push(resultOf(one, failedFetch(found)));
+    else requested.push(one);
+  });
+  return unknown.length > SLICE_ITEMS ? { requested, unknown } : { requested: all, unknown: [] };
+}
+
+function isIncremental({ sessionEpoch }: Request, apiVersion: number): boolean {
+  return apiVersion >= SESSIONS_FROM && sessionEpoch !== INITIAL_EPOCH && sessionEpoch !== FINAL_EPOCH;
 }
 
 function partitionsOf(request: Request): FetchPartition[] {
@@ -275,14 +307,13 @@ function describe(partitionIndex: number, fetched: Fetched, apiVersion: number):
 }
 
 /** No session is touched. A follower that had one is made to list its partitions, so that it learns of the denial. */
-function deniedToReplica(request: Request, apiVersion: number): Input<typeof fetchResponse> {
-  if (apiVersion >= SESSIONS_FROM && request.sessionEpoch > 0)
-    return { errorCode: ErrorCode.FETCH_SESSION_ID_NOT_FOUND, responses: [] };
+async function deniedToReplica(
+  request: Request,
+  { apiVersion, pace }: RequestContext,
+): Promise<Input<typeof fetchResponse>> {
+  if (isIncremental(request, apiVersion)) return SESSION_NOT_FOUND;
   const fetched = failedFetch(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
   return {
-    responses: grouped(
-      partitionsOf(request).map((partition) => resultOf(partition, fetched)),
-      apiVersion,
-    ),
+    responses: grouped(await pace.map(partitionsOf(request), (partition) => resultOf(partition, fetched)), apiVersion),
   };
 }

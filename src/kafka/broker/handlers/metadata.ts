@@ -135,7 +135,7 @@ export function metadataRoute(services: MetadataServices): Route {
     };
     const topics: Topic[] = [];
     for (const { name, topicId } of named) {
-      if (pace.spend(1)) await pace.pause();
+      if (pace.spend(1 + ((name?.length ?? 0) >> 8))) await pace.pause();
       const isById = name === null || topicId !== ZERO_UUID;
       // A client that may not describe a topic must not learn that an id and a name belong together.
       const known = isById ? services.topicIds.nameOf(topicId) : name;
