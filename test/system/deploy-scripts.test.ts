@@ -11,6 +11,7 @@ import { surveyServer } from "../../src/deploy/survey/server.ts";
 /** The deployer's scripts as root, on a temporary directory. The system's users daemon and bin run the services. */
 
 const isRoot = spawnSync("unshare", ["--mount", "sh", "-ec", "id daemon; id bin; cd /etc/systemd/system"]).status === 0;
+if (!isRoot) console.warn("SKIPPED the scripts of deploy: they need root and mount namespaces");
 const SERVICES = ["zookeeper", "kafka"];
 const UNITS = { kafka: "User=kafka\n", zookeeper: "User=kafka\n" };
 
@@ -52,7 +53,7 @@ function server() {
     const paths = { install, logDirs: [`${install}/logs`], chroot: "", ...data };
     return { ...parseClusterFile("hosts: [a]", "c.yaml"), user, paths };
   };
-  const updateOf = (user: string, id = 1): any => {
+  const updateOf = (user: string, id = 1) => {
     const spec = specOf(user);
     const node = { ...spec.nodes[0]!, id };
     const key = { role: "secret", service: "kafka", content: "key", mode: 0o600 };
@@ -60,14 +61,14 @@ function server() {
       ...nodeFiles(spec, node, UNITS, [node]),
       { ...key, path: `${install}/config/security/kafka/node.pem` },
     ];
-    return { files: files.map((file) => ({ file })), enable: [], stop: SERVICES, start: SERVICES };
+    return { files: files.map((file) => ({ file })), enable: [], stop: SERVICES, start: SERVICES } as never;
   };
   const update = (user = "daemon", id = 1) => run(updateScript(specOf(user), updateOf(user, id)));
   return {
     root,
     run,
     update,
-    deploy(user = "daemon", id = 1) {
+    deploy: (user = "daemon", id = 1) => {
       update(user, id);
       run(confirmScript(specOf(user)));
     },
@@ -80,8 +81,8 @@ function server() {
         ),
       ),
     survey: () =>
-      surveyServer({ run: async (script: unknown) => run(script) } as any, specOf("daemon"), {
-        clock: { wallMs: Date.now } as any,
+      surveyServer({ run: async (script: unknown) => run(script) } as never, specOf("daemon"), {
+        clock: { wallMs: Date.now } as never,
         peers: [],
       }),
     asUser: (script: string) => run(`setpriv --reuid daemon --regid daemon --clear-groups sh -ec '${script}'`),

@@ -18,9 +18,9 @@ const [caFile, otherFile] = [join(directory, "ca.pem"), join(directory, "other.p
 writeFileSync(caFile, authority.certificate);
 writeFileSync(otherFile, (await createAuthority({ subject: "CN=other", ...dates })).certificate);
 
-const server = createServer({ key: own.key, cert: own.certificate }, async (request, response) => {
+const server = createServer({ key: own.key, cert: own.certificate }, (request, response) => {
   if (request.url === "/stall") response.write("{");
-  else response.end(`${request.method} ${request.headers.authorization} ${await text(request)}`);
+  else void text(request).then((body) => response.end(`${request.method} ${request.headers.authorization} ${body}`));
 }).listen(0, "127.0.0.1");
 await once(server, "listening");
 const url = `https://127.0.0.1:${server.address().port}`;
