@@ -68,7 +68,7 @@ async function verify(
       const { fetchOffset } = topics[0].partitions[0];
       onFetch?.(index + 1, fetchOffset);
       const { batches, start = 0, aborted = [], error = 0, ...offsets } = replicas[index];
-      const { end = batchLastOffset(batches.at(-1)!, 0) + 1, stable = end } = offsets;
+      const { end = batchLastOffset(batches.at(-1), 0) + 1, stable = end } = offsets;
       const first = batches.findIndex((one) => batchLastOffset(one, 0) >= fetchOffset);
       const records = first < 0 ? [] : batches.slice(first, first + 2);
       const partition = {

@@ -65,6 +65,11 @@ export class BatchChecker {
     this.#nextOffset = segment.baseOffset;
   }
 
+  /** Leaves out the batches before this position. Call it before the first batch. */
+  startAt(position: number): void {
+    this.#bytes = position;
+  }
+
   accepts(buffer: Buffer, at: number, size: number): boolean {
     if (!isBatchChecksumValid(buffer, at, size)) return false;
     const batch = { lastOffset: batchLastOffset(buffer, at), leaderEpoch: batchLeaderEpoch(buffer, at) };

@@ -1,8 +1,8 @@
 import { maxLong, type Long } from "../../../lib/long.ts";
 import { NO_TIMESTAMP, batchLastOffset, batchMaxTimestamp } from "../../records/batch.ts";
-import type { OffsetIndex } from "../indexes/offset-index.ts";
+import { countWhere, type OffsetIndex } from "../indexes/offset-index.ts";
 import type { TimeIndex } from "../indexes/time-index.ts";
-import type { Segment } from "../segments/segment.ts";
+import type { BatchLocation, Segment } from "../segments/segment.ts";
 
 /**
  * Checks a segment's offset and time index against its batches, which it must be given in order. It demands only what
@@ -23,6 +23,13 @@ export class IndexChecker {
     this.#segment = segment;
     this.#offsets = segment.offsetIndex;
     this.#times = segment.timeIndex;
+  }
+
+  /** Leaves out the entries before this batch. Call it before the first batch. */
+  startAt({ position, baseOffset }: BatchLocation): void {
+    const [offsets, times] = [this.#offsets, this.#times];
+    this.#offsetSlot = countWhere(offsets.table.count, (slot) => offsets.entry(slot).position < position);
+    this.#timeSlot = countWhere(times.table.count, (slot) => times.entry(slot).offset < baseOffset);
   }
 
   accepts(buffer: Buffer, at: number, size: number, position: number): boolean {

@@ -37,7 +37,7 @@ test("a checkpoint that is malformed or from the future is ignored", () => {
   expect(parseCheckpoint(text, 50)).toEqual(checkpoint);
   expect(parseCheckpoint(text, 49)).toBeUndefined();
   for (const bad of ["", "\0\0", "null", "[]", text.slice(0, 30), text.replace("10", '"x"'), text.replace(":1", ":2")])
-    expect(parseCheckpoint(bad, 50), bad).toBeUndefined();
+    expect(parseCheckpoint(bad, 50)).toBeUndefined();
 });
 
 test("repairs of one segment are bounded until it is intact, even if the damage keeps changing", () => {

@@ -5,7 +5,7 @@ export function readCost(bytes: number): number {
   return bytes === 0 ? 0 : Math.max(bytes, READ_COST_MIN);
 }
 
-/** Where a pass goes on: at the segment of this partition's log that contains the offset. */
+/** Where a pass goes on: at the batch of this partition's log that contains the offset. */
 export interface Cursor {
   readonly partition: string;
   readonly offset: number;

@@ -185,6 +185,21 @@ test("a broker that is killed every 15 seconds completes its pass, and does not 
   expect(cluster.reads.slice(read.length).map(({ path }) => path)).toEqual([`${FIRST}.log`]);
 });
 
+test.each([
+  ["nothing", undefined, []],
+  ["the damage at its end", 39 * 50 * KIB + 9000, ["t-0@0"]],
+])("a segment that takes longer than the broker stays up is completed, and shows %s", async (_, position, found) => {
+  const cluster = await machine({ periodMs: 600_000, bytesPerSecond: 128 * KIB }, { segmentBytes: 1e7 });
+  await cluster.fill("t", 40, { bytes: 50 * KIB });
+  await cluster.restart(() => void (position !== undefined && cluster.node.disk.corrupt(`${FIRST}.log`, position)));
+  let restarts = 0;
+  for (; cluster.scrubber().verifiedSinceMs === undefined && restarts < 9; restarts++) {
+    await cluster.restart();
+    await cluster.world.run({ forMs: 17_000 });
+  }
+  expect([restarts > 1, restarts < 9, cluster.reported]).toEqual([true, true, found]);
+});
+
 test("does not delay a shutdown in the middle of a segment", async () => {
   const { fill, manager, world, reads } = await machine({ bytesPerSecond: KIB }, { segmentBytes: 1e7 });
   await fill("t", 3, { bytes: 200 * KIB });

@@ -95,7 +95,7 @@ export class Scrubber {
   async #runPass(pass: Pass, startMs: number): Promise<void> {
     for (let cursor = pass.cursor; cursor !== undefined && !this.#isClosed; cursor = pass.cursor) {
       const beganMs = this.#nowMs;
-      pass.advance({ beganMs, ...(await this.#scrubAt(cursor)) });
+      pass.advance({ beganMs, ...(await this.#scrubAt(cursor, startMs)) });
       if (this.#isClosed || pass.cursor === undefined) return;
       if (Math.max(this.#nowMs, pass.dueMs) >= this.#savedMs + SAVE_INTERVAL_MS) await this.#save(startMs, pass.cursor);
       await this.#sleepUntil(pass.dueMs);
@@ -116,7 +116,10 @@ export class Scrubber {
     await this.#save(startMs, undefined);
   }
 
-  async #scrubAt({ partition, offset }: Cursor): Promise<{ readonly nextOffset: number; readonly bytes: number }> {
+  async #scrubAt(
+    { partition, offset }: Cursor,
+    startMs: number,
+  ): Promise<{ readonly nextOffset: number; readonly bytes: number }> {
     for (let attempts = 0; ;) {
       const log = this.#options.logs.get(partition);
       const segment = log?.segments.findLast((one) => one.baseOffset <= offset) ?? log?.segments[0];
@@ -129,7 +132,9 @@ export class Scrubber {
       }
       const nextOffset = log.segments.find((one) => one.baseOffset > segment.baseOffset)?.baseOffset ?? Infinity;
       const bytes = segment.writtenBytes;
-      const outcome = await new SegmentScrub(this.#scrubContext(), log, segment).run();
+      const outcome = await new SegmentScrub(this.#scrubContext(), log, segment).run(offset, async (reached) => {
+        if (this.#nowMs >= this.#savedMs + SAVE_INTERVAL_MS) await this.#save(startMs, { partition, offset: reached });
+      });
       if (this.#isClosed) return { nextOffset, bytes };
       this.#act(log, segment, outcome);
       // What replaces a deleted segment has just been written.

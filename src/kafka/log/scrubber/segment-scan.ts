@@ -1,6 +1,7 @@
-import { BATCH_PREFIX_BYTES, declaredBatchSize } from "../../records/batch.ts";
+import { BATCH_PREFIX_BYTES, batchLastOffset, declaredBatchSize } from "../../records/batch.ts";
 import { crc32c } from "../../records/crc.ts";
 import type { BatchChecker } from "../recovery/batch-checker.ts";
+import type { BatchLocation } from "../segments/segment.ts";
 import type { IndexChecker } from "./index-checker.ts";
 
 /** Checking this much holds the event loop for about a millisecond, even with the smallest batches. */
@@ -19,6 +20,8 @@ export class SegmentScan {
   readBytes = 0;
   /** The start of the last accepted batch, whose offset and epoch only the next one can refute. */
   uncertainFrom = 0;
+  /** An offset in that batch, or -1. */
+  lastOffset = -1;
   readonly #batches: BatchChecker;
   readonly #indexes: IndexChecker;
   readonly #endBytes: number;
@@ -31,6 +34,14 @@ export class SegmentScan {
     this.#indexes = checkers.indexes;
     this.#endBytes = endBytes;
     this.#buffer = buffer;
+  }
+
+  /** Leaves out the batches before this one. Call it before the first read. */
+  startAt(batch: BatchLocation): void {
+    this.readBytes = batch.position;
+    this.uncertainFrom = batch.position;
+    this.#batches.startAt(batch.position);
+    this.#indexes.startAt(batch);
   }
 
   /** Where to put the bytes at `readBytes`. */
@@ -63,6 +74,7 @@ export class SegmentScan {
       if (!this.#batches.accepts(buffer, at, size)) return damage("batch", size);
       if (!this.#indexes.accepts(buffer, at, size, start + at)) return damage("index", 0);
       this.uncertainFrom = start + at;
+      this.lastOffset = batchLastOffset(buffer, at);
       at += size;
     }
     if (isShort || this.readBytes === this.#endBytes) {

@@ -51,11 +51,12 @@ export class SegmentScrub {
     this.#seenBytes = segment.active && segment.unsynced ? -1 : segment.sizeBytes;
   }
 
-  async run(): Promise<ScrubOutcome> {
+  /** Starts at the batch with `fromOffset`. Between reads, `onProgress` gets the offset at which to resume. */
+  async run(fromOffset: number, onProgress: (offset: number) => Promise<void>): Promise<ScrubOutcome> {
     try {
       for (let rewrittenTo = 0; ;) {
-        const scan = await this.#startScan();
-        const damage = await this.#finish(scan);
+        const scan = await this.#startScan(fromOffset);
+        const damage = await this.#finish(scan, onProgress);
         if (damage === "intact") return { kind: "intact" };
         const end = await this.#rewriteFromCache(Math.max(rewrittenTo, scan.uncertainFrom), scan.readBytes);
         if (end === undefined) return { kind: "damaged", damage };
@@ -79,15 +80,18 @@ export class SegmentScrub {
     return `${this.#log.directory}/${segmentFileName(this.#segment.baseOffset, "log")}`;
   }
 
-  #startScan(): Promise<SegmentScan> {
+  #startScan(fromOffset: number): Promise<SegmentScan> {
     const segment = this.#segment;
-    return this.#io(() => {
+    return this.#io(async () => {
+      const first = fromOffset > segment.baseOffset ? await segment.locate(fromOffset) : undefined;
       const checkers = { batches: this.#log.checkerFor(segment), indexes: new IndexChecker(segment) };
-      return Promise.resolve(new SegmentScan(checkers, segment.writtenBytes, this.#context.buffer));
+      const scan = new SegmentScan(checkers, segment.writtenBytes, this.#context.buffer);
+      if (first !== undefined) scan.startAt(first);
+      return scan;
     });
   }
 
-  async #finish(scan: SegmentScan): Promise<Damage | "intact"> {
+  async #finish(scan: SegmentScan, onProgress: (offset: number) => Promise<void>): Promise<Damage | "intact"> {
     for (;;) {
       const into = scan.room();
       await this.#context.pace(into.length);
@@ -95,6 +99,7 @@ export class SegmentScrub {
       this.#checkUnchanged();
       const result = scan.filled(count);
       if (result !== undefined) return result;
+      if (scan.lastOffset >= 0) await onProgress(scan.lastOffset);
     }
   }
 
