@@ -4,7 +4,7 @@ import type { Logger } from "../../host/log.ts";
 import type { TaskGroup } from "../../lib/task-group.ts";
 import type { LogManager } from "../log/manager/log-manager.ts";
 import type { PartitionLog } from "../log/log.ts";
-import { ACCEPT_LOSS_FILE, formatRanges, type Damage } from "../log/recovery/damage-file.ts";
+import { ACCEPT_LOSS_FILE, formatRanges, type Damage, type OffsetRange } from "../log/recovery/damage-file.ts";
 import type { LogRepair } from "../log/recovery/repair-log.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { Leadership } from "./partition.ts";
@@ -13,6 +13,8 @@ import { planRepair, type RepairPlan } from "./repair-plan.ts";
 import type { RepairLink } from "./repair-source.ts";
 
 const RETRY_MS = 250;
+/** If the leadership keeps coming back, the other replica is damaged too, and the records are copied instead. */
+const HAND_OVERS_MAX = 2;
 /** A repair that needs no operator ends sooner. */
 const GRACE_MS = 2000;
 /** The controller is notified again at doubling intervals between these two. */
@@ -56,6 +58,7 @@ interface Repair {
   whole: boolean;
   /** The state version at which it last proposed to hand over; -1 if it has not, or may try again. */
   proposedAt: number;
+  handOvers: number;
   notifyAtMs: number;
   notifyEveryMs: number;
   readonly waiting: Condition;
@@ -144,6 +147,7 @@ export class Repairs {
       damagedEnd: undefined,
       whole: false,
       proposedAt: -1,
+      handOvers: 0,
       notifyAtMs: this.#nowMs + NOTIFY_MS_MIN,
       notifyEveryMs: NOTIFY_MS_MIN,
       waiting: new Condition(this.#options.host, this.#options.log, { graceMs: GRACE_MS }),
@@ -179,30 +183,33 @@ export class Repairs {
       Object.assign(repair, { whole: true, notifyAtMs: 0, notifyEveryMs: NOTIFY_MS_MIN });
     }
     const damagedEnd = (repair.damagedEnd ??= log.endOffset);
-    const plan = await this.#plan(log, damage);
+    const plan = await this.#plan(repair, damage);
     if (!this.#isCurrent(repair)) return;
     if (plan.kind === "wait") return this.#wait(repair, plan, damage);
     if (plan.kind === "handOver") {
-      this.#handOver(repair, plan.to);
+      this.#handOver(repair, plan);
       return this.#wait(repair, { kind: "wait", for: "controller" }, damage);
     }
     // The log's former end is unknown. Once other replicas have extended it past what is known, it counts as restored.
     const lost = plan.lost.filter(
       ({ from }) => from < log.endOffset || from <= damagedEnd || from < (damage?.knownOffset ?? 0),
     );
-    if (lost.length > 0) {
-      this.losses++;
-      logger.error("Records are lost: no replica has them. The partition goes on with the remaining records", {
-        partition: log.name,
-        offsets: formatRanges(lost),
-        knownEndOffset: damage?.knownOffset,
-        damagedBytesIn: `${log.directory}/*.damaged`,
-      });
-    }
+    this.#reportLoss(log, lost);
     return this.#apply(repair, plan.step);
   }
 
-  #handOver(repair: Repair, to: number): void {
+  #reportLoss(log: PartitionLog, lost: readonly OffsetRange[]): void {
+    if (lost.length === 0) return;
+    this.losses++;
+    this.#options.log.error("Records are lost: no replica has them. The partition goes on with the remaining records", {
+      partition: log.name,
+      offsets: formatRanges(lost),
+      knownEndOffset: this.#options.logs.damageOf(log)?.knownOffset,
+      damagedBytesIn: `${log.directory}/*.damaged`,
+    });
+  }
+
+  #handOver(repair: Repair, { to, lost }: RepairPlan & { kind: "handOver" }): void {
     const { brokerId, cluster, isr, log: logger } = this.#options;
     const { topic, partition, name } = repair.log;
     const state = cluster.assignmentOf(topic, partition);
@@ -216,6 +223,7 @@ export class Repairs {
           partition: name,
           broker: to,
         });
+        if (repair.handOvers++ === 0) this.#reportLoss(repair.log, lost);
       }
       return "done";
     };
@@ -223,7 +231,7 @@ export class Repairs {
     isr.propose({ topic, partition, isrDecided }, { leaderEpoch, zkVersion, isr: [brokerId, to] });
   }
 
-  async #plan(log: PartitionLog, damage: Damage | undefined): Promise<RepairPlan> {
+  async #plan({ log, handOvers }: Repair, damage: Damage | undefined): Promise<RepairPlan> {
     const { host, brokerId, cluster } = this.#options;
     const { topic, partition, startOffset } = log;
     const assignment = cluster.assignmentOf(topic, partition);
@@ -232,6 +240,8 @@ export class Repairs {
       localId: brokerId,
       replica: { topic, partition, startOffset, epochs: damage.epochs },
       damage,
+      isEmpty: log.sizeBytes === 0,
+      mayHandOver: handOvers < HAND_OVERS_MAX,
       assignment,
       linkTo: (broker) => (this.#repairs.has(log.name) ? cluster.linkTo(broker) : undefined),
       acceptsLoss: async () => (await log.guarded(() => host.disk.stat(acceptLossPath(log)))) !== undefined,

@@ -228,7 +228,7 @@ export class ReplicaManager {
     if (this.#isClosed) return;
     try {
       const created = await logs.getOrCreate(topic, state.partitionIndex, state.isNew);
-      const log = vanished ? await logs.repair(created, { kind: "vanished" }) : created;
+      const log = vanished ? await logs.repair(created, { kind: "outdated" }) : created;
       // The log directory may have failed since the log was created.
       if (log !== undefined && logs.get(topic, state.partitionIndex) === log) {
         this.#install(log);

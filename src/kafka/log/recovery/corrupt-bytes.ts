@@ -21,6 +21,8 @@ export interface CorruptBytes {
   readonly end: number;
   /** The bytes start with a batch that was written in full, so an interrupted write does not explain them. */
   readonly complete: boolean;
+  /** The bytes are that batch and nothing more. */
+  readonly isOneBatch: boolean;
   /** The leader epoch in that batch's header, if the header is in place. */
   readonly leaderEpoch: number | undefined;
 }
@@ -34,12 +36,18 @@ export async function measureCorruptBytes(
 ): Promise<CorruptBytes> {
   const header = Buffer.alloc(BATCH_PREFIX_BYTES);
   if ((await file.read(header, start)) < header.length || header.every((byte) => byte === 0))
-    return { end: await findBatch(file, start + 1, fileBytes, offsets), complete: false, leaderEpoch: undefined };
+    return {
+      end: await findBatch(file, start + 1, fileBytes, offsets),
+      complete: false,
+      isOneBatch: false,
+      leaderEpoch: undefined,
+    };
   const inPlace = batchBaseOffset(header, 0) === offsets.from;
   const leaderEpoch = inPlace && declaredBatchSize(header, 0, header.length) > 0 ? batchLeaderEpoch(header, 0) : -1;
-  const found = (end: number, complete: boolean): CorruptBytes => ({
+  const found = (end: number, complete: boolean, isOneBatch = complete): CorruptBytes => ({
     end,
     complete,
+    isOneBatch,
     leaderEpoch: leaderEpoch < 0 ? undefined : leaderEpoch,
   });
   const declaredEnd = start + LENGTH_END + header.readInt32BE(LENGTH_AT);
@@ -51,7 +59,7 @@ export async function measureCorruptBytes(
   // A record's value may itself contain a batch. Prefer the header's word that the bytes belong to this batch.
   if (fits && (await isBatchAt(file, declaredEnd, fileBytes))) return found(declaredEnd, true);
   if (inPlace && declaredEnd > fileBytes && declaredEnd - start <= BATCH_BYTES_MAX) return found(fileBytes, false);
-  return found(end, fits && inPlace);
+  return found(end, fits && inPlace, false);
 }
 
 /** The position of the first valid batch from `start` on whose base offset is in range; `fileBytes` if none is. */

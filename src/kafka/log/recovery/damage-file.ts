@@ -18,6 +18,18 @@ export interface OffsetRange {
   readonly to: number;
 }
 
+export interface LostMarker {
+  readonly producerId: number;
+  readonly committed: boolean;
+}
+
+/** The transaction markers that a hole had, as its corrupt bytes or the transaction index showed. */
+export interface IdentifiedHole extends OffsetRange {
+  readonly markers: readonly LostMarker[];
+  /** The hole had no other marker. */
+  readonly isComplete: boolean;
+}
+
 /** A repair in progress. It is durable before anything is removed from the log, and until the repair has ended. */
 export interface Damage {
   /** Every start validates the log from the segment with this offset on. */
@@ -28,6 +40,9 @@ export interface Damage {
   readonly holes: readonly OffsetRange[];
   /** The leader epochs before the loss. An offset and its epoch identify a record on every replica. */
   readonly epochs: readonly LeaderEpochStart[];
+  /** Nothing shows that the log ever had more records. Only another replica could. */
+  readonly isUnproven?: boolean;
+  readonly identified?: readonly IdentifiedHole[];
 }
 
 export interface DamageFile {
@@ -55,7 +70,8 @@ function parse(text: string): DamageFile | undefined {
   try {
     const { version, damage, missing } = JSON.parse(text) as DamageFile & { readonly version: number };
     const numbers = [
-      ...[...missing, ...(damage?.holes ?? [])].flatMap(({ from, to }) => [from, to]),
+      ...[...missing, ...(damage?.holes ?? []), ...(damage?.identified ?? [])].flatMap(({ from, to }) => [from, to]),
+      ...(damage?.identified ?? []).flatMap(({ markers }) => markers.map(({ producerId }) => producerId)),
       ...(damage === undefined ? [] : [damage.recoverFrom, damage.knownOffset, damage.holes.length]),
       ...(damage === undefined ? [] : damage.epochs.flatMap(({ epoch, startOffset }) => [epoch, startOffset])),
     ];

@@ -1,4 +1,4 @@
-import { replaceTextFile, syncFile } from "../../../host/durable-file.ts";
+import { replaceFile, replaceTextFile, syncFile } from "../../../host/durable-file.ts";
 import { closeAll } from "../../../lib/close-all.ts";
 import { OperationalError, errorCode } from "../../../lib/error.ts";
 import {
@@ -413,7 +413,19 @@ class LogLoader {
     epochs: LeaderEpochs | undefined,
     next: Segment | undefined,
   ): Promise<void> {
-    const rebuild = (): Promise<void> => this.#rebuildNow(segment, producers, epochs, next?.baseOffset);
+    const { table } = segment.txns;
+    const rebuild = async (): Promise<void> => {
+      try {
+        await this.#rebuildNow(segment, producers, epochs, next?.baseOffset);
+      } catch (error) {
+        // The old transaction index tells the repair which abort markers were in the damaged bytes.
+        if (error instanceof Suspect && table.count > 0) {
+          const name = segmentFileName(segment.baseOffset, "txnindex");
+          await replaceFile(this.#context.disk, this.#directory.path, name, [table.bytes.subarray(0, table.sizeBytes)]);
+        }
+        throw error;
+      }
+    };
     return segment.sizeBytes === 0 ? rebuild() : this.#options.recoveries.run(rebuild);
   }
 

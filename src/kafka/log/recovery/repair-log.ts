@@ -3,9 +3,11 @@ import { assertNever, must } from "../../../lib/assert.ts";
 import { batchBaseOffset, batchLastOffset } from "../../records/batch.ts";
 import { formatLeaderEpochs, readLeaderEpochs } from "../files/checkpoint.ts";
 import { LEADER_EPOCH_FILE } from "../files/names.ts";
+import { fitsSegment } from "../indexes/offset-index.ts";
 import type { LogContext } from "../log-context.ts";
 import { scanBatches } from "../segments/scan.ts";
 import { OPEN_END, markSuspect, readDamageFile, writeDamageFile, type OffsetRange } from "./damage-file.ts";
+import { markersIn, replacementMarkers } from "./lost-markers.ts";
 import { SegmentFiles, type Span, type StoredSegment } from "./segment-files.ts";
 
 const WINDOW_BYTES = 256 * 1024;
@@ -14,14 +16,19 @@ const WINDOW_BYTES = 256 * 1024;
 export type LogRepair =
   /** Scan for damage from the segment with this offset on. */
   | { readonly kind: "check"; readonly from: number }
-  /** The log was just created in place of one that has vanished. */
-  | { readonly kind: "vanished" }
-  /** The log is intact, but another replica may have committed records after its end. */
+  /** Another replica may have committed records after the end: the log is an old copy, or replaces a vanished one. */
   | { readonly kind: "outdated" }
   /** Insert batches from another replica: for each hole that gets any, single batches in ascending order. */
   | { readonly kind: "fill"; readonly fills: readonly (readonly Buffer[])[] }
   /** End the repair. The log is truncated at `cutAt`, and the holes below that stay as gaps. */
-  | { readonly kind: "end"; readonly cutAt: number };
+  | { readonly kind: "end"; readonly cutAt: number; readonly lastInSync?: LastInSync };
+
+/** The partition goes on from the end of this log, instead of from another replica's. */
+interface LastInSync {
+  readonly leaderEpoch: number;
+  /** Records after the end may have been committed. */
+  readonly isEndLost: boolean;
+}
 
 /** Applies the step to the files of a closed log that ends at `endOffset`. After a crash it can be applied again. */
 export async function repairLog(
@@ -34,20 +41,18 @@ export async function repairLog(
     case "check":
       await markSuspect(context.disk, log.directory, repair.from, log.endOffset);
       return;
-    case "vanished": {
-      const damage = { recoverFrom: 0, knownOffset: 0, holes: [{ from: 0, to: OPEN_END }], epochs: [] };
-      return writeDamageFile(context.disk, log.directory, { damage, missing: [] });
-    }
     case "outdated": {
       const { directory, endOffset } = log;
-      await markSuspect(context.disk, directory, endOffset, 0, [{ from: endOffset, to: OPEN_END }]);
-      return;
+      const { damage, missing } = await readDamageFile(context.disk, directory);
+      const holes = [...(damage?.holes ?? []), { from: endOffset, to: OPEN_END }];
+      const suspected = { recoverFrom: endOffset, knownOffset: 0, epochs: [], isUnproven: true };
+      return writeDamageFile(context.disk, directory, { damage: { ...(damage ?? suspected), holes }, missing });
     }
     case "fill":
       for (const batches of repair.fills) await fill(files, batches);
       return;
     case "end":
-      return end(context, files, repair.cutAt < log.endOffset ? repair.cutAt : undefined);
+      return end(context, files, repair.cutAt < log.endOffset ? repair.cutAt : undefined, repair.lastInSync);
     default:
       return assertNever(repair);
   }
@@ -60,54 +65,91 @@ async function fill(files: SegmentFiles, batches: readonly Buffer[]): Promise<vo
   epochs.truncateFromEnd(firstOffset);
   await replaceTextFile(files.disk, files.directory, LEADER_EPOCH_FILE, formatLeaderEpochs(epochs.entries));
   const segments = await files.from(firstOffset);
+  // Retention may have deleted the segment in which the hole began, or the log may start inside the first batch.
+  if (segments[0] !== undefined && firstOffset < segments[0].baseOffset)
+    segments[0] = await files.rebase(segments[0], firstOffset);
   for (const [index, segment] of segments.entries()) {
-    // Retention may have deleted the segment in which the hole began. The next segment then takes its batches too.
-    const from = index === 0 ? 0 : segment.baseOffset;
+    const from = segment.baseOffset;
     const to = segments[index + 1]?.baseOffset ?? OPEN_END;
     const own = batches.filter((batch) => batchLastOffset(batch, 0) >= from && batchLastOffset(batch, 0) < to);
     if (own[0] === undefined) continue;
     const baseOffset = batchBaseOffset(own[0], 0);
-    const position = await positionOf(files, segment, baseOffset);
+    const lastOffset = batchLastOffset(own.at(-1) ?? own[0], 0);
+    const { position, endOffset } = await locate(files, segment, baseOffset);
     const before: Span = { start: 0, end: position };
     const after: Span = { start: position, end: segment.sizeBytes };
     // A segment of their own saves copying this one, and keeps it within its size limit.
-    if (baseOffset < segment.baseOffset || (position > 0 && position === segment.sizeBytes))
-      await files.rewrite(files.empty(baseOffset), [Buffer.concat(own)]);
+    if (position > 0 && position === segment.sizeBytes)
+      await files.rewrite(files.empty(fitsSegment(endOffset, lastOffset) ? endOffset : baseOffset), [
+        Buffer.concat(own),
+      ]);
     else await files.rewrite(segment, [before, Buffer.concat(own), after]);
   }
 }
 
-async function end(context: LogContext, files: SegmentFiles, cutAt: number | undefined): Promise<void> {
+async function end(
+  context: LogContext,
+  files: SegmentFiles,
+  cutAt: number | undefined,
+  lastInSync: LastInSync | undefined,
+): Promise<void> {
   const { disk, directory } = files;
   const { damage, missing } = await readDamageFile(disk, directory);
   if (damage === undefined) return;
-  const gaps: OffsetRange[] = [...missing, ...damage.holes].filter(({ to }) => to < OPEN_END && to <= (cutAt ?? to));
-  if (cutAt === undefined) return writeDamageFile(disk, directory, { damage: undefined, missing: gaps });
+  const isKept = ({ to }: OffsetRange): boolean => to < OPEN_END && to <= (cutAt ?? to);
+  const endsLog = (hole: OffsetRange): boolean =>
+    cutAt === undefined &&
+    lastInSync !== undefined &&
+    (lastInSync.isEndLost || markersIn(damage, hole)?.markers[0] !== undefined);
+  const holes = damage.holes.filter((hole) => isKept(hole) || endsLog(hole));
+  const markers = await replacementMarkers(context, files, {
+    damage,
+    holes,
+    leaderEpoch: lastInSync?.leaderEpoch ?? 0,
+  });
+  for (const batches of markers) await fill(files, batches);
+  if (cutAt !== undefined) await truncate(context, files, cutAt);
+  const gaps = [...missing, ...damage.holes].filter(isKept);
+  // If the files have changed, their indexes are still to be rebuilt, so the next load ends the repair.
+  const rest = cutAt === undefined && markers.length === 0 ? undefined : { ...damage, knownOffset: 0, holes: [] };
+  await writeDamageFile(disk, directory, { damage: rest, missing: gaps });
+  // An empty segment stood in for the lost start of the log. Its age would hold back retention.
+  const [first, second] = await files.from(0);
+  if (first?.sizeBytes === 0 && gaps.some(({ from, to }) => from <= first.baseOffset && to === second?.baseOffset))
+    await files.remove(first);
+}
+
+async function truncate(context: LogContext, files: SegmentFiles, cutAt: number): Promise<void> {
   const keptIn: string[] = [];
   for (const [index, segment] of [...(await files.from(cutAt)).entries()].toReversed()) {
-    const start = await positionOf(files, segment, cutAt);
+    const { position: start } = await locate(files, segment, cutAt);
     const rest = { start, end: segment.sizeBytes };
     if (start < rest.end) keptIn.push(await files.setAside(segment, rest, context.clock.wallMs()));
     await (index === 0 ? files.rewrite(segment, [{ start: 0, end: start }]) : files.remove(segment));
   }
   context.log.warn("Truncated log at the damage; no replica confirms the records after it", {
-    log: directory,
+    log: files.directory,
     endOffset: cutAt,
     keptIn,
   });
-  // The indexes are still to be rebuilt, so the next load ends the repair.
-  await writeDamageFile(disk, directory, { damage: { ...damage, knownOffset: 0, holes: [] }, missing: gaps });
 }
 
-/** The position of the first batch that ends at or above `offset`, or the segment's size. */
-async function positionOf({ disk }: SegmentFiles, segment: StoredSegment, offset: number): Promise<number> {
+/** The position of the first batch that ends at or above `offset`, or the segment's size; and the end of those before. */
+async function locate(
+  { disk }: SegmentFiles,
+  segment: StoredSegment,
+  offset: number,
+): Promise<{ position: number; endOffset: number }> {
+  let endOffset = segment.baseOffset;
   const file = await disk.open(segment.path, "read");
   try {
     const options = { bodies: "none", windowBytes: WINDOW_BYTES } as const;
     const scan = await scanBatches(file, 0, segment.sizeBytes, options, (buffer, at) => {
-      return batchLastOffset(buffer, at) >= offset;
+      if (batchLastOffset(buffer, at) >= offset) return true;
+      endOffset = batchLastOffset(buffer, at) + 1;
+      return false;
     });
-    return scan.position;
+    return { position: scan.position, endOffset };
   } finally {
     await file.close();
   }
