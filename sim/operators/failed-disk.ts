@@ -1,4 +1,4 @@
-import { copyDisk, restoreDisk } from "../../src/host/sim/disk-copy.ts";
+import { copyDisk, restoreDisk } from "./disk-copy.ts";
 import type { SimNode } from "../../src/host/sim/node.ts";
 import { must } from "../../src/lib/assert.ts";
 import type { Prng } from "../../src/lib/prng.ts";

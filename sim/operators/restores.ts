@@ -1,4 +1,4 @@
-import { copyDisk, restoreDisk } from "../../src/host/sim/disk-copy.ts";
+import { copyDisk, restoreDisk } from "./disk-copy.ts";
 import type { Prng } from "../../src/lib/prng.ts";
 import { growTopic } from "../kafka/topic-churn.ts";
 import { Violation } from "../zookeeper/violation.ts";

@@ -1,5 +1,5 @@
-import type { DirectoryNode } from "./file-system.ts";
-import type { SimNode } from "./node.ts";
+import type { DirectoryNode } from "../../src/host/sim/file-system.ts";
+import type { SimNode } from "../../src/host/sim/node.ts";
 
 /** A machine's files at one moment, as a volume snapshot has them. A directory comes before its entries. */
 export type DiskCopy = readonly {
