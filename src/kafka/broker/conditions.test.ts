@@ -113,11 +113,7 @@ test("through start, failover, restart and stop, brokers log fewer lines than th
   await brokers.world.run({ forMs: 8000 });
   await brokers.start(1);
   await brokers.world.run({ forMs: 2000 });
-  for (const id of brokers.ids) {
-    await brokers.stop(id);
-    // The controller learns that this broker is gone before the next one asks to shut down.
-    await brokers.world.run({ forMs: 200 });
-  }
+  for (const id of brokers.ids) await brokers.stop(id);
   for (const id of brokers.ids) {
     expect(logged(brokers, id, / (info|warn|error) /).length).toBeLessThan(50);
     expect(logged(brokers, id, / error /)).toEqual([]);

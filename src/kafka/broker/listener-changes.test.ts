@@ -3,6 +3,7 @@ import { TestAuthority } from "../../../test/support/certificates.ts";
 import { produceBatch } from "../../../test/support/produce-batch.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
 import { withZooKeeper } from "../../cli/kafka/with-zookeeper.ts";
+import { startLoadedBroker } from "../../node/kafka-broker.ts";
 import { clientSecurityOf } from "../client/security-properties.ts";
 import { apis } from "../protocol/apis.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
@@ -147,6 +148,23 @@ test("a new SASL_SSL listener serves logins, and follows sasl.enabled.mechanisms
   expect(await change(1, Object.fromEntries(all.map((name) => [name, null])))).toBe(null);
   expect(connection.closed).toBe(true);
   expect(world.report()).not.toContain("hunter2");
+});
+
+test("a broker that started without SASL reads the JAAS file for its first SASL listener", async () => {
+  const environment = { KAFKA_OPTS: "-Djava.security.auth.login.config=/jaas.conf" };
+  const plain = new SimulatedBrokers(1, {
+    startBroker: (own, loaded) => startLoadedBroker(own, { ...loaded, environment }),
+  });
+  const file = await plain.world.settle(plain.node(1).host.disk.open("/jaas.conf", "truncate"));
+  const text = `KafkaServer { ${MODULE_CLASSES.PLAIN} required user_pat=hunter2; };`;
+  await plain.world.settle(file.write([Buffer.from(text)], 0));
+  await plain.start(1);
+  const values = { listeners: "PLAINTEXT://kafka1:9092,SASL_PLAINTEXT://:9093", "sasl.enabled.mechanisms": "PLAIN" };
+  expect(await change(1, values, false, plain)).toBe(null);
+  const login = { "sasl.mechanism": "PLAIN", "sasl.username": "pat", "sasl.password": "hunter2" };
+  const properties = new Map(Object.entries({ "security.protocol": "SASL_PLAINTEXT", ...login }));
+  const security = await clientSecurityOf(plain.clientNode.host, properties);
+  expect((await plain.world.settle(plain.connect(1, 1000, { port: 9093, security }))).closed).toBe(false);
 });
 
 test("num.replica.fetchers changes the number of connections to a leader, under load", async () => {
