@@ -200,7 +200,12 @@ describe("a listener", () => {
     expect(refusal).toContain(cause);
     const broker = { security: await brokerSecurity(host, configOf()) };
     expect(checkSecurity({ nodes: [{ broker }] })).toContainEqual(
-      expect.objectContaining({ severity: "problem", code: "tls-handshake", message: expect.stringContaining(cause) }),
+      expect.objectContaining({
+        severity: "problem",
+        code: "tls-handshake",
+        message: expect.stringContaining(cause),
+        fix: expect.stringContaining(refusal.slice(-40)),
+      }),
     );
     await follow(refusal);
     await shop.run(install);

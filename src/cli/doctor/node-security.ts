@@ -4,6 +4,7 @@ import { networkPorts } from "../../admin/doctor/survey-security.ts";
 import type { Host } from "../../host/host.ts";
 import type { TlsCredentials } from "../../host/tls.ts";
 import { peerCertificate } from "../../host/tls/peer-certificate.ts";
+import { OwnStoreError } from "../../host/tls/remedies.ts";
 import { checkOwnPort, type PortUse } from "../../host/tls/self-check.ts";
 import type { BrokerConfig } from "../../kafka/config/broker-config.ts";
 import { listenerConfig } from "../../kafka/config/listener-keys.ts";
@@ -109,7 +110,13 @@ async function certificatesOf(
       const { message } = toError(error);
       // Unlike a store that doctor's user may be unable to read, refused settings fail for the server too.
       if (errorCode(error) !== "ERR_TLS_SETTINGS") storeErrors.push(message);
-      else tlsProblems.push({ where, fails: true, reason: message, action: "correct this before the next start" });
+      else {
+        const { reason, action } =
+          error instanceof OwnStoreError
+            ? error.problem
+            : { reason: message, action: "correct this before the next start." };
+        tlsProblems.push({ where, fails: true, reason, action });
+      }
     }
   }
   return { certificates, storeErrors, tlsProblems };

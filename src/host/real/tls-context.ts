@@ -3,7 +3,7 @@ import type * as NodeTls from "node:tls";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
 import { tlsVersions, type TlsCredentials, type TlsVersion } from "../tls.ts";
 import { portabilityProblem, weakProblem, type ChainProblem } from "../tls/chain-problems.ts";
-import { describeOwn, problemText } from "../tls/remedies.ts";
+import { describeOwn, OwnStoreError } from "../tls/remedies.ts";
 import { parseCertificates } from "../tls/trust.ts";
 
 /** Loaded on first use, so that a plaintext node does not pay for it at startup. */
@@ -46,7 +46,7 @@ function createContext(credentials: TlsCredentials): NodeTls.SecureContext {
   for (const version of tlsVersions) if (!usable.includes(version)) secureOptions |= DISABLE[version];
   const chain = parseCertificates(identity?.chain);
   const refuse = (problem: ChainProblem | undefined): void => {
-    if (problem !== undefined) throw settingsError(problemText(describeOwn(problem, credentials)));
+    if (problem !== undefined) throw new OwnStoreError(describeOwn(problem, credentials));
   };
   if (allowsWeak) {
     refuse(weakProblem(chain, true));

@@ -1,5 +1,6 @@
 import type { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
+import { OperationalError } from "../../lib/error.ts";
 import { shellWord } from "../../lib/shell-word.ts";
 import type { StoreOrigin, TlsCredentials } from "../tls.ts";
 import type { ChainProblem } from "./chain-problems.ts";
@@ -26,6 +27,16 @@ export function describeOwn(problem: ChainProblem, credentials: TlsCredentials, 
 
 export function problemText({ reason, action }: StoreProblem): string {
   return `${reason}; ${action}`;
+}
+
+/** Keeps the cause and the fix apart, for `odradek doctor`. */
+export class OwnStoreError extends OperationalError {
+  readonly problem: StoreProblem;
+
+  constructor(problem: StoreProblem) {
+    super("ERR_TLS_SETTINGS", problemText(problem));
+    this.problem = problem;
+  }
 }
 
 const WITH_CA = "With OpenSSL 3 and the authority's ca.pem and ca.key";

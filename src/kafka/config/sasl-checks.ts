@@ -3,7 +3,7 @@ import type { Properties, Property } from "../../lib/properties.ts";
 import { hidden } from "../../lib/secrets.ts";
 import { usesSasl } from "../protocol/security-protocol.ts";
 import { mechanismProblem } from "../security/sasl/login-modules.ts";
-import { mechanisms } from "../security/sasl/mechanism.ts";
+import { isMechanism, mechanisms } from "../security/sasl/mechanism.ts";
 import type { brokerKeys } from "./broker-keys.ts";
 import { saslKeys } from "./keys/sasl.ts";
 import { isBrokerKey, listenerConfig, parseListenerKey, type ListenerOverride } from "./listener-keys.ts";
@@ -59,11 +59,12 @@ export function checkSasl(
   }
 }
 
-function withdraw(notes: ConfigNote[], key: string, saying = ""): void {
+function withdraw(notes: ConfigNote[], key: string, saying = ""): boolean {
   const found = notes.findIndex(
     ({ keys, message }) => keys.length === 1 && keys[0] === key && message.includes(saying),
   );
   if (found !== -1) notes.splice(found, 1);
+  return found !== -1;
 }
 
 function checkProperty(
@@ -93,7 +94,9 @@ function checkProperty(
       ? `no listener ${listener ? `named ${listener.listenerName} ` : ""}uses SASL`
       : whyIgnored(name, listener?.mechanism, useOf(concerned));
   if (reason !== undefined) {
-    withdraw(reading.problems, key);
+    const wasRefused = withdraw(reading.problems, key);
+    // Valid configs for a supported mechanism may be kept for the day when it is enabled.
+    if (!wasRefused && concerned.length > 0 && isMechanism(listener?.mechanism?.toUpperCase() ?? "")) return;
     withdraw(reading.warnings, key, "has no effect");
     const spec = Object.hasOwn(saslKeys, name) ? saslKeys[name as keyof typeof saslKeys] : undefined;
     if (listener !== undefined || property.value.trim() !== spec?.default?.text)

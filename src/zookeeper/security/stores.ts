@@ -1,11 +1,10 @@
 import type { Host } from "../../host/host.ts";
 import { tlsVersions, type TlsCredentials } from "../../host/tls.ts";
 import { loadTrustedOrDefault, type TrustHost } from "../../host/tls/default-trust.ts";
-import { problemText } from "../../host/tls/remedies.ts";
+import { OwnStoreError } from "../../host/tls/remedies.ts";
 import { checkOwnPort, failsAlike, logSelfCheck, type PortUse } from "../../host/tls/self-check.ts";
 import { loadIdentity } from "../../host/tls/stores.ts";
 import type { Secret } from "../../lib/config/key.ts";
-import { OperationalError } from "../../lib/error.ts";
 
 export interface Store {
   /** The config that names it, for messages. */
@@ -67,7 +66,7 @@ export async function credentialSource(
       check.failure !== undefined &&
       !(await failsAlike(host, previous, use, check.failure))
     )
-      throw new OperationalError("ERR_TLS_SETTINGS", problemText(check.failure));
+      throw new OwnStoreError(check.failure);
     logSelfCheck(host.log, {}, check);
     return next;
   };
