@@ -5,7 +5,7 @@ import { draw as drawRecords } from "./kafka/draw.ts";
 import * as broker from "./kafka/faults.ts";
 import { drawGroups, GROUP_TARGETS, TOMBSTONES_STAY_MS } from "./kafka/group-draw.ts";
 import type { GroupsDraw } from "./kafka/groups-work.ts";
-import { MAINTENANCE_KINDS, type MaintenanceFault } from "./kafka/maintenance.ts";
+import { MAINTENANCE_KINDS, type MaintenanceFault, type MaintenanceKind } from "./kafka/maintenance.ts";
 import type { RecordsDraw } from "./kafka/records-work.ts";
 import { STORAGE_KINDS, STORAGE_LENGTHS, type StorageFault } from "./kafka/storage-faults.ts";
 import { drawTransactions, type TransactionsDraw } from "./kafka/transaction-draw.ts";
@@ -107,7 +107,8 @@ export function drawNodes(seed: string): NodesDraw {
 /** What goes wrong in each round of faults, from its beginning on; as many as may come to pass in so much time. */
 export function drawRounds(seed: string, minutes: number): readonly (readonly NodesFault[])[] {
   const root = new Prng(seed);
-  const { synced, world } = drawNodes(seed);
+  const { synced, world, shape } = drawNodes(seed);
+  const maintenance = MAINTENANCE_KINDS.filter((kind) => kind !== "headerRot" || shape.scrubPeriodMs !== undefined);
   const unevenClocks = (world.clockDriftPpmMax ?? 0) > 0;
   return Array.from({ length: Math.max(1, Math.ceil((minutes * 60_000) / ROUND_MS_MIN)) }, (_, round) => {
     const draws = root.fork(`round/${round}`);
@@ -135,20 +136,22 @@ export function drawRounds(seed: string, minutes: number): readonly (readonly No
           pauseMsMax: draws.pick([2000, 5000]),
         }),
       );
-    plan.push(...drawStorageFaults(root.fork(`storage/${round}`), untilMs, round));
+    plan.push(...drawStorageFaults(root.fork(`storage/${round}`), untilMs, round === 0 ? maintenance : []));
     return plan.toSorted((a, b) => a.atMs - b.atMs).map((fault) => (round === 0 ? fault : { ...fault, round }));
   });
 }
 
-const DRAWN_KINDS: readonly FaultKind[] = [];
+const DRAWN_KINDS: readonly FaultKind[] = ["roll", "headerRot", "unsyncedPower", "remove", "shutdown", "markerRot"];
 
 /** Maintenance follows the last round, and is planned with the first. */
-function drawStorageFaults(draws: Prng, untilMs: number, round: number): NodesFault[] {
+function drawStorageFaults(draws: Prng, untilMs: number, maintenance: readonly MaintenanceKind[]): NodesFault[] {
   const fault = <Kind>(kind: Kind, atMs: number, forMs: number) =>
     ({ kind, atMs, forMs, target: "any", dice: [draws.next()] }) as const;
   const during = STORAGE_KINDS.filter(() => draws.chance(1, 2)).map((kind) =>
     fault(kind, draws.below(draws.pick([1000, 1000, untilMs])), draws.between(...STORAGE_LENGTHS[kind])),
   );
-  const afterwards = round === 0 && draws.chance(1, 2) ? [fault(draws.pick(MAINTENANCE_KINDS), 0, 0)] : [];
+  const afterwards = maintenance.flatMap((kind) =>
+    draws.chance(1, kind === "headerRot" ? 2 : 6) ? fault(kind, 0, 0) : [],
+  );
   return [...during, ...afterwards].filter(({ kind }) => DRAWN_KINDS.includes(kind));
 }

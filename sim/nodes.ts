@@ -11,7 +11,7 @@ import { maintain, MAINTENANCE_KINDS } from "./kafka/maintenance.ts";
 import { MOVE_AMBUSHES, MovesWork } from "./kafka/moves-work.ts";
 import { mayBeUnclean, RECORD_TOPICS, RecordsWork, type RecordsOutcome } from "./kafka/records-work.ts";
 import { Stage } from "./kafka/stage.ts";
-import { STORAGE_KINDS, StorageTrouble } from "./kafka/storage-faults.ts";
+import { STORAGE_KINDS, StorageTrouble, type StorageScene } from "./kafka/storage-faults.ts";
 import { KEYED_TOPIC } from "./kafka/stored-logs.ts";
 import {
   TRANSACTION_AMBUSHES,
@@ -178,8 +178,7 @@ class Run {
   /** Faults; then all heals, comes together, and goes on with its work. */
   async #round(plan: readonly NodesFault[]): Promise<void> {
     const { world, cluster, convergence } = this.#stage;
-    const burst = (): void => this.#keyed.burst();
-    const storage = new StorageTrouble({ stage: this.#stage, synced: this.#draw.synced, burst });
+    const storage = new StorageTrouble(this.#storageScene());
     // These need a working cluster, so they get a head start.
     storage.begin(faultsOf(plan, STORAGE_KINDS), world.nowMs);
     await world.run({ forMs: CALM_MS });
@@ -211,7 +210,7 @@ class Run {
   async #maintain(): Promise<void> {
     for (const fault of faultsOf(this.#rounds.flat(), MAINTENANCE_KINDS)) {
       await this.#records.endChurn();
-      if (await maintain(this.#stage, fault)) this.#happened.set(fault.kind, 1);
+      if (await maintain(this.#storageScene(), fault)) this.#happened.set(fault.kind, 1);
       await this.#recover();
     }
   }
@@ -221,6 +220,10 @@ class Run {
     await this.#znodes.alive(this.#znodes.converge());
     await this.#records.progress();
     await this.#transactions.progress();
+  }
+
+  #storageScene(): StorageScene {
+    return { stage: this.#stage, synced: this.#draw.synced, burst: () => this.#keyed.burst() };
   }
 
   #memberScene(): MemberScene {

@@ -31,6 +31,8 @@ export interface ClusterShape {
   readonly clients: number;
   /** Brokers use SASL and the ACL authorizer. */
   readonly secured?: boolean;
+  /** A period of the scrubber that is short enough for a run. Undefined: the default. */
+  readonly scrubPeriodMs?: number | undefined;
   /** In ZooKeeper: empty, or begins with a slash. */
   readonly chroot: string;
   /** Lines of zoo.cfg and of server.properties. */
@@ -80,8 +82,10 @@ export class ClusterWorld {
   ensembleSize: number;
   /** By the name of a partition that may be moving: the brokers that keep their replica however the move ends. */
   readonly steady = new Map<string, readonly number[]>();
-  /** The names of partitions in which a bit was flipped. */
+  /** The names of partitions in which a bit was flipped or files were removed. */
   readonly rotted = new Set<string>();
+  /** One for each flip that the brokers must find: it says where the flip is, until it is repaired. */
+  readonly flips: (() => string | undefined)[] = [];
   readonly #memberInvariants: MemberInvariants;
   readonly #tap: ClientTap | undefined;
   /** Of the last life in which it came to serve. */
@@ -353,6 +357,7 @@ export class ClusterWorld {
       ...(shape.secured === true ? SECURED_SETTINGS : []),
       `log.dirs=${LOG_DIRECTORY}`,
       `zookeeper.connect=${this.members.map((member) => `${member.name}:${CLIENT_PORT}`).join(",")}${shape.chroot}`,
+      ...(shape.scrubPeriodMs === undefined ? [] : [`odradek.scrubber.period.ms=${shape.scrubPeriodMs}`]),
       ...(rack === undefined ? [] : [`broker.rack=${rack}`]),
     ];
     const properties = parseProperties(lines.join("\n"), "server.properties");

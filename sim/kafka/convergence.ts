@@ -78,9 +78,10 @@ export class Convergence {
     await this.within(rule, wait(), () => complaint() ?? "it came too late", withinMs);
   }
 
-  /** Every broker says the same: all replicas are in sync, the preferred ones lead. */
+  /** All flipped bits are repaired, and every broker says the same: all replicas are in sync, the preferred ones lead. */
   async agreed({ preferred }: { readonly preferred: boolean }): Promise<void> {
     const { cluster } = this.#options;
+    for (const flip of cluster.flips.splice(0)) await this.until("the scrubber finds damage", flip);
     await this.#allSay("the cluster comes together", cluster.brokerIds, (answer, id) =>
       complaintOf(answer, id, cluster.brokers.length, preferred),
     );

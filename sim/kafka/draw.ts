@@ -92,6 +92,7 @@ export function draw(seed: string): Draw {
         "maxClientCnxns=0",
       ],
       brokerSettings,
+      scrubPeriodMs: root.fork("scrubber").pick([undefined, undefined, undefined, undefined, 8000, 14_000]),
       racks,
     },
     world: {

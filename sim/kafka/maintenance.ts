@@ -1,6 +1,7 @@
 import type { SimNode } from "../../src/host/sim/node.ts";
 import { META_PROPERTIES_FILE, partitionName } from "../../src/kafka/log/files/names.ts";
 import { batchIsControl, BATCH_PREFIX_BYTES } from "../../src/kafka/records/batch.ts";
+import type { Partition } from "../../src/kafka/replication/partition.ts";
 import { assertNever, must } from "../../src/lib/assert.ts";
 import { Prng } from "../../src/lib/prng.ts";
 import type { Fault } from "../trouble.ts";
@@ -9,8 +10,10 @@ import { checkEveryReplica, readReplica } from "./check-every-replica.ts";
 import { LOG_DIRECTORY } from "./cluster-world.ts";
 import { IdempotentProducer } from "./producers.ts";
 import { removablePartitions, removeFiles } from "./removals.ts";
-import { batchesOf } from "./rot.ts";
+import { batchesOf, rotHeader } from "./rot.ts";
 import type { Stage } from "./stage.ts";
+import type { StorageScene } from "./storage-faults.ts";
+import { isCompacted } from "./stored-logs.ts";
 import { makeTopic, removeTopic } from "./topic-churn.ts";
 import { kafkaClient, transactionalProducer } from "./transaction-clients.ts";
 import { TransactionHistory } from "./transaction-history.ts";
@@ -21,7 +24,7 @@ import { record } from "./transaction-workload.ts";
  * since it could be assigned to a broker id that never returns.
  */
 
-export const MAINTENANCE_KINDS = ["shutdown", "newId", "markerRot"] as const;
+export const MAINTENANCE_KINDS = ["shutdown", "newId", "markerRot", "headerRot", "unsyncedPower"] as const;
 export type MaintenanceKind = (typeof MAINTENANCE_KINDS)[number];
 export type MaintenanceFault = Fault<MaintenanceKind, "any">;
 
@@ -29,7 +32,7 @@ const NEW_ID = 101;
 const TRANSACTION_TIMEOUT_MS = 60_000;
 
 /** Returns whether the fault came to pass. Brokers may still be starting. */
-export function maintain(stage: Stage, { kind, dice }: MaintenanceFault): Promise<boolean> {
+export function maintain({ stage, burst }: StorageScene, { kind, dice }: MaintenanceFault): Promise<boolean> {
   const draws = new Prng(String(dice[0]));
   switch (kind) {
     case "shutdown":
@@ -38,6 +41,10 @@ export function maintain(stage: Stage, { kind, dice }: MaintenanceFault): Promis
       return startUnderNewId(stage, draws);
     case "markerRot":
       return rotMarker(stage, draws);
+    case "headerRot":
+      return Promise.resolve(rotHeaders(stage, draws));
+    case "unsyncedPower":
+      return cutPower(stage, burst, draws);
     default:
       return assertNever(kind);
   }
@@ -153,6 +160,35 @@ async function rotMarker(stage: Stage, draws: Prng): Promise<boolean> {
   await check();
   await world.settle(client.close());
   await deleteTopic(stage, at.topic, unwatch);
+  return true;
+}
+
+/** One flip in each of several partitions. In a compacted log, the neighbours do not determine a base offset. */
+function rotHeaders({ cluster, convergence, topics }: Stage, draws: Prng): boolean {
+  if (cluster.shape.scrubPeriodMs === undefined) return false;
+  const hosts = new Map<string, number>();
+  for (const { id, partitions } of draws.shuffle(convergence.running))
+    for (const { topic, log } of partitions)
+      if (topics.includes(topic) && !isCompacted(log.name) && draws.chance(1, 2)) hosts.set(log.name, id);
+  return [...hosts].filter(([name, id]) => rotHeader(cluster, cluster.node(id), name, draws)).length > 0;
+}
+
+/** One broker loses power with whatever it has not synced, while each of its partitions is in sync on another. */
+async function cutPower(stage: Stage, burst: () => void, draws: Prng): Promise<boolean> {
+  const { cluster, world, convergence, topics } = stage;
+  const id = draws.pick(cluster.brokerIds);
+  const node = cluster.node(id);
+  const { options } = node.disk;
+  const { syncMs } = options;
+  options.syncMs = [20, 200];
+  burst();
+  await world.run({ forMs: draws.below(200) });
+  options.syncMs = syncMs;
+  const isAlone = ({ topic, inSync }: Partition): boolean => topics.includes(topic) && inSync.join() === String(id);
+  if (convergence.running.some(({ partitions }) => partitions.some(isAlone))) return false;
+  node.powerLoss();
+  await world.run({ forMs: draws.below(draws.pick([100, 3000])) });
+  cluster.restart(node);
   return true;
 }
 

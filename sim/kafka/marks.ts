@@ -2,6 +2,15 @@ import type { HeardLine } from "./cluster-world.ts";
 
 export const DAMAGE_FOUND = "Found damage in a log; this replica is out of service until it is repaired";
 
+/** A broker must not log these while its disk is intact. */
+export const DAMAGE_REPORTS: readonly string[] = [
+  DAMAGE_FOUND,
+  "Read a corrupt batch; checking the log",
+  "Scrubber found a damaged segment",
+  "Segments of a log are missing; this replica is out of service until it is repaired",
+  "Corrected the header of a batch; no records were lost",
+];
+
 /** Log messages of rare branches, which a set of seeds must reach between them. */
 export const MARKS = [
   "Truncated follower log",

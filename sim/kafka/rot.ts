@@ -2,15 +2,17 @@ import type { SimNode } from "../../src/host/sim/node.ts";
 import { partitionName, segmentFileName } from "../../src/kafka/log/files/names.ts";
 import { batchLastOffset, isBatchChecksumValid, wholeBatchSize } from "../../src/kafka/records/batch.ts";
 import { must } from "../../src/lib/assert.ts";
+import type { Prng } from "../../src/lib/prng.ts";
 import { filesOfNode } from "../stored-files.ts";
 import { LOG_DIRECTORY, type ClusterWorld } from "./cluster-world.ts";
-import { segmentsIn } from "./stored-logs.ts";
+import { isCompacted, segmentsIn } from "./stored-logs.ts";
 
-/** The base offset, the length and the leader epoch precede it. */
-const MAGIC_AT = 16;
+const BASE_OFFSET_BYTES = 8;
 const LEADER_EPOCH_AT = 12;
 const LEADER_EPOCH_BYTES = 4;
 const RECORDS_AT = 61;
+/** So many batches at the end of a log may still be read. */
+const RECENT_BATCHES = 10;
 
 interface TopicPartition {
   readonly topic: string;
@@ -46,9 +48,9 @@ export function choosePartition(cluster: ClusterWorld, topics: readonly string[]
  * Flips a bit in a committed batch of the partition, in any segment, provided that another replica has the batch
  * intact. Undefined if there is no such batch.
  *
- * If the broker crashes and its recovery will read the segment, the bit may be anywhere but in the leader epoch, which
- * nothing protects, and the cluster must heal by itself. Otherwise it is in the records, and only a read from the file
- * finds it. The returned function undoes such a flip if nothing has read it.
+ * The bit may be anywhere but in the leader epoch, which a read does not check: see `rotHeader`. Recovery, a read or
+ * the scrubber must find it. If the scrubber's period is longer than a run, the returned function undoes a flip that
+ * nothing has read.
  */
 export function rotBatch(cluster: ClusterWorld, node: SimNode, options: RotOptions): (() => void) | undefined {
   const { topic, partition, crashes, dice } = options;
@@ -61,30 +63,58 @@ export function rotBatch(cluster: ClusterWorld, node: SimNode, options: RotOptio
   // Half of the flips are near the end, where damage is hardest to tell from a torn write.
   const among = dice[0] % 2 === 0 ? batches.length : Math.min(3, batches.length);
   const batch = must(batches.at(-1 - ((dice[0] >>> 1) % among)), "batch");
-  const { path, position, bytes } = batch;
   const files = filesOfNode(node);
   const checkpoint = files.read(`${LOG_DIRECTORY}/recovery-point-offset-checkpoint`)?.toString() ?? "";
   const recoveryPoint = Number(new RegExp(`^${topic} ${partition} (\\d+)$`, "m").exec(checkpoint)?.[1] ?? 0);
   const nextBase = segmentsIn(files, name).find((base) => base > batch.baseOfSegment) ?? Infinity;
   const recovered = crashes && nextBase > recoveryPoint;
-  const headerByte = (dice[1] >>> 1) % (RECORDS_AT - LEADER_EPOCH_BYTES);
+  // A base offset that moves within a gap of a compacted log cannot be detected by a read.
+  const headerFrom = recovered || !isCompacted(name) ? 0 : BASE_OFFSET_BYTES;
+  const headerByte = headerFrom + ((dice[1] >>> 1) % (RECORDS_AT - LEADER_EPOCH_BYTES - headerFrom));
   const byte =
-    recovered && dice[1] % 2 === 0
-      ? headerByte + (headerByte >= LEADER_EPOCH_AT ? MAGIC_AT - LEADER_EPOCH_AT : 0)
-      : RECORDS_AT + ((dice[1] >>> 1) % (bytes.length - RECORDS_AT));
+    dice[1] % 2 === 0
+      ? headerByte + (headerByte >= LEADER_EPOCH_AT ? LEADER_EPOCH_BYTES : 0)
+      : RECORDS_AT + ((dice[1] >>> 1) % (batch.bytes.length - RECORDS_AT));
+  const find = flip(cluster, node, name, batch, byte);
+  if (recovered || cluster.shape.scrubPeriodMs !== undefined) return () => undefined;
+  return () => {
+    const found = find();
+    if (found !== undefined) node.disk.files.file(found.path).content.write(batch.bytes, found.position);
+  };
+}
+
+/**
+ * Flips a bit in the base offset or leader epoch of a batch that clients and followers have finished reading, so that
+ * only the scrubber finds it. No other replica is needed. Returns false if the log has no such batch.
+ */
+export function rotHeader(cluster: ClusterWorld, node: SimNode, name: string, draws: Prng): boolean {
+  const batches = batchesOf(node, name).slice(0, -RECENT_BATCHES);
+  if (batches.length === 0) return false;
+  const byte = draws.chance(1, 2) ? draws.below(BASE_OFFSET_BYTES) : LEADER_EPOCH_AT + draws.below(LEADER_EPOCH_BYTES);
+  flip(cluster, node, name, draws.pick(batches), byte);
+  return true;
+}
+
+/** Returns a function that finds the flipped batch, which a repair of another one may have moved. */
+function flip(
+  cluster: ClusterWorld,
+  node: SimNode,
+  name: string,
+  { path, position, bytes }: StoredBatch,
+  byte: number,
+): () => Pick<StoredBatch, "path" | "position"> | undefined {
+  const files = filesOfNode(node);
   node.disk.corrupt(path, position + byte);
   cluster.rotted.add(name);
-  if (recovered) return () => undefined;
   const rotten = Buffer.from(must(files.read(path), path).subarray(position, position + bytes.length));
-  return () => {
-    if (!files.list(LOG_DIRECTORY).some((entry) => entry.name === name)) return;
-    // A repair of another batch may have moved it.
-    for (const base of segmentsIn(files, name)) {
-      const file = `${LOG_DIRECTORY}/${name}/${segmentFileName(base, "log")}`;
-      const at = files.read(file)?.indexOf(rotten) ?? -1;
-      if (at >= 0) node.disk.files.file(file).content.write(bytes, at);
-    }
-  };
+  const find = () =>
+    segmentsIn(files, name)
+      .map((base) => `${LOG_DIRECTORY}/${name}/${segmentFileName(base, "log")}`)
+      .map((file) => ({ path: file, position: files.read(file)?.indexOf(rotten) ?? -1 }))
+      .find((found) => found.position >= 0);
+  if (cluster.shape.scrubPeriodMs !== undefined)
+    cluster.flips.push(() => find() && `byte ${byte} of the batch at position ${position} of ${path} on ${node.name}`);
+  return find;
 }
 
 /** For each other running replica, the committed batches that it cannot lose, by last offset. */

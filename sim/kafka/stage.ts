@@ -11,7 +11,7 @@ import { ClusterWorld, type ClusterShape, type HeardLine } from "./cluster-world
 import { Convergence } from "./convergence.ts";
 import type { Scene } from "./faults.ts";
 import { Invariants } from "./invariants.ts";
-import { DAMAGE_FOUND } from "./marks.ts";
+import { DAMAGE_REPORTS } from "./marks.ts";
 import { clientSecurity } from "./security.ts";
 
 export interface StageOptions {
@@ -143,8 +143,10 @@ export class Stage {
   }
 
   #hear(line: HeardLine): void {
-    if (line.message === DAMAGE_FOUND && !this.cluster.node(line.broker).disk.isHarmed)
-      this.fail(new Violation("damage has a cause", `broker ${line.broker}: ${JSON.stringify(line.fields)}`));
+    if (DAMAGE_REPORTS.includes(line.message) && !this.cluster.node(line.broker).disk.isHarmed)
+      this.fail(
+        new Violation("damage has a cause", `broker ${line.broker}: ${line.message} ${JSON.stringify(line.fields)}`),
+      );
     for (const hear of this.hearers) hear(line);
     const ambush = this.#ambushes.findIndex(({ message }) => message === line.message);
     if (ambush >= 0) for (const { hear } of this.#ambushes.splice(ambush, 1)) hear(this.cluster.node(line.broker));

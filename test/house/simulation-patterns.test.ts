@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { AMBUSHES } from "../../sim/kafka/faults.ts";
 import { GROUP_MESSAGES } from "../../sim/kafka/group-marks.ts";
 import { GROUP_AMBUSHES } from "../../sim/kafka/groups-work.ts";
-import { MARKS } from "../../sim/kafka/marks.ts";
+import { DAMAGE_REPORTS, MARKS } from "../../sim/kafka/marks.ts";
 import { MOVE_AMBUSHES } from "../../sim/kafka/moves-work.ts";
 import { TRANSACTION_AMBUSHES } from "../../sim/kafka/transactions-work.ts";
 import { applyMutation, MUTATIONS } from "../../sim/mutations.ts";
@@ -43,6 +43,7 @@ test("brokers log every message that the simulation looks for", () => {
   const broker = sources("src/kafka", (name) => !/\.test\.|testing/.test(name));
   const messages = [
     ...MARKS,
+    ...DAMAGE_REPORTS,
     ...GROUP_MESSAGES,
     ...AMBUSHES,
     ...GROUP_AMBUSHES,
