@@ -85,8 +85,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "fast failover takes a timeout for a refusal",
     file: "kafka/broker/lifecycle/peer-watch.ts",
-    find: 'errorCode(error) === "ECONNREFUSED" &&',
-    replace: "",
+    find: 'errorCode(error) === "ECONNREFUSED"',
+    replace: "true",
     by: { file: "failover-scenarios", title: "a broker whose connections time out" },
   },
   {
@@ -183,7 +183,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "a leader sends what has rotted",
     file: "kafka/log/recovery/read-check.ts",
-    find: "if (!isBatchChecksumValid(bytes, at, size)) return false;",
+    find: "!isBatchChecksumValid(bytes, at, size) ||",
     replace: "",
     by: { file: "cluster-scenarios", title: "a bit that has rotted" },
   },
@@ -210,7 +210,28 @@ export const MUTATIONS: readonly Mutation[] = [
       "if (options.acks === 1 && partition.isLeader && records.length % 16 === 0) return { ...failedProduce(ErrorCode.NONE), baseOffset: partition.log.endOffset }; const minimum = ",
     by: "nodes",
   },
+  {
+    name: "an emptied last in-sync replica leads, and the others truncate to match it",
+    file: "kafka/replication/repair-plan.ts",
+    find: "if (isEmpty && best !== undefined && best.offset > 0) return handOver(inputs, best);",
+    replace: 'if (isEmpty) return { kind: "step", step: { kind: "end", cutAt: OPEN_END }, lost: [] };',
+    by: "nodes",
+  },
   // Logs and producers
+  {
+    name: "a roll names the new segment before the old one is written",
+    file: "kafka/log/append/log-appender.ts",
+    find: 'this.addSegment(base, isWritten ? "live" : "pending");',
+    replace: "this.addSegment(base);",
+    by: "nodes",
+  },
+  {
+    name: "a repair cuts out an abort marker and does not replace it",
+    file: "kafka/log/recovery/repair-log.ts",
+    find: "for (const batches of markers) await fill(files, batches);",
+    replace: "",
+    by: "nodes",
+  },
   {
     name: "sequence numbers are lost after a restart",
     file: "kafka/log/recovery/open-log.ts",

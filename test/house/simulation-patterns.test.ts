@@ -40,7 +40,9 @@ test("brokers log every message that the simulation looks for", () => {
     ([, text]) => text,
   );
   expect(compared).not.toEqual([]);
-  const broker = sources("src/kafka", (name) => !/\.test\.|testing/.test(name));
+  const broker = ["src/kafka", "src/zookeeper/client"]
+    .map((directory) => sources(directory, (name) => !/\.test\.|testing/.test(name)))
+    .join("\n");
   const messages = [
     ...MARKS,
     ...DAMAGE_REPORTS,
