@@ -10,15 +10,19 @@ const ITEMS_MAX = 4_400_000;
 export const STRING_BYTES_MAX = 0x7fff;
 /** No structure of Kafka's has more than a handful. */
 export const TAGGED_FIELDS_MAX = 100;
+/** The longest list in a request, and the longest one that describes a single item. */
+export const LIST_MAX = 250_000;
 export const SHORT_LIST_MAX = 1000;
 /** A string of a request counts as an item for each so many bytes. */
 const ITEM_BYTES = 256;
 /**
  * V8 hashes a string of more than 16,383 characters by its length alone, so a map of such strings takes quadratic time.
- * A string that may reach that length as part of a key therefore counts as LONG_STRING_ITEMS.
+ * A string that may reach that length as part of a key therefore counts as at least LONG_STRING_ITEMS, and a
+ * request can hold no more than LONG_STRINGS_MAX of them.
  */
 const LONG_STRING_BYTES = 16_000;
 const LONG_STRING_ITEMS = 1000;
+const LONG_STRINGS_MAX = 250;
 
 /**
  * Reads primitives from a buffer. Errors are sticky: an out-of-range length, an unexpected null or an unsafe integer
@@ -32,7 +36,7 @@ export class Reader {
   readonly end: number;
   bad = false;
   /** The limit that made the input `bad`, if any. */
-  exceeded: "items" | "string" | "short list" | "tagged fields" | undefined = undefined;
+  exceeded: "items" | "string" | "list" | "short list" | "tagged fields" | undefined = undefined;
   /** The array elements and tagged fields so far, and after `restartLimited` the long strings too. */
   items = 0;
   /**
@@ -179,7 +183,10 @@ export class Reader {
       this.#exceed("string");
       return "";
     }
-    const items = length < LONG_STRING_BYTES ? Math.floor(length / ITEM_BYTES) : LONG_STRING_ITEMS;
+    const items =
+      length < LONG_STRING_BYTES
+        ? Math.floor(length / ITEM_BYTES)
+        : Math.max(LONG_STRING_ITEMS, this.#itemsMax / LONG_STRINGS_MAX);
     this.weight += items;
     this.stepLeft -= items;
     if ((this.items += items) > this.#itemsMax) this.#exceed("items");
@@ -199,6 +206,7 @@ export class Reader {
   count(count: number): number {
     if (this.bad || count < 0 || count > this.end - this.position) this.bad = true;
     else if ((this.items += count * this.weight) > this.#itemsMax) this.#exceed("items");
+    else if (count > LIST_MAX && this.#isLimited) this.#exceed("list");
     return this.bad ? 0 : count;
   }
 

@@ -1,4 +1,5 @@
 import { beforeAll, expect, test } from "vitest";
+import { LIST_MAX } from "../../src/codec/reader.ts";
 import { apis } from "../../src/kafka/protocol/apis.ts";
 import { SimulatedBrokers } from "./simulated-brokers.ts";
 import { Target, TARGET_SETTINGS, type Sender } from "./worst-request-target.ts";
@@ -80,12 +81,14 @@ export function testRequestBounds({ itemsMax, shapes }: BoundsOptions): void {
 
   async function costOf(row: WorstRow, path: readonly string[], shape: Shape, sender: Sender) {
     const limit = itemsMaxOf(row, sender === "allowed");
-    const isCut = shape === "most" || shape === "repeated";
-    const items = isCut
-      ? Math.min(limit, itemsMax, row.itemsMax ?? Infinity)
-      : shape === "longest"
-        ? Math.min(limit, Math.max(itemsMax, 10_000))
-        : limit;
+    const slowMax = row.itemsMax === undefined ? Infinity : Math.min(row.itemsMax, itemsMax / 8);
+    const cuts: Partial<Record<Shape, number>> = {
+      most: Math.min(itemsMax, slowMax),
+      repeated: Math.min(itemsMax / 8, slowMax),
+      longest: Math.max(itemsMax, 10_000),
+      "too many": LIST_MAX,
+    };
+    const items = Math.min(limit, cuts[shape] ?? Infinity);
     const request = worstRequest(row, path, { shape, itemsMax: items, topicId });
     if (request === undefined) return undefined;
     const linesBefore = lineCount;
@@ -98,7 +101,7 @@ export function testRequestBounds({ itemsMax, shapes }: BoundsOptions): void {
 
   test("every advertised API has a row", async () => {
     const admin = await brokers.world.settle(target.connect());
-    const { apiKeys } = await brokers.world.settle(admin.send(apis.apiVersions, 0, { clientSoftwareName: "" }));
+    const { apiKeys } = await brokers.world.settle(admin.send(apis.apiVersions, 0, {}));
     expect(apiKeys.filter(({ apiKey }) => !WORST_ROWS.some(({ api }) => api.key === apiKey))).toEqual([]);
   });
 

@@ -1,6 +1,6 @@
 import { placeOf } from "../../src/codec/encoding.ts";
 import { defaultOf, ZERO_UUID, type Field, type Fields, type Type } from "../../src/codec/model.ts";
-import { Reader, SHORT_LIST_MAX, STRING_BYTES_MAX } from "../../src/codec/reader.ts";
+import { LIST_MAX, Reader, SHORT_LIST_MAX, STRING_BYTES_MAX } from "../../src/codec/reader.ts";
 import type { Api } from "../../src/kafka/protocol/api.ts";
 import { apis } from "../../src/kafka/protocol/apis.ts";
 import { encodeFrame } from "../../src/kafka/protocol/frame.ts";
@@ -46,7 +46,7 @@ const anyAcl = { resourceTypeFilter: 1, patternTypeFilter: 1, operation: 1, perm
 const altering = { resourceType: 2, validateOnly: true, name: "retention.ms", value: "1" };
 const byPosition = { answersRepeats: "results follow the request by position" };
 const fromBroker = { answersRepeats: "each entry is a separate order or question of a broker" };
-const slow = { itemsMax: 4000 };
+const slow = { itemsMax: 2500 };
 /** The broker decodes these, and refuses their epoch: applying them would end its part in the cluster. */
 const stale = { brokerEpoch: 0 };
 
@@ -189,15 +189,16 @@ export function worstRequest(one: WorstRow, path: readonly string[], options: Wo
   const draw = new Draw(one, options);
   const itemsOf = (count: number): number => {
     const reader = new Reader(api.request.encode(draw.struct(api.request.fields, path, count), version));
-    reader.restartLimited(0, Infinity);
+    // The limit decides what a long string counts as.
+    reader.restartLimited(0, itemsMax);
     api.request.read(reader, version);
-    return reader.items;
+    return reader.bad ? Infinity : reader.items;
   };
   let count = shape === "too many" ? itemsMax + 1 : 1;
   if (path.length > 0 && (shape === "most" || shape === "repeated" || shape === "longest")) {
     const [first, second] = [itemsOf(1), itemsOf(2)];
-    count = Math.min(1 + Math.floor((itemsMax - first) / (second - first)), draw.isShort ? SHORT_LIST_MAX : Infinity);
-    if (count < 1) return undefined;
+    count = Math.min(1 + Math.floor((itemsMax - first) / (second - first)), draw.isShort ? SHORT_LIST_MAX : LIST_MAX);
+    if (!(count >= 1)) return undefined;
   }
   const value = draw.struct(api.request.fields, path, count);
   if (shape === "too long" && !draw.hasString) return undefined;

@@ -1,4 +1,4 @@
-import { Reader, SHORT_LIST_MAX, STRING_BYTES_MAX, TAGGED_FIELDS_MAX } from "../../codec/reader.ts";
+import { LIST_MAX, Reader, SHORT_LIST_MAX, STRING_BYTES_MAX, TAGGED_FIELDS_MAX } from "../../codec/reader.ts";
 import type { Decoded } from "../../codec/schema.ts";
 import { SLICE_ITEMS } from "../../host/request-pacer.ts";
 import { runSteps, type Steps } from "../../lib/steps.ts";
@@ -81,6 +81,8 @@ export class IncomingRequest {
         return `more than ${itemsMax} items (${request}); the client must split the request`;
       case "string":
         return `a string of more than ${STRING_BYTES_MAX} bytes (${request})`;
+      case "list":
+        return `more than ${LIST_MAX} items in one list (${request}); the client must split the request`;
       case "short list":
         return `more than ${SHORT_LIST_MAX} configs, replicas, protocols or quotas for one item (${request})`;
       case "tagged fields":

@@ -71,6 +71,19 @@ const versions = route(apiVersions, "none", (_request, context) => ({
 }));
 const noTopics = { topics: [], includeClusterAuthorizedOperations: false, includeTopicAuthorizedOperations: false };
 
+test("requests that arrive together are handled over several turns of the event loop", async () => {
+  let handled = 0;
+  let handledInFirstTurn = 0;
+  const counting = route(apiVersions, "none", () => {
+    if (handled++ === 0) host.timers.soon(() => (handledInFirstTurn = handled));
+    return { errorCode: 0, apiKeys: [] };
+  });
+  const { connection } = await raw(await serve([counting]));
+  connection.write(Buffer.from("0000000a0012000000000001ffff".repeat(4500), "hex"));
+  await expect.poll(() => handled, { timeout: 30_000 }).toBe(4500);
+  expect(handledInFirstTurn).toBeLessThan(4500);
+});
+
 describe("order", () => {
   test("a request waits for the response to the previous one", async () => {
     const order: string[] = [];

@@ -124,7 +124,7 @@ const LIMITS: { readonly [Name in keyof typeof apis]: RequestLimits } = {
   describeCluster: few,
   describeProducers: upTo(PARTITIONS, partitionIndexes),
   describeTransactions: upTo(PARTITIONS, by("transactionalIds")),
-  listTransactions: few,
+  listTransactions: upTo(PARTITIONS, by("stateFilters")),
 };
 
 const limitsByKey = new Map(Object.entries(apis).map(([name, { key }]) => [key, LIMITS[name as keyof typeof apis]]));

@@ -51,13 +51,14 @@ export function describeConfigsRoute(services: DescribeConfigsServices): Route {
         configs: [],
       });
 
+      const shared: Shared = {};
       const one = async (resource: (typeof request.resources)[number]): Promise<Result> => {
         const options = {
           keys: resource.configurationKeys,
           synonyms: request.includeSynonyms,
           documentation: request.includeDocumentation,
         };
-        const configs = await entriesOf(services, resource, options);
+        const configs = await entriesOf(services, resource, options, shared);
         if ("errorCode" in configs) return failed(resource, configs);
         pace.spend(configs.length + (resource.configurationKeys?.length ?? 0));
         const tooLong = describeConfigs.response.isFlexible(apiVersion) ? undefined : configs.find(isTooLong);
@@ -85,10 +86,16 @@ function isTooLong({ value }: ConfigEntry): boolean {
   return value !== null && 3 * value.length > STRING_BYTES_MAX && Buffer.byteLength(value) > STRING_BYTES_MAX;
 }
 
+/** Most topics have no config of their own, and one request describes them all with the same entries. */
+interface Shared {
+  defaults?: ConfigEntry[];
+}
+
 async function entriesOf(
   services: DescribeConfigsServices,
   { resourceType, resourceName }: ResourceName,
   options: Parameters<typeof describeBroker>[1],
+  shared: Shared,
 ): Promise<ConfigEntry[] | ResourceProblem> {
   const { brokerId, metadata, settings, zookeeper } = services;
   if (resourceType === ResourceType.topic) {
@@ -97,12 +104,10 @@ async function entriesOf(
     if (!metadata.hasTopic(resourceName))
       return { errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, errorMessage: null };
     try {
-      return describeTopic(
-        settings.layers,
-        settings.config.topicDefaults,
-        await zookeeper.run(readConfig({ type: "topics", name: resourceName })),
-        options,
-      );
+      const config = await zookeeper.run(readConfig({ type: "topics", name: resourceName }));
+      const describe = (): ConfigEntry[] =>
+        describeTopic(settings.layers, settings.config.topicDefaults, config, options);
+      return config.size === 0 && (options.keys?.length ?? 0) === 0 ? (shared.defaults ??= describe()) : describe();
     } catch (error) {
       if (errorCode(error) !== "ERR_ZNODE") throw error;
       return { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: toError(error).message };

@@ -16,10 +16,12 @@ const KNOWN_STATES = new Set<string>([...TRANSACTION_STATES, "Dead", "PrepareEpo
 export function listTransactionsRoute(transactions: TransactionCoordinator, clock: Clock): Route {
   return route(listTransactions, "none", async ({ stateFilters, producerIdFilters, durationFilter }, context) => {
     const { view } = transactions;
+    const states = new Set<string>();
+    const producerIds = new Set<unknown>();
+    await context.pace.map(stateFilters, (state) => states.add(state));
+    await context.pace.map(producerIdFilters, (id) => producerIds.add(id));
     if (view.isLoading)
       return { errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, unknownStateFilters: [], transactionStates: [] };
-    const states = new Set(stateFilters);
-    const producerIds = new Set(producerIdFilters);
     const startedBefore = durationFilter < 0 ? Infinity : clock.wallMs() - durationFilter;
     const transactionStates = [];
     for (const [transactionalId, { state, producerId, startWallMs }] of Array.from(view.transactions())) {
@@ -29,7 +31,7 @@ export function listTransactionsRoute(transactions: TransactionCoordinator, cloc
       if (startWallMs < startedBefore && isAuthorized(context, onTransactionalId("Describe", transactionalId)))
         transactionStates.push({ transactionalId, producerId, transactionState: state });
     }
-    const unknownStateFilters = [...states].filter((state) => !KNOWN_STATES.has(state));
+    const unknownStateFilters = await context.pace.filter(states, (state) => !KNOWN_STATES.has(state));
     return { errorCode: ErrorCode.NONE, unknownStateFilters, transactionStates };
   });
 }
