@@ -121,15 +121,16 @@ test("a replica that is removed while its broker is down is deleted at the next 
   });
 });
 
-test("the log of a topic that was moved and deleted while its broker was down is reported and kept", async () => {
+test("the log of a topic that was moved and deleted while its broker was down is set aside", async () => {
   await play(async (s, c, a, b) => {
     await s.topic("t", { assignments: [[a, b]] });
+    expect(await s.write(a, "t", ["old"])).toBe(NONE);
     await s.stop(a);
     expect(await move(s, c, [b])).toBe(NONE);
     await s.world.settle(removeTopic(s.client, "t"));
     s.start(a);
-    await s.until("a warning", () => s.heard("Found a log of a partition that does not exist", a).length === 1);
-    expect(holders(s)).toEqual([a]);
+    await s.until("an error", () => s.heard("Set records aside; they are not served", a).length === 1);
+    expect(holders(s)).toEqual([]);
   }, []);
 });
 

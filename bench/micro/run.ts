@@ -14,6 +14,7 @@ import { fetch } from "../../src/kafka/protocol/messages/fetch.ts";
 import { produce } from "../../src/kafka/protocol/messages/produce.ts";
 import { buildBatch } from "../../src/kafka/records/build.ts";
 import { crc32c } from "../../src/kafka/records/crc.ts";
+import { SetAsideStore } from "../../src/kafka/log/set-aside/set-aside-store.ts";
 import { RecordWork } from "../../src/kafka/log/work/record-work.ts";
 import { TaskGroup } from "../../src/lib/task-group.ts";
 import { addAuthorization } from "./authorization.ts";
@@ -139,6 +140,7 @@ function addAppends(bench: Bench): { end(): void } {
     cache: new SegmentCache(KB * KB, tasks),
     work: new RecordWork(host),
     times: new LogLatencies(),
+    setAside: new SetAsideStore(host),
     producerExpirationMs: Infinity,
     saveCheckpoints: () => Promise.resolve(),
     onIoError: (_logDirectory: string, error: Error) => host.fail(error),

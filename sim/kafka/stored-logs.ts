@@ -57,7 +57,7 @@ export const COMPACTED_TOPIC = "table";
 /** Compacted in most seeds. */
 export const KEYED_TOPIC = "keyed";
 /** Holds the bytes that a broker has set aside. */
-const SET_ASIDE_DIRECTORY = "__set_aside-0";
+const SET_ASIDE_DIRECTORY = "@set-aside-0";
 
 /** Each replica compacts such a log by itself, at times of its own. */
 export function isCompacted(name: string): boolean {

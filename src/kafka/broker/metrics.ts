@@ -21,7 +21,7 @@ export interface BrokerSources {
   readonly replicas: Pick<ReplicaManager, "partitions" | "offlineCount" | "traffic" | "repairs">;
   readonly inSyncMin: InSyncMin;
   readonly logLatencies: LogLatencies;
-  readonly logs: Pick<LogManager, "cleaner" | "directories" | "maintenance">;
+  readonly logs: Pick<LogManager, "cleaner" | "directories" | "maintenance" | "setAside">;
   readonly offlineLogDirectories: () => number;
   readonly controller: Pick<Controller, "active" | "context">;
   readonly groups: Pick<GroupCoordinator, "list">;
@@ -82,6 +82,15 @@ export function brokerFamilies(sources: BrokerSources): readonly Family[] {
     ...replicaFamilies(sources),
     ...partitionFamilies(sources),
     ...logFamilies(sources),
+    single(
+      "gauge",
+      "odradek_set_aside_logs",
+      "Logs and ends of logs that are not served and wait for an operator",
+      () => sources.logs.setAside.length,
+    ),
+    single("gauge", "odradek_set_aside_bytes", "Size of the records that are set aside", () =>
+      sources.logs.setAside.reduce((sum, entry) => sum + entry.sizeBytes, 0),
+    ),
     ...cleanerFamilies(sources.logs, sources.clock),
     ...scrubberFamilies(sources.logs.maintenance.scrubber, sources.clock),
     ...controllerFamilies(sources),

@@ -14,6 +14,7 @@ import type { KnownGaps } from "./recovery/known-gaps.ts";
 import type { SegmentCache } from "./segments/segment-cache.ts";
 import type { SegmentList } from "./segments/segment-list.ts";
 import type { SegmentOptions } from "./segments/segment.ts";
+import type { SetAsideStore } from "./set-aside/set-aside-store.ts";
 import type { SnapshotFiles } from "./producers/snapshot-files.ts";
 import type { TailBudget } from "./read/tail-cache.ts";
 import type { RecordWork } from "./work/record-work.ts";
@@ -31,6 +32,7 @@ export interface LogContext {
   readonly cache: SegmentCache;
   readonly work: RecordWork;
   readonly times: LogLatencies;
+  readonly setAside: SetAsideStore;
   /** State of producers that have been idle for this long is dropped. */
   readonly producerExpirationMs: number;
   /** Resolves when the directory's checkpoints are up to date, or the directory has failed. */

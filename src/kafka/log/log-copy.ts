@@ -87,7 +87,8 @@ export class LogCopy {
 
   async #cutToMatch(endOffset: number): Promise<boolean> {
     const { source, future } = this;
-    await future.truncateTo(endOffset);
+    // Committed records that the source lacks may be the last copy: the source may replace a log that has vanished.
+    await future.truncateTo(endOffset, { setsAside: endOffset < future.highWatermark });
     if (future.startOffset > source.startOffset || future.endOffset <= source.startOffset) return false;
     const last = { offset: future.endOffset - 1, maxBytes: 1, maxOffset: future.endOffset, minOneMessage: true };
     const batchOf = async (log: PartitionLog): Promise<Buffer | undefined> => {

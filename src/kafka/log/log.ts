@@ -1,5 +1,6 @@
 import { assert } from "../../lib/assert.ts";
 import { closeAll } from "../../lib/close-all.ts";
+import { makeDirectoryDurably } from "../../host/durable-directory.ts";
 import { syncFile } from "../../host/durable-file.ts";
 import type { Long } from "../../lib/long.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
@@ -474,9 +475,9 @@ export class PartitionLog {
    * ends at its base offset, so that the batch is fetched again in full. (Apache's log would end at `offset` and reject
    * that batch.)
    * Returns false if the log already ends at or below `offset`; only leader epochs without records are dropped then.
-   * Rejects if the log is unusable (ERR_LOG_STORAGE) or on an I/O error.
+   * Rejects if the log is unusable (ERR_LOG_STORAGE) or on an I/O error. `setsAside` keeps the removed records.
    */
-  truncateTo(offset: number): Promise<boolean> {
+  truncateTo(offset: number, { setsAside = false } = {}): Promise<boolean> {
     assert(offset >= 0, `${this.name} cannot be truncated to ${offset}`);
     return this.#exclusively(async () => {
       if (offset >= this.endOffset) {
@@ -484,8 +485,22 @@ export class PartitionLog {
         this.#appender.saveEpochs();
         return false;
       }
-      await this.#truncate(truncateLog, offset);
+      await (setsAside && this.sizeBytes > 0 ? this.#setAsideFrom(offset) : this.#truncate(truncateLog, offset));
       return true;
+    });
+  }
+
+  #setAsideFrom(offset: number): Promise<void> {
+    const { disk, setAside } = this.#context;
+    const { topic, partition, endOffset, highWatermark } = this;
+    const startOffset = Math.max(offset, this.#startOffset);
+    const reason = startOffset < highWatermark ? "truncated" : "uncommitted";
+    const note = { topic, partition, reason, startOffset, endOffset, highWatermark } as const;
+    return setAside.add(this.logDirectory, note, async (keptIn) => {
+      await makeDirectoryDurably(disk, keptIn);
+      for (const segment of this.segments) if (segment.baseOffset > offset && segment.unsynced) await segment.sync();
+      this.#access.checkOpen();
+      await this.#truncate(truncateLog, offset, keptIn);
     });
   }
 
@@ -505,7 +520,11 @@ export class PartitionLog {
     return this.#context.saveCheckpoints(this.logDirectory);
   }
 
-  async #truncate(change: (log: TruncatedLog, offset: number) => Promise<void>, offset: number): Promise<void> {
+  async #truncate(
+    change: (log: TruncatedLog, offset: number) => Promise<void>,
+    offset: number,
+    keptIn?: string,
+  ): Promise<void> {
     this.#truncations++;
     const log: TruncatedLog = {
       context: this.#context,
@@ -520,7 +539,9 @@ export class PartitionLog {
         await this.#appender.epochsSaved();
         this.#access.checkOpen();
       },
-      deleteSegments: (gone) => this.#deleteSegments(gone, "truncated"),
+      directory: this.#directory.path,
+      keptIn,
+      deleteSegments: (gone) => this.#deleteSegments(gone, "truncated", keptIn),
       moveEnd: (startOffset, endOffset, producers) => {
         this.#startOffset = startOffset;
         this.#appender.resetEndOffset(endOffset, producers);
@@ -529,6 +550,7 @@ export class PartitionLog {
       },
     };
     await change(log, offset);
+    if (keptIn !== undefined) await this.#context.disk.syncDirectory(keptIn);
     // The truncation must be durable before any append, or a crash could bring back old records among the new ones.
     await this.#appender.segments.active.sync();
     await this.#context.disk.syncDirectory(this.#directory.path);
@@ -679,7 +701,7 @@ export class PartitionLog {
   }
 
   /** Takes segments out of the log; their files are removed after file.delete.delay.ms. */
-  #deleteSegments(gone: readonly Segment[], why: string): void {
+  #deleteSegments(gone: readonly Segment[], why: string, keptIn?: string): void {
     if (gone.length === 0) return;
     this.#context.log.info("Deleted log segments", {
       log: this.name,
@@ -687,7 +709,7 @@ export class PartitionLog {
       baseOffsets: gone.map((segment) => segment.baseOffset),
     });
     this.#appender.segments.remove(gone);
-    this.#deleter.scheduleDeletion(gone, this.config.fileDeleteDelayMs);
+    this.#deleter.scheduleDeletion(gone, this.config.fileDeleteDelayMs, keptIn);
   }
 
   /**

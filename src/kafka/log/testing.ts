@@ -11,6 +11,7 @@ import type { PartitionLog } from "./log.ts";
 import { LogLatencies } from "./log-latencies.ts";
 import { createLog, openLog, type OpenLogOptions } from "./recovery/open-log.ts";
 import { SegmentCache } from "./segments/segment-cache.ts";
+import { SetAsideStore } from "./set-aside/set-aside-store.ts";
 import { TailBudget, type ReadLimits } from "./read/tail-cache.ts";
 import { RecordWork } from "./work/record-work.ts";
 
@@ -39,6 +40,7 @@ export function testContext(host: Host, limits: TestLimits = {}): TestContext {
     cache: new SegmentCache(limits.cacheBytesMax ?? 1024 * 1024, tasks),
     work: new RecordWork(host),
     times: new LogLatencies(),
+    setAside: new SetAsideStore(host),
     // `testBatch` timestamps are in 1970.
     producerExpirationMs: Infinity,
     ioErrors,

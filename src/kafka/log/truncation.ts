@@ -2,6 +2,7 @@ import type { LogAppender } from "./append/log-appender.ts";
 import type { LogContext } from "./log-context.ts";
 import { replayProducers } from "./producers/producer-replay.ts";
 import { ProducerState } from "./producers/producer-state.ts";
+import { SegmentFiles } from "./recovery/segment-files.ts";
 import type { Segment } from "./segments/segment.ts";
 
 /** The parts of a log that a truncation changes. The caller has exclusive access, and no writes are pending. */
@@ -13,6 +14,9 @@ export interface TruncatedLog {
   readonly lowerCheckpoints: (offset: number) => Promise<void>;
   readonly epochsSaved: () => Promise<void>;
   readonly background: (task: () => Promise<void>) => void;
+  readonly directory: string;
+  /** Where the removed records go. Undefined if they are deleted. */
+  readonly keptIn: string | undefined;
   readonly deleteSegments: (gone: readonly Segment[]) => void;
   readonly moveEnd: (startOffset: number, endOffset: number, producers: ProducerState) => void;
 }
@@ -27,6 +31,14 @@ export async function truncateLog(log: TruncatedLog, target: number): Promise<vo
     const first = await segment.locate(target);
     const position = first?.position ?? segment.sizeBytes;
     const offset = Math.min(target, first?.baseOffset ?? target);
+    if (log.keptIn !== undefined && position < segment.sizeBytes) {
+      const source = new SegmentFiles(context.disk, log.directory).empty(segment.baseOffset);
+      await new SegmentFiles(context.disk, log.keptIn).copy(
+        source,
+        { start: position, end: segment.sizeBytes },
+        offset,
+      );
+    }
     await log.lowerCheckpoints(offset);
     const max = await segment.maxTimestampBefore(offset, position);
     await segment.loadFirstTimestamp();

@@ -433,12 +433,12 @@ export class Partition implements FollowedReplica, IsrSubject {
   }
 
   /**
-   * Removes the records at and above `offset`, and leader epochs without records. Rejects with ERR_NOT_FOLLOWER or the
+   * Sets aside the records at and above `offset`, and drops leader epochs without records. Rejects with ERR_NOT_FOLLOWER or the
    * log's error.
    */
   async truncate(epoch: number, offset: number): Promise<void> {
     this.#mustFollow(epoch);
-    await this.log.truncateTo(offset);
+    await this.log.truncateTo(offset, { setsAside: true });
     this.#wake("end");
   }
 

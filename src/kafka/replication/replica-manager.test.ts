@@ -129,6 +129,7 @@ class Bench {
       sessions: { slots: 10 },
       isKnown: (topic, partition) => bench.known.has(`${topic}-${partition}`),
       beforeCreate: (topics) => Promise.resolve(void bench.calls.push(`configs of ${topics.join(" ")}`)),
+      identitiesOf: () => Promise.resolve(new Map()),
       ...options,
     });
     return bench;

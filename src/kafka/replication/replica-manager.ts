@@ -8,6 +8,8 @@ import { TaskGroup } from "../../lib/task-group.ts";
 import type { LogManager } from "../log/manager/log-manager.ts";
 import type { PartitionLog } from "../log/log.ts";
 import { partitionName } from "../log/files/names.ts";
+import type { TopicIdentity } from "../log/files/topic-identity.ts";
+import type { SetAsideReason } from "../log/set-aside/entry.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { leaderAndIsrRequest, leaderAndIsrResponse } from "../protocol/messages/leader-and-isr.ts";
 import type { stopReplicaRequest, stopReplicaResponse } from "../protocol/messages/stop-replica.ts";
@@ -37,7 +39,7 @@ const LOGS_AT_ONCE = 100;
 export interface ReplicaManagerOptions {
   readonly host: Host;
   readonly brokerId: number;
-  readonly logs: Pick<LogManager, "get" | "getOrCreate" | "delete" | "damageOf" | "repair">;
+  readonly logs: Pick<LogManager, "get" | "getOrCreate" | "delete" | "damageOf" | "repair" | "assignments">;
   /** replica.lag.time.max.ms */
   readonly lagMsMax: number;
   readonly isr: IsrPort;
@@ -53,12 +55,17 @@ export interface ReplicaManagerOptions {
   isKnown(topic: string, partition: number): boolean;
   /** Called before logs of these topics are opened or created, to load their configs. */
   beforeCreate(topics: readonly string[]): Promise<void>;
+  /** For those of the topics that ZooKeeper has. */
+  identitiesOf(topics: readonly string[]): Promise<ReadonlyMap<string, TopicIdentity>>;
   /**
    * Called synchronously after a partition's role changes, with the leader epoch if this broker is the leader and
    * undefined otherwise. May be called repeatedly with the same value.
    */
   onRole?(topic: string, partition: number, leaderEpoch: number | undefined): void;
 }
+
+/** For a log that is not assigned to this broker: up to where the leader has its records, or why it must be kept. */
+export type StrayVerdict = { readonly sharedEnd: number } | { readonly reason: SetAsideReason };
 
 /** One partition of a request, with its result. */
 interface Item<S> {
@@ -86,6 +93,8 @@ export class ReplicaManager {
   readonly #partitions = new Map<string, Partition | "offline">();
   #controllerEpoch = 0;
   #hasReplicaList = false;
+  /** Of the last LeaderAndIsr request. */
+  #brokerEpoch = -1;
   #lastRequest: Promise<unknown> = Promise.resolve();
   #shrinkTimer: Timer | undefined;
   /** While `stopping`, new followers do not start fetching. */
@@ -190,7 +199,8 @@ export class ReplicaManager {
     return this.#serialized(async () => {
       if (!this.acceptsController(request.controllerEpoch)) return ErrorCode.STALE_CONTROLLER_EPOCH;
       const items = itemsOf(request.topicStates);
-      await this.#createMissing(items);
+      await this.#prepareLogs(items, request.brokerEpoch !== this.#brokerEpoch);
+      this.#brokerEpoch = request.brokerEpoch;
       this.#hasReplicaList = true;
       for (const item of items) item.error = this.#mayBecome(item);
       const changing = items.filter((item) => item.error === ErrorCode.NONE);
@@ -205,29 +215,55 @@ export class ReplicaManager {
     });
   }
 
-  async #createMissing(items: readonly Item<PartitionState>[]): Promise<void> {
-    const missing = new Map(
-      items
-        .filter((item) => !this.#partitions.has(item.name) && this.#isAssigned(item))
-        .map((item) => [item.name, item]),
-    );
-    if (missing.size === 0) return;
-    // Rejects if ZooKeeper is unavailable. That is not a disk failure, and the controller retries.
-    await this.#options.beforeCreate([...new Set([...missing.values()].map((item) => item.topic))]);
-    const vanished = new Set([...missing.values()].filter((item) => this.#hasVanished(item)));
+  /** Gives each assigned partition its own topic's log. `wasAway`: the broker has registered since the last request. */
+  async #prepareLogs(items: readonly Item<PartitionState>[], wasAway: boolean): Promise<void> {
+    const mayBeRecreated = ({ name, state }: Item<PartitionState>): boolean =>
+      wasAway || state.isNew || state.leaderEpoch < this.leaderEpochOf(name);
+    const unique = new Map(items.filter((item) => this.#isAssigned(item)).map((item) => [item.name, item]));
+    const unchecked = [...unique.values()].filter((item) => !this.#partitions.has(item.name) || mayBeRecreated(item));
+    if (unchecked.length === 0) return;
+    // These reject if ZooKeeper is unavailable. That is not a disk failure, and the controller retries.
+    const identities = await this.#options.identitiesOf(topicsOf(unchecked));
+    await forEach(unchecked, LOGS_AT_ONCE, (item) => this.#matchLog(item, identities.get(item.topic)));
+    const missing = unchecked.filter((item) => !this.#partitions.has(item.name));
+    if (missing.length === 0) return;
+    await this.#options.beforeCreate(topicsOf(missing));
+    await forEach(missing, LOGS_AT_ONCE, async ({ topic, state }) => {
+      if (!state.isNew && !this.#isClosed)
+        await this.#options.logs.assignments.restore(topic, state.partitionIndex, identities.get(topic));
+    });
+    const vanished = new Set(missing.filter((item) => this.#hasVanished(item)));
     if (vanished.size > 0)
       this.#log.warn("Logs of in-sync replicas are missing; repairing them from the other replicas", {
         partitions: vanished.size,
         first: [...vanished][0]?.name,
       });
-    await forEach([...missing.values()], LOGS_AT_ONCE, (item) => this.#create(item, vanished.has(item)));
+    await forEach(missing, LOGS_AT_ONCE, (item) => this.#create(item, vanished.has(item), identities.get(item.topic)));
   }
 
-  async #create({ topic, name, state }: Item<PartitionState>, vanished: boolean): Promise<void> {
+  /** Sets aside the partition's log if it is left from an earlier topic of that name. */
+  async #matchLog({ topic, name, state }: Item<PartitionState>, identity: TopicIdentity | undefined): Promise<void> {
+    const { logs } = this.#options;
+    const log = logs.get(topic, state.partitionIndex);
+    if (log === undefined) return;
+    const predatesPartition =
+      state.isNew && state.leaderEpoch === 0 && !this.#partitions.has(name) && log.endOffset > 0;
+    if (!predatesPartition && !(await logs.assignments.isOtherTopic(log, identity)))
+      return logs.assignments.confirm(log, identity);
+    await this.#drop(name);
+    if (!this.#isClosed && !(await logs.assignments.setAside(name, "recreated"))) this.#partitions.set(name, "offline");
+  }
+
+  async #create(
+    { topic, name, state }: Item<PartitionState>,
+    vanished: boolean,
+    identity: TopicIdentity | undefined,
+  ): Promise<void> {
     const { logs } = this.#options;
     if (this.#isClosed) return;
     try {
       const created = await logs.getOrCreate(topic, state.partitionIndex, state.isNew);
+      await logs.assignments.confirm(created, identity);
       const log = vanished ? await logs.repair(created, { kind: "outdated" }) : created;
       // The log directory may have failed since the log was created.
       if (log !== undefined && logs.get(topic, state.partitionIndex) === log) {
@@ -334,10 +370,17 @@ export class ReplicaManager {
       for (const item of items) item.error = this.#mayStop(item);
       const { followers, logs } = this.#options;
       await followers.unfollow(items.filter((item) => item.error === ErrorCode.NONE).map((item) => item.name));
+      const recreated = await this.#ofOtherTopics(items.filter((item) => item.state.deletePartition));
       const deleted = new Map<string, Item<StopState>>();
       for (const item of items) if (item.error === ErrorCode.NONE && this.#stop(item)) deleted.set(item.name, item);
       await forEach([...deleted.values()], LOGS_AT_ONCE, async (item) => {
-        if (await logs.delete(item.topic, item.state.partitionIndex)) return;
+        const { name, topic, state } = item;
+        if (
+          await (recreated.has(name)
+            ? logs.assignments.setAside(name, "recreated")
+            : logs.delete(topic, state.partitionIndex))
+        )
+          return;
         item.error = ErrorCode.KAFKA_STORAGE_ERROR;
         this.#partitions.set(item.name, "offline");
       });
@@ -348,6 +391,56 @@ export class ReplicaManager {
         errorCode: error,
       }));
     });
+  }
+
+  /** The order to delete a topic does not cover another topic's log of the same name. */
+  async #ofOtherTopics(items: readonly Item<StopState>[]): Promise<Set<string>> {
+    const { logs } = this.#options;
+    const unchecked = items
+      .filter((item) => !this.#partitions.has(item.name))
+      .flatMap(({ topic, state }) => logs.get(topic, state.partitionIndex) ?? []);
+    const others = new Set<string>();
+    if (unchecked.length === 0) return others;
+    const identities = await this.#options.identitiesOf(topicsOf(unchecked));
+    for (const log of unchecked)
+      if (await logs.assignments.isOtherTopic(log, identities.get(log.topic))) others.add(log.name);
+    return others;
+  }
+
+  /** -1 if the partition has had no role here. */
+  leaderEpochOf(name: string): number {
+    const partition = this.#partitions.get(name);
+    return typeof partition === "object" ? partition.leaderEpoch : -1;
+  }
+
+  /** Deletes or sets aside a log that is not assigned to this broker, unless its `leaderEpochOf` has changed. */
+  removeStray(log: PartitionLog, leaderEpoch: number, verdict: StrayVerdict): Promise<void> {
+    return this.#serialized(async () => {
+      const { logs, followers } = this.#options;
+      const { name, topic, partition } = log;
+      if (this.#isClosed || logs.get(topic, partition) !== log || this.leaderEpochOf(name) !== leaderEpoch) return;
+      const isDamaged = this.repairs.has(name);
+      await this.#drop(name);
+      followers.closeIdle();
+      if ("reason" in verdict || isDamaged) {
+        await logs.assignments.setAside(name, "reason" in verdict ? verdict.reason : "unassigned");
+        return;
+      }
+      await log.truncateTo(verdict.sharedEnd, { setsAside: true });
+      if (await logs.delete(topic, partition))
+        this.#log.info("Deleted a replica that was moved to another broker", { partition: name });
+    });
+  }
+
+  /** Stops the partition and forgets it. Its log stays. */
+  async #drop(name: string): Promise<void> {
+    if (typeof this.#partitions.get(name) !== "object") return;
+    await this.#options.followers.unfollow([name]);
+    const partition = this.#partitions.get(name);
+    if (typeof partition !== "object") return;
+    this.#partitions.delete(name);
+    this.repairs.cancel(name);
+    this.#stopPartition(partition, ErrorCode.NOT_LEADER_OR_FOLLOWER);
   }
 
   #mayStop({ name, state: { leaderEpoch } }: Item<StopState>): ErrorCode {
@@ -396,6 +489,10 @@ export class ReplicaManager {
     this.#lastRequest = result.catch(() => undefined);
     return result;
   }
+}
+
+function topicsOf(partitions: readonly { readonly topic: string }[]): string[] {
+  return [...new Set(partitions.map(({ topic }) => topic))];
 }
 
 function itemsOf<S extends { readonly partitionIndex: number }>(

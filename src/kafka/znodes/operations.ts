@@ -280,6 +280,22 @@ export function* readAssignments(topics: readonly string[]): Step<Map<string, To
   return assignments;
 }
 
+/** For the topics that exist: when their znodes and the cluster's were created. */
+export function* readTopicIdentities(
+  topics: readonly string[],
+): Step<Map<string, { readonly cluster: string; readonly topic: string }>> {
+  const reads = [paths.clusterId, ...topics.map((topic) => paths.topic(topic))].map((path) => exists(path));
+  const [cluster, ...created] = (yield* sendAfterSync(reads)).map((reply, index) => {
+    const { code, stat } = expectCode(must(reads[index], "request"), reply, ZkCode.NO_NODE);
+    // A zxid alone can repeat after ZooKeeper is restored from a backup.
+    return code === ZkCode.OK && stat !== undefined ? `${stat.czxid}@${stat.ctime}` : undefined;
+  });
+  const identities = new Map<string, { cluster: string; topic: string }>();
+  for (const [index, topic] of created.entries())
+    if (cluster !== undefined && topic !== undefined) identities.set(must(topics[index], "topic"), { cluster, topic });
+  return identities;
+}
+
 /** Notifies all brokers to reload an entity's config. */
 export function* announceConfigChange(entity: ConfigEntity): Step<void> {
   const request = create(paths.newConfigChange, encodeConfigChange(entity), "persistentSequential");

@@ -1,43 +1,47 @@
-import type { Timer, Timers } from "../../../host/clock.ts";
+import type { Timer } from "../../../host/clock.ts";
+import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import { errorCode } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
 import type { PartitionLog } from "../../log/log.ts";
-import { ErrorCode } from "../../protocol/error-codes.ts";
-import { toBrokerId, toLeaderEpoch } from "../../protocol/ids.ts";
-import type { ReplicaManager } from "../../replication/replica-manager.ts";
-import { readAssignments } from "../../znodes/operations.ts";
+import { toBrokerId } from "../../protocol/ids.ts";
+import { readEpochEnd } from "../../replication/repair-source.ts";
+import type { RepairCluster } from "../../replication/repairs.ts";
+import type { ReplicaManager, StrayVerdict } from "../../replication/replica-manager.ts";
+import { readAssignments, readTopicIdentities } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 
 /** By then the controller's own StopReplica request has usually arrived. */
 const DELAY_MS = 2000;
-
-type StopRequest = Parameters<ReplicaManager["stopReplicas"]>[0];
+/** How long the partition may take to get a leader that responds. */
+const PROOF_WAIT_MS = 10_000;
 
 export interface StrayReplicasOptions {
+  readonly host: Pick<Host, "clock" | "timers">;
   readonly brokerId: number;
   readonly metadata: MetadataCache;
-  readonly logs: Pick<LogManager, "logs">;
-  /** Handles a StopReplica request on behalf of the controller that sent the latest metadata. */
-  stopReplicas(topicStates: StopRequest["topicStates"]): ReturnType<ReplicaManager["stopReplicas"]>;
+  readonly logs: Pick<LogManager, "logs" | "assignments">;
+  readonly replicas: Pick<ReplicaManager, "leaderEpochOf" | "removeStray">;
+  readonly peers: Pick<RepairCluster, "linkTo" | "closeLinks">;
   readonly zookeeper: ZooKeeperSession;
-  readonly timers: Timers;
   readonly tasks: TaskGroup;
   readonly log: Logger;
 }
 
 /**
- * Deletes replicas that were moved to other brokers without this one being told: it was down, or the controller failed
- * before its StopReplica request arrived. No controller repeats that request, and Apache Kafka 2.7.1 keeps such a log
- * forever. A log is deleted only if both the controller and ZooKeeper assign its partition to other brokers.
+ * Removes the logs that neither the controller nor ZooKeeper assigns to this broker. Usually the replica was moved while
+ * the broker was down; no controller repeats that StopReplica request, and Apache Kafka 2.7.1 keeps such a log forever.
+ * But ZooKeeper or the broker's id may be wrong. So a log is deleted only if the partition's leader confirms that it
+ * has the records, and is otherwise set aside.
  */
 export class StrayReplicas {
   readonly #options: StrayReplicasOptions;
   readonly #unwatch: () => void;
-  readonly #reported = new WeakSet<PartitionLog>();
+  readonly #firstAskedMs = new WeakMap<PartitionLog, number>();
   #timer: Timer | undefined;
+  #checking = Promise.resolve();
   #closed = false;
 
   constructor(options: StrayReplicasOptions) {
@@ -52,37 +56,47 @@ export class StrayReplicas {
     this.#closed = true;
     this.#unwatch();
     this.#timer?.cancel();
+    this.#options.peers.closeLinks();
   }
 
   #schedule(): void {
-    const { timers, tasks } = this.#options;
+    const { host, tasks } = this.#options;
     if (this.#closed) return;
-    this.#timer ??= timers.after(DELAY_MS, () => {
-      this.#timer = undefined;
-      tasks.run(() => this.#check());
-    });
+    this.#timer ??= host.timers.after(DELAY_MS, () =>
+      tasks.run(async () => {
+        await this.#checking;
+        this.#timer = undefined;
+        await (this.#checking = this.#check());
+      }),
+    );
   }
 
   async #check(): Promise<void> {
-    const { logs, zookeeper, metadata, brokerId } = this.#options;
-    const suspects = [...logs.logs].filter(
-      (log) => !this.#isAssigned(log) && (!this.#reported.has(log) || metadata.hasTopic(log.topic)),
-    );
-    if (suspects.length === 0) return;
+    const { logs, replicas, zookeeper, brokerId, peers } = this.#options;
+    // The epoch spares a replica that a later LeaderAndIsr request assigns to this broker again.
+    const suspects = [...logs.logs]
+      .filter((log) => !this.#isAssigned(log))
+      .map((log) => ({ log, leaderEpoch: replicas.leaderEpochOf(log.name) }));
+    if (suspects.length === 0 || this.#closed) return;
     try {
-      const stored = await zookeeper.run(readAssignments([...new Set(suspects.map(({ topic }) => topic))]));
-      if (this.#closed) return;
-      const current = new Set(logs.logs);
-      const moved: PartitionLog[] = [];
-      for (const log of suspects.filter((one) => current.has(one) && !this.#isAssigned(one))) {
+      const topics = [...new Set(suspects.map(({ log }) => log.topic))];
+      const stored = await zookeeper.run(readAssignments(topics));
+      const identities = await zookeeper.run(readTopicIdentities(topics));
+      const silent = new Set<number>();
+      for (const { log, leaderEpoch } of suspects) {
         const assignment = stored.get(log.topic)?.get(log.partition);
-        if (assignment === undefined) this.#report(log);
-        else if (!assignment.replicas.includes(brokerId)) moved.push(log);
+        if (this.#closed || assignment?.replicas.includes(brokerId) === true) continue;
+        const isRecreated = await logs.assignments.isOtherTopic(log, identities.get(log.topic));
+        const reason = assignment === undefined ? "unknown" : isRecreated ? "recreated" : undefined;
+        const verdict = reason === undefined ? await this.#askLeader(log, silent) : ({ reason } as const);
+        if (verdict === undefined) this.#schedule();
+        else if (!this.#closed && !this.#isAssigned(log)) await replicas.removeStray(log, leaderEpoch, verdict);
       }
-      await this.#delete(moved);
     } catch (error) {
       // If the session was lost, the next registration brings new metadata, and with it another check.
       if (errorCode(error) === undefined) throw error;
+    } finally {
+      peers.closeLinks();
     }
   }
 
@@ -91,36 +105,23 @@ export class StrayReplicas {
     return metadata.partition(topic, partition)?.replicas.includes(toBrokerId(brokerId)) === true;
   }
 
-  /** This may be the last copy of a topic whose znodes were lost, so only an operator may delete it. */
-  #report(log: PartitionLog): void {
-    if (this.#reported.has(log)) return;
-    this.#reported.add(log);
-    this.#options.log.warn("Found a log of a partition that does not exist", {
-      partition: log.name,
-      directory: log.directory,
-      action:
-        "Stop this broker and remove the directory. Otherwise a new topic of that name may start with its records",
-    });
-  }
-
-  async #delete(moved: readonly PartitionLog[]): Promise<void> {
-    const { metadata, log: logger } = this.#options;
-    const topicStates = moved.flatMap(({ topic, partition }) => {
-      const known = metadata.partition(topic, partition);
-      if (known === undefined) return [];
-      // The epoch spares a replica that a later LeaderAndIsr request has assigned to this broker again.
-      const leaderEpoch = toLeaderEpoch(known.leaderEpoch + 1);
-      return [
-        { topicName: topic, partitionStates: [{ partitionIndex: partition, leaderEpoch, deletePartition: true }] },
-      ];
-    });
-    if (topicStates.length === 0) return;
-    const results = await this.#options.stopReplicas(topicStates);
-    for (const { topicName, partitionIndex, errorCode: code } of typeof results === "number" ? [] : results) {
-      if (code === ErrorCode.NONE)
-        logger.info("Deleted a replica that was moved to another broker", {
-          partition: `${topicName}-${partitionIndex}`,
-        });
+  /** Undefined while the partition may still get a leader that responds. `silent` collects those that do not. */
+  async #askLeader(log: PartitionLog, silent: Set<number>): Promise<StrayVerdict | undefined> {
+    const { host, metadata, peers, brokerId } = this.#options;
+    const unproven = { reason: "unassigned" } as const;
+    if (log.latestEpoch === undefined || log.sizeBytes === 0) return unproven;
+    const { leader = -1, leaderEpoch = -1 } = metadata.partition(log.topic, log.partition) ?? {};
+    const link = this.#closed || silent.has(leader) ? undefined : peers.linkTo(leader);
+    const request = { replicaId: brokerId, currentLeaderEpoch: leaderEpoch, leaderEpoch: log.latestEpoch };
+    const theirs = link && (await readEpochEnd(link, log, request));
+    if (theirs === undefined) {
+      silent.add(leader);
+      const nowMs = host.clock.monotonicMs();
+      if (!this.#firstAskedMs.has(log)) this.#firstAskedMs.set(log, nowMs);
+      return nowMs - (this.#firstAskedMs.get(log) ?? nowMs) < PROOF_WAIT_MS ? undefined : unproven;
     }
+    const mine = log.endOffsetForEpoch(theirs.epoch);
+    const sharedEnd = mine?.epoch === theirs.epoch ? Math.min(mine.endOffset, theirs.endOffset) : -1;
+    return sharedEnd >= log.highWatermark ? { sharedEnd } : unproven;
   }
 }

@@ -8,6 +8,7 @@ import { LogMoves } from "../../replication/log-moves.ts";
 import type { Partition } from "../../replication/partition.ts";
 import { ReplicaFetchers } from "../../replication/replica-fetchers.ts";
 import { ReplicaManager } from "../../replication/replica-manager.ts";
+import { readTopicIdentities } from "../../znodes/operations.ts";
 import { endpointOf } from "../metadata/endpoints.ts";
 import { moveFamilies } from "../move-metrics.ts";
 import type { StartupContext } from "./context.ts";
@@ -66,6 +67,7 @@ export function createReplication(context: StartupContext, storage: Storage): Re
       // A replica must know its topic's id, because clients may fetch with an id that they got from another broker.
       await Promise.all([topicConfigs.load(zookeeper, created), topicIds.prefetch(created)]);
     },
+    identitiesOf: (topics) => zookeeper.run(readTopicIdentities(topics)),
     onRole: (topic, partition, leaderEpoch) => listeners.get(topic)?.(partition, leaderEpoch),
   });
   storage.onPartitionsOffline((partitions) => replicas.onDirectoryFailed(partitions));

@@ -58,6 +58,7 @@ import { ConfigAdmin } from "../settings/config-admin.ts";
 import type { TopicAdmin } from "../topics/topic-admin.ts";
 import type { StartupContext } from "./context.ts";
 import type { Coordinators } from "./coordinators.ts";
+import { createRepairCluster } from "./repair-cluster.ts";
 import type { Replication } from "./replication.ts";
 
 /** The components that request handlers call. */
@@ -95,10 +96,10 @@ export async function createRoutes(context: StartupContext, services: RouteServi
     brokerId: context.brokerId,
     metadata,
     logs: services.logs,
-    stopReplicas: (topicStates) =>
-      services.replication.replicas.stopReplicas({ controllerEpoch: metadata.controllerEpoch, topicStates }),
+    replicas: services.replication.replicas,
+    peers: createRepairCluster(context),
     zookeeper,
-    timers: host.timers,
+    host,
     tasks,
     log: context.log,
   });

@@ -33,6 +33,7 @@ export async function openStorage(context: StartupContext, options: StorageOptio
     host,
     directories: options.directories,
     failed: options.failedDirectories,
+    awaitsAssignments: true,
     configOf: (topic) => topicConfigs.of(topic),
     get fileDeleteDelayMs() {
       return settings.config.logSegmentDeleteDelayMs;

@@ -1,6 +1,7 @@
 import { toError } from "../../../lib/error.ts";
 import { removeMoveMarker, writeMoveMarker } from "../files/move-marker.ts";
 import { partitionName } from "../files/names.ts";
+import { readTopicIdentity, writeTopicIdentity } from "../files/topic-identity.ts";
 import type { PartitionLog } from "../log.ts";
 import { isDiskError, type LogStore } from "./log-store.ts";
 
@@ -46,7 +47,12 @@ export class FutureLogs {
   async prepare(source: PartitionLog, future: PartitionLog): Promise<void> {
     future.deferFlushes();
     await future.flush();
-    await future.guarded(() => writeMoveMarker(this.#store.context.disk, future, source));
+    const { disk } = this.#store.context;
+    const identity = await source.guarded(() => readTopicIdentity(disk, source.directory));
+    await future.guarded(() => {
+      if (identity !== undefined) writeTopicIdentity(disk, future.directory, identity);
+      return writeMoveMarker(disk, future, source);
+    });
     await this.#store.directoryOf(future)?.saveCheckpoints();
   }
 

@@ -4,6 +4,7 @@ import type { LogDirectory } from "../files/log-directory.ts";
 import { interruptedMove } from "../files/move-marker.ts";
 import { parsePartitionDirectory, partitionName } from "../files/names.ts";
 import type { PartitionLog } from "../log.ts";
+import { SET_ASIDE_DIRECTORY } from "../set-aside/entry.ts";
 import type { FutureLogs } from "./future-logs.ts";
 import { LoadPacer } from "./load-pacer.ts";
 import type { LogStore } from "./log-store.ts";
@@ -49,7 +50,9 @@ class DirectoryLoader {
     const clean = await directory.hasCleanShutdownMarker();
     const checkpoints = await directory.readCheckpoints(host.log);
     const entries = await host.disk.readDirectory(directory.path);
-    const names = entries.filter((entry) => entry.kind === "directory").map((entry) => entry.name);
+    const all = entries.filter((entry) => entry.kind === "directory").map((entry) => entry.name);
+    const names = all.filter((name) => name !== SET_ASIDE_DIRECTORY);
+    if (names.length < all.length) await this.#store.setAside.load(directory.path);
     if (names.length > 0)
       host.log.info(clean ? "Loading logs after a clean shutdown" : "Recovering logs after an unclean shutdown", {
         directory: directory.path,
@@ -101,6 +104,7 @@ class DirectoryLoader {
   #add(logs: Map<string, PartitionLog>, log: PartitionLog): void {
     const other = logs.get(log.name);
     this.#store.watchTruncation(log);
+    if (this.#store.options.awaitsAssignments === true) this.#store.unconfirmed.add(log.name);
     if (other === undefined) logs.set(log.name, log);
     else if (logs === this.#store.current) this.duplicates.push(log);
     else throw duplicateError(log, other);

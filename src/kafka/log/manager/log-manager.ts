@@ -8,7 +8,9 @@ import type { LogLatencies } from "../log-latencies.ts";
 import type { PartitionLog } from "../log.ts";
 import type { Damage } from "../recovery/damage-file.ts";
 import { repairLog, type LogRepair } from "../recovery/repair-log.ts";
+import type { SetAsideEntry } from "../set-aside/entry.ts";
 import type { RecordWork } from "../work/record-work.ts";
+import { Assignments } from "./assignments.ts";
 import { FutureLogs } from "./future-logs.ts";
 import { loadLogs } from "./loading.ts";
 import { LogStore } from "./log-store.ts";
@@ -20,6 +22,7 @@ const PREFERENCES_MAX = 100_000;
 
 /** A broker's logs, as its other parts see them: finds, creates, repairs and deletes them. Source: kafka.log.LogManager. */
 export class LogManager {
+  readonly assignments: Assignments;
   readonly futures: FutureLogs;
   readonly maintenance: Maintenance;
   readonly times: LogLatencies;
@@ -33,6 +36,7 @@ export class LogManager {
   private constructor(store: LogStore, futures: FutureLogs) {
     this.#store = store;
     this.#repairRecoveries = new Slots(() => store.options.recoveriesPerDirectory);
+    this.assignments = new Assignments(store);
     this.futures = futures;
     this.maintenance = new Maintenance(store);
     this.times = store.context.times;
@@ -57,6 +61,11 @@ export class LogManager {
 
   get work(): RecordWork {
     return this.#store.context.work;
+  }
+
+  /** The records that were set aside and wait for an operator. */
+  get setAside(): readonly SetAsideEntry[] {
+    return this.#store.setAside.waiting;
   }
 
   get logs(): Iterable<PartitionLog> {
@@ -116,12 +125,8 @@ export class LogManager {
    * reappear at the next startup.
    */
   async delete(topic: string, partition: number): Promise<boolean> {
-    const name = partitionName(topic, partition);
-    while (this.#store.busy.has(name)) await this.#store.busy.get(name);
-    const found = [this.#store.futures.get(name), this.#store.current.get(name)].filter((log) => log !== undefined);
-    this.#store.futures.delete(name);
-    this.#store.current.delete(name);
-    this.#store.cleaner?.abort(name);
+    const { future, current } = await this.#store.take(partitionName(topic, partition));
+    const found = [future, current].filter((log) => log !== undefined);
     return (await Promise.all(found.map((log) => this.#store.discard(log)))).every(Boolean);
   }
 

@@ -13,6 +13,7 @@ import { TailBudget } from "../read/tail-cache.ts";
 import type { Damage } from "../recovery/damage-file.ts";
 import { createLog, openLog, type OpenLogOptions } from "../recovery/open-log.ts";
 import { SegmentCache } from "../segments/segment-cache.ts";
+import { SetAsideStore } from "../set-aside/set-aside-store.ts";
 import { RecordWork } from "../work/record-work.ts";
 import { DELAY_MS_MAX, type LogManagerOptions } from "./options.ts";
 
@@ -31,6 +32,12 @@ export class LogStore {
   /** Repair steps in progress, during which the log is closed, and the last steps of moves. */
   readonly busy = new Map<string, Promise<unknown>>();
   readonly damage = new WeakMap<PartitionLog, Damage>();
+  /**
+   * The partitions whose logs were loaded and that the controller has not assigned yet. They may belong to a topic that
+   * ZooKeeper lacks, so the configs for their retention and compaction are unknown.
+   */
+  readonly unconfirmed = new Set<string>();
+  readonly setAside: SetAsideStore;
   /** Undefined if compaction is disabled. */
   readonly cleaner: LogCleaner | undefined;
   /** While `loading`, directory failures do not call `onDirectoryFailed`; they are visible once loading has ended. */
@@ -44,6 +51,7 @@ export class LogStore {
     this.tasks = new TaskGroup((error) => host.fail(error));
     this.directories = options.directories.map((path) => this.#directory(path));
     for (const [path, error] of options.failed) this.#reportFailure(path, error);
+    this.setAside = new SetAsideStore(host);
     this.context = {
       clock: host.clock,
       timers: host.timers,
@@ -56,6 +64,7 @@ export class LogStore {
       cache: new SegmentCache(options.openSegmentBytesMax, this.tasks),
       work: new RecordWork(host),
       times: new LogLatencies(),
+      setAside: this.setAside,
       producerExpirationMs: options.producerExpirationMs,
       saveCheckpoints: async (path) => this.directories.find((one) => one.path === path)?.saveCheckpoints(),
       onIoError: (path, error) => this.fail(path, error),
@@ -143,14 +152,30 @@ export class LogStore {
     return log;
   }
 
+  /** Unregisters the partition's logs, once no repair step or move is using them. */
+  async take(name: string): Promise<{ current: PartitionLog | undefined; future: PartitionLog | undefined }> {
+    while (this.busy.has(name)) await this.busy.get(name);
+    const found = { current: this.current.get(name), future: this.futures.get(name) };
+    this.futures.delete(name);
+    this.current.delete(name);
+    this.unconfirmed.delete(name);
+    this.cleaner?.abort(name);
+    return found;
+  }
+
   /** Deletes a log that is no longer registered. Resolves with false if the disk failed. */
   async discard(log: PartitionLog): Promise<boolean> {
     const retired = this.#retire(log);
+    return (await this.forget(log)) && retired;
+  }
+
+  /** Makes it durable that the log's directory is gone, and drops its checkpoints. False if the disk failed. */
+  async forget(log: PartitionLog): Promise<boolean> {
     const directory = this.directoryOf(log);
-    if (directory === undefined) return retired;
+    if (directory === undefined) return true;
     if (directory.cleanerOffsets.delete(log.name)) directory.cleanerCheckpoint.request();
     await Promise.all([this.onDisk(directory.path, () => directory.syncEntries()), directory.saveCheckpoints()]);
-    return retired && directory.failure === undefined;
+    return directory.failure === undefined;
   }
 
   #uniqueId(): string {
@@ -201,6 +226,7 @@ export class LogStore {
   async abandon(): Promise<void> {
     for (const log of Array.from(this.all())) await log.abandon();
     await this.tasks.settled();
+    this.setAside.close();
     for (const condition of this.#directoryFailures) condition.close();
     for (const directory of this.directories) await directory.unlock();
   }
@@ -210,7 +236,7 @@ export class LogStore {
   *#compactedLogs(): Iterable<PartitionLog> {
     for (const log of this.current.values()) {
       if (this.damage.has(log) || this.busy.has(log.name) || this.futures.has(log.name)) continue;
-      if (log.config.cleanupPolicy.includes("compact")) yield log;
+      if (log.config.cleanupPolicy.includes("compact") && !this.unconfirmed.has(log.name)) yield log;
     }
   }
 

@@ -7,6 +7,8 @@ import { DELAY_MS_MAX } from "./options.ts";
 
 /** Delays the first background tasks, because the disk is busy just after startup. */
 const FIRST_TASK_DELAY_MS = 30_000;
+/** The metrics show this soon that an operator has removed records that were set aside. */
+const SET_ASIDE_CHECK_MS = 10_000;
 
 /** The periodic tasks of a broker's logs: retention, flushes, checkpoints, scrubbing and the expiry of producers. */
 export class Maintenance {
@@ -45,6 +47,10 @@ export class Maintenance {
     every(options.highWatermarkCheckpointMs, options.highWatermarkCheckpointMs, () =>
       this.#save((directory) => directory.highWatermarks),
     );
+    every(SET_ASIDE_CHECK_MS, SET_ASIDE_CHECK_MS, async () => {
+      for (const { path } of this.#store.live())
+        await this.#store.onDisk(path, () => this.#store.setAside.refresh(path));
+    });
     every(options.producerExpirationCheckMs, options.producerExpirationCheckMs, () => {
       const wallMs = this.#store.context.clock.wallMs();
       for (const log of this.#store.all()) log.expireProducers(wallMs);
@@ -65,6 +71,7 @@ export class Maintenance {
     let count = 0;
     const held: HeldLog[] = [];
     for (const log of this.#store.all()) {
+      if (this.#store.unconfirmed.has(log.name) || this.#store.damage.has(log)) continue;
       const gone = await log.deleteOldSegments();
       count += gone;
       const future = await heldByFutureTimestamp(log, this.#store.context.clock.wallMs());

@@ -35,6 +35,8 @@ export interface LogManagerOptions {
   /** Memory limits across all logs: for the tail caches, and for the indexes of open inactive segments. */
   readonly tailBytesMax: number;
   readonly openSegmentBytesMax: number;
+  /** Retention and compaction leave a loaded log alone until `assignments.confirm` is called for it. */
+  readonly awaitsAssignments?: boolean;
   /** Undefined disables compaction. */
   readonly cleaner: CleanerConfig | undefined;
   /** Undefined disables the scrubber. */

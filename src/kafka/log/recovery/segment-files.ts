@@ -53,6 +53,12 @@ export class SegmentFiles {
     return path;
   }
 
+  /** Creates a segment from a span of one in another directory. */
+  async copy(source: StoredSegment, span: Span, baseOffset: number): Promise<void> {
+    await this.#write(this.empty(baseOffset).path, source, [span]);
+    await this.disk.syncDirectory(this.directory);
+  }
+
   /** Replaces the segment's content with `parts`: spans of its current content, and new bytes. */
   async rewrite(segment: StoredSegment, parts: readonly (Span | Buffer)[]): Promise<void> {
     const temporary = `${this.directory}/repair.tmp`;

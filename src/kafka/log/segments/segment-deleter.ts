@@ -16,7 +16,8 @@ export class SegmentDeleter {
     this.#background = background;
   }
 
-  scheduleDeletion(segments: readonly Segment[], delayMs: number): void {
+  /** With `keptIn`, the `.log` files move to that directory instead. */
+  scheduleDeletion(segments: readonly Segment[], delayMs: number, keptIn?: string): void {
     const timer = this.#timers.after(Math.min(delayMs, DELAY_MS_MAX), () => {
       this.#background(async () => {
         for (const segment of segments) await segment.remove();
@@ -26,7 +27,10 @@ export class SegmentDeleter {
     });
     // Register them before a rename can fail, because nothing else would close them.
     this.#waiting.set(timer, segments);
-    for (const segment of segments) segment.markDeleted();
+    for (const segment of segments) {
+      if (keptIn === undefined) segment.markDeleted();
+      else segment.setAside(keptIn);
+    }
   }
 
   /** Files that still await deletion are removed at the next startup. */

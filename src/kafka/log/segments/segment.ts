@@ -561,18 +561,28 @@ export class Segment implements Cached {
    * renamed first, except when going live: then it is last, because live indexes without a `.log` are ignored.
    */
   moveTo(stage: SegmentStage): void {
-    const kinds: SegmentFileKind[] = this.#hasTxnFile
-      ? ["log", "index", "timeindex", "txnindex"]
-      : ["log", "index", "timeindex"];
-    if (stage === "live") kinds.reverse();
+    const kinds = stage === "live" ? this.#kinds.toReversed() : this.#kinds;
     for (const kind of kinds) this.#options.disk.renameSync(this.#path(kind), this.#path(kind, stage));
     this.stage = stage;
+  }
+
+  get #kinds(): SegmentFileKind[] {
+    return this.#hasTxnFile ? ["log", "index", "timeindex", "txnindex"] : ["log", "index", "timeindex"];
   }
 
   /** Renames the files to `.deleted`, so that the next startup removes them if this process does not. */
   markDeleted(): void {
     this.#options.cache.forget(this);
     this.moveTo("deleted");
+  }
+
+  /** Like `markDeleted`, but `.log` moves to `directory`. It goes last, because an index without it shows a loss. */
+  setAside(directory: string): void {
+    const { disk, cache } = this.#options;
+    cache.forget(this);
+    for (const kind of this.#kinds.slice(1)) disk.renameSync(this.#path(kind), this.#path(kind, "deleted"));
+    disk.renameSync(this.#path("log"), `${directory}/${segmentFileName(this.baseOffset, "log")}`);
+    this.stage = "deleted";
   }
 
   /** Removes the files once all reads have finished. The segment must not be part of a log. */

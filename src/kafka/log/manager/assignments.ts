@@ -1,0 +1,98 @@
+import { Slots } from "../../../lib/slots.ts";
+import { partitionName } from "../files/names.ts";
+import {
+  isOtherTopic,
+  isSameTopic,
+  readTopicIdentity,
+  writeTopicIdentity,
+  type TopicIdentity,
+} from "../files/topic-identity.ts";
+import type { PartitionLog } from "../log.ts";
+import type { SetAsideReason } from "../set-aside/entry.ts";
+import type { LogStore } from "./log-store.ts";
+
+/** Matches the logs on the disks with the partitions that the controller assigns, and sets aside those that do not fit. */
+export class Assignments {
+  readonly #store: LogStore;
+  readonly #identities = new WeakMap<PartitionLog, TopicIdentity | undefined>();
+  readonly #recoveries = new Slots(1);
+
+  constructor(store: LogStore) {
+    this.#store = store;
+  }
+
+  /** Whether the log is known to belong to an earlier topic of the same name. */
+  async isOtherTopic(log: PartitionLog, identity: TopicIdentity | undefined): Promise<boolean> {
+    return isOtherTopic(await this.#identityOf(log), identity);
+  }
+
+  /** Records that the log belongs to this topic. Retention and compaction may then change it. */
+  async confirm(log: PartitionLog, identity: TopicIdentity | undefined): Promise<void> {
+    this.#store.unconfirmed.delete(log.name);
+    if (identity === undefined || isSameTopic(await this.#identityOf(log), identity)) return;
+    this.#identities.set(log, identity);
+    await log.guarded(() => Promise.resolve(writeTopicIdentity(this.#store.context.disk, log.directory, identity)));
+  }
+
+  async #identityOf(log: PartitionLog): Promise<TopicIdentity | undefined> {
+    if (!this.#identities.has(log))
+      this.#identities.set(log, await log.guarded(() => readTopicIdentity(this.#store.context.disk, log.directory)));
+    return this.#identities.get(log);
+  }
+
+  /** Takes the partition's logs out of service, and keeps the records. Resolves with false if the disk failed. */
+  async setAside(name: string, reason: SetAsideReason): Promise<boolean> {
+    const { current, future } = await this.#store.take(name);
+    if (future !== undefined)
+      await (current === undefined ? this.setAsideLog(future, reason) : this.#store.discard(future));
+    return current === undefined || this.setAsideLog(current, reason);
+  }
+
+  /** For a log that is no longer registered. */
+  async setAsideLog(log: PartitionLog, reason: SetAsideReason): Promise<boolean> {
+    const store = this.#store;
+    const directory = store.directoryOf(log);
+    if (directory === undefined || log.sizeBytes === 0) return store.discard(log);
+    const { topic, partition, startOffset, endOffset, highWatermark } = log;
+    const { disk } = store.context;
+    await store.onDisk(directory.path, async () => {
+      await store.closeLog(directory, log);
+      if (directory.failure !== undefined) return;
+      const note = { topic, partition, reason, startOffset, endOffset, highWatermark };
+      await store.setAside.add(directory.path, note, async (target) => {
+        await disk.rename(log.directory, target);
+        await disk.syncDirectory(target.slice(0, target.lastIndexOf("/")));
+      });
+    });
+    await log.abandon();
+    return store.forget(log);
+  }
+
+  /** Brings back the log of a partition that is assigned to this broker again, if it is the same topic's. */
+  async restore(topic: string, partition: number, identity: TopicIdentity | undefined): Promise<void> {
+    const store = this.#store;
+    const { disk, log: logger } = store.context;
+    const name = partitionName(topic, partition);
+    for (const entry of store.setAside.logsOf(name)) {
+      const directory = store.live().find(({ path }) => entry.path.startsWith(`${path}/`));
+      if (directory === undefined || store.current.has(name)) continue;
+      await store.onDisk(directory.path, async () => {
+        if ((await disk.stat(entry.directory)) === undefined) return;
+        const stored = await readTopicIdentity(disk, entry.directory);
+        // Without proof either way, a log that was merely unassigned comes back, as it would under Apache Kafka.
+        if (!isSameTopic(stored, identity) && (entry.reason !== "unassigned" || isOtherTopic(stored, identity))) return;
+        await disk.rename(entry.directory, `${directory.path}/${name}`);
+        await directory.syncEntries();
+        const { startOffset, endOffset, highWatermark } = entry;
+        const offsets = { startOffset, recoveryPoint: endOffset, highWatermark };
+        const place = { topic, partition, logDirectory: directory.path, name };
+        const log = await store.open({ ...place, ...offsets, clean: false, recoveries: this.#recoveries });
+        if (store.state === "closed" || directory.failure !== undefined) return log.abandon();
+        store.current.set(name, store.watchTruncation(log));
+        logger.info("Brought back a log that was set aside", { partition: name, path: entry.path });
+        await directory.saveCheckpoints();
+        await store.setAside.remove(entry);
+      });
+    }
+  }
+}

@@ -1,0 +1,113 @@
+import type { Disk } from "../../../host/disk.ts";
+import { replaceTextFile } from "../../../host/durable-file.ts";
+import { errorCode } from "../../../lib/error.ts";
+import { readTextFile } from "../files/checkpoint.ts";
+import { parseSegmentFile, partitionName } from "../files/names.ts";
+
+/**
+ * Holds a log directory's records that are no longer served, in `ID/note.json` and `ID/TOPIC-PARTITION/`. Apache Kafka
+ * refuses any directory that is not named like a partition's, and loads this one as an empty log that no topic can have.
+ */
+export const SET_ASIDE_DIRECTORY = "@set-aside-0";
+const NOTE_FILE = "note.json";
+
+export const SET_ASIDE_REASONS = {
+  unassigned: "the partition belongs to other brokers, and its leader did not confirm that it has these records",
+  unknown: "ZooKeeper has no such partition",
+  recreated: "the topic was deleted, and its name is in use again",
+  truncated: "the leader does not have these committed records",
+  uncommitted: "the leader does not have these records, and they were not known to be committed",
+} as const;
+export type SetAsideReason = keyof typeof SET_ASIDE_REASONS;
+
+export interface SetAsideNote {
+  readonly topic: string;
+  readonly partition: number;
+  readonly reason: SetAsideReason;
+  readonly startOffset: number;
+  /** Exclusive. */
+  readonly endOffset: number;
+  readonly highWatermark: number;
+  /** Milliseconds since the epoch. */
+  readonly setAsideMs: number;
+}
+
+export interface SetAsideEntry extends SetAsideNote {
+  readonly path: string;
+  /** Has the segments. */
+  readonly directory: string;
+  readonly sizeBytes: number;
+}
+
+/** False for the end of a log that was truncated. */
+export function isWholeLog({ reason }: SetAsideNote): boolean {
+  return reason !== "truncated" && reason !== "uncommitted";
+}
+
+/** An ordinary change of leader leaves uncommitted records, which expire. The others wait for an operator. */
+export function needsOperator({ reason }: SetAsideNote): boolean {
+  return reason !== "uncommitted";
+}
+
+/** Durably creates an entry without records, and returns its path. */
+export async function createEntry(disk: Disk, logDirectory: string, id: string, note: SetAsideNote): Promise<string> {
+  const parent = `${logDirectory}/${SET_ASIDE_DIRECTORY}`;
+  const path = `${parent}/${id}`;
+  await disk.makeDirectory(path);
+  await replaceTextFile(disk, path, NOTE_FILE, `${JSON.stringify({ version: 1, ...note })}\n`);
+  await disk.syncDirectory(parent);
+  await disk.syncDirectory(logDirectory);
+  return path;
+}
+
+/** Undefined unless `path` has a valid note. */
+export async function readEntry(disk: Disk, path: string): Promise<SetAsideEntry | undefined> {
+  const note = parseNote(await readTextFile(disk, `${path}/${NOTE_FILE}`));
+  if (note === undefined) return undefined;
+  const directory = `${path}/${partitionName(note.topic, note.partition)}`;
+  let sizeBytes = 0;
+  for (const name of await namesIn(disk, directory, "file"))
+    if (parseSegmentFile(name)?.kind === "log") sizeBytes += (await disk.stat(`${directory}/${name}`))?.size ?? 0;
+  return { ...note, path, directory, sizeBytes };
+}
+
+/** The paths that may be entries, oldest first. */
+export async function entryPaths(disk: Disk, logDirectory: string): Promise<string[]> {
+  const parent = `${logDirectory}/${SET_ASIDE_DIRECTORY}`;
+  return (await namesIn(disk, parent, "directory")).toSorted().map((name) => `${parent}/${name}`);
+}
+
+/** The entries that have records, oldest first. */
+export async function listEntries(disk: Disk, logDirectory: string): Promise<SetAsideEntry[]> {
+  const entries: SetAsideEntry[] = [];
+  for (const path of await entryPaths(disk, logDirectory)) {
+    const entry = await readEntry(disk, path);
+    if (entry !== undefined && entry.sizeBytes > 0) entries.push(entry);
+  }
+  return entries;
+}
+
+async function namesIn(disk: Disk, directory: string, kind: "file" | "directory"): Promise<string[]> {
+  try {
+    return (await disk.readDirectory(directory)).filter((entry) => entry.kind === kind).map(({ name }) => name);
+  } catch (error) {
+    if (errorCode(error) === "ENOENT") return [];
+    throw error;
+  }
+}
+
+function parseNote(text: string): SetAsideNote | undefined {
+  try {
+    const { topic, partition, reason, startOffset, endOffset, highWatermark, setAsideMs } = JSON.parse(
+      text,
+    ) as SetAsideNote;
+    const isValid =
+      typeof topic === "string" &&
+      !topic.includes("/") &&
+      Object.hasOwn(SET_ASIDE_REASONS, reason) &&
+      [partition, startOffset, endOffset, highWatermark, setAsideMs].every((one) => Number.isSafeInteger(one));
+    return isValid ? { topic, partition, reason, startOffset, endOffset, highWatermark, setAsideMs } : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,113 @@
+import { expect, test } from "vitest";
+import { World } from "../../../host/sim/world.ts";
+import { defaultLogConfig } from "../log-config.ts";
+import { LogManager } from "../manager/log-manager.ts";
+import { logManagerDefaults } from "../manager/options.ts";
+import { offsetsIn, testBatch } from "../testing.ts";
+import { listEntries } from "./entry.ts";
+
+const IDENTITY = { cluster: "1@1", topic: "5@2" };
+const ALL = Array.from({ length: 10 }, (_, offset) => offset);
+
+/** A broker's logs with `t-0`: offsets 0 to 9 in segments of three, committed below 7. */
+async function machine(seed = 1) {
+  const world = new World({ seed, expected: () => true });
+  const node = world.addNode("broker");
+  const settle = (promise) => world.settle(promise, 600_000);
+  const open = () =>
+    settle(
+      LogManager.open({
+        ...logManagerDefaults,
+        host: node.host,
+        directories: ["/d"],
+        failed: new Map(),
+        awaitsAssignments: true,
+        configOf: () => ({ ...defaultLogConfig, segmentBytes: 3 * testBatch().length }),
+        onDirectoryFailed: () => undefined,
+      }),
+    );
+  const logs = await open();
+  const log = await settle(logs.getOrCreate("t", 0));
+  await settle(logs.assignments.confirm(log, IDENTITY));
+  for (const _ of ALL) log.appendAsLeader(testBatch(), { leaderEpoch: 0, origin: "client" }, () => undefined);
+  log.setHighWatermark(7);
+  await settle(log.flush());
+  const offsetsAt = (directory) =>
+    [...node.disk.files.directory(directory).entries.keys()]
+      .filter((name) => name.endsWith(".log"))
+      .toSorted()
+      .flatMap((name) => offsetsIn(node.disk.peek(`${directory}/${name}`)).map(([first]) => first));
+  const entries = () => settle(listEntries(node.host.disk, "/d"));
+  return { world, node, settle, open, logs, log, offsetsAt, entries };
+}
+
+test.each([
+  [1, "truncated"],
+  [6, "truncated"],
+  [7, "uncommitted"],
+])("a truncation to %i keeps the records as %s", async (offset, reason) => {
+  const { settle, logs, log, offsetsAt, entries } = await machine();
+  await settle(log.truncateTo(offset, { setsAside: true }));
+  const [entry, ...others] = await entries();
+  expect([entry, others]).toMatchObject([{ reason, startOffset: offset, endOffset: 10 }, []]);
+  expect([offsetsAt("/d/t-0"), offsetsAt(entry.directory)]).toEqual([ALL.slice(0, offset), ALL.slice(offset)]);
+  expect(logs.setAside).toHaveLength(reason === "truncated" ? 1 : 0);
+});
+
+test.each([
+  ["a truncation", ({ log }) => log.truncateTo(4, { setsAside: true })],
+  ["setting a log aside", ({ logs }) => logs.assignments.setAside("t-0", "unknown")],
+])("a kill at any disk operation of %s loses no record", async (_, change) => {
+  for (let fatal = 0, done = false; !done; fatal++) {
+    const made = await machine(fatal);
+    const { node, world, open, offsetsAt, entries } = made;
+    let left = fatal;
+    node.disk.inject = () => (left-- === 0 ? (node.kill(), "ESHUTDOWN") : undefined);
+    void change(made).then(
+      () => (done = node.up),
+      () => undefined,
+    );
+    await world.run({ until: () => done || !node.up, withinMs: 60_000 });
+    node.disk.inject = undefined;
+    if (node.up) node.kill();
+    node.start();
+    const log = (await open()).get("t", 0);
+    const directories = [...(log ? [log] : []), ...(await entries())].map(({ directory }) => directory);
+    expect([fatal, new Set(directories.flatMap(offsetsAt))]).toEqual([fatal, new Set(ALL)]);
+  }
+});
+
+test("a log comes back after a restart only for its own topic", async () => {
+  const { settle, logs, open, entries } = await machine();
+  await settle(logs.assignments.setAside("t-0", "unknown"));
+  await settle(logs.close());
+  const again = await open();
+  await settle(again.assignments.restore("t", 0, { ...IDENTITY, topic: "9@3" }));
+  expect([again.get("t", 0), again.setAside.length]).toEqual([undefined, 1]);
+  await settle(again.assignments.restore("t", 0, IDENTITY));
+  expect(again.get("t", 0)).toMatchObject({ endOffset: 10, highWatermark: 7 });
+  expect([again.setAside, await entries()]).toEqual([[], []]);
+});
+
+test("uncommitted records expire after a day, and committed ones do not", async () => {
+  const { world, node, settle, logs, log, entries } = await machine();
+  await settle(log.truncateTo(8, { setsAside: true }));
+  await settle(log.truncateTo(5, { setsAside: true }));
+  logs.maintenance.start();
+  node.clock.step(25 * 3_600_000);
+  await world.run({ forMs: 11_000 });
+  const left = await entries();
+  expect(left).toMatchObject([{ reason: "truncated" }]);
+  await settle(node.host.disk.removeDirectory(left[0].path));
+  await world.run({ forMs: 11_000 });
+  expect(logs.setAside).toEqual([]);
+});
+
+test("retention leaves a loaded log alone until the controller has assigned it", async () => {
+  const { settle, logs, open } = await machine();
+  await settle(logs.close());
+  const again = await open();
+  expect(await settle(again.maintenance.deleteOldSegments())).toBe(0);
+  await settle(again.assignments.confirm(again.get("t", 0), IDENTITY));
+  expect(await settle(again.maintenance.deleteOldSegments())).toBe(2);
+});
