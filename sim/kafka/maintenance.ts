@@ -58,7 +58,8 @@ async function shutDownAndRemove(stage: Stage, draws: Prng): Promise<boolean> {
   const quorum = (order.length >> 1) + 1;
   const victim = must(order.at(-draws.between(1, quorum - 1)), "victim");
   const partitions = removablePartitions(stage, victim).filter(() => draws.chance(2, 3));
-  for (const id of order) await stop(stage, id);
+  for (const id of order.slice(0, 1 - quorum)) await stop(stage, id);
+  await stop(stage, ...order.slice(1 - quorum));
   const removed = removeFiles(stage, cluster.node(victim), partitions, draws);
   for (const id of draws.shuffle(order)) {
     cluster.restart(cluster.node(id));
@@ -198,9 +199,9 @@ function flipMarker(node: SimNode, name: string, index: number, byte: number): v
   node.disk.corrupt(path, position + BATCH_PREFIX_BYTES + (byte % (bytes.length - BATCH_PREFIX_BYTES)));
 }
 
-async function stop({ cluster, convergence }: Stage, id: number): Promise<void> {
-  cluster.terminate(id);
-  await convergence.until("a stop ends", () => (cluster.node(id).up ? `broker ${id}` : undefined));
+async function stop({ cluster, convergence }: Stage, ...ids: readonly number[]): Promise<void> {
+  for (const id of ids) cluster.terminate(id);
+  await convergence.until("a stop ends", () => ids.map((id) => cluster.node(id)).find(({ up }) => up)?.name);
 }
 
 async function createTopic(
