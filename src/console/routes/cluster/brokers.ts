@@ -1,13 +1,13 @@
 import { z } from "zod";
 import { throwIfFailed, type Admin } from "../../../admin/admin.ts";
 import { alterConfigs } from "../../../admin/configs.ts";
-import { isMisled } from "../../../admin/monitor/nodes.ts";
 import { Mover } from "../../../admin/rebalance/execute.ts";
 import { bytesToCopy, type Goal } from "../../../admin/rebalance/plan.ts";
 import { THROTTLE_DEFAULT, THROTTLE_MIN } from "../../../admin/rebalance/reach.ts";
 import { planFor } from "../../../admin/rebalance/survey.ts";
 import { logDirsOf } from "../../../kafka/client/log-dirs.ts";
 import { must } from "../../../lib/assert.ts";
+import { isMisled } from "../../monitor/nodes.ts";
 import { NO_INPUT, route } from "../../server/route.ts";
 import { brokerId, nameFilter } from "./inputs.ts";
 import { services } from "./services.ts";

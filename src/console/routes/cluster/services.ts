@@ -1,9 +1,9 @@
 import { addressText } from "../../../admin/doctor/wording.ts";
-import { Checkup } from "../../../admin/monitor/checkup.ts";
-import { ClusterMonitor } from "../../../admin/monitor/monitor.ts";
-import { RebalanceJobs } from "../../../admin/rebalance/job.ts";
-import { ZnodeBrowser } from "../../../admin/znodes/browser.ts";
+import { Checkup } from "../../monitor/checkup.ts";
+import { ClusterMonitor } from "../../monitor/monitor.ts";
+import { RebalanceJobs } from "../../monitor/rebalance-jobs.ts";
 import type { ConsoleContext } from "../../server/context.ts";
+import { ZnodeBrowser } from "../../znodes/browser.ts";
 
 /** What outlives a request. None of it connects to anything until it is used. */
 export interface Services {

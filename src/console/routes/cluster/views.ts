@@ -1,9 +1,9 @@
 import { addressText } from "../../../admin/doctor/wording.ts";
-import { epochOf, lagOf } from "../../../admin/monitor/members.ts";
-import type { Observation } from "../../../admin/monitor/monitor.ts";
-import { bytesOf, loadOf, nodesOf, representatives, skewOf } from "../../../admin/monitor/nodes.ts";
-import { healthOf, type MemberSample } from "../../../admin/monitor/sample.ts";
 import { comparePartitions, partitionName } from "../../../admin/partitions.ts";
+import { epochOf, lagOf } from "../../monitor/members.ts";
+import type { Observation } from "../../monitor/monitor.ts";
+import { bytesOf, loadOf, nodesOf, representatives, skewOf } from "../../monitor/nodes.ts";
+import { healthOf, type MemberSample } from "../../monitor/sample.ts";
 import type { LocalNode } from "../../server/node-control.ts";
 
 /** Turns the monitor's observation into the routes' JSON. */

@@ -1,9 +1,9 @@
 import { z } from "zod";
-import type { ZnodeBrowser } from "../../../admin/znodes/browser.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { toHex } from "../../../zookeeper/client/vocabulary.ts";
 import type { ConsoleContext } from "../../server/context.ts";
 import { NO_INPUT, route } from "../../server/route.ts";
+import type { ZnodeBrowser } from "../../znodes/browser.ts";
 import { nameFilter } from "./inputs.ts";
 import { services } from "./services.ts";
 import { memberView } from "./views.ts";

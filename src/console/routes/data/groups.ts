@@ -1,15 +1,8 @@
 import { z } from "zod";
-import {
-  applyReset,
-  deleteGroup,
-  groupDetail,
-  groupLags,
-  groupSummaries,
-  previewReset,
-} from "../../../admin/group-views.ts";
 import type { ResetScenario } from "../../../admin/reset-plan.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { NO_INPUT, route } from "../../server/route.ts";
+import { applyReset, deleteGroup, groupDetail, groupLags, groupSummaries, previewReset } from "../../views/groups.ts";
 import { identifier, offset, partitionNumber, PARTITIONS_MAX, topicName } from "./schemas.ts";
 
 // A group's id is never part of a path, because it may be empty or "..".

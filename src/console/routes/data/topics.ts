@@ -1,10 +1,10 @@
 import { z } from "zod";
 import { throwIfFailed } from "../../../admin/admin.ts";
 import { alterConfigs } from "../../../admin/configs.ts";
-import { purgeTopic, topicSettings, topicSummaries, topicUsages, topicView } from "../../../admin/topic-views.ts";
 import { createTopic } from "../../../admin/topics.ts";
 import { must } from "../../../lib/assert.ts";
 import { NO_INPUT, route } from "../../server/route.ts";
+import { purgeTopic, topicSettings, topicSummaries, topicUsages, topicView } from "../../views/topics.ts";
 import { partitionNumber, PARTITIONS_MAX, topicName } from "./schemas.ts";
 
 const PURGE_TIMEOUT_MS = 15_000;

@@ -1,9 +1,9 @@
 import { z } from "zod";
 import { partitionName } from "../../../admin/partitions.ts";
-import { abortConfirmed, transactionsView } from "../../../admin/transaction-views.ts";
 import { planAbort, planKey, type AbortTarget } from "../../../admin/transactions.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { NO_INPUT, route } from "../../server/route.ts";
+import { abortConfirmed, transactionsView } from "../../views/transactions.ts";
 import { identifier, offset, partitionNumber, topicName } from "./schemas.ts";
 
 const target = z.object({

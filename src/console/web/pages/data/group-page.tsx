@@ -1,26 +1,11 @@
 import { useEffect, useState, type ReactNode } from "react";
-import type { GroupDetail, GroupMemberView } from "../../../../admin/group-views.ts";
+import type { GroupDetail, GroupMemberView } from "../../../views/groups.ts";
+import { Button, Card, Chart, Empty, Link, Loaded, Page, Stat, Stats, Table, links, navigate, useApi, useFormat } from "../../ui/index.ts";
+import { call, FormDialog } from "./forms.tsx";
 import { GroupState, Lag } from "./groups-page.tsx";
+import { largest, recordsPath } from "./parts.tsx";
 import { visible } from "./payload.ts";
 import { ResetOffsets, type ResetTarget } from "./reset-offsets.tsx";
-import {
-  Button,
-  Card,
-  Chart,
-  Empty,
-  Link,
-  Loaded,
-  Page,
-  Stat,
-  Stats,
-  Table,
-  links,
-  navigate,
-  useApi,
-  useFormat,
-} from "../../ui/index.ts";
-import { call, FormDialog } from "./forms.tsx";
-import { largest, recordsPath } from "./parts.tsx";
 import { useText } from "./text.ts";
 
 const SAMPLE_EVERY_MS = 2000;

@@ -1,4 +1,4 @@
-import type { Payload } from "../../../../admin/record-formats.ts";
+import type { Payload } from "../../../views/record-formats.ts";
 
 /** Turns keys and values into text. Nothing here produces markup. */
 

@@ -1,9 +1,9 @@
 import { useMemo, useState, type ReactNode } from "react";
-import type { Payload } from "../../../../admin/record-formats.ts";
-import { bytesOf, hexDump, jsonTokens, textOf, visible } from "./payload.ts";
-import { Inline } from "./record-lists.tsx";
+import type { Payload } from "../../../views/record-formats.ts";
 import { Button, Card, DownloadLink, Loaded, Notice, Segmented, useApi, useFormat } from "../../ui/index.ts";
 import { timestampText } from "./parts.tsx";
+import { bytesOf, hexDump, jsonTokens, textOf, visible } from "./payload.ts";
+import { Inline } from "./record-lists.tsx";
 import { useText } from "./text.ts";
 
 interface Place {

@@ -1,24 +1,11 @@
 import { useInfiniteQuery } from "@tanstack/react-query";
 import { useEffect, useState, type ReactNode } from "react";
-import type { Payload, RecordView } from "../../../../admin/record-formats.ts";
-import type { OffsetRange, PartitionProblem } from "../../../../admin/record-scan.ts";
-import type { RecordFilter } from "../../../../admin/records.ts";
-import { bytesOf, hexOf, textOf, visible } from "./payload.ts";
-import {
-  Badge,
-  Button,
-  Card,
-  Empty,
-  ErrorText,
-  Notice,
-  Table,
-  useFormat,
-  useStream,
-  api,
-  Loading,
-  ErrorState,
-} from "../../ui/index.ts";
+import type { Payload, RecordView } from "../../../views/record-formats.ts";
+import type { OffsetRange, PartitionProblem } from "../../../views/record-scan.ts";
+import type { RecordFilter } from "../../../views/records.ts";
+import { Badge, Button, Card, Empty, ErrorText, Notice, Table, useFormat, useStream, api, Loading, ErrorState } from "../../ui/index.ts";
 import { timestampText } from "./parts.tsx";
+import { bytesOf, hexOf, textOf, visible } from "./payload.ts";
 import { useText } from "./text.ts";
 
 export interface Selection {

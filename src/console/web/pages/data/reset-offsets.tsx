@@ -1,5 +1,5 @@
 import { useState, type ReactNode } from "react";
-import type { GroupDetail } from "../../../../admin/group-views.ts";
+import type { GroupDetail } from "../../../views/groups.ts";
 import { Empty, Field, Input, Loaded, Notice, Select, Table, useApi, useFormat } from "../../ui/index.ts";
 import { call, FormDialog } from "./forms.tsx";
 import { localTime } from "./parts.tsx";

@@ -1,30 +1,12 @@
 import { useState, type CSSProperties, type ReactNode } from "react";
-import type { PartitionView, TopicView } from "../../../../admin/topic-views.ts";
-import { GroupsOfTopic } from "./groups-page.tsx";
-import { TopicSettings } from "./topic-settings.tsx";
-import { Health } from "./topics-page.tsx";
-import {
-  Button,
-  Card,
-  Confirm,
-  Field,
-  Input,
-  Link,
-  Loaded,
-  Page,
-  Stat,
-  Stats,
-  Table,
-  Tabs,
-  navigate,
-  threadColor,
-  useApi,
-  useFormat,
-  useParam,
-} from "../../ui/index.ts";
+import type { PartitionView, TopicView } from "../../../views/topics.ts";
+import { Button, Card, Confirm, Field, Input, Link, Loaded, Page, Stat, Stats, Table, Tabs, navigate, threadColor, useApi, useFormat, useParam } from "../../ui/index.ts";
 import { call, FormDialog } from "./forms.tsx";
+import { GroupsOfTopic } from "./groups-page.tsx";
 import { largest, recordsPath } from "./parts.tsx";
 import { useText } from "./text.ts";
+import { TopicSettings } from "./topic-settings.tsx";
+import { Health } from "./topics-page.tsx";
 
 export function TopicPage({ topic }: { readonly topic: string }): ReactNode {
   const t = useText();

@@ -1,19 +1,6 @@
 import { useState, type ReactNode } from "react";
-import type { TopicSetting } from "../../../../admin/topic-views.ts";
-import {
-  Badge,
-  Button,
-  Card,
-  Empty,
-  Field,
-  Input,
-  Loaded,
-  Notice,
-  SearchInput,
-  Table,
-  useApi,
-  useParam,
-} from "../../ui/index.ts";
+import type { TopicSetting } from "../../../views/topics.ts";
+import { Badge, Button, Card, Empty, Field, Input, Loaded, Notice, SearchInput, Table, useApi, useParam } from "../../ui/index.ts";
 import { call, FormDialog } from "./forms.tsx";
 import { Check, includes } from "./parts.tsx";
 import { useText } from "./text.ts";

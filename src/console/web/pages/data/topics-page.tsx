@@ -1,25 +1,6 @@
 import { useMemo, useState, type ReactNode } from "react";
-import type { TopicSummary } from "../../../../admin/topic-views.ts";
-import {
-  Badge,
-  Button,
-  Card,
-  Empty,
-  Field,
-  Input,
-  Link,
-  Loaded,
-  MayBeHidden,
-  Page,
-  SearchInput,
-  Table,
-  TextArea,
-  links,
-  navigate,
-  useApi,
-  useFormat,
-  useParam,
-} from "../../ui/index.ts";
+import type { TopicSummary } from "../../../views/topics.ts";
+import { Badge, Button, Card, Empty, Field, Input, Link, Loaded, MayBeHidden, Page, SearchInput, Table, TextArea, links, navigate, useApi, useFormat, useParam } from "../../ui/index.ts";
 import { call, FormDialog } from "./forms.tsx";
 import { Check, includes, pairsOf, Pending } from "./parts.tsx";
 import { useText } from "./text.ts";

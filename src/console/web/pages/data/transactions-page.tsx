@@ -1,26 +1,10 @@
 import { useState, type ReactNode } from "react";
-import type { HeldPartition, TransactionsView } from "../../../../admin/transaction-views.ts";
 import type { AbortTarget } from "../../../../admin/transactions.ts";
-import { visible } from "./payload.ts";
-import {
-  Badge,
-  Button,
-  Card,
-  Empty,
-  Link,
-  Loaded,
-  Notice,
-  MayBeHidden,
-  Page,
-  Stat,
-  Stats,
-  Table,
-  links,
-  useApi,
-  useFormat,
-} from "../../ui/index.ts";
+import type { HeldPartition, TransactionsView } from "../../../views/transactions.ts";
+import { Badge, Button, Card, Empty, Link, Loaded, Notice, MayBeHidden, Page, Stat, Stats, Table, links, useApi, useFormat } from "../../ui/index.ts";
 import { call, FormDialog } from "./forms.tsx";
 import { recordsPath } from "./parts.tsx";
+import { visible } from "./payload.ts";
 import { useText } from "./text.ts";
 
 export function TransactionsPage(): ReactNode {

@@ -1,8 +1,8 @@
+import { sameAddress } from "../../admin/doctor/facts.ts";
+import { comparePartitions } from "../../admin/partitions.ts";
 import type { Host } from "../../host/host.ts";
 import type { ClusterMetadata, Endpoint } from "../../kafka/client/kafka-client.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
-import { sameAddress } from "../doctor/facts.ts";
-import { comparePartitions } from "../partitions.ts";
 import { BrokerReader, type Connect, type StorageReading } from "./broker-reader.ts";
 import { readMember, readMemberId, type MemberReading } from "./members.ts";
 import { Probe, within } from "./probe.ts";

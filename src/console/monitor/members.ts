@@ -1,10 +1,10 @@
+import { addressText } from "../../admin/doctor/wording.ts";
 import type { Host } from "../../host/host.ts";
 import type { Endpoint } from "../../kafka/client/kafka-client.ts";
 import { errorCode } from "../../lib/error.ts";
 import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import { fourLetterWord } from "../../zookeeper/client/four-letter-word.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
-import { addressText } from "../doctor/wording.ts";
 import { leads, type MemberSample } from "./sample.ts";
 
 export type MemberReading = Pick<MemberSample, "role" | "stats">;

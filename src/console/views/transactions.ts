@@ -1,24 +1,14 @@
-import { fetchOnce } from "../kafka/client/fetch-once.ts";
-import type { TopicPartition } from "../kafka/client/kafka-client.ts";
-import type { DescribedTransaction } from "../kafka/client/transaction-admin.ts";
-import { ErrorCode } from "../kafka/protocol/error-codes.ts";
-import { must } from "../lib/assert.ts";
-import { errorCode, OperationalError, toError } from "../lib/error.ts";
-import type { Admin } from "./admin.ts";
-import { comparePartitions, partitionName } from "./partitions.ts";
+import type { Admin } from "../../admin/admin.ts";
+import { comparePartitions, partitionName } from "../../admin/partitions.ts";
+import { abortTransaction, listTransactions, OPEN_STATES, openTransactions, partitionsIn, planAbort, planKey, type AbortTarget, type OpenTransaction } from "../../admin/transactions.ts";
+import { fetchOnce } from "../../kafka/client/fetch-once.ts";
+import type { TopicPartition } from "../../kafka/client/kafka-client.ts";
+import type { DescribedTransaction } from "../../kafka/client/transaction-admin.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { must } from "../../lib/assert.ts";
+import { errorCode, OperationalError, toError } from "../../lib/error.ts";
 import { exactLong } from "./record-formats.ts";
 import { LEADER_WAIT_MS } from "./records.ts";
-import {
-  abortTransaction,
-  listTransactions,
-  OPEN_STATES,
-  openTransactions,
-  partitionsIn,
-  planAbort,
-  planKey,
-  type AbortTarget,
-  type OpenTransaction,
-} from "./transactions.ts";
 
 /** A partition in which read_committed consumers cannot reach the end. */
 export interface HeldPartition extends TopicPartition {

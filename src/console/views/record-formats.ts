@@ -1,8 +1,8 @@
 import { isUtf8 } from "node:buffer";
-import type { ConsumedRecord } from "../kafka/client/fetched-batches.ts";
-import type { Long } from "../lib/long.ts";
-import { printable } from "../lib/printable.ts";
-import { formatCsv, spreadsheetText } from "./csv.ts";
+import { formatCsv, spreadsheetText } from "../../admin/csv.ts";
+import type { ConsumedRecord } from "../../kafka/client/fetched-batches.ts";
+import type { Long } from "../../lib/long.ts";
+import { printable } from "../../lib/printable.ts";
 
 /** Records as JSON values and as files. */
 

@@ -1,4 +1,4 @@
-import { partitionName } from "../partitions.ts";
+import { partitionName } from "../../admin/partitions.ts";
 import type { StorageReading } from "./broker-reader.ts";
 
 /** What is written to the partitions that a broker leads. Bytes are as stored: compressed, and without replication. */

@@ -1,9 +1,9 @@
+import { diagnose } from "../../admin/doctor/diagnose.ts";
+import { isUp, type MemberFacts } from "../../admin/doctor/facts.ts";
+import type { Finding } from "../../admin/doctor/finding.ts";
+import { BrokerProbes } from "../../admin/doctor/survey-brokers.ts";
+import { surveyCluster, type ClusterTarget } from "../../admin/doctor/survey.ts";
 import type { Host } from "../../host/host.ts";
-import { diagnose } from "../doctor/diagnose.ts";
-import { isUp, type MemberFacts } from "../doctor/facts.ts";
-import type { Finding } from "../doctor/finding.ts";
-import { BrokerProbes } from "../doctor/survey-brokers.ts";
-import { surveyCluster, type ClusterTarget } from "../doctor/survey.ts";
 import { healthOf, type Sample } from "./sample.ts";
 
 export interface CheckupResult {

@@ -3,12 +3,12 @@ import { movingCluster } from "../../../test/support/moving-cluster.ts";
 import { PrintedToolIo } from "../../../test/support/tool-io.ts";
 import { producerPerfTest } from "../../cli/kafka/producer-perf-test.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
-import { RebalanceJobs } from "../rebalance/job.ts";
 import { Checkup } from "./checkup.ts";
 import { changesBetween, withChanges } from "./events.ts";
 import { lagOf, parseSrvr } from "./members.ts";
 import { ClusterMonitor } from "./monitor.ts";
 import { loadOf, nodesOf, representatives, skewOf } from "./nodes.ts";
+import { RebalanceJobs } from "./rebalance-jobs.ts";
 import { healthOf } from "./sample.ts";
 
 async function watched(settings = []) {

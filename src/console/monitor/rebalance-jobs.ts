@@ -1,9 +1,9 @@
+import { adminOf } from "../../admin/admin.ts";
+import { Mover, type Progress } from "../../admin/rebalance/execute.ts";
+import type { Goal } from "../../admin/rebalance/plan.ts";
+import { moveToGoal } from "../../admin/rebalance/reach.ts";
 import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { OperationalError, toError } from "../../lib/error.ts";
-import { adminOf } from "../admin.ts";
-import { Mover, type Progress } from "./execute.ts";
-import type { Goal } from "./plan.ts";
-import { moveToGoal } from "./reach.ts";
 
 export interface JobRequest {
   readonly goal: Goal;

@@ -1,16 +1,16 @@
 import { beforeAll, expect, test } from "vitest";
-import { SimulatedBrokers } from "../../test/support/simulated-brokers.ts";
-import type { ConsumedRecord } from "../kafka/client/fetched-batches.ts";
-import { Producer, type RecordToSend } from "../kafka/client/producer.ts";
-import { TransactionalProducer } from "../kafka/client/transactional-producer.ts";
-import { adminOf, type Admin } from "./admin.ts";
-import { applyReset, deleteGroup, groupDetail, groupLags, groupSummaries, previewReset } from "./group-views.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { adminOf, type Admin } from "../../admin/admin.ts";
+import { planAbort, planKey } from "../../admin/transactions.ts";
+import type { ConsumedRecord } from "../../kafka/client/fetched-batches.ts";
+import { Producer, type RecordToSend } from "../../kafka/client/producer.ts";
+import { TransactionalProducer } from "../../kafka/client/transactional-producer.ts";
+import { applyReset, deleteGroup, groupDetail, groupLags, groupSummaries, previewReset } from "./groups.ts";
 import { csvLines, jsonLines, PREVIEW, recordView } from "./record-formats.ts";
 import { scanRanges, type OffsetRange } from "./record-scan.ts";
 import { allRecords, browseRecords, produceRecord, readRecord, tailRecords, type RecordQuery } from "./records.ts";
-import { purgeTopic, topicUsages, topicView } from "./topic-views.ts";
-import { abortConfirmed, transactionsView } from "./transaction-views.ts";
-import { planAbort, planKey } from "./transactions.ts";
+import { purgeTopic, topicUsages, topicView } from "./topics.ts";
+import { abortConfirmed, transactionsView } from "./transactions.ts";
 
 const PRODUCING = {
   codec: 0,

@@ -1,6 +1,6 @@
+import { addressText } from "../../admin/doctor/wording.ts";
+import { partitionName } from "../../admin/partitions.ts";
 import type { TopicPartition } from "../../kafka/client/kafka-client.ts";
-import { addressText } from "../doctor/wording.ts";
-import { partitionName } from "../partitions.ts";
 import { epochOf } from "./members.ts";
 import { healthOf, responds, type BrokerState, type MemberRole, type Sample } from "./sample.ts";
 

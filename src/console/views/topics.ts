@@ -1,13 +1,13 @@
-import { brokerError, type ClusterMetadata, type TopicPartition } from "../kafka/client/kafka-client.ts";
-import { replicasOn, type StoredReplica } from "../kafka/client/log-dirs.ts";
-import { ErrorCode } from "../kafka/protocol/error-codes.ts";
-import { must } from "../lib/assert.ts";
-import { errorCode, OperationalError } from "../lib/error.ts";
-import { mentionsSecret } from "../lib/secrets.ts";
-import { throwIfFailed, type Admin } from "./admin.ts";
-import { deletePartitionRecords, partitionName } from "./partitions.ts";
+import { throwIfFailed, type Admin } from "../../admin/admin.ts";
+import { deletePartitionRecords, partitionName } from "../../admin/partitions.ts";
+import { partitionsIn } from "../../admin/transactions.ts";
+import { brokerError, type ClusterMetadata, type TopicPartition } from "../../kafka/client/kafka-client.ts";
+import { replicasOn, type StoredReplica } from "../../kafka/client/log-dirs.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { must } from "../../lib/assert.ts";
+import { errorCode, OperationalError } from "../../lib/error.ts";
+import { mentionsSecret } from "../../lib/secrets.ts";
 import { LEADER_WAIT_MS } from "./records.ts";
-import { partitionsIn } from "./transactions.ts";
 
 /** Topics as the console shows them. What a broker cannot report is null, so that the rest can still be shown. */
 

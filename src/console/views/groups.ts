@@ -1,18 +1,18 @@
-import type { DescribedGroup, ListedGroup } from "../kafka/client/group-admin.ts";
-import { fetchOffsets, type PartitionOffset } from "../kafka/client/group-offsets.ts";
-import { brokerError, type TopicPartition } from "../kafka/client/kafka-client.ts";
-import { ErrorCode } from "../kafka/protocol/error-codes.ts";
-import { describeGroups } from "../kafka/protocol/messages/describe-groups.ts";
-import { must } from "../lib/assert.ts";
-import { errorCode, OperationalError } from "../lib/error.ts";
-import type { Long } from "../lib/long.ts";
-import type { Admin } from "./admin.ts";
-import { partitionsOf, resetGroup, type ResetScope } from "./groups.ts";
-import { comparePartitions, partitionName } from "./partitions.ts";
+import type { Admin } from "../../admin/admin.ts";
+import { partitionsOf, resetGroup, type ResetScope } from "../../admin/groups.ts";
+import { comparePartitions, partitionName } from "../../admin/partitions.ts";
+import type { ResetScenario } from "../../admin/reset-plan.ts";
+import type { DescribedGroup, ListedGroup } from "../../kafka/client/group-admin.ts";
+import { fetchOffsets, type PartitionOffset } from "../../kafka/client/group-offsets.ts";
+import { brokerError, type TopicPartition } from "../../kafka/client/kafka-client.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { describeGroups } from "../../kafka/protocol/messages/describe-groups.ts";
+import { must } from "../../lib/assert.ts";
+import { errorCode, OperationalError } from "../../lib/error.ts";
+import type { Long } from "../../lib/long.ts";
 import { exactLong } from "./record-formats.ts";
 import { LEADER_WAIT_MS } from "./records.ts";
-import type { ResetScenario } from "./reset-plan.ts";
-import { offsetRanges } from "./topic-views.ts";
+import { offsetRanges } from "./topics.ts";
 
 /** Groups as the console shows them. What a broker cannot report is null, so that the rest can still be shown. */
 

@@ -1,10 +1,10 @@
+import { partitionName } from "../../admin/partitions.ts";
 import { perTopic } from "../../kafka/client/group-offsets.ts";
 import type { ClusterMetadata, Endpoint, KafkaClient, TopicPartition } from "../../kafka/client/kafka-client.ts";
 import { logDirsOf } from "../../kafka/client/log-dirs.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { listOffsets } from "../../kafka/protocol/messages/list-offsets.ts";
 import { metadata } from "../../kafka/protocol/messages/metadata.ts";
-import { partitionName } from "../partitions.ts";
 
 export interface LogDirectory {
   readonly path: string;

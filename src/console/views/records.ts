@@ -1,13 +1,13 @@
-import type { ConsumedRecord } from "../kafka/client/fetched-batches.ts";
-import type { KafkaClient, TopicPartition } from "../kafka/client/kafka-client.ts";
-import { partitionOffsets, type OffsetSpec } from "../kafka/client/partition-offsets.ts";
-import { Producer, type RecordToSend, type Sent } from "../kafka/client/producer.ts";
-import { ErrorCode, errorName } from "../kafka/protocol/error-codes.ts";
-import { must } from "../lib/assert.ts";
-import { OperationalError } from "../lib/error.ts";
-import type { Admin } from "./admin.ts";
+import type { Admin } from "../../admin/admin.ts";
+import { partitionsIn } from "../../admin/transactions.ts";
+import type { ConsumedRecord } from "../../kafka/client/fetched-batches.ts";
+import type { KafkaClient, TopicPartition } from "../../kafka/client/kafka-client.ts";
+import { partitionOffsets, type OffsetSpec } from "../../kafka/client/partition-offsets.ts";
+import { Producer, type RecordToSend, type Sent } from "../../kafka/client/producer.ts";
+import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
+import { must } from "../../lib/assert.ts";
+import { OperationalError } from "../../lib/error.ts";
 import { offsetCount, scanRanges, type OffsetRange, type PartitionProblem, type Scan } from "./record-scan.ts";
-import { partitionsIn } from "./transactions.ts";
 
 /** Browsing, following and writing a topic's records, without joining a group. */
 

@@ -1,7 +1,7 @@
-import { fetchOnce, type FetchResult } from "../kafka/client/fetch-once.ts";
-import type { ConsumedRecord } from "../kafka/client/fetched-batches.ts";
-import type { KafkaClient } from "../kafka/client/kafka-client.ts";
-import { must } from "../lib/assert.ts";
+import { fetchOnce, type FetchResult } from "../../kafka/client/fetch-once.ts";
+import type { ConsumedRecord } from "../../kafka/client/fetched-batches.ts";
+import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
+import { must } from "../../lib/assert.ts";
 
 /** Reads ranges of a topic's partitions, forwards or backwards, and merges their records by timestamp. */
 
