@@ -15,6 +15,7 @@ import { decodeProperties, placeOf, quoteProperty, type Properties } from "../li
 import { decodeText } from "../lib/text-file.ts";
 import { loadMemberConfig } from "../zookeeper/config/load.ts";
 import type { MemberConfig } from "../zookeeper/config/member-config.ts";
+import type { Address, Cluster, ClusterNode } from "./cluster.ts";
 import {
   nodeCountWarnings,
   nodeDirectories,
@@ -31,35 +32,6 @@ import { createCredentials } from "./security.ts";
 
 /** The flags of `odradek up` that describe a cluster; absent if not given. */
 export type ClusterFlags = { readonly [K in Exclude<keyof ClusterPlan, "directory">]?: ClusterPlan[K] | undefined };
-
-export interface Address {
-  readonly host: string;
-  readonly port: number;
-}
-
-export interface ClusterNode {
-  readonly id: number;
-  readonly directory: string;
-  readonly zookeeperProperties: string;
-  readonly serverProperties: string;
-  /** The output of the node's process. */
-  readonly logFile: string;
-  /** The addresses that clients connect to. */
-  readonly kafka: Address;
-  readonly zookeeper: Address;
-  readonly listens: readonly Listen[];
-}
-
-export interface Cluster {
-  /** Absolute. */
-  readonly directory: string;
-  /** In ascending order of id. */
-  readonly nodes: readonly ClusterNode[];
-  /** Whether it was created with --secure. */
-  readonly isSecure: boolean;
-  /** What whoever starts it should know. */
-  readonly warnings: readonly string[];
-}
 
 const defaults = {
   nodes: 3,

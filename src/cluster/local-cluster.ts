@@ -1,5 +1,3 @@
-import { startLocalCluster } from "./kit/start.ts";
-
 // This file's declarations are the package's types, so they must not refer to other files or to Node's types.
 
 declare global {
@@ -187,6 +185,4 @@ export interface LocalCluster {
  * Starts a cluster on free ports of this machine. Resolves when it is ready: every broker registered, a controller
  * elected, `topics` created. If it cannot start, rejects with the cause and leaves nothing running.
  */
-export function startCluster(options: LocalClusterOptions = {}): Promise<LocalCluster> {
-  return startLocalCluster(options);
-}
+export declare function startCluster(options?: LocalClusterOptions): Promise<LocalCluster>;

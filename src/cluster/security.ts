@@ -16,7 +16,7 @@ import { clientFiles, clientPaths, ZOOKEEPER_IDENTITY_FILE, type ClientSetup } f
 import { createSecrets, issueIdentity, RENEWAL_MS, type ClusterSecrets } from "../secure/credentials.ts";
 import { NODE_IDENTITY_FILE, nodeSecretFiles, type SecureFile } from "../secure/node-settings.ts";
 import { loadZooKeeperSecurity, type ZooKeeperSecurity } from "../zookeeper/client/security.ts";
-import type { Cluster } from "./cluster-directory.ts";
+import type { Cluster } from "./cluster.ts";
 import { bracketed, clientsDirectory, securityDirectory, type ClusterPlan, type NodePlan } from "./layout.ts";
 
 /* The keys, passwords and client files in a secure cluster's directory. */

@@ -16,7 +16,6 @@ import { memberState, type MemberState } from "../../zookeeper/client/four-lette
 import { zookeeperTlsKeys } from "../../zookeeper/client/tls-keys.ts";
 import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
 import { ensembleSecurityOf } from "../client-security.ts";
-import type { LoadedNode } from "./node-files.ts";
 
 /**
  * The listener by which commands on a node reach its broker. A secured inter-broker listener comes first: the node's
@@ -59,15 +58,6 @@ export function ownClientProperties(
   return properties;
 }
 
-/** What the nodes' own files amount to as a --command-config, for both Kafka and ZooKeeper. */
-export function nodePropertiesOf(nodes: readonly LoadedNode[]): ReadonlyMap<string, string> {
-  const broker = nodes.find((node) => node.broker?.config !== undefined)?.broker;
-  const [member] = nodes.flatMap((node) => node.member?.config ?? []);
-  if (broker?.config === undefined) return member === undefined ? new Map() : memberClientProperties(member);
-  const { config, jaasFile } = broker;
-  return new Map([...(ownClientProperties(config, jaasFile) ?? []), ...brokerZooKeeperProperties(config)]);
-}
-
 /** Empty if the broker connects without TLS. */
 export function brokerZooKeeperProperties(config: BrokerConfig): ReadonlyMap<string, string> {
   return propertiesOf(
@@ -94,7 +84,7 @@ export async function ownMemberState(
 }
 
 /** For `memberClientAddress`. The member's own certificate serves as the client's. */
-function memberClientProperties(config: MemberConfig): ReadonlyMap<string, string> {
+export function memberClientProperties(config: MemberConfig): ReadonlyMap<string, string> {
   if (config.clientAddress !== undefined || config.secureClientAddress === undefined) return new Map();
   const values = {
     zookeeperSslClientEnable: true,

@@ -17,7 +17,13 @@ import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import { readJavaOptions } from "../../zookeeper/config/java-options.ts";
 import { loadMemberConfig } from "../../zookeeper/config/load.ts";
 import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
-import { memberClientAddress, ownListener } from "./node-client.ts";
+import {
+  brokerZooKeeperProperties,
+  memberClientProperties,
+  ownClientProperties,
+  memberClientAddress,
+  ownListener,
+} from "./node-client.ts";
 
 /** Absolute paths. */
 export interface NodeFiles {
@@ -136,4 +142,13 @@ export function targetOf(nodes: readonly LoadedNode[]): ClusterTarget | undefine
     servers: member === undefined ? [] : serverLinesOf(member),
     brokerIds: brokers.map(({ brokerId }) => brokerId).filter((id) => id >= 0),
   };
+}
+
+/** What the nodes' own files amount to as a --command-config, for both Kafka and ZooKeeper. */
+export function nodePropertiesOf(nodes: readonly LoadedNode[]): ReadonlyMap<string, string> {
+  const broker = nodes.find((node) => node.broker?.config !== undefined)?.broker;
+  const [member] = nodes.flatMap((node) => node.member?.config ?? []);
+  if (broker?.config === undefined) return member === undefined ? new Map() : memberClientProperties(member);
+  const { config, jaasFile } = broker;
+  return new Map([...(ownClientProperties(config, jaasFile) ?? []), ...brokerZooKeeperProperties(config)]);
 }

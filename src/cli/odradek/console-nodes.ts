@@ -1,4 +1,4 @@
-import type { ClusterNode } from "../../cluster/cluster-directory.ts";
+import type { ClusterNode } from "../../cluster/cluster.ts";
 import type { Supervisor, SupervisorEvent } from "../../cluster/supervisor.ts";
 import type { LocalNode, NodeControl } from "../../console/server/node-control.ts";
 import { OperationalError, toError } from "../../lib/error.ts";

@@ -8,11 +8,18 @@ import { realHost } from "../../host/real/host.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { joined } from "../../lib/printable.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
-import { bootstrapOf, type BootstrapOptions } from "../bootstrap.ts";
 import type { AdminIo } from "../admin-session.ts";
+import { bootstrapOf, type BootstrapOptions } from "../bootstrap.ts";
 import { COMMAND_CONFIG_VARIABLE, ensembleSecurityOf, readCommandConfig, securityOf } from "../client-security.ts";
-import { nodePropertiesOf } from "../doctor/node-client.ts";
-import { filesIn, loadNode, targetOf, withoutSamples, type LoadedNode, type NodeFiles } from "../doctor/node-files.ts";
+import {
+  nodePropertiesOf,
+  filesIn,
+  loadNode,
+  targetOf,
+  withoutSamples,
+  type LoadedNode,
+  type NodeFiles,
+} from "../doctor/node-files.ts";
 
 /** The options that say which cluster `status`, `doctor` and `zk` look at. */
 export interface SubjectOptions extends BootstrapOptions {

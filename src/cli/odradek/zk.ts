@@ -3,8 +3,7 @@ import type { Host } from "../../host/host.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { ensembleSecurityOf } from "../client-security.ts";
-import { nodePropertiesOf } from "../doctor/node-client.ts";
-import { loadNode, localNodeFiles, targetOf } from "../doctor/node-files.ts";
+import { nodePropertiesOf, loadNode, localNodeFiles, targetOf } from "../doctor/node-files.ts";
 import { requireTarget, subjectOf, type SubjectOptions } from "./subject.ts";
 
 export interface ZkTarget {

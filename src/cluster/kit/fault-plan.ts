@@ -3,7 +3,7 @@ import fs from "node:fs";
 import { join } from "node:path";
 import { apis } from "../../kafka/protocol/apis.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
-import type { ClusterNode } from "../cluster-directory.ts";
+import type { ClusterNode } from "../cluster.ts";
 import type { FaultState, InjectionRule } from "../faults/fault-state.ts";
 import { TOPIC_FIELDS } from "../faults/request-topics.ts";
 import { countHits, createTally } from "../faults/tally.ts";

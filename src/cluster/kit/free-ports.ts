@@ -1,7 +1,8 @@
 import { randomInt } from "node:crypto";
 import { appendFile } from "node:fs/promises";
 import { OperationalError } from "../../lib/error.ts";
-import { holdsCluster, openCluster, type Cluster } from "../cluster-directory.ts";
+import { holdsCluster, openCluster } from "../cluster-directory.ts";
+import type { Cluster } from "../cluster.ts";
 import type { LocalClusterOptions } from "../local-cluster.ts";
 import { takenPorts } from "../ports.ts";
 

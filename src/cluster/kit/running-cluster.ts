@@ -3,7 +3,7 @@ import type { NewTopic } from "../../kafka/client/cluster-admin.ts";
 import type { ClientSecurity } from "../../kafka/client/security.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { clientPaths, kafkajsOptions, librdkafkaOptions, type ClientSetup } from "../../secure/client-files.ts";
-import type { Address, Cluster } from "../cluster-directory.ts";
+import type { Address, Cluster } from "../cluster.ts";
 import type { ConsumeOptions, Injection, InjectOptions, LocalCluster } from "../local-cluster.ts";
 import { checkName, checkOptions, checkWhole, usageError } from "./checks.ts";
 import { checkConsume, consume } from "./consume.ts";

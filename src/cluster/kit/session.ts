@@ -2,7 +2,7 @@ import type { Host } from "../../host/host.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import type { ClientSecurity } from "../../kafka/client/security.ts";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
-import type { ClusterNode } from "../cluster-directory.ts";
+import type { ClusterNode } from "../cluster.ts";
 
 export const DEFAULT_TIMEOUT_MS = 30_000;
 const REQUEST_TIMEOUT_MS = 10_000;

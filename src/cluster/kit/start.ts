@@ -1,7 +1,7 @@
 import { realHost } from "../../host/real/host.ts";
 import { must } from "../../lib/assert.ts";
 import { ClusterLock } from "../cluster-lock.ts";
-import type { LocalCluster, LocalClusterOptions } from "../local-cluster.ts";
+import type { startCluster as declared } from "../local-cluster.ts";
 import { whenInSync, whenReady } from "../readiness.ts";
 import { adminAccess, refreshCredentials } from "../security.ts";
 import { checkSystem } from "../system.ts";
@@ -14,7 +14,7 @@ import { RunningCluster } from "./running-cluster.ts";
 import { removeAbandonedDirectories, TemporaryDirectory } from "./temporary-directory.ts";
 import { createTopics } from "./topics.ts";
 
-export async function startLocalCluster(options: LocalClusterOptions): Promise<LocalCluster> {
+export const startCluster: typeof declared = async (options = {}) => {
   const topics = checkClusterOptions(options);
   checkSystem();
   const host = realHost({ logLevel: "silent" });
@@ -67,4 +67,4 @@ export async function startLocalCluster(options: LocalClusterOptions): Promise<L
     await (running?.close({ isClean: false }) ?? release());
     throw error;
   }
-}
+};

@@ -1,12 +1,3 @@
-import type { Api } from "../protocol/api.ts";
-import type { RequestContext } from "./request.ts";
-
-/** What a connection needs of the client quotas. */
-export interface RequestMeters {
-  /** Undefined if no quota applies to the request. */
-  meterOf(api: Api, request: unknown, context: RequestContext): RequestMeter | undefined;
-}
-
 /**
  * Counts one request against its client's quotas. A throttle time is the whole number of milliseconds for which the
  * connection must handle no further request.

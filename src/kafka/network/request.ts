@@ -24,6 +24,12 @@ export interface RequestContext extends AuthorizationContext {
   meter?: RequestMeter | undefined;
 }
 
+/** What a connection needs of the client quotas. */
+export interface RequestMeters {
+  /** Undefined if no quota applies to the request. */
+  meterOf(api: Api, request: unknown, context: RequestContext): RequestMeter | undefined;
+}
+
 /** Returned by a handler to send no response, as for Produce with acks=0. */
 export const noResponse = Symbol("no response");
 /** Returned by a handler to close the connection instead of responding. */

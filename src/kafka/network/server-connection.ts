@@ -17,10 +17,17 @@ import { IncomingRequest } from "./decode-request.ts";
 import { encodeResponse, encodeResponseInSteps } from "./encode-response.ts";
 import { errorReply } from "./error-response.ts";
 import type { LargeLogins } from "./large-logins.ts";
-import type { RequestMeter, RequestMeters } from "./request-meter.ts";
+import type { RequestMeter } from "./request-meter.ts";
 import type { ApiMetrics, RequestMetrics } from "./request-metrics.ts";
 import type { RequestQueueLimit } from "./request-queue-limit.ts";
-import { closeConnection, noResponse, type Reply, type RequestContext, type Route } from "./request.ts";
+import {
+  closeConnection,
+  noResponse,
+  type RequestMeters,
+  type Reply,
+  type RequestContext,
+  type Route,
+} from "./request.ts";
 import { SaslSession, type ListenerSasl } from "./sasl-session.ts";
 
 /** The most requests of one connection that wait to be handled, and the most that are in flight. */

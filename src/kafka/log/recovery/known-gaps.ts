@@ -1,7 +1,6 @@
 import type { Disk } from "../../../host/disk.ts";
 import { replaceTextFile } from "../../../host/durable-file.ts";
 import { readTextFile } from "../files/checkpoint.ts";
-import type { LogPath } from "../log-context.ts";
 import type { OffsetRange } from "./damage-file.ts";
 
 /** A plain file in the partition's directory, which Apache Kafka ignores. */
@@ -35,12 +34,12 @@ export async function readCompaction(disk: Disk, directory: string): Promise<Com
  */
 export class KnownGaps {
   readonly #disk: Disk;
-  readonly #directory: LogPath;
+  readonly #directory: { readonly path: string };
   readonly #lost: readonly OffsetRange[];
   #compactedBelow: number;
 
   /** `lost`: the offsets that no replica had when the log was repaired. */
-  constructor(disk: Disk, directory: LogPath, compactedBelow = 0, lost: readonly OffsetRange[] = []) {
+  constructor(disk: Disk, directory: { readonly path: string }, compactedBelow = 0, lost: readonly OffsetRange[] = []) {
     this.#disk = disk;
     this.#directory = directory;
     this.#compactedBelow = compactedBelow;
