@@ -1,6 +1,6 @@
 import type { Decoded, Input } from "../../src/codec/schema.ts";
 import type { Host } from "../../src/host/host.ts";
-import { OperationalError, errorCode } from "../../src/lib/error.ts";
+import { isOperational, OperationalError } from "../../src/lib/error.ts";
 import type { Prng } from "../../src/lib/prng.ts";
 import { BrokerConnection } from "../../src/kafka/client/broker-connection.ts";
 import type { ClientSecurity } from "../../src/kafka/client/security.ts";
@@ -139,7 +139,7 @@ export async function orUndefined<T>(promise: Promise<T>): Promise<T | undefined
   try {
     return await promise;
   } catch (error) {
-    if (errorCode(error) === undefined) throw error;
+    if (!isOperational(error)) throw error;
     return undefined;
   }
 }

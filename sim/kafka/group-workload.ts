@@ -1,5 +1,5 @@
 import { must } from "../../src/lib/assert.ts";
-import { errorCode } from "../../src/lib/error.ts";
+import { errorCode, isOperational } from "../../src/lib/error.ts";
 import type { Prng } from "../../src/lib/prng.ts";
 import type { Host } from "../../src/host/host.ts";
 import type { VersionBounds } from "../../src/kafka/client/api-negotiation.ts";
@@ -159,8 +159,8 @@ export class Consumer {
         await this.#life();
       } catch (error) {
         this.assignment = undefined;
-        const code = errorCode(error);
-        if (code === undefined) throw error;
+        if (!isOperational(error)) throw error;
+        const code = errorCode(error) ?? "EIO";
         if (code === "ECONNABORTED") return;
         if (code === "FENCED_INSTANCE_ID") this.fenced = true;
         // Its process may end meanwhile.
@@ -306,7 +306,7 @@ export class Consumer {
       this.commits += 1;
     } catch (error) {
       const code = errorCode(error) ?? "";
-      if (code === "ECONNABORTED" || code === "FENCED_INSTANCE_ID" || errorCode(error) === undefined) throw error;
+      if (code === "ECONNABORTED" || code === "FENCED_INSTANCE_ID" || !isOperational(error)) throw error;
       if (REJOIN.has(code)) this.#rejoins = true;
     }
   }

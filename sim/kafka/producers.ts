@@ -1,4 +1,4 @@
-import { errorCode } from "../../src/lib/error.ts";
+import { isOperational } from "../../src/lib/error.ts";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
 import { initProducerId } from "../../src/kafka/protocol/messages/init-producer-id.ts";
 import { produce } from "../../src/kafka/protocol/messages/produce.ts";
@@ -153,7 +153,7 @@ abstract class PartitionProducer {
         throw new Violation("produce", `broker ${leader} answers nothing for ${topic}-${partition}`);
       outcome = { error: told.errorCode, offset: told.baseOffset };
     } catch (error) {
-      if (errorCode(error) === undefined) throw error;
+      if (!isOperational(error)) throw error;
     }
     this.answers.set(outcome?.error, (this.answers.get(outcome?.error) ?? 0) + 1);
     if (outcome?.error !== ErrorCode.NONE) this.#stale = true;
@@ -208,7 +208,7 @@ export class IdempotentProducer extends PartitionProducer {
       });
       if (given.errorCode === ErrorCode.NONE) this.#producerId = given.producerId;
     } catch (error) {
-      if (errorCode(error) === undefined) throw error;
+      if (!isOperational(error)) throw error;
     }
     return this.#producerId >= 0;
   }

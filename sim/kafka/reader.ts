@@ -1,4 +1,4 @@
-import { errorCode } from "../../src/lib/error.ts";
+import { isOperational } from "../../src/lib/error.ts";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
 import { fetch } from "../../src/kafka/protocol/messages/fetch.ts";
 import { listOffsets } from "../../src/kafka/protocol/messages/list-offsets.ts";
@@ -78,7 +78,7 @@ export class PartitionReader {
       try {
         stale = known === undefined || known.leader < 0 || !(await this.#read(known));
       } catch (error) {
-        if (errorCode(error) === undefined) throw error;
+        if (!isOperational(error)) throw error;
         stale = true;
       }
       if (stale) await this.#client.pause(RETRY_MS);

@@ -1,7 +1,7 @@
 import { withTripwires } from "../../src/host/sim/tripwires.ts";
 import { World } from "../../src/host/sim/world.ts";
 import { must } from "../../src/lib/assert.ts";
-import { errorCode } from "../../src/lib/error.ts";
+import { isOperational } from "../../src/lib/error.ts";
 import { produce } from "../../src/kafka/protocol/messages/produce.ts";
 import { buildBatch } from "../../src/kafka/records/build.ts";
 import type { Partition } from "../../src/kafka/replication/partition.ts";
@@ -181,7 +181,7 @@ export class Scenario {
         );
         code = answer.responses[0]?.partitionResponses[0]?.errorCode;
       } catch (error) {
-        if (errorCode(error) === undefined) throw error;
+        if (!isOperational(error)) throw error;
         code = undefined;
       }
     }

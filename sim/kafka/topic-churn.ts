@@ -1,4 +1,4 @@
-import { errorCode } from "../../src/lib/error.ts";
+import { isOperational } from "../../src/lib/error.ts";
 import { toBrokerId } from "../../src/kafka/protocol/ids.ts";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
 import { createPartitions } from "../../src/kafka/protocol/messages/create-partitions.ts";
@@ -116,7 +116,7 @@ async function untilDone(
       await client.describe(client.anyBroker(), []);
       if (client.controllerId >= 0 && (await ask(client.controllerId)) === "done") return true;
     } catch (error) {
-      if (errorCode(error) === undefined) throw error;
+      if (!isOperational(error)) throw error;
     }
     await client.pause(RETRY_MS);
   }

@@ -1,4 +1,4 @@
-import { errorCode } from "../../src/lib/error.ts";
+import { errorCode, isOperational } from "../../src/lib/error.ts";
 import type { Prng } from "../../src/lib/prng.ts";
 import { TaskGroup } from "../../src/lib/task-group.ts";
 import type { Host } from "../../src/host/host.ts";
@@ -188,8 +188,8 @@ abstract class Worker {
       await promise;
       return true;
     } catch (error) {
-      const code = errorCode(error);
-      if (code === undefined) throw error;
+      if (!isOperational(error)) throw error;
+      const code = errorCode(error) ?? "EIO";
       if (NEVER.has(code)) throw new Violation("producers get only justified errors", (error as Error).message);
       this.options.count(code);
       return false;

@@ -1,7 +1,7 @@
 import { Consumer, type ConsumedRecord, type ConsumerOptions } from "../kafka/client/consumer.ts";
 import { KafkaClient, type Endpoint } from "../kafka/client/kafka-client.ts";
 import type { ClientSecurity } from "../kafka/client/security.ts";
-import { errorCode, toError } from "../lib/error.ts";
+import { errorCode, isOperational, toError } from "../lib/error.ts";
 import { endpointText, errorReporter } from "./bootstrap.ts";
 import { unlessAborted, type ToolIo } from "./tool-io.ts";
 
@@ -65,7 +65,7 @@ export async function consume(request: ConsumeRequest, io: ToolIo): Promise<Cons
       }
     }
   } catch (error) {
-    if (errorCode(error) === undefined) throw error;
+    if (!isOperational(error)) throw error;
     err(toError(error).message);
     ended = "failure";
   } finally {

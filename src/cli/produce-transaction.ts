@@ -1,5 +1,5 @@
 import type { TransactionalProducer } from "../kafka/client/transactional-producer.ts";
-import { errorCode, toError } from "../lib/error.ts";
+import { isOperational, toError } from "../lib/error.ts";
 import { unlessAborted, type ToolIo } from "./tool-io.ts";
 
 /** Ctrl-C also ends the program that writes the input, and the end of the input may be noticed before the signal. */
@@ -19,7 +19,7 @@ export async function endTransaction(
       await call();
       return true;
     } catch (error) {
-      if (errorCode(error) === undefined) throw error;
+      if (!isOperational(error)) throw error;
       err(`${what}: ${toError(error).message}`);
       return false;
     }

@@ -1,5 +1,5 @@
 import { USER_FILE_BYTES_MAX, type Disk } from "../host/disk.ts";
-import { errorCode, OperationalError, toError } from "../lib/error.ts";
+import { errorCode, isOperational, OperationalError, toError } from "../lib/error.ts";
 import { decodeText } from "../lib/text-file.ts";
 
 /** A file that an option names. */
@@ -13,8 +13,8 @@ export async function readUserFile(disk: Disk, { option, path }: UserFile, bytes
   try {
     return await disk.readFile(path, bytesMax);
   } catch (error) {
-    const code = errorCode(error);
-    if (code === undefined) throw error;
+    if (!isOperational(error)) throw error;
+    const code = errorCode(error) ?? "EIO";
     const problem = code === "ENOENT" ? `${path} does not exist` : `${path} can't be read (${code})`;
     throw new OperationalError("ERR_USAGE", `${option}: ${code === "EFBIG" ? toError(error).message : problem}`);
   }

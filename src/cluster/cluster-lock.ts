@@ -4,7 +4,7 @@ import process from "node:process";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Disk, FileLock } from "../host/disk.ts";
 import { tryLock } from "../host/real/file-lock.ts";
-import { errorCode, OperationalError } from "../lib/error.ts";
+import { errorCode, isOperational, OperationalError } from "../lib/error.ts";
 import { verifiedPids, type ClusterPids } from "./lock-holder.ts";
 
 /** The supervisor keeps this file locked, and writes its own and its nodes' process ids to it. */
@@ -61,7 +61,7 @@ export class ClusterLock {
       fs.ftruncateSync(this.#fd, Buffer.byteLength(text));
     } catch (error) {
       // The lock file's content is informational, so write errors are ignored.
-      if (errorCode(error) === undefined) throw error;
+      if (!isOperational(error)) throw error;
     }
   }
 }

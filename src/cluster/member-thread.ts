@@ -1,6 +1,7 @@
 import { Worker } from "node:worker_threads";
 import type { Logger } from "../host/log.ts";
 import { assert } from "../lib/assert.ts";
+import type { OperationalCode } from "../lib/error-codes.ts";
 import { OperationalError } from "../lib/error.ts";
 import type { FamilyType } from "../lib/metrics.ts";
 import { multiline } from "../lib/printable.ts";
@@ -22,7 +23,7 @@ export type MemberReport =
   | { readonly kind: "stopped" }
   | { readonly kind: "faults set" }
   /** `code` is undefined for an unexpected error. */
-  | { readonly kind: "failed"; readonly code: string | undefined; readonly message: string };
+  | { readonly kind: "failed"; readonly code: OperationalCode | undefined; readonly message: string };
 
 const GONE: Observation = { unready: "its thread has exited", families: [] };
 

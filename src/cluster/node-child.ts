@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import fs from "node:fs";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
-import { errorCode } from "../lib/error.ts";
+import { isOperational } from "../lib/error.ts";
 import type { FaultState } from "./faults/fault-state.ts";
 import { openNodeLog } from "./node-log.ts";
 import { WITH_FAULTS, type NodeCommand, type NodeReport } from "./node-messages.ts";
@@ -116,7 +116,7 @@ function logOf({ logFile }: NodePaths): number | "ignore" {
   try {
     return openNodeLog(logFile);
   } catch (error) {
-    if (errorCode(error) === undefined) throw error;
+    if (!isOperational(error)) throw error;
     return "ignore";
   }
 }

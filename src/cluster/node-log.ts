@@ -1,6 +1,6 @@
 import fs from "node:fs";
 import { StringDecoder } from "node:string_decoder";
-import { errorCode } from "../lib/error.ts";
+import { isOperational } from "../lib/error.ts";
 
 /** What a node's process prints, one JSON object a line; older lines in FILE.1 to FILE.5. */
 
@@ -30,7 +30,7 @@ export function rotateNodeLog(path: string): void {
     fs.renameSync(copy, `${path}.1`);
     fs.truncateSync(path);
   } catch (error) {
-    if (errorCode(error) === undefined) throw error;
+    if (!isOperational(error)) throw error;
     fs.rmSync(copy, { recursive: true, force: true });
   }
 }

@@ -3,7 +3,7 @@ import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { createAdaptorServer } from "@hono/node-server";
 import { realHost } from "../host/real/host.ts";
-import { OperationalError, toError } from "../lib/error.ts";
+import { OperationalError, relayed, toError } from "../lib/error.ts";
 import type { ConsoleSettings, FromConsole, ToConsole } from "./messages.ts";
 import { routes } from "./routes/index.ts";
 import { createApp } from "./server/app.ts";
@@ -66,7 +66,7 @@ process.on("message", (message: ToConsole, socket) => {
     const waiting = calls.get(message.id);
     calls.delete(message.id);
     if (message.kind === "result") waiting?.resolve(message.value);
-    else waiting?.reject(new OperationalError(message.code, message.message));
+    else waiting?.reject(new OperationalError(relayed(message.code), message.message));
   }
 });
 

@@ -1,14 +1,15 @@
 import { types } from "node:util";
+import type { OperationalCode, RelayedCode } from "./error-codes.ts";
 import { multiline, printable, type Formatted, type Printable } from "./printable.ts";
 
 /** An operational failure: `code` for programs, the message for people (what is wrong, where, what to do). */
 export class OperationalError extends Error {
   override readonly name: string = "OperationalError";
-  readonly code: string;
+  readonly code: OperationalCode;
   readonly #formatted: Formatted | undefined;
 
   /** A message is printed as one line, unless it is `Formatted`. */
-  constructor(code: string, message: Printable, options?: { cause?: unknown }) {
+  constructor(code: OperationalCode, message: Printable, options?: { cause?: unknown }) {
     super(message.toString(), options);
     this.code = code;
     this.#formatted = typeof message === "string" ? undefined : message;
@@ -24,8 +25,14 @@ export function isError(value: unknown): value is Error {
   return value instanceof Error || types.isNativeError(value);
 }
 
-export function errorCode(error: unknown): string | undefined {
-  return isError(error) && "code" in error && typeof error.code === "string" ? error.code : undefined;
+/** For telling errors apart. Bugs have codes too, so whether an error is expected is for `isOperational` to say. */
+export function errorCode(error: unknown): RelayedCode | undefined {
+  return isError(error) && "code" in error && typeof error.code === "string" ? relayed(error.code) : undefined;
+}
+
+/** Marks a code that originates elsewhere. A new code of our own goes into error-codes.ts instead. */
+export function relayed(code: string): RelayedCode {
+  return code as RelayedCode;
 }
 
 /** The cause and remedy of a system error, by its code. */
@@ -41,9 +48,29 @@ const ADVICE: Readonly<Record<string, string>> = {
   EEXIST: "a file is in the place of a directory: move it or choose another path",
 };
 
-/** Whether the message alone explains the error, with no stack trace: an OperationalError or a system error. */
-export function isOperational(error: Error): boolean {
-  return error instanceof OperationalError || errorCode(error)?.startsWith("ERR_") === false;
+/** Node's `ERR_` codes report a mistake of the caller, except for these, which a peer or the machine can cause. */
+const EXTERNAL_NODE_CODES = new RegExp(
+  "^ERR_(SSL_|OSSL_|TLS_|SOCKET_CLOSED|SOCKET_CONNECTION_TIMEOUT|STREAM_DESTROYED|STREAM_PREMATURE_CLOSE|" +
+    "STREAM_WRITE_AFTER_END|IPC_CHANNEL_CLOSED|SYSTEM_ERROR|FS_EISDIR|FS_FILE_TOO_LARGE|ACCESS_DENIED|" +
+    "MEMORY_ALLOCATION_FAILED|WORKER_INIT_FAILED|WORKER_OUT_OF_MEMORY)",
+);
+
+/**
+ * Whether correct code can meet this error, so that it may be retried or reported without a stack trace. That is an
+ * OperationalError, or an error of the system, DNS, OpenSSL, zlib, a native codec or an abort. Anything else is a bug.
+ */
+export function isOperational(error: unknown): boolean {
+  if (error instanceof OperationalError) return true;
+  const code = errorCode(error);
+  if (code !== undefined) return !code.startsWith("ERR_") || EXTERNAL_NODE_CODES.test(code);
+  // The reason of an aborted signal is a DOMException, whose code is a number.
+  return isError(error) && (error.name === "AbortError" || error.name === "TimeoutError");
+}
+
+/** For a `catch` that only drops the error: a bug is thrown again. */
+export function ignoreOperational(error: unknown): undefined {
+  if (!isOperational(error)) throw error;
+  return undefined;
 }
 
 /** The error's message, with a remedy added for a system error. */
@@ -52,10 +79,10 @@ export function plainMessage(error: Error): string {
   return advice === undefined ? error.message : `${error.message} (${advice})`;
 }
 
-/** What to print for an error: its message if it has a code, and otherwise its stack trace. */
+/** What to print for an error: its message if it is operational, and otherwise its stack trace. */
 export function errorText(error: Error): Printable {
   if (error instanceof OperationalError) return error.text;
-  if (errorCode(error) !== undefined) return plainMessage(error);
+  if (isOperational(error)) return plainMessage(error);
   const { stack = error.message, message } = error;
   return multiline(stack.replace(message, () => printable(message)));
 }

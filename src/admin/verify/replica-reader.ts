@@ -2,7 +2,7 @@ import { isLeaderMoving, type KafkaClient, type TopicPartition } from "../../kaf
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { fetch } from "../../kafka/protocol/messages/fetch.ts";
 import { listOffsets } from "../../kafka/protocol/messages/list-offsets.ts";
-import { errorCode } from "../../lib/error.ts";
+import { errorCode, isOperational } from "../../lib/error.ts";
 import { portErrorText } from "../doctor/wording.ts";
 import { splitBatches, type StoredBatch } from "./stored-batch.ts";
 
@@ -98,8 +98,8 @@ export class ReplicaReader {
         else if (code !== ErrorCode.NONE) reason = `the broker returned ${errorName(code)}`;
       }
     } catch (error) {
-      const code = errorCode(error);
-      if (code === undefined) throw error;
+      if (!isOperational(error)) throw error;
+      const code = errorCode(error) ?? "EIO";
       reason = code === "BROKER_NOT_AVAILABLE" ? "the broker is down" : portErrorText(code);
       unreachable.set(this.broker, reason);
     }

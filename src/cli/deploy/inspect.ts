@@ -8,7 +8,7 @@ import { probePorts } from "../../deploy/survey/server.ts";
 import type { Site } from "../../deploy/survey/survey.ts";
 import type { Host } from "../../host/host.ts";
 import type { ConnectOptions, Connection } from "../../host/net.ts";
-import { OperationalError, toError } from "../../lib/error.ts";
+import { OperationalError, relayed, toError } from "../../lib/error.ts";
 import type { AdminIo } from "../admin-session.ts";
 import { reportLines } from "../doctor/report.ts";
 import { ExitCode } from "../odradek/io.ts";
@@ -87,7 +87,7 @@ function probingHost({ host, fleet }: Site): Host {
     const probed = errors.get(addressText(to)) ?? probe(to);
     errors.set(addressText(to), probed);
     const code = await probed;
-    if (code !== undefined) throw new OperationalError(code, `${addressText(to)} can't be reached`);
+    if (code !== undefined) throw new OperationalError(relayed(code), `${addressText(to)} can't be reached`);
     return host.net.connect(to);
   };
   return { ...host, net: { ...host.net, connect } };

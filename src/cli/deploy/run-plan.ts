@@ -9,7 +9,7 @@ import { accessOf, vaultDirectory, writeVault, type Vault } from "../../deploy/s
 import { commonView, hasData, type Survey } from "../../deploy/survey/facts.ts";
 import type { Site } from "../../deploy/survey/survey.ts";
 import { hostAndPort } from "../../deploy/cluster-file/spec.ts";
-import { errorCode, toError } from "../../lib/error.ts";
+import { isOperational, toError } from "../../lib/error.ts";
 import { clientPaths } from "../../secure/client-files.ts";
 import { withAdmin, type AdminIo } from "../admin-session.ts";
 import { reportLines } from "../doctor/report.ts";
@@ -88,7 +88,7 @@ export function runPlan(
       const drain = (brokers: readonly number[]): Promise<void> => drainBrokers(site, brokers, options, io);
       await new Executor(site, { timeoutMs: options.timeout, source, drain, say }).run(steps);
     } catch (error) {
-      if (errorCode(error) !== undefined) result(false, toError(error).message);
+      if (isOperational(error)) result(false, toError(error).message);
       throw error;
     }
     say(`Done in ${Math.round((host.clock.monotonicMs() - beganAtMs) / 1000)} s. Clients connect to ${bootstrap}`);

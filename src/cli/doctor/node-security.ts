@@ -11,7 +11,7 @@ import { listenerConfig } from "../../kafka/config/listener-keys.ts";
 import { listenerUse, loadListenerCredentials } from "../../kafka/config/listener-tls-use.ts";
 import { usesSasl, usesTls } from "../../kafka/protocol/security-protocol.ts";
 import { handlerClasses } from "../../kafka/security/sasl/login-keys.ts";
-import { errorCode, toError } from "../../lib/error.ts";
+import { errorCode, isOperational, toError } from "../../lib/error.ts";
 import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
 import { portUse, tlsSettings } from "../../zookeeper/security/member-security.ts";
 import { loadCredentials } from "../../zookeeper/security/stores.ts";
@@ -106,7 +106,7 @@ async function certificatesOf(
       for (const problem of [...(failure === undefined ? [] : [failure]), ...cautions])
         tlsProblems.push({ where, fails: problem === failure, reason: problem.reason, action: problem.action });
     } catch (error) {
-      if (errorCode(error) === undefined) throw error;
+      if (!isOperational(error)) throw error;
       const { message } = toError(error);
       // Unlike a store that doctor's user may be unable to read, refused settings fail for the server too.
       if (errorCode(error) !== "ERR_TLS_SETTINGS") storeErrors.push(message);

@@ -1,6 +1,6 @@
 import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { apiVersions } from "../../kafka/protocol/messages/api-versions.ts";
-import { errorCode, toError } from "../../lib/error.ts";
+import { isOperational, toError } from "../../lib/error.ts";
 import { formatted, type Printable } from "../../lib/printable.ts";
 import { withAdmin, type AdminIo } from "../admin-session.ts";
 import { apiVersionsText } from "../print/api-versions.ts";
@@ -40,7 +40,7 @@ async function versionsOf(client: KafkaClient, broker: number): Promise<Printabl
     }));
     return apiVersionsText(response.apiKeys);
   } catch (error) {
-    if (errorCode(error) === undefined) throw error;
+    if (!isOperational(error)) throw error;
     return `ERROR: ${toError(error).message}`;
   }
 }

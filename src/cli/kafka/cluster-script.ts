@@ -1,4 +1,4 @@
-import { errorCode, errorText, toError } from "../../lib/error.ts";
+import { errorText, isOperational, toError } from "../../lib/error.ts";
 import type { AdminIo } from "../admin-session.ts";
 import { adminOptions, isUsageError, usageError, type Script } from "./admin-script.ts";
 import { GivenOptions } from "./jopt.ts";
@@ -16,7 +16,7 @@ export async function withOptions(
   try {
     return await work(options);
   } catch (thrown) {
-    if (errorCode(thrown) === undefined) throw thrown;
+    if (!isOperational(thrown)) throw thrown;
     const error = toError(thrown);
     if (isUsageError(error)) return usageError(script.name, error.message, io.err);
     io.err(errorText(error));

@@ -1,5 +1,5 @@
 import { extname } from "node:path";
-import { errorCode, plainMessage, toError } from "../../lib/error.ts";
+import { errorCode, isOperational, plainMessage, toError } from "../../lib/error.ts";
 import {
   decodeOffsetsRecord,
   decodeTransactionRecord,
@@ -56,7 +56,7 @@ export async function dumpLog(argv: readonly string[], io: ToolIo): Promise<numb
       try {
         findings.push(...(await dump(path)));
       } catch (error) {
-        if (errorCode(error) === undefined || errorCode(error) === "ERR_STOPPED") throw error;
+        if (!isOperational(error) || errorCode(error) === "ERR_STOPPED") throw error;
         await output.fail(`${path}: ${plainMessage(toError(error))}`);
       }
     }

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { InvalidArgumentError, type Command } from "commander";
-import { errorCode, OperationalError, toError } from "../../lib/error.ts";
+import { errorCode, isOperational, OperationalError, toError } from "../../lib/error.ts";
 import type { AdminIo } from "../admin-session.ts";
 import { endpointText } from "../bootstrap.ts";
 import { nodePropertiesOf, installationDirectory, loadNode, localNodeFiles, targetOf } from "../doctor/node-files.ts";
@@ -71,7 +71,7 @@ async function serveUntilStopped(options: ConsoleOptions, io: AdminIo): Promise<
     warn: io.err,
   }).catch((error: unknown) => {
     const code = errorCode(error);
-    if (code === undefined || error instanceof OperationalError) throw error;
+    if (code === undefined || !isOperational(error) || error instanceof OperationalError) throw error;
     throw new OperationalError(code, `the console cannot start (${toError(error).message}): check --host and --port`);
   });
   const { url, tokenFile } = server;

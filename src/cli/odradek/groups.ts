@@ -13,7 +13,7 @@ import {
 import { warningText, type ResetScenario } from "../../admin/reset-plan.ts";
 import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
 import { must } from "../../lib/assert.ts";
-import { errorCode, OperationalError, toError } from "../../lib/error.ts";
+import { errorCode, isOperational, OperationalError, toError } from "../../lib/error.ts";
 import { decodeText } from "../../lib/text-file.ts";
 import { exactJson } from "../../lib/long-text.ts";
 import { printText, type AdminIo } from "../admin-session.ts";
@@ -160,7 +160,7 @@ function scenarioOf(options: ResetGroupOptions, nowMs: number): ResetScenario {
     // With --from-file the offsets come from the plan, and the scenario is ignored.
     return scenario ?? { kind: "to-current" };
   } catch (error) {
-    if (errorCode(error) === undefined) throw error;
+    if (!isOperational(error)) throw error;
     throw new OperationalError("ERR_USAGE", toError(error).message, { cause: error });
   }
 }
@@ -181,7 +181,7 @@ async function scopeOf({ topic, allTopics, fromFile }: ResetGroupOptions, { host
         }),
       };
     } catch (error) {
-      if (errorCode(error) === undefined || errorCode(error) === "ERR_CSV") throw error;
+      if (!isOperational(error) || errorCode(error) === "ERR_CSV") throw error;
       throw new OperationalError("ERR_USAGE", `--from-file ${fromFile} can't be read: ${toError(error).message}`, {
         cause: error,
       });

@@ -1,5 +1,5 @@
 import fs from "node:fs";
-import { errorCode } from "../../lib/error.ts";
+import { isOperational } from "../../lib/error.ts";
 
 /**
  * Counts an injection's hits across processes: a node appends its id as one byte, and the first `times` bytes win.
@@ -19,7 +19,7 @@ export function claimHit(path: string, node: number, times = Infinity): boolean 
     fs.writeSync(fd, Uint8Array.of(node));
     return fs.fstatSync(fd).size <= times || fs.readFileSync(path).lastIndexOf(node) < times;
   } catch (error) {
-    if (errorCode(error) === undefined) throw error;
+    if (!isOperational(error)) throw error;
     return false;
   } finally {
     if (fd !== undefined) fs.closeSync(fd);

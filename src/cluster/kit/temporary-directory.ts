@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { tryLock } from "../../host/real/file-lock.ts";
-import { errorCode } from "../../lib/error.ts";
+import { ignoreOperational } from "../../lib/error.ts";
 
 const PREFIX = "odradek-kit-";
 /** Locked for as long as the owner lives. Unlike a process id, a lock means the same in every container. */
@@ -36,11 +36,7 @@ export async function removeAbandonedDirectories(): Promise<void> {
   await Promise.all(
     names
       .filter((name) => name.startsWith(PREFIX))
-      .map((name) =>
-        removeIfAbandoned(join(tmpdir(), name)).catch((error: unknown) => {
-          if (errorCode(error) === undefined) throw error;
-        }),
-      ),
+      .map((name) => removeIfAbandoned(join(tmpdir(), name)).catch(ignoreOperational)),
   );
 }
 

@@ -1,3 +1,4 @@
+import type { OperationalCode } from "../../lib/error-codes.ts";
 import { errorCode, isOperational, OperationalError, plainMessage, toError } from "../../lib/error.ts";
 
 /** The body of every response that is not a success, and the data of a stream's `error` event. */
@@ -9,7 +10,7 @@ export interface ErrorBody {
 export class HttpError extends OperationalError {
   readonly status: number;
 
-  constructor(status: number, code: string, message: string) {
+  constructor(status: number, code: OperationalCode, message: string) {
     super(code, message);
     this.status = status;
   }

@@ -8,7 +8,7 @@ import { brokerError, type TopicPartition } from "../../kafka/client/kafka-clien
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { describeGroups } from "../../kafka/protocol/messages/describe-groups.ts";
 import { must } from "../../lib/assert.ts";
-import { errorCode, OperationalError } from "../../lib/error.ts";
+import { isOperational, OperationalError } from "../../lib/error.ts";
 import type { Long } from "../../lib/long.ts";
 import { exactLong } from "./record-formats.ts";
 import { LEADER_WAIT_MS } from "./records.ts";
@@ -243,7 +243,7 @@ async function orNull<T>(result: Promise<T>): Promise<T | null> {
   try {
     return await result;
   } catch (error) {
-    if (errorCode(error) === undefined) throw error;
+    if (!isOperational(error)) throw error;
     return null;
   }
 }

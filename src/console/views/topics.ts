@@ -5,7 +5,7 @@ import { brokerError, type ClusterMetadata, type TopicPartition } from "../../ka
 import { replicasOn, type StoredReplica } from "../../kafka/client/log-dirs.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { must } from "../../lib/assert.ts";
-import { errorCode, OperationalError } from "../../lib/error.ts";
+import { isOperational, OperationalError } from "../../lib/error.ts";
 import { mentionsSecret } from "../../lib/secrets.ts";
 import { LEADER_WAIT_MS } from "./records.ts";
 
@@ -175,7 +175,7 @@ async function storedReplicas({ client }: Admin): Promise<(StoredReplica & { rea
         const replicas = await replicasOn(client, broker, { retryTimeoutMs: 0 });
         return replicas.filter(({ isFuture }) => !isFuture).map((replica) => ({ ...replica, broker }));
       } catch (error) {
-        if (errorCode(error) === undefined) throw error;
+        if (!isOperational(error)) throw error;
         return [];
       }
     }),

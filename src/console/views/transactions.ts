@@ -1,12 +1,22 @@
 import type { Admin } from "../../admin/admin.ts";
 import { comparePartitions, partitionName } from "../../admin/partitions.ts";
-import { abortTransaction, listTransactions, OPEN_STATES, openTransactions, partitionsIn, planAbort, planKey, type AbortTarget, type OpenTransaction } from "../../admin/transactions.ts";
+import {
+  abortTransaction,
+  listTransactions,
+  OPEN_STATES,
+  openTransactions,
+  partitionsIn,
+  planAbort,
+  planKey,
+  type AbortTarget,
+  type OpenTransaction,
+} from "../../admin/transactions.ts";
 import { fetchOnce } from "../../kafka/client/fetch-once.ts";
 import type { TopicPartition } from "../../kafka/client/kafka-client.ts";
 import type { DescribedTransaction } from "../../kafka/client/transaction-admin.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { must } from "../../lib/assert.ts";
-import { errorCode, OperationalError, toError } from "../../lib/error.ts";
+import { errorCode, isOperational, OperationalError, toError } from "../../lib/error.ts";
 import { exactLong } from "./record-formats.ts";
 import { LEADER_WAIT_MS } from "./records.ts";
 
@@ -39,8 +49,8 @@ export async function transactionsView(admin: Admin): Promise<TransactionsView> 
   const { held, unchecked } = await heldPartitions(admin);
   let missing: TransactionsView["missing"] = null;
   const orNone = (error: unknown): never[] => {
-    const code = errorCode(error);
-    if (code === undefined) throw error;
+    if (!isOperational(error)) throw error;
+    const code = errorCode(error) ?? "EIO";
     missing ??= { unsupported: code === "ERR_UNSUPPORTED_VERSION", message: toError(error).message };
     return [];
   };

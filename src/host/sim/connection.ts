@@ -1,4 +1,5 @@
 import { assert, must } from "../../lib/assert.ts";
+import type { OperationalCode } from "../../lib/error-codes.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { ConnectionHandlers } from "../net.ts";
 import type { Endpoint, Fabric, Machine, Stalled } from "./fabric.ts";
@@ -372,7 +373,7 @@ export class SimConnection implements Endpoint, Stalled {
   }
 
   /** Fails this end. The error is delivered after the data already in the inbox. */
-  #break(code: string, message: string): void {
+  #break(code: OperationalCode, message: string): void {
     if (!this.#open || this.#terminal instanceof Error) return;
     this.#clearWire();
     this.#terminal = new OperationalError(

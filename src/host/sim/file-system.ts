@@ -1,5 +1,5 @@
 import { assert } from "../../lib/assert.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { OperationalError, relayed } from "../../lib/error.ts";
 import { SparseBytes, type Piece } from "./sparse-bytes.ts";
 
 export type Inode = FileNode | DirectoryNode;
@@ -311,7 +311,7 @@ export function applyNames(entries: readonly EntryChange[]): void {
 }
 
 export function diskError(code: string, path: string): OperationalError {
-  return new OperationalError(code, `${errorTexts[code] ?? "failed"}: ${path}`);
+  return new OperationalError(relayed(code), `${errorTexts[code] ?? "failed"}: ${path}`);
 }
 
 const errorTexts: Readonly<Record<string, string>> = {

@@ -1,3 +1,4 @@
+import type { OperationalCode } from "../../lib/error-codes.ts";
 import { OperationalError } from "../../lib/error.ts";
 import {
   isWildcardAddress,
@@ -205,7 +206,7 @@ class Attempt implements Stalled {
     this.#resolve(connection);
   }
 
-  #fail(code: string, what: string): void {
+  #fail(code: OperationalCode, what: string): void {
     if (this.#settled) return;
     this.#settled = true;
     this.#timeout?.cancel();

@@ -1,5 +1,5 @@
 import { assert, must } from "../../lib/assert.ts";
-import { OperationalError, toError } from "../../lib/error.ts";
+import { OperationalError, relayed, toError } from "../../lib/error.ts";
 import { Prng } from "../../lib/prng.ts";
 import type { Timer } from "../clock.ts";
 import { Fabric } from "./fabric.ts";
@@ -178,7 +178,11 @@ export class World {
   }
 
   #failure(code: string, what: string, cause?: Error): OperationalError {
-    return new OperationalError(code, `${what}\n${this.report(reportLinesMax)}`, cause === undefined ? {} : { cause });
+    return new OperationalError(
+      relayed(code),
+      `${what}\n${this.report(reportLinesMax)}`,
+      cause === undefined ? {} : { cause },
+    );
   }
 
   #onFailure(failure: NodeFailure): void {

@@ -1,6 +1,6 @@
 import type { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
-import { errorCode, toError } from "../../lib/error.ts";
+import { isOperational, toError } from "../../lib/error.ts";
 import type { Host } from "../host.ts";
 import type { LogFields } from "../log.ts";
 import type { ClientAuth, TlsCredentials } from "../tls.ts";
@@ -43,7 +43,7 @@ export async function checkOwnPort(
   try {
     await tls.selfTest({ credentials, clientAuth }, client);
   } catch (error) {
-    if (errorCode(error) === undefined) throw error;
+    if (!isOperational(error)) throw error;
     return { failure: describe(explain(client) ?? portabilityProblem(path) ?? otherProblem(own, error)), cautions: [] };
   }
   const cautions = [

@@ -1,5 +1,5 @@
 import { assert, must } from "../../lib/assert.ts";
-import { errorCode, OperationalError, toError } from "../../lib/error.ts";
+import { errorCode, isOperational, OperationalError, toError } from "../../lib/error.ts";
 import type { Long } from "../../lib/long.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import type { Timer } from "../../host/clock.ts";
@@ -300,7 +300,7 @@ export class Consumer {
         await task();
         free();
       } catch (error) {
-        if (errorCode(error) === undefined) throw error;
+        if (!isOperational(error)) throw error;
         if (this.#closed) return;
         if (this.#client.isRetriable(error) && isRecoverable(error)) {
           this.#options.onRetriableError?.(toError(error));
@@ -317,7 +317,7 @@ export class Consumer {
     try {
       await task();
     } catch (error) {
-      if (errorCode(error) === undefined) throw error;
+      if (!isOperational(error)) throw error;
       this.#options.onRetriableError?.(toError(error));
     }
   }

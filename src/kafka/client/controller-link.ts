@@ -2,7 +2,7 @@ import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Timer } from "../../host/clock.ts";
 import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
-import { errorCode, OperationalError, toError } from "../../lib/error.ts";
+import { isOperational, OperationalError, toError } from "../../lib/error.ts";
 import type { Api } from "../protocol/api.ts";
 import type { BrokerLink } from "./broker-link.ts";
 
@@ -112,7 +112,7 @@ export class ControllerLink {
     try {
       return await link.send(api, version, request);
     } catch (thrown) {
-      if (errorCode(thrown) === undefined) throw thrown;
+      if (!isOperational(thrown)) throw thrown;
       const fields = { api: api.name, controller: this.#open?.endpoint.id };
       this.#unreachable.holds(() => ({
         message: "Controller is unreachable, retrying",

@@ -3,7 +3,7 @@ import { ZERO_UUID } from "../../codec/model.ts";
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import { must } from "../../lib/assert.ts";
-import { errorCode, OperationalError } from "../../lib/error.ts";
+import { errorCode, isOperational, OperationalError } from "../../lib/error.ts";
 import { ERR_NATIVE_MODULE } from "../../lib/native-module.ts";
 import type { Api } from "../protocol/api.ts";
 import { ErrorCode, errorName } from "../protocol/error-codes.ts";
@@ -260,7 +260,7 @@ export class KafkaClient {
 
   /** Whether a retry may succeed, as after a broken connection or a timeout. */
   isRetriable(error: unknown): boolean {
-    const code = isSecurityError(error) ? undefined : errorCode(error);
+    const code = isOperational(error) && !isSecurityError(error) ? errorCode(error) : undefined;
     if (code?.endsWith("_AUTHORIZATION_FAILED") === true) return false;
     return code !== undefined && code !== "ERR_UNSUPPORTED_VERSION" && code !== ERR_NATIVE_MODULE && !this.#closed;
   }

@@ -1,5 +1,5 @@
 import { assert, must } from "../../lib/assert.ts";
-import { errorCode, OperationalError, toError } from "../../lib/error.ts";
+import { errorCode, isOperational, OperationalError, toError } from "../../lib/error.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import type { Timer } from "../../host/clock.ts";
 import type { Long } from "../../lib/long.ts";
@@ -253,7 +253,7 @@ export class Producer {
         { channel: CHANNEL, timeoutMs: this.#options.requestTimeoutMs },
       );
     } catch (error) {
-      if (errorCode(error) === undefined) throw error;
+      if (!isOperational(error)) throw error;
       this.#options.onRetriableError?.(toError(error));
     }
   }
@@ -296,7 +296,7 @@ export class Producer {
       topic.refreshedMs = client.host.clock.monotonicMs();
       for (const waiting of topic.waiting.splice(0)) this.#append(topic, topic.partitions, waiting);
     } catch (error) {
-      if (errorCode(error) === undefined) throw error;
+      if (!isOperational(error)) throw error;
       // Keep using the cached metadata; only records waiting for the first response fail.
       for (const { pending } of topic.waiting.splice(0)) this.#settle(pending, () => pending.reject(toError(error)));
     } finally {
@@ -422,7 +422,7 @@ export class Producer {
         if (IDENTITY_LOST.has(code) && this.#idempotent) this.#forgetIdentity(queue);
         else if (!isLeaderMoving(code) && !RETRIABLE.has(code)) return this.#failBatch(queue, batch, error, uncertain);
       } catch (thrown) {
-        if (errorCode(thrown) === undefined) throw thrown;
+        if (!isOperational(thrown)) throw thrown;
         error = toError(thrown);
         // A request that was sent may have arrived. If no leader was reached, the batch was never sent.
         uncertain ||=

@@ -1,7 +1,7 @@
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import { must } from "../../lib/assert.ts";
-import { errorCode, OperationalError, toError } from "../../lib/error.ts";
+import { errorCode, isOperational, OperationalError, toError } from "../../lib/error.ts";
 import { javaAbs, javaHash } from "../../lib/java-hash.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import type { PartitionLog } from "../log/log.ts";
@@ -122,7 +122,7 @@ export class InternalTopic<Loader extends PartitionLoader> {
       try {
         this.#onCount(await this.#options.partitionCount());
       } catch (thrown) {
-        if (errorCode(thrown) === undefined) throw thrown;
+        if (!isOperational(thrown)) throw thrown;
         if (this.#closed) return;
         this.#listener.partitionCountFailed(toError(thrown));
         this.#countTimer = this.#options.host.timers.after(COUNT_RETRY_MS, () => this.#requestCount());
@@ -184,7 +184,7 @@ export class InternalTopic<Loader extends PartitionLoader> {
       for (let offset = found.log.startOffset; this.#isCurrent(term) && offset < found.log.endOffset;)
         offset = await this.#read(found.log, offset, loader);
     } catch (thrown) {
-      if (errorCode(thrown) === undefined) throw thrown;
+      if (!isOperational(thrown)) throw thrown;
       if (errorCode(thrown) === "ERR_STOPPING") return this.#listener.loadAborted(partition);
       failure = toError(thrown).message;
     }

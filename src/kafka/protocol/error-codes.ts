@@ -1,3 +1,6 @@
+import type { RelayedCode } from "../../lib/error-codes.ts";
+import { relayed } from "../../lib/error.ts";
+
 /**
  * Every error code of the protocol up to Kafka 3.8 (clients/…/common/protocol/Errors.java at 3.8.0); 99 is unused.
  * 2.7.1 knows the codes up to 96.
@@ -131,6 +134,6 @@ export type ErrorCode = (typeof ErrorCode)[keyof typeof ErrorCode];
 const names: ReadonlyMap<number, string> = new Map(Object.entries(ErrorCode).map(([name, code]) => [code, name]));
 
 /** The protocol's name for the code, or the number itself if Kafka 3.8 does not define it. */
-export function errorName(code: number): string {
-  return names.get(code) ?? String(code);
+export function errorName(code: number): RelayedCode {
+  return relayed(names.get(code) ?? String(code));
 }

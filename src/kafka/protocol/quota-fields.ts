@@ -1,4 +1,5 @@
 import type { Decoded } from "../../codec/schema.ts";
+import type { OperationalCode } from "../../lib/error-codes.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { describeClientQuotasRequest } from "./messages/describe-client-quotas.ts";
 import {
@@ -59,7 +60,7 @@ export function quotaFilterFromFields({ components, strict }: FilterFields): Quo
 /** Kafka's two APIs report an unknown entity type with different codes. */
 function byPart<Field extends { readonly entityType: string }, Value>(
   fields: readonly Field[],
-  unknownCode: string,
+  unknownCode: OperationalCode,
   valueOf: (field: Field) => Value,
 ): { [Part in EntityPart]?: Value } {
   const values: { [Part in EntityPart]?: Value } = {};

@@ -1,4 +1,4 @@
-import { errorCode } from "../../lib/error.ts";
+import { isOperational } from "../../lib/error.ts";
 import type { BrokerLink } from "../client/broker-link.ts";
 import { LeaderEpochs, type EpochEnd } from "../log/files/leader-epochs.ts";
 import { OPEN_END, type Damage, type OffsetRange } from "../log/recovery/damage-file.ts";
@@ -155,7 +155,7 @@ async function orUndefined<T>(response: Promise<T>): Promise<T | undefined> {
   try {
     return await response;
   } catch (error) {
-    if (errorCode(error) === undefined) throw error;
+    if (!isOperational(error)) throw error;
     return undefined;
   }
 }

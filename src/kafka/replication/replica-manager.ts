@@ -2,7 +2,7 @@ import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
-import { errorCode, toError } from "../../lib/error.ts";
+import { isOperational, toError } from "../../lib/error.ts";
 import { forEach } from "../../lib/for-each.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import type { LogManager } from "../log/manager/log-manager.ts";
@@ -271,7 +271,7 @@ export class ReplicaManager {
         if (!this.#isClosed) this.repairs.opened(log);
       } else this.#partitions.set(name, "offline");
     } catch (thrown) {
-      if (errorCode(thrown) === undefined) throw thrown;
+      if (!isOperational(thrown)) throw thrown;
       this.#log.error("Failed to open partition log", { partition: name, error: toError(thrown) });
       this.#partitions.set(name, "offline");
     }

@@ -1,6 +1,6 @@
 import type { Host } from "../../host/host.ts";
 import type { Connection } from "../../host/net.ts";
-import { errorCode, toError } from "../../lib/error.ts";
+import { errorCode, isOperational, toError } from "../../lib/error.ts";
 
 const PENDING_MAX = 1024;
 
@@ -27,7 +27,7 @@ export class Handshakes {
       .then(
         (result) => (this.#pending.delete(connection) ? accept(result) : result.connection.destroy()),
         (error: unknown) => {
-          if (errorCode(error) === undefined) throw error;
+          if (!isOperational(error)) throw error;
           // Port checks connect and leave.
           if (!this.#pending.delete(connection) || errorCode(error) === "ECONNRESET") return;
           const fields = { from: connection.remoteHost, port: connection.localPort, reason: toError(error).message };

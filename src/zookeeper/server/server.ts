@@ -4,7 +4,7 @@ import type { Connection, Listener, ListenOptions } from "../../host/net.ts";
 import { listenWithRetry } from "../../host/listen-with-retry.ts";
 import { RequestBudget } from "../../host/request-budget.ts";
 import { must } from "../../lib/assert.ts";
-import { errorCode } from "../../lib/error.ts";
+import { isOperational } from "../../lib/error.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import { juteLimits } from "../jute/limits.ts";
 import { INVALID_SESSION, isPasswordOf, sessionPassword, type ConnectRequest } from "../protocol/connect.ts";
@@ -237,7 +237,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
         connection.end(await runCommand(this, word, argument));
       } catch (error) {
         // An I/O error, such as an unreadable directory, fails only this command and not the member.
-        if (errorCode(error) === undefined) throw error;
+        if (!isOperational(error)) throw error;
         this.#log.warn("Failed to run four-letter word", { word, error });
         connection.destroy();
       }

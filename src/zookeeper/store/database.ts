@@ -1,6 +1,7 @@
 import { makeDirectoryDurably } from "../../host/durable-directory.ts";
 import type { Host } from "../../host/host.ts";
 import { assert, AssertionFailure, must } from "../../lib/assert.ts";
+import type { OperationalCode } from "../../lib/error-codes.ts";
 import { OperationalError, plainMessage, toError } from "../../lib/error.ts";
 import { fineBounds, Histogram } from "../../lib/metrics.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
@@ -358,7 +359,7 @@ export class Database {
     }
   }
 
-  #fail(code: string, message: string, cause: Error): void {
+  #fail(code: OperationalCode, message: string, cause: Error): void {
     this.#host.fail(new OperationalError(code, message, { cause }));
   }
 

@@ -1,4 +1,4 @@
-import { errorCode } from "../../../lib/error.ts";
+import { ignoreOperational } from "../../../lib/error.ts";
 import { partitionForKey } from "../../coordinators/internal-topic.ts";
 import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
 import { onGroup, onTransactionalId } from "../../network/authorizer.ts";
@@ -20,9 +20,7 @@ export function addOffsetsToTxnRoute(transactions: TransactionCoordinator, offse
     ({ transactionalId, groupId }) => [onTransactionalId("Write", transactionalId), onGroup("Read", groupId)],
     async (request, { apiVersion }) => {
       // A count from incomplete metadata would add the wrong partition, so there is no fallback on it here.
-      const count = await offsetsTopic.partitionCount({ unlessStalled: true }).catch((error: unknown) => {
-        if (errorCode(error) === undefined) throw error;
-      });
+      const count = await offsetsTopic.partitionCount({ unlessStalled: true }).catch(ignoreOperational);
       if (count === undefined) return { errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS };
       const partitions = [{ topic: offsetsTopic.name, partition: partitionForKey(request.groupId, count) }];
       const error = await transactions.addPartitions({ ...request, partitions });

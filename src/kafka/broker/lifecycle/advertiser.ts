@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
-import { errorCode, OperationalError, toError } from "../../../lib/error.ts";
+import { isOperational, OperationalError, toError } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { formatEndpoint, type Endpoint } from "../../config/listeners.ts";
@@ -75,7 +75,7 @@ export class Advertiser {
       try {
         await zookeeper.run(updateRegistration(() => this.#registration, zookeeper.sessionId, host.clock.wallMs()));
       } catch (error) {
-        if (errorCode(error) === undefined) throw error;
+        if (!isOperational(error)) throw error;
         if (!isOutage(error)) log.error("Failed to update the broker's registration", { error: toError(error) });
       }
     });

@@ -1,6 +1,6 @@
 import type { Timer, Timers } from "../../../host/clock.ts";
 import type { Host } from "../../../host/host.ts";
-import { errorCode, toError } from "../../../lib/error.ts";
+import { isOperational, toError } from "../../../lib/error.ts";
 import type { BrokerLink } from "../../client/broker-link.ts";
 import type { BrokerEndpoint } from "../../client/controller-link.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
@@ -89,7 +89,7 @@ async function attemptOnce(options: ControlledShutdownOptions, idle: IdleLimit):
       remaining: remainingPartitions.map(({ topicName, partitionIndex }) => `${topicName}-${partitionIndex}`),
     };
   } catch (thrown) {
-    if (errorCode(thrown) === undefined) throw thrown;
+    if (!isOperational(thrown)) throw thrown;
     return { controller: at.id, error: toError(thrown) };
   } finally {
     link.close();

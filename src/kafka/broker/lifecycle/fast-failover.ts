@@ -1,6 +1,6 @@
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
-import { errorCode, toError } from "../../../lib/error.ts";
+import { isOperational, toError } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import type { BrokerConnection } from "../../client/broker-connection.ts";
 import type { Endpoint } from "../../znodes/broker.ts";
@@ -122,7 +122,7 @@ export class FastFailover {
     try {
       return await this.#options.zookeeper.run(step);
     } catch (error) {
-      if (errorCode(error) === undefined) throw error;
+      if (!isOperational(error)) throw error;
       if (isOutage(error) || this.#hasWarned) return undefined;
       this.#hasWarned = true;
       this.#options.log.warn("Fast failover failed; a dead broker may lead until its ZooKeeper session expires", {

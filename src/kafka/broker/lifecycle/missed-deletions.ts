@@ -1,5 +1,5 @@
 import type { Timer, Timers } from "../../../host/clock.ts";
-import { errorCode } from "../../../lib/error.ts";
+import { isOperational } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import { withoutState } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
@@ -56,7 +56,7 @@ export class MissedDeletions {
       await topicIds.verify();
     } catch (error) {
       // If the session was lost, the next registration triggers another check.
-      if (errorCode(error) === undefined) throw error;
+      if (!isOperational(error)) throw error;
     }
   }
 }

@@ -1,6 +1,6 @@
 import type { Host } from "../../../host/host.ts";
 import { PeerTimeout } from "../../../host/peer-timeout.ts";
-import { errorCode, toError } from "../../../lib/error.ts";
+import { errorCode, isOperational, toError } from "../../../lib/error.ts";
 import type { BrokerConnection } from "../../client/broker-connection.ts";
 
 /** How long a broker has to answer a probe. */
@@ -86,7 +86,7 @@ export class PeerWatch {
     try {
       this.#connection = await this.#options.connect();
     } catch (error) {
-      if (errorCode(error) === undefined) throw error;
+      if (!isOperational(error)) throw error;
       return errorCode(error) === "ECONNREFUSED" ? "refused" : "failed";
     }
     if (this.#isClosed) this.#connection.close();

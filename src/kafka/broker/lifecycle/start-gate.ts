@@ -1,6 +1,6 @@
 import type { Decoded } from "../../../codec/schema.ts";
 import type { Timers } from "../../../host/clock.ts";
-import { errorCode } from "../../../lib/error.ts";
+import { isOperational } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import type { Api } from "../../protocol/api.ts";
 import type { Route } from "../../network/request.ts";
@@ -64,7 +64,7 @@ export function gateUntilMetadata(
         if (!(await options.isAnyPending(missing))) openGate();
       } catch (error) {
         // If ZooKeeper fails, the next update or the timeout decides.
-        if (errorCode(error) === undefined) throw error;
+        if (!isOperational(error)) throw error;
       }
     };
     // A new controller sends the brokers first, and topics only after it has elected their leaders.

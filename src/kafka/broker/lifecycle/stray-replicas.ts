@@ -1,7 +1,7 @@
 import type { Timer } from "../../../host/clock.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
-import { errorCode } from "../../../lib/error.ts";
+import { isOperational } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
 import type { PartitionLog } from "../../log/log.ts";
@@ -94,7 +94,7 @@ export class StrayReplicas {
       }
     } catch (error) {
       // If the session was lost, the next registration brings new metadata, and with it another check.
-      if (errorCode(error) === undefined) throw error;
+      if (!isOperational(error)) throw error;
     } finally {
       peers.closeLinks();
     }

@@ -1,4 +1,4 @@
-import { errorCode } from "../../../lib/error.ts";
+import { isOperational } from "../../../lib/error.ts";
 import type { NegotiatedConnection } from "../../client/api-negotiation.ts";
 import type { Marker, MarkerResult, TopicPartition } from "../../coordinators/transaction/types.ts";
 import { partitionName } from "../../log/files/names.ts";
@@ -99,7 +99,7 @@ export class MarkerSender {
       if (!(await zookeeper.run(anyTopicInMetadata([topic]), { unlessStalled: true }))) return 0;
       return (await zookeeper.run(countPartitions(topic), { unlessStalled: true })) ?? 0;
     } catch (error) {
-      if (errorCode(error) === undefined) throw error;
+      if (!isOperational(error)) throw error;
       return Infinity;
     }
   }

@@ -1,4 +1,4 @@
-import { errorCode } from "../../../lib/error.ts";
+import { ignoreOperational } from "../../../lib/error.ts";
 import type { NegotiatedConnection } from "../../client/api-negotiation.ts";
 import { partitionForKey } from "../../coordinators/internal-topic.ts";
 import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
@@ -107,9 +107,7 @@ export class PartitionVerifier {
   async #ask(request: VerifyRequest): Promise<Errors | undefined> {
     const { peers, transactions, topic } = this.#options;
     if (!peers.metadata.hasTopic(TRANSACTION_STATE_TOPIC)) return undefined;
-    const count = await topic.partitionCountForRouting().catch((error: unknown) => {
-      if (errorCode(error) === undefined) throw error;
-    });
+    const count = await topic.partitionCountForRouting().catch(ignoreOperational);
     if (count === undefined) return undefined;
     const home = peers.metadata.partition(TRANSACTION_STATE_TOPIC, partitionForKey(request.transactionalId, count));
     if (home?.leader !== peers.brokerId) return this.#requests.send(home?.leader ?? -1, request);

@@ -1,5 +1,5 @@
 import type { Host } from "../../../host/host.ts";
-import { errorCode } from "../../../lib/error.ts";
+import { isOperational } from "../../../lib/error.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import { NegotiatedConnection } from "../../client/api-negotiation.ts";
 import type { BrokerEndpoint } from "../../client/controller-link.ts";
@@ -105,7 +105,7 @@ export class PeerRequests<Item, Result> {
       link.isBusy = false;
       if (this.#links.get(link.endpoint.id) !== link) this.#drop(link);
     } catch (error) {
-      if (errorCode(error) === undefined) throw error;
+      if (!isOperational(error)) throw error;
       this.#drop(link);
     }
   }

@@ -1,7 +1,7 @@
 import type { Timer } from "../../../host/clock.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
-import { errorCode, toError } from "../../../lib/error.ts";
+import { isOperational, toError } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import { ConfigChangeReader } from "../../znodes/config-changes.ts";
 import type { ConfigEntity, EntityConfig } from "../../znodes/config.ts";
@@ -85,7 +85,7 @@ export class ConfigWatcher {
       if (wanted === "everything") await this.#options.reload();
       else for (const { entity, config } of changes) this.#options.onChange(entity, config);
     } catch (thrown) {
-      if (errorCode(thrown) === undefined) throw thrown;
+      if (!isOperational(thrown)) throw thrown;
       if (this.#closed) return;
       log.warn("Failed to read config changes; retrying", { error: toError(thrown) });
       this.#retry?.cancel();

@@ -1,4 +1,4 @@
-import { errorCode } from "../../../lib/error.ts";
+import { isOperational } from "../../../lib/error.ts";
 import type { BrokerLink } from "../../client/broker-link.ts";
 import type { RepairCluster } from "../../replication/repairs.ts";
 import { announceLogDirFailure } from "../../znodes/operations.ts";
@@ -16,7 +16,7 @@ export function createRepairCluster(context: StartupContext): RepairCluster {
     while (wanted) {
       wanted = false;
       await zookeeper.run(announceLogDirFailure(brokerId)).catch((error: unknown) => {
-        if (errorCode(error) === undefined) throw error;
+        if (!isOperational(error)) throw error;
         log.warn("Failed to notify the controller of a repair; retrying", { error });
       });
     }

@@ -1,6 +1,6 @@
 import type { Disk } from "../../../host/disk.ts";
 import type { Host } from "../../../host/host.ts";
-import { errorCode } from "../../../lib/error.ts";
+import { ignoreOperational } from "../../../lib/error.ts";
 import { LEADER_EPOCH_FILE, parseSegmentFile, type SegmentFile } from "../files/names.ts";
 
 /** Prefetching doubles the processor time of a load, which does not pay on a disk that is faster than this. */
@@ -30,7 +30,8 @@ export class LoadPacer {
     const { clock, timers, disk } = this.#host;
     if (this.#prefetches > 0) {
       this.#prefetches--;
-      await prefetchLog(disk, directory).catch(ignoreIoError);
+      // The load reads the same files, and reports what is wrong with them.
+      await prefetchLog(disk, directory).catch(ignoreOperational);
       return load();
     }
     await new Promise<void>((resolve) => timers.soon(resolve));
@@ -54,7 +55,7 @@ async function prefetchLog(disk: Disk, directory: string): Promise<void> {
       newest.set(file.kind, { name, offset: file.offset });
   }
   await Promise.all(
-    Array.from(newest.values(), ({ name }) => prefetchEnds(disk, `${directory}/${name}`).catch(ignoreIoError)),
+    Array.from(newest.values(), ({ name }) => prefetchEnds(disk, `${directory}/${name}`).catch(ignoreOperational)),
   );
 }
 
@@ -67,9 +68,4 @@ async function prefetchEnds(disk: Disk, path: string): Promise<void> {
   } finally {
     file.closeSync();
   }
-}
-
-/** The load reads the same files, and reports what is wrong with them. */
-function ignoreIoError(error: unknown): void {
-  if (errorCode(error) === undefined) throw error;
 }

@@ -1,7 +1,7 @@
 import { Condition } from "../../../host/condition.ts";
 import { replaceTextFile } from "../../../host/durable-file.ts";
 import type { Host } from "../../../host/host.ts";
-import { errorCode } from "../../../lib/error.ts";
+import { errorCode, isOperational } from "../../../lib/error.ts";
 import type { PartitionLog } from "../log.ts";
 import type { Segment } from "../segments/segment.ts";
 import { SCRUBBER_FILE, formatCheckpoint, parseCheckpoint, type ScrubberCheckpoint } from "./checkpoint.ts";
@@ -224,7 +224,7 @@ export class Scrubber {
       const saved = parseCheckpoint((await host.disk.readFile(path, READ_BYTES)).toString(), host.clock.wallMs());
       if (saved !== undefined) return saved;
     } catch (error) {
-      if (errorCode(error) === undefined) throw error;
+      if (!isOperational(error)) throw error;
       if (errorCode(error) === "ENOENT") return undefined;
     }
     host.log.warn("Failed to read the scrubber's checkpoint; starting a new pass", { path });
@@ -240,8 +240,8 @@ export class Scrubber {
       await replaceTextFile(this.#options.host.disk, directory, SCRUBBER_FILE, text);
       this.#unsaved.end("Saved the scrubber's checkpoint again");
     } catch (error) {
-      const reason = errorCode(error);
-      if (reason === undefined) throw error;
+      if (!isOperational(error)) throw error;
+      const reason = errorCode(error) ?? "EIO";
       const action = "Check the disk. Until then, a restart repeats a part of the pass";
       this.#unsaved.holds(() => ({
         message: "Failed to save the scrubber's checkpoint",

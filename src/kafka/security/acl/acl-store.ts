@@ -2,7 +2,7 @@ import type { Timer } from "../../../host/clock.ts";
 import { Condition } from "../../../host/condition.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
-import { errorCode, toError } from "../../../lib/error.ts";
+import { isOperational, toError } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import type { Acl, AclFilter, AclPattern } from "../../protocol/acls.ts";
 import { AclChangeReader, type AclsRead } from "../../znodes/acl-changes.ts";
@@ -89,7 +89,7 @@ export class AclStore {
   }
 
   #failed(error: unknown): void {
-    if (errorCode(error) === undefined) throw error;
+    if (!isOperational(error)) throw error;
     if (this.#closed) return;
     this.#outdated.holds(() => ({
       message: "Failed to read ACLs; the last known ones apply",

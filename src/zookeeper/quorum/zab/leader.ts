@@ -2,7 +2,7 @@ import { Alarm } from "../../../host/alarm.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Connection, Listener } from "../../../host/net.ts";
 import { assertNever } from "../../../lib/assert.ts";
-import { errorCode, toError } from "../../../lib/error.ts";
+import { isOperational, toError } from "../../../lib/error.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import { formatEnsemble, type Ensemble, type Member } from "../../config/ensemble.ts";
 import type { JuteLimits } from "../../jute/limits.ts";
@@ -105,7 +105,7 @@ export class Leader {
     try {
       quorumPort = await this.#listen();
     } catch (error) {
-      if (errorCode(error) === undefined) throw error;
+      if (!isOperational(error)) throw error;
       const reason = `failed to bind quorum port ${this.#options.self.quorumPort}: ${toError(error).message}`;
       this.#host.timers.after(BIND_RETRY_MS, () => this.#finish(reason));
       return this.#termEnded;

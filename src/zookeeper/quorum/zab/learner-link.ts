@@ -1,6 +1,6 @@
 import type { Timers } from "../../../host/clock.ts";
 import type { Connection } from "../../../host/net.ts";
-import { errorCode, OperationalError, toError } from "../../../lib/error.ts";
+import { errorCode, isOperational, OperationalError, toError } from "../../../lib/error.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import type { JuteLimits } from "../../jute/limits.ts";
 import { PacketStream, type LearnerPacket } from "./packets.ts";
@@ -72,7 +72,7 @@ export class LearnerLink {
       try {
         await write((chunks) => this.#output(chunks));
       } catch (error) {
-        if (errorCode(error) === undefined) throw error;
+        if (!isOperational(error)) throw error;
         this.#lost(toError(error).message);
         return;
       }

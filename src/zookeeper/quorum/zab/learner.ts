@@ -2,7 +2,7 @@ import { Alarm } from "../../../host/alarm.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Connection } from "../../../host/net.ts";
 import { assert, assertNever, must } from "../../../lib/assert.ts";
-import { errorCode, toError } from "../../../lib/error.ts";
+import { errorCode, isOperational, toError } from "../../../lib/error.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import type { Address, Member } from "../../config/ensemble.ts";
 import type { JuteLimits } from "../../jute/limits.ts";
@@ -152,7 +152,7 @@ export class Learner {
         else this.#connected(connection);
         return;
       } catch (error) {
-        if (errorCode(error) === undefined) throw error;
+        if (!isOperational(error)) throw error;
         if (this.#ended) return;
         const last = retryMs === undefined || clock.monotonicMs() + retryMs >= deadline;
         if (last)

@@ -1,6 +1,6 @@
 import type { Host } from "../../../host/host.ts";
 import { assertNever } from "../../../lib/assert.ts";
-import { errorCode, OperationalError } from "../../../lib/error.ts";
+import { errorCode, isOperational, OperationalError } from "../../../lib/error.ts";
 import { Slots } from "../../../lib/slots.ts";
 import { toHex, type Zxid } from "../../protocol/ids.ts";
 import { SNAPSHOT_SIGNATURE, snapshotSignature } from "../../protocol/quorum.ts";
@@ -132,7 +132,7 @@ export class Synchronizer {
       }
     } catch (error) {
       // A file was purged in the meantime or is corrupt, so what was read will not connect to the committed window.
-      if (errorCode(error) === undefined || errorCode(error) === "ECANCELED") throw error;
+      if (!isOperational(error) || errorCode(error) === "ECANCELED") throw error;
       this.#host.log.warn("Failed to read the transaction log to sync a learner", { error });
     }
     for (const transaction of rest) take(transaction);
