@@ -7,7 +7,7 @@ import { SessionContext, type Session } from "../ui/queries.ts";
 import { Toasts } from "../ui/toast.tsx";
 import { Sidebar } from "./sidebar.tsx";
 import { SignIn } from "./sign-in.tsx";
-import { useText } from "./text.ts";
+import { useText } from "./texts.ts";
 
 const SESSION_REFRESH_MS = 5000;
 

@@ -1,8 +1,7 @@
 import { Keyboard } from "lucide-react";
 import { useEffect, useState, type ReactNode } from "react";
-import { Button, Dialog, Facts, navigate, type PageEntry } from "../ui/index.ts";
-import { language } from "../ui/preferences.ts";
-import { useText } from "./text.ts";
+import { Button, Dialog, Facts, navigate, usePageNames, type PageEntry } from "../ui/index.ts";
+import { useText } from "./texts.ts";
 
 export type NavEntry = NonNullable<PageEntry["nav"]> & { readonly path: string };
 
@@ -16,7 +15,7 @@ const keys = (...names: string[]): ReactNode => (
 
 /** Handles the shortcuts, and renders the button that lists them. */
 export function Shortcuts({ entries }: { readonly entries: readonly NavEntry[] }): ReactNode {
-  const [t, lang] = [useText(), language.use()];
+  const [t, names] = [useText(), usePageNames()];
   const [open, setOpen] = useState(false);
   useEffect(() => {
     let previous = "";
@@ -41,7 +40,7 @@ export function Shortcuts({ entries }: { readonly entries: readonly NavEntry[] }
         <Dialog title={t.shortcuts} onClose={() => setOpen(false)}>
           <Facts
             items={[
-              ...entries.map(({ label, key }) => [label[lang], keys("g", key)] as const),
+              ...entries.map(({ name, key }) => [names[name], keys("g", key)] as const),
               [t.search, keys("/")],
               [t.rows, keys("↑", "↓", "Enter")],
               [t.closeDialog, keys("Esc")],

@@ -1,11 +1,11 @@
 import { Moon, Sun } from "lucide-react";
 import type { ReactNode } from "react";
 import { useLocation } from "wouter";
-import { Badge, Button, CopyButton, Link, useSession } from "../ui/index.ts";
+import { Badge, Button, CopyButton, Link, usePageNames, useSession } from "../ui/index.ts";
 import { language, theme } from "../ui/preferences.ts";
 import { Brand } from "./brand.tsx";
 import { Shortcuts, type NavEntry } from "./keyboard.tsx";
-import { useText } from "./text.ts";
+import { useText } from "./texts.ts";
 
 const ADDRESSES_SHOWN = 3;
 
@@ -17,6 +17,7 @@ export function Sidebar({
   readonly connected: boolean;
 }): ReactNode {
   const [t, lang, isDark] = [useText(), language.use(), theme.use() === "dark"];
+  const names = usePageNames();
   const { bootstrap, controlsNodes, readOnly } = useSession();
   const section = `/${useLocation()[0].split("/")[1]}`;
   return (
@@ -25,12 +26,12 @@ export function Sidebar({
         <Brand />
       </Link>
       <nav aria-label={t.pages}>
-        {entries.map(({ path, label, icon: Icon, key }) => (
+        {entries.map(({ path, name, icon: Icon, key }) => (
           <Link key={path} href={path} aria-current={path === section ? "page" : undefined}>
             <span className="knot">
               <Icon />
             </span>
-            {label[lang]}
+            {names[name]}
             <kbd aria-hidden>g {key}</kbd>
           </Link>
         ))}

@@ -4,7 +4,7 @@ import { signIn } from "../ui/client.ts";
 import { Button, Field, Input } from "../ui/index.ts";
 import { queryClient } from "../ui/queries.ts";
 import { Brand } from "./brand.tsx";
-import { useText } from "./text.ts";
+import { useText } from "./texts.ts";
 
 export function SignIn(): ReactNode {
   const t = useText();

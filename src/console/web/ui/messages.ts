@@ -50,3 +50,30 @@ export const useCommonText = messages({
     offline: "控制台服务没有响应，请检查它是否仍在运行。",
   },
 });
+
+export const usePageNames = messages({
+  en: {
+    overview: "Overview",
+    brokers: "Brokers",
+    zookeeper: "ZooKeeper",
+    topics: "Topics",
+    records: "Records",
+    groups: "Groups",
+    transactions: "Transactions",
+    users: "Users",
+    acls: "ACLs",
+    quotas: "Quotas",
+  },
+  zh: {
+    overview: "概览",
+    brokers: "Broker",
+    zookeeper: "ZooKeeper",
+    topics: "主题",
+    records: "记录",
+    groups: "消费者组",
+    transactions: "事务",
+    users: "用户",
+    acls: "ACL",
+    quotas: "配额",
+  },
+});

@@ -1,6 +1,7 @@
 import type { LucideIcon } from "lucide-react";
 import type { ComponentType } from "react";
 import { navigate, useSearch } from "wouter/use-browser-location";
+import type { usePageNames } from "./messages.ts";
 
 export interface PageEntry {
   /** A pattern such as `/topics/:topic`. */
@@ -8,7 +9,7 @@ export interface PageEntry {
   readonly component: ComponentType;
   /** Puts the page in the navigation. `g` and then `key` opens it. */
   readonly nav?: {
-    readonly label: { readonly en: string; readonly zh: string };
+    readonly name: keyof ReturnType<typeof usePageNames>;
     readonly icon: LucideIcon;
     readonly order: number;
     readonly key: string;

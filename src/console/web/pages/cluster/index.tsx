@@ -10,17 +10,17 @@ export const clusterPages: readonly PageEntry[] = [
   {
     path: "/",
     component: OverviewPage,
-    nav: { label: { en: "Overview", zh: "概览" }, icon: Activity, order: 1, key: "o" },
+    nav: { name: "overview", icon: Activity, order: 1, key: "o" },
   },
   {
     path: "/brokers",
     component: BrokersPage,
-    nav: { label: { en: "Brokers", zh: "Broker" }, icon: Server, order: 5, key: "b" },
+    nav: { name: "brokers", icon: Server, order: 5, key: "b" },
   },
   { path: "/brokers/:id", component: BrokerPage },
   {
     path: "/zookeeper",
     component: ZooKeeperPage,
-    nav: { label: { en: "ZooKeeper", zh: "ZooKeeper" }, icon: FolderTree, order: 7, key: "z" },
+    nav: { name: "zookeeper", icon: FolderTree, order: 7, key: "z" },
   },
 ];

@@ -1,12 +1,27 @@
 import { useEffect, useState, type ReactNode } from "react";
 import type { GroupDetail, GroupMemberView } from "../../../views/groups.ts";
-import { Button, Card, Chart, Empty, Link, Loaded, Page, Stat, Stats, Table, links, navigate, useApi, useFormat } from "../../ui/index.ts";
+import {
+  Button,
+  Card,
+  Chart,
+  Empty,
+  Link,
+  Loaded,
+  Page,
+  Stat,
+  Stats,
+  Table,
+  links,
+  navigate,
+  useApi,
+  useFormat,
+} from "../../ui/index.ts";
 import { call, FormDialog } from "./forms.tsx";
 import { GroupState, Lag } from "./groups-page.tsx";
 import { largest, recordsPath } from "./parts.tsx";
 import { visible } from "./payload.ts";
 import { ResetOffsets, type ResetTarget } from "./reset-offsets.tsx";
-import { useText } from "./text.ts";
+import { useText } from "./texts.ts";
 
 const SAMPLE_EVERY_MS = 2000;
 const SAMPLES_MAX = 900;
@@ -28,17 +43,17 @@ export function GroupPage({ group }: { readonly group: string }): ReactNode {
   return (
     <Page
       title={visible(group)}
-      crumbs={[{ label: t("groups.title"), href: "/groups" }]}
+      crumbs={[{ label: t.groups.title, href: "/groups" }]}
       status={detail && <GroupState state={detail.state} />}
-      description={active ? t("groups.active") : undefined}
+      description={active ? t.groups.active : undefined}
       actions={
         detail && (
           <>
             <Button changes variant="danger" disabled={active} onClick={() => setDeleting(true)}>
-              {t("groups.delete")}
+              {t.groups.delete}
             </Button>
             <Button changes variant="primary" disabled={active} onClick={() => setResetting({})}>
-              {t("groups.reset")}
+              {t.groups.reset}
             </Button>
           </>
         )
@@ -48,22 +63,20 @@ export function GroupPage({ group }: { readonly group: string }): ReactNode {
         {(loaded) => (
           <>
             <Stats>
-              <Stat label={t("groups.totalLag")} value={lag === null ? "–" : format.number(lag)} />
-              <Stat label={t("groups.members")} value={loaded.members.length} />
-              <Stat label={t("groups.assignor")} value={loaded.assignor || "–"} />
+              <Stat label={t.groups.totalLag} value={lag === null ? "–" : format.number(lag)} />
+              <Stat label={t.groups.members} value={loaded.members.length} />
+              <Stat label={t.groups.assignor} value={loaded.assignor || "–"} />
               <Stat
-                label={t("common.coordinator")}
-                value={
-                  <Link href={`/brokers/${loaded.coordinator}`}>{t("common.broker", { id: loaded.coordinator })}</Link>
-                }
+                label={t.common.coordinator}
+                value={<Link href={`/brokers/${loaded.coordinator}`}>{t.common.broker(loaded.coordinator)}</Link>}
               />
             </Stats>
-            <Card title={t("groups.chart")}>
+            <Card title={t.groups.chart}>
               <Chart
-                label={t("common.lag")}
+                label={t.common.lag}
                 times={samples.map(([time]) => time)}
                 series={[
-                  { label: t("groups.totalLag"), values: samples.map(([, value]) => value), color: "var(--accent)" },
+                  { label: t.groups.totalLag, values: samples.map(([, value]) => value), color: "var(--accent)" },
                 ]}
                 height={140}
               />
@@ -79,12 +92,12 @@ export function GroupPage({ group }: { readonly group: string }): ReactNode {
       {deleting && (
         <FormDialog
           danger
-          title={t("groups.deleteTitle", { name: visible(group) })}
-          action={t("groups.delete")}
+          title={t.groups.deleteTitle(visible(group))}
+          action={t.groups.delete}
           onSubmit={() => call("POST /group/delete", { group }).then(() => navigate("/groups"))}
           onClose={() => setDeleting(false)}
         >
-          <p>{t("groups.deleteWarning")}</p>
+          <p>{t.groups.deleteWarning}</p>
         </FormDialog>
       )}
     </Page>
@@ -108,23 +121,23 @@ function Offsets({
   const max = largest(detail.partitions.map(({ lag }) => lag));
   const clients = new Map(detail.members.map(({ memberId, clientId }) => [memberId, clientId]));
   return (
-    <Card flush title={t("topics.offsets")}>
+    <Card flush title={t.topics.offsets}>
       <Table
-        label={t("topics.offsets")}
+        label={t.topics.offsets}
         rows={detail.partitions}
         rowKey={({ topic, partition }) => `${topic}-${partition}`}
-        empty={<Empty title={t("groups.noOffsets")}>{t("groups.noOffsetsHint")}</Empty>}
+        empty={<Empty title={t.groups.noOffsets}>{t.groups.noOffsetsHint}</Empty>}
         columns={[
           {
             id: "topic",
-            header: t("common.topic"),
+            header: t.common.topic,
             width: "minmax(9rem, 2fr)",
             sort: ({ topic }) => topic,
             cell: ({ topic }) => <Link href={links.topic(topic)}>{topic}</Link>,
           },
           {
             id: "partition",
-            header: t("common.partition"),
+            header: t.common.partition,
             width: 120,
             align: "right",
             sort: ({ partition }) => partition,
@@ -132,7 +145,7 @@ function Offsets({
           },
           {
             id: "committed",
-            header: t("groups.committed"),
+            header: t.groups.committed,
             width: 120,
             align: "right",
             cell: ({ topic, partition, committed }) =>
@@ -142,10 +155,10 @@ function Offsets({
                 <Link href={recordsPath(topic, { partition, offset: committed })}>{committed}</Link>
               ),
           },
-          { id: "end", header: t("groups.end"), width: 120, align: "right", cell: ({ end }) => end ?? "–" },
+          { id: "end", header: t.groups.end, width: 120, align: "right", cell: ({ end }) => end ?? "–" },
           {
             id: "lag",
-            header: t("common.lag"),
+            header: t.common.lag,
             width: "13rem",
             align: "right",
             sort: ({ lag }) => lag ?? -1,
@@ -154,7 +167,7 @@ function Offsets({
           onReset === undefined
             ? {
                 id: "member",
-                header: t("groups.member"),
+                header: t.groups.member,
                 width: "minmax(9rem, 2fr)",
                 cell: ({ memberId }) => (
                   <span title={memberId ?? ""}>{visible(clients.get(memberId ?? "") ?? "–")}</span>
@@ -162,7 +175,7 @@ function Offsets({
               }
             : {
                 id: "actions",
-                header: t("common.actions"),
+                header: t.common.actions,
                 width: 120,
                 align: "right",
                 cell: ({ topic, partition }) => (
@@ -170,10 +183,10 @@ function Offsets({
                     changes
                     small
                     variant="ghost"
-                    label={`${t("groups.resetOne")} ${topic}-${partition}`}
+                    label={`${t.groups.resetOne} ${topic}-${partition}`}
                     onClick={() => onReset({ topic, partition })}
                   >
-                    {t("groups.resetOne")}
+                    {t.groups.resetOne}
                   </Button>
                 ),
               },
@@ -196,22 +209,22 @@ function assignmentText({ partitions }: GroupMemberView): string {
 function Members({ members }: { readonly members: readonly GroupMemberView[] }): ReactNode {
   const t = useText();
   return (
-    <Card flush title={t("groups.members")}>
+    <Card flush title={t.groups.members}>
       <Table
-        label={t("groups.members")}
+        label={t.groups.members}
         rows={members}
         rowKey={({ memberId }) => memberId}
-        empty={<Empty title={t("groups.noMembers")}>{t("groups.noMembersHint")}</Empty>}
+        empty={<Empty title={t.groups.noMembers}>{t.groups.noMembersHint}</Empty>}
         columns={[
           {
             id: "client",
-            header: t("groups.client"),
+            header: t.groups.client,
             width: "minmax(8rem, 1fr)",
             cell: ({ clientId }) => visible(clientId),
           },
           {
             id: "member",
-            header: t("groups.member"),
+            header: t.groups.member,
             width: "minmax(10rem, 2fr)",
             cell: ({ memberId, instanceId }) => (
               <span className="mono muted" title={memberId}>
@@ -219,10 +232,10 @@ function Members({ members }: { readonly members: readonly GroupMemberView[] }):
               </span>
             ),
           },
-          { id: "host", header: t("groups.host"), width: "9rem", cell: ({ host }) => host.replace(/^\//, "") },
+          { id: "host", header: t.groups.host, width: "9rem", cell: ({ host }) => host.replace(/^\//, "") },
           {
             id: "assignment",
-            header: t("groups.assignment"),
+            header: t.groups.assignment,
             width: "minmax(10rem, 2fr)",
             cell: (member) => <span title={assignmentText(member)}>{assignmentText(member) || "–"}</span>,
           },

@@ -17,7 +17,7 @@ import {
   useParam,
 } from "../../ui/index.ts";
 import { includes, largest, Meter, Pending } from "./parts.tsx";
-import { useText } from "./text.ts";
+import { useText } from "./texts.ts";
 
 const LAG_EVERY_MS = 5000;
 
@@ -38,19 +38,17 @@ export function GroupsPage(): ReactNode {
   const active = all.filter(({ members }) => (members ?? 0) > 0).length;
   return (
     <Page
-      title={t("groups.title")}
-      description={
-        list.data && t("groups.summary", { groups: format.number(all.length), active: format.number(active) })
-      }
+      title={t.groups.title}
+      description={list.data && t.groups.summary(format.number(all.length), format.number(active))}
     >
       <div className="data-bar">
-        <SearchInput label={t("groups.search")} value={search} onChange={setSearch} />
+        <SearchInput label={t.groups.search} value={search} onChange={setSearch} />
       </div>
       <Card flush>
         <Loaded query={list}>
           {() => (
             <Table
-              label={t("groups.title")}
+              label={t.groups.title}
               sortParam="sort"
               defaultSort="group"
               onOpen={({ id }) => navigate(links.group(id))}
@@ -58,38 +56,38 @@ export function GroupsPage(): ReactNode {
               rowKey={({ id }) => id}
               empty={
                 all.length === 0 ? (
-                  <Empty title={t("groups.none")}>
-                    {t("groups.noneHint")}
+                  <Empty title={t.groups.none}>
+                    {t.groups.noneHint}
                     <MayBeHidden />
                   </Empty>
                 ) : (
-                  <Empty title={t("common.noMatch")}>{t("common.noMatchHint")}</Empty>
+                  <Empty title={t.common.noMatch}>{t.common.noMatchHint}</Empty>
                 )
               }
               columns={[
                 {
                   id: "group",
-                  header: t("groups.group"),
+                  header: t.groups.group,
                   width: "minmax(12rem, 2fr)",
                   sort: ({ id }) => id,
                   cell: ({ id }) => <GroupLink id={id} />,
                 },
                 {
                   id: "state",
-                  header: t("common.state"),
+                  header: t.common.state,
                   width: "11rem",
                   sort: ({ state }) => state,
                   cell: ({ state }) => <GroupState state={state} />,
                 },
                 {
                   id: "topics",
-                  header: t("groups.topics"),
+                  header: t.groups.topics,
                   width: "minmax(8rem, 2fr)",
                   cell: ({ id }) => <span className="muted">{topicsOf(id)}</span>,
                 },
                 {
                   id: "members",
-                  header: t("groups.members"),
+                  header: t.groups.members,
                   width: 120,
                   align: "right",
                   sort: ({ members }) => members ?? -1,
@@ -97,7 +95,7 @@ export function GroupsPage(): ReactNode {
                 },
                 {
                   id: "lag",
-                  header: t("common.lag"),
+                  header: t.common.lag,
                   width: "13rem",
                   align: "right",
                   sort: ({ id }) => lags.get(id)?.lag ?? -1,
@@ -121,25 +119,25 @@ export function GroupsOfTopic({ topic }: { readonly topic: string }): ReactNode 
     ) ?? [];
   const max = largest(rows.map(({ lag }) => lag));
   return (
-    <Card flush title={t("common.groups")}>
+    <Card flush title={t.common.groups}>
       <Loaded query={query}>
         {() => (
           <Table
-            label={t("common.groups")}
+            label={t.common.groups}
             rows={rows}
             rowKey={({ id }) => id}
-            empty={<Empty title={t("topics.noGroups")}>{t("topics.noGroupsHint")}</Empty>}
+            empty={<Empty title={t.topics.noGroups}>{t.topics.noGroupsHint}</Empty>}
             columns={[
               {
                 id: "group",
-                header: t("groups.group"),
+                header: t.groups.group,
                 width: "1fr",
                 sort: ({ id }) => id,
                 cell: ({ id }) => <GroupLink id={id} />,
               },
               {
                 id: "lag",
-                header: t("common.lag"),
+                header: t.common.lag,
                 width: "13rem",
                 align: "right",
                 sort: ({ lag }) => lag ?? -1,

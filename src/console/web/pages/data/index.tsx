@@ -24,23 +24,23 @@ export const dataPages: readonly PageEntry[] = [
   {
     path: "/topics",
     component: TopicsPage,
-    nav: { label: { en: "Topics", zh: "主题" }, icon: Layers, order: 2, key: "t" },
+    nav: { name: "topics", icon: Layers, order: 2, key: "t" },
   },
   { path: "/topics/:topic", component: Topic },
   {
     path: "/records",
     component: RecordsPage,
-    nav: { label: { en: "Records", zh: "记录" }, icon: ScrollText, order: 3, key: "r" },
+    nav: { name: "records", icon: ScrollText, order: 3, key: "r" },
   },
   {
     path: "/groups",
     component: Groups,
-    nav: { label: { en: "Groups", zh: "消费者组" }, icon: Users, order: 4, key: "g" },
+    nav: { name: "groups", icon: Users, order: 4, key: "g" },
   },
   { path: "/groups/:id", component: Groups },
   {
     path: "/transactions",
     component: TransactionsPage,
-    nav: { label: { en: "Transactions", zh: "事务" }, icon: GitCommitHorizontal, order: 6, key: "x" },
+    nav: { name: "transactions", icon: GitCommitHorizontal, order: 6, key: "x" },
   },
 ];

@@ -1,6 +1,6 @@
 import type { ReactNode } from "react";
 import { Checkbox, links } from "../../ui/index.ts";
-import type { Text } from "./text.ts";
+import type { Text } from "./texts.ts";
 
 export function recordsPath(
   topic: string,
@@ -19,7 +19,7 @@ export function pairsOf(text: string, t: Text): [string, string][] {
   return text.split(/\r?\n/).flatMap((line, index): [string, string][] => {
     if (line.trim() === "") return [];
     const at = line.indexOf("=");
-    if (at < 1) throw new Error(t("records.badPair", { line: index + 1 }));
+    if (at < 1) throw new Error(t.records.badPair(index + 1));
     return [[line.slice(0, at).trim(), line.slice(at + 1)]];
   });
 }

@@ -4,7 +4,7 @@ import { Button, Card, DownloadLink, Loaded, Notice, Segmented, useApi, useForma
 import { timestampText } from "./parts.tsx";
 import { bytesOf, hexDump, jsonTokens, textOf, visible } from "./payload.ts";
 import { Inline } from "./record-lists.tsx";
-import { useText } from "./text.ts";
+import { useText } from "./texts.ts";
 
 interface Place {
   readonly topic: string;
@@ -18,14 +18,14 @@ const COLOURED_TOKENS_MAX = 5000;
 export function RecordDetail({ onClose, ...place }: Place & { readonly onClose: () => void }): ReactNode {
   const t = useText();
   const query = useApi("GET /topics/:topic/record", place);
-  const title = t("records.record", { partition: place.partition, offset: place.offset });
+  const title = t.records.record(place.partition, place.offset);
   return (
     <aside className="data-detail" aria-label={title}>
       <Card
         title={title}
         actions={
           <Button small onClick={onClose}>
-            {t("common.close")}
+            {t.common.close}
           </Button>
         }
       >
@@ -39,7 +39,7 @@ export function RecordDetail({ onClose, ...place }: Place & { readonly onClose: 
               <PayloadView place={place} part="value" payload={value} />
               {headers.length > 0 && (
                 <section>
-                  <h3>{t("records.headers")}</h3>
+                  <h3>{t.records.headers}</h3>
                   <dl className="data-headers">
                     {headers.map((header, index) => (
                       <div key={index}>
@@ -51,7 +51,7 @@ export function RecordDetail({ onClose, ...place }: Place & { readonly onClose: 
                     ))}
                   </dl>
                   {headerCount > headers.length && (
-                    <Notice tone="warn">{t("records.moreHeaders", { count: headerCount - headers.length })}</Notice>
+                    <Notice tone="warn">{t.records.moreHeaders(headerCount - headers.length)}</Notice>
                   )}
                 </section>
               )}
@@ -81,7 +81,7 @@ function PayloadView({
   const [view, setView] = useState(
     payload?.encoding === "base64" ? "hex" : (tokens?.length ?? 0) > 1 ? "json" : "text",
   );
-  const name = t(`records.${part}`);
+  const name = t.records[part];
   if (payload === null || payload.bytes === 0)
     return (
       <section className="data-part-head">
@@ -105,14 +105,14 @@ function PayloadView({
         <h3>{name}</h3>
         <span className="muted">{format.bytes(payload.bytes)}</span>
         <DownloadLink route="GET /topics/:topic/record/bytes" input={{ ...place, part }}>
-          {t("records.raw")}
+          {t.records.raw}
         </DownloadLink>
         <Segmented
-          label={t("records.encoding", { field: name })}
+          label={t.records.encoding(name)}
           value={view}
           onChange={setView}
           options={[
-            { value: "text", label: t("records.text") },
+            { value: "text", label: t.records.text },
             { value: "json", label: "JSON" },
             { value: "hex", label: "Hex" },
           ]}
@@ -123,10 +123,10 @@ function PayloadView({
       </pre>
       {payload.truncated ? (
         <Notice tone="warn">
-          {t("records.truncated", { shown: format.bytes(bytesOf(payload).length), size: format.bytes(payload.bytes) })}
+          {t.records.truncated(format.bytes(bytesOf(payload).length), format.bytes(payload.bytes))}
         </Notice>
       ) : (
-        view === "json" && tokens === undefined && <Notice tone="info">{t("records.notJson")}</Notice>
+        view === "json" && tokens === undefined && <Notice tone="info">{t.records.notJson}</Notice>
       )}
     </section>
   );

@@ -4,7 +4,7 @@ import type { Selection, Start } from "./record-lists.tsx";
 import { Dialog, DownloadLink, Field, Input, Segmented, Select, TextArea } from "../../ui/index.ts";
 import { call, FormDialog } from "./forms.tsx";
 import { pairsOf } from "./parts.tsx";
-import { useText } from "./text.ts";
+import { useText } from "./texts.ts";
 
 const DOWNLOAD_RECORDS_MAX = 1_000_000;
 
@@ -26,7 +26,7 @@ export function ProduceRecord({
       if (formats[part] === "null" || (part === "key" && formats.key === "text" && text === "")) return null;
       if (formats[part] === "text") return text;
       const base64 = hexToBase64(text);
-      if (base64 === undefined) throw new Error(t("records.badHex"));
+      if (base64 === undefined) throw new Error(t.records.badHex);
       return { base64 };
     };
     onWritten(
@@ -40,16 +40,10 @@ export function ProduceRecord({
     );
   };
   return (
-    <FormDialog
-      wide
-      title={t("records.produceTitle")}
-      action={t("records.produce")}
-      onSubmit={produce}
-      onClose={onClose}
-    >
+    <FormDialog wide title={t.records.produceTitle} action={t.records.produce} onSubmit={produce} onClose={onClose}>
       {(["key", "value"] as const).map((part) => (
         <div key={part} className="data-editor">
-          <Field label={t(`records.${part}`)}>
+          <Field label={t.records[part]}>
             <TextArea
               name={part}
               rows={part === "key" ? 1 : 7}
@@ -58,11 +52,11 @@ export function ProduceRecord({
             />
           </Field>
           <Segmented
-            label={t("records.encoding", { field: t(`records.${part}`) })}
+            label={t.records.encoding(t.records[part])}
             value={formats[part]}
             onChange={(format) => setFormats({ ...formats, [part]: format })}
             options={[
-              { value: "text", label: t("records.text") },
+              { value: "text", label: t.records.text },
               { value: "hex", label: "Hex" },
               { value: "null", label: "null" },
             ]}
@@ -70,16 +64,16 @@ export function ProduceRecord({
         </div>
       ))}
       <div className="data-fields">
-        <Field label={t("records.headers")} hint={t("records.headersHint")}>
+        <Field label={t.records.headers} hint={t.records.headersHint}>
           <TextArea name="headers" rows={2} />
         </Field>
-        <Field label={t("common.partition")}>
+        <Field label={t.common.partition}>
           <Input
             name="partition"
             type="number"
             min={0}
             defaultValue={selection.partition}
-            placeholder={t("records.byKey")}
+            placeholder={t.records.byKey}
           />
         </Field>
       </div>
@@ -93,15 +87,15 @@ export function DownloadRecords({ selection, start, onClose }: DialogProps & { r
   const [limit, setLimit] = useState("10000");
   const count = Math.min(DOWNLOAD_RECORDS_MAX, Math.max(1, Math.floor(Number(limit))));
   return (
-    <Dialog title={t("records.download")} onClose={onClose}>
-      <p>{t("records.downloadHint")}</p>
-      <Field label={t("records.format")}>
+    <Dialog title={t.records.download} onClose={onClose}>
+      <p>{t.records.downloadHint}</p>
+      <Field label={t.records.format}>
         <Select value={format} onChange={(event) => setFormat(event.target.value === "csv" ? "csv" : "jsonl")}>
-          <option value="jsonl">{t("records.jsonl")}</option>
-          <option value="csv">{t("records.csv")}</option>
+          <option value="jsonl">{t.records.jsonl}</option>
+          <option value="csv">{t.records.csv}</option>
         </Select>
       </Field>
-      <Field label={t("records.atMost")}>
+      <Field label={t.records.atMost}>
         <Input
           type="number"
           min={1}
@@ -115,7 +109,7 @@ export function DownloadRecords({ selection, start, onClose }: DialogProps & { r
         route="GET /topics/:topic/records/download"
         input={{ ...selection, ...start, format, limit: count }}
       >
-        {t("records.download")}
+        {t.records.download}
       </DownloadLink>
     </Dialog>
   );

@@ -3,10 +3,23 @@ import { useEffect, useState, type ReactNode } from "react";
 import type { Payload, RecordView } from "../../../views/record-formats.ts";
 import type { OffsetRange, PartitionProblem } from "../../../views/record-scan.ts";
 import type { RecordFilter } from "../../../views/records.ts";
-import { Badge, Button, Card, Empty, ErrorText, Notice, Table, useFormat, useStream, api, Loading, ErrorState } from "../../ui/index.ts";
+import {
+  Badge,
+  Button,
+  Card,
+  Empty,
+  ErrorText,
+  Notice,
+  Table,
+  useFormat,
+  useStream,
+  api,
+  Loading,
+  ErrorState,
+} from "../../ui/index.ts";
 import { timestampText } from "./parts.tsx";
 import { bytesOf, hexOf, textOf, visible } from "./payload.ts";
-import { useText } from "./text.ts";
+import { useText } from "./texts.ts";
 
 export interface Selection {
   readonly topic: string;
@@ -71,22 +84,22 @@ export function BrowsedRecords({
   const last = query.data?.pages.at(-1);
   const status =
     last &&
-    t("records.status", {
-      shown: format.number(records.length),
-      scanned: format.number(last.scanned),
-      total: format.number(last.scanned + last.remaining),
-    });
+    t.records.status(
+      format.number(records.length),
+      format.number(last.scanned),
+      format.number(last.scanned + last.remaining),
+    );
   return (
     <Card flush>
       <div className="data-status">
         <span role="status">{status}</span>
         {query.hasNextPage && (
           <Button small disabled={query.isFetching} onClick={() => void query.fetchNextPage()}>
-            {t(input.filter === "" ? "records.more" : "records.scanMore")}
+            {input.filter === "" ? t.records.more : t.records.scanMore}
           </Button>
         )}
         <Button small onClick={onRefresh}>
-          {t("records.refresh")}
+          {t.records.refresh}
         </Button>
       </div>
       <Problems problems={last?.problems ?? []} />
@@ -102,11 +115,11 @@ export function BrowsedRecords({
           records={records}
           empty={
             query.hasNextPage ? (
-              <Empty title={t("records.noneYet")}>{t("records.noneYetHint")}</Empty>
+              <Empty title={t.records.noneYet}>{t.records.noneYetHint}</Empty>
             ) : input.filter === "" ? (
-              <Empty title={t("records.none")}>{t("records.noneHint")}</Empty>
+              <Empty title={t.records.none}>{t.records.noneHint}</Empty>
             ) : (
-              <Empty title={t("common.noMatch")}>{t("common.noMatchHint")}</Empty>
+              <Empty title={t.common.noMatch}>{t.common.noMatchHint}</Empty>
             )
           }
         />
@@ -146,17 +159,14 @@ function Tail({ selection, ...list }: ListProps): ReactNode {
     <Card flush>
       <div className="data-status">
         {tail === undefined || state !== "open" ? (
-          <span>{t(error === undefined ? "records.connecting" : "records.stopped")}</span>
+          <span>{error === undefined ? t.records.connecting : t.records.stopped}</span>
         ) : (
           <span className="data-live">
-            {t("records.tailStatus", {
-              arrived: format.number(tail.arrived),
-              shown: format.number(tail.records.length),
-            })}
+            {t.records.tailStatus(format.number(tail.arrived), format.number(tail.records.length))}
           </span>
         )}
         {tail !== undefined && tail.skipped > 0 && (
-          <Badge tone="warn">{t("records.skipped", { count: format.number(tail.skipped) })}</Badge>
+          <Badge tone="warn">{t.records.skipped(format.number(tail.skipped))}</Badge>
         )}
       </div>
       {error !== undefined && (
@@ -168,7 +178,7 @@ function Tail({ selection, ...list }: ListProps): ReactNode {
       <RecordTable
         {...list}
         records={tail?.records ?? []}
-        empty={tail !== undefined && <Empty title={t("records.waiting")}>{t("records.waitingHint")}</Empty>}
+        empty={tail !== undefined && <Empty title={t.records.waiting}>{t.records.waitingHint}</Empty>}
       />
     </Card>
   );
@@ -176,9 +186,8 @@ function Tail({ selection, ...list }: ListProps): ReactNode {
 
 function Problems({ problems }: { readonly problems: readonly PartitionProblem[] }): ReactNode {
   const t = useText();
-  return (
-    problems[0] && <Notice tone="warn">{t("records.unreadable", { count: problems.length, ...problems[0] })}</Notice>
-  );
+  const [first] = problems;
+  return first && <Notice tone="warn">{t.records.unreadable(first.partition, first.problem, problems.length)}</Notice>;
 }
 
 const idOf = ({ partition, offset }: RecordView): string => `${partition}-${offset}`;
@@ -194,7 +203,7 @@ function RecordTable({
   const narrow = open !== "";
   return (
     <Table
-      label={t("records.title")}
+      label={t.records.title}
       rows={records}
       rowKey={idOf}
       rowHeight={34}
@@ -208,28 +217,28 @@ function RecordTable({
           : [
               {
                 id: "time",
-                header: t("records.time"),
+                header: t.records.time,
                 width: "13.5rem",
                 cell: (one: RecordView) => <span className="mono muted">{timestampText(one.timestamp)}</span>,
               },
             ]),
         {
           id: "partition",
-          header: t("common.partition"),
+          header: t.common.partition,
           width: "5.5rem",
           align: "right",
           cell: ({ partition }) => partition,
         },
-        { id: "offset", header: t("records.offset"), width: "6rem", align: "right", cell: ({ offset }) => offset },
+        { id: "offset", header: t.records.offset, width: "6rem", align: "right", cell: ({ offset }) => offset },
         {
           id: "key",
-          header: t("records.key"),
+          header: t.records.key,
           width: "minmax(8.5rem, 1fr)",
           cell: ({ key }) => <Inline payload={key} />,
         },
         {
           id: "value",
-          header: t("records.value"),
+          header: t.records.value,
           width: "minmax(10rem, 4fr)",
           cell: ({ value }) => <Inline payload={value} />,
         },
@@ -238,7 +247,7 @@ function RecordTable({
           : [
               {
                 id: "size",
-                header: t("records.size"),
+                header: t.records.size,
                 width: "6rem",
                 align: "right" as const,
                 cell: ({ value }: RecordView) => <span className="muted">{format.bytes(value?.bytes ?? 0)}</span>,
@@ -253,7 +262,7 @@ function RecordTable({
 export function Inline({ payload }: { readonly payload: Payload | null }): ReactNode {
   const t = useText();
   if (payload === null) return <span className="data-tag">null</span>;
-  if (payload.bytes === 0) return <span className="data-tag">{t("records.empty")}</span>;
+  if (payload.bytes === 0) return <span className="data-tag">{t.records.empty}</span>;
   const binary = payload.encoding === "base64";
   return (
     <span className="mono">

@@ -22,7 +22,7 @@ import {
   useParam,
 } from "../../ui/index.ts";
 import { Check, includes, localTime, recordsPath } from "./parts.tsx";
-import { useText } from "./text.ts";
+import { useText } from "./texts.ts";
 
 const FIELDS = ["any", "key", "value", "header"] as const;
 const STARTS = ["newest", "oldest", "offset", "time"] as const;
@@ -37,39 +37,39 @@ function TopicPicker(): ReactNode {
   const [search, setSearch] = useParam("q");
   const query = useApi("GET /topics", {}, { refreshMs: 3000 });
   return (
-    <Page title={t("records.title")} description={t("records.pick")}>
+    <Page title={t.records.title} description={t.records.pick}>
       <div className="data-bar">
-        <SearchInput label={t("topics.search")} value={search} onChange={setSearch} />
+        <SearchInput label={t.topics.search} value={search} onChange={setSearch} />
       </div>
       <Card flush>
         <Loaded query={query}>
           {({ topics }) => (
             <Table
-              label={t("topics.title")}
+              label={t.topics.title}
               rows={topics
                 .filter(({ name }) => includes(name, search))
                 .toSorted((a, b) => Number(a.internal) - Number(b.internal))}
               rowKey={({ name }) => name}
               empty={
                 topics.length === 0 ? (
-                  <Empty title={t("topics.none")}>
-                    {t("topics.noneHint")}
+                  <Empty title={t.topics.none}>
+                    {t.topics.noneHint}
                     <MayBeHidden />
                   </Empty>
                 ) : (
-                  <Empty title={t("common.noMatch")}>{t("common.noMatchHint")}</Empty>
+                  <Empty title={t.common.noMatch}>{t.common.noMatchHint}</Empty>
                 )
               }
               columns={[
                 {
                   id: "topic",
-                  header: t("common.topic"),
+                  header: t.common.topic,
                   width: "1fr",
                   cell: ({ name }) => <Link href={recordsPath(name)}>{name}</Link>,
                 },
                 {
                   id: "partitions",
-                  header: t("common.partitions"),
+                  header: t.common.partitions,
                   width: 120,
                   align: "right",
                   cell: ({ partitions }) => partitions,
@@ -112,39 +112,39 @@ function TopicRecords({ topic }: { readonly topic: string }): ReactNode {
   return (
     <Page
       title={topic}
-      crumbs={[{ label: t("records.title"), href: "/records" }]}
-      description={<Link href={links.topic(topic)}>{t("topics.map")}</Link>}
+      crumbs={[{ label: t.records.title, href: "/records" }]}
+      description={<Link href={links.topic(topic)}>{t.topics.map}</Link>}
       actions={
         <>
-          <Button onClick={() => setDialog("download")}>{t("records.download")}</Button>
+          <Button onClick={() => setDialog("download")}>{t.records.download}</Button>
           <Button onClick={() => setLive(live === "" ? "1" : "")}>
-            {t(live === "" ? "records.live" : "records.stop")}
+            {live === "" ? t.records.live : t.records.stop}
           </Button>
           <Button changes variant="primary" onClick={() => setDialog("produce")}>
-            {t("records.produce")}
+            {t.records.produce}
           </Button>
         </>
       }
     >
       <div className="data-bar">
         {live === "" && (
-          <Field label={t("records.from")}>
+          <Field label={t.records.from}>
             <Select value={from} onChange={(event) => setFrom(event.target.value)}>
               {STARTS.map((one) => (
                 <option key={one} value={one}>
-                  {t(`records.${one}`)}
+                  {t.records[one]}
                 </option>
               ))}
             </Select>
           </Field>
         )}
         {live === "" && from === "offset" && (
-          <Field label={t("records.offset")}>
+          <Field label={t.records.offset}>
             <Input type="number" min={0} placeholder="0" value={at} onChange={(event) => setAt(event.target.value)} />
           </Field>
         )}
         {live === "" && from === "time" && (
-          <Field label={t("records.time")}>
+          <Field label={t.records.time}>
             <Input
               type="datetime-local"
               step={1}
@@ -153,35 +153,35 @@ function TopicRecords({ topic }: { readonly topic: string }): ReactNode {
             />
           </Field>
         )}
-        <Field label={t("common.partition")}>
+        <Field label={t.common.partition}>
           <Input
             type="number"
             min={0}
-            placeholder={t("common.allPartitions")}
+            placeholder={t.common.allPartitions}
             value={partition}
             onChange={(event) => setPartition(event.target.value)}
           />
         </Field>
-        <Field label={t("records.filter")}>
+        <Field label={t.records.filter}>
           <Input
             type="search"
             className="data-search"
             maxLength={1000}
-            placeholder={t("records.filterHint")}
+            placeholder={t.records.filterHint}
             value={filter}
             onChange={(event) => setFilter(event.target.value)}
           />
         </Field>
-        <Field label={t("records.field")}>
+        <Field label={t.records.field}>
           <Select value={field} onChange={(event) => setField(event.target.value)}>
             {FIELDS.map((one) => (
               <option key={one} value={one}>
-                {t(`records.${one}`)}
+                {t.records[one]}
               </option>
             ))}
           </Select>
         </Field>
-        <Check label={t("records.committed")} value={committed} onChange={setCommitted} />
+        <Check label={t.records.committed} value={committed} onChange={setCommitted} />
       </div>
       <div className="data-split" onKeyDown={(event) => event.key === "Escape" && setOpen("")}>
         {live === "" ? (
@@ -211,7 +211,7 @@ function TopicRecords({ topic }: { readonly topic: string }): ReactNode {
         <ProduceRecord
           selection={selection}
           onWritten={(sent) => {
-            toast(t("records.produced", sent));
+            toast(t.records.produced(sent.partition, sent.offset));
             setGeneration(generation + 1);
           }}
           onClose={() => setDialog(undefined)}

@@ -3,7 +3,7 @@ import type { GroupDetail } from "../../../views/groups.ts";
 import { Empty, Field, Input, Loaded, Notice, Select, Table, useApi, useFormat } from "../../ui/index.ts";
 import { call, FormDialog } from "./forms.tsx";
 import { localTime } from "./parts.tsx";
-import { useText } from "./text.ts";
+import { useText } from "./texts.ts";
 
 export interface ResetTarget {
   readonly topic?: string;
@@ -53,21 +53,21 @@ export function ResetOffsets({
       wide
       danger
       disabled={rows.length === 0}
-      title={t("groups.reset")}
-      action={t("groups.apply")}
+      title={t.groups.reset}
+      action={t.groups.apply}
       onSubmit={() => call("POST /group/reset", { group, offsets })}
       onClose={onClose}
     >
       <div className="data-fields">
-        <Field label={t("common.topic")}>
+        <Field label={t.common.topic}>
           <Select value={topic} onChange={(event) => setTopic(event.target.value)}>
-            <option value="">{t("groups.allTopics")}</option>
+            <option value="">{t.groups.allTopics}</option>
             {[...new Set(detail.partitions.map((one) => one.topic))].map((name) => (
               <option key={name}>{name}</option>
             ))}
           </Select>
         </Field>
-        <Field label={t("common.partition")}>
+        <Field label={t.common.partition}>
           <Input
             name="partition"
             type="number"
@@ -75,20 +75,20 @@ export function ResetOffsets({
             disabled={topic === ""}
             value={partition}
             onChange={(event) => setPartition(event.target.value)}
-            placeholder={t("common.allPartitions")}
+            placeholder={t.common.allPartitions}
           />
         </Field>
-        <Field label={t("groups.to")}>
+        <Field label={t.groups.to}>
           <Select value={to} onChange={(event) => choose(event.target.value as Scenario)}>
             {SCENARIOS.map((one) => (
               <option key={one} value={one}>
-                {t(`groups.${one}`)}
+                {t.groups[one]}
               </option>
             ))}
           </Select>
         </Field>
         {needsValue && (
-          <Field key={to} label={t(`groups.${to}`)}>
+          <Field key={to} label={t.groups[to]}>
             <Input
               type={to === "time" ? "datetime-local" : "number"}
               step={1}
@@ -104,35 +104,35 @@ export function ResetOffsets({
           <Loaded query={preview}>
             {(loaded) => (
               <Table
-                label={t("groups.preview")}
+                label={t.groups.preview}
                 rows={loaded.offsets}
                 maxHeight={300}
                 rowKey={(row) => `${row.topic}-${row.partition}`}
-                empty={<Empty title={t("groups.noOffsets")}>{t("groups.noOffsetsHint")}</Empty>}
+                empty={<Empty title={t.groups.noOffsets}>{t.groups.noOffsetsHint}</Empty>}
                 columns={[
                   {
                     id: "partition",
-                    header: t("common.partition"),
+                    header: t.common.partition,
                     width: "1fr",
                     cell: (row) => `${row.topic}-${row.partition}`,
                   },
                   {
                     id: "committed",
-                    header: t("groups.committed"),
+                    header: t.groups.committed,
                     width: 120,
                     align: "right",
                     cell: ({ committed }) => <span className="muted">{committed ?? "–"}</span>,
                   },
                   {
                     id: "newOffset",
-                    header: t("groups.newOffset"),
+                    header: t.groups.newOffset,
                     width: 120,
                     align: "right",
                     cell: ({ offset }) => <strong>{offset}</strong>,
                   },
                   {
                     id: "newLag",
-                    header: t("groups.newLag"),
+                    header: t.groups.newLag,
                     width: 120,
                     align: "right",
                     cell: ({ lag }) => (lag === null ? "–" : format.number(lag)),
@@ -143,7 +143,7 @@ export function ResetOffsets({
           </Loaded>
         </div>
       )}
-      {rows.some(({ clamped }) => clamped) && <Notice tone="warn">{t("groups.clamped")}</Notice>}
+      {rows.some(({ clamped }) => clamped) && <Notice tone="warn">{t.groups.clamped}</Notice>}
     </FormDialog>
   );
 }

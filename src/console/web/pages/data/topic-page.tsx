@@ -1,10 +1,28 @@
 import { useState, type CSSProperties, type ReactNode } from "react";
 import type { PartitionView, TopicView } from "../../../views/topics.ts";
-import { Button, Card, Confirm, Field, Input, Link, Loaded, Page, Stat, Stats, Table, Tabs, navigate, threadColor, useApi, useFormat, useParam } from "../../ui/index.ts";
+import {
+  Button,
+  Card,
+  Confirm,
+  Field,
+  Input,
+  Link,
+  Loaded,
+  Page,
+  Stat,
+  Stats,
+  Table,
+  Tabs,
+  navigate,
+  threadColor,
+  useApi,
+  useFormat,
+  useParam,
+} from "../../ui/index.ts";
 import { call, FormDialog } from "./forms.tsx";
 import { GroupsOfTopic } from "./groups-page.tsx";
 import { largest, recordsPath } from "./parts.tsx";
-import { useText } from "./text.ts";
+import { useText } from "./texts.ts";
 import { TopicSettings } from "./topic-settings.tsx";
 import { Health } from "./topics-page.tsx";
 
@@ -18,7 +36,7 @@ export function TopicPage({ topic }: { readonly topic: string }): ReactNode {
   return (
     <Page
       title={topic}
-      crumbs={[{ label: t("topics.title"), href: "/topics" }]}
+      crumbs={[{ label: t.topics.title, href: "/topics" }]}
       status={view && <Health topic={view} />}
       actions={
         view && (
@@ -26,18 +44,18 @@ export function TopicPage({ topic }: { readonly topic: string }): ReactNode {
             {!view.internal && (
               <>
                 <Button changes onClick={() => setDialog("add")}>
-                  {t("topics.addPartitions")}
+                  {t.topics.addPartitions}
                 </Button>
                 <Button changes onClick={() => setDialog("purge")}>
-                  {t("topics.purge")}
+                  {t.topics.purge}
                 </Button>
                 <Button changes variant="danger" onClick={() => setDialog("delete")}>
-                  {t("topics.delete")}
+                  {t.topics.delete}
                 </Button>
               </>
             )}
             <Button variant="primary" onClick={() => navigate(recordsPath(topic))}>
-              {t("topics.browse")}
+              {t.topics.browse}
             </Button>
           </>
         )
@@ -52,9 +70,9 @@ export function TopicPage({ topic }: { readonly topic: string }): ReactNode {
               value={tab}
               onChange={setTab}
               options={[
-                { value: "", label: t("common.partitions") },
-                { value: "settings", label: t("topics.settings") },
-                { value: "groups", label: t("common.groups") },
+                { value: "", label: t.common.partitions },
+                { value: "settings", label: t.topics.settings },
+                { value: "groups", label: t.common.groups },
               ]}
             />
             {tab === "settings" ? (
@@ -69,13 +87,13 @@ export function TopicPage({ topic }: { readonly topic: string }): ReactNode {
       </Loaded>
       {dialog === "add" && view && (
         <FormDialog
-          title={t("topics.addPartitions")}
-          action={t("topics.addPartitions")}
+          title={t.topics.addPartitions}
+          action={t.topics.addPartitions}
           onSubmit={(field) => call("POST /topics/:topic/partitions", { topic, count: Number(field("count")) })}
           onClose={close}
         >
-          <p>{t("topics.addWarning")}</p>
-          <Field label={t("topics.newTotal")}>
+          <p>{t.topics.addWarning}</p>
+          <Field label={t.topics.newTotal}>
             <Input
               name="count"
               type="number"
@@ -90,8 +108,8 @@ export function TopicPage({ topic }: { readonly topic: string }): ReactNode {
       {dialog === "purge" && view && (
         <FormDialog
           danger
-          title={t("topics.purgeTitle", { name: topic })}
-          action={t("topics.purge")}
+          title={t.topics.purgeTitle(topic)}
+          action={t.topics.purge}
           onSubmit={(field) =>
             call("POST /topics/:topic/purge", {
               topic,
@@ -100,14 +118,14 @@ export function TopicPage({ topic }: { readonly topic: string }): ReactNode {
           }
           onClose={close}
         >
-          <p>{t("topics.purgeWarning")}</p>
-          <Field label={t("common.partition")}>
+          <p>{t.topics.purgeWarning}</p>
+          <Field label={t.common.partition}>
             <Input
               name="partition"
               type="number"
               min={0}
               max={view.partitions - 1}
-              placeholder={t("common.allPartitions")}
+              placeholder={t.common.allPartitions}
             />
           </Field>
         </FormDialog>
@@ -115,12 +133,12 @@ export function TopicPage({ topic }: { readonly topic: string }): ReactNode {
       {dialog === "delete" && (
         <Confirm
           typed={topic}
-          title={t("topics.deleteTitle", { name: topic })}
-          action={t("topics.delete")}
+          title={t.topics.deleteTitle(topic)}
+          action={t.topics.delete}
           run={() => call("DELETE /topics/:topic", { topic }).then(() => navigate("/topics"))}
           onClose={close}
         >
-          <p>{t("topics.deleteWarning")}</p>
+          <p>{t.topics.deleteWarning}</p>
         </Confirm>
       )}
     </Page>
@@ -139,10 +157,10 @@ function Totals({ view }: { readonly view: TopicView }): ReactNode {
   const bytes = view.partitionViews.flatMap(({ replicas }) => replicas).reduce((sum, one) => sum + (one.bytes ?? 0), 0);
   return (
     <Stats>
-      <Stat label={t("common.partitions")} value={format.number(view.partitions)} />
-      <Stat label={t("topics.replicationFactor")} value={view.replicationFactor} />
-      <Stat label={t("common.records")} value={`${counts.includes(null) ? "≥ " : ""}${format.number(records)}`} />
-      <Stat label={t("topics.size")} value={format.bytes(bytes)} />
+      <Stat label={t.common.partitions} value={format.number(view.partitions)} />
+      <Stat label={t.topics.replicationFactor} value={view.replicationFactor} />
+      <Stat label={t.common.records} value={`${counts.includes(null) ? "≥ " : ""}${format.number(records)}`} />
+      <Stat label={t.topics.size} value={format.bytes(bytes)} />
     </Stats>
   );
 }
@@ -161,7 +179,7 @@ function PartitionMap({ view }: { readonly view: TopicView }): ReactNode {
     return (
       <span className={`data-replica data-${role}`} style={{ "--thread": threadColor(broker) } as CSSProperties}>
         <span>
-          <span aria-hidden="true">{ROLES[role]}</span> {t(`topics.${role}`)}
+          <span aria-hidden="true">{ROLES[role]}</span> {t.topics[role]}
         </span>
         <span>{replica.bytes === null ? "–" : format.bytes(replica.bytes)}</span>
         <i style={{ width: `${(100 * (replica.bytes ?? 0)) / bytesMax}%` }} />
@@ -169,34 +187,34 @@ function PartitionMap({ view }: { readonly view: TopicView }): ReactNode {
     );
   };
   return (
-    <Card flush title={t("topics.map")}>
+    <Card flush title={t.topics.map}>
       <Table
-        label={t("topics.map")}
+        label={t.topics.map}
         rows={view.partitionViews}
         rowKey={({ partition }) => String(partition)}
         columns={[
           {
             id: "partition",
-            header: t("common.partition"),
+            header: t.common.partition,
             width: "6.5rem",
             sort: ({ partition }) => partition,
             cell: ({ partition }) => <Link href={recordsPath(view.name, { partition })}>{partition}</Link>,
           },
           ...view.brokers.map(({ id, live }) => ({
             id: `broker-${id}`,
-            header: `${t("common.broker", { id })}${live ? "" : ` (${t("topics.down")})`}`,
+            header: `${t.common.broker(id)}${live ? "" : ` (${t.topics.down})`}`,
             width: "minmax(11rem, 1fr)",
             sort: ({ replicas }: PartitionView) => replicas.find(({ broker }) => broker === id)?.bytes ?? -1,
             cell: (partition: PartitionView) => replicaOn(id, partition),
           })),
           {
             id: "offsets",
-            header: t("topics.offsets"),
+            header: t.topics.offsets,
             width: "11rem",
             align: "right",
             cell: ({ leader, start, end }) =>
               leader < 0 ? (
-                t("topics.noLeader")
+                t.topics.noLeader
               ) : (
                 <span className="muted">
                   {start ?? "?"} – {end ?? "?"}
@@ -205,7 +223,7 @@ function PartitionMap({ view }: { readonly view: TopicView }): ReactNode {
           },
           {
             id: "records",
-            header: t("common.records"),
+            header: t.common.records,
             width: 120,
             align: "right",
             sort: (one) => recordCount(one) ?? -1,

@@ -1,9 +1,22 @@
 import { useState, type ReactNode } from "react";
 import type { TopicSetting } from "../../../views/topics.ts";
-import { Badge, Button, Card, Empty, Field, Input, Loaded, Notice, SearchInput, Table, useApi, useParam } from "../../ui/index.ts";
+import {
+  Badge,
+  Button,
+  Card,
+  Empty,
+  Field,
+  Input,
+  Loaded,
+  Notice,
+  SearchInput,
+  Table,
+  useApi,
+  useParam,
+} from "../../ui/index.ts";
 import { call, FormDialog } from "./forms.tsx";
 import { Check, includes } from "./parts.tsx";
-import { useText } from "./text.ts";
+import { useText } from "./texts.ts";
 
 const isOwn = ({ source }: TopicSetting): boolean => source === "DYNAMIC_TOPIC_CONFIG";
 
@@ -15,47 +28,47 @@ export function TopicSettings({ topic }: { readonly topic: string }): ReactNode 
   return (
     <Card
       flush
-      title={t("topics.settings")}
-      actions={<SearchInput label={t("topics.searchSettings")} value={search} onChange={setSearch} />}
+      title={t.topics.settings}
+      actions={<SearchInput label={t.topics.searchSettings} value={search} onChange={setSearch} />}
     >
       <Loaded query={query}>
         {({ settings }) => (
           <Table
-            label={t("topics.settings")}
+            label={t.topics.settings}
             rows={settings
               .filter(({ name }) => includes(name, search))
               .toSorted((a, b) => Number(isOwn(b)) - Number(isOwn(a)))}
             rowKey={({ name }) => name}
-            empty={<Empty title={t("common.noMatch")}>{t("common.noMatchHint")}</Empty>}
+            empty={<Empty title={t.common.noMatch}>{t.common.noMatchHint}</Empty>}
             columns={[
               {
                 id: "name",
-                header: t("topics.name"),
+                header: t.topics.name,
                 width: "minmax(16rem, 2fr)",
                 cell: ({ name }) => <span className="mono">{name}</span>,
               },
               {
                 id: "value",
-                header: t("topics.value"),
+                header: t.topics.value,
                 width: "minmax(10rem, 2fr)",
                 cell: ({ value, sensitive }) =>
-                  sensitive ? <Badge>{t("topics.hidden")}</Badge> : <span className="mono">{value}</span>,
+                  sensitive ? <Badge>{t.topics.hidden}</Badge> : <span className="mono">{value}</span>,
               },
               {
                 id: "source",
-                header: t("topics.source"),
+                header: t.topics.source,
                 cell: (one) =>
                   isOwn(one) ? (
-                    <Badge tone="info">{t("topics.own")}</Badge>
+                    <Badge tone="info">{t.topics.own}</Badge>
                   ) : (
                     <span className="muted">
-                      {t(one.source === "DEFAULT_CONFIG" ? "topics.default" : "topics.fromBroker")}
+                      {one.source === "DEFAULT_CONFIG" ? t.topics.default : t.topics.fromBroker}
                     </span>
                   ),
               },
               {
                 id: "actions",
-                header: t("common.actions"),
+                header: t.common.actions,
                 width: 120,
                 align: "right",
                 cell: (one) => (
@@ -63,10 +76,10 @@ export function TopicSettings({ topic }: { readonly topic: string }): ReactNode 
                     changes
                     small
                     variant="ghost"
-                    label={t("topics.editSetting", { name: one.name })}
+                    label={t.topics.editSetting(one.name)}
                     onClick={() => setEditing(one)}
                   >
-                    {t("topics.edit")}
+                    {t.topics.edit}
                   </Button>
                 ),
               },
@@ -93,8 +106,8 @@ function EditSetting({
   const { name } = setting;
   return (
     <FormDialog
-      title={t("topics.editSetting", { name })}
-      action={t("topics.save")}
+      title={t.topics.editSetting(name)}
+      action={t.topics.save}
       onSubmit={(field) =>
         call(
           "POST /topics/:topic/settings",
@@ -105,7 +118,7 @@ function EditSetting({
       }
       onClose={onClose}
     >
-      <Field label={t("topics.value")}>
+      <Field label={t.topics.value}>
         <Input
           name="value"
           type={setting.sensitive ? "password" : "text"}
@@ -114,8 +127,8 @@ function EditSetting({
           defaultValue={setting.value ?? ""}
         />
       </Field>
-      {isOwn(setting) && <Check label={t("topics.useDefault")} value={inherit} onChange={setInherit} />}
-      {/retention|cleanup/.test(name) && <Notice tone="warn">{t("topics.retentionWarning")}</Notice>}
+      {isOwn(setting) && <Check label={t.topics.useDefault} value={inherit} onChange={setInherit} />}
+      {/retention|cleanup/.test(name) && <Notice tone="warn">{t.topics.retentionWarning}</Notice>}
     </FormDialog>
   );
 }

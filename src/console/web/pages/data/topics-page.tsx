@@ -1,9 +1,28 @@
 import { useMemo, useState, type ReactNode } from "react";
 import type { TopicSummary } from "../../../views/topics.ts";
-import { Badge, Button, Card, Empty, Field, Input, Link, Loaded, MayBeHidden, Page, SearchInput, Table, TextArea, links, navigate, useApi, useFormat, useParam } from "../../ui/index.ts";
+import {
+  Badge,
+  Button,
+  Card,
+  Empty,
+  Field,
+  Input,
+  Link,
+  Loaded,
+  MayBeHidden,
+  Page,
+  SearchInput,
+  Table,
+  TextArea,
+  links,
+  navigate,
+  useApi,
+  useFormat,
+  useParam,
+} from "../../ui/index.ts";
 import { call, FormDialog } from "./forms.tsx";
 import { Check, includes, pairsOf, Pending } from "./parts.tsx";
-import { useText } from "./text.ts";
+import { useText } from "./texts.ts";
 
 export function TopicsPage(): ReactNode {
   const t = useText();
@@ -19,25 +38,23 @@ export function TopicsPage(): ReactNode {
   const partitions = all.reduce((sum, topic) => sum + topic.partitions, 0);
   return (
     <Page
-      title={t("topics.title")}
-      description={
-        list.data && t("topics.summary", { topics: format.number(all.length), partitions: format.number(partitions) })
-      }
+      title={t.topics.title}
+      description={list.data && t.topics.summary(format.number(all.length), format.number(partitions))}
       actions={
         <Button variant="primary" changes onClick={() => setCreating(true)}>
-          {t("topics.create")}
+          {t.topics.create}
         </Button>
       }
     >
       <div className="data-bar">
-        <SearchInput label={t("topics.search")} value={search} onChange={setSearch} />
-        <Check label={t("topics.showInternal")} value={internal} onChange={setInternal} />
+        <SearchInput label={t.topics.search} value={search} onChange={setSearch} />
+        <Check label={t.topics.showInternal} value={internal} onChange={setInternal} />
       </div>
       <Card flush>
         <Loaded query={list}>
           {() => (
             <Table
-              label={t("topics.title")}
+              label={t.topics.title}
               rows={shown}
               sortParam="sort"
               defaultSort="name"
@@ -45,37 +62,37 @@ export function TopicsPage(): ReactNode {
               rowKey={({ name }) => name}
               empty={
                 all.length === 0 ? (
-                  <Empty title={t("topics.none")}>
-                    {t("topics.noneHint")}
+                  <Empty title={t.topics.none}>
+                    {t.topics.noneHint}
                     <MayBeHidden />
                   </Empty>
                 ) : (
-                  <Empty title={t("common.noMatch")}>{t("common.noMatchHint")}</Empty>
+                  <Empty title={t.common.noMatch}>{t.common.noMatchHint}</Empty>
                 )
               }
               columns={[
                 {
                   id: "name",
-                  header: t("topics.name"),
+                  header: t.topics.name,
                   width: "minmax(12rem, 3fr)",
                   sort: ({ name }) => name,
                   cell: (topic) => (
                     <>
                       <Link href={links.topic(topic.name)}>{topic.name}</Link>{" "}
-                      {topic.internal && <Badge>{t("topics.internal")}</Badge>}
+                      {topic.internal && <Badge>{t.topics.internal}</Badge>}
                     </>
                   ),
                 },
                 {
                   id: "health",
-                  header: t("topics.health"),
+                  header: t.topics.health,
                   width: "12rem",
                   sort: (one) => one.offline + one.underReplicated,
                   cell: (topic) => <Health topic={topic} />,
                 },
                 {
                   id: "partitions",
-                  header: t("common.partitions"),
+                  header: t.common.partitions,
                   width: 120,
                   align: "right",
                   sort: (one) => one.partitions,
@@ -83,7 +100,7 @@ export function TopicsPage(): ReactNode {
                 },
                 {
                   id: "replicas",
-                  header: t("topics.replicas"),
+                  header: t.topics.replicas,
                   width: 120,
                   align: "right",
                   sort: (one) => one.replicationFactor,
@@ -91,7 +108,7 @@ export function TopicsPage(): ReactNode {
                 },
                 {
                   id: "records",
-                  header: t("common.records"),
+                  header: t.common.records,
                   width: 120,
                   align: "right",
                   sort: ({ name }) => usage.get(name)?.records ?? -1,
@@ -99,7 +116,7 @@ export function TopicsPage(): ReactNode {
                 },
                 {
                   id: "size",
-                  header: t("topics.size"),
+                  header: t.topics.size,
                   width: 120,
                   align: "right",
                   sort: ({ name }) => usage.get(name)?.bytes ?? -1,
@@ -117,10 +134,9 @@ export function TopicsPage(): ReactNode {
 
 export function Health({ topic }: { readonly topic: TopicSummary }): ReactNode {
   const t = useText();
-  if (topic.offline > 0) return <Badge tone="bad">{t("topics.offline", { count: topic.offline })}</Badge>;
-  if (topic.underReplicated > 0)
-    return <Badge tone="warn">{t("topics.underReplicated", { count: topic.underReplicated })}</Badge>;
-  return <Badge tone="good">{t("topics.healthy")}</Badge>;
+  if (topic.offline > 0) return <Badge tone="bad">{t.topics.offline(topic.offline)}</Badge>;
+  if (topic.underReplicated > 0) return <Badge tone="warn">{t.topics.underReplicated(topic.underReplicated)}</Badge>;
+  return <Badge tone="good">{t.topics.healthy}</Badge>;
 }
 
 function CreateTopic({ brokers, onClose }: { readonly brokers: number; readonly onClose: () => void }): ReactNode {
@@ -136,15 +152,15 @@ function CreateTopic({ brokers, onClose }: { readonly brokers: number; readonly 
     navigate(links.topic(topic));
   };
   return (
-    <FormDialog title={t("topics.create")} action={t("topics.create")} onSubmit={create} onClose={onClose}>
-      <Field label={t("topics.name")} hint={t("topics.nameHint")}>
+    <FormDialog title={t.topics.create} action={t.topics.create} onSubmit={create} onClose={onClose}>
+      <Field label={t.topics.name} hint={t.topics.nameHint}>
         <Input name="topic" required maxLength={249} />
       </Field>
       <div className="data-fields">
-        <Field label={t("common.partitions")}>
+        <Field label={t.common.partitions}>
           <Input name="partitions" type="number" required min={1} max={100_000} defaultValue={3} />
         </Field>
-        <Field label={t("topics.replicationFactor")}>
+        <Field label={t.topics.replicationFactor}>
           <Input
             name="replicationFactor"
             type="number"
@@ -155,7 +171,7 @@ function CreateTopic({ brokers, onClose }: { readonly brokers: number; readonly 
           />
         </Field>
       </div>
-      <Field label={t("topics.settings")} hint={t("topics.settingsHint")}>
+      <Field label={t.topics.settings} hint={t.topics.settingsHint}>
         <TextArea name="settings" rows={3} placeholder="cleanup.policy=compact" />
       </Field>
     </FormDialog>

@@ -1,11 +1,27 @@
 import { useState, type ReactNode } from "react";
 import type { AbortTarget } from "../../../../admin/transactions.ts";
 import type { HeldPartition, TransactionsView } from "../../../views/transactions.ts";
-import { Badge, Button, Card, Empty, Link, Loaded, Notice, MayBeHidden, Page, Stat, Stats, Table, links, useApi, useFormat } from "../../ui/index.ts";
+import {
+  Badge,
+  Button,
+  Card,
+  Empty,
+  Link,
+  Loaded,
+  Notice,
+  MayBeHidden,
+  Page,
+  Stat,
+  Stats,
+  Table,
+  links,
+  useApi,
+  useFormat,
+} from "../../ui/index.ts";
 import { call, FormDialog } from "./forms.tsx";
 import { recordsPath } from "./parts.tsx";
 import { visible } from "./payload.ts";
-import { useText } from "./text.ts";
+import { useText } from "./texts.ts";
 
 export function TransactionsPage(): ReactNode {
   const t = useText();
@@ -13,27 +29,25 @@ export function TransactionsPage(): ReactNode {
   const [aborting, setAborting] = useState<AbortTarget>();
   const query = useApi("GET /transactions", {}, { refreshMs: 2000 });
   return (
-    <Page title={t("transactions.title")} description={t("transactions.summary")}>
+    <Page title={t.transactions.title} description={t.transactions.summary}>
       <Loaded query={query}>
         {({ open, held, missing, unchecked, now }) => (
           <>
             {missing && (
               <Notice tone={missing.unsupported ? "info" : "warn"}>
-                {missing.unsupported
-                  ? t("transactions.unsupported")
-                  : t("transactions.missing", { message: missing.message })}
+                {missing.unsupported ? t.transactions.unsupported : t.transactions.missing(missing.message)}
               </Notice>
             )}
-            {unchecked > 0 && <Notice tone="warn">{t("transactions.unchecked", { count: unchecked })}</Notice>}
+            {unchecked > 0 && <Notice tone="warn">{t.transactions.unchecked(unchecked)}</Notice>}
             <Stats>
-              <Stat label={t("transactions.open")} value={missing ? "–" : format.number(open.length)} />
-              <Stat label={t("transactions.held")} value={format.number(held.length)} />
+              <Stat label={t.transactions.open} value={missing ? "–" : format.number(open.length)} />
+              <Stat label={t.transactions.held} value={format.number(held.length)} />
               <Stat
-                label={t("transactions.waiting")}
+                label={t.transactions.waiting}
                 value={format.number(held.reduce((sum, one) => sum + heldOffsets(one), 0))}
               />
               <Stat
-                label={t("transactions.hanging")}
+                label={t.transactions.hanging}
                 value={missing ? "–" : held.filter(({ state }) => state === "Hanging").length}
               />
             </Stats>
@@ -56,11 +70,9 @@ const heldOffsets = (one: HeldPartition): number => one.highWatermark - one.last
 
 function State({ state }: { readonly state: string | null }): ReactNode {
   const t = useText();
-  if (state === "Hanging") return <Badge tone="bad">{t("transactions.hanging")}</Badge>;
+  if (state === "Hanging") return <Badge tone="bad">{t.transactions.hanging}</Badge>;
   return (
-    <Badge tone={state === null ? "neutral" : state === "Ongoing" ? "info" : "warn"}>
-      {state ?? t("common.unknown")}
-    </Badge>
+    <Badge tone={state === null ? "neutral" : state === "Ongoing" ? "info" : "warn"}>{state ?? t.common.unknown}</Badge>
   );
 }
 
@@ -68,16 +80,16 @@ function Held({ held, now, onAbort }: ListProps & { readonly held: readonly Held
   const t = useText();
   const format = useFormat();
   return (
-    <Card flush title={t("transactions.held")}>
+    <Card flush title={t.transactions.held}>
       <Table
-        label={t("transactions.held")}
+        label={t.transactions.held}
         rows={held}
         rowKey={({ topic, partition }) => `${topic}-${partition}`}
-        empty={<Empty title={t("transactions.noneHeld")}>{t("transactions.noneHeldHint")}</Empty>}
+        empty={<Empty title={t.transactions.noneHeld}>{t.transactions.noneHeldHint}</Empty>}
         columns={[
           {
             id: "partition",
-            header: t("common.partition"),
+            header: t.common.partition,
             width: "minmax(8rem, 1fr)",
             cell: ({ topic, partition }) => (
               <Link href={links.topic(topic)}>
@@ -87,15 +99,15 @@ function Held({ held, now, onAbort }: ListProps & { readonly held: readonly Held
           },
           {
             id: "heldBy",
-            header: t("transactions.heldBy"),
+            header: t.transactions.heldBy,
             width: "minmax(8rem, 1fr)",
             cell: ({ transactionalId, producerId }) =>
-              visible(transactionalId ?? (producerId === null ? "–" : t("transactions.producer", { id: producerId }))),
+              visible(transactionalId ?? (producerId === null ? "–" : t.transactions.producer(producerId))),
           },
-          { id: "state", header: t("common.state"), width: 130, cell: ({ state }) => <State state={state} /> },
+          { id: "state", header: t.common.state, width: 130, cell: ({ state }) => <State state={state} /> },
           {
             id: "age",
-            header: t("transactions.age"),
+            header: t.transactions.age,
             width: 120,
             align: "right",
             cell: ({ since }) =>
@@ -103,7 +115,7 @@ function Held({ held, now, onAbort }: ListProps & { readonly held: readonly Held
           },
           {
             id: "stable",
-            header: t("transactions.stable"),
+            header: t.transactions.stable,
             width: 120,
             align: "right",
             cell: ({ topic, partition, lastStableOffset: offset }) => (
@@ -112,7 +124,7 @@ function Held({ held, now, onAbort }: ListProps & { readonly held: readonly Held
           },
           {
             id: "high",
-            header: t("transactions.high"),
+            header: t.transactions.high,
             width: "9rem",
             align: "right",
             sort: heldOffsets,
@@ -120,7 +132,7 @@ function Held({ held, now, onAbort }: ListProps & { readonly held: readonly Held
           },
           {
             id: "actions",
-            header: t("common.actions"),
+            header: t.common.actions,
             width: 120,
             align: "right",
             cell: ({ topic, partition, lastStableOffset: startOffset, state }) =>
@@ -129,10 +141,10 @@ function Held({ held, now, onAbort }: ListProps & { readonly held: readonly Held
                   changes
                   small
                   variant="ghost"
-                  label={`${t("transactions.abort")} ${topic}-${partition}`}
+                  label={`${t.transactions.abort} ${topic}-${partition}`}
                   onClick={() => onAbort({ topic, partition, startOffset })}
                 >
-                  {t("transactions.abort")}
+                  {t.transactions.abort}
                 </Button>
               ),
           },
@@ -146,28 +158,28 @@ function Open({ open, now, onAbort }: ListProps & { readonly open: TransactionsV
   const t = useText();
   const format = useFormat();
   return (
-    <Card flush title={t("transactions.open")}>
+    <Card flush title={t.transactions.open}>
       <Table
-        label={t("transactions.open")}
+        label={t.transactions.open}
         rows={open}
         rowKey={({ transactionalId }) => transactionalId}
         empty={
-          <Empty title={t("transactions.noneOpen")}>
-            {t("transactions.noneOpenHint")}
+          <Empty title={t.transactions.noneOpen}>
+            {t.transactions.noneOpenHint}
             <MayBeHidden />
           </Empty>
         }
         columns={[
           {
             id: "id",
-            header: t("transactions.id"),
+            header: t.transactions.id,
             width: "minmax(8rem, 1fr)",
             sort: (one) => one.transactionalId,
             cell: (one) => visible(one.transactionalId),
           },
           {
             id: "partitions",
-            header: t("common.partitions"),
+            header: t.common.partitions,
             width: "minmax(8rem, 1fr)",
             cell: ({ partitions }) => (
               <span className="muted">
@@ -175,10 +187,10 @@ function Open({ open, now, onAbort }: ListProps & { readonly open: TransactionsV
               </span>
             ),
           },
-          { id: "state", header: t("common.state"), width: 130, cell: ({ state }) => <State state={state} /> },
+          { id: "state", header: t.common.state, width: 130, cell: ({ state }) => <State state={state} /> },
           {
             id: "age",
-            header: t("transactions.age"),
+            header: t.transactions.age,
             width: 120,
             align: "right",
             sort: (one) => -one.startTimeMs,
@@ -186,21 +198,21 @@ function Open({ open, now, onAbort }: ListProps & { readonly open: TransactionsV
           },
           {
             id: "timeout",
-            header: t("transactions.timeout"),
+            header: t.transactions.timeout,
             width: 120,
             align: "right",
             cell: ({ timeoutMs }) => format.duration(timeoutMs),
           },
           {
             id: "coordinator",
-            header: t("common.coordinator"),
+            header: t.common.coordinator,
             width: "9rem",
             align: "right",
-            cell: ({ coordinator: id }) => <Link href={`/brokers/${id}`}>{t("common.broker", { id })}</Link>,
+            cell: ({ coordinator: id }) => <Link href={`/brokers/${id}`}>{t.common.broker(id)}</Link>,
           },
           {
             id: "actions",
-            header: t("common.actions"),
+            header: t.common.actions,
             width: 120,
             align: "right",
             cell: ({ transactionalId, state }) =>
@@ -209,10 +221,10 @@ function Open({ open, now, onAbort }: ListProps & { readonly open: TransactionsV
                   changes
                   small
                   variant="ghost"
-                  label={`${t("transactions.abort")} ${transactionalId}`}
+                  label={`${t.transactions.abort} ${transactionalId}`}
                   onClick={() => onAbort({ transactionalId })}
                 >
-                  {t("transactions.abort")}
+                  {t.transactions.abort}
                 </Button>
               ),
           },
@@ -229,8 +241,8 @@ function Abort({ target, onClose }: { readonly target: AbortTarget; readonly onC
   return (
     <FormDialog
       danger
-      title={t("transactions.abortTitle")}
-      action={t("transactions.abort")}
+      title={t.transactions.abortTitle}
+      action={t.transactions.abort}
       disabled={key === undefined}
       onSubmit={() => call("POST /transactions/abort", { ...target, key: key ?? "" })}
       onClose={onClose}
@@ -238,8 +250,8 @@ function Abort({ target, onClose }: { readonly target: AbortTarget; readonly onC
       <Loaded query={plan}>
         {({ fence, marker }) => (
           <>
-            {fence !== null && <p>{t("transactions.fence", { id: visible(fence) })}</p>}
-            {marker !== null && <p>{t("transactions.marker", { partition: marker })}</p>}
+            {fence !== null && <p>{t.transactions.fence(visible(fence))}</p>}
+            {marker !== null && <p>{t.transactions.marker(marker)}</p>}
           </>
         )}
       </Loaded>

@@ -9,16 +9,16 @@ export const securityPages: readonly PageEntry[] = [
   {
     path: "/users",
     component: UsersPage,
-    nav: { label: { en: "Users", zh: "用户" }, icon: KeyRound, order: 8, key: "u" },
+    nav: { name: "users", icon: KeyRound, order: 8, key: "u" },
   },
   {
     path: "/acls",
     component: AclsPage,
-    nav: { label: { en: "ACLs", zh: "ACL" }, icon: ShieldCheck, order: 9, key: "a" },
+    nav: { name: "acls", icon: ShieldCheck, order: 9, key: "a" },
   },
   {
     path: "/quotas",
     component: QuotasPage,
-    nav: { label: { en: "Quotas", zh: "配额" }, icon: Gauge, order: 10, key: "q" },
+    nav: { name: "quotas", icon: Gauge, order: 10, key: "q" },
   },
 ];
