@@ -654,8 +654,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "a broker keeps a replica that a reassignment removed while it was down",
     file: "kafka/broker/lifecycle/stray-replicas.ts",
-    find: "await this.#delete(moved);",
-    replace: "",
+    find: "await replicas.removeStray(log, leaderEpoch, verdict);",
+    replace: ";",
     by: { file: "reassignment-scenarios", title: "a replica that is removed while" },
   },
   {

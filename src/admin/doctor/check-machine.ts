@@ -1,6 +1,7 @@
+import { partitionName } from "../../kafka/log/files/names.ts";
 import type { DirectoryFacts, Facts, ServiceFacts, UnitFacts } from "./facts.ts";
 import { problem, ROLE_NAMES, servicesOf, warning, type Finding } from "./finding.ts";
-import { shellWord, sizeText } from "./wording.ts";
+import { shellWord, sizeText, someOf } from "./wording.ts";
 
 /** The checks of a node's files and of the machine that it runs on. */
 
@@ -36,6 +37,7 @@ export function checkDisks(facts: Facts): Finding[] {
   return [
     ...(isLocal ? checkLocalIsTemporary(directories) : services.flatMap(checkTemporary)),
     ...directories.flatMap(checkOwner),
+    ...directories.flatMap(checkSetAside),
     ...[...oneForEachDisk.values()].flatMap(checkSpace),
   ];
 }
@@ -73,6 +75,20 @@ function checkOwner({ key, path, exists, deniedUser }: DirectoryFacts): Finding[
       "Give the directory to that user:",
       ...(exists ? [] : [`mkdir -p ${shellWord(path)}`]),
       `chown -R ${shellWord(`${deniedUser}:`)} ${shellWord(path)}`,
+    ),
+  ];
+}
+
+function checkSetAside({ path, setAside = [] }: DirectoryFacts): Finding[] {
+  if (setAside.length === 0) return [];
+  const partitions = someOf([...new Set(setAside.map(({ topic, partition }) => partitionName(topic, partition)))]);
+  const size = sizeText(setAside.reduce((sum, entry) => sum + entry.sizeBytes, 0));
+  return [
+    warning(
+      "records-set-aside",
+      `${path} holds ${size} of ${partitions} that the broker has set aside. They are not served, and may be the last copy.`,
+      'See why, and then use "odradek set-aside restore" or "odradek set-aside remove":',
+      `odradek set-aside list --log-dir ${shellWord(path)}`,
     ),
   ];
 }

@@ -1,3 +1,4 @@
+import type { SetAsideEntry } from "../../kafka/log/set-aside/entry.ts";
 import type { Endpoint } from "../../kafka/client/kafka-client.ts";
 import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
 
@@ -177,6 +178,8 @@ export interface DirectoryFacts {
   readonly space: { readonly device: number; readonly freeBytes: number; readonly totalBytes: number } | undefined;
   /** The unit's user, if that user cannot write there. */
   readonly deniedUser: string | undefined;
+  /** In a log directory, the records that wait for an operator. */
+  readonly setAside?: readonly SetAsideEntry[];
 }
 
 export interface UnitFacts {

@@ -13,6 +13,7 @@ import { isWildcardAddress } from "../../host/net.ts";
 import { openFileLimit } from "../../host/real/descriptors.ts";
 import type { BrokerConfig } from "../../kafka/config/broker-config.ts";
 import { parseMetaProperties } from "../../kafka/config/meta-properties.ts";
+import { listEntries, needsOperator, type SetAsideEntry } from "../../kafka/log/set-aside/entry.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
 import { directoryFacts } from "./directories.ts";
@@ -69,10 +70,20 @@ async function serviceFacts<Config, Settings>(
     security: config === undefined ? undefined : await securityOf(machine.host, config),
     errors: context.errors,
     warnings,
-    directories: await Promise.all(directories.map(([key, path]) => directoryFacts(key, absolute(path), unit?.user))),
+    directories: await Promise.all(
+      directories.map(async ([key, path]) => ({
+        ...(await directoryFacts(key, absolute(path), unit?.user)),
+        ...(role === "broker" && { setAside: await setAsideIn(machine.host, absolute(path)) }),
+      })),
+    ),
     units,
     openFileLimit: openFileLimit(),
   };
+}
+
+/** A directory that this user cannot read shows nothing. */
+async function setAsideIn({ disk }: Host, logDirectory: string): Promise<SetAsideEntry[]> {
+  return (await listEntries(disk, logDirectory).catch(() => [])).filter(needsOperator);
 }
 
 function memberDirectories({ dataDir, dataLogDir }: MemberConfig): Directory[] {

@@ -77,7 +77,7 @@ export class SetAsideStore {
     log.error("Set records aside; they are not served", {
       ...fields,
       reason: SET_ASIDE_REASONS[note.reason],
-      action: `Bring them back with "odradek set-aside restore ${path} --topic TOPIC", or "odradek set-aside remove ${path}"`,
+      action: `Bring them back with "odradek set-aside restore ${path} --topic TOPIC", or delete them with "odradek set-aside remove"`,
     });
     this.#report();
   }
