@@ -17,7 +17,7 @@ import {
 } from "../kafka/records/batch.ts";
 import { OperationalError, toError } from "../lib/error.ts";
 import type { Admin } from "./admin.ts";
-import { partitionsIn } from "./record-scan.ts";
+import { partitionsIn } from "./transactions.ts";
 
 const WINDOW_BYTES = 1024 * 1024;
 

@@ -14,7 +14,7 @@ const headers = [{ key: "h", value: Buffer.from("v") }];
 async function setUp(reason = "recreated") {
   const { brokers, world, create, bootstrap } = await movingCluster(1);
   await create("t", "1");
-  const logOf = () => brokers.broker(1).replicas.find("t", 0).log;
+  const logOf = () => brokers.broker(1).partitions[0]?.log;
   const { logDirectory } = logOf();
   const node = brokers.node(1);
   const data = (value, options) =>
@@ -59,7 +59,7 @@ test("lists an entry, writes its committed records to a topic, and removes it on
   const { logDirectory, path, run, stored, cluster } = await setUp("truncated");
   expect(await run(`list --log-dir ${logDirectory}`)).toMatch(/t-0 +0-5 .* truncated +\S+1-a\n\ntruncated: the leader/);
   await expect(run(`restore ${path} --topic none ${cluster}`)).rejects.toThrow("topic none does not exist");
-  await expect(run(`restore ${path} --in-place`)).rejects.toThrow("only the end of a log");
+  await expect(run(`restore ${path} --in-place ${cluster}`)).rejects.toThrow("only the end of a log");
   expect(await run(`restore ${path} --topic t ${cluster}`)).toMatch(/^Wrote 2 records to t-0.\nLeft out 2 records/);
   expect(stored()).toMatchObject(
     ["plain", "committed"].map((text) => ({ key: Buffer.from("k"), value: Buffer.from(text), headers })),
@@ -71,10 +71,10 @@ test("lists an entry, writes its committed records to a topic, and removes it on
 });
 
 test("moves a whole log back while its broker is stopped", async () => {
-  const { brokers, world, node, logOf, path, run } = await setUp();
-  await expect(run(`restore ${path} --in-place`)).rejects.toThrow("its broker is running");
+  const { brokers, world, node, logOf, path, run, cluster } = await setUp();
+  await expect(run(`restore ${path} --in-place ${cluster}`)).rejects.toThrow("its broker is running");
   await brokers.stop(1);
-  await run(`restore ${path} --in-place`);
+  await run(`restore ${path} --in-place ${cluster}`);
   node.kill();
   await brokers.start(1);
   await world.run({ until: () => logOf()?.highWatermark === 6, withinMs: 30_000 });
