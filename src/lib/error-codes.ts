@@ -30,6 +30,7 @@ export const ERROR_CODES = {
     ERR_LOG_STORAGE: "A log is closed, or its directory is offline. [Fix the disk](operations.md#a-failed-or-full-disk) and restart.",
     ERR_NO_LOG_DIRECTORY: "All log directories are offline. [Fix the disk](operations.md#a-failed-or-full-disk) and restart.",
     ERR_SEGMENT_OVERFLOW: "A segment from before Kafka 2.0 overflows its index. See [Migration](migration.md#replace-the-nodes).",
+    ERR_SET_ASIDE: "Records that were set aside could not be restored. They are unchanged.",
     ERR_RECORD_WORK: "Validating, converting or compacting records failed unexpectedly.",
     ERR_THREAD: "A worker thread failed.",
     ERR_STOPPING: "The broker is shutting down. Clients retry on the next leader.",
