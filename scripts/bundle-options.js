@@ -8,8 +8,6 @@ const { dependencies, version } = JSON.parse(readFileSync(join(base, "package.js
 /** Few runs need these libraries, and inside the programs they would cost every run time and memory. By bundle name. */
 export const separateLibraries = {
   "node-forge": "node-forge",
-  x509: "@peculiar/x509",
-  reflect: "reflect-metadata",
   jose: "jose",
   prompts: "@clack/prompts",
 };

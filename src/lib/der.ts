@@ -40,7 +40,11 @@ export function derChildren(element: DerElement | undefined): DerElement[] {
   return derElements(element.content);
 }
 
+export const DER_BOOLEAN = 0x01;
 export const DER_INTEGER = 0x02;
+export const DER_BIT_STRING = 0x03;
+export const DER_OCTET_STRING = 0x04;
+const DER_OBJECT_ID = 0x06;
 export const DER_SEQUENCE = 0x30;
 const CONSTRUCTED = 0x20;
 
@@ -72,4 +76,26 @@ export function derObjectId(element: DerElement | undefined): string {
     part = 0n;
   }
   return parts.join(".");
+}
+
+/** The encoding of an element whose content is `parts`, one after another. */
+export function encodeDer(tag: number, ...parts: readonly Buffer[]): Buffer {
+  const content = Buffer.concat(parts);
+  const length = digitsOf(content.length, 0x100);
+  const header = content.length < 0x80 ? [tag, content.length] : [tag, 0x80 + length.length, ...length];
+  return Buffer.concat([Buffer.from(header), content]);
+}
+
+/** `id` is in dotted form. */
+export function encodeObjectId(id: string): Buffer {
+  const [top = 0, second = 0, ...rest] = id.split(".").map(Number);
+  const bytes = [40 * top + second, ...rest].flatMap((part) =>
+    digitsOf(part, 0x80).map((digit, at, { length }) => (at < length - 1 ? 0x80 + digit : digit)),
+  );
+  return encodeDer(DER_OBJECT_ID, Buffer.from(bytes));
+}
+
+/** Most significant first. */
+function digitsOf(value: number, base: number): number[] {
+  return value < base ? [value] : [...digitsOf(Math.floor(value / base), base), value % base];
 }

@@ -12,8 +12,8 @@ export interface CertificateFields {
   readonly extensions: DerElement | undefined;
 }
 
-const EXPLICIT_VERSION = 0xa0;
-const EXPLICIT_EXTENSIONS = 0xa3;
+export const EXPLICIT_VERSION = 0xa0;
+export const EXPLICIT_EXTENSIONS = 0xa3;
 
 export function fieldsOf(certificate: X509Certificate): CertificateFields {
   const fields = derChildren(derChildren(derElements(certificate.raw)[0])[0]);
