@@ -1,3 +1,4 @@
+import { within } from "../host/wait.ts";
 import { Consumer, type ConsumedRecord, type ConsumerOptions } from "../kafka/client/consumer.ts";
 import { KafkaClient, type Endpoint } from "../kafka/client/kafka-client.ts";
 import type { ClientSecurity } from "../kafka/client/security.ts";
@@ -69,7 +70,7 @@ export async function consume(request: ConsumeRequest, io: ToolIo): Promise<Cons
     err(toError(error).message);
     ended = "failure";
   } finally {
-    await Promise.race([consumer.close(), client.pause(CLOSE_MS_MAX)]);
+    await within(client.host.timers, CLOSE_MS_MAX, consumer.close());
     await client.close();
   }
   return { ended, count: printer.count };

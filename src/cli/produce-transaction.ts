@@ -1,3 +1,4 @@
+import { sleep } from "../host/wait.ts";
 import type { TransactionalProducer } from "../kafka/client/transactional-producer.ts";
 import { isOperational, toError } from "../lib/error.ts";
 import { unlessAborted, type ToolIo } from "./tool-io.ts";
@@ -25,7 +26,7 @@ export async function endTransaction(
     }
   };
   if (isInputComplete) {
-    const grace = new Promise<void>((resolve) => host.timers.after(SIGNAL_GRACE_MS, resolve));
+    const grace = sleep(host.timers, SIGNAL_GRACE_MS, interrupt);
     await unlessAborted(Promise.all([producer.flush(), grace]), interrupt);
     if (!interrupt.aborted && producer.state === "open")
       return attempt("the commit was not confirmed", () => producer.commit());

@@ -1,9 +1,10 @@
 import fs from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
-import { setTimeout as pause } from "node:timers/promises";
 import type { Disk, FileLock } from "../host/disk.ts";
+import { realTimers } from "../host/real/clock.ts";
 import { tryLock } from "../host/real/file-lock.ts";
+import { sleep } from "../host/wait.ts";
 import { errorCode, isOperational, OperationalError } from "../lib/error.ts";
 import { verifiedPids, type ClusterPids } from "./lock-holder.ts";
 
@@ -39,7 +40,7 @@ export class ClusterLock {
       const running = await runningCluster(directory);
       if (running !== undefined) throw alreadyRunning(directory, running);
       // Another process held the lock briefly, to check it.
-      await pause(READ_RETRY_MS);
+      await sleep(realTimers(), READ_RETRY_MS);
     }
   }
 
@@ -94,7 +95,7 @@ export async function runningCluster(directory: string): Promise<RunningCluster 
       if (++unverified === VERIFY_TRIES && isHeld(path)) return UNIDENTIFIED;
     }
     // The holder may be exiting, or still writing the file.
-    await pause(READ_RETRY_MS);
+    await sleep(realTimers(), READ_RETRY_MS);
   }
   throw new OperationalError(
     "ERR_CLUSTER_RUNNING",

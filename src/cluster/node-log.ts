@@ -1,5 +1,7 @@
 import fs from "node:fs";
 import { StringDecoder } from "node:string_decoder";
+import { realTimers } from "../host/real/clock.ts";
+import { sleep } from "../host/wait.ts";
 import { isOperational } from "../lib/error.ts";
 
 /** What a node's process prints, one JSON object a line; older lines in FILE.1 to FILE.5. */
@@ -76,18 +78,6 @@ export async function followNodeLog(
     const lines = (rest + decoder.write(bytes)).split("\n");
     rest = lines.pop() ?? "";
     for (const line of lines) if (line !== "") onLine(line);
-    if (bytes.length === 0) await pause(options.pollMs, options.signal);
+    if (bytes.length === 0) await sleep(realTimers(), options.pollMs, options.signal);
   }
-}
-
-function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(done, ms);
-    signal.addEventListener("abort", done, { once: true });
-    function done(): void {
-      clearTimeout(timer);
-      signal.removeEventListener("abort", done);
-      resolve();
-    }
-  });
 }

@@ -1,4 +1,5 @@
 import type { Host } from "../host/host.ts";
+import { sleep } from "../host/wait.ts";
 import { KafkaClient, type ClusterMetadata, type Endpoint } from "../kafka/client/kafka-client.ts";
 import type { ClientSecurity } from "../kafka/client/security.ts";
 import { toError } from "../lib/error.ts";
@@ -88,7 +89,7 @@ async function pollMetadata(
     while (!signal.aborted && host.clock.monotonicMs() < untilMs) {
       const answer = await client.metadata(topics).catch(failed);
       if (answer !== undefined && isWanted(answer)) return answer;
-      await new Promise<void>((resolve) => host.timers.after(POLL_MS, resolve));
+      await sleep(host.timers, POLL_MS, signal);
     }
     return undefined;
   } finally {

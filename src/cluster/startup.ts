@@ -1,3 +1,6 @@
+import { realTimers } from "../host/real/clock.ts";
+import { within } from "../host/wait.ts";
+
 /** How long an aborted startup may take to close its logs and its session. Log recovery cannot be interrupted. */
 const ABORT_MS_MAX = 5000;
 
@@ -13,9 +16,6 @@ export class Startup<Server> {
   /** Resolves with the server if it has started, and with undefined if the startup was undone or is taking too long. */
   abort(): Promise<Server | undefined> {
     this.#abort.abort();
-    return new Promise((resolve) => {
-      const timer = setTimeout(() => resolve(undefined), ABORT_MS_MAX);
-      this.server.finally(() => clearTimeout(timer)).then(resolve, () => resolve(undefined));
-    });
+    return within(realTimers(), ABORT_MS_MAX, this.server).catch(() => undefined);
   }
 }

@@ -2,6 +2,7 @@ import { errorCode, toError } from "../lib/error.ts";
 import { Condition } from "./condition.ts";
 import type { Host } from "./host.ts";
 import type { Connection, Listener, ListenOptions } from "./net.ts";
+import { sleep } from "./wait.ts";
 
 /** Bind errors seen during boot, when a server starts before DNS or the network interfaces are up. */
 const RETRIABLE_ERRORS: ReadonlySet<string | undefined> = new Set(["EADDRNOTAVAIL", "ENOTFOUND", "EAI_AGAIN"]);
@@ -33,8 +34,6 @@ export async function listenWithRetry(
         fields,
       }));
     }
-    await new Promise<void>((resolve) => {
-      host.timers.after(RETRY_MS, resolve);
-    });
+    await sleep(host.timers, RETRY_MS);
   }
 }

@@ -1,3 +1,4 @@
+import { nextTurn } from "../../host/wait.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { ToolIo } from "../tool-io.ts";
 
@@ -35,7 +36,7 @@ export class DumpOutput {
     const bytes = Buffer.from(this.#pending, "latin1");
     this.#pending = "";
     // Writes to a file or a pipe are synchronous, so nothing else lets the event loop deliver a signal.
-    await new Promise<void>((resolve) => this.#io.host.timers.soon(resolve));
+    await nextTurn(this.#io.host.timers);
     if (this.#io.interrupt.aborted || (bytes.length > 0 && !(await this.#io.output.write(bytes))))
       throw new OperationalError("ERR_STOPPED", "the dump was stopped");
   }

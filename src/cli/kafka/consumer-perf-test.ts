@@ -1,3 +1,4 @@
+import { within } from "../../host/wait.ts";
 import { Consumer, type ConsumerOptions } from "../../kafka/client/consumer.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { errorReporter, parseBootstrap } from "../bootstrap.ts";
@@ -132,7 +133,7 @@ export async function consumerPerfTest(argv: readonly string[], io: ToolIo): Pro
     }
     return ScriptExit.ok;
   } finally {
-    await Promise.race([consumer.close(), client.pause(CLOSE_MS_MAX)]);
+    await within(client.host.timers, CLOSE_MS_MAX, consumer.close());
     await client.close();
     await report.flush();
   }

@@ -1,7 +1,8 @@
 import { resolve } from "node:path";
 import process from "node:process";
-import { setTimeout as pause } from "node:timers/promises";
 import { runningCluster, UNIDENTIFIED_REASON } from "../../cluster/cluster-lock.ts";
+import { realTimers } from "../../host/real/clock.ts";
+import { sleep } from "../../host/wait.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import { ExitCode, type CommandIo } from "./io.ts";
 
@@ -30,7 +31,7 @@ export async function down(options: { readonly dir: string }, io: CommandIo): Pr
         "ERR_STOP",
         `process ${running.pid} did not stop within ${STOP_MS_MAX / 1000} s: see ${directory}/odradek.log, or end it with kill -9 ${running.pid}`,
       );
-    await pause(POLL_MS);
+    await sleep(realTimers(), POLL_MS);
   }
   io.out(`stopped the cluster in ${directory}`);
   return ExitCode.ok;

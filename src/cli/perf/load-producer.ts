@@ -1,4 +1,5 @@
 import type { Timer } from "../../host/clock.ts";
+import { Sleeper } from "../../host/wait.ts";
 import { brokerError, isLeaderMoving, type KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { metadata } from "../../kafka/protocol/messages/metadata.ts";
@@ -101,12 +102,13 @@ export class LoadProducer {
   #refreshing = false;
   #lastError: Error | undefined;
   #failure: Error | undefined;
-  #wake: (() => void) | undefined;
+  readonly #sleeper: Sleeper;
 
   /** The client must know the topic's partitions. */
   constructor(client: KafkaClient, settings: LoadSettings, observer: LoadObserver) {
     const { clock, random } = client.host;
     this.#client = client;
+    this.#sleeper = new Sleeper(client.host.timers);
     this.#settings = settings;
     this.#observer = observer;
     this.#encoder = new LoadEncoder(settings.codec, clock.wallMs() - Math.floor(clock.monotonicMs()));
@@ -171,14 +173,7 @@ export class LoadProducer {
 
   /** Resolves after the next response or failure, or after `withinMs`. */
   progress(withinMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#client.host.timers.after(withinMs, () => this.#wake?.());
-      this.#wake = () => {
-        timer.cancel();
-        this.#wake = undefined;
-        resolve();
-      };
-    });
+    return this.#sleeper.sleep(withinMs);
   }
 
   /** Resolves when the brokers have all records. Rejects like `send`. */
@@ -197,7 +192,7 @@ export class LoadProducer {
   #fail(error: Error): void {
     this.#failure ??= error;
     this.#linger?.cancel();
-    this.#wake?.();
+    this.#sleeper.wake();
   }
 
   #sendReady(): void {
@@ -265,7 +260,7 @@ export class LoadProducer {
     }
     this.#broker(leader).inFlight--;
     this.#sendReady();
-    this.#wake?.();
+    this.#sleeper.wake();
   }
 
   /** Returns the error code of each partition. */

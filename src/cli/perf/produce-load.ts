@@ -1,3 +1,4 @@
+import { nextTurn } from "../../host/wait.ts";
 import { brokerError, isCoordinatorMoving, isLeaderMoving, type KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { TransactionalProducer } from "../../kafka/client/transactional-producer.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
@@ -58,7 +59,7 @@ export async function produceLoad(
     } else if (sent === due)
       await producer.progress(Math.min(WAIT_MS_MAX, Math.max(1, startMs + (1000 * sent) / rate - nowMs)));
     else if (!producer.hasRoom) await producer.progress(WAIT_MS_MAX);
-    else await new Promise<void>((resolve) => timers.soon(resolve));
+    else await nextTurn(timers);
   }
   await producer.flush();
   await transactions?.commit();

@@ -2,8 +2,9 @@ import { spawn } from "node:child_process";
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import process from "node:process";
-import { setTimeout as sleep } from "node:timers/promises";
 import { isWildcardAddress } from "../../host/net.ts";
+import { realTimers } from "../../host/real/clock.ts";
+import { sleep } from "../../host/wait.ts";
 import { errorCode, errorText, toError } from "../../lib/error.ts";
 import { multiline } from "../../lib/printable.ts";
 import { decodeProperties } from "../../lib/properties.ts";
@@ -125,7 +126,7 @@ async function launch(
   const untilMs = host.clock.monotonicMs() + START_MS_MAX;
   while (outcome.failure === undefined && host.clock.monotonicMs() < untilMs) {
     if (["serving", "waiting"].includes(await ask())) break;
-    await sleep(POLL_MS);
+    await sleep(realTimers(), POLL_MS);
   }
   child.unref();
   if (outcome.failure !== undefined) rmSync(pidFile, { force: true });
@@ -149,7 +150,7 @@ async function stop(options: ControlOptions, io: AdminIo): Promise<number> {
         io.err(`process ${pid} still runs after ${STOP_MS_MAX / 1000} s: end it with kill -KILL ${pid}`);
         return 1;
       }
-      await sleep(POLL_MS);
+      await sleep(realTimers(), POLL_MS);
     }
   }
   rmSync(pidFile, { force: true });

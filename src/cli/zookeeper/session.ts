@@ -1,5 +1,6 @@
 import { memberText } from "../../admin/doctor/wording.ts";
 import type { Host } from "../../host/host.ts";
+import { within } from "../../host/wait.ts";
 import { ZooKeeperClient, type Outcome, type ZooKeeperClientOptions } from "../../zookeeper/client/client.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
 import { memberState } from "../../zookeeper/client/four-letter-word.ts";
@@ -109,14 +110,8 @@ export class ShellSession {
   }
 
   /** Resolves with whether there is a connection, at the latest after `ms`. */
-  connectedWithin(ms = PATIENCE_MS): Promise<boolean> {
-    return new Promise((resolve) => {
-      const timer = this.#host.timers.after(ms, () => resolve(false));
-      void this.client.whenConnected().then((connected) => {
-        timer.cancel();
-        return resolve(connected);
-      });
-    });
+  async connectedWithin(ms = PATIENCE_MS): Promise<boolean> {
+    return (await within(this.#host.timers, ms, this.client.whenConnected())) ?? false;
   }
 
   async #whenConnected(): Promise<boolean> {

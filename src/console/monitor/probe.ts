@@ -1,5 +1,3 @@
-import type { Host } from "../../host/host.ts";
-
 /** One question to one server, never asked twice at once, so that a server that hangs delays no other. */
 export class Probe<T> {
   /** The last answer. */
@@ -18,19 +16,5 @@ export class Probe<T> {
 
   async settled(): Promise<void> {
     await this.#pending;
-  }
-}
-
-/** Settles like `work`, or resolves with undefined after `ms`. The work goes on. */
-export async function within<T>(host: Host, ms: number, work: Promise<T>): Promise<T | undefined> {
-  let cancel: (() => void) | undefined;
-  const late = new Promise<undefined>((resolve) => {
-    const timer = host.timers.after(ms, () => resolve(undefined));
-    cancel = () => timer.cancel();
-  });
-  try {
-    return await Promise.race([work, late]);
-  } finally {
-    cancel?.();
   }
 }

@@ -1,11 +1,12 @@
 import { sameAddress } from "../../admin/doctor/facts.ts";
 import { comparePartitions } from "../../admin/partitions.ts";
 import type { Host } from "../../host/host.ts";
+import { within } from "../../host/wait.ts";
 import type { ClusterMetadata, Endpoint } from "../../kafka/client/kafka-client.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { BrokerReader, type Connect, type StorageReading } from "./broker-reader.ts";
 import { readMember, readMemberId, type MemberReading } from "./members.ts";
-import { Probe, within } from "./probe.ts";
+import { Probe } from "./probe.ts";
 import type { BrokerSample, PartitionSample, Sample } from "./sample.ts";
 
 export interface SamplerOptions {
@@ -68,9 +69,17 @@ export class Sampler {
 
   async sample(): Promise<Sample> {
     const { host } = this.#options;
-    const members = within(host, PATIENCE_MS, Promise.all(this.#members.map((member) => this.#askMember(member))));
+    const members = within(
+      host.timers,
+      PATIENCE_MS,
+      Promise.all(this.#members.map((member) => this.#askMember(member))),
+    );
     if (!this.#anyResponds()) await this.#askSeeds();
-    await within(host, PATIENCE_MS, Promise.all([...this.#brokers].map(([id, broker]) => this.#askBroker(id, broker))));
+    await within(
+      host.timers,
+      PATIENCE_MS,
+      Promise.all([...this.#brokers].map(([id, broker]) => this.#askBroker(id, broker))),
+    );
     await this.#chooseSource();
     await members;
     this.#isFirst = false;
@@ -100,7 +109,7 @@ export class Sampler {
         ),
       ),
     );
-    await within(this.#options.host, PATIENCE_MS, Promise.all(asked));
+    await within(this.#options.host.timers, PATIENCE_MS, Promise.all(asked));
     return new Map(live.flatMap(([id, { storage }]) => (storage.value === undefined ? [] : [[id, storage.value]])));
   }
 
@@ -135,7 +144,7 @@ export class Sampler {
       return view.value;
     });
     const first = Promise.any(asked).catch(() => undefined);
-    const found = await within(this.#options.host, this.#isFirst ? TIMEOUT_MS : PATIENCE_MS, first);
+    const found = await within(this.#options.host.timers, this.#isFirst ? TIMEOUT_MS : PATIENCE_MS, first);
     if (found === undefined) return;
     await this.#register(found);
     await Promise.all(this.#seeds.map(({ reader }) => reader.disconnect()));
@@ -153,7 +162,11 @@ export class Sampler {
     if (best === undefined || broker === undefined) return;
     if (best.id !== this.#source) {
       const { host } = this.#options;
-      const full = await within(host, this.#isFirst ? TIMEOUT_MS : PATIENCE_MS, this.#askInFull(best.id, broker));
+      const full = await within(
+        host.timers,
+        this.#isFirst ? TIMEOUT_MS : PATIENCE_MS,
+        this.#askInFull(best.id, broker),
+      );
       if (full !== true) return;
     }
     const { value } = broker.view;
@@ -162,7 +175,7 @@ export class Sampler {
     this.#partitions = partitionsOf(value);
     const added = await this.#register(value);
     const asked = [...this.#brokers].filter(([id]) => added.includes(id)).map(([id, one]) => this.#askBroker(id, one));
-    await within(this.#options.host, PATIENCE_MS, Promise.all(asked));
+    await within(this.#options.host.timers, PATIENCE_MS, Promise.all(asked));
   }
 
   async #askInFull(id: number, broker: WatchedBroker): Promise<boolean> {

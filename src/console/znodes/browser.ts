@@ -1,13 +1,13 @@
 import { isUtf8 } from "node:buffer";
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
+import { within } from "../../host/wait.ts";
 import { checkPath } from "../../kafka/znodes/names.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import { ZooKeeperClient, type Outcome } from "../../zookeeper/client/client.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { ErrorCode, type Stat } from "../../zookeeper/client/vocabulary.ts";
-import { within } from "../monitor/probe.ts";
 import { factsOf, meaningOf, type Fact, type Meaning } from "./meaning.ts";
 import { aclIdText, withoutSecrets } from "./secrets.ts";
 
@@ -148,7 +148,7 @@ export class ZnodeBrowser {
     const client = this.#client;
     this.#idle?.cancel();
     this.#idle = this.#host.timers.after(IDLE_MS, () => void this.close());
-    const result = await within(this.#host, TIMEOUT_MS, work(client));
+    const result = await within(this.#host.timers, TIMEOUT_MS, work(client));
     if (result !== undefined) return result;
     // Otherwise requests would pile up in the client for as long as there is no quorum.
     const reason = client.state === "connected" ? "its member does not respond" : client.failures;

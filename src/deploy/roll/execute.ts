@@ -1,4 +1,5 @@
 import { createReadStream } from "node:fs";
+import { sleep } from "../../host/wait.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
 import { joined, multiline, type Printable } from "../../lib/printable.ts";
@@ -193,7 +194,7 @@ export class Executor {
         saidAtMs = nowMs;
         say(`      ${label} (${Math.round((nowMs - beganAtMs) / 1000)} s): ${reason}`);
       }
-      await new Promise<void>((resolve) => timers.after(POLL_MS, resolve));
+      await sleep(timers, POLL_MS);
     }
   }
 

@@ -10,7 +10,7 @@ export const realClock: Clock = {
 const DELAY_MS_MAX = 0x7fff_ffff;
 
 /** `enter` is called at the start of each callback. */
-export function realTimers(enter: () => void): Timers {
+export function realTimers(enter: () => void = () => undefined): Timers {
   return {
     after(delayMs, callback) {
       const handle = setTimeout(

@@ -1,3 +1,4 @@
+import { Sleeper } from "../../host/wait.ts";
 import { assert, must } from "../../lib/assert.ts";
 import { errorCode, isOperational, OperationalError, toError } from "../../lib/error.ts";
 import type { Long } from "../../lib/long.ts";
@@ -125,11 +126,12 @@ export class Consumer {
   #committedMs = 0;
   #polledMs = 0;
   #failure: Error | undefined;
-  #wake: (() => void) | undefined;
+  readonly #sleeper: Sleeper;
   #closed = false;
 
   constructor(client: KafkaClient, options: ConsumerOptions) {
     this.#client = client;
+    this.#sleeper = new Sleeper(client.host.timers);
     this.#options = options;
     this.#tasks = new TaskGroup((error) => client.host.fail(error));
     const { source } = options;
@@ -196,7 +198,7 @@ export class Consumer {
         }
         const leftMs = untilMs - clock.monotonicMs();
         if (leftMs <= 0) return [];
-        await this.#sleep(Math.min(leftMs, CHECK_INTERVAL_MS));
+        await this.#sleeper.sleep(Math.min(leftMs, CHECK_INTERVAL_MS));
       }
     } finally {
       this.#polling = false;
@@ -234,7 +236,7 @@ export class Consumer {
     this.#closed = true;
     for (const timer of this.#timers) timer.cancel();
     this.#timers.clear();
-    this.#wake?.();
+    this.#sleeper.wake();
     const { source } = this.#options;
     if (this.#member === undefined || source.kind !== "group") return;
     if (this.#assignment !== undefined && source.autoCommitMs !== undefined) await this.#attempt(() => this.commit());
@@ -293,7 +295,7 @@ export class Consumer {
     this.#busy.add(kind);
     const free = (): void => {
       this.#busy.delete(kind);
-      this.#wake?.();
+      this.#sleeper.wake();
     };
     this.#tasks.run(async () => {
       try {
@@ -624,18 +626,7 @@ export class Consumer {
     this.#after(RETRY_MS, () => {
       this.#busy.delete("stale leaders");
       if (this.#refreshAtMs !== undefined) this.#refreshAtMs = -Infinity;
-      this.#wake?.();
-    });
-  }
-
-  #sleep(withinMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#client.host.timers.after(withinMs, () => this.#wake?.());
-      this.#wake = () => {
-        timer.cancel();
-        this.#wake = undefined;
-        resolve();
-      };
+      this.#sleeper.wake();
     });
   }
 

@@ -1,7 +1,7 @@
 import type { Decoded, Input } from "../../codec/schema.ts";
-import type { Timer } from "../../host/clock.ts";
 import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
+import { Sleeper } from "../../host/wait.ts";
 import { isOperational, OperationalError, toError } from "../../lib/error.ts";
 import type { Api } from "../protocol/api.ts";
 import type { BrokerLink } from "./broker-link.ts";
@@ -35,10 +35,11 @@ export class ControllerLink {
   #last: Promise<unknown> = Promise.resolve();
   #open: { readonly endpoint: BrokerEndpoint; readonly link: Link } | undefined;
   #closed = false;
-  #wake: (() => void) | undefined;
+  readonly #retry: Sleeper;
 
   constructor(options: ControllerLinkOptions) {
     this.#options = options;
+    this.#retry = new Sleeper(options.host.timers);
     this.#unreachable = new Condition(options.host, options.host.log.child("to controller"));
   }
 
@@ -61,7 +62,7 @@ export class ControllerLink {
     this.#closed = true;
     this.#unreachable.close();
     this.#open?.link.close();
-    this.#wake?.();
+    this.#retry.close();
   }
 
   async #exchange<A extends Api>(
@@ -85,7 +86,7 @@ export class ControllerLink {
         }
         this.#disconnect();
       }
-      await this.#pause();
+      await this.#retry.sleep(RETRY_MS);
     }
   }
 
@@ -127,16 +128,5 @@ export class ControllerLink {
   #disconnect(): void {
     this.#open?.link.close();
     this.#open = undefined;
-  }
-
-  #pause(): Promise<void> {
-    if (this.#closed) return Promise.resolve();
-    return new Promise((resolve) => {
-      const timer: Timer = this.#options.host.timers.after(RETRY_MS, resolve);
-      this.#wake = () => {
-        timer.cancel();
-        resolve();
-      };
-    });
   }
 }

@@ -1,7 +1,7 @@
 import type { Decoded, Input } from "../../codec/schema.ts";
 import { ZERO_UUID } from "../../codec/model.ts";
-import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
+import { Backoff, Sleeper } from "../../host/wait.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, isOperational, OperationalError } from "../../lib/error.ts";
 import { ERR_NATIVE_MODULE } from "../../lib/native-module.ts";
@@ -245,7 +245,8 @@ export class KafkaClient {
   ): Promise<T> {
     const { clock } = this.host;
     const untilMs = clock.monotonicMs() + retryTimeoutMs;
-    for (let backoffMs = firstBackoffMs; ; backoffMs = Math.min(2 * backoffMs, RETRY_MS)) {
+    let backoff: Backoff | undefined;
+    for (;;) {
       try {
         const result = await attempt();
         if (!again(result) || clock.monotonicMs() + RETRY_MS >= untilMs) return result;
@@ -254,7 +255,8 @@ export class KafkaClient {
         if (!this.isRetriable(error) || clock.monotonicMs() + RETRY_MS >= untilMs) throw error;
         onFailure?.();
       }
-      await this.pause(backoffMs);
+      backoff ??= new Backoff(firstBackoffMs, RETRY_MS);
+      await this.pause(backoff.next());
     }
   }
 
@@ -319,19 +321,14 @@ export class KafkaClient {
   }
 
   /** Rejects (ECONNABORTED) when the client is closed. */
-  pause(ms: number): Promise<void> {
-    if (this.#closed) return Promise.reject(closedError());
-    return new Promise((resolve, reject) => {
-      const timer: Timer = this.host.timers.after(ms, () => {
-        this.#waiting.delete(abort);
-        resolve();
-      });
-      const abort = (error: Error): void => {
-        timer.cancel();
-        reject(error);
-      };
-      this.#waiting.add(abort);
-    });
+  async pause(ms: number): Promise<void> {
+    if (this.#closed) throw closedError();
+    const sleeper = new Sleeper(this.host.timers);
+    const abort = (): void => sleeper.wake();
+    this.#waiting.add(abort);
+    await sleeper.sleep(ms);
+    this.#waiting.delete(abort);
+    if (this.#closed) throw closedError();
   }
 
   /** Pending calls reject immediately (ECONNABORTED). Resolves when all connections are closed. */

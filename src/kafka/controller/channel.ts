@@ -1,7 +1,7 @@
-import type { Timer, Timers } from "../../host/clock.ts";
 import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
+import { Sleeper } from "../../host/wait.ts";
 import { assertNever } from "../../lib/assert.ts";
 import { toError } from "../../lib/error.ts";
 import { leaderAndIsr } from "../protocol/messages/leader-and-isr.ts";
@@ -44,23 +44,22 @@ interface Queued {
  */
 export class BrokerChannel {
   readonly #options: BrokerChannelOptions;
-  readonly #timers: Timers;
   readonly #unresponsive: Condition;
   /** The first entry is in flight. */
   readonly #queue: Queued[] = [];
   /** Follows the queue, which takes nothing new while there is a backlog. */
   #backlog: Backlog | undefined;
   /** Callers of `flushed`, each with the number of requests that it waits for. */
-  readonly #waiting = new Set<{ readonly requests: number; end(): void }>();
+  readonly #waiting = new Set<{ readonly requests: number; readonly sleeper: Sleeper }>();
   #pushed = 0;
   #completed = 0;
   #closed = false;
   #running = false;
-  #wake: (() => void) | undefined;
+  readonly #retry: Sleeper;
 
   constructor(options: BrokerChannelOptions) {
     this.#options = options;
-    this.#timers = options.host.timers;
+    this.#retry = new Sleeper(options.host.timers);
     this.#unresponsive = new Condition(options.host, options.log, { graceMs: UNRESPONSIVE_GRACE_MS });
   }
 
@@ -74,18 +73,12 @@ export class BrokerChannel {
   }
 
   /** Resolves when the broker has responded to all requests queued so far, the channel is closed, or after `msMax`. */
-  flushed(msMax: number): Promise<void> {
-    if (this.#queue.length === 0) return Promise.resolve();
-    return new Promise((resolve) => {
-      const end = (): void => {
-        timer.cancel();
-        this.#waiting.delete(waiter);
-        resolve();
-      };
-      const waiter = { requests: this.#pushed, end };
-      const timer = this.#timers.after(msMax, end);
-      this.#waiting.add(waiter);
-    });
+  async flushed(msMax: number): Promise<void> {
+    if (this.#queue.length === 0) return;
+    const waiter = { requests: this.#pushed, sleeper: new Sleeper(this.#options.host.timers) };
+    this.#waiting.add(waiter);
+    await waiter.sleeper.sleep(msMax);
+    this.#waiting.delete(waiter);
   }
 
   /** Ends when the queue is empty or the channel closed. */
@@ -108,7 +101,7 @@ export class BrokerChannel {
           action: "If that broker is running, check its advertised.listeners and the firewall",
           fields: { api, queued: this.#pushed - this.#completed },
         }));
-        await this.#pause();
+        await this.#retry.sleep(retryMs);
       }
     }
     this.#running = false;
@@ -119,30 +112,20 @@ export class BrokerChannel {
     this.#unresponsive.end("Stopped sending requests to the unresponsive broker");
     this.#queue.length = 0;
     this.#backlog = undefined;
-    for (const waiter of this.#waiting) waiter.end();
+    for (const waiter of this.#waiting) waiter.sleeper.wake();
     this.#options.link.close();
-    this.#wake?.();
+    this.#retry.close();
   }
 
   #complete({ completes }: Queued): void {
     this.#queue.shift();
     this.#completed = completes;
-    for (const waiter of this.#waiting) if (waiter.requests <= completes) waiter.end();
+    for (const waiter of this.#waiting) if (waiter.requests <= completes) waiter.sleeper.wake();
     if (this.#queue.length > 0 || this.#backlog === undefined) return;
     const requests = this.#backlog.requests();
     this.#backlog = undefined;
     for (const request of requests)
       this.#queue.push({ request, completes: request === requests.at(-1) ? this.#pushed : completes });
-  }
-
-  #pause(): Promise<void> {
-    return new Promise((resolve) => {
-      const timer: Timer = this.#timers.after(retryMs, resolve);
-      this.#wake = () => {
-        timer.cancel();
-        resolve();
-      };
-    });
   }
 }
 

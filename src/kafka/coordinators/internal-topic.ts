@@ -1,5 +1,6 @@
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
+import { nextTurn } from "../../host/wait.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, isOperational, OperationalError, toError } from "../../lib/error.ts";
 import { javaAbs, javaHash } from "../../lib/java-hash.ts";
@@ -223,13 +224,9 @@ export class InternalTopic<Loader extends PartitionLoader> {
         stepBytes += typeof decompressed === "object" ? decompressed.length : size;
         if (stepBytes < LOAD_STEP_BYTES) continue;
         stepBytes = 0;
-        await this.#nextTurn();
+        await nextTurn(this.#options.host.timers);
       }
     }
-    await this.#nextTurn();
-  }
-
-  #nextTurn(): Promise<void> {
-    return new Promise((resolve) => this.#options.host.timers.soon(resolve));
+    await nextTurn(this.#options.host.timers);
   }
 }

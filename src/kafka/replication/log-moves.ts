@@ -1,6 +1,7 @@
 import { normalize } from "node:path";
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
+import { nextTurn, Sleeper } from "../../host/wait.ts";
 import { AssertionFailure } from "../../lib/assert.ts";
 import { Slots } from "../../lib/slots.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
@@ -46,10 +47,11 @@ export class LogMoves {
   readonly #moves = new WeakMap<PartitionLog, Move>();
   #running = false;
   #closed = false;
-  #wake: () => void = () => undefined;
+  readonly #sleeper: Sleeper;
 
   constructor(options: LogMovesOptions) {
     this.#options = options;
+    this.#sleeper = new Sleeper(options.host.timers);
     this.#log = options.host.log.child("replication");
     this.#tasks = new TaskGroup((error) => options.host.fail(error));
   }
@@ -63,7 +65,7 @@ export class LogMoves {
 
   async close(): Promise<void> {
     this.#closed = true;
-    this.#wake();
+    this.#sleeper.close();
     await this.#tasks.settled();
     await this.#turn.run(() => Promise.resolve());
   }
@@ -103,15 +105,15 @@ export class LogMoves {
   }
 
   async #run(): Promise<void> {
-    const { logs, throttle } = this.#options;
+    const { host, logs, throttle } = this.#options;
     for (let futures = [...logs.futureLogs]; futures.length > 0; futures = [...logs.futureLogs]) {
       let progressed = false;
       for (const future of futures) {
-        while (!this.#closed && throttle.waitMs() > 0) await this.#sleep(throttle.waitMs());
+        while (!this.#closed && throttle.waitMs() > 0) await this.#sleeper.sleep(throttle.waitMs());
         if (this.#closed) return;
         if (await this.#turn.run(() => this.#tryStep(future))) progressed = true;
       }
-      await this.#sleep(progressed ? 0 : RETRY_MS);
+      await (progressed ? nextTurn(host.timers) : this.#sleeper.sleep(RETRY_MS));
     }
     this.#running = false;
   }
@@ -170,18 +172,5 @@ export class LogMoves {
     const { replicas } = this.#options;
     const found = replicas.find(future.topic, future.partition);
     return typeof found === "number" || !future.isOpen || replicas.repairs.has(future.name) ? undefined : found;
-  }
-
-  #sleep(ms: number): Promise<void> {
-    const { timers } = this.#options.host;
-    if (this.#closed) return Promise.resolve();
-    return new Promise((resolve) => {
-      if (ms === 0) return timers.soon(resolve);
-      const timer = timers.after(ms, resolve);
-      this.#wake = () => {
-        timer.cancel();
-        resolve();
-      };
-    });
   }
 }

@@ -1,6 +1,7 @@
 import { Condition, type ConditionReport } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
+import { Backoff, Sleeper } from "../../host/wait.ts";
 import type { TaskGroup } from "../../lib/task-group.ts";
 import type { LogManager } from "../log/manager/log-manager.ts";
 import type { PartitionLog } from "../log/log.ts";
@@ -60,9 +61,9 @@ interface Repair {
   proposedAt: number;
   handOvers: number;
   notifyAtMs: number;
-  notifyEveryMs: number;
+  readonly notifyBackoff: Backoff;
   readonly waiting: Condition;
-  wake: () => void;
+  readonly sleeper: Sleeper;
 }
 
 /**
@@ -131,7 +132,7 @@ export class Repairs {
     if (repair === undefined) return;
     this.#repairs.delete(name);
     repair.waiting.close();
-    repair.wake();
+    repair.sleeper.close();
     if (this.#repairs.size === 0) this.#options.cluster.closeLinks();
   }
 
@@ -149,9 +150,9 @@ export class Repairs {
       proposedAt: -1,
       handOvers: 0,
       notifyAtMs: this.#nowMs + NOTIFY_MS_MIN,
-      notifyEveryMs: NOTIFY_MS_MIN,
+      notifyBackoff: new Backoff(NOTIFY_MS_MIN, NOTIFY_MS_MAX),
       waiting: new Condition(this.#options.host, this.#options.log, { graceMs: GRACE_MS }),
-      wake: () => undefined,
+      sleeper: new Sleeper(this.#options.host.timers),
     };
     this.#repairs.set(log.name, repair);
     this.#options.tasks.run(async () => {
@@ -180,7 +181,7 @@ export class Repairs {
     const damage = logs.damageOf(log);
     if (damage === undefined && !repair.whole) {
       logger.info("Repaired a damaged replica", { partition: log.name, endOffset: log.endOffset });
-      Object.assign(repair, { whole: true, notifyAtMs: 0, notifyEveryMs: NOTIFY_MS_MIN });
+      Object.assign(repair, { whole: true, notifyAtMs: 0, notifyBackoff: new Backoff(NOTIFY_MS_MIN, NOTIFY_MS_MAX) });
     }
     const damagedEnd = (repair.damagedEnd ??= log.endOffset);
     const plan = await this.#plan(repair, damage);
@@ -218,7 +219,7 @@ export class Repairs {
     const isrDecided: IsrSubject["isrDecided"] = (_, result) => {
       if (result.kind === "error") repair.proposedAt = -1;
       else {
-        Object.assign(repair, { notifyAtMs: 0, notifyEveryMs: NOTIFY_MS_MIN });
+        Object.assign(repair, { notifyAtMs: 0, notifyBackoff: new Backoff(NOTIFY_MS_MIN, NOTIFY_MS_MAX) });
         logger.warn("The last in-sync replica has lost its log; handing over to the most complete replica", {
           partition: name,
           broker: to,
@@ -257,24 +258,17 @@ export class Repairs {
   }
 
   #wait(repair: Repair, plan: RepairPlan & { kind: "wait" }, damage: Damage | undefined): Promise<void> {
-    const { host, cluster } = this.#options;
+    const { cluster } = this.#options;
     if (plan.for === "controller" && this.#nowMs >= repair.notifyAtMs) {
       cluster.notifyController();
-      repair.notifyAtMs = this.#nowMs + repair.notifyEveryMs;
-      repair.notifyEveryMs = Math.min(2 * repair.notifyEveryMs, NOTIFY_MS_MAX);
+      repair.notifyAtMs = this.#nowMs + repair.notifyBackoff.next();
     }
     repair.waiting.holds(() => ({
       message: "Damaged replica is waiting",
       ...explanationOf(plan, repair.log),
       fields: { partition: repair.log.name, lostOffsets: formatRanges(damage?.holes ?? []) },
     }));
-    return new Promise((resolve) => {
-      const timer = host.timers.after(RETRY_MS, resolve);
-      repair.wake = () => {
-        timer.cancel();
-        resolve();
-      };
-    });
+    return repair.sleeper.sleep(RETRY_MS);
   }
 }
 

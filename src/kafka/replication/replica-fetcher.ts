@@ -2,6 +2,7 @@ import type { Decoded, Input } from "../../codec/schema.ts";
 import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
+import { Sleeper } from "../../host/wait.ts";
 import { AssertionFailure } from "../../lib/assert.ts";
 import { toError } from "../../lib/error.ts";
 import type { BrokerLink } from "../client/broker-link.ts";
@@ -53,12 +54,13 @@ export class ReplicaFetcher {
   readonly #busy = new Map<string, Promise<void>>();
   #link: LeaderLink | undefined;
   readonly #unreachable: Condition;
-  #wake: (() => void) | undefined;
+  readonly #sleeper: Sleeper;
   #closed = false;
   #end: () => void = () => undefined;
 
   constructor(options: ReplicaFetcherOptions) {
     this.#options = options;
+    this.#sleeper = new Sleeper(options.host.timers);
     this.#log = options.host.log.child("replica-fetcher");
     this.#unreachable = new Condition(options.host, this.#log, { graceMs: UNREACHABLE_GRACE_MS });
     this.#core = new FetcherCore(options.rules);
@@ -81,7 +83,7 @@ export class ReplicaFetcher {
 
   follow(name: string, replica: FollowedReplica, leaderEpoch: number): void {
     this.#core.follow(name, replica, leaderEpoch);
-    this.#wake?.();
+    this.#sleeper.wake();
   }
 
   /**
@@ -105,7 +107,7 @@ export class ReplicaFetcher {
     this.#unreachable.end("Stopped following the unreachable leader", { leader: this.#options.leader });
     this.#core.unfollowAll();
     this.#link?.close();
-    this.#wake?.();
+    this.#sleeper.wake();
   }
 
   /** Runs until the fetcher is closed. */
@@ -129,7 +131,7 @@ export class ReplicaFetcher {
   async #execute(step: FetcherStep): Promise<void> {
     switch (step.kind) {
       case "idle":
-        await this.#sleep(step.untilMs);
+        await this.#sleeper.sleep(Math.max(0, step.untilMs - this.#nowMs));
         break;
       case "truncate":
         await Promise.all(step.truncations.map((truncation) => this.#truncate(truncation)));
@@ -151,20 +153,6 @@ export class ReplicaFetcher {
         await this.#exchange(fetch, versions.fetch, step.request, (response) => this.#append(response));
         break;
     }
-  }
-
-  #sleep(untilMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      const timer =
-        untilMs === Infinity
-          ? undefined
-          : this.#options.host.timers.after(Math.max(0, untilMs - this.#nowMs), () => this.#wake?.());
-      this.#wake = () => {
-        this.#wake = undefined;
-        timer?.cancel();
-        resolve();
-      };
-    });
   }
 
   // ---- requests to the leader

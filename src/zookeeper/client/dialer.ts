@@ -1,6 +1,6 @@
-import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import type { Connection } from "../../host/net.ts";
+import { Backoff, Sleeper } from "../../host/wait.ts";
 import type { ServerAddress } from "./connect-string.ts";
 import { connectToMember, type ZooKeeperSecurity } from "./security.ts";
 
@@ -17,11 +17,12 @@ export class Dialer {
   readonly #servers: readonly ServerAddress[];
   readonly #security: ZooKeeperSecurity | undefined;
   #isStopped = false;
-  #pause: { readonly timer: Timer; readonly end: () => void } | undefined;
+  readonly #sleeper: Sleeper;
   #abandonConnect: (() => void) | undefined;
 
   constructor(host: Host, servers: readonly ServerAddress[], security: ZooKeeperSecurity | undefined) {
     this.#host = host;
+    this.#sleeper = new Sleeper(host.timers);
     this.#servers = servers;
     this.#security = security;
   }
@@ -30,18 +31,17 @@ export class Dialer {
   async run(serve: (server: ServerAddress) => Promise<boolean>): Promise<void> {
     const servers = shuffle(this.#servers, this.#host);
     let failures = 0;
-    let pauseMsMax = RECONNECT_PAUSE_MS_FIRST;
+    const backoff = new Backoff(RECONNECT_PAUSE_MS_FIRST, RECONNECT_PAUSE_MS_MAX);
     for (let attempt = 0; !this.#isStopped; attempt++) {
       if (failures >= servers.length) {
-        await this.#sleep(this.#host.random.below(pauseMsMax));
-        pauseMsMax = Math.min(RECONNECT_PAUSE_MS_MAX, 2 * pauseMsMax);
+        await this.#sleeper.sleep(this.#host.random.below(backoff.next()));
         failures = 0;
       }
       const server = servers[attempt % servers.length];
       if (server === undefined || this.#isStopped) return;
       if (await serve(server)) {
         failures = 0;
-        pauseMsMax = RECONNECT_PAUSE_MS_FIRST;
+        backoff.reset();
       } else failures += 1;
     }
   }
@@ -60,18 +60,7 @@ export class Dialer {
   stop(): void {
     this.#isStopped = true;
     this.#abandonConnect?.();
-    this.#pause?.timer.cancel();
-    this.#pause?.end();
-  }
-
-  #sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => {
-      const end = (): void => {
-        this.#pause = undefined;
-        resolve();
-      };
-      this.#pause = { timer: this.#host.timers.after(ms, end), end };
-    });
+    this.#sleeper.close();
   }
 }
 

@@ -1,5 +1,6 @@
 import type { File } from "../../host/disk.ts";
 import type { Host } from "../../host/host.ts";
+import { nextTurn } from "../../host/wait.ts";
 import { assert, must } from "../../lib/assert.ts";
 import { toError } from "../../lib/error.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
@@ -103,7 +104,7 @@ export class TransactionLog {
   /** Resolves once everything appended is on disk. */
   async flushed(): Promise<void> {
     while (this.#flushing) {
-      if (this.#tasks.size === 0) await new Promise<void>((resolve) => this.#host.timers.soon(resolve));
+      if (this.#tasks.size === 0) await nextTurn(this.#host.timers);
       await this.#tasks.settled();
     }
   }

@@ -9,6 +9,7 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import { electLeaders, type electLeadersResponse } from "../../protocol/messages/elect-leaders.ts";
 import { byTopicInSteps } from "../by-topic.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
+import { waitForMetadata } from "../metadata/wait.ts";
 
 export interface ElectLeadersServices {
   readonly metadata: MetadataCache;
@@ -81,25 +82,13 @@ function isKnown(metadata: MetadataCache, { topic, partition, outcome }: Elected
 }
 
 /** Resolves when this broker knows all the leaders, or after `timeoutMs`. */
-function whenKnown(
+async function whenKnown(
   { metadata, timers }: ElectLeadersServices,
   elected: readonly Elected[],
   timeoutMs: number,
 ): Promise<void> {
-  const done = (): boolean => elected.every((one) => isKnown(metadata, one));
-  if (done() || timeoutMs <= 0) return Promise.resolve();
-  return new Promise((resolve) => {
-    const timer = timers.after(timeoutMs, () => {
-      stopWatching();
-      resolve();
-    });
-    const stopWatching = metadata.watch(() => {
-      if (!done()) return false;
-      timer.cancel();
-      resolve();
-      return true;
-    });
-  });
+  if (timeoutMs > 0)
+    await waitForMetadata(metadata, timers, timeoutMs, () => elected.every((one) => isKnown(metadata, one)));
 }
 
 async function toResponse(

@@ -1,5 +1,6 @@
 import type { Timer, Timers } from "../../../host/clock.ts";
 import type { Host } from "../../../host/host.ts";
+import { within } from "../../../host/wait.ts";
 import { isOperational, toError } from "../../../lib/error.ts";
 import type { BrokerLink } from "../../client/broker-link.ts";
 import type { BrokerEndpoint } from "../../client/controller-link.ts";
@@ -124,9 +125,7 @@ class IdleLimit {
 
   /** Waits for `ms`, or until the limit is reached. */
   async sleep(ms: number): Promise<void> {
-    let timer: Timer | undefined;
-    await Promise.race([new Promise<void>((resolve) => (timer = this.#timers.after(ms, resolve))), this.reached]);
-    timer?.cancel();
+    await within(this.#timers, ms, this.reached);
   }
 
   /** Waits for `ms`, and then counts from zero. */

@@ -1,5 +1,6 @@
 import type { Host } from "../../../host/host.ts";
 import { PeerTimeout } from "../../../host/peer-timeout.ts";
+import { Backoff, Sleeper } from "../../../host/wait.ts";
 import { errorCode, isOperational, toError } from "../../../lib/error.ts";
 import type { BrokerConnection } from "../../client/broker-connection.ts";
 
@@ -35,25 +36,30 @@ interface Suspicion {
 export class PeerWatch {
   readonly #options: PeerWatchOptions;
   #connection: BrokerConnection | undefined;
-  #cancelWait: (() => void) | undefined;
+  readonly #sleeper: Sleeper;
+  #probeTimeout: PeerTimeout | undefined;
   #isClosed = false;
 
   constructor(options: PeerWatchOptions) {
     this.#options = options;
+    this.#sleeper = new Sleeper(options.host.timers);
     // Not awaited at shutdown, which must not wait for an address that drops packets.
     this.#run().catch((error: unknown) => options.host.fail(toError(error)));
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#cancelWait?.();
+    this.#sleeper.close();
+    this.#probeTimeout?.close();
     this.#connection?.close();
   }
 
   async #run(): Promise<void> {
     const { clock } = this.#options.host;
     let suspicion: Suspicion | undefined;
-    for (let retryMs = RETRY_MS_FIRST; ; retryMs = Math.min(2 * retryMs, RETRY_MS_MAX)) {
+    const backoff = new Backoff(RETRY_MS_FIRST, RETRY_MS_MAX);
+    while (!this.#isClosed) {
+      let retryMs = backoff.next();
       const beganMs = clock.monotonicMs();
       const outcome = await this.#holdConnection();
       if (this.#isClosed) return;
@@ -63,8 +69,11 @@ export class PeerWatch {
       } else if (suspicion?.probeVersion !== undefined) await this.#options.remove(suspicion.probeVersion);
       else if (suspicion !== undefined && (await this.#probe(suspicion))) continue;
       const tookMs = clock.monotonicMs() - beganMs;
-      if (tookMs > RETRY_MS_MAX) retryMs = RETRY_MS_FIRST;
-      await this.#sleep(Math.max(0, retryMs - tookMs));
+      if (tookMs > RETRY_MS_MAX) {
+        backoff.reset();
+        retryMs = backoff.next();
+      }
+      await this.#sleeper.sleep(Math.max(0, retryMs - tookMs));
     }
   }
 
@@ -74,9 +83,8 @@ export class PeerWatch {
     if (suspicion.probeVersion === undefined) return false;
     // What stalls this process, such as a busy machine, may stall the other broker or ZooKeeper too.
     await new Promise<void>((resolve) => {
-      const timeout = new PeerTimeout(this.#options.host, resolve);
-      this.#cancelWait = () => timeout.close();
-      if (!this.#isClosed) timeout.start(ANSWER_MS_MAX);
+      this.#probeTimeout = new PeerTimeout(this.#options.host, resolve);
+      if (!this.#isClosed) this.#probeTimeout.start(ANSWER_MS_MAX);
     });
     return true;
   }
@@ -92,14 +100,5 @@ export class PeerWatch {
     if (this.#isClosed) this.#connection.close();
     await this.#connection.whenClosed();
     return "closed";
-  }
-
-  /** Never resolves once the watch is closed. */
-  #sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => {
-      if (this.#isClosed) return;
-      const timer = this.#options.host.timers.after(ms, resolve);
-      this.#cancelWait = () => timer.cancel();
-    });
   }
 }

@@ -1,4 +1,5 @@
 import { Condition } from "../../../host/condition.ts";
+import { sleep } from "../../../host/wait.ts";
 import { must } from "../../../lib/assert.ts";
 import { errorCode, toError } from "../../../lib/error.ts";
 import { writeDirectoryOwner } from "../../log/files/log-directory.ts";
@@ -81,7 +82,7 @@ async function registerWhenFree(
           action: "After a crash or a reboot, wait. If another broker has this broker.id, give this one its own",
           fields: { brokerId: registration.id, waitMs },
         }));
-        await new Promise<void>((resolve) => host.timers.after(REGISTRATION_RETRY_MS, resolve));
+        await sleep(host.timers, REGISTRATION_RETRY_MS);
       }
     }
   } finally {

@@ -23,6 +23,7 @@ import { paths } from "../../znodes/paths.ts";
 import { sendOne, exists, ZkCode } from "../../znodes/requests.ts";
 import { isOutage, type RunOptions, type ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
+import { waitForMetadata } from "../metadata/wait.ts";
 
 export interface TopicAdminOptions {
   readonly host: Host;
@@ -188,20 +189,7 @@ export class TopicAdmin {
   }
 
   #within(timeoutMs: number, done: () => boolean): Promise<boolean> {
-    if (done()) return Promise.resolve(true);
-    const { host, metadata } = this.#options;
-    return new Promise((resolve) => {
-      const timer = host.timers.after(timeoutMs, () => {
-        stopWatching();
-        resolve(false);
-      });
-      const stopWatching = metadata.watch(() => {
-        if (!done()) return false;
-        timer.cancel();
-        resolve(true);
-        return true;
-      });
-    });
+    return waitForMetadata(this.#options.metadata, this.#options.host.timers, timeoutMs, done);
   }
 }
 

@@ -1,4 +1,5 @@
 import type { Host } from "../../../host/host.ts";
+import { nextTurn, sleep } from "../../../host/wait.ts";
 
 /** The cleaner lets the event loop run after this long. One more step, such as a job of RecordWork, may come on top. */
 const SLICE_MS = 3;
@@ -31,7 +32,7 @@ export class Pacer {
 
   /** Resolves in the event loop's next turn. */
   async pause(): Promise<void> {
-    await new Promise<void>((resolve) => this.#host.timers.soon(resolve));
+    await nextTurn(this.#host.timers);
     this.resumed();
   }
 
@@ -46,7 +47,7 @@ export class Pacer {
     this.#excessBytes += bytes;
     checkAborted();
     for (let waitMs = this.#settle(); waitMs >= SLEEP_MS_MIN; waitMs = this.#settle()) {
-      await new Promise<void>((resolve) => this.#host.timers.after(Math.min(Math.ceil(waitMs), SLEEP_MS_MAX), resolve));
+      await sleep(this.#host.timers, Math.min(Math.ceil(waitMs), SLEEP_MS_MAX));
       checkAborted();
     }
     this.resumed();

@@ -1,5 +1,6 @@
 import type { Disk } from "../../../host/disk.ts";
 import type { Host } from "../../../host/host.ts";
+import { nextTurn } from "../../../host/wait.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import { LEADER_EPOCH_FILE, parseSegmentFile, type SegmentFile } from "../files/names.ts";
 
@@ -34,7 +35,7 @@ export class LoadPacer {
       await prefetchLog(disk, directory).catch(ignoreOperational);
       return load();
     }
-    await new Promise<void>((resolve) => timers.soon(resolve));
+    await nextTurn(timers);
     const startMs = clock.monotonicMs();
     const loaded = await load();
     this.#slowLoads = clock.monotonicMs() - startMs > SLOW_LOAD_MS ? this.#slowLoads + 1 : 0;

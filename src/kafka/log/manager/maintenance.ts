@@ -1,4 +1,5 @@
 import { Condition } from "../../../host/condition.ts";
+import { nextTurn } from "../../../host/wait.ts";
 import type { LogDirectory } from "../files/log-directory.ts";
 import { heldByFutureTimestamp, heldLogsReport, type HeldLog } from "../future-timestamps.ts";
 import { Scrubber } from "../scrubber/scrubber.ts";
@@ -77,7 +78,7 @@ export class Maintenance {
       const future = await heldByFutureTimestamp(log, this.#store.context.clock.wallMs());
       if (future !== undefined) held.push(future);
       // Deletion renames files synchronously and all logs may be due at once, so yield to let requests run.
-      if (gone > 0) await new Promise<void>((resolve) => this.#store.options.host.timers.soon(resolve));
+      if (gone > 0) await nextTurn(this.#store.options.host.timers);
     }
     if (held.length === 0) this.#retentionBlocked.end("Retention is no longer blocked");
     else this.#retentionBlocked.holds(() => heldLogsReport(held), held.map(({ partition }) => partition).join());

@@ -1,6 +1,7 @@
 import { Condition } from "../../../host/condition.ts";
 import { replaceTextFile } from "../../../host/durable-file.ts";
 import type { Host } from "../../../host/host.ts";
+import { Sleeper } from "../../../host/wait.ts";
 import { errorCode, isOperational } from "../../../lib/error.ts";
 import type { PartitionLog } from "../log.ts";
 import type { Segment } from "../segments/segment.ts";
@@ -52,11 +53,12 @@ export class Scrubber {
   #nextReadMs = 0;
   #savedMs = -Infinity;
   #isClosed = false;
-  #wake: (() => void) | undefined;
+  readonly #sleeper: Sleeper;
 
   constructor(options: ScrubberOptions) {
     const { host } = options;
     this.#options = options;
+    this.#sleeper = new Sleeper(host.timers);
     this.#tooSlow = new Condition(host, host.log, { lasting: true });
     this.#unrepaired = new Condition(host, host.log, { lasting: true, level: "error" });
     this.#unsaved = new Condition(host, host.log, { lasting: true });
@@ -84,7 +86,7 @@ export class Scrubber {
 
   close(): void {
     this.#isClosed = true;
-    this.#wake?.();
+    this.#sleeper.close();
     for (const condition of [this.#tooSlow, this.#unrepaired, this.#unsaved]) condition.close();
   }
 
@@ -254,16 +256,7 @@ export class Scrubber {
 
   /** Lets the event loop run even if the time has come. */
   async #sleepUntil(atMs: number): Promise<void> {
-    const { timers } = this.#options.host;
-    do {
-      if (this.#isClosed) return;
-      await new Promise<void>((resolve) => {
-        const timer = timers.after(Math.min(Math.max(0, Math.ceil(atMs - this.#nowMs)), SLEEP_MS_MAX), resolve);
-        this.#wake = () => {
-          timer.cancel();
-          resolve();
-        };
-      });
-    } while (this.#nowMs < atMs);
+    do await this.#sleeper.sleep(Math.min(Math.max(0, Math.ceil(atMs - this.#nowMs)), SLEEP_MS_MAX));
+    while (!this.#isClosed && this.#nowMs < atMs);
   }
 }

@@ -1,6 +1,7 @@
 import { fileURLToPath } from "node:url";
 import type { Host } from "../../../host/host.ts";
 import type { HttpRequest } from "../../../host/http-client.ts";
+import { Backoff, sleep } from "../../../host/wait.ts";
 import { OperationalError, plainMessage, toError } from "../../../lib/error.ts";
 
 const DOCUMENT_BYTES_MAX = 1024 * 1024;
@@ -43,13 +44,15 @@ export async function readEndpoint(
     return bytes.toString();
   }
   const untilMs = host.clock.monotonicMs() + endpoint.retryMsMax;
-  for (let pauseMs = Math.max(1, endpoint.backoffMs); ; pauseMs *= 2) {
+  const backoff = new Backoff(Math.max(1, endpoint.backoffMs), Infinity);
+  for (;;) {
+    const pauseMs = backoff.next();
     const response = await host.http.request({ url, post, timeoutMs, bytesMax: DOCUMENT_BYTES_MAX }).catch(toError);
     if ("status" in response && response.status >= 200 && response.status < 300) return response.body.toString();
     const mayPass = !("status" in response) || response.status >= 500 || [408, 429].includes(response.status);
     if (!mayPass || host.clock.monotonicMs() + pauseMs > untilMs)
       throw providerError(endpoint, "status" in response ? `HTTP status ${response.status}` : response.message);
-    await new Promise<void>((resolve) => host.timers.after(pauseMs, resolve));
+    await sleep(host.timers, pauseMs);
   }
 }
 

@@ -3,6 +3,7 @@ import { Condition } from "../../../host/condition.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Connection, Listener, Network } from "../../../host/net.ts";
 import { listenWithRetry } from "../../../host/listen-with-retry.ts";
+import { Sleeper } from "../../../host/wait.ts";
 import { toError } from "../../../lib/error.ts";
 import { FrameDecoder } from "../../../lib/frames.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
@@ -80,13 +81,14 @@ export class Connections {
   readonly #dials: TaskGroup;
   #nextAnonymousId = -1;
   #listener: Listener | undefined;
-  #bindTimer: { readonly timer: Timer; wake(): void } | undefined;
+  readonly #bindRetry: Sleeper;
   #closed = false;
 
   constructor(options: ConnectionsOptions) {
     const own = encodeInitialMessage(options.id, options.address);
     const net = options.secured?.({ own, endsWithin: (bytes) => decodeInitialMessage(bytes).kind !== "incomplete" });
     this.#options = net === undefined ? options : { ...options, host: { ...options.host, net } };
+    this.#bindRetry = new Sleeper(options.host.timers);
     this.#initialMessage = net?.sendsGreeting === true ? undefined : own;
     this.#dials = new TaskGroup((error) => options.host.fail(error));
   }
@@ -117,7 +119,7 @@ export class Connections {
           fields: { port: address.port },
         }));
       }
-      await this.#waitToBind();
+      await this.#bindRetry.sleep(BIND_RETRY_MS);
     }
     unbound.close();
   }
@@ -157,18 +159,10 @@ export class Connections {
   /** Stops sending and receiving. A dial in progress completes without effect. */
   async close(): Promise<void> {
     this.#closed = true;
-    this.#bindTimer?.timer.cancel();
-    this.#bindTimer?.wake();
+    this.#bindRetry.close();
     for (const link of this.#unidentified) this.#drop(link);
     for (const { link } of this.#peers.values()) if (link !== undefined) this.#drop(link);
     await this.#listener?.close();
-  }
-
-  #waitToBind(): Promise<void> {
-    return new Promise((resolve) => {
-      if (this.#closed) resolve();
-      else this.#bindTimer = { timer: this.#options.host.timers.after(BIND_RETRY_MS, resolve), wake: resolve };
-    });
   }
 
   #peer(id: number): Peer | undefined {

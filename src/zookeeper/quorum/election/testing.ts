@@ -1,5 +1,6 @@
 import type { Host } from "../../../host/host.ts";
 import type { Connection } from "../../../host/net.ts";
+import { sleep } from "../../../host/wait.ts";
 import { must } from "../../../lib/assert.ts";
 import { readInt64, writeInt64 } from "../../../lib/int64.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
@@ -98,10 +99,6 @@ export class TestMember {
     return this.#host.clock.monotonicMs();
   }
 
-  #sleep(): Promise<void> {
-    return new Promise((resolve) => void this.#host.timers.after(BEAT_MS, resolve));
-  }
-
   #accept(epoch: number, leader: number): void {
     this.#stored.acceptedEpoch = epoch;
     this.#stored.acceptedFrom = leader;
@@ -133,7 +130,7 @@ export class TestMember {
         const accepted = recent.filter(([, heard]) => heard.acknowledged === this.#epoch).map(([id]) => id);
         if (isQuorum(this.#ensemble, withSelf(accepted))) this.#establish(this.#epoch, this.#id);
       }
-      await this.#sleep();
+      await sleep(this.#host.timers, BEAT_MS);
     }
   }
 
@@ -185,7 +182,7 @@ export class TestMember {
         writeInt64(record, this.#stored.acceptedFrom === leader ? this.#stored.acceptedEpoch : -1, 16);
         if (connection.bufferedBytes < 1000) connection.write(record);
       }
-      await this.#sleep();
+      await sleep(this.#host.timers, BEAT_MS);
     }
     bond.over = true;
     connection?.destroy();

@@ -1,6 +1,7 @@
 import { Alarm } from "../../../host/alarm.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Connection } from "../../../host/net.ts";
+import { Sleeper } from "../../../host/wait.ts";
 import { assert, assertNever, must } from "../../../lib/assert.ts";
 import { errorCode, isOperational, toError } from "../../../lib/error.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
@@ -74,7 +75,7 @@ export class Learner {
   #end: (end: TermEnd) => void = () => undefined;
   #connection: Connection | undefined;
   #snapshot: SnapshotReceiver | undefined;
-  #wakeRetry: (() => void) | undefined;
+  readonly #sleeper: Sleeper;
   #serving = false;
   #stepping = false;
   #ended = false;
@@ -83,6 +84,7 @@ export class Learner {
     const { database, epochs } = history;
     const { self } = options;
     this.#host = host;
+    this.#sleeper = new Sleeper(host.timers);
     this.#history = history;
     this.#options = options;
     this.#listener = listener;
@@ -141,7 +143,7 @@ export class Learner {
   }
 
   async #connect(): Promise<void> {
-    const { net, timers, log, clock } = this.#host;
+    const { net, log, clock } = this.#host;
     const { leader, tickMs, initLimit, syncLimit } = this.#options;
     const deadline = clock.monotonicMs() + tickMs * initLimit;
     for (const retryMs of [...RETRY_MS, undefined]) {
@@ -161,10 +163,7 @@ export class Learner {
             reason: `failed to connect to the leader at ${leader.host}:${leader.port}: ${toError(error).message}`,
           });
         log.debug("Failed to connect to the leader, retrying", { ...leader, error });
-        await new Promise<void>((resolve) => {
-          this.#wakeRetry = resolve;
-          timers.after(retryMs, resolve);
-        });
+        await this.#sleeper.sleep(retryMs);
         if (this.#ended) return;
       }
     }
@@ -315,7 +314,7 @@ export class Learner {
     this.#inputs.length = 0;
     this.#alarm.set(undefined);
     this.#snapshotTimeout.set(undefined);
-    this.#wakeRetry?.();
+    this.#sleeper.close();
     this.#listener.ended();
     this.#end(end);
   }
