@@ -1,7 +1,10 @@
 import { expect, test } from "vitest";
+import { copyDisk, restoreDisk } from "./operators/disk-copy.ts";
 import { withTripwires } from "../src/host/sim/tripwires.ts";
+import { errorCode } from "../src/lib/error.ts";
 import { failDisk } from "./operators/failed-disk.ts";
-import { restoreMember } from "./operators/restores.ts";
+import { recreateTopic, REUSED } from "./operators/recreated-topic.ts";
+import { restoreBroker, restoreEnsemble, restoreMember } from "./operators/restores.ts";
 import { JOURNAL, retainBesideTransactions } from "./operators/retention.ts";
 import { Site } from "./operators/site.ts";
 
@@ -88,4 +91,67 @@ test("a member is restored from a copy that is an epoch and 600 writes old, and 
     await restoreMember(site, { member: 3, newEpoch: true, writes: 600 });
     await site.healAndCheck();
     expect(site.cluster.members.map(({ disks }) => disks)).toEqual([1, 1, 2]);
+  }));
+
+test.each([
+  { deletion: "wait", controllerChanges: true },
+  { deletion: "moved", controllerChanges: false },
+  { deletion: "byHand", controllerChanges: true },
+] as const)("a topic is deleted ($deletion) and recreated while its preferred leader is down", (variant) =>
+  play(1, async (site) => {
+    await recreateTopic(site, { ...variant, broker: 1, how: "kill", leads: true, oldRecords: 5, newRecords: 1 });
+    await site.healAndCheck();
+    expect(site.replicas([REUSED]).map(({ log }) => log.endOffset)).toEqual([2, 2, 2]);
+  }),
+);
+
+const warnedOf = ({ heard }: Site, start: string): number[] =>
+  heard.filter(({ message }) => message.startsWith(start)).map(({ broker }) => broker);
+
+test.each(["stopped", "running"] as const)(
+  "the last in-sync replica is restored from an older copy of the %s broker, and starts first: the others' records win",
+  (copy) =>
+    play(1, async (site) => {
+      await restoreBroker(site, { broker: 1, copy, othersReturn: "after", how: "cleanly" });
+      await site.healAndCheck();
+      expect(warnedOf(site, "Log directory was restored")).toEqual([1]);
+    }),
+);
+
+const FORGOTTEN = {
+  changes: ["topic", "partition", "move", "leaders", "isr"],
+  order: [1, 2, 3],
+  makesUp: true,
+} as const;
+
+test("ZooKeeper is restored from before a new topic, a move and elections, and a lagging broker starts first", () =>
+  play(3, async (site) => {
+    await restoreEnsemble(site, { ...FORGOTTEN, copy: "stopped", how: "cleanly", lastIsLate: true });
+    await site.healAndCheck();
+    expect(warnedOf(site, "ZooKeeper was restored")).toEqual([1, 2, 3]);
+  }));
+
+test("brokers exit when ZooKeeper is restored under them, and recover at their next start", () =>
+  play(3, async (site) => {
+    await restoreEnsemble(site, { ...FORGOTTEN, changes: [], copy: "running", how: "late", lastIsLate: false });
+    await site.healAndCheck();
+    expect(site.world.failures.map(({ reason }) => errorCode(reason))).toEqual(Array(3).fill("ERR_ZOOKEEPER_RESTORED"));
+  }));
+
+test("brokers and ZooKeeper that are restored from the same backup repair nothing", () =>
+  play(1, async (site) => {
+    const { brokerIds, machines, members } = site.cluster;
+    const stopAll = async (): Promise<void> => {
+      for (const id of brokerIds) await site.stop(id);
+      for (const node of members) node.kill();
+    };
+    await stopAll();
+    const backup = machines.map((node) => ({ node, copy: copyDisk(node) }));
+    const older = site.ledger.entries.length;
+    await site.healAndCheck();
+    await stopAll();
+    for (const { node, copy } of backup) restoreDisk(node, copy);
+    for (const entry of site.ledger.entries.slice(older)) entry.fate = "hidden";
+    await site.healAndCheck();
+    expect(site.heard.filter(({ message }) => message.includes("was restored"))).toEqual([]);
   }));

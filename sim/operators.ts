@@ -34,8 +34,6 @@ const OPERATIONS = {
 type OperationKind = keyof typeof OPERATIONS;
 export const OPERATION_KINDS = Object.keys(OPERATIONS) as OperationKind[];
 
-/** The product does not survive the others yet. */
-const DRAWN: readonly OperationKind[] = ["failedDisk", "retention", "restoredMember"];
 const OPERATIONS_IN_A_RUN = 3;
 
 export interface Outcome extends RunResult {
@@ -57,7 +55,7 @@ function operation<Details>(
 export function drawOperations(seed: string): Fault<OperationKind>[] {
   const draws = new Prng(seed).fork("operations");
   // A standalone member is the whole ensemble.
-  const kinds = DRAWN.filter((kind) => kind !== "restoredMember" || draw(seed).shape.members > 1);
+  const kinds = OPERATION_KINDS.filter((kind) => kind !== "restoredMember" || draw(seed).shape.members > 1);
   return Array.from({ length: OPERATIONS_IN_A_RUN }, () => ({
     kind: draws.pick(kinds),
     atMs: 0,
@@ -75,14 +73,23 @@ export function runOperators(seed: string, options: RunOptions<OperationKind> = 
     const operations: Outcome["operations"][number][] = [];
     await site.open();
     for (const { kind, dice } of partOf(drawOperations(seed), options)) {
-      const { details, act } = OPERATIONS[kind](new Prng(must(dice[0], "die")));
+      const draws = new Prng(must(dice[0], "die"));
+      const { details, act } = OPERATIONS[kind](draws);
       print?.(`operation ${kind} ${JSON.stringify(details)}`);
       operations.push({ kind, details });
       await act(site);
+      if (draws.chance(1, 2)) await crashWhileRecovering(site, draws);
       await site.healAndCheck();
     }
     const { hash, events, nowMs } = site.world;
     const acknowledged = site.ledger.entries.filter(({ offset }) => offset >= 0).length;
     return { hash, events, endedMs: nowMs, operations, acknowledged };
   });
+}
+
+async function crashWhileRecovering(site: Site, draws: Prng): Promise<void> {
+  const { cluster } = site;
+  for (const node of cluster.machines) cluster.restart(node);
+  await site.run(draws.below(draws.pick([50, 500, 3000])));
+  for (const node of draws.chance(1, 4) ? cluster.brokers : [draws.pick(cluster.brokers)]) node.kill();
 }

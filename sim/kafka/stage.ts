@@ -147,6 +147,8 @@ export class Stage {
       this.fail(
         new Violation("damage has a cause", `broker ${line.broker}: ${line.message} ${JSON.stringify(line.fields)}`),
       );
+    if (line.message.includes("was restored from an older copy"))
+      this.fail(new Violation("only a restore is taken for one", `broker ${line.broker}: ${line.message}`));
     for (const hear of this.hearers) hear(line);
     const ambush = this.#ambushes.findIndex(({ message }) => message === line.message);
     if (ambush >= 0) for (const { hear } of this.#ambushes.splice(ambush, 1)) hear(this.cluster.node(line.broker));

@@ -1,10 +1,14 @@
 import { copyDisk, restoreDisk } from "./disk-copy.ts";
 import type { Prng } from "../../src/lib/prng.ts";
+import { GENERATION_MS } from "../../src/kafka/broker/lifecycle/generations.ts";
 import { growTopic } from "../kafka/topic-churn.ts";
 import { Violation } from "../zookeeper/violation.ts";
 import { memberOf } from "./failed-disk.ts";
 import { reassign } from "./reassign.ts";
 import { ORDERS, type Site } from "./site.ts";
+
+/** A younger copy of a running node need not be recognized. */
+const COPY_AGE_MS = GENERATION_MS + 2000;
 
 export interface RestoredBroker {
   readonly broker: number;
@@ -35,6 +39,7 @@ export async function restoreBroker(site: Site, { broker, copy, othersReturn, ho
   if (copy === "stopped") await site.stop(broker);
   const older = copyDisk(node);
   await site.healAndCheck();
+  if (copy === "running") await site.run(COPY_AGE_MS);
   for (const id of others) await site.stop(id);
   await site.failOver(ORDERS);
   await site.stop(broker, how);
@@ -99,6 +104,8 @@ export interface RestoredEnsemble {
   /** The order in which the brokers start, and whether records are written before the last one does. */
   readonly order: readonly number[];
   readonly lastIsLate: boolean;
+  /** Whether the operator then creates the forgotten topic and partition again. */
+  readonly makesUp: boolean;
 }
 
 export function drawRestoredEnsemble(draws: Prng): RestoredEnsemble {
@@ -108,18 +115,24 @@ export function drawRestoredEnsemble(draws: Prng): RestoredEnsemble {
     how: draws.pick(["cleanly", "kill", "late"] as const),
     order: draws.shuffle([1, 2, 3]),
     lastIsLate: draws.chance(1, 2),
+    makesUp: draws.chance(1, 2),
   };
 }
 
 /**
- * All members are restored from older copies, and the brokers keep their disks. Records that were acknowledged since the
- * copy need not be served, but must stay on the disks. Older and later ones must be served.
+ * All members are restored from older copies, and the brokers keep their disks. If ZooKeeper has forgotten
+ * where a partition is, its newer records need not be served, but must stay on the disks. All others must be served.
  */
 export async function restoreEnsemble(site: Site, options: RestoredEnsemble): Promise<void> {
   const { cluster, ledger, topics } = site;
   const { members, brokerIds } = cluster;
   const stamp = Math.round(site.world.nowMs);
   const [changing, newer] = [`changing-${stamp}`, `newer-${stamp}`];
+  const grow = async (): Promise<void> => {
+    await site.world.settle(growTopic(site.admin, changing, 2, () => false));
+    await site.until("a partition is added", () => site.replicas([changing]).some((one) => one.partition === 1));
+    await site.failOver(changing);
+  };
   await site.createTopic(changing, [[1, 2]]);
   await site.healAndCheck();
   if (options.copy === "stopped") {
@@ -129,13 +142,11 @@ export async function restoreEnsemble(site: Site, options: RestoredEnsemble): Pr
   const copies = members.map((node) => ({ node, copy: copyDisk(node) }));
   const older = ledger.entries.length;
   await site.healAndCheck();
+  if (options.copy === "running") await site.run(COPY_AGE_MS);
 
   for (const change of options.changes) {
     if (change === "topic") await site.createTopic(newer, [[3, 1, 2]]);
-    if (change === "partition") {
-      await site.world.settle(growTopic(site.admin, changing, 2, () => false));
-      await site.failOver(changing);
-    }
+    if (change === "partition") await grow();
     if (change === "move") await reassign(site, { topic: changing, partition: 0 }, [3, 2]);
     if (change === "leaders")
       for (const id of brokerIds) {
@@ -158,11 +169,18 @@ export async function restoreEnsemble(site: Site, options: RestoredEnsemble): Pr
   cluster.forgetMemberHistory();
   for (const node of members) cluster.restart(node);
   if (options.how === "late") {
+    site.brokersMayExit = true;
     await site.underLoad(() => site.run(10_000));
     for (const id of brokerIds) await site.stop(id, "kill");
+    site.brokersMayExit = false;
   }
-  for (const entry of ledger.entries.slice(older)) if (entry.fate === "served") entry.fate = "kept";
+  for (const entry of ledger.entries.slice(older))
+    if (entry.fate === "served" && [changing, newer].includes(entry.topic)) entry.fate = "kept";
   if (topics.includes(newer)) topics.splice(topics.indexOf(newer), 1);
   for (const id of options.order.slice(0, -1)) await site.start(id);
   if (options.lastIsLate) await site.underLoad(() => site.run(12_000));
+  if (!options.makesUp) return;
+  await site.healAndCheck();
+  if (options.changes.includes("topic")) await site.createTopic(newer, [[1, 2, 3]]);
+  if (options.changes.includes("partition")) await grow();
 }

@@ -1,7 +1,8 @@
 import type { SimNode } from "../../src/host/sim/node.ts";
-import type { WorldOptions } from "../../src/host/sim/options.ts";
+import type { NodeFailure, WorldOptions } from "../../src/host/sim/options.ts";
 import { World } from "../../src/host/sim/world.ts";
 import { must } from "../../src/lib/assert.ts";
+import { errorCode } from "../../src/lib/error.ts";
 import type { ConsumedRecord } from "../../src/kafka/client/consumer.ts";
 import type { KafkaClient, TopicPartition } from "../../src/kafka/client/kafka-client.ts";
 import type { Producer } from "../../src/kafka/client/producer.ts";
@@ -30,6 +31,8 @@ const SETTINGS = [
   "transaction.state.log.min.isr=1",
   "transaction.abort.timed.out.transaction.cleanup.interval.ms=500",
 ];
+/** The copy may hold the registration of one of the broker's earlier sessions. */
+const RESTORE_EXITS: ReadonlySet<string | undefined> = new Set(["ERR_ZOOKEEPER_RESTORED", "ERR_BROKER_ID_IN_USE"]);
 const VALUE_BYTES = 150;
 const LOAD_PAUSE_MS_MAX = 600;
 
@@ -48,10 +51,12 @@ export class Site {
    * one, but not their leader epochs.
    */
   readonly deletedBelow = new Map<string, number>();
+  /** Set while brokers run with a ZooKeeper that was restored under them. */
+  brokersMayExit = false;
   #clients = 0;
 
   constructor(world: WorldOptions, shape: ClusterShape) {
-    this.world = new World({ ...world, expected: (failure) => this.cluster.isSick(failure) });
+    this.world = new World({ ...world, expected: (failure) => this.#isExpected(failure) });
     this.cluster = new ClusterWorld(this.world, { ...shape, brokerSettings: [...shape.brokerSettings, ...SETTINGS] });
     this.cluster.onLine = (line) => this.heard.push(line);
     this.admin = new ClusterClient({
@@ -72,6 +77,10 @@ export class Site {
       [2, 3, 1],
     ]);
     await this.write(ORDERS);
+  }
+
+  #isExpected(failure: NodeFailure): boolean {
+    return this.cluster.isSick(failure) || (this.brokersMayExit && RESTORE_EXITS.has(errorCode(failure.reason)));
   }
 
   get #clientNode(): SimNode {
@@ -209,6 +218,8 @@ export class Site {
       this.#checkReplicas(leader);
       await this.#checkConsumer(leader);
     }
+    const loss = this.heard.find(({ message }) => message.startsWith("Records are lost"));
+    if (loss !== undefined) throw new Violation("only a loss is reported as one", JSON.stringify(loss));
     ledger.checkKept(cluster.brokers.map(filesOfNode), LOG_DIRECTORY);
   }
 

@@ -21,6 +21,8 @@ const PATTERNS = [
   ["broker-ids", "/brokers/ids"],
   ["broker", "/brokers/ids/:broker"],
   ["broker-probe", "/brokers/probe-:broker-:name"],
+  ["broker-generations", "/brokers/generations"],
+  ["broker-generations", "/brokers/generations/:broker"],
   ["broker-sequence", "/brokers/seqid"],
   ["topics", "/brokers/topics"],
   ["topic", "/brokers/topics/:topic"],

@@ -12,6 +12,7 @@ import type { Route } from "../../network/request.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { Advertiser } from "../lifecycle/advertiser.ts";
 import type { ListenerSet } from "../lifecycle/listener-set.ts";
+import { Generations } from "../lifecycle/generations.ts";
 import { RegistrationWatch } from "../lifecycle/registration-watch.ts";
 import { MetadataCache } from "../metadata/metadata-cache.ts";
 import { TopicIds } from "../metadata/topic-ids.ts";
@@ -110,6 +111,8 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   });
   const { logs } = storage;
   shutdown.add(() => logs.close());
+  const generations = await Generations.open({ ...context, logs });
+  shutdown.add(() => generations.close());
   logs.maintenance.start();
 
   // These do nothing until they are started or receive a request, so their shutdown steps can be added later.
@@ -130,6 +133,8 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   const advertiser = new Advertiser(context, listeners);
   const registered = await register(context, { membership, logs, registration: advertiser.registration, owners });
   signal?.throwIfAborted();
+
+  generations.start();
 
   const registrationWatch = new RegistrationWatch({
     brokerId,

@@ -37,6 +37,10 @@ const en = {
     "Liveness probe",
     "Another broker writes here when this broker's port refuses connections. A live broker clears the znode; otherwise its registration is removed before its session expires.",
   ],
+  "broker-generations": [
+    "Broker generations",
+    "Each broker keeps one counter here and in its log directories. If they differ at a start, the side with the lower one was restored from an older copy.",
+  ],
   "broker-sequence": [
     "Broker id counter",
     "A broker without a broker.id writes here, and derives its id from the znode's new version.",
@@ -147,6 +151,10 @@ const zh: ZnodeTexts = {
   "broker-probe": [
     "存活探测",
     "当这个 broker 的端口拒绝连接时，其他 broker 会写入这里。存活的 broker 会清空这个 znode；否则它的注册会在会话过期之前被删除。",
+  ],
+  "broker-generations": [
+    "Broker 代数",
+    "每个 broker 在这里和自己的日志目录中保存同一个计数器。如果启动时两者不同，说明较小的一方是从旧副本恢复的。",
   ],
   "broker-sequence": [
     "Broker ID 计数器",

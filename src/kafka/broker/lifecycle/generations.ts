@@ -1,0 +1,189 @@
+import type { Timer } from "../../../host/clock.ts";
+import { replaceTextFile } from "../../../host/durable-file.ts";
+import type { Host } from "../../../host/host.ts";
+import type { Logger } from "../../../host/log.ts";
+import { errorCode, OperationalError, plainMessage, toError } from "../../../lib/error.ts";
+import { forEach } from "../../../lib/for-each.ts";
+import type { TaskGroup } from "../../../lib/task-group.ts";
+import { readTextFile } from "../../log/files/checkpoint.ts";
+import type { LogManager } from "../../log/manager/log-manager.ts";
+import { raiseLeaderEpochs, readGeneration, skipProducerIds, writeGeneration } from "../../znodes/generation.ts";
+import { paths } from "../../znodes/paths.ts";
+import { isOutage, type ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+
+/** Stored next to meta.properties. Apache Kafka ignores it. */
+const GENERATION_FILE = ".generation";
+/** A copy of a running node is recognized once it lacks changes that are this old. */
+export const GENERATION_MS = 30_000;
+/** Covers the elections that only other replicas know of. */
+const LEADER_EPOCH_MARGIN = 1000;
+/** Ids are skipped in a random number of these, so that two restores of one copy end up with different ids. */
+const PRODUCER_ID_STRIDE = 2 ** 24;
+const PRODUCER_ID_STRIDES = 2 ** 12;
+const LOGS_AT_ONCE = 100;
+
+export interface GenerationsOptions {
+  readonly host: Host;
+  readonly log: Logger;
+  readonly brokerId: number;
+  readonly clusterId: string;
+  readonly zookeeper: ZooKeeperSession;
+  readonly zookeeperTasks: TaskGroup;
+  readonly logs: Pick<LogManager, "directories" | "logs" | "repair">;
+}
+
+/** The generations that ZooKeeper may have. They differ while a write to it is under way. */
+interface Expected {
+  readonly from: number;
+  readonly to: number;
+}
+
+/**
+ * Detects that a log directory or ZooKeeper was restored from an older copy. Both hold a counter, which advances at
+ * every start and while logs change. The side with the lower one is the copy.
+ *
+ * Either way the ISRs no longer say which replicas have all committed records, so the logs are repaired as if their
+ * ends were lost. An older ZooKeeper would also hand out leader epochs and producer ids a second time.
+ */
+export class Generations {
+  readonly #options: GenerationsOptions;
+  /** The last one that ZooKeeper is known to have had. */
+  #stored: number;
+  #highest: number;
+  /** Of the logs when the generation last advanced. */
+  #fingerprint = -1;
+  #timer: Timer | undefined;
+  #unlisten: (() => void) | undefined;
+  #writing: Promise<unknown> | undefined;
+  #closed = false;
+
+  private constructor(options: GenerationsOptions, stored: number, highest: number) {
+    this.#options = options;
+    this.#stored = stored;
+    this.#highest = highest;
+  }
+
+  /** Must run after the logs are loaded, and before the broker registers or claims producer ids. */
+  static async open(options: GenerationsOptions): Promise<Generations> {
+    const { log, brokerId, zookeeper, logs } = options;
+    const [stored, expected] = await Promise.all([zookeeper.run(readGeneration(brokerId)), readFiles(options)]);
+    const isZooKeeperOlder = [...expected.values()].some(({ from }) => stored < from);
+    const older = [...expected].filter(([, { to }]) => to < stored).map(([directory]) => directory);
+    if (isZooKeeperOlder) await catchUpZooKeeper(options);
+    if (older.length > 0)
+      log.warn("Log directory was restored from an older copy; other replicas will supply the newer records", {
+        directories: older,
+      });
+    const doubtful = [...logs.logs].filter(
+      ({ directory }) => isZooKeeperOlder || older.includes(directory.slice(0, directory.lastIndexOf("/"))),
+    );
+    await forEach(doubtful, LOGS_AT_ONCE, async (one) => void (await logs.repair(one, { kind: "outdated" })));
+    return new Generations(options, stored, Math.max(stored, ...Array.from(expected.values(), ({ to }) => to)));
+  }
+
+  /** Call once the broker has registered: a second process with this id must not advance the first one's counter. */
+  start(): void {
+    const { zookeeper, zookeeperTasks } = this.#options;
+    this.#unlisten = zookeeper.client.listen({
+      connected: () => zookeeperTasks.run(() => this.#attempt(() => this.#verify())),
+    });
+    this.#tick();
+  }
+
+  async close(): Promise<void> {
+    this.#closed = true;
+    this.#timer?.cancel();
+    this.#unlisten?.();
+    await this.#writing;
+  }
+
+  #tick(): void {
+    const { host, zookeeperTasks } = this.#options;
+    zookeeperTasks.run(async () => {
+      await this.#attempt(() => this.#advance());
+      if (!this.#closed) this.#timer = host.timers.after(GENERATION_MS, () => this.#tick());
+    });
+  }
+
+  async #advance(): Promise<void> {
+    const { brokerId, zookeeper, logs } = this.#options;
+    let fingerprint = 0;
+    for (const { endOffset, latestEpoch = 0 } of logs.logs) fingerprint += 1 + endOffset + latestEpoch;
+    // An offline directory would fall behind, and be taken for a copy when it returns.
+    if (fingerprint === this.#fingerprint || logs.directories.some(({ failure }) => failure !== undefined)) return;
+    await this.#verify();
+    const next = ++this.#highest;
+    if (!(await this.#writeFiles({ from: this.#stored, to: next }))) return;
+    await zookeeper.run(writeGeneration(brokerId, next));
+    this.#stored = next;
+    if (await this.#writeFiles({ from: next, to: next })) this.#fingerprint = fingerprint;
+  }
+
+  /** Nothing that a running broker knows of the cluster holds after a restore of ZooKeeper, so it stops. */
+  async #verify(): Promise<void> {
+    const { host, brokerId, zookeeper } = this.#options;
+    const known = this.#stored;
+    const found = await zookeeper.run(readGeneration(brokerId));
+    if (found >= known || this.#closed) return;
+    this.#closed = true;
+    host.fail(
+      new OperationalError(
+        "ERR_ZOOKEEPER_RESTORED",
+        `ZooKeeper was restored from an older copy, or ${paths.generation(brokerId)} was removed: it has generation ` +
+          `${found} instead of ${known}. Restart all brokers; they then bring ZooKeeper up to date`,
+      ),
+    );
+  }
+
+  /** False if the broker is stopping. */
+  async #writeFiles({ from, to }: Expected): Promise<boolean> {
+    const { host, logs } = this.#options;
+    if (this.#closed) return false;
+    const text = `${headOf(this.#options)}from=${from}\nto=${to}\n`;
+    const writes = logs.directories.map(({ path }) => replaceTextFile(host.disk, path, GENERATION_FILE, text));
+    this.#writing = Promise.allSettled(writes);
+    await this.#writing;
+    await Promise.all(writes);
+    return true;
+  }
+
+  /** The next period tries again. A failed disk is taken offline by the first write of a log or a checkpoint. */
+  async #attempt(task: () => Promise<void>): Promise<void> {
+    try {
+      await task();
+    } catch (error) {
+      if (errorCode(error) === undefined) throw error;
+      if (!isOutage(error) && !this.#closed)
+        this.#options.log.warn("Failed to advance the generation", { reason: plainMessage(toError(error)) });
+    }
+  }
+}
+
+function headOf({ brokerId, clusterId }: GenerationsOptions): string {
+  return `broker.id=${brokerId}\ncluster.id=${clusterId}\n`;
+}
+
+/** By directory. A file that is missing, unreadable, or another broker's or cluster's, proves nothing. */
+async function readFiles(options: GenerationsOptions): Promise<Map<string, Expected>> {
+  const head = headOf(options);
+  const found = new Map<string, Expected>();
+  for (const { path, failure } of options.logs.directories) {
+    if (failure !== undefined) continue;
+    const text = await readTextFile(options.host.disk, `${path}/${GENERATION_FILE}`).catch((error: unknown) => {
+      if (errorCode(error) === undefined) throw error;
+      return "";
+    });
+    const match = text.startsWith(head) ? /^from=(\d{1,9})\nto=(\d{1,9})\n$/.exec(text.slice(head.length)) : null;
+    if (match !== null) found.set(path, { from: Number(match[1]), to: Number(match[2]) });
+  }
+  return found;
+}
+
+async function catchUpZooKeeper({ host, log, brokerId, zookeeper, logs }: GenerationsOptions): Promise<void> {
+  log.warn("ZooKeeper was restored from an older copy; raising its leader epochs and producer ids", {
+    action: "Start all brokers: a partition stays unavailable until its replicas have compared their logs",
+  });
+  const strides = PRODUCER_ID_STRIDES + host.random.below(PRODUCER_ID_STRIDES);
+  await zookeeper.run(skipProducerIds(brokerId, strides * PRODUCER_ID_STRIDE));
+  await zookeeper.run(raiseLeaderEpochs([...logs.logs], LEADER_EPOCH_MARGIN));
+}
