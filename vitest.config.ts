@@ -10,7 +10,7 @@ const serial = { ...shared, fileParallelism: false };
 /** Unit tests that repeat a run for every disk operation or bit, or are otherwise too slow for `npm test`. */
 const EXHAUSTIVE = [
   "src/kafka/log/{cleaner/cleaner,cleaner/crash,recovery/corruption}.test.ts",
-  "src/zookeeper/{quorum/election/simulation,store/store}.test.ts",
+  "src/zookeeper/{quorum/election/simulation,store/store,server/request-bounds}.test.ts",
   "src/{admin/rebalance/plan,cli/odradek/rebalance-faults}.test.ts",
 ];
 /** Unit tests that use this machine or replace modules. The others share their workers, which halves their time. */

@@ -2,34 +2,9 @@ import { beforeAll, expect, test } from "vitest";
 import { LIST_MAX } from "../../src/codec/reader.ts";
 import { apis } from "../../src/kafka/protocol/apis.ts";
 import { SimulatedBrokers } from "./simulated-brokers.ts";
+import { counting } from "./work-counter.ts";
 import { Target, TARGET_SETTINGS, type Sender } from "./worst-request-target.ts";
 import { itemsMaxOf, listsOf, WORST_ROWS, worstRequest, type Shape, type WorstRow } from "./worst-requests.ts";
-
-/** The calls that count as work. No code under test reports its own: these are what decoding, lookups and encoding use. */
-const COUNTED: readonly (readonly [object, readonly string[]])[] = [
-  [Map.prototype, ["get", "set", "has"]],
-  [Set.prototype, ["add", "has"]],
-  [DataView.prototype, ["getInt8", "getInt16", "getInt32", "setInt8", "setInt16", "setInt32"]],
-];
-
-async function counting<T>(counter: { work: number }, run: () => Promise<T>): Promise<T> {
-  const restores = COUNTED.flatMap(([prototype, names]) =>
-    names.map((name) => {
-      const methods = prototype as Record<string, (this: unknown, a: unknown, b: unknown, c: unknown) => unknown>;
-      const original = methods[name] as (typeof methods)[string];
-      methods[name] = function (a, b, c) {
-        counter.work++;
-        return original.call(this, a, b, c);
-      };
-      return () => (methods[name] = original);
-    }),
-  );
-  try {
-    return await run();
-  } finally {
-    for (const restore of restores) restore();
-  }
-}
 
 export interface BoundsOptions {
   /** Requests are cut down to this many items. */

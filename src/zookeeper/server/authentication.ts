@@ -3,6 +3,7 @@ import type { Host } from "../../host/host.ts";
 import { errorCode, toError } from "../../lib/error.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { ZXID_ZERO } from "../protocol/ids.ts";
+import { AUTH_BYTES_MAX, IDS_MAX } from "../protocol/limits.ts";
 import { authPacket, saslToken, type Id } from "../protocol/records.ts";
 import { CLIENT_SERVICE, DigestServer } from "../security/digest-md5.ts";
 import type { MemberSecurity } from "../security/member-security.ts";
@@ -20,6 +21,7 @@ export class Authenticator {
   readonly #config: ServerConfig;
   readonly #passwords: MemberSecurity["passwords"];
   readonly #exchanges = new WeakMap<ClientConnection, DigestServer>();
+  readonly #failed = new WeakSet<ClientConnection>();
 
   constructor(host: Host, config: ServerConfig, { passwords, clientTls }: MemberSecurity) {
     this.#host = host;
@@ -39,6 +41,7 @@ export class Authenticator {
 
   /** Handles an auth packet. Digests are not verified: an unknown user's digest just matches no ACL. */
   auth(connection: ClientConnection, xid: number, body: Buffer): void {
+    if (body.length > AUTH_BYTES_MAX) return connection.refuse(`an auth packet exceeds ${AUTH_BYTES_MAX} bytes`);
     const packet = authPacket.decode(body);
     if (packet === undefined) return connection.refuse("malformed auth packet");
     if (packet.scheme === "digest" && packet.auth !== null) {
@@ -46,15 +49,18 @@ export class Authenticator {
       const { DigestAuthenticationProviderSuperDigest: superDigest } = this.#config;
       if (superDigest !== undefined && timingSafeEqual(sha256(id), sha256(superDigest))) connection.addId(SUPER);
       connection.addId({ scheme: "digest", id });
-    } else if (!["ip", "x509"].includes(packet.scheme) || !holds(connection, packet.scheme)) {
-      connection.send(plainReply(xid, ZXID_ZERO, ErrorCode.authFailed));
-      return connection.end();
+    } else if (!["ip", "x509"].includes(packet.scheme) || !holds(connection, packet.scheme))
+      return endWith(connection, xid, ErrorCode.authFailed);
+    if (connection.ids.length > IDS_MAX) {
+      this.#logFailure(connection, `a connection may have at most ${IDS_MAX} identities`);
+      return endWith(connection, xid, ErrorCode.authFailed);
     }
     connection.send(plainReply(xid, ZXID_ZERO, ErrorCode.ok));
   }
 
   /** Handles a SASL token. The response has no token if SASL is not configured, which a client takes as a refusal. */
   sasl(connection: ClientConnection, xid: number, body: Buffer): void {
+    if (body.length > AUTH_BYTES_MAX) return connection.refuse(`a SASL packet exceeds ${AUTH_BYTES_MAX} bytes`);
     const request = saslToken.decode(body);
     if (request === undefined) return connection.refuse("malformed SASL token");
     const respond = (token: Buffer | null, code: ErrorCode): void => {
@@ -69,8 +75,11 @@ export class Authenticator {
     const { superUser, allowSaslFailedClients, sessionRequireClientSASLAuth: isRequired } = this.#config;
     try {
       const token = exchange.evaluate(request.token ?? Buffer.alloc(0));
-      if (exchange.user !== undefined) connection.addId({ scheme: "sasl", id: exchange.user });
-      if (exchange.user !== undefined && exchange.user === superUser) connection.addId(SUPER);
+      if (exchange.user !== undefined) {
+        connection.addId({ scheme: "sasl", id: exchange.user });
+        if (exchange.user === superUser) connection.addId(SUPER);
+        connection.loggedIn();
+      }
       respond(token, ErrorCode.ok);
     } catch (error) {
       if (errorCode(error) !== "ERR_AUTHENTICATION") throw error;
@@ -85,14 +94,21 @@ export class Authenticator {
   admits(connection: ClientConnection, xid: number): boolean {
     if (!this.#config.sessionRequireClientSASLAuth || holds(connection, "sasl")) return true;
     this.#logFailure(connection, "it made a request without SASL, and sessionRequireClientSASLAuth is true");
-    connection.send(plainReply(xid, ZXID_ZERO, ErrorCode.sessionClosedRequireSaslAuth));
-    connection.end();
+    endWith(connection, xid, ErrorCode.sessionClosedRequireSaslAuth);
     return false;
   }
 
+  /** Once for each connection, which may go on after a failure if allowSaslFailedClients is set. */
   #logFailure(connection: ClientConnection, reason: string): void {
+    if (this.#failed.has(connection)) return;
+    this.#failed.add(connection);
     this.#host.log.warn("A client failed to authenticate", { from: connection.remoteHost, reason });
   }
+}
+
+function endWith(connection: ClientConnection, xid: number, code: ErrorCode): void {
+  connection.send(plainReply(xid, ZXID_ZERO, code));
+  connection.end();
 }
 
 function holds(connection: ClientConnection, scheme: string): boolean {

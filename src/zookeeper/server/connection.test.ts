@@ -6,6 +6,7 @@ import { BufferPool } from "../../lib/buffer-pool.ts";
 import { NO_SESSION, ZXID_ZERO } from "../protocol/ids.ts";
 import { connectRequest } from "../protocol/records.ts";
 import { ClientConnection, Hold } from "./connection.ts";
+import { OutputBudget } from "./output-budget.ts";
 
 /** A frame of a request without a body. */
 function request(xid: number): Buffer {
@@ -62,6 +63,7 @@ test("pipelined requests are read in batches without losing any", () => {
     id: 1,
     frameBytesMax: 1000,
     timeoutMs: 1000,
+    output: new OutputBudget(),
     budget: new RequestBudget(host, { bytesMax: Infinity, stallMsMax: Infinity }),
   });
   connection.start();

@@ -6,11 +6,14 @@ import { RequestReader, type ReceivedRequest } from "../../host/request-reader.t
 import { must } from "../../lib/assert.ts";
 import { decodeConnectRequest, type ConnectRequest } from "../protocol/connect.ts";
 import { NO_SESSION, ZXID_ZERO, type SessionId, type Zxid } from "../protocol/ids.ts";
+import { BYTES_BEFORE_LOGIN_MAX, CONNECT_BYTES_MAX } from "../protocol/limits.ts";
 import { requestHeader, type Id } from "../protocol/records.ts";
 import type { WatcherId } from "../tree/watches.ts";
 import type { Expiring } from "./expiry-queue.ts";
 import { isFourLetterWord } from "./four-letter-words.ts";
+import type { OutputBudget, Recipient } from "./output-budget.ts";
 import { ReadBatcher, PAUSE_MS } from "./read-batcher.ts";
+import { requestCost, TURN_COST } from "./request-cost.ts";
 import { ConnectionStats } from "./stats.ts";
 
 /** Events that a connection reports to its server. */
@@ -22,7 +25,8 @@ export interface ConnectionListener {
   sent(connection: ClientConnection): void;
   /** The connection stops reading until `Hold.handshake` is released. */
   connect(connection: ClientConnection, request: ConnectRequest): void;
-  request(connection: ClientConnection, xid: number, type: number, body: Buffer): void;
+  /** `cost` is that of `requestCost`. */
+  request(connection: ClientConnection, xid: number, type: number, body: Buffer, cost: number): void;
   /** A four-letter word. `argument` is the eight bytes that follow stmk. The connection closes after the response. */
   command(connection: ClientConnection, word: string, argument: Buffer | undefined): void;
   /** The client sent invalid input, and the connection is being closed. */
@@ -32,11 +36,10 @@ export interface ConnectionListener {
 }
 
 /** Reasons for pausing a connection's input, as bit flags. */
-export const Hold = { handshake: 1, throttled: 2, output: 4, batching: 8 } as const;
+export const Hold = { handshake: 1, throttled: 2, output: 4, batching: 8, turn: 16, restoring: 32 } as const;
 export type Hold = (typeof Hold)[keyof typeof Hold];
 
-/** Reading pauses while more than this much output is buffered for the client. */
-const UNREAD_BYTES_MAX = 4 * 1024 * 1024;
+const LOGIN_LIMIT = `a client may send ${BYTES_BEFORE_LOGIN_MAX} bytes before the SASL login, which is required`;
 const WORD_BYTES = 4;
 /** The size of stmk's argument: the trace mask as a long. */
 const ARGUMENT_BYTES = 8;
@@ -51,7 +54,7 @@ type Phase = "word" | "argument" | "connect" | "session" | "command" | "closed";
  * A client's socket. Detects four-letter words, reads requests while no hold is active and memory allows, and writes
  * responses. The server interprets the messages. Source: NIOServerCnxn.
  */
-export class ClientConnection implements Expiring {
+export class ClientConnection implements Expiring, Recipient {
   readonly id: WatcherId;
   readonly stats = new ConnectionStats();
   /** ms since the Unix epoch. */
@@ -71,10 +74,13 @@ export class ClientConnection implements Expiring {
   hasPersistentWatches = false;
   /** The number of requests on this connection that are waiting for a response. */
   outstanding = 0;
+  /** Their estimated cost. */
+  outstandingCost = 0;
   readonly #host: Pick<Host, "buffers" | "clock" | "timers">;
   readonly #socket: Connection;
   readonly #listener: ConnectionListener;
   readonly #frameBytesMax: number;
+  readonly #output: OutputBudget;
   readonly #reader: RequestReader;
   readonly #batcher = new ReadBatcher();
   #ids: readonly Id[];
@@ -82,6 +88,12 @@ export class ClientConnection implements Expiring {
   /** Buffers the first bytes (a four-letter word or a frame length) if they arrive in pieces. */
   #first: Buffer = Buffer.alloc(0);
   #holds = 0;
+  /** What the client may still send before it has logged in. */
+  #bytesLeft: number;
+  /** Since the connection last let others run. */
+  #cost = 0;
+  /** The rest of the response to a four-letter word. */
+  #text: Iterator<string> | undefined;
   /** The requests that are waiting for a response, oldest first. Their memory counts until then. */
   readonly #unanswered: ReceivedRequest[] = [];
   #isReading = false;
@@ -96,15 +108,19 @@ export class ClientConnection implements Expiring {
       readonly frameBytesMax: number;
       readonly timeoutMs: number;
       readonly budget: RequestBudget;
+      readonly output: OutputBudget;
+      readonly needsLogin?: boolean;
     },
   ) {
     this.#host = host;
     this.#socket = socket;
     this.#listener = listener;
     this.#frameBytesMax = options.frameBytesMax;
+    this.#output = options.output;
+    this.#bytesLeft = options.needsLogin === true ? BYTES_BEFORE_LOGIN_MAX : Infinity;
     this.#reader = new RequestReader(host, {
       budget: options.budget,
-      frameBytesMax: options.frameBytesMax,
+      frameBytesMax: CONNECT_BYTES_MAX,
       kindOf: () => "write",
       onReady: () => this.#readRequests(),
       onStalled: (reason) => this.refuse(`an incomplete request timed out: ${reason}`),
@@ -119,10 +135,13 @@ export class ClientConnection implements Expiring {
     this.#socket.start({
       data: (chunk) => this.#receive(chunk),
       chunksAreBorrowed: true,
-      drain: () => this.release(Hold.output),
+      drain: () => {
+        this.#output.forget(this);
+        this.release(Hold.output);
+      },
       // A client may half-close right after sending a four-letter word, and still expects the response.
       end: () => this.#phase !== "command" && this.end(),
-      close: () => this.#markClosed(),
+      close: () => this.#markDestroyed(),
     });
   }
 
@@ -145,7 +164,11 @@ export class ClientConnection implements Expiring {
 
   /** Whether output is buffered for the client. */
   get writing(): boolean {
-    return this.#socket.bufferedBytes > 0;
+    return this.unreadBytes > 0;
+  }
+
+  get unreadBytes(): number {
+    return this.#socket.bufferedBytes;
   }
 
   /** The client's auth ids: its IP address, then those it authenticated as. The list is replaced, never mutated. */
@@ -157,36 +180,44 @@ export class ClientConnection implements Expiring {
     if (!this.#ids.some((held) => held.scheme === id.scheme && held.id === id.id)) this.#ids = [...this.#ids, id];
   }
 
+  loggedIn(): void {
+    this.#bytesLeft = Infinity;
+    this.#reader.setFrameBytesMax(this.#frameBytesMax);
+  }
+
   /** Sends one packet. */
   send(chunks: readonly Buffer[]): void {
     if (this.#phase === "closed") return;
     this.stats.packetsSent += 1;
     this.#listener.sent(this);
     this.#listener.active(this);
-    for (const chunk of chunks) this.#socket.write(chunk);
+    this.#write(chunks);
     this.#releaseRequests(this.outstanding);
-    if (this.#socket.bufferedBytes > UNREAD_BYTES_MAX) this.hold(Hold.output);
+  }
+
+  /** Sends the response to a four-letter word, a piece in each turn and as fast as the client reads, and then ends. */
+  sendText(pieces: Iterable<string>): void {
+    this.#text = pieces[Symbol.iterator]();
+    this.#sendNextText();
   }
 
   /** Stops reading, flushes pending output and closes the connection. */
-  end(finalText?: string): void {
+  end(): void {
     if (this.#phase === "closed") return;
-    if (finalText !== undefined) this.#socket.write(Buffer.from(finalText));
     this.#socket.end();
     this.#markClosed();
   }
 
-  /** Closes the connection immediately because of invalid input. */
+  /** Closes the connection immediately because of invalid input, or output that the client does not read. */
   refuse(reason: string): void {
-    if (this.#phase === "closed") return;
-    this.#listener.refused(this, reason);
+    if (this.#phase !== "closed") this.#listener.refused(this, reason);
     this.destroy();
   }
 
   /** Closes the connection immediately. */
   destroy(): void {
     this.#socket.destroy();
-    this.#markClosed();
+    this.#markDestroyed();
   }
 
   hold(reason: Hold): void {
@@ -198,7 +229,34 @@ export class ClientConnection implements Expiring {
   release(reason: Hold): void {
     if ((this.#holds & reason) === 0) return;
     this.#holds &= ~reason;
-    this.#readRequests();
+    if (this.#phase === "command") this.#sendNextText();
+    else this.#readRequests();
+  }
+
+  #write(chunks: readonly Buffer[]): void {
+    let bytes = 0;
+    let hasRoom = true;
+    for (const chunk of chunks) {
+      bytes += chunk.length;
+      hasRoom = this.#socket.write(chunk);
+    }
+    this.#cost += bytes;
+    if (!hasRoom && this.#output.wrote(this, bytes)) this.hold(Hold.output);
+  }
+
+  #sendNextText(): void {
+    if (this.#holds !== 0 || this.#phase !== "command") return;
+    const piece = this.#text?.next();
+    if (piece === undefined || piece.done === true) return this.end();
+    this.#listener.active(this);
+    this.#write([Buffer.from(piece.value)]);
+    this.#yieldTurn();
+  }
+
+  #yieldTurn(): void {
+    this.#cost = 0;
+    this.hold(Hold.turn);
+    this.#host.timers.soon(() => this.release(Hold.turn));
   }
 
   #setPaused(isPaused: boolean): void {
@@ -216,6 +274,12 @@ export class ClientConnection implements Expiring {
     }
   }
 
+  /** The output of a connection that has only ended counts until now. */
+  #markDestroyed(): void {
+    this.#output.forget(this);
+    this.#markClosed();
+  }
+
   #markClosed(): void {
     if (this.#phase === "closed") return;
     this.#phase = "closed";
@@ -226,10 +290,12 @@ export class ClientConnection implements Expiring {
 
   #receive(chunk: Buffer): void {
     if (this.#phase === "closed" || this.#phase === "command") return;
-    this.#listener.active(this);
+    // Trickling bytes does not extend the time for the connect request.
+    if (this.#phase === "session") this.#listener.active(this);
     const receivedBefore = this.stats.packetsReceived;
     const frames = this.#phase === "word" || this.#phase === "argument" ? this.#readFirstBytes(chunk) : chunk;
     if (frames === undefined) return;
+    if ((this.#bytesLeft -= frames.length) < 0) return this.refuse(LOGIN_LIMIT);
     this.#reader.push(frames);
     this.#readRequests();
     this.#reader.keepInput();
@@ -247,12 +313,12 @@ export class ClientConnection implements Expiring {
 
   /** Returns the bytes to decode as frames, or undefined if they are, or may still become, a four-letter word. */
   #readFirstBytes(chunk: Buffer): Buffer | undefined {
-    const first = Buffer.concat([this.#first, chunk]);
-    this.#first = first;
+    const first = this.#first.length === 0 ? chunk : Buffer.concat([this.#first, chunk]);
+    this.#first = Buffer.copyBytesFrom(first, 0, WORD_BYTES + ARGUMENT_BYTES);
     if (first.length < WORD_BYTES) return undefined;
     const word = first.toString("latin1", 0, WORD_BYTES);
     if (isFourLetterWord(word)) {
-      this.#takeCommand(word, first);
+      this.#takeCommand(word, this.#first);
       return undefined;
     }
     this.#first = Buffer.alloc(0);
@@ -287,12 +353,18 @@ export class ClientConnection implements Expiring {
       else this.#request(request.frame);
       if (this.outstanding > before && this.open) this.#unanswered.push(request);
       else this.#reader.release(request.lane, request.frame.length);
+      if (this.#cost >= TURN_COST) this.#yieldTurn();
     }
     this.#isReading = false;
     const { refusedLength, isBlocked } = this.#reader;
-    if (refusedLength !== undefined)
-      this.refuse(`invalid packet length ${refusedLength} (jute.maxbuffer is ${this.#frameBytesMax})`);
+    if (refusedLength !== undefined && this.open)
+      this.refuse(`invalid packet length ${refusedLength} (${this.#describeLimit()})`);
     this.#setPaused(this.#holds !== 0 || isBlocked);
+  }
+
+  #describeLimit(): string {
+    if (this.#phase === "connect") return `a connect request has at most ${CONNECT_BYTES_MAX} bytes`;
+    return this.#bytesLeft === Infinity ? `jute.maxbuffer is ${this.#frameBytesMax}` : LOGIN_LIMIT;
   }
 
   #connect(frame: Buffer): void {
@@ -302,6 +374,7 @@ export class ClientConnection implements Expiring {
       return;
     }
     this.#phase = "session";
+    this.#reader.setFrameBytesMax(Math.min(this.#frameBytesMax, this.#bytesLeft));
     this.#countPacket();
     this.hold(Hold.handshake);
     this.#listener.connect(this, request);
@@ -315,7 +388,10 @@ export class ClientConnection implements Expiring {
       return;
     }
     this.#countPacket();
-    this.#listener.request(this, xid, type, frame.subarray(reader.position));
+    const body = frame.subarray(reader.position);
+    const cost = requestCost(type, body);
+    this.#cost += cost;
+    this.#listener.request(this, xid, type, body, cost);
   }
 
   #countPacket(): void {

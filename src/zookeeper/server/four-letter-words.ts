@@ -44,13 +44,19 @@ export interface ServerView {
  * file descriptor counts in mntr.
  */
 interface Command {
-  run(server: ServerView, argument: Buffer | undefined): string | Promise<string>;
+  run(server: ServerView, argument: Buffer | undefined): Output;
 }
 
 /** A command that only works while the member is serving requests. */
 interface ServingCommand {
-  runServing(server: ServerView, role: Role): string | Promise<string>;
+  runServing(server: ServerView, role: Role): Output;
 }
+
+/** A response that grows with the tree or its watches comes in pieces, between which other clients are served. */
+type Output = string | Promise<string> | Iterable<string>;
+
+const PIECE_LINES = 2000;
+const PIECE_CHARS = 256 * 1024;
 
 const NOT_SERVING = "This ZooKeeper instance is not currently serving requests\n";
 
@@ -86,15 +92,15 @@ const COMMANDS: Readonly<Record<string, Command | ServingCommand>> = {
       return lines([`datadir_size: ${logs}`, `logdir_size: ${snapshots}`]);
     },
   },
-  dump: { runServing: dump },
+  dump: { runServing: (server, role) => inPieces(dump(server, role)) },
   wchs: {
     runServing: (_server, { tree }) => {
       const { data } = tree.watches;
       return lines([`${data.watcherCount} connections watching ${data.pathCount} paths`, `Total watches:${data.size}`]);
     },
   },
-  wchc: { runServing: (server, { tree }) => lines([...watchesByConnection(server, tree.watches.data), ""]) },
-  wchp: { runServing: (server, { tree }) => lines([...watchesByPath(server, tree.watches.data), ""]) },
+  wchc: { runServing: (server, { tree }) => inPieces(watchesByConnection(server, tree.watches.data)) },
+  wchp: { runServing: (server, { tree }) => inPieces(watchesByPath(server, tree.watches.data)) },
   crst: {
     runServing: (server) => {
       for (const connection of server.connections().values()) connection.stats.reset();
@@ -109,11 +115,13 @@ const COMMANDS: Readonly<Record<string, Command | ServingCommand>> = {
   },
 };
 
+export const FOUR_LETTER_WORDS: readonly string[] = Object.keys(COMMANDS);
+
 export function isFourLetterWord(word: string): boolean {
   return Object.hasOwn(COMMANDS, word);
 }
 
-export function runCommand(server: ServerView, word: string, argument: Buffer | undefined): string | Promise<string> {
+export function runCommand(server: ServerView, word: string, argument: Buffer | undefined): Output {
   const command = COMMANDS[word];
   if (command === undefined || !isAllowed(server.config, word))
     return `${word} is not executed because it is not in the whitelist.\n`;
@@ -132,6 +140,17 @@ function isAllowed({ "4lwCommandsWhitelist": allowed, readonlymodeEnabled }: Ser
 
 function lines(text: readonly Printable[]): string {
   return text.map((line) => `${printable(line)}\n`).join("");
+}
+
+function* inPieces(text: Iterable<Printable>): Iterable<string> {
+  let [piece, count] = ["", 0];
+  for (const line of text) {
+    piece += `${printable(line)}\n`;
+    if (++count < PIECE_LINES && piece.length < PIECE_CHARS) continue;
+    yield piece;
+    [piece, count] = ["", 0];
+  }
+  yield piece;
 }
 
 function versionLines(role: Role): string {
@@ -263,40 +282,39 @@ async function directorySize(disk: Disk, path: string): Promise<number> {
   return size;
 }
 
-function dump(server: ServerView, role: Role): string {
+function* dump(server: ServerView, role: Role): Iterable<Printable> {
   const { tree } = role;
+  yield "SessionTracker dump:";
+  yield* role.describeSessions().map(multiline);
   const owners = tree.ephemeralOwners();
-  return lines([
-    "SessionTracker dump:",
-    ...role.describeSessions().map(multiline),
-    "ephemeral nodes dump:",
-    `Sessions with Ephemerals (${owners.length}):`,
-    ...owners.flatMap((session) => [
-      `0x${toHex(session)}:`,
-      ...tree.ephemeralsOf(session).map((path) => formatted`\t${path}`),
-    ]),
-    "Connections dump:",
-    ...describeBuckets(
-      "Connections",
-      server.host.clock,
-      server.idleConnections(),
-      ({ remoteHost, remotePort, session }) => `ip: /${remoteHost}:${remotePort} sessionId: 0x${toHex(session)}`,
-    ).map(multiline),
-  ]);
+  yield* ["ephemeral nodes dump:", `Sessions with Ephemerals (${owners.length}):`];
+  for (const session of owners) {
+    yield `0x${toHex(session)}:`;
+    for (const path of tree.ephemeralsOf(session)) yield formatted`\t${path}`;
+  }
+  yield "Connections dump:";
+  yield* describeBuckets(
+    "Connections",
+    server.host.clock,
+    server.idleConnections(),
+    ({ remoteHost, remotePort, session }) => `ip: /${remoteHost}:${remotePort} sessionId: 0x${toHex(session)}`,
+  ).map(multiline);
 }
 
-function watchesByConnection(server: ServerView, watches: WatchTable): Printable[] {
-  return Array.from(watches.watchers()).flatMap(([watcher, paths]) => [
-    sessionOf(server, watcher),
-    ...Array.from(paths, (path) => formatted`\t${path}`),
-  ]);
+function* watchesByConnection(server: ServerView, watches: WatchTable): Iterable<Printable> {
+  for (const [watcher, paths] of watches.watchers()) {
+    yield sessionOf(server, watcher);
+    for (const path of paths) yield formatted`\t${path}`;
+  }
+  yield "";
 }
 
-function watchesByPath(server: ServerView, watches: WatchTable): Printable[] {
-  return Array.from(watches.paths()).flatMap(([path, watchers]) => [
-    path,
-    ...Array.from(watchers, (watcher) => formatted`\t${sessionOf(server, watcher)}`),
-  ]);
+function* watchesByPath(server: ServerView, watches: WatchTable): Iterable<Printable> {
+  for (const [path, watchers] of watches.paths()) {
+    yield path;
+    for (const watcher of watchers) yield formatted`\t${sessionOf(server, watcher)}`;
+  }
+  yield "";
 }
 
 function sessionOf(server: ServerView, watcher: WatcherId): string {

@@ -14,6 +14,7 @@ import { clientOperation } from "../tree/operations.ts";
 import { DataTree } from "../tree/tree.ts";
 import { must } from "../../lib/assert.ts";
 import { ClientConnection } from "./connection.ts";
+import { OutputBudget } from "./output-budget.ts";
 import { ClientRequest, RequestPipeline } from "./pipeline.ts";
 import type { Role } from "./role.ts";
 import { ServerStats } from "./stats.ts";
@@ -105,6 +106,7 @@ class Client {
       id: 1,
       frameBytesMax: 1000,
       timeoutMs: 1000,
+      output: new OutputBudget(),
       budget: new RequestBudget(host, { bytesMax: Infinity, stallMsMax: Infinity }),
     });
     this.connection.session = session;

@@ -10,8 +10,11 @@ import type { Transaction } from "../protocol/transactions.ts";
 import type { AclPolicy } from "../tree/acl.ts";
 import type { Applied } from "../tree/apply.ts";
 import { writeReply, type Operation, type WriteRequest } from "../tree/operations.ts";
+import { restoreAllWatches, type ReadContext } from "../tree/read.ts";
 import { Hold, type ClientConnection } from "./connection.ts";
+import type { WatchLists } from "./large-set-watches.ts";
 import { beginReply, finishReply } from "./replies.ts";
+import { responseCost, TURN_COST } from "./request-cost.ts";
 import { THIS_MEMBER, type CommitListener, type Role } from "./role.ts";
 import type { ServerStats } from "./stats.ts";
 
@@ -34,6 +37,8 @@ export class ClientRequest implements WriteRequest {
   ready: boolean;
   applied: Applied | undefined = undefined;
   next: ClientRequest | undefined = undefined;
+  /** What it adds to its connection's `outstandingCost`. */
+  cost = 0;
 
   constructor(
     connection: ClientConnection,
@@ -59,6 +64,8 @@ export class ClientRequest implements WriteRequest {
 interface SessionQueue {
   head: ClientRequest | undefined;
   tail: ClientRequest | undefined;
+  /** The queued write with the longest body, which later reads may return. */
+  largestWrite: ClientRequest | undefined;
 }
 
 export interface PipelineOptions {
@@ -96,7 +103,7 @@ export class RequestPipeline implements CommitListener {
     return this.#outstanding;
   }
 
-  submit(request: ClientRequest): void {
+  submit(request: ClientRequest, cost = 0): void {
     const { connection, sessionId } = request;
     this.#outstanding += 1;
     connection.outstanding += 1;
@@ -105,20 +112,34 @@ export class RequestPipeline implements CommitListener {
       this.#respond(request);
       return;
     }
-    if (queue === undefined) this.#queues.set(sessionId, { head: request, tail: request });
+    const isWrite = request.operation.kind === "write";
+    const writeBytes = queue?.largestWrite?.body.length ?? 0;
+    if (queue === undefined)
+      this.#queues.set(sessionId, { head: request, tail: request, largestWrite: isWrite ? request : undefined });
     else {
       if (queue.tail !== undefined) queue.tail.next = request;
       queue.tail = request;
+      if (isWrite && request.body.length >= writeBytes) queue.largestWrite = request;
     }
-    if (this.#outstanding > this.#role.outstandingMax) {
+    // All that waits behind a write is served in the turn of its commit, whether or not the client reads.
+    request.cost = isWrite
+      ? cost
+      : cost + Math.max(writeBytes, responseCost(request.type, request.body, this.#role.tree));
+    connection.outstandingCost += request.cost;
+    if (this.#outstanding > this.#role.outstandingMax || connection.outstandingCost >= TURN_COST) {
       this.#throttled.add(connection);
       connection.hold(Hold.throttled);
     }
-    if (request.operation.kind === "write") this.#role.submit(request);
+    if (isWrite) this.#role.submit(request);
     else if (request.operation.kind === "sync") {
       this.#syncs.push(request);
       this.#role.sync(request);
     }
+  }
+
+  /** Restores a part of the watches of a large request, before that is submitted. */
+  restoreWatches(request: ClientRequest, part: WatchLists): void {
+    this.#afterRestoring(request.connection, restoreAllWatches(this.#contextOf(request), part));
   }
 
   commit(transaction: Transaction): void {
@@ -154,6 +175,7 @@ export class RequestPipeline implements CommitListener {
     if (queue === undefined) return;
     for (let head = queue.head; head?.ready === true; head = queue.head) {
       queue.head = head.next;
+      if (queue.largestWrite === head) queue.largestWrite = undefined;
       // Delete the queue first, because responding may admit further requests from this session.
       if (queue.head === undefined) this.#queues.delete(session);
       this.#respond(head);
@@ -164,6 +186,7 @@ export class RequestPipeline implements CommitListener {
   #unthrottle(): void {
     for (const connection of this.#throttled) {
       if (this.#outstanding >= this.#role.outstandingMax && connection.outstanding > 0) continue;
+      if (connection.outstandingCost >= TURN_COST) continue;
       this.#throttled.delete(connection);
       connection.release(Hold.throttled);
     }
@@ -174,11 +197,13 @@ export class RequestPipeline implements CommitListener {
     const { clock, stats } = this.#options;
     this.#outstanding -= 1;
     connection.outstanding -= 1;
+    connection.outstandingCost -= request.cost;
     if (!connection.open) return;
     const { tree } = this.#role;
     const zxid = tree.lastZxid;
     const writer = beginReply(cxid, zxid);
     const err = this.#writeBody(request, writer);
+    if (type === OpCode.setWatches || type === OpCode.setWatches2) this.#afterRestoring(connection, err);
     if (err === ErrorCode.sessionMoved) {
       // The client has moved to another member, so a response would give it stale information.
       connection.end();
@@ -198,16 +223,24 @@ export class RequestPipeline implements CommitListener {
     if (type === OpCode.closeSession) connection.end();
   }
 
+  #afterRestoring(connection: ClientConnection, err: ErrorCode): void {
+    // Clients ignore an error in this response, and would wait for their watches forever.
+    if (err === ErrorCode.badArguments)
+      connection.refuse("its watches exceed a limit of their number, length or depth");
+    // Its missed events may have closed the connection before the last watches were set.
+    if (!connection.open) this.#role.tree.watches.removeWatcher(connection.id);
+  }
+
+  #contextOf({ sessionId, ids, connection }: ClientRequest): ReadContext {
+    return { tree: this.#role.tree, policy: this.#options.policy, session: sessionId, ids, watcher: connection.id };
+  }
+
   #writeBody(request: ClientRequest, writer: Writer): ErrorCode {
-    const { operation, connection, body } = request;
+    const { operation, body } = request;
     const { tree } = this.#role;
     switch (operation.kind) {
       case "read":
-        return operation.serve(
-          { tree, policy: this.#options.policy, session: request.sessionId, ids: request.ids, watcher: connection.id },
-          body,
-          writer,
-        );
+        return operation.serve(this.#contextOf(request), body, writer);
       case "write": {
         const applied = must(request.applied, "result of a committed write");
         // A failed multi reports errors in its body, except SessionMoved, which gets no response (ZOOKEEPER-2886).

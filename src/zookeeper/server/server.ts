@@ -22,6 +22,8 @@ import { Authenticator } from "./authentication.ts";
 import { ClientConnection, Hold, type ConnectionListener } from "./connection.ts";
 import { ExpiryQueue } from "./expiry-queue.ts";
 import { runCommand, type ServerView } from "./four-letter-words.ts";
+import { NO_WATCHES, partsOfSetWatches, type WatchLists } from "./large-set-watches.ts";
+import { OutputBudget } from "./output-budget.ts";
 import { ClientRequest, RequestPipeline } from "./pipeline.ts";
 import { connectReply, notification, plainReply } from "./replies.ts";
 import type { Role } from "./role.ts";
@@ -31,6 +33,8 @@ import { Ticker } from "./ticker.ts";
 
 /** Memory for the requests of all clients. It is the default of zookeeper.largeRequestMaxBytes in ZooKeeper 3.6. */
 const REQUEST_BYTES_MAX = 100 * 1024 * 1024;
+/** One multi may exceed a quota thousands of times. */
+const QUOTA_WARNING_INTERVAL_MS = 1000;
 
 /** The current role and its request pipeline. */
 interface Serving {
@@ -56,6 +60,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   readonly #log: Logger;
   readonly #tasks: TaskGroup;
   readonly #budget: RequestBudget;
+  readonly #output = new OutputBudget();
   readonly #connections = new Map<WatcherId, ClientConnection>();
   readonly #sessions = new Map<SessionId, ClientConnection>();
   readonly #connectionsByHost = new Map<string, number>();
@@ -67,6 +72,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   readonly #listeners: Listener[] = [];
   #serving: Serving | undefined;
   #lastConnectionId = 0;
+  #quotaWarnedAt = -Infinity;
   /** The last watch event and its encoded frame, cached because one event goes to many watchers. */
   #lastEvent: WatchEvent | undefined;
   #lastNotification: Buffer[] = [];
@@ -192,6 +198,8 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
       frameBytesMax: juteLimits(juteMaxbuffer).frameBytesMax,
       timeoutMs: nioSessionlessCnxnTimeout,
       budget: this.#budget,
+      output: this.#output,
+      needsLogin: this.config.sessionRequireClientSASLAuth,
     });
     if (subject !== undefined) this.#authenticator.certified(connection, subject);
     this.#connections.set(connection.id, connection);
@@ -234,7 +242,8 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   command(connection: ClientConnection, word: string, argument: Buffer | undefined): void {
     this.#tasks.run(async () => {
       try {
-        connection.end(await runCommand(this, word, argument));
+        const text = await runCommand(this, word, argument);
+        connection.sendText(typeof text === "string" ? [text] : text);
       } catch (error) {
         // An I/O error, such as an unreadable directory, fails only this command and not the member.
         if (!isOperational(error)) throw error;
@@ -283,12 +292,12 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
       );
       return;
     }
-    this.#sessions.get(request.sessionId)?.destroy();
-    this.#bind(connection, request.sessionId);
     if (!isPasswordOf(request.sessionId, request.passwd)) {
       this.#rejectSession(connection);
       return;
     }
+    this.#sessions.get(request.sessionId)?.destroy();
+    this.#bind(connection, request.sessionId);
     role.revalidate(request.sessionId, connection.timeoutMs, (alive) => {
       connection.attachedAtZxid = role.lastProposed;
       if (alive) this.#acceptSession(connection);
@@ -296,7 +305,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
     });
   }
 
-  request(connection: ClientConnection, xid: number, type: number, body: Buffer): void {
+  request(connection: ClientConnection, xid: number, type: number, body: Buffer, cost: number): void {
     const serving = this.#serving;
     if (serving === undefined) {
       connection.destroy();
@@ -315,7 +324,28 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
       return;
     }
     if (type === OpCode.addWatch || type === OpCode.setWatches2) connection.hasPersistentWatches = true;
-    serving.pipeline.submit(new ClientRequest(connection, operation, type, xid, body, this.host.clock.monotonicMs()));
+    const parts = partsOfSetWatches(type, body);
+    const now = this.host.clock.monotonicMs();
+    const request = new ClientRequest(connection, operation, type, xid, parts === undefined ? body : NO_WATCHES, now);
+    if (parts === undefined) return serving.pipeline.submit(request, cost);
+    connection.hold(Hold.restoring);
+    this.#restoreInTurns(serving.pipeline, request, parts);
+  }
+
+  /** `request` restores nothing itself, and gets the response. */
+  #restoreInTurns(pipeline: RequestPipeline, request: ClientRequest, parts: Iterator<WatchLists>): void {
+    const { connection } = request;
+    this.host.timers.soon(() => {
+      if (!connection.open) return;
+      const part = parts.next();
+      if (part.done === true) {
+        pipeline.submit(request);
+        connection.release(Hold.restoring);
+      } else {
+        pipeline.restoreWatches(request, part.value);
+        this.#restoreInTurns(pipeline, request, parts);
+      }
+    });
   }
 
   /**
@@ -334,6 +364,9 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   }
 
   quotaExceeded(path: string, used: QuotaNumbers, limit: QuotaNumbers): void {
+    const now = this.host.clock.monotonicMs();
+    if (now - this.#quotaWarnedAt < QUOTA_WARNING_INTERVAL_MS) return;
+    this.#quotaWarnedAt = now;
     this.#log.warn("Quota exceeded", { path, used, limit });
   }
 

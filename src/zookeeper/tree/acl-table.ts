@@ -1,6 +1,6 @@
 import { must } from "../../lib/assert.ts";
 import type { AclEntry } from "../protocol/records.ts";
-import { OPEN_ACL } from "./acl.ts";
+import { aclKey, OPEN_ACL } from "./acl.ts";
 
 /**
  * An interned, reference-counted ACL. Ids are sequential and never reused, so the ids that a snapshot has listed stay
@@ -34,7 +34,7 @@ export class AclTable {
   /** Returns the shared ACL for these entries and increments its reference count. Null means the open ACL. */
   intern(entries: readonly AclEntry[] | null): Acl {
     if (entries === null || isOpen(entries)) return OPEN;
-    const key = keyOf(entries);
+    const key = aclKey(entries);
     const known = this.#byKey.get(key) ?? this.#add(this.#lastId + 1, key, entries);
     known.uses += 1;
     return known;
@@ -72,8 +72,4 @@ function isOpen(entries: readonly AclEntry[]): boolean {
     only.id.scheme === "world" &&
     only.id.id === "anyone"
   );
-}
-
-function keyOf(entries: readonly AclEntry[]): string {
-  return JSON.stringify(entries.map(({ perms, id }) => [perms, id.scheme, id.id]));
 }

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { ErrorCode } from "../protocol/errors.ts";
+import { ACL_ENTRIES_MAX, ACL_ID_CHARS_MAX } from "../protocol/limits.ts";
 import { Perms } from "../protocol/op-codes.ts";
 import type { AclEntry, Id } from "../protocol/records.ts";
 
@@ -29,10 +30,29 @@ function isWorld(id: Id): boolean {
   return id.scheme === WORLD.scheme && id.id === WORLD.id;
 }
 
+/** Fewer comparisons than this are cheaper than a lookup. */
+const REMEMBERED_COMPARISONS_MIN = 16;
+/**
+ * The permissions that a list of ids has under an ACL, since a multi may ask thousands of times. Neither list is ever
+ * mutated.
+ */
+const remembered = new WeakMap<readonly Id[], WeakMap<readonly AclEntry[], number>>();
+
 export function permits(policy: AclPolicy, acl: readonly AclEntry[], perm: number, held: readonly Id[]): boolean {
   if (policy.skipAcl || acl.length === 0) return true;
-  if (held.some((own) => own.scheme === "super")) return true;
-  return acl.some(({ perms, id }) => (perms & perm) !== 0 && (isWorld(id) || matchesAny(policy, id, held)));
+  if (acl.length * held.length < REMEMBERED_COMPARISONS_MIN) return (granted(policy, acl, held) & perm) !== 0;
+  const byAcl = remembered.get(held) ?? new WeakMap<readonly AclEntry[], number>();
+  const perms = byAcl.get(acl) ?? granted(policy, acl, held);
+  remembered.set(held, byAcl.set(acl, perms));
+  return (perms & perm) !== 0;
+}
+
+function granted(policy: AclPolicy, acl: readonly AclEntry[], held: readonly Id[]): number {
+  if (held.some((own) => own.scheme === "super")) return Perms.all;
+  let all = 0;
+  for (const { perms, id } of acl)
+    if ((perms & ~all) !== 0 && (isWorld(id) || matchesAny(policy, id, held))) all |= perms;
+  return all;
 }
 
 function matchesAny(policy: AclPolicy, wanted: Id, held: readonly Id[]): boolean {
@@ -66,6 +86,8 @@ export function fixAcl(
   requested: readonly AclEntry[],
   expansion: AclExpansion,
 ): readonly AclEntry[] | ErrorCode {
+  if (requested.length > ACL_ENTRIES_MAX || requested.some(({ id }) => (id.id?.length ?? 0) > ACL_ID_CHARS_MAX))
+    return ErrorCode.invalidACL;
   const fixed: AclEntry[] = [];
   for (const entry of dropDuplicates(requested)) {
     const { scheme, id } = entry.id;
@@ -84,16 +106,18 @@ export function fixAcl(
   }
   // Invalid UTF-8 decodes to U+FFFD, which would be stored as three bytes each and would never match an id.
   const readable = fixed.every(({ id }) => id.id?.includes("\uFFFD") !== true);
-  return fixed.length > 0 && readable ? fixed : ErrorCode.invalidACL;
+  return fixed.length > 0 && fixed.length <= ACL_ENTRIES_MAX && readable ? fixed : ErrorCode.invalidACL;
 }
 
 function dropDuplicates(entries: readonly AclEntry[]): readonly AclEntry[] {
   if (entries.length < 2) return entries;
-  return entries.filter((entry, at) => at === entries.findIndex((other) => sameEntry(entry, other)));
+  return [...new Map(entries.map((entry) => [aclKey([entry]), entry])).values()];
 }
 
-function sameEntry(a: AclEntry, b: AclEntry): boolean {
-  return a.perms === b.perms && a.id.scheme === b.id.scheme && a.id.id === b.id.id;
+/** Equal for equal ACLs. A long one is hashed here, because V8 would hash only its length. */
+export function aclKey(entries: readonly AclEntry[]): string {
+  const text = JSON.stringify(entries.map(({ perms, id }) => [perms, id.scheme, id.id]));
+  return text.length <= ACL_ID_CHARS_MAX ? text : createHash("sha256").update(text).digest("base64");
 }
 
 /** `user:base64(sha1("user:password"))`. */

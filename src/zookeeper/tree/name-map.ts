@@ -37,6 +37,11 @@ export class NameMap<Child extends { readonly name: string }> {
     for (const map of this.#maps) yield* map.values();
   }
 
+  /** Several times faster than `values`. */
+  forEach(visit: (child: Child) => void): void {
+    for (const map of this.#maps) for (const child of map.values()) visit(child);
+  }
+
   names(): string[] {
     const names: string[] = [];
     for (const map of this.#maps) for (const name of map.keys()) names.push(name);

@@ -6,7 +6,15 @@ import type { Writer } from "../../codec/writer.ts";
 import { assert, must } from "../../lib/assert.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import type { Zxid } from "../protocol/ids.ts";
-import { decodeMulti, decodeMultiRead, writeMultiResults, type MultiOp, type MultiResult } from "../protocol/multi.ts";
+import { MULTI_OPERATIONS_MAX, MULTI_READ_BYTES_MAX } from "../protocol/limits.ts";
+import {
+  decodeMulti,
+  decodeMultiRead,
+  writeMultiResults,
+  type MultiOp,
+  type MultiReadOp,
+  type MultiResult,
+} from "../protocol/multi.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import * as records from "../protocol/records.ts";
 import { encodeTransaction, type SubTxnType, type Transaction, type TxnBody } from "../protocol/transactions.ts";
@@ -192,14 +200,8 @@ const TABLE: Readonly<Partial<Record<OpCode, Operation>>> = {
     (context, { prefixPath }) => read.getEphemerals(context, prefixPath),
   ),
   [OpCode.whoAmI]: reading("HOMI", records.noFields, records.whoAmIResponse, read.whoAmI),
-  [OpCode.setWatches]: serving("SETW", records.setWatches, (context, lists) => {
-    read.restoreWatches(context, lists);
-    return ErrorCode.ok;
-  }),
-  [OpCode.setWatches2]: serving("STW2", records.setWatches2, (context, lists) => {
-    read.restoreAllWatches(context, lists);
-    return ErrorCode.ok;
-  }),
+  [OpCode.setWatches]: serving("SETW", records.setWatches, read.restoreWatches),
+  [OpCode.setWatches2]: serving("STW2", records.setWatches2, read.restoreAllWatches),
   [OpCode.addWatch]: reading("ADDW", records.addWatchRequest, records.errorResponse, (context, { path, mode }) => {
     const err = read.addWatch(context, path, mode);
     return err === ErrorCode.ok ? { err } : err;
@@ -278,7 +280,8 @@ function decodeWhole<T>(reader: Reader, decode: (body: Buffer) => T | undefined)
 }
 
 /** All operations share one zxid, and each sees the effects of the earlier ones. A failure skips the rest. */
-function prepareMulti(context: PrepareContext, operations: readonly MultiOp[]): TxnBody {
+function prepareMulti(context: PrepareContext, operations: readonly MultiOp[]): TxnBody | ErrorCode {
+  if (operations.length > MULTI_OPERATIONS_MAX) return ErrorCode.badArguments;
   const { state } = context.environment;
   const txns: TxnBody<SubTxnType>[] = [];
   let failed = false;
@@ -345,19 +348,34 @@ function multiResult(applied: Applied): MultiResult {
 function serveMultiRead(context: ReadContext, body: Buffer, writer: Writer): ErrorCode {
   const operations = decodeMultiRead(body);
   if (operations === undefined) return ErrorCode.marshallingError;
-  const results = operations.map(({ type, record }): MultiResult => {
-    const request = { path: record.path, watch: false };
-    if (type === OpCode.getData) {
-      const result = read.getData(context, request);
-      return typeof result === "number"
-        ? { type: OpCode.error, record: { err: result } }
-        : { type, record: { data: result.data, stat: result.stat } };
-    }
-    const result = read.getChildren(context, request);
-    return typeof result === "number"
-      ? { type: OpCode.error, record: { err: result } }
-      : { type, record: { children: context.tree.childrenOf(result) } };
-  });
+  if (operations.length > MULTI_OPERATIONS_MAX) return ErrorCode.badArguments;
+  const results: MultiResult[] = [];
+  let bytes = 0;
+  for (const operation of operations) {
+    if (bytes > MULTI_READ_BYTES_MAX) return ErrorCode.badArguments;
+    const result = readOne(context, operation);
+    results.push(result);
+    if (result.type === OpCode.getData) bytes += result.record.data?.length ?? 0;
+    else if (result.type === OpCode.getChildren)
+      for (const name of result.record.children) bytes += name.length + NAME_BYTES;
+  }
   writeMultiResults(writer, results);
   return ErrorCode.ok;
+}
+
+/** What a child's name counts besides its characters: its length, and the work of listing it. */
+const NAME_BYTES = 16;
+
+function readOne(context: ReadContext, { type, record }: MultiReadOp): MultiResult {
+  const request = { path: record.path, watch: false };
+  if (type === OpCode.getData) {
+    const result = read.getData(context, request);
+    return typeof result === "number"
+      ? { type: OpCode.error, record: { err: result } }
+      : { type, record: { data: result.data, stat: result.stat } };
+  }
+  const result = read.getChildren(context, request);
+  return typeof result === "number"
+    ? { type: OpCode.error, record: { err: result } }
+    : { type, record: { children: context.tree.childrenOf(result) } };
 }

@@ -29,6 +29,21 @@ export function parentPath(path: string): string {
   return slash <= 0 ? ROOT_PATH : path.slice(0, slash);
 }
 
+/** The number of levels below the root. */
+export function depthOf(path: string): number {
+  let depth = 0;
+  for (let slash = path.indexOf("/"); slash >= 0; slash = path.indexOf("/", slash + 1)) depth += 1;
+  return path === ROOT_PATH ? 0 : depth;
+}
+
+/** The ancestors of a path that are at most `depthMax` levels below the root, the nearest first and the root last. */
+export function ancestorsOf(path: string, depthMax: number): string[] {
+  const ancestors = path === ROOT_PATH ? [] : [ROOT_PATH];
+  for (let end = path.indexOf("/", 1); end > 0 && ancestors.length <= depthMax; end = path.indexOf("/", end + 1))
+    ancestors.push(path.slice(0, end));
+  return ancestors.toReversed();
+}
+
 export function nameOf(path: string): string {
   return path.slice(path.lastIndexOf("/") + 1);
 }

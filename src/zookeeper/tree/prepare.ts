@@ -1,5 +1,6 @@
 import { ErrorCode } from "../protocol/errors.ts";
 import type { SessionId, Zxid } from "../protocol/ids.ts";
+import { PATH_CHARS_MAX, SUBTREE_DEPTH_MAX } from "../protocol/limits.ts";
 import { CreateFlag, OpCode, Perms } from "../protocol/op-codes.ts";
 import type {
   CheckVersionRequest,
@@ -13,8 +14,9 @@ import type {
 import type { TxnBody } from "../protocol/transactions.ts";
 import { fixAcl, permits, type AclExpansion, type AclPolicy } from "./acl.ts";
 import { CONTAINER_OWNER, NO_OWNER, ownershipOf, TTL_MS_MAX, ttlOwner, type OwnerOptions } from "./owner.ts";
-import { CONFIG_PATH, isReservedPath, isValidPath, parentPath, sequenceSuffix } from "./paths.ts";
+import { CONFIG_PATH, depthOf, isReservedPath, isValidPath, nameOf, parentPath, sequenceSuffix } from "./paths.ts";
 import type { PreparedNode, PreparedState } from "./prepared.ts";
+import { LIMITS_NAME, quotaTarget, STATS_NAME } from "./quota.ts";
 
 /**
  * Validates writes, in the same order of checks as Apache ZooKeeper, and builds their transactions. Source:
@@ -59,6 +61,8 @@ export interface PrepareContext {
   readonly origin: Origin;
   readonly zxid: Zxid;
   readonly expansion: AclExpansion;
+  /** Set once the request creates a quota's stats znode. */
+  countsSubtree?: boolean;
 }
 
 type Prepared<T extends TxnBody["type"]> = TxnBody<T> | ErrorCode;
@@ -114,6 +118,7 @@ export function prepareCreate(
   const path = mode.sequential ? request.path + sequenceSuffix(parent.cversion) : request.path;
   if (!isValidPath(path)) return ErrorCode.badArguments;
   if (state.find(path) !== undefined) return ErrorCode.nodeExists;
+  if (path.length > PATH_CHARS_MAX || !admitsQuota(context, path)) return ErrorCode.badArguments;
   if (ownershipOf(parent.owner, owners) === "session") return ErrorCode.noChildrenForEphemerals;
 
   const parentCVersion = (parent.cversion + 1) | 0;
@@ -124,6 +129,17 @@ export function prepareCreate(
   if (type === OpCode.createContainer) return { type, record: { path, data, acl, parentCVersion } };
   if (type === OpCode.createTTL) return { type, record: { path, data, acl, parentCVersion, ttl } };
   return { type, record: { path, data, acl, ephemeral: mode.ephemeral, parentCVersion } };
+}
+
+/** A quota costs work on every write, and its stats znode a count of the subtree, which one request may cause once. */
+function admitsQuota(context: PrepareContext, path: string): boolean {
+  const target = quotaTarget(parentPath(path));
+  if (target === undefined) return true;
+  if (nameOf(path) === LIMITS_NAME) return depthOf(target) <= SUBTREE_DEPTH_MAX;
+  if (nameOf(path) !== STATS_NAME) return true;
+  if (context.countsSubtree === true) return false;
+  context.countsSubtree = true;
+  return true;
 }
 
 function ownerOf(type: CreateOp, mode: CreateMode, session: SessionId, ttl: number): bigint {

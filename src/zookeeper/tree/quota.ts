@@ -1,4 +1,4 @@
-import { parentPath, QUOTA_PATH, ROOT_PATH } from "./paths.ts";
+import { ancestorsOf, depthOf, QUOTA_PATH } from "./paths.ts";
 
 /** Limits and usage of subtrees. Sources: Quotas, StatsTrack, PathTrie. */
 
@@ -40,8 +40,10 @@ export function quotaTarget(parent: string): string | undefined {
 /** The paths that have limits. */
 export class QuotaPaths {
   readonly #paths = new Set<string>();
+  #depthMax = 0;
 
   add(path: string): void {
+    this.#depthMax = Math.max(this.#depthMax, depthOf(path));
     this.#paths.add(path);
   }
 
@@ -52,7 +54,6 @@ export class QuotaPaths {
   /** The nearest path with limits at or above `path`. */
   covering(path: string): string | undefined {
     if (this.#paths.size === 0) return undefined;
-    for (let at = path; at !== ROOT_PATH; at = parentPath(at)) if (this.#paths.has(at)) return at;
-    return undefined;
+    return this.#paths.has(path) ? path : ancestorsOf(path, this.#depthMax).find((above) => this.#paths.has(above));
   }
 }

@@ -1,6 +1,7 @@
 import type { Input } from "../../codec/schema.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import type { SessionId } from "../protocol/ids.ts";
+import { SUBTREE_DEPTH_MAX } from "../protocol/limits.ts";
 import { AddWatchMode, EventType, Perms, WatcherType } from "../protocol/op-codes.ts";
 import type {
   getACLResponse,
@@ -16,6 +17,7 @@ import type {
 } from "../protocol/records.ts";
 import { hideDigests, permits, type AclPolicy } from "./acl.ts";
 import type { Znode } from "./nodes.ts";
+import { depthOf } from "./paths.ts";
 import type { DataTree } from "./tree.ts";
 import { WatchMode, type WatcherId } from "./watches.ts";
 
@@ -38,9 +40,13 @@ export type ReadResult<Body> = Body | ErrorCode;
 export function exists(context: ReadContext, { path, watch }: ReadRequest): ReadResult<Input<typeof statResponse>> {
   const { tree, watcher } = context;
   if (path.includes("\0")) return ErrorCode.badArguments;
-  if (watch) tree.watches.data.add(path, watcher, WatchMode.once);
   const node = tree.find(path);
-  return node === undefined ? ErrorCode.noNode : { stat: tree.statOf(node) };
+  if (node === undefined)
+    return !watch || tree.watches.data.addLoose(path, watcher, WatchMode.once)
+      ? ErrorCode.noNode
+      : ErrorCode.badArguments;
+  if (watch) tree.watches.data.add(path, watcher, WatchMode.once);
+  return { stat: tree.statOf(node) };
 }
 
 export function getData(context: ReadContext, { path, watch }: ReadRequest): ReadResult<Input<typeof getDataResponse>> {
@@ -104,35 +110,43 @@ function readable({ tree, policy, ids }: ReadContext, path: string, perm: number
   return permits(policy, node.acl.entries, perm, ids) ? node : ErrorCode.noAuth;
 }
 
-/** Restores a reconnecting client's watches. Missed events fire immediately, in list order; the rest are set again. */
-export function restoreWatches(context: ReadContext, lists: Input<typeof setWatches>): void {
+/**
+ * Restores a reconnecting client's watches. Missed events fire immediately, in list order and once for a path that is
+ * repeated; the rest are set again. Returns badArguments if a watch exceeds a limit.
+ */
+export function restoreWatches(context: ReadContext, lists: Input<typeof setWatches>): ErrorCode {
   const { tree, watcher } = context;
   const { data, child } = tree.watches;
   const { relativeZxid } = lists;
-  for (const path of lists.dataWatches) {
+  for (const path of new Set(lists.dataWatches)) {
     const node = tree.find(path);
     if (node === undefined) notify(context, EventType.nodeDeleted, path);
     else if (tree.stats.mzxid(node.row) > relativeZxid) notify(context, EventType.nodeDataChanged, path, node);
     else data.add(path, watcher, WatchMode.once);
   }
-  for (const path of lists.existWatches) {
+  for (const path of new Set(lists.existWatches)) {
     const node = tree.find(path);
-    if (node === undefined) data.add(path, watcher, WatchMode.once);
-    else notify(context, EventType.nodeCreated, path, node);
+    if (node !== undefined) notify(context, EventType.nodeCreated, path, node);
+    else if (!data.addLoose(path, watcher, WatchMode.once)) return ErrorCode.badArguments;
   }
-  for (const path of lists.childWatches) {
+  for (const path of new Set(lists.childWatches)) {
     const node = tree.find(path);
     if (node === undefined) notify(context, EventType.nodeDeleted, path);
     else if (tree.stats.pzxid(node.row) > relativeZxid) notify(context, EventType.nodeChildrenChanged, path, node);
     else child.add(path, watcher, WatchMode.once);
   }
+  return ErrorCode.ok;
 }
 
 /** Persistent watches are set without checking for missed events. */
-export function restoreAllWatches(context: ReadContext, lists: Input<typeof setWatches2>): void {
-  restoreWatches(context, lists);
-  for (const path of lists.persistentWatches) watchPersistently(context, path, WatchMode.persistent);
-  for (const path of lists.persistentRecursiveWatches) watchPersistently(context, path, WatchMode.recursive);
+export function restoreAllWatches(context: ReadContext, lists: Input<typeof setWatches2>): ErrorCode {
+  const restore = (paths: readonly string[], mode: WatchMode): boolean =>
+    [...new Set(paths)].every((path) => watchPersistently(context, path, mode));
+  const isRestored =
+    restoreWatches(context, lists) === ErrorCode.ok &&
+    restore(lists.persistentWatches, WatchMode.persistent) &&
+    restore(lists.persistentRecursiveWatches, WatchMode.recursive);
+  return isRestored ? ErrorCode.ok : ErrorCode.badArguments;
 }
 
 function notify({ tree, watcher }: ReadContext, type: EventType, path: string, node?: Znode): void {
@@ -141,14 +155,16 @@ function notify({ tree, watcher }: ReadContext, type: EventType, path: string, n
 
 export function addWatch(context: ReadContext, path: string, mode: number): ErrorCode {
   if (mode !== AddWatchMode.persistent && mode !== AddWatchMode.persistentRecursive) return ErrorCode.marshallingError;
-  watchPersistently(context, path, mode === AddWatchMode.persistent ? WatchMode.persistent : WatchMode.recursive);
-  return ErrorCode.ok;
+  const watchMode = mode === AddWatchMode.persistent ? WatchMode.persistent : WatchMode.recursive;
+  return watchPersistently(context, path, watchMode) ? ErrorCode.ok : ErrorCode.badArguments;
 }
 
 /** A recursive watch never receives NodeChildrenChanged, so it goes in the data table only. */
-function watchPersistently({ tree, watcher }: ReadContext, path: string, mode: WatchMode): void {
-  tree.watches.data.add(path, watcher, mode);
+function watchPersistently({ tree, watcher }: ReadContext, path: string, mode: WatchMode): boolean {
+  if (mode === WatchMode.recursive && depthOf(path) > SUBTREE_DEPTH_MAX) return false;
+  if (!tree.watches.data.addLoose(path, watcher, mode)) return false;
   if (mode === WatchMode.persistent) tree.watches.child.add(path, watcher, mode);
+  return true;
 }
 
 /** The watch modes that each watcher type selects in each table. */

@@ -431,9 +431,11 @@ export class DataTree {
 
   #visit(top: Znode, visitor: (node: Znode) => void): void {
     const waiting = [top];
-    for (let node = waiting.pop(); node !== undefined; node = waiting.pop()) {
+    const visit = (node: Znode): void => {
       visitor(node);
-      for (const child of node.children?.values() ?? []) waiting.push(child);
-    }
+      if (node.children !== undefined) waiting.push(node);
+    };
+    visitor(top);
+    for (let node = waiting.pop(); node !== undefined; node = waiting.pop()) node.children?.forEach(visit);
   }
 }

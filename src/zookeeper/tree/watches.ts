@@ -1,8 +1,9 @@
 import type { Zxid } from "../protocol/ids.ts";
+import { LOOSE_WATCH_BYTES_MAX, LOOSE_WATCH_BYTES_OWN, PATH_CHARS_MAX, SUBTREE_DEPTH_MAX } from "../protocol/limits.ts";
 import type { EventType } from "../protocol/op-codes.ts";
 import { EventType as Event } from "../protocol/op-codes.ts";
 import type { AclEntry } from "../protocol/records.ts";
-import { parentPath, ROOT_PATH } from "./paths.ts";
+import { ancestorsOf, parentPath } from "./paths.ts";
 
 /**
  * The registry of watches by path. Sources: WatchManager (3.5.9 for one-shot watches, 3.9.5 for persistent ones, where
@@ -24,10 +25,17 @@ export interface WatchEvent {
   readonly acl: readonly AclEntry[];
 }
 
+/** In a mask of modes: the watch counts towards LOOSE_WATCH_BYTES_MAX. */
+const LOOSE = 8;
+/** An estimate of the memory that a watch takes besides its path. */
+const WATCH_BYTES = 256;
+
 export class WatchTable {
   /** Path → watcher → bit mask of modes. */
   readonly #byPath = new Map<string, Map<WatcherId, number>>();
   readonly #byWatcher = new Map<WatcherId, Set<string>>();
+  readonly #looseBytesByWatcher = new Map<WatcherId, number>();
+  #looseBytes = 0;
   #recursive = 0;
   #size = 0;
 
@@ -53,16 +61,33 @@ export class WatchTable {
   }
 
   add(path: string, watcher: WatcherId, mode: WatchMode): void {
+    this.#add(path, watcher, mode);
+  }
+
+  #add(path: string, watcher: WatcherId, mode: number): void {
     const watchers = this.#byPath.get(path);
     const modes = watchers?.get(watcher) ?? 0;
     if (watchers === undefined) this.#byPath.set(path, new Map([[watcher, mode]]));
     else watchers.set(watcher, modes | mode);
-    if (mode === WatchMode.recursive && (modes & mode) === 0) this.#recursive += 1;
+    if ((mode & ~modes & WatchMode.recursive) !== 0) this.#recursive += 1;
     if (modes !== 0) return;
     this.#size += 1;
     const paths = this.#byWatcher.get(watcher);
     if (paths === undefined) this.#byWatcher.set(watcher, new Set([path]));
     else paths.add(path);
+  }
+
+  /** Adds a watch that needs no znode, so that nothing else bounds their number. Returns false beyond the limits. */
+  addLoose(path: string, watcher: WatcherId, mode: WatchMode): boolean {
+    if (path.length > PATH_CHARS_MAX) return false;
+    if (!this.has(path, watcher, LOOSE)) {
+      const bytes = path.length + WATCH_BYTES;
+      const own = this.#looseBytesByWatcher.get(watcher) ?? 0;
+      if (own + bytes > LOOSE_WATCH_BYTES_OWN && this.#looseBytes + bytes > LOOSE_WATCH_BYTES_MAX) return false;
+      this.#countLoose(watcher, bytes);
+    }
+    this.#add(path, watcher, mode | LOOSE);
+    return true;
   }
 
   has(path: string, watcher: WatcherId, modes: number): boolean {
@@ -96,20 +121,27 @@ export class WatchTable {
         if ((modes & WatchMode.once) !== 0) this.#setModes(path, here, watcher, modes, modes & ~WatchMode.once);
     }
     if (this.#recursive === 0) return fired;
-    for (let above = path; above !== ROOT_PATH;) {
-      above = parentPath(above);
+    for (const above of ancestorsOf(path, SUBTREE_DEPTH_MAX)) {
       for (const [watcher, modes] of this.#byPath.get(above) ?? [])
         if ((modes & WatchMode.recursive) !== 0) (fired ??= new Set()).add(watcher);
     }
     return fired;
   }
 
+  #countLoose(watcher: WatcherId, bytes: number): void {
+    const own = (this.#looseBytesByWatcher.get(watcher) ?? 0) + bytes;
+    if (own === 0) this.#looseBytesByWatcher.delete(watcher);
+    else this.#looseBytesByWatcher.set(watcher, own);
+    this.#looseBytes += bytes;
+  }
+
   #setModes(path: string, watchers: Map<WatcherId, number>, watcher: WatcherId, before: number, after: number): void {
     if ((before & ~after & WatchMode.recursive) !== 0) this.#recursive -= 1;
-    if (after !== 0) {
+    if ((after & ~LOOSE) !== 0) {
       watchers.set(watcher, after);
       return;
     }
+    if ((before & LOOSE) !== 0) this.#countLoose(watcher, -(path.length + WATCH_BYTES));
     this.#size -= 1;
     watchers.delete(watcher);
     if (watchers.size === 0) this.#byPath.delete(path);
