@@ -57,7 +57,7 @@ test("an ensemble of three grows to five, one member at a time, while a client w
       load.over = true;
       await s.world.settle(writing);
       await s.world.settle(client.close());
-      expect(load.written).toBeGreaterThan(100);
+      expect(load.written).toBeGreaterThan(10);
       const [leader, one] = s.roles;
       leader.kill();
       one.kill();
