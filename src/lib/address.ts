@@ -1,3 +1,9 @@
+export interface Address {
+  /** An IPv6 address has no brackets. */
+  readonly host: string;
+  readonly port: number;
+}
+
 export interface HostAndPort {
   /** An IPv6 address has no brackets. */
   readonly host: string;
@@ -17,4 +23,18 @@ export function parseAddress(text: string): HostAndPort | undefined {
   const port = match[4] === undefined ? undefined : Number(match[4]);
   if (port !== undefined && port > PORT_MAX) return undefined;
   return { host: match[1] ?? match[3] ?? (match[2] || "localhost"), port };
+}
+
+/** `host:port`, with an IPv6 address in brackets. */
+export function formatAddress({ host, port }: Address): string {
+  return `${formatHost(host)}:${port}`;
+}
+
+/** The host as it is written before a port. */
+export function formatHost(host: string): string {
+  return host.includes(":") ? `[${host}]` : host;
+}
+
+export function isConnectable({ host, port }: Address): boolean {
+  return Number.isInteger(port) && port >= 0 && port <= PORT_MAX && !host.includes("\0");
 }

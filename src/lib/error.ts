@@ -67,6 +67,11 @@ export function isOperational(error: unknown): boolean {
   return isError(error) && (error.name === "AbortError" || error.name === "TimeoutError");
 }
 
+/** An operational error of the machine, such as EIO or ENOSPC, as opposed to one with an `ERR_` code of our own. */
+export function isSystemError(error: unknown): boolean {
+  return isOperational(error) && errorCode(error)?.startsWith("ERR_") === false;
+}
+
 /** For a `catch` that only drops the error: a bug is thrown again. */
 export function ignoreOperational(error: unknown): undefined {
   if (!isOperational(error)) throw error;

@@ -275,6 +275,13 @@ describe("sockets", () => {
     await close();
   });
 
+  test.each([-1, 65_536])("port %i, which a peer may advertise, is an operational error", async (port) => {
+    await expect(host.net.connect({ host: "127.0.0.1", port, timeoutMs: 1000 })).rejects.toMatchObject({
+      name: "OperationalError",
+      code: "EINVAL",
+    });
+  });
+
   test("fails with ECONNREFUSED without a listener, and with EADDRINUSE on a port in use", async () => {
     const listener = await host.net.listen({ host: "127.0.0.1", port: 0 }, () => undefined);
     await expect(host.net.listen({ host: "127.0.0.1", port: listener.port }, () => undefined)).rejects.toMatchObject({

@@ -1,5 +1,6 @@
 import { lookup } from "node:dns/promises";
 import { connect, createServer, isIP, Socket, type Server, type SocketConstructorOpts } from "node:net";
+import { formatAddress, isConnectable } from "../../lib/address.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import {
@@ -61,6 +62,12 @@ export function createNetwork(enter: () => void, limit = new ConnectionLimit()):
 
     connect(options: ConnectOptions) {
       return new Promise<Connection>((resolve, reject) => {
+        // A peer can advertise anything, and Node would report it as a mistake of the caller.
+        if (!isConnectable(options))
+          throw new OperationalError(
+            "EINVAL",
+            `cannot connect to ${formatAddress(options)}: it is not a valid address`,
+          );
         const socket = connect({
           host: options.host,
           port: options.port,

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { World } from "../../host/sim/world.ts";
+import { AssertionFailure } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { BrokerChannel, QUEUED_REQUESTS_MAX } from "./channel.ts";
 import type { ControlExchange, ControlRequest } from "./effects.ts";
@@ -10,7 +11,10 @@ const request: ControlRequest = {
   body: { controllerId: 1, controllerEpoch: 1, topicStates: [], ungroupedPartitionStates: [], liveBrokers: [] },
 };
 
-function stage(outcome: "answer" | "failure"): {
+function stage(
+  outcome: "answer" | "failure",
+  failure: Error = new OperationalError("ECONNREFUSED", "away"),
+): {
   world: World;
   channel: BrokerChannel;
   sent: () => number;
@@ -23,11 +27,7 @@ function stage(outcome: "answer" | "failure"): {
     send: () => {
       sent++;
       return new Promise((resolve, reject) => {
-        host.timers.after(10, () =>
-          outcome === "answer"
-            ? resolve({ errorCode: 0 } as never)
-            : reject(new OperationalError("ECONNREFUSED", "away")),
-        );
+        host.timers.after(10, () => (outcome === "answer" ? resolve({ errorCode: 0 } as never) : reject(failure)));
       });
     },
     close: () => undefined,
@@ -46,6 +46,26 @@ function stage(outcome: "answer" | "failure"): {
     answered,
   };
 }
+
+test.each([
+  new AssertionFailure("broken"),
+  new TypeError("not a function"),
+  Object.assign(new RangeError("out of range"), { code: "ERR_OUT_OF_RANGE" }),
+])("a bug is not retried: %s", async (bug) => {
+  const { world, channel, sent } = stage("failure", bug);
+  channel.push(request);
+  await expect(world.settle(channel.run())).rejects.toBe(bug);
+  expect(sent()).toBe(1);
+});
+
+test.each(["EAI_AGAIN", "EPROTO", "ERR_SSL_BAD_RECORD_TYPE"])("%s is retried", async (code) => {
+  const { world, channel, sent } = stage("failure", Object.assign(new Error("failed"), { code }));
+  channel.push(request);
+  const running = channel.run();
+  await world.run({ until: () => sent() > 2 });
+  channel.close();
+  await expect(world.settle(running)).resolves.toBeUndefined();
+});
 
 test("ignores a response that arrives after close", async () => {
   const { world, channel, sent, answered } = stage("answer");

@@ -3,7 +3,7 @@ import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
 import { Sleeper } from "../../host/wait.ts";
 import { assertNever } from "../../lib/assert.ts";
-import { toError } from "../../lib/error.ts";
+import { isOperational, toError } from "../../lib/error.ts";
 import { leaderAndIsr } from "../protocol/messages/leader-and-isr.ts";
 import { stopReplica } from "../protocol/messages/stop-replica.ts";
 import { updateMetadata } from "../protocol/messages/update-metadata.ts";
@@ -94,6 +94,7 @@ export class BrokerChannel {
         this.#unresponsive.end("Broker is responding to the controller again", { api, queued: this.#queue.length });
         this.#options.onResponse(exchange);
       } catch (thrown) {
+        if (!isOperational(thrown)) throw thrown;
         if (this.#closed) break;
         this.#unresponsive.holds(() => ({
           message: "Broker is not responding to the controller; retrying",

@@ -1,5 +1,5 @@
 import { AssertionFailure } from "../../lib/assert.ts";
-import { OperationalError, toError } from "../../lib/error.ts";
+import { isOperational, OperationalError, toError } from "../../lib/error.ts";
 import type { LogContext, LogParts } from "./log-context.ts";
 import { SegmentGone } from "./segments/segment.ts";
 import { RecordWorkError } from "./work/record-work.ts";
@@ -42,7 +42,7 @@ export class LogAccess {
     try {
       return await task();
     } catch (thrown) {
-      this.ioFailed(thrown);
+      this.changeFailed(thrown);
       throw thrown;
     } finally {
       this.exclusive = undefined;
@@ -73,7 +73,7 @@ export class LogAccess {
     try {
       return await task();
     } catch (thrown) {
-      this.ioFailed(thrown);
+      this.#ioFailed(thrown);
       return undefined;
     } finally {
       this.ioTasks--;
@@ -94,9 +94,17 @@ export class LogAccess {
     });
   }
 
-  ioFailed(thrown: unknown): void {
-    if (thrown instanceof AssertionFailure || thrown instanceof RecordWorkError) throw thrown;
-    if (!(thrown instanceof SegmentGone)) this.fail(toError(thrown));
+  /** A bug may have left the change half done, so it stops the node, and not only the request. */
+  changeFailed(thrown: unknown): void {
+    if (isOperational(thrown) || thrown instanceof SegmentGone || thrown instanceof AssertionFailure)
+      return this.#ioFailed(thrown);
+    throw new AssertionFailure(`a change of ${this.#directory.path} failed: ${String(thrown)}`, { cause: thrown });
+  }
+
+  #ioFailed(thrown: unknown): void {
+    if (thrown instanceof SegmentGone) return;
+    if (!isOperational(thrown) || thrown instanceof RecordWorkError) throw thrown;
+    this.fail(toError(thrown));
   }
 
   fail(error: Error): void {

@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { AssertionFailure } from "../../lib/assert.ts";
 import { errorCode } from "../../lib/error.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { batchMaxTimestamp, batchTimestampType, Codec } from "../records/batch.ts";
@@ -211,6 +212,18 @@ describe("writing", () => {
     await fixture.run(100);
     expect([errors, fixture.context.ioErrors.length]).toEqual([["EIO", "EIO"], 1]);
     await expect(fixture.settle(fixture.log.truncateTo(0))).rejects.toThrow("failed");
+  });
+
+  test("a bug is not taken for a failed disk, and in a truncation it stops the node", async () => {
+    const fixture = new LogFixture();
+    fixture.append();
+    const bug = Object.assign(new RangeError("a bug"), { code: "ERR_OUT_OF_RANGE" });
+    await expect(fixture.log.guarded(() => Promise.reject(bug))).rejects.toBe(bug);
+    fixture.log.onTruncated = () => {
+      throw bug;
+    };
+    await expect(fixture.settle(fixture.log.truncateTo(0))).rejects.toThrow(AssertionFailure);
+    expect(fixture.context.ioErrors).toEqual([]);
   });
 
   test.each(["small", "large"])("an I/O error in a %s append fails the log permanently", async (size) => {

@@ -283,7 +283,7 @@ export class PartitionLog {
     try {
       this.#appender.append(bytes, wallMs, onWritten);
     } catch (thrown) {
-      this.#access.ioFailed(thrown);
+      this.#access.changeFailed(thrown);
       return refused(ErrorCode.KAFKA_STORAGE_ERROR, `Disk error while writing to ${this.#directory.path}.`);
     }
     this.#refreshUnstable();
@@ -631,7 +631,7 @@ export class PartitionLog {
       this.#appender.roll(offset);
       this.#appender.resetEndOffset(offset, this.#appender.producers);
     } catch (thrown) {
-      this.#access.ioFailed(thrown);
+      this.#access.changeFailed(thrown);
     }
   }
 

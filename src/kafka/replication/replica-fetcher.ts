@@ -4,7 +4,7 @@ import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
 import { Sleeper } from "../../host/wait.ts";
 import { AssertionFailure } from "../../lib/assert.ts";
-import { toError } from "../../lib/error.ts";
+import { isOperational, toError } from "../../lib/error.ts";
 import type { BrokerLink } from "../client/broker-link.ts";
 import type { Api } from "../protocol/api.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
@@ -184,6 +184,7 @@ export class ReplicaFetcher {
       this.#unreachable.end("Leader is reachable again", { leader: this.#options.leader });
       return response;
     } catch (thrown) {
+      if (!isOperational(thrown)) throw thrown;
       this.#reportUnreachable(api, toError(thrown).message);
       this.#link.close();
       this.#link = undefined;

@@ -3,7 +3,7 @@ import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
 import type { Connection } from "../../host/net.ts";
 import { assertNever } from "../../lib/assert.ts";
-import { toError } from "../../lib/error.ts";
+import { isOperational, toError } from "../../lib/error.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { NO_SESSION, toHex, ZXID_ZERO, type Zxid } from "../protocol/ids.ts";
@@ -231,6 +231,7 @@ export class ClientSession {
     try {
       connection = await this.#dialer.connect(server, Math.max(100, attemptMs));
     } catch (error) {
+      if (!isOperational(error)) throw error;
       this.#failures.set(server, toError(error).message);
       this.#log.debug("Failed to connect to ZooKeeper", {
         server: `${server.host}:${server.port}`,

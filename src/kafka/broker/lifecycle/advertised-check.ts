@@ -2,7 +2,7 @@ import type { Timer } from "../../../host/clock.ts";
 import { Condition } from "../../../host/condition.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
-import { toError } from "../../../lib/error.ts";
+import { isOperational, toError } from "../../../lib/error.ts";
 
 interface Address {
   readonly listenerName: string;
@@ -74,6 +74,7 @@ export async function connectFailure({ net }: Host, { host, port }: Address): Pr
     (await net.connect({ host, port, timeoutMs: CONNECT_MS_MAX })).destroy();
     return undefined;
   } catch (error) {
+    if (!isOperational(error)) throw error;
     return toError(error).message;
   }
 }

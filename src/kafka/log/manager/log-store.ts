@@ -1,7 +1,6 @@
 import type { Timer } from "../../../host/clock.ts";
 import { Condition } from "../../../host/condition.ts";
-import { AssertionFailure } from "../../../lib/assert.ts";
-import { OperationalError, errorCode, plainMessage, toError } from "../../../lib/error.ts";
+import { errorCode, isSystemError, OperationalError, plainMessage, toError } from "../../../lib/error.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import { LogCleaner } from "../cleaner/cleaner.ts";
 import { LogDirectory } from "../files/log-directory.ts";
@@ -329,10 +328,5 @@ export class LogStore {
 
 /** True for I/O errors and corrupt checkpoints, false for operator errors such as a stray directory. */
 export function isDiskError(error: unknown): boolean {
-  const code = errorCode(error);
-  return (
-    !(error instanceof AssertionFailure) &&
-    code !== undefined &&
-    (code === "ERR_CHECKPOINT" || !code.startsWith("ERR_"))
-  );
+  return isSystemError(error) || errorCode(error) === "ERR_CHECKPOINT";
 }

@@ -1,6 +1,6 @@
 import type { Clock } from "../../../host/clock.ts";
 import type { Disk, File } from "../../../host/disk.ts";
-import { errorCode, plainMessage, toError } from "../../../lib/error.ts";
+import { errorCode, isSystemError, plainMessage, toError } from "../../../lib/error.ts";
 import { segmentFileName } from "../files/names.ts";
 import type { PartitionLog } from "../log.ts";
 import { SegmentGone, type Segment } from "../segments/segment.ts";
@@ -64,7 +64,7 @@ export class SegmentScrub {
       }
     } catch (thrown) {
       if (thrown instanceof SegmentGone) return { kind: "changed" };
-      if (!isIoError(thrown)) throw thrown;
+      if (!isSystemError(thrown)) throw thrown;
       if (errorCode(thrown) === "ENOENT" && (await this.#hasDirectory()))
         return { kind: "damaged", damage: { what: "missing file", position: 0, checksum: 0 } };
       return { kind: "unreadable", reason: plainMessage(toError(thrown)) };
@@ -154,7 +154,7 @@ export class SegmentScrub {
       ),
     );
     if (result !== undefined && "value" in result) return result.value;
-    if (result === undefined || isIoError(result.error)) this.#checkUnchanged();
+    if (result === undefined || isSystemError(result.error)) this.#checkUnchanged();
     throw toError(result?.error);
   }
 
@@ -163,8 +163,4 @@ export class SegmentScrub {
     const isSame = log.truncations === this.#truncations && this.#segment.stage === "live";
     if (!isSame || !log.isOpen || !this.#context.isCurrent(log)) throw new SegmentGone();
   }
-}
-
-function isIoError(error: unknown): boolean {
-  return errorCode(error)?.startsWith("ERR_") === false;
 }

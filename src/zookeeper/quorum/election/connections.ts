@@ -4,7 +4,7 @@ import type { Host } from "../../../host/host.ts";
 import type { Connection, Listener, Network } from "../../../host/net.ts";
 import { listenWithRetry } from "../../../host/listen-with-retry.ts";
 import { Sleeper } from "../../../host/wait.ts";
-import { toError } from "../../../lib/error.ts";
+import { isOperational, toError } from "../../../lib/error.ts";
 import { FrameDecoder } from "../../../lib/frames.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import type { Address } from "../../config/ensemble.ts";
@@ -108,7 +108,7 @@ export class Connections {
         else this.#listener = listener;
         return;
       } catch (error) {
-        if (tries === bindTries) {
+        if (tries === bindTries || !isOperational(error)) {
           unbound.close();
           throw error;
         }
@@ -194,6 +194,7 @@ export class Connections {
         connection = await host.net.connect({ ...address, timeoutMs: connectTimeoutMs });
         peer.failure = undefined;
       } catch (error) {
+        if (!isOperational(error)) throw error;
         peer.failure = toError(error).message;
         host.log.debug("Failed to connect to a peer's election port", { peer: peer.id, reason: peer.failure });
       }
