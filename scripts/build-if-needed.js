@@ -3,10 +3,11 @@ import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
+import { SOURCES } from "./identify-build.js";
 
 const base = join(import.meta.dirname, "..");
 const built = join(base, "dist/bundle/odradek.js");
-const inputs = ["src", "sim", "bench", "scripts", "test/support", "package.json"].map((name) => join(base, name));
+const inputs = [...SOURCES, "sim", "bench", "test/support"].map((name) => join(base, name)).filter(existsSync);
 
 function modifiedMs(path) {
   const stats = statSync(path);

@@ -1,9 +1,11 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { identifyBuild } from "./identify-build.js";
 
 export const base = join(import.meta.dirname, "..");
 export const outdir = join(base, "dist/bundle");
-const { dependencies, version } = JSON.parse(readFileSync(join(base, "package.json"), "utf8"));
+export const identity = identifyBuild(base);
+const { dependencies } = JSON.parse(readFileSync(join(base, "package.json"), "utf8"));
 
 /** Few runs need these libraries, and inside the programs they would cost every run time and memory. By bundle name. */
 export const separateLibraries = {
@@ -24,7 +26,7 @@ export const nodeOptions = {
   format: "cjs",
   // A script that is run from a code cache cannot use import().
   supported: { "dynamic-import": false },
-  define: { "import.meta.url": "bundleUrl", BUNDLED_VERSION: JSON.stringify(version) },
+  define: { "import.meta.url": "bundleUrl", BUNDLED_BUILD: JSON.stringify(identity) },
   banner: { js: '"use strict";\nconst bundleUrl = require("node:url").pathToFileURL(__filename).href;' },
   external: [...Object.keys(dependencies), ...Object.values(alias)],
   alias,

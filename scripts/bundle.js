@@ -5,7 +5,7 @@ import { createRequire } from "node:module";
 import { basename, join } from "node:path";
 import { build } from "esbuild";
 import { bundleConsole } from "./bundle-console.js";
-import { base, nodeOptions, outdir, separateLibraries } from "./bundle-options.js";
+import { base, identity, nodeOptions, outdir, separateLibraries } from "./bundle-options.js";
 import { writeCodeCaches } from "./code-cache.js";
 import { licenseNotices } from "./license-notices.js";
 
@@ -66,6 +66,7 @@ async function bundleSeparateLibraries() {
 rmSync(outdir, { recursive: true, force: true });
 mkdirSync(outdir, { recursive: true });
 writeFileSync(join(outdir, "package.json"), '{ "type": "commonjs" }\n');
+writeFileSync(join(outdir, "build.json"), `${JSON.stringify(identity)}\n`);
 const inputs = (
   await Promise.all([bundlePrograms(), bundleLibrary(), bundleSeparateLibraries(), bundleConsole()])
 ).flat();

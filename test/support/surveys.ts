@@ -13,7 +13,7 @@ import { packageRoot } from "./package-root.ts";
 
 const shipped = (service: Service): string => readFileSync(join(packageRoot, `systemd/${service}.service`), "utf8");
 export const UNITS = { kafka: shipped("kafka"), zookeeper: shipped("zookeeper") };
-export const RELEASE: Release = { engine: "odradek", version: "1.2.0", fingerprint: "abc" };
+export const RELEASE: Release = { engine: "odradek", version: "1.2.0", build: "1.2.0-1a2b3c4", fingerprint: "abc" };
 
 /** `hosts` is like "1=a 2=b 3=c". */
 export function specOf(hosts: string, more = ""): ClusterSpec {

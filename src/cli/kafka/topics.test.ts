@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { PrintedIo } from "../../../test/support/admin-io.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { BUILD } from "../../lib/build.ts";
 import { kafkaTopics } from "./topics.ts";
 
 const BOOTSTRAP = ["--bootstrap-server", "kafka1:9092,kafka2:9092"];
@@ -43,7 +44,7 @@ test("prints usage errors to stderr and exits with 1 before sending any request;
   ];
   for (const argv of wrong) expect([argv, await usage(...argv)]).toEqual([argv, [1, "", true]]);
   expect((await usage("--help"))[1]).toContain("--replication-factor <value>");
-  expect(await usage("--version")).toEqual([0, "2.7.1 (Odradek 0.1.0)\n", false]);
+  expect(await usage("--version")).toEqual([0, `2.7.1 (Odradek ${BUILD.version})\n`, false]);
 });
 
 test("creates, lists, describes, alters and deletes topics", async () => {

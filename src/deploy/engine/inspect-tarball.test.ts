@@ -39,8 +39,18 @@ test("recognizes Apache's download", async () => {
 
 test("recognizes Odradek's, and its architecture", async () => {
   const arm64 = Buffer.alloc(64).fill(183, 18, 19);
-  const path = pack({ ...SCRIPTS, "package.json": '{ "version": "1.2.3" }', "runtime/bin/node": arm64 });
-  expect(await inspectTarball(path)).toMatchObject({ engine: "odradek", version: "1.2.3", architecture: "arm64" });
+  const path = pack({
+    ...SCRIPTS,
+    "package.json": '{ "version": "1.2.3" }',
+    "dist/bundle/build.json": '{"build":"1.2.3-1a2b3c4"}',
+    "runtime/bin/node": arm64,
+  });
+  expect(await inspectTarball(path)).toMatchObject({
+    engine: "odradek",
+    version: "1.2.3",
+    build: "1.2.3-1a2b3c4",
+    architecture: "arm64",
+  });
 });
 
 function saved(bytes) {

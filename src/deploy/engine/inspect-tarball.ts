@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { Parser, type ReadEntry } from "tar";
+import { BUILD_FILE, buildIn } from "../../lib/build.ts";
 import { errorCode, plainMessage, toError } from "../../lib/error.ts";
 import { architectureOf, tarballError, type Architecture } from "../bare-server.ts";
 import type { Engine } from "../cluster-file/spec.ts";
@@ -14,6 +15,7 @@ export interface TarballFacts {
   readonly path: string;
   readonly engine: Engine;
   readonly version: string;
+  readonly build: string | undefined;
   /** Undefined for Apache's, which runs on any. */
   readonly architecture: Architecture | undefined;
   /** The one directory that holds everything. */
@@ -27,7 +29,7 @@ export interface TarballFacts {
 
 interface Contents {
   readonly paths: string[];
-  /** The beginning of package.json and of the runtime. */
+  /** The beginning of package.json, of the BUILD_FILE and of the runtime. */
   readonly heads: Map<string, Buffer>;
   unpackedBytes: number;
   bytes: number;
@@ -63,10 +65,11 @@ export async function inspectTarball(path: string): Promise<TarballFacts> {
     SCRIPTS.every((each) => inside.includes(each))
   ) {
     if (apacheVersion !== undefined)
-      return { ...common, engine: "apache", version: apacheVersion, architecture: undefined };
+      return { ...common, engine: "apache", version: apacheVersion, build: undefined, architecture: undefined };
+    const build = buildIn(heads.get(`${topDirectory}/${BUILD_FILE}`)?.toString());
     const architecture = runtime === undefined ? undefined : architectureOf(runtime);
     if (architecture !== undefined && ownVersion !== undefined)
-      return { ...common, engine: "odradek", version: ownVersion, architecture };
+      return { ...common, engine: "odradek", version: ownVersion, build, architecture };
   }
   throw tarballError(
     `${path} is not a server tarball: give the file that npm run dist writes, or Apache Kafka's binary download, ` +
@@ -87,7 +90,7 @@ function readContents(path: string): Promise<Contents> {
       if (name !== "" && name !== ".") contents.paths.push(name);
       contents.unpackedBytes += entry.size;
       if (contents.unpackedBytes > BYTES_MAX) reject(tarballError(`${path} unpacks to more than the limit of 1 GiB`));
-      const isWanted = /^[^/]+\/(?:package\.json|runtime\/bin\/node)$/.test(name);
+      const isWanted = ["package.json", BUILD_FILE, "runtime/bin/node"].includes(name.replace(/^[^/]+\//, ""));
       entry.on("data", (chunk) => {
         const head = contents.heads.get(name) ?? Buffer.alloc(0);
         if (isWanted && head.length < HEAD_BYTES) contents.heads.set(name, Buffer.concat([head, chunk]));

@@ -2,13 +2,27 @@ import { someOf } from "../../admin/doctor/wording.ts";
 import type { Service } from "../cluster-file/spec.ts";
 import type { Change } from "../node-files/changes.ts";
 import { placeText } from "../remote/fleet.ts";
-import type { Release } from "../survey/facts.ts";
+import type { Release, Visit } from "../survey/facts.ts";
 import type { Step, Update } from "./steps.ts";
 
 /** A plan for people and for programs. Neither has a file's content, which may hold secrets. */
 
-export function releaseText({ engine, version }: Release): string {
-  return `${engine === "apache" ? "Apache Kafka" : "Odradek"} ${version}`;
+export function releaseText({ engine, version, build }: Release): string {
+  return `${engine === "apache" ? "Apache Kafka" : "Odradek"} ${build ?? version}`;
+}
+
+const releaseJson = (release: Release | undefined) =>
+  release === undefined ? null : { engine: release.engine, version: release.version, build: release.build ?? null };
+
+/** The release on each server that has one. */
+export function installedLines(servers: readonly Visit[]): string[] {
+  return servers.flatMap(({ place, facts }) =>
+    facts?.release === undefined ? [] : `${placeText(place)} has ${releaseText(facts.release)}`,
+  );
+}
+
+export function installedJson(servers: readonly Visit[]): object[] {
+  return servers.map(({ place: { id, address }, facts }) => ({ id, address, release: releaseJson(facts?.release) }));
 }
 
 const listed = (services: readonly Service[]): string => services.join(" and ");
@@ -59,7 +73,7 @@ function updateLines(update: Update): string[] {
     ...(resumes ? ["finish the update of an interrupted run"] : []),
     ...(to === undefined
       ? []
-      : [from === undefined ? `install ${to}` : `replace ${from} with ${from === to ? "another build" : to}`]),
+      : [from === undefined ? `install ${to}` : `replace ${from} with ${from === to ? "another copy" : to}`]),
     ...files.flatMap(({ file, changes }) =>
       changes === undefined
         ? `create ${file.path}`
@@ -80,8 +94,6 @@ export function planLines(steps: readonly Step[]): string[] {
 }
 
 export function planJson(steps: readonly Step[]): object[] {
-  const releaseJson = (release: Release | undefined) =>
-    release === undefined ? null : { engine: release.engine, version: release.version };
   const updateJson = ({ place, release, files, enable, start, gate, resumes }: Update) => ({
     id: place.id,
     address: place.address,

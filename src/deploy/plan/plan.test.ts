@@ -69,6 +69,16 @@ describe("deploy", () => {
     expect(outline(plan(THREE, { running: THREE, facts }))).toEqual(["stage b", "b: restart zookeeper and kafka"]);
   });
 
+  test("replaces an installation by hand that has the same version number and another build, or none", () => {
+    const byHand = (build?: string) => ({ release: { ...RELEASE, build, fingerprint: undefined } });
+    const steps = plan(THREE, { running: THREE, facts: { b: byHand("1.2.0-0000000"), c: byHand() } });
+    expect(outline(steps)[0]).toBe("stage c,b");
+    expect(planLines(steps).join("\n")).toContain("replace Odradek 1.2.0-0000000 with Odradek 1.2.0-1a2b3c4");
+    const unnamed = { ...RELEASE, build: undefined };
+    const facts = { a: { release: unnamed }, b: byHand(), c: { release: unnamed } };
+    expect(outline(plan(THREE, { running: THREE, facts }, unnamed))[0]).toBe("stage b");
+  });
+
   test("starts what is down before it stops anything", () => {
     const spec = specOf("1=a 2=b 3=c", "settings: { log.retention.hours: 1 }");
     const steps = plan(spec, { running: THREE, facts: { c: stopped("c", "kafka") } });

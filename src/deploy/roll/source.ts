@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { problem, type Finding } from "../../admin/doctor/finding.ts";
+import { BUILD_FILE, buildIn } from "../../lib/build.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { inspectTarball } from "../engine/inspect-tarball.ts";
@@ -34,8 +35,13 @@ export async function sourceOf(spec: ClusterSpec, packageRoot: string): Promise<
   if (spec.tarball === undefined) return ownPackage(spec, packageRoot);
   try {
     const tarball = await inspectTarball(spec.tarball);
-    const { engine, version, sha256: fingerprint, architecture, unpackedBytes } = tarball;
-    const offer = { release: { engine, version, fingerprint }, architecture, unpackedBytes, obstacle: undefined };
+    const { engine, version, build, sha256: fingerprint, architecture, unpackedBytes } = tarball;
+    const offer = {
+      release: { engine, version, build, fingerprint },
+      architecture,
+      unpackedBytes,
+      obstacle: undefined,
+    };
     return {
       offer: engine === spec.engine ? offer : undefined,
       findings: engineFindings(tarballProblems(spec, tarball)),
@@ -55,6 +61,7 @@ function ownPackage({ file }: ClusterSpec, packageRoot: string): Source {
   const release = {
     engine: "odradek",
     version: readManifest(packageRoot).version,
+    build: buildIn(readFileSync(join(packageRoot, BUILD_FILE), "utf8")),
     fingerprint: fingerprintOf(packageRoot),
   } as const;
   let runtime: Runtime;

@@ -32,7 +32,9 @@ export interface Failure {
 export interface Release {
   readonly engine: Engine;
   readonly version: string;
-  /** Tells builds of one version apart. Undefined for an installation by hand. */
+  /** Undefined for Apache Kafka and Odradek 0.1.0, which name no build. */
+  readonly build: string | undefined;
+  /** Of what was deployed, which also tells two tarballs of one build apart. Undefined for an installation by hand. */
   readonly fingerprint: string | undefined;
 }
 

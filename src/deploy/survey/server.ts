@@ -2,6 +2,7 @@ import { isIP } from "node:net";
 import { isLoopback, type PortFacts } from "../../admin/doctor/facts.ts";
 import type { Clock } from "../../host/clock.ts";
 import type { Endpoint } from "../../kafka/client/kafka-client.ts";
+import { BUILD_FILE, buildIn } from "../../lib/build.ts";
 import { isHost } from "../cluster-file/schema.ts";
 import { ENGINES, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
 import { javaProgram } from "../engine/problems.ts";
@@ -87,6 +88,7 @@ export async function surveyServer(
         say listening listening
         say release read_file ${`${install}/${RELEASE_FILE}`} ${FILE_BYTES_MAX}
         say package read_file ${`${install}/package.json`} ${FILE_BYTES_MAX}
+        say build read_file ${`${install}/${BUILD_FILE}`} ${FILE_BYTES_MAX}
         say libs inside ${`${install}/libs`} ls
         say staged read_file ${`${staged}/${RELEASE_FILE}`} ${FILE_BYTES_MAX}
         say undo inside ${undo} ls
@@ -124,7 +126,13 @@ export async function surveyServer(
     clockOffsetMs: { min: Number(text("end")) - answeredAtMs, max: Number(text("begin")) - askedAtMs },
     java,
     listeningPorts: (text("listening")?.match(/(?<=:)[\dA-F]{4}$/gm) ?? []).map((hex) => Number.parseInt(hex, 16)),
-    release: releaseOf({ marker: text("release"), manifest: text("package"), libs: text("libs"), undone }),
+    release: releaseOf({
+      marker: text("release"),
+      manifest: text("package"),
+      build: text("build"),
+      libs: text("libs"),
+      undone,
+    }),
     staged: text("staged")?.split(" ")[2],
     unfinished: undone && { toRestart: SERVICES.filter((service) => undone.includes(`restart-${service}`)) },
     roster: rosterOf(text("roster") ?? ""),
@@ -180,13 +188,14 @@ function unitsOf(answers: Answers): Record<Service, UnitState> {
 interface ReleaseTraces {
   readonly marker: string | undefined;
   readonly manifest: string | undefined;
+  readonly build: string | undefined;
   readonly libs: string | undefined;
   /** The entries of the undo directory. */
   readonly undone: readonly string[] | undefined;
 }
 
 /** Undefined if there are no programs, or an exchange of them has stopped halfway. */
-export function releaseOf({ marker, manifest, libs, undone }: ReleaseTraces): Release | undefined {
+export function releaseOf({ marker, manifest, build, libs, undone }: ReleaseTraces): Release | undefined {
   if (undone?.includes("programs") === true && (marker === undefined || !undone.includes("programs-saved")))
     return undefined;
   const versions = {
@@ -201,6 +210,7 @@ export function releaseOf({ marker, manifest, libs, undone }: ReleaseTraces): Re
   return {
     engine,
     version,
+    build: engine === "odradek" ? buildIn(build) : undefined,
     fingerprint: markedEngine === engine && markedVersion === version ? fingerprint : undefined,
   };
 }

@@ -7,6 +7,7 @@ import {
   type PerformanceEntry,
 } from "node:perf_hooks";
 import process from "node:process";
+import { BUILD } from "../../lib/build.ts";
 import { histogram, Histogram, labels, line, single, family, type Family } from "../../lib/metrics.ts";
 import type { CallbackTimes } from "./callbacks.ts";
 import { openFileLimit } from "./descriptors.ts";
@@ -140,6 +141,9 @@ export function processFamilies(): readonly Family[] {
     ),
     single("gauge", "process_open_fds", "Open file descriptors (Linux only)", openDescriptors),
     single("gauge", "process_max_fds", "Limit on open file descriptors (Linux only)", openFileLimit),
+    family("gauge", "odradek_build_info", "Version, commit and build of Odradek", () => [
+      [labels({ version: BUILD.version, commit: BUILD.commit ?? "", build: BUILD.build }), 1],
+    ]),
     family("gauge", "nodejs_version_info", "Node.js version", () => [[labels({ version: process.version }), 1]]),
   ];
 }

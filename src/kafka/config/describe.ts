@@ -1,3 +1,4 @@
+import { BUILD, BUILD_CONFIG } from "../../lib/build.ts";
 import { brokerKeys } from "./broker-keys.ts";
 import { brokerSynonyms, effectiveProperties, isDynamic, isDynamicOnly, type BrokerLayers } from "./dynamic.ts";
 import { dynamicOnlyKeys } from "./keys/coordinator.ts";
@@ -55,11 +56,15 @@ export interface DescribeOptions {
   readonly documentation: boolean;
 }
 
+/** Not a setting: it is described so that tools can tell which build a broker runs. */
+const BUILD_KEY = { type: "string", doc: "The version and commit of Odradek that the broker runs" } as const;
+
 /** Every config of this broker, including unknown keys (kafka/server/AdminManager.scala, describeConfigs). */
 export function describeBroker(layers: BrokerLayers, options: DescribeOptions): ConfigEntry[] {
   const properties = effectiveProperties(layers);
-  const names = new Set([...Object.keys(brokerKeys), ...properties.keys()]);
+  const names = new Set([...Object.keys(brokerKeys), ...properties.keys(), BUILD_CONFIG]);
   return wanted(names, options).map((name) => {
+    if (name === BUILD_CONFIG) return entry(name, BUILD.build, BUILD_KEY, [], { readOnly: true, options });
     const spec = specOf(name);
     const text = properties.get(name)?.value;
     const value = isBrokerKey(name) ? shown(brokerKeys[name], text) : (text ?? null);
@@ -109,7 +114,7 @@ function wanted(names: Iterable<string>, options: DescribeOptions): string[] {
 function entry(
   name: string,
   value: string | null,
-  spec: ConfigKey<unknown> | undefined,
+  spec: Pick<ConfigKey<unknown>, "type" | "doc"> | undefined,
   synonyms: readonly ConfigSynonym[],
   facts: { readonly readOnly: boolean; readonly options: DescribeOptions },
 ): ConfigEntry {

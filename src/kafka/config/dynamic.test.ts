@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { BUILD } from "../../lib/build.ts";
 import { parseProperties } from "../../lib/properties.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import {
@@ -109,7 +110,8 @@ describe("describing a broker", () => {
   );
 
   test("lists every key of the table and whatever else is set", () => {
-    expect(entries.size).toBe(Object.keys(brokerKeys).length + 2);
+    expect(entries.size).toBe(Object.keys(brokerKeys).length + 3);
+    expect(entries.get("odradek.build")).toMatchObject({ value: BUILD.build, readOnly: true, isSensitive: false });
     expect(entries.get("mystery")).toMatchObject({
       value: null,
       isSensitive: true,

@@ -1,6 +1,7 @@
 import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
 import { assert, must } from "../../lib/assert.ts";
+import { BUILD } from "../../lib/build.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import type { Family } from "../../lib/metrics.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
@@ -181,6 +182,7 @@ export class QuorumMember {
       id: this.#self.id,
       members: this.#config.ensemble.members.map(({ id }) => id),
       port: this.#server.port,
+      build: BUILD.build,
     });
     this.#tasks.run(() => this.#run());
   }

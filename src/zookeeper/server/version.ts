@@ -1,12 +1,6 @@
-import { createRequire } from "node:module";
+import { BUILD } from "../../lib/build.ts";
 
-/** Defined by scripts/bundle.js. */
-declare const BUNDLED_VERSION: string | undefined;
-
-const version =
-  typeof BUNDLED_VERSION === "string"
-    ? BUNDLED_VERSION
-    : (createRequire(import.meta.url)("odradek/package.json") as { readonly version: string }).version;
+const builtOn = BUILD.date.replace(/^(\d+)-(\d+)-(\d+)T(\d+:\d+).*/, "$2/$3/$1 $4");
 
 /** Clients and monitoring tools parse this as `3.5.9`. The suffix is ours, in Apache's format. */
-export const SERVER_VERSION = `3.5.9-odradek-${version}, built on 11/22/2026 00:00 GMT`;
+export const SERVER_VERSION = `3.5.9-odradek-${BUILD.build}, built on ${builtOn} GMT`;

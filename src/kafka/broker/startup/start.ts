@@ -1,4 +1,5 @@
 import type { Host } from "../../../host/host.ts";
+import { BUILD } from "../../../lib/build.ts";
 import type { JaasFile } from "../../../lib/jaas-file.ts";
 import type { Environment } from "../../../lib/java-options.ts";
 import type { Family } from "../../../lib/metrics.ts";
@@ -171,6 +172,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   listeners.start(() => advertiser.update());
   log.info("Broker started", {
     brokerId,
+    build: BUILD.build,
     listeners: listeners.bound
       .map(({ endpoint, server }) => `${endpoint.listenerName}://${endpoint.host}:${server.port}`)
       .join(", "),
