@@ -15,9 +15,12 @@ jobs:
   check:
     # .ci/run for every change; .ci/full nightly and on request.
     runs-on: ubuntu-24.04
-    timeout-minutes: 75
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
+        with:
+          # The test of upgrades builds earlier releases.
+          fetch-depth: 0
       - uses: actions/setup-node@v4
         with:
           node-version: 24

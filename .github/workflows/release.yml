@@ -1,0 +1,63 @@
+name: Release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions:
+  contents: read
+
+jobs:
+  build:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20.19.4
+      - name: Check that the tag, package.json and CHANGELOG.md name one version
+        run: |
+          version=$(node -p 'require("./package.json").version')
+          test "$GITHUB_REF_NAME" = "v$version"
+          grep -qx "## $version" CHANGELOG.md
+      - run: npm ci --no-audit --no-fund --engine-strict
+      - name: Check that the build is of this commit, unchanged
+        run: test "$(node -p 'require("./dist/bundle/build.json").build')" = "${GITHUB_REF_NAME#v}-$(git rev-parse HEAD | cut -c 1-7)"
+      - name: Build the package and the server tarballs
+        run: |
+          mkdir release
+          npm pack --pack-destination release
+          # The running Node.js is an official one for x64, and only its tarball can have a code cache.
+          npm run dist
+          node=$(node --version)
+          archive=node-$node-linux-arm64.tar.xz
+          for file in "$archive" SHASUMS256.txt; do
+            curl --fail --silent --show-error --output "$RUNNER_TEMP/$file" "https://nodejs.org/dist/$node/$file"
+          done
+          (cd "$RUNNER_TEMP" && sha256sum --check --ignore-missing SHASUMS256.txt)
+          npm run dist -- --node "$RUNNER_TEMP/$archive"
+          (cd release && sha256sum -- *.tgz >SHA256SUMS)
+      - uses: actions/upload-artifact@v4
+        with:
+          name: release
+          path: release
+
+  draft:
+    # Apart from the build, so that no dependency runs with permission to write.
+    needs: build
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/download-artifact@v4
+        with:
+          name: release
+          path: release
+      - name: Create a draft release with this version's part of CHANGELOG.md
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          awk -v title="## ${GITHUB_REF_NAME#v}" '/^## / { inside = $0 == title; next } inside' CHANGELOG.md >"$RUNNER_TEMP/notes.md"
+          gh release create "$GITHUB_REF_NAME" release/* --draft --verify-tag --notes-file "$RUNNER_TEMP/notes.md"
