@@ -9,6 +9,8 @@ export const SERVICES: readonly Service[] = ["zookeeper", "kafka"];
 /** Holds `ENGINE VERSION FINGERPRINT` of the installed programs. */
 export const RELEASE_FILE = ".release";
 
+export const PAGES = ["ARCHITECTURE.md", "CHANGELOG.md", "CONTRIBUTING.md", "README.md", "README.zh.md", "SECURITY.md"];
+
 /**
  * The entries of the installation directory that belong to a release, of either engine. Nothing else there is ever
  * moved or deleted by an upgrade, because the data is beside them.
@@ -23,13 +25,10 @@ export const PROGRAM_ENTRIES: readonly string[] = [
   "runtime",
   "site-docs",
   "systemd",
-  "CHANGELOG.md",
   "LICENSE",
   "NOTICE",
-  "README.md",
-  "README.zh.md",
-  "SECURITY.md",
   "package.json",
+  ...PAGES,
 ];
 
 /** Held by every script that changes a server, since one may outlive the run that started it. */

@@ -16,6 +16,7 @@ import { dirname, join } from "node:path";
 import { Script } from "node:vm";
 import { create } from "tar";
 import { tarballError } from "./bare-server.ts";
+import { PAGES } from "./layout.ts";
 import { copyDependencies, readManifest } from "./native-packages.ts";
 import type { Runtime } from "./runtime.ts";
 
@@ -23,6 +24,7 @@ export const TARBALL_BYTES_MAX = 60_000_000;
 
 /** Not all of zookeeper/, which holds a member's data if the package has been run in place. */
 const CONTENTS = ["bin", "config", "systemd", "dist/bundle", "zookeeper/README.md", "LICENSE", "package.json"];
+const MANUAL = ["docs", ...PAGES];
 
 /** Replaces the package's bin/odradek, which needs a `node` on the PATH. bin/run-class finds the runtime by itself. */
 const LAUNCHER = `#!/bin/sh
@@ -78,13 +80,8 @@ export async function writeTarball({ packageRoot, runtime, directory }: TarballO
 }
 
 async function assemble(from: string, runtime: Runtime, to: string): Promise<void> {
-  const pages = ["", "docs"].flatMap((folder) =>
-    readdirSync(join(from, folder))
-      .filter((name) => (folder === "" ? /^(README|CHANGELOG|SECURITY).*\.md$/ : /\.md$/).test(name))
-      .map((name) => join(folder, name)),
-  );
   const filter = (path: string): boolean => !path.endsWith(".compiled") || fitsRuntime(path, runtime);
-  for (const path of [...CONTENTS, ...pages]) {
+  for (const path of [...CONTENTS, ...MANUAL]) {
     if (!existsSync(join(from, path))) throw tarballError(`${join(from, path)} is missing: build the package (npm ci)`);
     cpSync(join(from, path), join(to, path), { recursive: true, dereference: true, filter });
   }

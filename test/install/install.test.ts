@@ -6,6 +6,7 @@ import { expectConsoleServes } from "../support/console.ts";
 import { freePlace } from "../support/local-cluster.ts";
 import { packageRoot } from "../support/package-root.ts";
 import { run, temporaryDirectory } from "../support/processes.ts";
+import { brokenLinks } from "./links.ts";
 import { Project, ROUND_TRIP } from "./project.ts";
 
 const manifest = JSON.parse(readFileSync(join(packageRoot, "package.json"), "utf8"));
@@ -56,6 +57,20 @@ describe("the packed file", () => {
     expect(files.filter((path) => /\.map$|\.test\.|(^|\/)(src|sim|test|testing|bench|plans)\//.test(path))).toEqual([]);
     expect(files).toContain("dist/bundle/THIRD-PARTY-LICENSES.txt");
     for (const version of Object.values(manifest.dependencies)) expect(version).toMatch(/^\d+\.\d+\.\d+$/);
+  });
+
+  test("has working links in its pages, and the licences of the packages that tar inlines", () => {
+    const installed = join(project.path, "node_modules/odradek");
+    expect(brokenLinks(installed, files)).toEqual([]);
+    const notices = readFileSync(join(installed, "dist/bundle/THIRD-PARTY-LICENSES.txt"), "utf8");
+    const tar = JSON.parse(readFileSync(join(packageRoot, "node_modules/tar/package.json"), "utf8"));
+    expect(notices.match(/^\S+(?= \d+\.\d+\.\d+ \()/gm)).toEqual(expect.arrayContaining(Object.keys(tar.dependencies)));
+  });
+
+  test("prints its version, and with --json its build", async () => {
+    expect((await project.npx(["odradek", "--version"])).stdout).toBe(`${manifest.version}\n`);
+    const built = readFileSync(join(packageRoot, "dist/bundle/build.json"), "utf8");
+    expect((await project.npx(["odradek", "--version", "--json"])).stdout).toBe(built);
   });
 
   test("runs a cluster that kafkajs, odradek and Kafka's scripts can use", async () => {

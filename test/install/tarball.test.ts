@@ -7,6 +7,7 @@ import { expectConsoleServes } from "../support/console.ts";
 import { freePlace } from "../support/local-cluster.ts";
 import { packageRoot } from "../support/package-root.ts";
 import { run, temporaryDirectory } from "../support/processes.ts";
+import { brokenLinks } from "./links.ts";
 
 const manifest = JSON.parse(readFileSync(join(packageRoot, "package.json"), "utf8"));
 const place = temporaryDirectory();
@@ -94,6 +95,7 @@ test("the tarball has the running Node.js, its code cache and all licences, and 
   const { root, files } = await unpack(out, process.arch);
   expect(files).toEqual(expect.arrayContaining(["systemd/kafka.service", "zookeeper", "docs/servers.md", "LICENSE"]));
   expect(files.filter((path) => path.endsWith(".compiled"))).not.toEqual([]);
+  expect(brokenLinks(root, files)).toEqual([]);
   const licensed = Object.entries({ ...manifest.dependencies, node: process.versions.node }).map(
     ([name, version]) => `licenses/${name.replace("@", "").replace("/", "-")}-${String(version)}.txt`,
   );
