@@ -5,6 +5,7 @@ import { apacheKafkaClassPath, dumpLog } from "../support/apache-kafka.ts";
 import { hasDebianZooKeeper, startApacheZooKeeper, zkCli, type ApacheZooKeeper } from "../support/apache-zookeeper.ts";
 import { startOdradekBroker, type OdradekBroker } from "../support/odradek-broker.ts";
 import { eventually, run, type Finished } from "../support/processes.ts";
+import { reportSkipped } from "../support/skipped.ts";
 
 /** One broker of ours on Apache's own ZooKeeper; its judges are kcat (librdkafka) and Apache's kafka-dump-log 2.7.1. */
 
@@ -14,8 +15,8 @@ const hasKcat = await run("kcat", ["-V"]).then(
 );
 const able = hasKcat && hasDebianZooKeeper;
 if (!able)
-  console.warn(
-    "SKIPPED our broker on Apache ZooKeeper with kcat: it needs kcat and Debian's zookeeper (apt-get install kcat zookeeper)",
+  reportSkipped(
+    "our broker on Apache ZooKeeper with kcat: it needs kcat and Debian's zookeeper (apt-get install kcat zookeeper)",
   );
 
 describe.runIf(able)("one broker on Apache ZooKeeper", () => {

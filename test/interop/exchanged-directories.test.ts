@@ -8,6 +8,7 @@ import { hasKcat } from "../support/client-matrix/drivers/kcat.ts";
 import { KafkaCluster, type BrokerKind } from "../support/kafka-cluster.ts";
 import { ownClient } from "../support/own-client.ts";
 import { eventually, run } from "../support/processes.ts";
+import { reportSkipped } from "../support/skipped.ts";
 
 /**
  * All brokers of a cluster stop, and Apache Kafka 2.7.1's start in their place on the same directories and the same
@@ -24,8 +25,8 @@ const classPath = (await apacheKafkaClassPath("2.7.1")) ?? "";
 const newest = await JavaTools.of("newest");
 const able = classPath !== "" && newest !== undefined && hasKcat;
 if (!able)
-  console.warn(
-    "SKIPPED exchanged directories with added partitions: they need kcat, Apache Kafka 2.7.1 and the tools of the newest",
+  reportSkipped(
+    "exchanged directories with added partitions: they need kcat, Apache Kafka 2.7.1 and the tools of the newest",
   );
 
 /** What Apache's, or ours, says of a directory that is not as the other should have left it. */

@@ -1,16 +1,14 @@
-import { existsSync, readFileSync } from "node:fs";
-import { resolve } from "node:path";
 import { describe, expect, test } from "vitest";
 import { covers, type Field, type Fields, type Type, type VersionRange } from "../../src/codec/model.ts";
 import type { Api } from "../../src/kafka/protocol/api.ts";
 import { apis } from "../../src/kafka/protocol/apis.ts";
+import { mavenClassPath } from "../support/apache-kafka.ts";
+import { run } from "../support/processes.ts";
 
 /**
  * What is declared in src/kafka/protocol against the message definitions of Kafka 3.8.0 (2.7.1 for what only brokers
  * say to each other): names, order, types, versions, nullability, tags and defaults of every field.
  */
-
-const DIRECTORY = process.env["KAFKA_PROTOCOL_DIR"] ?? resolve(import.meta.dirname, "../../../shared/protocol");
 
 interface SpecField {
   readonly name: string;
@@ -35,18 +33,20 @@ interface SpecMessage {
 /** LeaderAndIsr, StopReplica, UpdateMetadata, ControlledShutdown, AlterIsr. */
 const BETWEEN_BROKERS = new Set([4, 5, 6, 7, 56]);
 
-const found = existsSync(resolve(DIRECTORY, "kafka-3.8.0.json"));
-if (!found)
-  console.warn(
-    `SKIPPED the comparison with Kafka's message definitions: no kafka-3.8.0.json in ${DIRECTORY} (set KAFKA_PROTOCOL_DIR)`,
-  );
-
-function load(version: string): SpecMessage[] {
-  return found ? (JSON.parse(readFileSync(resolve(DIRECTORY, `kafka-${version}.json`), "utf8")) as SpecMessage[]) : [];
+/** The definitions in the kafka-clients jar: JSON with comments, one object after another. */
+async function load(version: string): Promise<SpecMessage[]> {
+  const classPath = await mavenClassPath(`kafka-clients-${version}`, [`org.apache.kafka:kafka-clients:${version}`]);
+  const jar = classPath?.split(":").find((path) => path.endsWith(`/kafka-clients-${version}.jar`));
+  if (jar === undefined) return [];
+  const { code, stdout, stderr } = await run("unzip", ["-p", jar, "common/message/*.json"]);
+  if (code !== 0) throw new Error(`unzip failed to read ${jar}: ${stderr}`);
+  const json = stdout.replace(/("(?:[^"\\\n]|\\.)*")|\/\/.*/g, "$1");
+  return JSON.parse(`[${json.replace(/^\}\s*\{/gm, "},{")}]`) as SpecMessage[];
 }
 
-const client = load("3.8.0");
-const broker = load("2.7.1");
+const client = await load("3.8.0");
+const broker = await load("2.7.1");
+const found = client.length > 0 && broker.length > 0;
 
 /** One line a field, indented by depth: what a reader of a failing comparison wants to see. */
 function declaredLines(fields: Fields, indent = ""): string[] {

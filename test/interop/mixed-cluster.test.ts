@@ -3,6 +3,7 @@ import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
 import { KafkaCluster, type BrokerKind, type ClusterBroker } from "../support/kafka-cluster.ts";
 import { eventually, run } from "../support/processes.ts";
 import { hasConfluentKafka, ProducerHistory } from "../support/producer-history.ts";
+import { reportSkipped } from "../support/skipped.ts";
 
 /**
  * Two brokers of ours and one of Apache Kafka 2.7.1 in one cluster, each replicating from, leading and controlling the
@@ -21,9 +22,7 @@ const hasKcat = await run("kcat", ["-V"]).then(
 );
 const able = hasKcat && hasConfluentKafka && classPath !== "";
 if (!able)
-  console.warn(
-    "SKIPPED our brokers in one cluster with Apache's: it needs kcat, confluent-kafka and Apache Kafka 2.7.1",
-  );
+  reportSkipped("our brokers in one cluster with Apache's: it needs kcat, confluent-kafka and Apache Kafka 2.7.1");
 
 /** Faults that take sessions of 6 s and JVMs that start. */
 const SLOW = { timeout: 240_000 };

@@ -3,6 +3,7 @@ import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
 import { expectIdenticalReplicas, FAULT_TOPICS, FaultWorkload, hasFaultClients } from "../support/fault-workload.ts";
 import { KafkaCluster, type BrokerKind } from "../support/kafka-cluster.ts";
 import { GROUP_SETTINGS } from "../support/odradek-cluster.ts";
+import { reportSkipped } from "../support/skipped.ts";
 import { ZooKeeperEnsemble, type MemberKind } from "../support/zookeeper-ensemble.ts";
 
 /**
@@ -18,8 +19,8 @@ const MEMBERS: readonly MemberKind[] = ["odradek", "odradek", "apache-3.5.9"];
 const classPath = (await apacheKafkaClassPath("2.7.1")) ?? "";
 const able = hasFaultClients && classPath !== "";
 if (!able)
-  console.warn(
-    "SKIPPED the faults of our brokers in one cluster with Apache's: it needs kcat, confluent-kafka and Apache Kafka 2.7.1",
+  reportSkipped(
+    "the faults of our brokers in one cluster with Apache's: it needs kcat, confluent-kafka and Apache Kafka 2.7.1",
   );
 
 /** Faults that take sessions of 6 s and JVMs that start. */

@@ -19,6 +19,7 @@ import { storedGroups } from "../support/client-matrix/stored-groups.ts";
 import { KafkaCluster, type BrokerKind } from "../support/kafka-cluster.ts";
 import { GROUP_SETTINGS } from "../support/odradek-cluster.ts";
 import { eventually } from "../support/processes.ts";
+import { reportSkipped } from "../support/skipped.ts";
 
 /**
  * Groups of three clients in a cluster of two brokers of ours and one of Apache Kafka 2.7.1: their coordinator moves
@@ -41,8 +42,8 @@ const classPath = (await apacheKafkaClassPath("2.7.1")) ?? "";
 const tools = await JavaTools.of("reference");
 const able = classPath !== "" && tools !== undefined && hasConfluentKafka && hasKafkaPython;
 if (!able)
-  console.warn(
-    "SKIPPED groups on our brokers beside Apache's: they need confluent-kafka, kafka-python and Apache Kafka 2.7.1",
+  reportSkipped(
+    "groups on our brokers beside Apache's: they need confluent-kafka, kafka-python and Apache Kafka 2.7.1",
   );
 
 const SLOW = { timeout: 150_000 };

@@ -4,13 +4,14 @@ import { listPartitionReassignments } from "../../src/kafka/protocol/messages/li
 import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
 import { KafkaCluster, type BrokerKind } from "../support/kafka-cluster.ts";
 import { eventually } from "../support/processes.ts";
+import { reportSkipped } from "../support/skipped.ts";
 
 const TOPIC = "moving";
 const RECORDS = "one\ntwo\nthree\n";
 const [APACHE, OURS, LATE] = [1, 2, 3];
 
 const classPath = (await apacheKafkaClassPath("2.7.1")) ?? "";
-if (classPath === "") console.warn("SKIPPED reassignments in one cluster with Apache's: it needs Apache Kafka 2.7.1");
+if (classPath === "") reportSkipped("reassignments in one cluster with Apache's: it needs Apache Kafka 2.7.1");
 
 describe.runIf(classPath !== "")("reassignments in a mixed cluster", { timeout: 120_000 }, () => {
   let cluster: KafkaCluster;

@@ -9,6 +9,7 @@ import { GroupUnderTest } from "../support/client-matrix/group.ts";
 import { cleanedOffsets, storedGroups } from "../support/client-matrix/stored-groups.ts";
 import { fetchAll } from "../support/fetched-records.ts";
 import { KafkaCluster, type BrokerKind, type ClusterBroker } from "../support/kafka-cluster.ts";
+import { reportSkipped } from "../support/skipped.ts";
 
 /** What a broker of ours and Apache Kafka 2.7.1 make of each other's directories: groups and offsets, cleaned logs, and topics in formats 0 and 1. */
 
@@ -16,8 +17,8 @@ const classPath = (await apacheKafkaClassPath("2.7.1")) ?? "";
 const tools = await JavaTools.of("reference");
 const able = classPath !== "" && tools !== undefined && hasKcat && hasConfluentKafka && hasKafkaPython;
 if (!able)
-  console.warn(
-    "SKIPPED exchanged directories with groups and old formats: they need kcat, confluent-kafka, kafka-python and Apache Kafka 2.7.1",
+  reportSkipped(
+    "exchanged directories with groups and old formats: they need kcat, confluent-kafka, kafka-python and Apache Kafka 2.7.1",
   );
 
 const OFFSETS_PARTITIONS = 3;

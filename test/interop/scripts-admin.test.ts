@@ -10,6 +10,7 @@ import { jvm } from "../support/jvm.ts";
 import type { KafkaCluster } from "../support/kafka-cluster.ts";
 import { startCluster } from "../support/odradek-cluster.ts";
 import { run, temporaryDirectory, type Finished } from "../support/processes.ts";
+import { reportSkipped } from "../support/skipped.ts";
 
 /**
  * kafka-topics.sh, kafka-configs.sh and kafka-consumer-groups.sh beside Apache Kafka 2.7.1's own classes, on a cluster
@@ -18,7 +19,7 @@ import { run, temporaryDirectory, type Finished } from "../support/processes.ts"
  */
 
 const classPath = (await apacheKafkaClassPath("2.7.1")) ?? "";
-if (classPath === "") console.warn("SKIPPED the administration scripts beside Apache's: they need Apache Kafka 2.7.1");
+if (classPath === "") reportSkipped("the administration scripts beside Apache's: they need Apache Kafka 2.7.1");
 
 const BIN = resolve(import.meta.dirname, "../../bin");
 const TOOLS = {

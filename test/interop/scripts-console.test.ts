@@ -5,11 +5,12 @@ import { jvm } from "../support/jvm.ts";
 import { startCluster } from "../support/odradek-cluster.ts";
 import type { KafkaCluster } from "../support/kafka-cluster.ts";
 import { run, type Finished } from "../support/processes.ts";
+import { reportSkipped } from "../support/skipped.ts";
 
 /** kafka-console-producer.sh and kafka-console-consumer.sh beside Apache Kafka 2.7.1's own classes, on a cluster of ours: the same records, bytes, offsets and exit codes. */
 
 const classPath = (await apacheKafkaClassPath("2.7.1")) ?? "";
-if (classPath === "") console.warn("SKIPPED the console scripts beside Apache's: they need Apache Kafka 2.7.1");
+if (classPath === "") reportSkipped("the console scripts beside Apache's: they need Apache Kafka 2.7.1");
 
 const BIN = resolve(import.meta.dirname, "../../bin");
 const TOOLS = {

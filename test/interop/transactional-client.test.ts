@@ -7,9 +7,10 @@ import { Codec } from "../../src/kafka/records/batch.ts";
 import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
 import { KafkaCluster } from "../support/kafka-cluster.ts";
 import { ownClient } from "../support/own-client.ts";
+import { reportSkipped } from "../support/skipped.ts";
 
 const classPath = await apacheKafkaClassPath("2.7.1");
-if (classPath === undefined) console.warn("SKIPPED our transactional client: it needs Apache Kafka 2.7.1");
+if (classPath === undefined) reportSkipped("our transactional client: it needs Apache Kafka 2.7.1");
 
 const SETTINGS = {
   "min.insync.replicas": 1,

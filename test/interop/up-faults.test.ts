@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, test } from "vitest";
 import { expectIdenticalReplicas, FaultWorkload, hasFaultClients } from "../support/fault-workload.ts";
 import { freePlace, odradek, up, type Place, type Ready } from "../support/local-cluster.ts";
 import { eventually, type ServerProcess } from "../support/processes.ts";
+import { reportSkipped } from "../support/skipped.ts";
 
 /**
  * Every node of a cluster that `odradek up` runs is killed in turn, then the ensemble's leader, then the controller, while
@@ -24,7 +25,7 @@ interface Status {
 /** Faults that take sessions of 6 s, each. */
 const SLOW = { timeout: 240_000 };
 
-if (!hasFaultClients) console.warn("SKIPPED the faults of a cluster of odradek up: it needs kcat and confluent-kafka");
+if (!hasFaultClients) reportSkipped("the faults of a cluster of odradek up: it needs kcat and confluent-kafka");
 
 describe.runIf(hasFaultClients)("under the death of every node", () => {
   let place: Place;

@@ -14,6 +14,7 @@ import {
   startApacheZooKeeper,
 } from "../support/apache-zookeeper.ts";
 import { eventually } from "../support/processes.ts";
+import { reportSkipped } from "../support/skipped.ts";
 import { ZooKeeperEnsemble } from "../support/zookeeper-ensemble.ts";
 import { startOurZooKeeper } from "../support/zookeeper-member.ts";
 import { Wire } from "../support/zookeeper-wire.ts";
@@ -447,8 +448,8 @@ async function words(port: number): Promise<Record<string, string[]>> {
 
 const classPath359 = await apacheKafkaClassPath("2.7.1");
 if (!hasDebianZooKeeper)
-  console.warn(
-    "SKIPPED the comparison with Apache ZooKeeper 3.8.0: no /usr/share/java/zookeeper.jar (apt-get install zookeeper)",
+  reportSkipped(
+    "the comparison with Apache ZooKeeper 3.8.0: no /usr/share/java/zookeeper.jar (apt-get install zookeeper)",
   );
 
 describe("our member answers byte for byte", () => {

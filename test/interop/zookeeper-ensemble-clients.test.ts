@@ -1,12 +1,13 @@
 import { afterAll, beforeAll, describe, test } from "vitest";
 import { hasDebianZooKeeper } from "../support/apache-zookeeper.ts";
 import { hasKazoo, runKazoo } from "../support/kazoo.ts";
+import { reportSkipped } from "../support/skipped.ts";
 import { converseWithZkCli } from "../support/zkcli.ts";
 import { ZooKeeperEnsemble } from "../support/zookeeper-ensemble.ts";
 
 if (!hasDebianZooKeeper)
-  console.warn(
-    "SKIPPED zkCli on three of our ZooKeeper members: no /usr/share/java/zookeeper.jar (apt-get install zookeeper)",
+  reportSkipped(
+    "zkCli on three of our ZooKeeper members: no /usr/share/java/zookeeper.jar (apt-get install zookeeper)",
   );
 
 describe("three members of ours", () => {

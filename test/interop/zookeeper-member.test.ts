@@ -15,6 +15,7 @@ import {
 } from "../support/apache-zookeeper.ts";
 import { hasKazoo, runKazoo } from "../support/kazoo.ts";
 import { temporaryDirectory } from "../support/processes.ts";
+import { reportSkipped } from "../support/skipped.ts";
 import type { StandaloneServer } from "../support/zookeeper-client-suite.ts";
 import { converseWithZkCli } from "../support/zkcli.ts";
 import { startOurZooKeeper, type OurZooKeeper } from "../support/zookeeper-member.ts";
@@ -22,8 +23,8 @@ import { startOurZooKeeper, type OurZooKeeper } from "../support/zookeeper-membe
 /** Kafka 2.7.1 brings ZooKeeper 3.5.9 along. */
 const classPath359 = await apacheKafkaClassPath("2.7.1");
 if (!hasDebianZooKeeper)
-  console.warn(
-    "SKIPPED Apache's tools and server on our ZooKeeper member's data: no /usr/share/java/zookeeper.jar (apt-get install zookeeper)",
+  reportSkipped(
+    "Apache's tools and server on our ZooKeeper member's data: no /usr/share/java/zookeeper.jar (apt-get install zookeeper)",
   );
 
 describe.runIf(hasKazoo)("kazoo, with its recipes", () => {

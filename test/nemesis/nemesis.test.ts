@@ -6,6 +6,7 @@ import type { Host } from "../../src/host/host.ts";
 import { realHost } from "../../src/host/real/host.ts";
 import { Prng } from "../../src/lib/prng.ts";
 import { FaultWorkload, hasFaultClients } from "../support/fault-workload.ts";
+import { reportSkipped } from "../support/skipped.ts";
 import { RecordsWork } from "./records.ts";
 import { ServerCluster } from "./server-cluster.ts";
 import { ServerNetwork } from "./server-network.ts";
@@ -27,9 +28,8 @@ const ROUND_MS = 8000;
 const CALM_MS = 2000;
 
 const lacking = await ServerNetwork.lacks();
-if (lacking !== undefined) console.warn(`SKIPPED the nemesis of real processes: ${lacking}`);
-if (!hasFaultClients)
-  console.warn("The nemesis goes without other people's clients: it lacks kcat and confluent-kafka");
+if (lacking !== undefined) reportSkipped(`the nemesis of real processes: ${lacking}`);
+if (!hasFaultClients) reportSkipped("other clients in the nemesis: they need kcat and confluent-kafka");
 
 describe.runIf(lacking === undefined)(`three servers under faults, NEMESIS_SEED=${SEED}`, () => {
   const draws = new Prng(SEED);

@@ -3,14 +3,13 @@ import { describe, expect, test } from "vitest";
 import { runningRuntime } from "../../src/deploy/runtime.ts";
 import { writeTarball } from "../../src/deploy/tarball.ts";
 import { packageRoot } from "../support/package-root.ts";
+import { reportSkipped } from "../support/skipped.ts";
 import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
-import { waitForHealth } from "./clients.ts";
 import { Deployment, FATAL_ENVIRONMENT } from "./deployment.ts";
-import { KAFKA_UNIT, SERVER_PROPERTIES, ZOOKEEPER_PROPERTIES, ZOOKEEPER_UNIT } from "./guide-files.ts";
 import { ADDRESSES, ServerRoom } from "./server-room.ts";
 
 const lacking = await ServerRoom.lacks(["kcat", "jlink"]);
-if (lacking !== undefined) console.warn(`SKIPPED changing the engine of bare servers: it needs ${lacking}`);
+if (lacking !== undefined) reportSkipped(`changing the engine of bare servers: it needs ${lacking}`);
 
 describe.runIf(lacking === undefined)("a cluster that was set up by hand", { timeout: 300_000 }, () => {
   const deployment = Deployment.forSuite(ADDRESSES);
@@ -26,18 +25,9 @@ describe.runIf(lacking === undefined)("a cluster that was set up by hand", { tim
   test("is adopted with its data, and keeps its programs", async () => {
     const site = deployment();
     const { path } = await writeTarball({ packageRoot, runtime: runningRuntime(), directory: site.path });
-    await Promise.all(
-      site.room.servers.map(async (server, index) => {
-        await server.succeed("tar -xz -C /opt; mv /opt/odradek-* /opt/kafka", readFileSync(path));
-        const own = SERVER_PROPERTIES.replace("id=1", `id=${index + 1}`).replace(ADDRESSES[0], server.address);
-        await server.write("/opt/kafka/config/server.properties", own);
-        await server.write("/opt/kafka/config/zookeeper.properties", ZOOKEEPER_PROPERTIES);
-        await server.write("/etc/systemd/system/zookeeper.service", ZOOKEEPER_UNIT);
-        await server.write("/etc/systemd/system/kafka.service", KAFKA_UNIT);
-        await server.succeed(`echo ${index + 1} >/opt/kafka/zookeeper/myid; systemctl start zookeeper kafka`);
-      }),
+    await site.setUpByHand((server) =>
+      server.succeed("tar -xz -C /opt; mv /opt/odradek-* /opt/kafka", readFileSync(path)),
     );
-    await waitForHealth(site.room, []);
     await site.startClients();
     await site.init();
     const { steps } = await site.deploy();

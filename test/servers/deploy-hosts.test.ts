@@ -1,9 +1,10 @@
 import { describe, expect, test } from "vitest";
+import { reportSkipped } from "../support/skipped.ts";
 import { Deployment } from "./deployment.ts";
 import { ADDRESSES, ServerRoom, SPARE_ADDRESSES } from "./server-room.ts";
 
 const lacking = await ServerRoom.lacks(["kcat"]);
-if (lacking !== undefined) console.warn(`SKIPPED changing the hosts of bare servers: it needs ${lacking}`);
+if (lacking !== undefined) reportSkipped(`changing the hosts of bare servers: it needs ${lacking}`);
 
 describe.runIf(lacking === undefined)("editing hosts", () => {
   const deployment = Deployment.forSuite([...ADDRESSES, ...SPARE_ADDRESSES]);

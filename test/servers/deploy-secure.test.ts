@@ -2,13 +2,14 @@ import { existsSync, readFileSync, renameSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { run } from "../support/processes.ts";
+import { reportSkipped } from "../support/skipped.ts";
 import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
 import { BOOTSTRAP } from "./clients.ts";
 import { Deployment, FATAL_ENVIRONMENT } from "./deployment.ts";
 import { ADDRESSES, ServerRoom } from "./server-room.ts";
 
 const lacking = await ServerRoom.lacks(["kcat", "jlink"]);
-if (lacking !== undefined) console.warn(`SKIPPED securing bare servers: it needs ${lacking}`);
+if (lacking !== undefined) reportSkipped(`securing bare servers: it needs ${lacking}`);
 
 const KEYS = "/opt/kafka/config/security";
 const AS_ADMIN = ["--command-config", "cluster-secrets/admin.properties"];

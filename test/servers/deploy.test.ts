@@ -3,12 +3,13 @@ import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { Project } from "../install/project.ts";
 import { eventually } from "../support/processes.ts";
+import { reportSkipped } from "../support/skipped.ts";
 import { waitForHealth } from "./clients.ts";
 import { Deployment, FATAL_ENVIRONMENT } from "./deployment.ts";
 import { ADDRESSES, ServerRoom } from "./server-room.ts";
 
 const lacking = await ServerRoom.lacks(["kcat"]);
-if (lacking !== undefined) console.warn(`SKIPPED odradek deploy on bare servers: it needs ${lacking}`);
+if (lacking !== undefined) reportSkipped(`odradek deploy on bare servers: it needs ${lacking}`);
 
 const SECRET = "s3cr'et $(reboot)";
 

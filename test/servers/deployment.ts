@@ -5,7 +5,8 @@ import { parse, stringify } from "yaml";
 import { packageRoot } from "../support/package-root.ts";
 import { run, ServerProcess, temporaryDirectory, type Finished } from "../support/processes.ts";
 import type { BareServer } from "./bare-server.ts";
-import { GroupConsumer, PARTITIONS, Producer } from "./clients.ts";
+import { GroupConsumer, PARTITIONS, Producer, waitForHealth } from "./clients.ts";
+import { KAFKA_UNIT, SERVER_PROPERTIES, ZOOKEEPER_PROPERTIES, ZOOKEEPER_UNIT } from "./guide-files.ts";
 import { ADDRESSES, ServerRoom } from "./server-room.ts";
 
 const COMMAND_MS_MAX = 240_000;
@@ -66,6 +67,22 @@ export class Deployment {
     if (code !== 0) throw new Error(`odradek ${args.join(" ")} exited with ${code}:\n${stdout}${stderr}`);
     if (process.env["ODRADEK_TEST_VERBOSE"] !== undefined) console.log(`odradek ${args.join(" ")}\n${stdout}${stderr}`);
     return stdout;
+  }
+
+  /** Starts a cluster with the guide's files. `install` puts the programs in /opt/kafka. */
+  async setUpByHand(install: (server: BareServer) => Promise<unknown>): Promise<void> {
+    await Promise.all(
+      this.room.servers.map(async (server, index) => {
+        await install(server);
+        const own = SERVER_PROPERTIES.replace("id=1", `id=${index + 1}`).replace(ADDRESSES[0], server.address);
+        await server.write("/opt/kafka/config/server.properties", own);
+        await server.write("/opt/kafka/config/zookeeper.properties", ZOOKEEPER_PROPERTIES);
+        await server.write("/etc/systemd/system/zookeeper.service", ZOOKEEPER_UNIT);
+        await server.write("/etc/systemd/system/kafka.service", KAFKA_UNIT);
+        await server.succeed(`echo ${index + 1} >/opt/kafka/zookeeper/myid; systemctl start zookeeper kafka`);
+      }),
+    );
+    await waitForHealth(this.room, []);
   }
 
   async init(...more: readonly string[]): Promise<void> {

@@ -6,6 +6,7 @@ import { writeTarball } from "../../src/deploy/tarball.ts";
 import { docsBlock } from "../support/docs-blocks.ts";
 import { packageRoot } from "../support/package-root.ts";
 import { temporaryDirectory } from "../support/processes.ts";
+import { reportSkipped } from "../support/skipped.ts";
 import type { BareServer } from "./bare-server.ts";
 import { BOOTSTRAP, PARTITIONS, Producer, waitForBrokers, waitForHealth } from "./clients.ts";
 import { KAFKA_UNIT, SERVER_PROPERTIES, ZOOKEEPER_PROPERTIES, ZOOKEEPER_UNIT } from "./guide-files.ts";
@@ -51,7 +52,7 @@ async function stopCleanly(server: BareServer, withinMs = STOP_MS_MAX): Promise<
 }
 
 const lacking = await ServerRoom.lacks(["kcat"]);
-if (lacking !== undefined) console.warn(`SKIPPED the guide on three bare servers: it needs ${lacking}`);
+if (lacking !== undefined) reportSkipped(`the guide on three bare servers: it needs ${lacking}`);
 
 /** The tests are one story, in this order. */
 describe.runIf(lacking === undefined)("three bare servers", () => {

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { CACHE } from "./cache.ts";
 import { jvm } from "./jvm.ts";
 import { run, type Finished } from "./processes.ts";
+import { reportSkipped } from "./skipped.ts";
 
 /** group:artifact:version, as Maven names what it has. */
 export type Artifact = `${string}:${string}:${string}`;
@@ -31,9 +32,7 @@ export async function mavenClassPath(name: string, artifacts: readonly Artifact[
       { cwd: directory, timeoutMs: 300_000 },
     ).catch((error: unknown) => ({ code: -1, stdout: "", stderr: String(error) }));
     if (code !== 0) {
-      const problem = `Maven did not fetch ${artifacts.join(", ")}: ${stdout}${stderr}`;
-      if (process.env["CI"] === "true") throw new Error(problem);
-      console.warn(`SKIPPED: ${problem}`);
+      reportSkipped(`what needs ${artifacts.join(", ")}, which Maven did not fetch: ${stdout}${stderr}`);
       return undefined;
     }
   }

@@ -5,7 +5,7 @@ import { packageRoot } from "./package-root.ts";
 import { run } from "./processes.ts";
 
 const BUILD = `
-  git -C "$0" archive "$1" | tar -x
+  git -c safe.directory="$0" -C "$0" archive "$1" | tar -x
   npm ci --ignore-scripts --no-audit --no-fund
   npm run build
   npm prune --omit=dev --ignore-scripts --no-audit --no-fund`;
@@ -18,7 +18,8 @@ export async function earlierRelease(commit: string): Promise<string> {
   const partial = `${path}.${process.pid}`;
   mkdirSync(partial, { recursive: true });
   const args = ["-o", "pipefail", "-ec", BUILD, packageRoot, commit];
-  const { code, stdout, stderr } = await run("bash", args, { cwd: partial, timeoutMs: 600_000 });
+  const env = { NODE_EXTRA_CA_CERTS: process.env["NODE_EXTRA_CA_CERTS"] };
+  const { code, stdout, stderr } = await run("bash", args, { cwd: partial, env, timeoutMs: 600_000 });
   if (code !== 0) throw new Error(`Failed to build commit ${commit}, which needs the git history:\n${stdout}${stderr}`);
   renameSync(partial, path);
   return path;

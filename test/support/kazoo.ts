@@ -2,6 +2,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
 import { run } from "./processes.ts";
+import { reportSkipped } from "./skipped.ts";
 
 /** Debian's, whatever other Python is on the path. */
 const PYTHON = "/usr/bin/python3";
@@ -29,7 +30,7 @@ export const KAZOO_USER = { user: "ada", password: "secret" };
 
 export const hasKazoo = existsSync("/usr/lib/python3/dist-packages/kazoo");
 if (!hasKazoo)
-  console.warn("SKIPPED what needs kazoo: no /usr/lib/python3/dist-packages/kazoo (apt-get install python3-kazoo)");
+  reportSkipped("what needs kazoo: no /usr/lib/python3/dist-packages/kazoo (apt-get install python3-kazoo)");
 
 /** kazoo's client and all its recipes, with servers at `host:port,…`; throws what kazoo has to say. */
 export async function runKazoo(connect: string): Promise<void> {

@@ -2,6 +2,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { childEnvironment, eventually } from "./processes.ts";
+import { reportSkipped } from "./skipped.ts";
 
 /** Debian's, whatever other Python is on the path. */
 const PYTHON = "/usr/bin/python3";
@@ -19,8 +20,8 @@ export interface ProducerOptions {
 
 export const hasConfluentKafka = existsSync("/usr/lib/python3/dist-packages/confluent_kafka");
 if (!hasConfluentKafka)
-  console.warn(
-    "SKIPPED what needs confluent-kafka: no /usr/lib/python3/dist-packages/confluent_kafka (apt-get install python3-confluent-kafka)",
+  reportSkipped(
+    "what needs confluent-kafka: no /usr/lib/python3/dist-packages/confluent_kafka (apt-get install python3-confluent-kafka)",
   );
 
 /** confluent-kafka's producer with acks=all, idempotent unless it is said to be plain, in a process of its own, and what it was told of its records: 0, 1, 2, … in every partition. */

@@ -1,6 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { eventually, run, ServerProcess, temporaryDirectory } from "./processes.ts";
+import { reportSkipped } from "./skipped.ts";
 
 const MAY_MOUNT =
   process.platform === "linux" &&
@@ -8,7 +9,7 @@ const MAY_MOUNT =
 
 /** Whether this machine lets a test have a disk of its own (user namespaces); says so loudly where it does not. */
 export function maySmallDisk(): boolean {
-  if (!MAY_MOUNT) console.warn("SKIPPED what needs a disk of a few megabytes: unshare -rm can't mount a tmpfs here");
+  if (!MAY_MOUNT) reportSkipped("what needs a disk of a few megabytes: unshare -rm can't mount a tmpfs here");
   return MAY_MOUNT;
 }
 

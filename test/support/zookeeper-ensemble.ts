@@ -4,6 +4,7 @@ import { apacheKafkaClassPath } from "./apache-kafka.ts";
 import { debianZooKeeperClassPath, fourLetterWord, hasDebianZooKeeper } from "./apache-zookeeper.ts";
 import { jvm } from "./jvm.ts";
 import { eventually, freePort, ServerProcess, temporaryDirectory } from "./processes.ts";
+import { reportSkipped } from "./skipped.ts";
 
 /** Who runs on a member's directory: ours from dist/, or one of Apache's. */
 export type MemberKind = "odradek" | "apache-3.5.9" | "apache-3.8.0";
@@ -48,9 +49,7 @@ export async function classPathOf(kind: MemberKind): Promise<string | undefined>
   // Kafka 2.7.1 brings ZooKeeper 3.5.9 along.
   if (kind === "apache-3.5.9") return apacheKafkaClassPath("2.7.1");
   if (!hasDebianZooKeeper)
-    console.warn(
-      "SKIPPED what needs Apache ZooKeeper 3.8.0: no /usr/share/java/zookeeper.jar (apt-get install zookeeper)",
-    );
+    reportSkipped("what needs Apache ZooKeeper 3.8.0: no /usr/share/java/zookeeper.jar (apt-get install zookeeper)");
   return hasDebianZooKeeper ? debianZooKeeperClassPath : undefined;
 }
 

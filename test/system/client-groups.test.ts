@@ -1,5 +1,11 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { administer, kafkaJs, node24, platformaticKafka } from "../support/client-matrix/drivers/node.ts";
+import {
+  administer,
+  installPlatformatic,
+  kafkaJs,
+  node24,
+  platformaticKafka,
+} from "../support/client-matrix/drivers/node.ts";
 import { judgeClient, judgeFailover } from "../support/client-matrix/judge.ts";
 import { StartedCluster } from "../support/local-cluster.ts";
 import { startCluster } from "../support/odradek-cluster.ts";
@@ -7,6 +13,7 @@ import { startCluster } from "../support/odradek-cluster.ts";
 /** The clients that npm brings, on a cluster that `npm start` has brought up. */
 
 const newerNode = await node24();
+if (newerNode !== undefined) await installPlatformatic();
 
 describe("on a cluster", () => {
   let cluster: StartedCluster;

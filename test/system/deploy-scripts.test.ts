@@ -7,11 +7,12 @@ import { parseClusterFile } from "../../src/deploy/cluster-file/load.ts";
 import { nodeFiles } from "../../src/deploy/node-files/files.ts";
 import { confirmScript, undoScript, uninstallScript, updateScript } from "../../src/deploy/roll/scripts.ts";
 import { surveyServer } from "../../src/deploy/survey/server.ts";
+import { reportSkipped } from "../support/skipped.ts";
 
 /** The deployer's scripts as root, on a temporary directory. The system's users daemon and bin run the services. */
 
 const isRoot = spawnSync("unshare", ["--mount", "sh", "-ec", "id daemon; id bin; cd /etc/systemd/system"]).status === 0;
-if (!isRoot) console.warn("SKIPPED the scripts of deploy: they need root and mount namespaces");
+if (!isRoot) reportSkipped("the scripts of deploy: they need root and mount namespaces");
 const SERVICES = ["zookeeper", "kafka"];
 const UNITS = { kafka: "User=kafka\n", zookeeper: "User=kafka\n" };
 

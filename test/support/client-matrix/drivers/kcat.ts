@@ -1,11 +1,12 @@
 import { run, ServerProcess } from "../../processes.ts";
+import { reportSkipped } from "../../skipped.ts";
 import { Consumer, type ClientUnderTest, type ConsumerEvent, type Seen } from "../client.ts";
 
 export const hasKcat = await run("kcat", ["-V"]).then(
   () => true,
   () => false,
 );
-if (!hasKcat) console.warn("SKIPPED kcat: it can't be run (apt-get install kcat)");
+if (!hasKcat) reportSkipped("kcat: it can't be run (apt-get install kcat)");
 
 const GROUP = [
   "session.timeout.ms=6000",

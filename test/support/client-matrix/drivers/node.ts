@@ -1,5 +1,8 @@
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { CACHE } from "../../cache.ts";
 import { run } from "../../processes.ts";
+import { reportSkipped } from "../../skipped.ts";
 import type { ClientUnderTest, Codec } from "../client.ts";
 import { runScript, scriptedClient } from "./script.ts";
 
@@ -34,6 +37,19 @@ export async function administer(
   );
 }
 
+const PLATFORMATIC_VERSION = "2.12.1";
+
+/** It is not among the devDependencies, because npm would warn on Node 20 that it needs a newer one. */
+export async function installPlatformatic(): Promise<void> {
+  const prefix = join(CACHE, "platformatic");
+  const manifest = join(prefix, "node_modules/@platformatic/kafka/package.json");
+  if (existsSync(manifest) && JSON.parse(readFileSync(manifest, "utf8")).version === PLATFORMATIC_VERSION) return;
+  const args = ["install", "--prefix", prefix, "--ignore-scripts", `@platformatic/kafka@${PLATFORMATIC_VERSION}`];
+  const env = { NODE_EXTRA_CA_CERTS: process.env["NODE_EXTRA_CA_CERTS"] };
+  const { code, stderr } = await run("npm", args, { env, timeoutMs: 300_000 });
+  if (code !== 0) throw new Error(`npm failed to install @platformatic/kafka: ${stderr}`);
+}
+
 /** The path of a Node 24: this one, ODRADEK_TEST_NODE24, or npm's. Undefined, with a warning, if there is none. */
 export async function node24(): Promise<string | undefined> {
   if (Number(process.versions.node.split(".")[0]) >= 24) return process.execPath;
@@ -42,6 +58,6 @@ export async function node24(): Promise<string | undefined> {
     timeoutMs: 60_000,
   }).catch((error: unknown) => ({ code: -1, stdout: "", stderr: String(error) }));
   if (code === 0) return stdout.trim();
-  console.warn(`SKIPPED @platformatic/kafka: npx can't bring Node 24 (${stderr.trim()})`);
+  reportSkipped(`@platformatic/kafka: npx can't bring Node 24 (${stderr.trim()})`);
   return undefined;
 }

@@ -2,7 +2,12 @@
 // `produce` reads a JSON object a line, {"key", "value"}; `consume` prints one for each of its events, until SIGTERM;
 // `administer` sets a group's offsets, lists, describes and deletes it, and prints what it saw.
 import { text } from "node:stream/consumers";
-import { Admin, Consumer, ProduceAcks, Producer, stringDeserializers, stringSerializers } from "@platformatic/kafka";
+import { createRequire } from "node:module";
+import { resolve } from "node:path";
+import { CACHE } from "../../cache.ts";
+
+const installed = createRequire(resolve(CACHE, "platformatic/package.json")).resolve("@platformatic/kafka");
+const { Admin, Consumer, ProduceAcks, Producer, stringDeserializers, stringSerializers } = await import(installed);
 
 const [command, json] = process.argv.slice(2);
 const options = JSON.parse(json);

@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { hasConfluentKafka } from "../../producer-history.ts";
+import { reportSkipped } from "../../skipped.ts";
 import type { ClientUnderTest } from "../client.ts";
 import { scriptedClient } from "./script.ts";
 
@@ -14,8 +15,8 @@ export { hasConfluentKafka };
 const missing = ["kafka", "snappy", "lz4", "zstandard", "xxhash"].filter((name) => !existsSync(`${PACKAGES}/${name}`));
 export const hasKafkaPython = missing.length === 0;
 if (!hasKafkaPython)
-  console.warn(
-    `SKIPPED kafka-python: no ${missing.join(", ")} in ${PACKAGES} (apt-get install ${missing.map((name) => `python3-${name}`).join(" ")})`,
+  reportSkipped(
+    `kafka-python: no ${missing.join(", ")} in ${PACKAGES} (apt-get install ${missing.map((name) => `python3-${name}`).join(" ")})`,
   );
 
 /** Debian's confluent-kafka, librdkafka under Python. */

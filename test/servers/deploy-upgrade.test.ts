@@ -1,0 +1,77 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { BUILD_FILE } from "../../src/lib/build.ts";
+import { earlierRelease } from "../support/earlier-release.ts";
+import { packageRoot } from "../support/package-root.ts";
+import { reportSkipped } from "../support/skipped.ts";
+import { Deployment } from "./deployment.ts";
+import { ADDRESSES, ServerRoom } from "./server-room.ts";
+import { succeed } from "./shell.ts";
+
+const lacking = await ServerRoom.lacks(["kcat", "git"]);
+if (lacking !== undefined) reportSkipped(`upgrading bare servers: it needs ${lacking}`);
+
+/** 5b67834 has no server tarball, so its built checkout is copied, and runs on a Node.js in the PATH. */
+async function installationOf(commit: string, directory: string): Promise<Buffer> {
+  const release = await earlierRelease(commit);
+  const archive = join(directory, "installation.tar");
+  const entries = ["bin", "config", "dist/bundle", "node_modules", "zookeeper", "package.json"];
+  await succeed(["tar", "-cf", archive, "-C", release, "--transform=s,^,kafka/,S", ...entries]);
+  return readFileSync(archive);
+}
+
+describe.runIf(lacking === undefined).each(["5b67834", "75a75f0"])(
+  "a cluster of %s",
+  { timeout: 600_000 },
+  (commit) => {
+    const deployment = Deployment.forSuite(ADDRESSES);
+    const { build } = JSON.parse(readFileSync(join(packageRoot, BUILD_FILE), "utf8"));
+
+    /** Exits with 1 while a node restarts. */
+    async function builds(): Promise<{ members: unknown[]; brokers: unknown[] }> {
+      const { stdout } = await deployment().odradek(
+        "status",
+        "--bootstrap",
+        ADDRESSES.map((one) => `${one}:9092`).join(),
+        "--json",
+      );
+      const { members, brokers } = JSON.parse(stdout);
+      const ofEach = (services: { build: unknown }[]) => services.map((service) => service.build);
+      return { members: ofEach(members), brokers: ofEach(brokers) };
+    }
+
+    test("that was set up by hand reports no build", async () => {
+      const site = deployment();
+      const [installation, node] = [await installationOf(commit, site.path), readFileSync(process.execPath)];
+      await site.setUpByHand(async (server) => {
+        await server.succeed("cat >/usr/local/bin/node; chmod 755 /usr/local/bin/node", node);
+        await server.succeed("tar -x --no-same-owner -C /opt", installation);
+      });
+      await site.startClients();
+      await site.init();
+      expect(await builds()).toEqual({ members: ["0.1.0", "0.1.0", "0.1.0"], brokers: [null, null, null] });
+      expect(await site.succeed("deploy", "--plan")).toContain(`replace Odradek 0.1.0 with Odradek ${build}`);
+    });
+
+    test("is upgraded by deploy, while status shows each node's build", async () => {
+      const site = deployment();
+      const roll = { isOver: false };
+      const deployed = site.deploy().finally(() => (roll.isOver = true));
+      const seen: Awaited<ReturnType<typeof builds>>[] = [];
+      const watch = async (): Promise<void> => {
+        while (!roll.isOver) seen.push(await builds());
+      };
+      await Promise.all([deployed, watch()]);
+      const mixed = {
+        members: expect.arrayContaining(["0.1.0", build]),
+        brokers: expect.arrayContaining([null, build]),
+      };
+      expect(seen).toContainEqual(mixed);
+      expect(await builds()).toEqual({ members: [build, build, build], brokers: [build, build, build] });
+      await site.expectNoChange();
+      await site.clientsGoOn();
+      await site.expectNothingLost();
+    });
+  },
+);
