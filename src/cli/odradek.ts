@@ -1,6 +1,7 @@
 import process from "node:process";
 import { Command, CommanderError, InvalidArgumentError } from "commander";
 import { realHost } from "../host/real/host.ts";
+import { BUILD } from "../lib/build.ts";
 import { errorCode, errorText, toError } from "../lib/error.ts";
 import { multiline } from "../lib/printable.ts";
 import { hideSecrets } from "../lib/secrets.ts";
@@ -31,7 +32,6 @@ import { addVerify } from "./odradek/verify.ts";
 import { withSeparator, zkTarget } from "./odradek/zk.ts";
 import type { ToolRun } from "./tool-io.ts";
 import { processIo, withToolIo } from "./tool-process.ts";
-import { VERSION } from "./version.ts";
 import { SESSION_TIMEOUT_MS } from "./zookeeper/arguments.ts";
 import { runShellProcess } from "./zookeeper/terminal.ts";
 
@@ -50,7 +50,11 @@ function count(text: string): number {
 
 const program = new Command("odradek")
   .description("A Kafka cluster on Node.js: brokers and ZooKeeper members, with no JVM and no container.")
-  .version(VERSION, "-V, --version", "print the version")
+  .version(
+    process.argv.includes("--json") ? JSON.stringify(BUILD) : BUILD.version,
+    "-V, --version",
+    "print the version; with --json, also the commit",
+  )
   .exitOverride()
   .configureOutput({
     writeOut: (text) => process.stdout.write(text),
