@@ -140,6 +140,10 @@ export class Pace {
   ): Promise<R[]> {
     const results: (R | undefined)[] = [];
     const waiting = { count: 0, failure: undefined as Error | undefined, wake: (): void => undefined };
+    const fail = (error: unknown): void => {
+      waiting.failure ??= toError(error);
+      waiting.wake();
+    };
     const whenAllSettled = async (): Promise<void> => {
       if (waiting.failure === undefined) await new Promise<void>((resolve) => (waiting.wake = resolve));
       if (waiting.failure !== undefined) throw waiting.failure;
@@ -157,16 +161,11 @@ export class Pace {
       }
       results.push(undefined);
       waiting.count++;
-      result.then(
-        (value) => {
-          results[index] = value;
-          if (--waiting.count === 0) waiting.wake();
-        },
-        (error: unknown) => {
-          waiting.failure ??= toError(error);
-          waiting.wake();
-        },
-      );
+      const settle = (value: R): void => {
+        results[index] = value;
+        if (--waiting.count === 0) waiting.wake();
+      };
+      result.then(settle, fail);
     }
     if (waiting.count > 0) await whenAllSettled();
     return results as R[];

@@ -13,7 +13,7 @@ export interface BoundsOptions {
 }
 
 /** The most work of the broker between two turns of its event loop. */
-const TURN_WORK_MAX = 400_000;
+const TURN_WORK_MAX = 120_000;
 const WORK_PER_ITEM_MAX = 1000;
 const WORK_BEFORE_LOGIN_MAX = 1000;
 /** An item's result, without the names that it repeats. The configs of a created topic are the largest. */
@@ -27,8 +27,7 @@ export function testRequestBounds({ itemsMax, shapes }: BoundsOptions): void {
   let brokers: SimulatedBrokers;
   let target: Target;
   let topicId: string;
-  let lineCount = 0;
-  let lastLine = "";
+  let lines: string[] = [];
   const counter = { work: 0, turnStart: 0, longestTurn: 0 };
 
   beforeAll(async () => {
@@ -41,8 +40,7 @@ export function testRequestBounds({ itemsMax, shapes }: BoundsOptions): void {
     const { log } = brokers.node(1);
     const add = log.add.bind(log);
     log.add = (line) => {
-      lineCount++;
-      lastLine = JSON.stringify(line.fields ?? {});
+      lines.push(String(line.fields?.["reason"]));
       add(line);
     };
     target = new Target(brokers.clientNode.host, { host: "kafka1", port: 9092 });
@@ -66,12 +64,12 @@ export function testRequestBounds({ itemsMax, shapes }: BoundsOptions): void {
     const items = Math.min(limit, cuts[shape] ?? Infinity);
     const request = worstRequest(row, path, { shape, itemsMax: items, topicId });
     if (request === undefined) return undefined;
-    const linesBefore = lineCount;
+    lines = [];
     const reset = (): void => void Object.assign(counter, { work: 0, turnStart: 0, longestTurn: 0 });
     const response = await counting(counter, () =>
       brokers.world.settle(target.exchange(sender, request.chunks, reset), 600_000),
     );
-    return { request, items, response, lines: lineCount - linesBefore, ...counter };
+    return { request, items, response, lines, ...counter };
   }
 
   test("every advertised API has a row", async () => {
@@ -97,11 +95,11 @@ export function testRequestBounds({ itemsMax, shapes }: BoundsOptions): void {
             if (cost === undefined) continue;
             const { request, response } = cost;
             expect.soft(cost.longestTurn, `work in one turn: ${title}`).toBeLessThan(TURN_WORK_MAX);
-            expect.soft(cost.lines, `log lines: ${title}`).toBeLessThan(LOG_LINES_MAX);
+            expect.soft(cost.lines.length, `log lines: ${title}`).toBeLessThan(LOG_LINES_MAX);
             if (shape === "too many" || shape === "too long") {
               expect.soft(response, title).toBe("closed");
               expect
-                .soft(lastLine, title)
+                .soft(cost.lines.join(), title)
                 .toMatch(shape === "too many" ? /more than \d+ (items|configs)/ : /a string of more than 32767 bytes/);
               continue;
             }

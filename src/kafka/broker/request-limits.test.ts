@@ -17,7 +17,11 @@ let admin: BrokerConnection;
 
 const settle = <T>(promise: Promise<T>): Promise<T> => brokers.world.settle(promise);
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, index) => index);
-const lastLine = (): string => brokers.node(1).log.lines().at(-1) ?? "";
+const lastLine = (): string =>
+  brokers
+    .node(1)
+    .log.lines()
+    .findLast((line) => line.includes("network")) ?? "";
 const FLAGS = { includeClusterAuthorizedOperations: false, includeTopicAuthorizedOperations: false };
 const records = [buildBatch([{ key: null, value: Buffer.from("v"), timestamp: 1 }])];
 

@@ -84,7 +84,7 @@ export class IncomingRequest {
       case "list":
         return `more than ${LIST_MAX} items in one list (${request}); the client must split the request`;
       case "short list":
-        return `more than ${SHORT_LIST_MAX} configs, replicas, protocols or quotas for one item (${request})`;
+        return `more than ${SHORT_LIST_MAX} configs, replicas, protocols, quotas or states in one list (${request})`;
       case "tagged fields":
         return `more than ${TAGGED_FIELDS_MAX} tagged fields in one structure (${request})`;
       case undefined:

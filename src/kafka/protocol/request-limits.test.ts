@@ -111,6 +111,6 @@ test("the manual states each API's limit", () => {
     for (const name of names.split(", ")) stated.set(name, Number(figure.replaceAll(",", "")));
   for (const api of Object.values(apis) as Api[]) {
     const { itemsMax, brokerItemsMax = itemsMax } = requestLimitsOf(api);
-    expect(stated.get(api.name) ?? FEW_ITEMS, api.name).toBe(brokerItemsMax);
+    expect([api.name, stated.get(api.name) ?? FEW_ITEMS]).toEqual([api.name, brokerItemsMax]);
   }
 });

@@ -1,5 +1,5 @@
 import type { Input } from "../../../codec/schema.ts";
-import { WAITING_ITEMS_MAX } from "../../../host/request-pacer.ts";
+import { SLICE_ITEMS, WAITING_ITEMS_MAX } from "../../../host/request-pacer.ts";
 import { NEW_PARTITIONS_MAX, partitionsMax, tooManyPartitions } from "../../controller/create-topics.ts";
 import { onTopic } from "../../network/authorizer.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
@@ -42,6 +42,13 @@ export function createPartitionsRoute(services: CreatePartitionsServices): Route
         if (deleting.has(name))
           return resultOf(name, ErrorCode.INVALID_TOPIC_EXCEPTION, `topic ${name} is being deleted`);
         const count = topic.count > partitionsMax ? 0 : Math.max(topic.count, 0);
+        const assigned = topic.assignments?.length ?? 0;
+        if (assigned > Math.max(count, SLICE_ITEMS))
+          return resultOf(
+            name,
+            ErrorCode.INVALID_REPLICA_ASSIGNMENT,
+            `${assigned} assignments are too many for ${topic.count} partitions`,
+          );
         if (count > partitionsLeft) return resultOf(name, ErrorCode.POLICY_VIOLATION, tooManyPartitions);
         partitionsLeft -= count;
         pace.spend(count);

@@ -1,3 +1,4 @@
+import { SLICE_ITEMS } from "../../../host/request-pacer.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import { onGroup } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
@@ -16,12 +17,17 @@ export function leaveGroupRoute(groups: Pick<GroupCoordinator, "leave">): Route 
   return route(
     leaveGroup,
     ({ groupId }) => [onGroup("Read", groupId)],
-    (request, { apiVersion }) => {
+    async (request, { apiVersion, pace }) => {
       const leaving =
         apiVersion < MEMBERS_FROM
           ? [{ memberId: request.memberId, instanceId: null }]
           : request.members.map(({ memberId, groupInstanceId }) => ({ memberId, instanceId: groupInstanceId }));
-      const { error, members } = groups.leave(request.groupId, leaving);
+      let error = ErrorCode.NONE as ErrorCode;
+      const members = await pace.inBatches(leaving, SLICE_ITEMS, (batch) => {
+        const left = groups.leave(request.groupId, batch);
+        error ||= left.error;
+        return left.members;
+      });
       if (error !== ErrorCode.NONE) return { errorCode: error, members: [] };
       if (apiVersion < MEMBERS_FROM) return { errorCode: members[0] ?? ErrorCode.NONE, members: [] };
       return {

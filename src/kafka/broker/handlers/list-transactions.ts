@@ -16,9 +16,8 @@ const KNOWN_STATES = new Set<string>([...TRANSACTION_STATES, "Dead", "PrepareEpo
 export function listTransactionsRoute(transactions: TransactionCoordinator, clock: Clock): Route {
   return route(listTransactions, "none", async ({ stateFilters, producerIdFilters, durationFilter }, context) => {
     const { view } = transactions;
-    const states = new Set<string>();
+    const states = new Set(stateFilters.filter((state) => KNOWN_STATES.has(state)));
     const producerIds = new Set<unknown>();
-    await context.pace.map(stateFilters, (state) => states.add(state));
     await context.pace.map(producerIdFilters, (id) => producerIds.add(id));
     if (view.isLoading)
       return { errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, unknownStateFilters: [], transactionStates: [] };
@@ -26,12 +25,12 @@ export function listTransactionsRoute(transactions: TransactionCoordinator, cloc
     const transactionStates = [];
     for (const [transactionalId, { state, producerId, startWallMs }] of Array.from(view.transactions())) {
       if (context.pace.spend(1)) await context.pace.pause();
-      if (states.size > 0 && !states.has(state)) continue;
+      if (stateFilters.length > 0 && !states.has(state)) continue;
       if (producerIds.size > 0 && !producerIds.has(producerId)) continue;
       if (startWallMs < startedBefore && isAuthorized(context, onTransactionalId("Describe", transactionalId)))
         transactionStates.push({ transactionalId, producerId, transactionState: state });
     }
-    const unknownStateFilters = await context.pace.filter(states, (state) => !KNOWN_STATES.has(state));
+    const unknownStateFilters = stateFilters.filter((state) => !states.has(state));
     return { errorCode: ErrorCode.NONE, unknownStateFilters, transactionStates };
   });
 }

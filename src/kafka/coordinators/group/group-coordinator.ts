@@ -2,6 +2,7 @@ import { Alarm } from "../../../host/alarm.ts";
 import type { Timer } from "../../../host/clock.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
+import { SLICE_ITEMS } from "../../../host/request-pacer.ts";
 import { assert, assertNever, must } from "../../../lib/assert.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import { randomUuidText } from "../../../lib/uuid.ts";
@@ -56,6 +57,9 @@ export interface GroupCoordinatorOptions {
    */
   partitionCount(): Promise<number>;
 }
+
+/** An offset's record without its names and metadata. */
+const OFFSET_RECORD_BYTES_MIN = 41;
 
 /** A request that is waiting for its response. */
 type Waiting =
@@ -142,9 +146,27 @@ export class GroupCoordinator {
 
   /** Resolves with one error code per partition, in request order. */
   commit(request: CommitRequest): Promise<readonly ErrorCode[]> {
+    if (request.partitions.length > SLICE_ITEMS && this.#isTooLarge(request))
+      return Promise.resolve(request.partitions.map(() => ErrorCode.INVALID_COMMIT_OFFSET_SIZE));
     return new Promise((settle) =>
       this.#submit({ kind: "committed", settle }, (ticket, now) => this.#core.commit(request, ticket, now)),
     );
+  }
+
+  /** Saves the work for a commit whose batch is sure to be refused. */
+  #isTooLarge({ groupId, partitions }: CommitRequest): boolean {
+    const home = this.partitionOf(groupId);
+    if (typeof home === "number") return false;
+    const bytes = partitions.reduce(
+      (sum, { topic }) => sum + OFFSET_RECORD_BYTES_MIN + groupId.length + topic.length,
+      0,
+    );
+    return bytes > this.#batchBytesMax(home);
+  }
+
+  /** The most bytes of records, before compression, that an append to the partition could accept. */
+  #batchBytesMax({ log }: Partition): number {
+    return this.#options.config.codec === Codec.none ? log.config.maxMessageBytes : DECOMPRESSED_BYTES_MAX;
   }
 
   /** Call in the same turn as the marker's append. */
@@ -263,8 +285,7 @@ export class GroupCoordinator {
   #append({ partition, records, acks, token, producer }: Extract<GroupEffect, { readonly kind: "append" }>): void {
     const { host, config, inSyncMin } = this.#options;
     const found = this.#options.replicas().find(GROUP_METADATA_TOPIC, partition);
-    const batch =
-      typeof found === "number" ? undefined : this.#batchOf(records, producer, found.log.config.maxMessageBytes);
+    const batch = typeof found === "number" ? undefined : this.#batchOf(records, producer, this.#batchBytesMax(found));
     if (typeof found === "number" || batch === undefined) {
       if (producer !== undefined) this.#core.staged(token, undefined);
       this.#appended(partition, token, typeof found === "number" ? found : ErrorCode.RECORD_LIST_TOO_LARGE, -1);
@@ -296,7 +317,7 @@ export class GroupCoordinator {
   ): Buffer | undefined {
     const timestamp = this.#options.host.clock.wallMs();
     const { codec } = this.#options.config;
-    let bytesLeft = codec === Codec.none ? bytesMax : DECOMPRESSED_BYTES_MAX;
+    let bytesLeft = bytesMax;
     const encoded = [];
     for (const record of records) {
       const bytes = encodeRecord(record);

@@ -1,11 +1,11 @@
-import { array, int16, int32, int64, list, long, message, string, timestamp } from "../../../codec/notation.ts";
+import { array, int16, int32, int64, list, long, message, short, string, timestamp } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 
 export const listTransactionsRequest = message(
   "ListTransactionsRequest",
   { versions: "0-1", flexible: "0+" },
   {
-    stateFilters: list("0+", string),
+    stateFilters: short(list("0+", string)),
     producerIdFilters: list("0+", long),
     durationFilter: timestamp("1+", { default: -1 }),
   },
