@@ -9,6 +9,7 @@ const serial = { ...shared, fileParallelism: false };
 
 /** Unit tests that repeat a run for every disk operation or bit, or are otherwise too slow for `npm test`. */
 const EXHAUSTIVE = [
+  "src/kafka/broker/request-bounds-full.test.ts",
   "src/kafka/log/{cleaner/cleaner,cleaner/crash,recovery/corruption}.test.ts",
   "src/zookeeper/{quorum/election/simulation,store/store,server/request-bounds}.test.ts",
   "src/{admin/rebalance/plan,cli/odradek/rebalance-faults}.test.ts",
@@ -16,7 +17,7 @@ const EXHAUSTIVE = [
 /** Unit tests that use this machine or replace modules. The others share their workers, which halves their time. */
 const ISOLATED = [
   "{src/{host,cli,cluster},bench}/**/*.test.ts",
-  "src/kafka/{log/real-disk,log/work/record-work,network/server}.test.ts",
+  "src/kafka/{broker/request-bounds,log/real-disk,log/work/record-work,network/server}.test.ts",
 ];
 const CONSOLE_SMOKE = "test/console/smoke.test.ts";
 const SEEDS = "sim/{nodes,cluster,groups,ensemble}.test.ts";
