@@ -3,7 +3,7 @@ import { resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Kafka, logLevel } from "kafkajs";
 import { parseExposition, sampleOf, type ExposedFamily } from "../support/exposition.ts";
-import { freePlace, up, type Place, type Ready } from "../support/local-cluster.ts";
+import { freePlace, odradek, up, type Place, type Ready } from "../support/local-cluster.ts";
 import { eventually, ServerProcess, temporaryDirectory } from "../support/processes.ts";
 
 /** /metrics and /ready, from dist/, as a scraper and a probe see them. */
@@ -42,6 +42,9 @@ describe("odradek up --metrics-port", () => {
       const families = await scrape(port);
       for (const sample of ["kafka_server_kafkaserver_brokerstate", "znode_count", "process_resident_memory_bytes"])
         expect(sampleOf(families, sample)).toBeGreaterThan(0);
+      const { version, commit, build } = JSON.parse((await odradek(["--version", "--json"])).stdout);
+      const info = `odradek_build_info{version="${version}",commit="${commit ?? ""}",build="${build}"}`;
+      expect(sampleOf(families, info)).toBe(1);
       for (const loop of ["broker", "member"]) {
         expect(sampleOf(families, `nodejs_eventloop_lag_p99_seconds{loop="${loop}"}`)).toBeGreaterThanOrEqual(0);
         expect(sampleOf(families, `odradek_callback_seconds_count{loop="${loop}"}`)).toBeGreaterThan(0);
