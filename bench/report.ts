@@ -12,6 +12,8 @@ export interface Run {
   readonly results: readonly Result[];
 }
 
+const COLUMNS = ["Case", "Unit", "Odradek", "Best peer", "Ratio", "Goal", "Goal's result", "Other peer", "Client"];
+
 const PEER_NAMES: Readonly<Record<string, string>> = {
   apache: versions.apache,
   kraft: versions.kraft,
@@ -20,25 +22,27 @@ const PEER_NAMES: Readonly<Record<string, string>> = {
   other: "other build",
 };
 
-/** The results in Markdown, including missed goals and failed cases. */
-export function table({ commit, machine, minutes, results }: Run): string {
+/** The results in Markdown, including failed cases. The manual leaves out the goals. */
+export function table({ commit, machine, minutes, results }: Run, { goals = true } = {}): string {
+  const row = (cells: readonly string[]): string =>
+    `| ${cells.filter((_, index) => goals || !COLUMNS[index]?.startsWith("Goal")).join(" | ")} |`;
   const lines = results.flatMap(({ id, title, rows, failures }) => [
-    ...rows.map((row) => line(row, id.startsWith("zookeeper-"))),
-    ...failures.map((failure) => `| ${title} | | | | | | **failed**: ${cell(failure)} | | |`),
+    ...rows.map((one) => row(cellsOf(one, id.startsWith("zookeeper-")))),
+    ...failures.map((failure) => row([title, "", `**failed**: ${cell(failure)}`, ...COLUMNS.slice(3).map(() => "")])),
   ]);
   const compiling = results.some(({ rows }) => rows.some(({ peers }) => peers.some((peer) => peer.compiling)));
   return [
     `Commit ${commit}, on ${machine}. The run took ${digits(minutes)} minutes.`,
     "",
-    "| Case | Unit | Odradek | Best peer | Ratio | Goal | Result | Other peer | Client |",
-    "|---|---|---|---|---|---|---|---|---|",
+    row(COLUMNS),
+    row(COLUMNS.map(() => "---")),
     ...lines,
     ...(compiling ? ["", "† The JVMs were still compiling in every round."] : []),
     "",
   ].join("\n");
 }
 
-function line({ title, figure, ours, peers, ratio, met, clientShare }: Row, isZooKeeper: boolean): string {
+function cellsOf({ title, figure, ours, peers, ratio, met, clientShare }: Row, isZooKeeper: boolean): string[] {
   const { unit, better, goal, limit } = figure;
   const peer = (value: Value | undefined): string => {
     if (value === undefined) return "";
@@ -46,7 +50,7 @@ function line({ title, figure, ours, peers, ratio, met, clientShare }: Row, isZo
     return `${PEER_NAMES[side] ?? side}: ${valueText(value)}`;
   };
   const target = limit === undefined ? (goal === undefined ? undefined : `${goal}×`) : `${limit} ${unit}`;
-  const cells = [
+  return [
     title,
     unit,
     valueText(ours),
@@ -57,7 +61,6 @@ function line({ title, figure, ours, peers, ratio, met, clientShare }: Row, isZo
     peer(peers[1]),
     clientShare === undefined ? "" : `${Math.round(100 * clientShare)} %`,
   ];
-  return `| ${cells.join(" | ")} |`;
 }
 
 function valueText({ median, min, max, rounds, compiling }: Value): string {

@@ -1,9 +1,9 @@
-// Writes a benchmark run's table and chart into docs/benchmarks.md. The run is .cache/bench/core.json, or the argument.
+// Writes a benchmark run's table into docs/benchmarks.md, and draws the chart from that page's table.
+// The run is the argument or .cache/bench/core.json. With --chart, only the chart is drawn.
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
-import { init } from "echarts";
 
 const base = fileURLToPath(new URL("..", import.meta.url));
 const PAGE = join(base, "docs/benchmarks.md");
@@ -11,103 +11,59 @@ const CHART = "images/benchmarks.svg";
 const GENERATED = /(?<=<!-- results:begin -->\n)[^]*(?=<!-- results:end -->)/;
 
 // The background is transparent, so each color must be readable on both white and black.
-const COLORS = { text: "#768390", grid: "#76839040", met: "#2f8fd8", missed: "#d9772b" };
-const BAR_PITCH = 24;
+const COLORS = { text: "#768390", grid: "#76839040", better: "#2f8fd8", worse: "#d9772b" };
+const PLOT = { left: 400, right: 800, top: 44, barPitch: 22 };
 
-const file = process.argv[2] ?? join(base, ".cache/bench/core.json");
-if (!existsSync(file)) {
-  console.error(`${file} does not exist; run npm run bench first`);
-  process.exit(1);
-}
 const { digits, table } = await import(join(base, "dist/bench/report.js"));
-const run = JSON.parse(readFileSync(file, "utf8"));
-const image = `![Odradek's advantage over the best peer in each case](${CHART})`;
-writeFileSync(join(base, "docs", CHART), chartOf(barsOf(run)));
-writeFileSync(
-  PAGE,
-  readFileSync(PAGE, "utf8").replace(GENERATED, () => `${table(run)}\n${image}\n`),
-);
+let page = readFileSync(PAGE, "utf8");
+if (process.argv[2] !== "--chart") {
+  const file = process.argv[2] ?? join(base, ".cache/bench/core.json");
+  if (!existsSync(file)) {
+    console.error(`${file} does not exist; run npm run bench first`);
+    process.exit(1);
+  }
+  const results = table(JSON.parse(readFileSync(file, "utf8")), { goals: false });
+  page = page.replace(GENERATED, () => `${results}\n![Odradek against the best peer in each case](${CHART})\n`);
+  writeFileSync(PAGE, page);
+}
+writeFileSync(join(base, "docs", CHART), chartOf(barsOf(GENERATED.exec(page)[0])));
 
-/** The rows that have a goal and compare with Apache's servers. A ratio is inverted where less is better. */
-function barsOf({ results }) {
-  return results
-    .flatMap(({ rows }) => rows)
-    .filter(({ met, peers }) => met !== undefined && ["apache", "kraft"].includes(peers[0]?.side))
-    .map(({ title, figure, ratio, met, peers }) => {
-      const advantage = (value) => (figure.better === "more" ? value : 1 / value);
-      const goal = figure.goal ?? figure.limit / peers[0].median;
-      return {
-        title: `${title}${peers[0].compiling ? " †" : ""}`,
-        value: advantage(ratio),
-        goal: advantage(goal),
-        met,
-      };
-    });
+/** The rows that compare with Apache's servers. A ratio is inverted where less is better. */
+function barsOf(results) {
+  return results.split("\n").flatMap((line) => {
+    const [, title, unit, , peer = "", ratio] = line.split("|").map((cell) => cell.trim());
+    if (!/^\d+\.\d+\.\d+:/.test(peer)) return [];
+    const value = Number.parseFloat(ratio);
+    return { title: peer.includes("†") ? `${title} †` : title, value: /\/s$/.test(unit) ? value : 1 / value };
+  });
 }
 
 /** Bars start at 1× on a logarithmic scale, so that a factor of two is as long in either direction. */
 function chartOf(bars) {
-  const text = { color: COLORS.text, fontFamily: "sans-serif", fontSize: 12 };
-  const powers = bars.flatMap(({ value, goal }) => [Math.log2(value), Math.log2(goal)]);
-  const series = (name, met) => ({
-    name,
-    type: "bar",
-    barGap: "-100%",
-    barWidth: 14,
-    color: met ? COLORS.met : COLORS.missed,
-    data: bars.map((bar) => (bar.met === met ? Math.log2(bar.value) : null)),
+  const powers = bars.map(({ value }) => Math.log2(value));
+  const [min, max] = [Math.floor(Math.min(0, ...powers)), Math.ceil(Math.max(1, ...powers))];
+  const x = (power) => Math.round(PLOT.left + ((power - min) / (max - min)) * (PLOT.right - PLOT.left));
+  const bottom = PLOT.top + PLOT.barPitch * bars.length;
+  const text = (left, top, anchor, content) =>
+    `<text x="${left}" y="${top}" text-anchor="${anchor}">${content.replaceAll("&", "&amp;").replaceAll("<", "&lt;")}</text>`;
+  const grid = Array.from({ length: max - min + 1 }, (_, index) => min + index).flatMap((power) => [
+    `<path d="M${x(power)} ${PLOT.top}V${bottom}" stroke="${power === 0 ? COLORS.text : COLORS.grid}"/>`,
+    text(x(power), bottom + 18, "middle", `${2 ** power}×`),
+  ]);
+  const rows = bars.flatMap(({ title, value }, index) => {
+    const top = PLOT.top + PLOT.barPitch * index + 4;
+    const [from, to] = [x(0), x(powers[index])].toSorted((a, b) => a - b);
+    return [
+      text(PLOT.left - 8, top + 11, "end", title),
+      `<rect x="${from}" y="${top}" width="${to - from}" height="14" fill="${value >= 1 ? COLORS.better : COLORS.worse}"/>`,
+      text(PLOT.right + 8, top + 11, "start", `${digits(value)}×`),
+    ];
   });
-  const rows = (position, data) => ({
-    type: "category",
-    position,
-    data,
-    inverse: true,
-    axisTick: { show: false },
-    axisLine: { show: position === "left", lineStyle: { color: COLORS.text } },
-    axisLabel: { ...text, interval: 0 },
-  });
-  const chart = init(null, null, { renderer: "svg", ssr: true, width: 860, height: 90 + BAR_PITCH * bars.length });
-  chart.setOption({
-    animation: false,
-    title: {
-      text: "How many times better Odradek is than Apache's servers",
-      left: 8,
-      top: 6,
-      textStyle: { ...text, fontSize: 15 },
-    },
-    legend: { right: 16, top: 8, itemGap: 20, itemWidth: 14, textStyle: text },
-    grid: { left: 400, right: 60, top: 48, bottom: 36 },
-    xAxis: {
-      min: Math.floor(Math.min(0, ...powers)),
-      max: Math.ceil(Math.max(1, ...powers)),
-      interval: 1,
-      axisLabel: { ...text, formatter: (power) => `${2 ** power}×` },
-      splitLine: { lineStyle: { color: COLORS.grid } },
-    },
-    yAxis: [
-      rows(
-        "left",
-        bars.map(({ title }) => title),
-      ),
-      rows(
-        "right",
-        bars.map(({ value }) => `${digits(value)}×`),
-      ),
-    ],
-    series: [
-      series("Goal met", true),
-      series("Goal missed", false),
-      {
-        name: "Goal",
-        type: "scatter",
-        symbol: "diamond",
-        symbolSize: 11,
-        itemStyle: { color: "#ffffff", borderColor: "#444c56", borderWidth: 1.5, opacity: 1 },
-        data: bars.map(({ goal }) => Math.log2(goal)),
-      },
-    ],
-  });
-  const svg = chart.renderToSVGString();
-  chart.dispose();
-  return `${svg}\n`;
+  return [
+    `<svg xmlns="http://www.w3.org/2000/svg" width="860" height="${bottom + 30}" font-family="sans-serif" font-size="12" fill="${COLORS.text}">`,
+    `<text x="8" y="22" font-size="15">How many times better (right) or worse (left) Odradek is than Apache's servers</text>`,
+    ...grid,
+    ...rows,
+    "</svg>\n",
+  ].join("\n");
 }

@@ -46,7 +46,15 @@ function render(): string {
 
 Generated from the tables in src/kafka/config and src/zookeeper/config by \`npm run docs:config\`; do not edit.
 
-Both files are read as Apache Kafka 2.7.1 and Apache ZooKeeper 3.5.9 read them: names, types, defaults and limits are theirs.
+Both files are read as Apache Kafka 2.7.1 and Apache ZooKeeper 3.5.9 read them, with their names, types and limits. The
+defaults are theirs too, with these exceptions:
+
+| Key | Odradek | Apache |
+|---|---|---|
+| \`queued.max.request.bytes\` | 256 MiB | No limit |
+| \`sasl.server.max.receive.size\` | 64 KiB | 512 KiB, in the releases that have the key |
+| The replication factors and minimum ISR sizes | With \`odradek.replication.auto=true\`, as in the shipped \`config/server.properties\`, they follow the cluster's size | As in the table below |
+
 All errors in a file are reported together, each with file, line, key, value and the allowed values. An unknown key is
 named in a warning and otherwise ignored. [Input files](input-files.md) covers encodings, likely mistakes and variables.
 
