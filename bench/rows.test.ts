@@ -71,7 +71,7 @@ test("rejects a round that lacks a figure", () => {
 
 test("lists a failure on one line", () => {
   expect(table(runOf({ failures: ["apache, round 2: record | lost\nmore"] }))).toContain(
-    "| Example | | | | | | **failed**: apache, round 2: record \\| lost more |",
+    "| Example |  | **failed**: apache, round 2: record \\| lost more |",
   );
 });
 

@@ -1,4 +1,3 @@
-import { partitionName } from "../../kafka/log/files/names.ts";
 import type { DirectoryFacts, Facts, ServiceFacts, UnitFacts } from "./facts.ts";
 import { problem, ROLE_NAMES, servicesOf, warning, type Finding } from "./finding.ts";
 import { shellWord, sizeText, someOf } from "./wording.ts";
@@ -81,7 +80,7 @@ function checkOwner({ key, path, exists, deniedUser }: DirectoryFacts): Finding[
 
 function checkSetAside({ path, setAside = [] }: DirectoryFacts): Finding[] {
   if (setAside.length === 0) return [];
-  const partitions = someOf([...new Set(setAside.map(({ topic, partition }) => partitionName(topic, partition)))]);
+  const partitions = someOf([...new Set(setAside.map(({ topic, partition }) => `${topic}-${partition}`))]);
   const size = sizeText(setAside.reduce((sum, entry) => sum + entry.sizeBytes, 0));
   return [
     warning(

@@ -1,4 +1,3 @@
-import type { SetAsideEntry } from "../../kafka/log/set-aside/entry.ts";
 import type { Endpoint } from "../../kafka/client/kafka-client.ts";
 import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
 
@@ -179,7 +178,7 @@ export interface DirectoryFacts {
   /** The unit's user, if that user cannot write there. */
   readonly deniedUser: string | undefined;
   /** In a log directory, the records that wait for an operator. */
-  readonly setAside?: readonly SetAsideEntry[];
+  readonly setAside?: readonly { readonly topic: string; readonly partition: number; readonly sizeBytes: number }[];
 }
 
 export interface UnitFacts {

@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { InvalidArgumentError, type Command } from "commander";
 import { counted, sizeText } from "../../admin/doctor/wording.ts";
-import { entryAt, moveEntryBack, produceEntry } from "../../admin/set-aside.ts";
+import { entryAt, moveEntryBack, produceEntry } from "../set-aside/restore.ts";
 import { partitionName } from "../../kafka/log/files/names.ts";
 import { SET_ASIDE_REASONS, listEntries, type SetAsideEntry } from "../../kafka/log/set-aside/entry.ts";
 import { OperationalError } from "../../lib/error.ts";

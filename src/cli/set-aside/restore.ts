@@ -1,12 +1,12 @@
 import { basename, dirname } from "node:path/posix";
-import type { Disk } from "../host/disk.ts";
-import { readFetched } from "../kafka/client/fetched-batches.ts";
-import { Producer } from "../kafka/client/producer.ts";
-import { LOCK_FILE, TOPIC_IDENTITY_FILE, partitionName } from "../kafka/log/files/names.ts";
-import { ProducerState } from "../kafka/log/producers/producer-state.ts";
-import { SegmentFiles } from "../kafka/log/recovery/segment-files.ts";
-import { scanBatches } from "../kafka/log/segments/scan.ts";
-import { SET_ASIDE_DIRECTORY, isWholeLog, readEntry, type SetAsideEntry } from "../kafka/log/set-aside/entry.ts";
+import type { Disk } from "../../host/disk.ts";
+import { readFetched } from "../../kafka/client/fetched-batches.ts";
+import { Producer } from "../../kafka/client/producer.ts";
+import { LOCK_FILE, TOPIC_IDENTITY_FILE, partitionName } from "../../kafka/log/files/names.ts";
+import { ProducerState } from "../../kafka/log/producers/producer-state.ts";
+import { SegmentFiles } from "../../kafka/log/recovery/segment-files.ts";
+import { scanBatches } from "../../kafka/log/segments/scan.ts";
+import { SET_ASIDE_DIRECTORY, isWholeLog, readEntry, type SetAsideEntry } from "../../kafka/log/set-aside/entry.ts";
 import {
   batchIsControl,
   batchIsTransactional,
@@ -14,10 +14,10 @@ import {
   batchProducerId,
   batchRecordCount,
   isBatchChecksumValid,
-} from "../kafka/records/batch.ts";
-import { OperationalError, toError } from "../lib/error.ts";
-import type { Admin } from "./admin.ts";
-import { partitionsIn } from "./transactions.ts";
+} from "../../kafka/records/batch.ts";
+import { OperationalError, toError } from "../../lib/error.ts";
+import type { Admin } from "../../admin/admin.ts";
+import { partitionsIn } from "../../admin/transactions.ts";
 
 const WINDOW_BYTES = 1024 * 1024;
 
