@@ -6,12 +6,13 @@ import { join, resolve } from "node:path";
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
+import type { Address } from "../src/lib/address.ts";
 import type { Ready } from "../test/support/local-cluster.ts";
 import { clusterStatus, type ReachableNode } from "../src/cluster/status.ts";
 import { realHost } from "../src/host/real/host.ts";
 import { startCluster } from "../src/index.ts";
 import { ClusterAdmin } from "../src/kafka/client/cluster-admin.ts";
-import { KafkaClient, type ClusterMetadata, type Endpoint } from "../src/kafka/client/kafka-client.ts";
+import { KafkaClient, type ClusterMetadata } from "../src/kafka/client/kafka-client.ts";
 import { Producer } from "../src/kafka/client/producer.ts";
 import { electLeaders } from "../src/kafka/protocol/messages/elect-leaders.ts";
 import { must } from "../src/lib/assert.ts";
@@ -129,7 +130,7 @@ class Up {
     return NODES.map((id) => must(this.ready.pids.nodes[id], `the process of node ${id}`));
   }
 
-  get endpoints(): readonly Endpoint[] {
+  get endpoints(): readonly Address[] {
     return this.ready.kafka.map(endpoint);
   }
 
@@ -270,7 +271,7 @@ async function idle(up: Up): Promise<void> {
   figure("  its own share (Pss)", memory.map(({ pss }) => `${pss.toFixed(0)} MB`).join(", "));
 }
 
-async function asking<T>(bootstrap: readonly Endpoint[], ask: (client: KafkaClient) => Promise<T>): Promise<T> {
+async function asking<T>(bootstrap: readonly Address[], ask: (client: KafkaClient) => Promise<T>): Promise<T> {
   const client = new KafkaClient({ host, bootstrap, clientId: "bench", requestTimeoutMs: 5000, random: host.random });
   try {
     return await ask(client);
@@ -304,7 +305,7 @@ function balanced(answer: ClusterMetadata): boolean {
   return inSync(answer) && NODES.every((id) => partitionsOf(answer).some(({ leaderId }) => leaderId === id));
 }
 
-async function makeTopic(bootstrap: readonly Endpoint[]): Promise<void> {
+async function makeTopic(bootstrap: readonly Address[]): Promise<void> {
   await asking(bootstrap, async (client) => {
     await new ClusterAdmin(client).createTopic({
       name: TOPIC,
@@ -342,7 +343,7 @@ function producer(client: KafkaClient, acks: 1 | -1): Producer {
  * The time from the death of `node` until every partition that it led accepts a record. A controller elected meanwhile
  * leaves those partitions to it, as Apache's does.
  */
-async function leadersAgain(bootstrap: readonly Endpoint[], node: number, kill: () => Promise<void>): Promise<number> {
+async function leadersAgain(bootstrap: readonly Address[], node: number, kill: () => Promise<void>): Promise<number> {
   return asking(
     bootstrap.filter((_, at) => at !== node - 1),
     async (client) => {
@@ -361,7 +362,7 @@ async function leadersAgain(bootstrap: readonly Endpoint[], node: number, kill: 
 }
 
 /** The time from the shutdown request until `node` leads nothing. */
-async function leadersMoved(bootstrap: readonly Endpoint[], node: number, ask: () => void): Promise<number> {
+async function leadersMoved(bootstrap: readonly Address[], node: number, ask: () => void): Promise<number> {
   return asking(
     bootstrap.filter((_, at) => at !== node - 1),
     async (client) => {
@@ -388,7 +389,7 @@ async function ensembleLeader(nodes: readonly ReachableNode[]): Promise<number> 
 
 /** Produces to all partitions every few ms until `signal`. Resolves with the failure count and the longest wait. */
 async function produceUntil(
-  bootstrap: readonly Endpoint[],
+  bootstrap: readonly Address[],
   signal: AbortSignal,
 ): Promise<{ readonly sent: number; readonly failed: number; readonly slowestMs: number }> {
   return asking(bootstrap, async (client) => {
@@ -497,7 +498,7 @@ async function shutdown(up: Up): Promise<void> {
   figure("  records that failed meanwhile", `${failed} of ${sent}, slowest ${ms(slowestMs)}`, "0", failed === 0);
 }
 
-function endpoint(at: string): Endpoint {
+function endpoint(at: string): Address {
   const colon = at.lastIndexOf(":");
   return { host: at.slice(0, colon), port: Number(at.slice(colon + 1)) };
 }

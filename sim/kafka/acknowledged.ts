@@ -1,6 +1,6 @@
 import type { ConsumedRecord } from "../../src/kafka/client/fetched-batches.ts";
-import type { TopicPartition } from "../../src/kafka/client/kafka-client.ts";
 import { partitionName } from "../../src/kafka/log/files/names.ts";
+import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";
 import { identityOf, type IdempotentProducer } from "./producers.ts";
 import { ID_HEADER } from "./transaction-history.ts";
 

@@ -1,8 +1,8 @@
 import { readFetched, type ConsumedRecord } from "../../src/kafka/client/fetched-batches.ts";
-import type { TopicPartition } from "../../src/kafka/client/kafka-client.ts";
 import { partitionName } from "../../src/kafka/log/files/names.ts";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
 import { fetch } from "../../src/kafka/protocol/messages/fetch.ts";
+import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";
 import { Violation } from "../zookeeper/violation.ts";
 import { idOf, type RecordSource } from "./acknowledged.ts";
 import { orUndefined } from "./client.ts";

@@ -1,3 +1,4 @@
+import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";
 import { must } from "../../src/lib/assert.ts";
 import { errorCode, isOperational } from "../../src/lib/error.ts";
 import type { Prng } from "../../src/lib/prng.ts";
@@ -5,7 +6,7 @@ import type { Host } from "../../src/host/host.ts";
 import type { VersionBounds } from "../../src/kafka/client/api-negotiation.ts";
 import { rangeAssignor, roundRobinAssignor } from "../../src/kafka/client/assignors.ts";
 import { GroupMember, type Assignment } from "../../src/kafka/client/group-member.ts";
-import type { KafkaClient, TopicPartition } from "../../src/kafka/client/kafka-client.ts";
+import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { partitionName } from "../../src/kafka/log/files/names.ts";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
 import { fetch } from "../../src/kafka/protocol/messages/fetch.ts";

@@ -1,5 +1,6 @@
 import type { SimNode } from "../../src/host/sim/node.ts";
 import { partitionName, segmentFileName } from "../../src/kafka/log/files/names.ts";
+import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";
 import { batchLastOffset, isBatchChecksumValid, wholeBatchSize } from "../../src/kafka/records/batch.ts";
 import { must } from "../../src/lib/assert.ts";
 import type { Prng } from "../../src/lib/prng.ts";
@@ -13,11 +14,6 @@ const LEADER_EPOCH_BYTES = 4;
 const RECORDS_AT = 61;
 /** So many batches at the end of a log may still be read. */
 const RECENT_BATCHES = 10;
-
-interface TopicPartition {
-  readonly topic: string;
-  readonly partition: number;
-}
 
 export interface RotOptions extends TopicPartition {
   /** Brokers may lose power, so only a flushed copy is safe. */

@@ -1,7 +1,7 @@
 import type { ConsumedRecord } from "../../src/kafka/client/consumer.ts";
-import type { TopicPartition } from "../../src/kafka/client/kafka-client.ts";
 import type { RecordToSend } from "../../src/kafka/client/producer.ts";
 import { partitionName } from "../../src/kafka/log/files/names.ts";
+import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";
 import { Violation } from "../zookeeper/violation.ts";
 
 /** Every record carries its ID in this header, since a tombstone has no value. */

@@ -1,9 +1,10 @@
+import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";
 import { errorCode, isOperational } from "../../src/lib/error.ts";
 import type { Prng } from "../../src/lib/prng.ts";
 import { TaskGroup } from "../../src/lib/task-group.ts";
 import type { Host } from "../../src/host/host.ts";
 import type { Consumer } from "../../src/kafka/client/consumer.ts";
-import type { KafkaClient, TopicPartition } from "../../src/kafka/client/kafka-client.ts";
+import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import type { Producer } from "../../src/kafka/client/producer.ts";
 import type { TransactionalProducer } from "../../src/kafka/client/transactional-producer.ts";
 import { Violation } from "../zookeeper/violation.ts";

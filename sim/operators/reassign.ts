@@ -1,5 +1,5 @@
-import type { TopicPartition } from "../../src/kafka/client/kafka-client.ts";
 import { alterPartitionReassignments } from "../../src/kafka/protocol/messages/alter-partition-reassignments.ts";
+import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";
 import { orUndefined } from "../kafka/client.ts";
 import type { Site } from "./site.ts";
 

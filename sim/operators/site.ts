@@ -1,10 +1,11 @@
 import type { SimNode } from "../../src/host/sim/node.ts";
 import type { NodeFailure, WorldOptions } from "../../src/host/sim/options.ts";
 import { World } from "../../src/host/sim/world.ts";
+import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";
 import { must } from "../../src/lib/assert.ts";
 import { errorCode } from "../../src/lib/error.ts";
 import type { ConsumedRecord } from "../../src/kafka/client/consumer.ts";
-import type { KafkaClient, TopicPartition } from "../../src/kafka/client/kafka-client.ts";
+import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import type { Producer } from "../../src/kafka/client/producer.ts";
 import type { TransactionalProducer } from "../../src/kafka/client/transactional-producer.ts";
 import type { PartitionLog } from "../../src/kafka/log/log.ts";

@@ -1,9 +1,9 @@
 import type { DescribedGroup, ListedGroup } from "../kafka/client/group-admin.ts";
-import type { TopicPartition } from "../kafka/client/kafka-client.ts";
 import { brokerError } from "../kafka/client/kafka-client.ts";
 import type { OffsetSpec } from "../kafka/client/partition-offsets.ts";
 import { decodeAssignment } from "../kafka/protocol/consumer-protocol.ts";
 import { ErrorCode, errorName } from "../kafka/protocol/error-codes.ts";
+import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
 import { must } from "../lib/assert.ts";
 import { errorCode, OperationalError } from "../lib/error.ts";
 import type { Long } from "../lib/long.ts";

@@ -1,9 +1,10 @@
 import type { Outcome } from "../kafka/client/cluster-admin.ts";
 import { perTopic } from "../kafka/client/group-offsets.ts";
-import { brokerError, isLeaderMoving, type KafkaClient, type TopicPartition } from "../kafka/client/kafka-client.ts";
+import { brokerError, isLeaderMoving, type KafkaClient } from "../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../kafka/protocol/error-codes.ts";
 import { deleteRecords } from "../kafka/protocol/messages/delete-records.ts";
 import { electLeaders } from "../kafka/protocol/messages/elect-leaders.ts";
+import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
 
 /** Operations on single partitions. Each partition's error code is returned as a value. */
 

@@ -1,7 +1,8 @@
 import { adminOf, type Admin } from "../admin/admin.ts";
 import type { Host } from "../host/host.ts";
-import { KafkaClient, type Endpoint } from "../kafka/client/kafka-client.ts";
+import { KafkaClient } from "../kafka/client/kafka-client.ts";
 import type { ClientSecurity } from "../kafka/client/security.ts";
+import type { Address } from "../lib/address.ts";
 import { multiline, printable, type Printable } from "../lib/printable.ts";
 import { waitForCluster } from "./bootstrap.ts";
 import type { CommandIo } from "./odradek/io.ts";
@@ -14,7 +15,7 @@ export interface AdminIo extends CommandIo {
 }
 
 export interface SessionOptions {
-  readonly bootstrap: readonly Endpoint[];
+  readonly bootstrap: readonly Address[];
   readonly security?: ClientSecurity | undefined;
   readonly clientId: string;
   /** Timeout of a single request. */

@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import type { Host } from "../host/host.ts";
-import type { Endpoint, KafkaClient } from "../kafka/client/kafka-client.ts";
-import { parseAddress } from "../lib/address.ts";
+import type { KafkaClient } from "../kafka/client/kafka-client.ts";
+import { parseAddress, type Address } from "../lib/address.ts";
 import { OperationalError, toError } from "../lib/error.ts";
 import { hidden, hideSecrets } from "../lib/secrets.ts";
 import type { SecurityOptions } from "./client-security.ts";
@@ -19,7 +19,7 @@ export function parseBootstrap(
   text: string,
   option: string,
   { defaultPort }: { readonly defaultPort?: number } = {},
-): Endpoint[] {
+): Address[] {
   const invalid = (part: string): OperationalError => {
     const shown = (given: string): string => hideSecrets(given.replace(/[^/,]*@/g, ""));
     return new OperationalError(
@@ -48,7 +48,7 @@ export interface BootstrapOptions extends SecurityOptions {
  * The brokers given with `--bootstrap` or `--bootstrap-server`, or else those of the cluster in `--dir`.
  * Throws ERR_USAGE if both options are given with different values.
  */
-export async function bootstrapOf({ bootstrap, bootstrapServer, dir }: BootstrapOptions): Promise<Endpoint[]> {
+export async function bootstrapOf({ bootstrap, bootstrapServer, dir }: BootstrapOptions): Promise<Address[]> {
   if (bootstrap !== undefined && bootstrapServer !== undefined && bootstrap !== bootstrapServer)
     throw new OperationalError(
       "ERR_USAGE",
@@ -62,7 +62,7 @@ export async function bootstrapOf({ bootstrap, bootstrapServer, dir }: Bootstrap
   return nodes.map(({ kafka }) => kafka);
 }
 
-export function endpointText({ host, port }: Endpoint): string {
+export function endpointText({ host, port }: Address): string {
   return `${host.includes(":") ? `[${host}]` : host}:${port}`;
 }
 
@@ -88,7 +88,7 @@ const RETRY_BACKOFF_MS = 250;
  */
 export async function waitForCluster(
   client: KafkaClient,
-  bootstrap: readonly Endpoint[],
+  bootstrap: readonly Address[],
   forMs: number,
   err: (line: string) => void,
 ): Promise<void> {

@@ -1,8 +1,9 @@
 import { expect, test } from "vitest";
 import { filesDisk } from "../../test/support/files-disk.ts";
 import { World } from "../host/sim/world.ts";
+import { formatAddress } from "../lib/address.ts";
 import { errorCode } from "../lib/error.ts";
-import { endpointText, parseBootstrap } from "./bootstrap.ts";
+import { parseBootstrap } from "./bootstrap.ts";
 import { ClientConfig, readProperties, readTextProperties } from "./client-properties.ts";
 
 const world = new World({ seed: 1 });
@@ -51,7 +52,7 @@ test.each([
   ["a/10.0.0.1:1", "10.0.0.1:1"],
   ['"a:1 b:2;c:3，d:4"', "a:1 b:2 c:3 d:4"],
 ])("accepts the bootstrap list %j", (text, expected) => {
-  expect(parseBootstrap(text, "--bootstrap-server").map(endpointText).join(" ")).toBe(expected);
+  expect(parseBootstrap(text, "--bootstrap-server").map(formatAddress).join(" ")).toBe(expected);
 });
 
 test("reads client properties as Kafka's clients do, and explains a likely mistake", async () => {

@@ -1,13 +1,14 @@
 import { within } from "../host/wait.ts";
 import { Consumer, type ConsumedRecord, type ConsumerOptions } from "../kafka/client/consumer.ts";
-import { KafkaClient, type Endpoint } from "../kafka/client/kafka-client.ts";
+import { KafkaClient } from "../kafka/client/kafka-client.ts";
 import type { ClientSecurity } from "../kafka/client/security.ts";
+import { formatAddress, type Address } from "../lib/address.ts";
 import { errorCode, isOperational, toError } from "../lib/error.ts";
-import { endpointText, errorReporter } from "./bootstrap.ts";
+import { errorReporter } from "./bootstrap.ts";
 import { unlessAborted, type ToolIo } from "./tool-io.ts";
 
 export interface ConsumeRequest {
-  readonly bootstrap: readonly Endpoint[];
+  readonly bootstrap: readonly Address[];
   readonly security?: ClientSecurity | undefined;
   readonly clientId: string;
   readonly requestTimeoutMs: number;
@@ -43,7 +44,7 @@ export async function consume(request: ConsumeRequest, io: ToolIo): Promise<Cons
   const { host, interrupt, err } = io;
   const client = new KafkaClient({ host, bootstrap, security, clientId, requestTimeoutMs, random: host.random });
   const report = errorReporter(host, err);
-  const where = bootstrap.map(endpointText).join(", ");
+  const where = bootstrap.map(formatAddress).join(", ");
   const onRetriableError = (error: Error): void => {
     const unreachable = errorCode(error)?.startsWith("E") === true && client.brokerIds.length === 0;
     report(unreachable ? new Error(`no broker reachable at ${where} yet: ${error.message}`) : error);

@@ -1,8 +1,9 @@
-import { KafkaClient, type Endpoint } from "../kafka/client/kafka-client.ts";
+import { KafkaClient } from "../kafka/client/kafka-client.ts";
 import { Producer, type ProducerOptions, type RecordToSend } from "../kafka/client/producer.ts";
 import type { ClientSecurity } from "../kafka/client/security.ts";
 import { TransactionalProducer } from "../kafka/client/transactional-producer.ts";
 import { Codec } from "../kafka/records/batch.ts";
+import type { Address } from "../lib/address.ts";
 import { errorCode, toError } from "../lib/error.ts";
 import { textLayout } from "../lib/text-file.ts";
 import { waitForCluster, errorReporter } from "./bootstrap.ts";
@@ -12,7 +13,7 @@ import { parseLine, type LineRecord, type LineRules } from "./record-line.ts";
 import { unlessAborted, untilAborted, type ToolIo } from "./tool-io.ts";
 
 export interface ProduceRequest {
-  readonly bootstrap: readonly Endpoint[];
+  readonly bootstrap: readonly Address[];
   readonly security?: ClientSecurity | undefined;
   readonly clientId: string;
   readonly topic: string;

@@ -9,13 +9,14 @@ import { replaceTextFile } from "../host/durable-file.ts";
 import { isWildcardAddress } from "../host/net.ts";
 import { realDisk } from "../host/real/disk.ts";
 import { loadBrokerConfig, type LoadedBroker } from "../kafka/config/load.ts";
+import { formatAddress, type Address } from "../lib/address.ts";
 import { must } from "../lib/assert.ts";
 import { errorCode, OperationalError, toError } from "../lib/error.ts";
 import { decodeProperties, placeOf, quoteProperty, type Properties } from "../lib/properties.ts";
 import { decodeText } from "../lib/text-file.ts";
 import { loadMemberConfig } from "../zookeeper/config/load.ts";
 import type { MemberConfig } from "../zookeeper/config/member-config.ts";
-import type { Address, Cluster, ClusterNode } from "./cluster.ts";
+import type { Cluster, ClusterNode } from "./cluster.ts";
 import {
   nodeCountWarnings,
   nodeDirectories,
@@ -371,12 +372,18 @@ function checkDistinct(nodes: readonly ReadNode[]): void {
         settingOf(broker.static, ["odradek.metrics.port"], node.brokerFile),
       );
     for (const { listenerName, host, port } of broker.config.listeners)
-      claim(`address ${host}:${port}`, settingOf(broker.static, listenerKeys, `${node.brokerFile}: ${listenerName}`));
+      claim(
+        `address ${formatAddress({ host, port })}`,
+        settingOf(broker.static, listenerKeys, `${node.brokerFile}: ${listenerName}`),
+      );
     const client = clientAddressOf(member);
-    if (client !== undefined) claim(`address ${client.host}:${client.port}`, clientPortSetting(node));
+    if (client !== undefined) claim(`address ${formatAddress(client)}`, clientPortSetting(node));
     if (member.self !== undefined) {
-      claim(`address ${member.self.host}:${member.self.quorumPort}`, serverSetting(node));
-      claim(`address ${member.self.host}:${member.self.electionPort}`, serverSetting(node));
+      claim(`address ${formatAddress({ host: member.self.host, port: member.self.quorumPort })}`, serverSetting(node));
+      claim(
+        `address ${formatAddress({ host: member.self.host, port: member.self.electionPort })}`,
+        serverSetting(node),
+      );
     }
   }
 }

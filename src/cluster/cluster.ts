@@ -1,9 +1,5 @@
+import type { Address } from "../lib/address.ts";
 import type { Listen } from "./layout.ts";
-
-export interface Address {
-  readonly host: string;
-  readonly port: number;
-}
 
 export interface ClusterNode {
   readonly id: number;

@@ -1,4 +1,5 @@
 import { isWildcardAddress } from "../host/net.ts";
+import { formatHost } from "../lib/address.ts";
 import { OperationalError } from "../lib/error.ts";
 import { brokerSettings, memberSettings, SECURE_LISTENER, type Setting } from "../secure/node-settings.ts";
 
@@ -127,7 +128,7 @@ export function nodeFiles(plan: ClusterPlan, node: NodePlan): readonly PlannedFi
 
 function zookeeperProperties(plan: ClusterPlan, { id, directory, zookeeperPort }: NodePlan): string {
   const peers = planNodes(plan).map((peer) =>
-    setting(`server.${peer.id}`, `${bracketed(peerHost(plan))}:${peer.quorumPort}:${peer.electionPort}`),
+    setting(`server.${peer.id}`, `${formatHost(peerHost(plan))}:${peer.quorumPort}:${peer.electionPort}`),
   );
   const port = plan.secure === true ? "secureClientPort" : "clientPort";
   return lines(
@@ -161,7 +162,7 @@ function zookeeperProperties(plan: ClusterPlan, { id, directory, zookeeperPort }
 function serverProperties(plan: ClusterPlan, { id, directory, kafkaPort, metricsPort }: NodePlan): string {
   const replicas = Math.min(3, plan.nodes);
   const inSync = replicas === 3 ? 2 : 1;
-  const ensemble = planNodes(plan).map((peer) => `${bracketed(peerHost(plan))}:${peer.zookeeperPort}`);
+  const ensemble = planNodes(plan).map((peer) => `${formatHost(peerHost(plan))}:${peer.zookeeperPort}`);
   const protocol = plan.secure === true ? SECURE_LISTENER : "PLAINTEXT";
   return lines(
     `# The Kafka broker of node ${id}.`,
@@ -171,8 +172,8 @@ function serverProperties(plan: ClusterPlan, { id, directory, kafkaPort, metrics
     setting("zookeeper.session.timeout.ms", "6000"),
     "",
     "# Where the broker listens, and what it tells clients and other brokers to connect to.",
-    setting("listeners", `${protocol}://${bracketed(plan.host)}:${kafkaPort}`),
-    setting("advertised.listeners", `${protocol}://${bracketed(plan.advertise ?? plan.host)}:${kafkaPort}`),
+    setting("listeners", `${protocol}://${formatHost(plan.host)}:${kafkaPort}`),
+    setting("advertised.listeners", `${protocol}://${formatHost(plan.advertise ?? plan.host)}:${kafkaPort}`),
     "",
     `# How many brokers store a record, and how many must be in sync to accept a write with acks=all.`,
     setting("default.replication.factor", String(replicas)),
@@ -214,10 +215,6 @@ function setting(key: string, value: string): string {
 
 function lines(...all: readonly string[]): string {
   return `${all.join("\n")}\n`;
-}
-
-export function bracketed(host: string): string {
-  return host.includes(":") ? `[${host}]` : host;
 }
 
 function checkPlan(plan: ClusterPlan): void {

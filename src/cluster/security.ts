@@ -10,6 +10,7 @@ import type { KeyAndCertificate } from "../host/tls/certificates.ts";
 import { peerCertificate } from "../host/tls/peer-certificate.ts";
 import { clientSecurityOf } from "../kafka/client/security-properties.ts";
 import type { ClientSecurity } from "../kafka/client/security.ts";
+import { formatAddress } from "../lib/address.ts";
 import { errorCode, OperationalError } from "../lib/error.ts";
 import { decodeProperties } from "../lib/properties.ts";
 import { clientFiles, clientPaths, ZOOKEEPER_IDENTITY_FILE, type ClientSetup } from "../secure/client-files.ts";
@@ -17,7 +18,7 @@ import { createSecrets, issueIdentity, RENEWAL_MS, type ClusterSecrets } from ".
 import { NODE_IDENTITY_FILE, nodeSecretFiles, type SecureFile } from "../secure/node-settings.ts";
 import { loadZooKeeperSecurity, type ZooKeeperSecurity } from "../zookeeper/client/security.ts";
 import type { Cluster } from "./cluster.ts";
-import { bracketed, clientsDirectory, securityDirectory, type ClusterPlan, type NodePlan } from "./layout.ts";
+import { clientsDirectory, securityDirectory, type ClusterPlan, type NodePlan } from "./layout.ts";
 
 /* The keys, passwords and client files in a secure cluster's directory. */
 
@@ -80,7 +81,7 @@ export async function refreshCredentials(cluster: Cluster, nowMs = Date.now()): 
     await writeFiles(home, nodeSecretFiles(secrets, await issueIdentity(secrets, hosts, nowMs)));
   }
   const directory = clientsDirectory(cluster.directory);
-  const brokers = cluster.nodes.map(({ kafka }) => `${bracketed(kafka.host)}:${kafka.port}`);
+  const brokers = cluster.nodes.map(({ kafka }) => formatAddress(kafka));
   const setup = { secrets, directory, brokers };
   const own = await readIdentity(`${directory}/${ZOOKEEPER_IDENTITY_FILE}`);
   const identity = isCurrent(own, [], nowMs) ? own : await issueIdentity(secrets, [], nowMs);

@@ -1,4 +1,4 @@
-import type { Endpoint } from "../kafka/client/kafka-client.ts";
+import type { Address } from "../lib/address.ts";
 import type { Environment } from "../lib/java-options.ts";
 import type { NodeControl } from "./server/node-control.ts";
 
@@ -12,7 +12,7 @@ export interface SecuritySettings {
 
 /** Sent over the process's channel, because arguments and the environment would show its secrets to others. */
 export interface ConsoleSettings {
-  readonly bootstrap: readonly Endpoint[];
+  readonly bootstrap: readonly Address[];
   readonly zookeeper: string | undefined;
   readonly credentials: SecuritySettings | undefined;
   readonly readOnly: boolean;

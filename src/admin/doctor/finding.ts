@@ -1,4 +1,4 @@
-import type { Endpoint } from "../../kafka/client/kafka-client.ts";
+import type { Address } from "../../lib/address.ts";
 import type { Facts, ServiceFacts } from "./facts.ts";
 
 /** A problem keeps something from working or will lose data. A warning is a risk. */
@@ -35,7 +35,7 @@ export function servicesOf({ nodes }: Facts): ServiceFacts<unknown>[] {
 export const ROLE_NAMES = { member: "ZooKeeper member", broker: "broker" } as const;
 
 /** What to do about a port that cannot be reached. `ifRefused` is for a machine that responds. */
-export function portFix({ host, port }: Endpoint, code: string, ifRefused: string): string {
+export function portFix({ host, port }: Address, code: string, ifRefused: string): string {
   if (code === "ECONNREFUSED") return ifRefused;
   if (code === "ENOTFOUND" || code === "EAI_AGAIN")
     return `Correct the name ${host}, or add it to DNS or to /etc/hosts on every server and client.`;

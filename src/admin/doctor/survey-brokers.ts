@@ -1,13 +1,13 @@
 import type { Host } from "../../host/host.ts";
 import { ClusterAdmin, type DescribedConfig } from "../../kafka/client/cluster-admin.ts";
-import { KafkaClient, type ClusterMetadata, type Endpoint } from "../../kafka/client/kafka-client.ts";
+import { KafkaClient, type ClusterMetadata } from "../../kafka/client/kafka-client.ts";
 import { isSecurityError, type ClientSecurity } from "../../kafka/client/security.ts";
+import { formatAddress, type Address } from "../../lib/address.ts";
 import { errorCode } from "../../lib/error.ts";
 import { REPLICATION_KEYS, type PortFacts, type ReplicationSettings, type TopicFacts } from "./facts.ts";
-import { addressText } from "./wording.ts";
 
 /** Opens a connection and closes it again. Never rejects. */
-export async function probePort(host: Host, at: Endpoint, timeoutMs: number): Promise<PortFacts> {
+export async function probePort(host: Host, at: Address, timeoutMs: number): Promise<PortFacts> {
   const address = { host: at.host, port: at.port };
   try {
     const connection = await host.net.connect({ ...address, timeoutMs });
@@ -38,13 +38,13 @@ export class BrokerProbes {
     this.#timeoutMs = timeoutMs;
   }
 
-  ask(at: Endpoint): Promise<BrokerResponse> {
-    const response = this.#responses.get(addressText(at)) ?? this.#ask(at);
-    this.#responses.set(addressText(at), response);
+  ask(at: Address): Promise<BrokerResponse> {
+    const response = this.#responses.get(formatAddress(at)) ?? this.#ask(at);
+    this.#responses.set(formatAddress(at), response);
     return response;
   }
 
-  configs(at: Endpoint, id: number): Promise<readonly DescribedConfig[]> {
+  configs(at: Address, id: number): Promise<readonly DescribedConfig[]> {
     const configs =
       this.#configs.get(id) ??
       this.#with(at, (client) =>
@@ -54,7 +54,7 @@ export class BrokerProbes {
     return configs;
   }
 
-  topics(at: Endpoint, { withConfigs }: { readonly withConfigs: boolean }): Promise<TopicFacts[] | undefined> {
+  topics(at: Address, { withConfigs }: { readonly withConfigs: boolean }): Promise<TopicFacts[] | undefined> {
     return this.#with(at, async (client) => {
       const { topics } = await client.metadata(null);
       const resources = withConfigs ? topics.map(({ name }) => ({ type: "topic" as const, name: name ?? "" })) : [];
@@ -76,7 +76,7 @@ export class BrokerProbes {
     });
   }
 
-  async #ask(at: Endpoint): Promise<BrokerResponse> {
+  async #ask(at: Address): Promise<BrokerResponse> {
     const port = await probePort(this.#host, at, this.#timeoutMs);
     if (port.error !== undefined) return { ...port, metadata: undefined };
     let error = "ERR_NOT_A_BROKER";
@@ -89,7 +89,7 @@ export class BrokerProbes {
     return { ...port, metadata, error: metadata === undefined ? error : undefined };
   }
 
-  async #with<T>(at: Endpoint, work: (client: KafkaClient) => Promise<T>): Promise<T | undefined> {
+  async #with<T>(at: Address, work: (client: KafkaClient) => Promise<T>): Promise<T | undefined> {
     const client = new KafkaClient({
       host: this.#host,
       bootstrap: [at],

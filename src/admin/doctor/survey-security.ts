@@ -1,9 +1,9 @@
 import type { Host } from "../../host/host.ts";
-import type { ClusterMetadata, Endpoint } from "../../kafka/client/kafka-client.ts";
+import type { ClusterMetadata } from "../../kafka/client/kafka-client.ts";
+import { formatAddress, type Address } from "../../lib/address.ts";
 import { isLoopback, type CertificateFacts, type MemberFacts } from "./facts.ts";
 import type { ClusterTarget } from "./survey.ts";
 import type { Znodes } from "./survey-zookeeper.ts";
-import { addressText } from "./wording.ts";
 
 /** A host that notes the certificate of every server that it connects to. */
 export function notingCertificates(inner: Host): { host: Host; certificates: () => CertificateFacts[] } {
@@ -13,7 +13,7 @@ export function notingCertificates(inner: Host): { host: Host; certificates: () 
     selfTest: (server, client) => inner.tls.selfTest(server, client),
     accept: (connection, options) => inner.tls.accept(connection, options),
     connect: async (connection, options) => {
-      const where = addressText({ host: options.serverName, port: connection.remotePort });
+      const where = formatAddress({ host: options.serverName, port: connection.remotePort });
       const secured = await inner.tls.connect(connection, options);
       if (secured.peer !== undefined) {
         const { subject, expiresMs } = secured.peer;
@@ -49,9 +49,9 @@ export function plaintextPorts(
 }
 
 /** An empty host stands for all addresses. */
-export function networkPorts(what: string, addresses: readonly Endpoint[]): string[] {
+export function networkPorts(what: string, addresses: readonly Address[]): string[] {
   return addresses
     .filter(({ host }) => !isLoopback(host))
-    .map(({ host, port }) => `${what} ${addressText({ host: host === "" ? "0.0.0.0" : host, port })}`)
+    .map(({ host, port }) => `${what} ${formatAddress({ host: host === "" ? "0.0.0.0" : host, port })}`)
     .toSorted();
 }

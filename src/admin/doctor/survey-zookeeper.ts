@@ -1,14 +1,13 @@
 import type { Host } from "../../host/host.ts";
-import type { Endpoint } from "../../kafka/client/kafka-client.ts";
 import { decodeBrokerRegistration, type BrokerRegistration } from "../../kafka/znodes/broker.ts";
 import { decodeClusterId } from "../../kafka/znodes/cluster.ts";
 import { paths } from "../../kafka/znodes/paths.ts";
+import { formatAddress, type Address } from "../../lib/address.ts";
 import { errorCode } from "../../lib/error.ts";
 import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { ErrorCode } from "../../zookeeper/client/vocabulary.ts";
 import type { ServerLine } from "./facts.ts";
-import { addressText } from "./wording.ts";
 
 export interface Znodes {
   readonly clusterId: string | undefined;
@@ -20,13 +19,13 @@ export interface Znodes {
 /** Reads what ZooKeeper knows of the cluster. Resolves with undefined if it can't be read in time. */
 export async function readZnodes(
   host: Host,
-  members: readonly Endpoint[],
+  members: readonly Address[],
   { chroot, timeoutMs, security }: { chroot: string; timeoutMs: number; security: ZooKeeperSecurity | undefined },
 ): Promise<Znodes | undefined> {
   if (members.length === 0) return undefined;
   // The session has no chroot, because the ensemble's configuration is outside it.
   const client = new ZooKeeperClient(host, {
-    connect: members.map(addressText).join(","),
+    connect: members.map(formatAddress).join(","),
     sessionTimeoutMs: 2 * timeoutMs,
     security,
   });

@@ -1,7 +1,8 @@
 import type { Host } from "../../host/host.ts";
-import type { ClusterMetadata, Endpoint } from "../../kafka/client/kafka-client.ts";
+import type { ClusterMetadata } from "../../kafka/client/kafka-client.ts";
 import { protocolOf, type ClientSecurity } from "../../kafka/client/security.ts";
 import type { BrokerRegistration } from "../../kafka/znodes/broker.ts";
+import { formatAddress, type Address } from "../../lib/address.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
 import { memberState } from "../../zookeeper/client/four-letter-word.ts";
@@ -22,11 +23,10 @@ import {
 import { BrokerProbes, probePort, replicationSettings, type BrokerResponse } from "./survey-brokers.ts";
 import { notingCertificates, plaintextPorts } from "./survey-security.ts";
 import { readZnodes, type Znodes } from "./survey-zookeeper.ts";
-import { addressText } from "./wording.ts";
 
 /** What is known of a cluster beforehand. One broker or one member is enough to find the rest. */
 export interface ClusterTarget {
-  readonly bootstrap: readonly Endpoint[];
+  readonly bootstrap: readonly Address[];
   readonly security?: ClientSecurity;
   readonly zookeeper: ConnectString | undefined;
   readonly zookeeperSecurity?: ZooKeeperSecurity | undefined;
@@ -50,11 +50,11 @@ export async function surveyCluster(on: Host, target: ClusterTarget, options: Su
   const security = target.zookeeperSecurity;
   const probes = new BrokerProbes(host, timeoutMs, target.security);
   const states = new Map<string, Promise<MemberFacts["state"]>>();
-  const askMembers = (addresses: readonly Endpoint[]): Promise<Omit<MemberFacts, "id">[]> =>
+  const askMembers = (addresses: readonly Address[]): Promise<Omit<MemberFacts, "id">[]> =>
     Promise.all(
       addresses.map(async (address) => {
-        const state = states.get(addressText(address)) ?? memberState(host, address, timeoutMs, security);
-        states.set(addressText(address), state);
+        const state = states.get(formatAddress(address)) ?? memberState(host, address, timeoutMs, security);
+        states.set(formatAddress(address), state);
         return { address, state: await state };
       }),
     );
@@ -63,7 +63,7 @@ export async function surveyCluster(on: Host, target: ClusterTarget, options: Su
     const addresses = serving.map(({ address }) => address);
     return readZnodes(host, addresses, { chroot: connect?.chroot ?? "", timeoutMs, security });
   };
-  const askBrokers = (addresses: readonly Endpoint[]): Promise<BrokerResponse[]> =>
+  const askBrokers = (addresses: readonly Address[]): Promise<BrokerResponse[]> =>
     Promise.all(addresses.map((address) => probes.ask(address)));
 
   const [bootstrap, given] = await Promise.all([askBrokers(target.bootstrap), askZooKeeper(target.zookeeper)]);
@@ -83,7 +83,7 @@ export async function surveyCluster(on: Host, target: ClusterTarget, options: Su
     ...(metadata?.brokers.map(({ nodeId }) => nodeId) ?? []),
     ...(topics?.flatMap(({ partitions }) => partitions.flatMap(({ replicas }) => replicas)) ?? []),
   ]);
-  const probe = (at: Endpoint): Promise<PortFacts> => probePort(host, at, timeoutMs);
+  const probe = (at: Address): Promise<PortFacts> => probePort(host, at, timeoutMs);
   const [members, ensemble, brokers] = await Promise.all([
     askMembers(memberAddresses(target.zookeeper, ofBrokers, servers)),
     Promise.all(
@@ -132,7 +132,7 @@ function isOtherCluster(
   return clusterId !== null && clusterId !== (known?.clusterId ?? clusterId);
 }
 
-function usableAddress({ endpoints }: BrokerRegistration, { security }: BrokerProbes): Endpoint[] {
+function usableAddress({ endpoints }: BrokerRegistration, { security }: BrokerProbes): Address[] {
   return endpoints.filter(({ securityProtocol }) => securityProtocol === protocolOf(security)).slice(0, 1);
 }
 
@@ -149,7 +149,7 @@ async function brokersConnect(
       )?.value;
       try {
         const { servers, chroot } = parseConnectString(text ?? "");
-        const isRemote = (at: Endpoint): boolean => isLoopback(at.host) && !isLoopback(broker.host);
+        const isRemote = (at: Address): boolean => isLoopback(at.host) && !isLoopback(broker.host);
         return [{ chroot, servers: servers.map((at) => (isRemote(at) ? { host: broker.host, port: at.port } : at)) }];
       } catch (error) {
         if (error instanceof OperationalError) return [];
@@ -168,7 +168,7 @@ function memberAddresses(
   given: ConnectString | undefined,
   ofBrokers: ConnectString | undefined,
   servers: readonly ServerLine[],
-): readonly Endpoint[] {
+): readonly Address[] {
   const [listed = []] = [given?.servers ?? [], ofBrokers?.servers ?? []].toSorted((a, b) => b.length - a.length);
   const [first] = listed;
   if (first === undefined || listed.length >= servers.length) return listed;
@@ -176,17 +176,17 @@ function memberAddresses(
     host,
     port: clientPort ?? (listed.find((at) => at.host === host) ?? first).port,
   }));
-  return new Set(guessed.map(addressText)).size === guessed.length ? guessed : listed;
+  return new Set(guessed.map(formatAddress)).size === guessed.length ? guessed : listed;
 }
 
-function idOf({ host, port }: Endpoint, servers: readonly ServerLine[]): number | undefined {
+function idOf({ host, port }: Address, servers: readonly ServerLine[]): number | undefined {
   const fitting = servers.filter((line) => line.host === host && (line.clientPort ?? port) === port);
   return fitting.length === 1 ? fitting[0]?.id : undefined;
 }
 
 interface BrokerSources {
   readonly probes: BrokerProbes;
-  readonly probe: (at: Endpoint) => Promise<PortFacts>;
+  readonly probe: (at: Address) => Promise<PortFacts>;
   readonly metadata: ClusterMetadata | undefined;
   readonly znodes: Znodes | undefined;
 }
@@ -197,7 +197,7 @@ async function surveyBroker(id: number, { probes, probe, metadata, znodes }: Bro
   const usable = listed ?? (registration && usableAddress(registration, probes)[0]);
   const first = usable ?? registration?.endpoints[0];
   const others = registration?.endpoints.filter((at) => first === undefined || !sameAddress(at, first)) ?? [];
-  const ask = async (at: Endpoint): Promise<PortFacts> => {
+  const ask = async (at: Address): Promise<PortFacts> => {
     const { address, error, metadata: own } = await probes.ask(at);
     return {
       address,

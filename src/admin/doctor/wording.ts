@@ -1,7 +1,7 @@
-import type { Endpoint } from "../../kafka/client/kafka-client.ts";
+import type { Address } from "../../lib/address.ts";
 import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
 
-export function addressText({ host, port }: Endpoint): string {
+export function addressText({ host, port }: Address): string {
   return `${host.includes(":") ? `[${host}]` : host}:${port}`;
 }
 

@@ -1,4 +1,4 @@
-import type { TopicPartition } from "../../kafka/client/kafka-client.ts";
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
 
 export interface PlacedPartition extends TopicPartition {

@@ -1,4 +1,4 @@
-import type { TopicPartition } from "../../kafka/client/kafka-client.ts";
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { Comparison } from "./comparison.ts";
 import { Differences, isSameDifference, type Difference } from "./differences.ts";
 import { ALL_KEYS, LatestRecords, type KeyShare, type Sighting } from "./latest-records.ts";

@@ -4,7 +4,7 @@ import { ALLOW_WEAK } from "../../host/tls/keys.ts";
 import type { BrokerConfig } from "../../kafka/config/broker-config.ts";
 import { sslKeys } from "../../kafka/config/keys/ssl.ts";
 import { listenerConfig } from "../../kafka/config/listener-keys.ts";
-import type { Endpoint } from "../../kafka/config/listeners.ts";
+import type { Endpoint } from "../../kafka/protocol/endpoint.ts";
 import { usesSasl } from "../../kafka/protocol/security-protocol.ts";
 import { loginKeys } from "../../kafka/security/sasl/login-keys.ts";
 import { loginModuleOf, serverSection } from "../../kafka/security/sasl/login-modules.ts";

@@ -1,8 +1,9 @@
 import { comparePartitions, partitionName } from "../../admin/partitions.ts";
 import { topicPattern } from "../../admin/topics.ts";
-import type { KafkaClient, TopicPartition } from "../../kafka/client/kafka-client.ts";
+import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import type { OffsetSpec } from "../../kafka/client/partition-offsets.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { parseLong } from "../../lib/long-text.ts";
 import { withAdmin, type AdminIo } from "../admin-session.ts";

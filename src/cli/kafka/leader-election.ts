@@ -1,6 +1,6 @@
 import { electPartitionLeaders, partitionName, type ElectionType } from "../../admin/partitions.ts";
-import type { TopicPartition } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { withAdmin, type AdminIo } from "../admin-session.ts";
 import { exceptionText } from "../print/java-errors.ts";
 import { CONNECTION_SPECS, exactlyOne, sessionOptions, type Script } from "./admin-script.ts";

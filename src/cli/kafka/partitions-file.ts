@@ -1,5 +1,5 @@
 import { partitionName, type Deletion } from "../../admin/partitions.ts";
-import type { TopicPartition } from "../../kafka/client/kafka-client.ts";
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import type { AdminIo } from "../admin-session.ts";
 import type { UserFile } from "../user-file.ts";
 import { readJsonFile } from "./json-file.ts";

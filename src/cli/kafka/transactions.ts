@@ -1,8 +1,8 @@
 import type { Admin } from "../../admin/admin.ts";
 import { partitionName } from "../../admin/partitions.ts";
 import { describeTransaction, findHanging, partitionsIn } from "../../admin/transactions.ts";
-import type { TopicPartition } from "../../kafka/client/kafka-client.ts";
 import type { ActiveProducer } from "../../kafka/client/transaction-admin.ts";
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { Long } from "../../lib/long.ts";

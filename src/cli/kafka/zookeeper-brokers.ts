@@ -1,14 +1,13 @@
-import type { Endpoint } from "../../kafka/client/kafka-client.ts";
 import { decodeBrokerRegistration, type BrokerRegistration } from "../../kafka/znodes/broker.ts";
 import { paths } from "../../kafka/znodes/paths.ts";
 import { expectCode, getData, listChildren, sendAll, ZkCode, type Step } from "../../kafka/znodes/requests.ts";
 import { ZooKeeperSession } from "../../kafka/znodes/zookeeper-session.ts";
+import { formatAddress, type Address } from "../../lib/address.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import type { AdminIo } from "../admin-session.ts";
-import { endpointText } from "../bootstrap.ts";
 import { withZooKeeper } from "./with-zookeeper.ts";
 
 /**
@@ -22,7 +21,7 @@ export async function brokersInZooKeeper(
   { host, err }: AdminIo,
   protocol: string,
   security: ZooKeeperSecurity,
-): Promise<Endpoint[]> {
+): Promise<Address[]> {
   const brokers = await withZooKeeper(
     connect,
     forMs,
@@ -31,12 +30,12 @@ export async function brokersInZooKeeper(
     security,
   );
   err(
-    `--zookeeper is only used to find the brokers; continuing as with --bootstrap-server ${brokers.map(endpointText).join(",")}`,
+    `--zookeeper is only used to find the brokers; continuing as with --bootstrap-server ${brokers.map(formatAddress).join(",")}`,
   );
   return brokers;
 }
 
-async function registered(client: ZooKeeperClient, connect: string, protocol: string): Promise<Endpoint[]> {
+async function registered(client: ZooKeeperClient, connect: string, protocol: string): Promise<Address[]> {
   const found = await new ZooKeeperSession(client).run(readRegistrations());
   const brokers = found
     .flatMap(({ endpoints }) => endpoints.filter(({ securityProtocol }) => securityProtocol === protocol).slice(0, 1))

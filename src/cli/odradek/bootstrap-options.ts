@@ -2,7 +2,7 @@ import type { Command } from "commander";
 import { holdsSecureCluster } from "../../cluster/cluster-directory.ts";
 import { adminConfigOf } from "../../cluster/security.ts";
 import { realHost } from "../../host/real/host.ts";
-import { endpointText } from "../bootstrap.ts";
+import { formatAddress } from "../../lib/address.ts";
 import { ownClientProperties } from "../doctor/node-client.ts";
 import { installationDirectory, loadNode } from "../doctor/node-files.ts";
 import {
@@ -43,5 +43,5 @@ async function useNodeBroker(command: Command): Promise<void> {
     "nodeProperties",
     node.broker?.config && ownClientProperties(node.broker.config, node.broker.jaasFile),
   );
-  if (bootstrap.length > 0) command.setOptionValue("bootstrap", bootstrap.map(endpointText).join(","));
+  if (bootstrap.length > 0) command.setOptionValue("bootstrap", bootstrap.map(formatAddress).join(","));
 }

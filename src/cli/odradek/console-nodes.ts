@@ -1,8 +1,8 @@
 import type { ClusterNode } from "../../cluster/cluster.ts";
 import type { Supervisor, SupervisorEvent } from "../../cluster/supervisor.ts";
 import type { LocalNode, NodeControl } from "../../console/server/node-control.ts";
+import { formatAddress } from "../../lib/address.ts";
 import { OperationalError, toError } from "../../lib/error.ts";
-import { endpointText } from "../bootstrap.ts";
 
 /** The console's control over the nodes of `odradek up`. */
 export class SupervisedNodes implements NodeControl {
@@ -28,8 +28,8 @@ export class SupervisedNodes implements NodeControl {
       id,
       state: this.#stateOf(id),
       pid: pids.get(id) ?? null,
-      kafka: endpointText(kafka),
-      zookeeper: endpointText(zookeeper),
+      kafka: formatAddress(kafka),
+      zookeeper: formatAddress(zookeeper),
     }));
   }
 

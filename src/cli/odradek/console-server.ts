@@ -5,13 +5,12 @@ import { hostname } from "node:os";
 import process from "node:process";
 import { ConsoleListener } from "../../console/listener.ts";
 import type { NodeControl } from "../../console/server/node-control.ts";
-import type { Endpoint } from "../../kafka/client/kafka-client.ts";
+import { formatAddress, type Address } from "../../lib/address.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { endpointText } from "../bootstrap.ts";
 import type { SecurityOptions } from "../client-security.ts";
 
 export interface ConsoleServerOptions extends SecurityOptions {
-  readonly bootstrap: readonly Endpoint[];
+  readonly bootstrap: readonly Address[];
   readonly zookeeper: string | undefined;
   readonly nodes?: NodeControl;
   readonly host: string | undefined;
@@ -81,7 +80,7 @@ export async function serveConsole(options: ConsoleServerOptions): Promise<Conso
     await close();
     throw error;
   }
-  return { url: `http://${endpointText({ host: name, port: listener.port })}`, tokenFile, close };
+  return { url: `http://${formatAddress({ host: name, port: listener.port })}`, tokenFile, close };
 }
 
 export function consoleLine(url: string, tokenFile: string | undefined): string {

@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { InvalidArgumentError, type Command } from "commander";
+import { formatAddress } from "../../lib/address.ts";
 import { errorCode, isOperational, OperationalError, toError } from "../../lib/error.ts";
 import type { AdminIo } from "../admin-session.ts";
-import { endpointText } from "../bootstrap.ts";
 import { nodePropertiesOf, installationDirectory, loadNode, localNodeFiles, targetOf } from "../doctor/node-files.ts";
 import { collect, type RunAdmin } from "./cluster-command.ts";
 import { consoleLine, DEFAULT_CONSOLE_PORT, serveConsole } from "./console-server.ts";
@@ -60,7 +60,7 @@ async function serveUntilStopped(options: ConsoleOptions, io: AdminIo): Promise<
   });
   const server = await serveConsole({
     bootstrap,
-    zookeeper: zookeeper && zookeeper.servers.map(endpointText).join(",") + zookeeper.chroot,
+    zookeeper: zookeeper && zookeeper.servers.map(formatAddress).join(",") + zookeeper.chroot,
     commandConfig: options.commandConfig,
     nodeProperties: nodePropertiesOf(nodes),
     host: options.host,

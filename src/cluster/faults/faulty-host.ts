@@ -1,6 +1,7 @@
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import type { ConnectOptions } from "../../host/net.ts";
+import { formatAddress } from "../../lib/address.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { HostFaults } from "./fault-state.ts";
 import { GatedConnection, type Gate } from "./gated-connection.ts";
@@ -75,7 +76,12 @@ export class FaultyHost<Inner extends Host> {
   #opened(gate: Gate, { host, port, timeoutMs }: ConnectOptions): Promise<void> {
     return new Promise((resolve, reject) => {
       const timer = this.host.timers.after(timeoutMs, () =>
-        reject(new OperationalError("ETIMEDOUT", `connection to ${host}:${port} timed out after ${timeoutMs} ms`)),
+        reject(
+          new OperationalError(
+            "ETIMEDOUT",
+            `connection to ${formatAddress({ host, port })} timed out after ${timeoutMs} ms`,
+          ),
+        ),
       );
       gate.whenOpen(() => {
         timer.cancel();

@@ -1,8 +1,9 @@
 import { readFetched, type ConsumedRecord as FetchedRecord } from "../../kafka/client/fetched-batches.ts";
-import { brokerError, type TopicPartition } from "../../kafka/client/kafka-client.ts";
+import { brokerError } from "../../kafka/client/kafka-client.ts";
 import { partitionOffsets } from "../../kafka/client/partition-offsets.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { fetch } from "../../kafka/protocol/messages/fetch.ts";
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
 import type { ConsumedRecord, ConsumeOptions, Data } from "../local-cluster.ts";
 import { checkName, checkOptions, checkWhole, shown, usageError } from "./checks.ts";

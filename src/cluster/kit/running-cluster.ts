@@ -1,9 +1,10 @@
 import type { Host } from "../../host/host.ts";
 import type { NewTopic } from "../../kafka/client/cluster-admin.ts";
 import type { ClientSecurity } from "../../kafka/client/security.ts";
+import { formatAddress } from "../../lib/address.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { clientPaths, kafkajsOptions, librdkafkaOptions, type ClientSetup } from "../../secure/client-files.ts";
-import type { Address, Cluster } from "../cluster.ts";
+import type { Cluster } from "../cluster.ts";
 import type { ConsumeOptions, Injection, InjectOptions, LocalCluster } from "../local-cluster.ts";
 import { checkName, checkOptions, checkWhole, usageError } from "./checks.ts";
 import { checkConsume, consume } from "./consume.ts";
@@ -53,12 +54,12 @@ export class RunningCluster {
   /** Plain properties, so that a test can destructure them. */
   members(): LocalCluster {
     const { cluster, clients, nodes, plan } = this.#parts;
-    const brokers = cluster.nodes.map(({ kafka }) => addressText(kafka));
+    const brokers = cluster.nodes.map(({ kafka }) => formatAddress(kafka));
     const close = (): Promise<void> => this.close({ isClean: true });
     return {
       brokers,
       bootstrapServers: brokers.join(","),
-      zookeeperConnect: cluster.nodes.map(({ zookeeper }) => addressText(zookeeper)).join(","),
+      zookeeperConnect: cluster.nodes.map(({ zookeeper }) => formatAddress(zookeeper)).join(","),
       kafkajs: clients === undefined ? { brokers: [...brokers] } : kafkajsOptions(clients),
       librdkafka: clients === undefined ? { "bootstrap.servers": brokers.join(",") } : librdkafkaOptions(clients),
       clientFiles: clients && clientPaths(clients.directory),
@@ -206,8 +207,4 @@ export class RunningCluster {
   #checkOpen(): void {
     if (this.#closing !== undefined) throw new OperationalError("ERR_CLOSED", "the cluster is closed");
   }
-}
-
-function addressText({ host, port }: Address): string {
-  return `${host}:${port}`;
 }

@@ -12,9 +12,9 @@ import {
   type OpenTransaction,
 } from "../../admin/transactions.ts";
 import { fetchOnce } from "../../kafka/client/fetch-once.ts";
-import type { TopicPartition } from "../../kafka/client/kafka-client.ts";
 import type { DescribedTransaction } from "../../kafka/client/transaction-admin.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, isOperational, OperationalError, toError } from "../../lib/error.ts";
 import { exactLong } from "./record-formats.ts";

@@ -3,6 +3,7 @@ import { readBrokerConfig } from "../../kafka/config/broker-config.ts";
 import { brokerKeys } from "../../kafka/config/broker-keys.ts";
 import { ownKeys } from "../../kafka/config/keys/own.ts";
 import { parseListenerKey } from "../../kafka/config/listener-keys.ts";
+import { formatAddress } from "../../lib/address.ts";
 import type { ConfigTable } from "../../lib/config/key.ts";
 import { isProviderKey } from "../../lib/config/providers.ts";
 import { ConfigError, nearest, type ConfigNote } from "../../lib/config/read.ts";
@@ -12,7 +13,7 @@ import { memberKeys } from "../../zookeeper/config/member-keys.ts";
 import { isAuthProviderKey } from "../../zookeeper/config/security-keys.ts";
 import { brokerSettings, listenersOf, memberSettings } from "../node-files/settings.ts";
 import { acceptsUnsignedTokens, conflictWithSecurity, hidesTopics, listenerProblem } from "./check-security.ts";
-import { hostAndPort, membersOf, type ClusterSpec } from "./spec.ts";
+import { membersOf, type ClusterSpec } from "./spec.ts";
 
 /** Settings that other keys of the file decide, and that the deployer relies on. */
 const DECIDED_BY: readonly (readonly [RegExp, string])[] = [
@@ -59,7 +60,7 @@ function advertised(broker: Properties): { property: Property; address: string }
   const endpoints =
     property === name ? [{ host: name.value, port: Number(port?.value ?? 9092) }] : listenersOf(broker, property.key);
   return endpoints.flatMap(({ host, port: number }) =>
-    host ? { property, address: hostAndPort(host.toLowerCase(), number) } : [],
+    host ? { property, address: formatAddress({ host: host.toLowerCase(), port: number }) } : [],
   );
 }
 

@@ -1,11 +1,13 @@
 import { brokerKeys } from "../../kafka/config/broker-keys.ts";
-import { parseEndpoints, parseProtocolMap, type Endpoint } from "../../kafka/config/listeners.ts";
+import { parseEndpoints, parseProtocolMap } from "../../kafka/config/listeners.ts";
 import { replicationDefaults } from "../../kafka/config/replication-defaults.ts";
+import type { Endpoint } from "../../kafka/protocol/endpoint.ts";
+import { formatAddress } from "../../lib/address.ts";
 import { escapeNonAscii, mergeProperties, type Properties } from "../../lib/properties.ts";
 import * as secure from "../../secure/node-settings.ts";
 import { PROMETHEUS_PROVIDER } from "../../zookeeper/config/member-keys.ts";
 import { separatorOf } from "../cluster-file/setting-lists.ts";
-import { hostAndPort, type ClusterSpec, type MemberSpec, type NodeSpec } from "../cluster-file/spec.ts";
+import type { ClusterSpec, MemberSpec, NodeSpec } from "../cluster-file/spec.ts";
 import { securityDirectory } from "../layout.ts";
 
 /** The content of a node's two properties files. */
@@ -34,7 +36,10 @@ export function listenersOf(all: Properties, key = "listeners"): readonly Endpoi
 }
 
 export function zookeeperConnect(spec: ClusterSpec, members: readonly MemberSpec[]): string {
-  return members.map(({ address }) => hostAndPort(address, spec.ports.zookeeper)).join(",") + spec.paths.chroot;
+  return (
+    members.map(({ address }) => formatAddress({ host: address, port: spec.ports.zookeeper })).join(",") +
+    spec.paths.chroot
+  );
 }
 
 export function brokerSettings(spec: ClusterSpec, node: NodeSpec, members: readonly MemberSpec[]): Properties {
@@ -42,7 +47,7 @@ export function brokerSettings(spec: ClusterSpec, node: NodeSpec, members: reado
   const values = {
     "broker.id": node.id,
     "broker.rack": node.rack,
-    listeners: `${spec.security ? secure.SECURE_LISTENER : "PLAINTEXT"}://${hostAndPort(node.address, spec.ports.kafka)}`,
+    listeners: `${spec.security ? secure.SECURE_LISTENER : "PLAINTEXT"}://${formatAddress({ host: node.address, port: spec.ports.kafka })}`,
     "log.dirs": spec.paths.logDirs.join(","),
     "zookeeper.connect": zookeeperConnect(spec, members),
     // Written out, because Apache ignores odradek.replication.auto.
@@ -68,7 +73,7 @@ export function memberSettings(spec: ClusterSpec, node: NodeSpec, members: reado
   const { paths, ports } = spec;
   const servers = members.map(({ id, address }): [string, string] => [
     `server.${id}`,
-    `${hostAndPort(address, ports.quorum)}:${ports.election}`,
+    `${formatAddress({ host: address, port: ports.quorum })}:${ports.election}`,
   ]);
   const values = {
     dataDir: paths.zookeeperData,

@@ -1,9 +1,10 @@
 import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
 import type { Readable } from "node:stream";
+import { formatAddress } from "../../lib/address.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import { joined } from "../../lib/printable.ts";
 import { hideAssignedSecrets } from "../../lib/secrets.ts";
-import { hostAndPort, type SshSpec } from "../cluster-file/spec.ts";
+import type { SshSpec } from "../cluster-file/spec.ts";
 import type { Script } from "./script.ts";
 
 /** ssh takes the first value of an option, so the user's own take precedence over these. */
@@ -94,7 +95,7 @@ export class Ssh {
 
   /** Makes connections to the Unix socket `path` arrive at an address, as if they came from the server. */
   async forward(path: string, to: { readonly host: string; readonly port: number }): Promise<void> {
-    await this.#finish(this.#spawn(["-O", "forward", "-L", `${path}:${hostAndPort(to.host, to.port)}`]), RUN_MS_MAX);
+    await this.#finish(this.#spawn(["-O", "forward", "-L", `${path}:${formatAddress(to)}`]), RUN_MS_MAX);
   }
 
   close(): void {

@@ -1,10 +1,14 @@
 import type { Socket } from "node:net";
 import type { Connection, ConnectionHandlers } from "../../host/net.ts";
 import type { Tls } from "../../host/tls.ts";
+import { formatAddress } from "../../lib/address.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 
 function refusal({ remoteHost, remotePort }: Connection): OperationalError {
-  return new OperationalError("ECONNREFUSED", `nothing responds at ${remoteHost}:${remotePort}`);
+  return new OperationalError(
+    "ECONNREFUSED",
+    `nothing responds at ${formatAddress({ host: remoteHost, port: remotePort })}`,
+  );
 }
 
 /** TLS over tunnels, where a closed port shows only during the handshake. */

@@ -6,12 +6,13 @@ import { tlsVersions } from "../../host/tls.ts";
 import type { KeyAndCertificate } from "../../host/tls/certificates.ts";
 import { clientSasl } from "../../kafka/client/sasl-login.ts";
 import { plainLogin } from "../../kafka/security/sasl/plain.ts";
+import { formatAddress } from "../../lib/address.ts";
 import { Secret } from "../../lib/config/key.ts";
 import { errorCode, OperationalError, plainMessage, toError } from "../../lib/error.ts";
 import { clientFiles, ZOOKEEPER_IDENTITY_FILE } from "../../secure/client-files.ts";
 import { ADMIN_USER, createSecrets, type ClusterSecrets } from "../../secure/credentials.ts";
 import type { SecureFile } from "../../secure/node-settings.ts";
-import { hostAndPort, type ClusterSpec } from "../cluster-file/spec.ts";
+import type { ClusterSpec } from "../cluster-file/spec.ts";
 import type { Access } from "../survey/cluster-view.ts";
 import { certificateIn, currentIdentity, isPair } from "./certificates.ts";
 
@@ -76,7 +77,7 @@ export async function newVault(nowMs: number): Promise<Vault> {
 /** Stores new secrets, and brings the client files up to date. Throws ERR_CONFIG_FILE. */
 export function writeVault(spec: ClusterSpec, { secrets, admin, isNew }: Vault): void {
   const directory = resolve(vaultDirectory(spec));
-  const brokers = spec.nodes.map(({ address }) => hostAndPort(address, spec.ports.kafka));
+  const brokers = spec.nodes.map(({ address }) => formatAddress({ host: address, port: spec.ports.kafka }));
   const files = [
     { name: ".gitignore", text: "*\n", mode: 0o644 },
     ...(isNew ? [{ name: SECRETS_FILE, text: `${JSON.stringify(secrets, undefined, 2)}\n`, mode: 0o600 }] : []),

@@ -1,9 +1,10 @@
 import { paths } from "../../kafka/znodes/paths.ts";
 import { secureAcl } from "../../kafka/znodes/security.ts";
+import { formatAddress } from "../../lib/address.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import { ErrorCode } from "../../zookeeper/client/vocabulary.ts";
-import { hostAndPort, membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
+import { membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
 import type { Reach } from "../survey/cluster-view.ts";
 
 /** Brokers set ACLs only on the znodes that they create, so those from before `security: true` stay open. */
@@ -21,7 +22,7 @@ async function withClient<T>(
   timeoutMs: number,
   work: (client: ZooKeeperClient) => Promise<T>,
 ): Promise<T> {
-  const servers = membersOf(spec).map(({ address }) => hostAndPort(address, spec.ports.zookeeper));
+  const servers = membersOf(spec).map(({ address }) => formatAddress({ host: address, port: spec.ports.zookeeper }));
   const connect = servers.join(",") + spec.paths.chroot;
   const client = new ZooKeeperClient(host, { connect, sessionTimeoutMs: SESSION_MS, security: access?.zookeeper });
   const limit = host.timers.after(timeoutMs, () => void client.abandon());

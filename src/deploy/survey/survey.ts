@@ -1,4 +1,4 @@
-import type { Endpoint } from "../../kafka/client/kafka-client.ts";
+import type { Address } from "../../lib/address.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import { isHost } from "../cluster-file/schema.ts";
 import type { ClusterSpec, MemberSpec, NodeSpec } from "../cluster-file/spec.ts";
@@ -68,7 +68,7 @@ async function mayHaveOpenZnodes(site: Site, servers: readonly Visit[], cluster:
   return found ?? servers.some(({ facts }) => facts?.directories.some(({ entries }) => entries.includes("version-2")));
 }
 
-function portsOf({ ports }: ClusterSpec, from: NodeSpec, to: NodeSpec): Endpoint[] {
+function portsOf({ ports }: ClusterSpec, from: NodeSpec, to: NodeSpec): Address[] {
   const numbers = [
     ports.kafka,
     ...(to.isMember ? [ports.zookeeper] : []),
@@ -84,7 +84,7 @@ function failed(place: Place, kind: Failure["kind"], detail = ""): Visit {
 async function visit(
   { spec, fleet, host }: Site,
   place: Place,
-  { locks, peers }: { readonly locks: boolean; readonly peers: readonly Endpoint[] },
+  { locks, peers }: { readonly locks: boolean; readonly peers: readonly Address[] },
 ): Promise<Visit> {
   let stage: Failure["kind"] = "sudo";
   try {

@@ -80,7 +80,7 @@ export function createNetwork(enter: () => void, limit = new ConnectionLimit()):
           reject(
             new OperationalError(
               "ETIMEDOUT",
-              `connection to ${options.host}:${options.port} timed out after ${options.timeoutMs} ms`,
+              `connection to ${formatAddress(options)} timed out after ${options.timeoutMs} ms`,
             ),
           );
         }, options.timeoutMs);

@@ -1,6 +1,7 @@
 import type { X509Certificate } from "node:crypto";
 import { isIP, type Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
+import { formatAddress } from "../../lib/address.ts";
 import { assert } from "../../lib/assert.ts";
 import { errorCode, toError } from "../../lib/error.ts";
 import type { Connection } from "../net.ts";
@@ -26,7 +27,7 @@ export const realTls: Tls = {
   selfTest: (server, client) => selfTest(realTls, server, client),
 
   accept(connection, { credentials, clientAuth, timeoutMs, allowsPlaintext }) {
-    const peer = `${connection.remoteHost}:${connection.remotePort}`;
+    const peer = formatAddress({ host: connection.remoteHost, port: connection.remotePort });
     return handshake(connection, { peer, side: "server", timeoutMs }, ({ tcp, secure, fail, finish, guarded }) => {
       const begin = (): void => {
         const socket = new (nodeTls().TLSSocket)(tcp, {
@@ -66,7 +67,7 @@ export const realTls: Tls = {
   },
 
   connect(connection, { credentials, serverName, verifiesHostName, timeoutMs }) {
-    const peer = `${serverName}:${connection.remotePort}`;
+    const peer = formatAddress({ host: serverName, port: connection.remotePort });
     return handshake(connection, { peer, side: "client", timeoutMs }, ({ tcp, secure, fail, finish, guarded }) => {
       const socket = nodeTls().connect({
         socket: tcp,

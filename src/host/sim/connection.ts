@@ -1,3 +1,4 @@
+import { formatAddress } from "../../lib/address.ts";
 import { assert, must } from "../../lib/assert.ts";
 import type { OperationalCode } from "../../lib/error-codes.ts";
 import { OperationalError } from "../../lib/error.ts";
@@ -378,7 +379,7 @@ export class SimConnection implements Endpoint, Stalled {
     this.#clearWire();
     this.#terminal = new OperationalError(
       code,
-      `${this.localHost}:${this.localPort} to ${this.remoteHost}:${this.remotePort}: ${message}`,
+      `${formatAddress({ host: this.localHost, port: this.localPort })} to ${formatAddress({ host: this.remoteHost, port: this.remotePort })}: ${message}`,
     );
     this.#deliverNow();
   }

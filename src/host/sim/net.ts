@@ -1,3 +1,4 @@
+import { formatAddress } from "../../lib/address.ts";
 import type { OperationalCode } from "../../lib/error-codes.ts";
 import { OperationalError } from "../../lib/error.ts";
 import {
@@ -213,10 +214,7 @@ class Attempt implements Stalled {
     this.#fabric.unstall(this);
     this.#connection?.reset();
     this.#reject(
-      new OperationalError(
-        code,
-        `connect ${this.#target.host}:${this.#target.port} from ${this.#machine.name}: ${what}`,
-      ),
+      new OperationalError(code, `connect ${formatAddress(this.#target)} from ${this.#machine.name}: ${what}`),
     );
   }
 }

@@ -1,4 +1,5 @@
 import type { X509Certificate } from "node:crypto";
+import { formatAddress } from "../../lib/address.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { Clock, Timers } from "../clock.ts";
 import type { Connection } from "../net.ts";
@@ -58,7 +59,7 @@ export class SimTls implements Tls {
 
   accept(connection: Connection, options: TlsAcceptOptions): Promise<SecuredConnection> {
     const { credentials, clientAuth } = options;
-    const peer = `${connection.remoteHost}:${connection.remotePort}`;
+    const peer = formatAddress({ host: connection.remoteHost, port: connection.remotePort });
     const held = new HeldConnection(connection, () => handshakeClosed(peer, "server"));
     const refuse = (code: TlsErrorCode, what: string, told: string): Error => {
       send(held, { refusal: { code, what: told } });
@@ -90,7 +91,7 @@ export class SimTls implements Tls {
 
   connect(connection: Connection, options: TlsConnectOptions): Promise<SecuredConnection> {
     const { credentials, serverName } = options;
-    const peer = `${serverName}:${connection.remotePort}`;
+    const peer = formatAddress({ host: serverName, port: connection.remotePort });
     const held = new HeldConnection(connection, () => handshakeClosed(peer, "client"));
     return this.#limit(held, peer, options.timeoutMs, async () => {
       send(held, { versions: credentials.versions });

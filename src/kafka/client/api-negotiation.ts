@@ -1,6 +1,7 @@
 import type { VersionRange } from "../../codec/model.ts";
 import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Host } from "../../host/host.ts";
+import { formatAddress } from "../../lib/address.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import type { Api } from "../protocol/api.ts";
 import { ErrorCode, errorName } from "../protocol/error-codes.ts";
@@ -104,7 +105,7 @@ async function open(host: Host, options: BrokerConnectionOptions, version: numbe
     if (code !== ErrorCode.NONE)
       throw new OperationalError(
         "ERR_UNSUPPORTED_VERSION",
-        `${options.host}:${options.port} returned ${errorName(code)} for ApiVersions ${version}`,
+        `${formatAddress(options)} returned ${errorName(code)} for ApiVersions ${version}`,
       );
     return new NegotiatedConnection(
       connection,

@@ -1,4 +1,4 @@
-import type { TopicPartition } from "./kafka-client.ts";
+import type { TopicPartition } from "../protocol/topic-partition.ts";
 
 /** A group member as seen by the group leader. */
 export interface Subscriber {

@@ -4,6 +4,7 @@ import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import type { Connection } from "../../host/net.ts";
 import { beginsTlsRecord, isTlsError } from "../../host/tls/errors.ts";
+import { formatAddress } from "../../lib/address.ts";
 import { OperationalError, toError } from "../../lib/error.ts";
 import { FrameDecoder } from "../../lib/frames.ts";
 import type { Api } from "../protocol/api.ts";
@@ -189,7 +190,7 @@ export class BrokerConnection {
         this.#end(
           new OperationalError(
             "REQUEST_TIMED_OUT",
-            `${this.#options.host}:${this.#options.port} did not respond to ${api.name} within ${timeoutMs} ms`,
+            `${formatAddress(this.#options)} did not respond to ${api.name} within ${timeoutMs} ms`,
           ),
         );
       };
@@ -241,7 +242,7 @@ export class BrokerConnection {
   /** A broker that does not accept a client's certificate may close the connection without saying why. */
   #closeError(error: Error | undefined): Error {
     const { host, port, security } = this.#options;
-    const closed = `${host}:${port} closed the connection`;
+    const closed = `${formatAddress({ host, port })} closed the connection`;
     // A SASL listener answers ApiVersions, and then hangs up on a client that does not log in.
     const [first] = this.#inFlight;
     if (error === undefined && security?.sasl === undefined && first?.api === metadata && first.correlationId === 1)
@@ -258,7 +259,12 @@ export class BrokerConnection {
     if (!this.#hasReceived && beginsTlsRecord(chunk)) {
       const { host, port } = this.#options;
       const advice = "set security.protocol to SSL or SASL_SSL in the client's properties";
-      this.#end(new OperationalError("ERR_TLS_PLAINTEXT", `${host}:${port} expects TLS, not plaintext: ${advice}`));
+      this.#end(
+        new OperationalError(
+          "ERR_TLS_PLAINTEXT",
+          `${formatAddress({ host, port })} expects TLS, not plaintext: ${advice}`,
+        ),
+      );
       return;
     }
     this.#hasReceived = true;
@@ -267,7 +273,7 @@ export class BrokerConnection {
       this.#end(
         new OperationalError(
           "EPROTO",
-          `${this.#options.host}:${this.#options.port} sent an invalid frame length of ${this.#decoder.refusedLength} bytes`,
+          `${formatAddress(this.#options)} sent an invalid frame length of ${this.#decoder.refusedLength} bytes`,
         ),
       );
   }
@@ -297,7 +303,7 @@ export class BrokerConnection {
   }
 
   #protocolError(what: string): Error {
-    const error = new OperationalError("EPROTO", `${this.#options.host}:${this.#options.port} sent ${what}`);
+    const error = new OperationalError("EPROTO", `${formatAddress(this.#options)} sent ${what}`);
     this.#end(error);
     return error;
   }

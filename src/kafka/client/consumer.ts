@@ -7,11 +7,12 @@ import type { Timer } from "../../host/clock.ts";
 import type { Decoded } from "../../codec/schema.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { fetch } from "../protocol/messages/fetch.ts";
+import type { TopicPartition } from "../protocol/topic-partition.ts";
 import type { Assignor } from "./assignors.ts";
 import { readFetched, type ConsumedRecord } from "./fetched-batches.ts";
 import { GroupMember, type Assignment } from "./group-member.ts";
 import { perTopic, type GroupMetadata } from "./group-offsets.ts";
-import { isLeaderMoving, brokerError, type KafkaClient, type TopicPartition } from "./kafka-client.ts";
+import { brokerError, isLeaderMoving, type KafkaClient } from "./kafka-client.ts";
 import { partitionOffsets, type OffsetSpec } from "./partition-offsets.ts";
 
 export type { ConsumedRecord } from "./fetched-batches.ts";

@@ -2,10 +2,11 @@ import { toError } from "../../lib/error.ts";
 import type { Long } from "../../lib/long.ts";
 import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import { fetch } from "../protocol/messages/fetch.ts";
+import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { batchFirstTimestamp, batchIsTransactional, batchProducerId, wholeBatchSize } from "../records/batch.ts";
 import { readFetched, type FetchedRecords } from "./fetched-batches.ts";
 import { perTopic } from "./group-offsets.ts";
-import type { KafkaClient, TopicPartition } from "./kafka-client.ts";
+import type { KafkaClient } from "./kafka-client.ts";
 
 export interface FetchWanted extends TopicPartition {
   readonly offset: number;

@@ -1,4 +1,5 @@
 import type { Long } from "../../lib/long.ts";
+import type { TopicPartition } from "../protocol/topic-partition.ts";
 import {
   isBatchChecksumValid,
   batchIsControl,
@@ -12,7 +13,6 @@ import {
 } from "../records/batch.ts";
 import { readEndTxnMarker } from "../records/control.ts";
 import { RecordReader } from "../records/record-reader.ts";
-import type { TopicPartition } from "./kafka-client.ts";
 
 export interface ConsumedRecord extends TopicPartition {
   readonly offset: number;

@@ -6,8 +6,9 @@ import { describeGroups } from "../protocol/messages/describe-groups.ts";
 import { leaveGroup } from "../protocol/messages/leave-group.ts";
 import { listGroups } from "../protocol/messages/list-groups.ts";
 import { offsetDelete } from "../protocol/messages/offset-delete.ts";
+import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { commitOffsets, fetchOffsets, perTopic, type OffsetToCommit, type PartitionOffset } from "./group-offsets.ts";
-import { brokerError, type KafkaClient, type TopicPartition } from "./kafka-client.ts";
+import { brokerError, type KafkaClient } from "./kafka-client.ts";
 
 export interface ListedGroup {
   readonly groupId: string;

@@ -12,10 +12,11 @@ import { heartbeat } from "../protocol/messages/heartbeat.ts";
 import { joinGroup } from "../protocol/messages/join-group.ts";
 import { leaveGroup } from "../protocol/messages/leave-group.ts";
 import { syncGroup } from "../protocol/messages/sync-group.ts";
+import type { TopicPartition } from "../protocol/topic-partition.ts";
 import type { VersionBounds } from "./api-negotiation.ts";
 import { rangeAssignor, roundRobinAssignor, type Assignor } from "./assignors.ts";
 import { commitOffsets, fetchOffsets, type OffsetToCommit, type PartitionOffset } from "./group-offsets.ts";
-import { brokerError, type KafkaClient, type TopicPartition } from "./kafka-client.ts";
+import { brokerError, type KafkaClient } from "./kafka-client.ts";
 
 export interface GroupMemberOptions {
   readonly groupId: string;

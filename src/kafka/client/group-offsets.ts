@@ -3,13 +3,8 @@ import type { Long } from "../../lib/long.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { offsetCommit } from "../protocol/messages/offset-commit.ts";
 import { offsetFetch } from "../protocol/messages/offset-fetch.ts";
-import {
-  isCoordinatorMoving,
-  brokerError,
-  type KafkaClient,
-  type RetryOptions,
-  type TopicPartition,
-} from "./kafka-client.ts";
+import type { TopicPartition } from "../protocol/topic-partition.ts";
+import { brokerError, isCoordinatorMoving, type KafkaClient, type RetryOptions } from "./kafka-client.ts";
 
 export interface OffsetToCommit extends TopicPartition {
   readonly offset: Long;

@@ -2,6 +2,7 @@ import type { Decoded, Input } from "../../codec/schema.ts";
 import { ZERO_UUID } from "../../codec/model.ts";
 import type { Host } from "../../host/host.ts";
 import { Backoff, Sleeper } from "../../host/wait.ts";
+import { formatAddress } from "../../lib/address.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, isOperational, OperationalError } from "../../lib/error.ts";
 import { ERR_NATIVE_MODULE } from "../../lib/native-module.ts";
@@ -345,7 +346,7 @@ export class KafkaClient {
   async #locate(id: number): Promise<Endpoint> {
     const known = this.#brokers.get(id);
     // An unreachable broker may have restarted at a different address.
-    if (known === undefined || this.#unreachable.has(nameOf(known))) await this.metadata([]);
+    if (known === undefined || this.#unreachable.has(formatAddress(known))) await this.metadata([]);
     const endpoint = this.#brokers.get(id);
     if (endpoint === undefined)
       throw new OperationalError(
@@ -366,7 +367,7 @@ export class KafkaClient {
     const tried = new Set<string>();
     let failure: unknown;
     for (const endpoint of endpoints) {
-      const name = nameOf(endpoint);
+      const name = formatAddress(endpoint);
       if (tried.has(name)) continue;
       tried.add(name);
       try {
@@ -395,7 +396,7 @@ export class KafkaClient {
   /** Reuses an open or pending connection, or opens a new one. */
   async #connect(endpoint: Endpoint, channel: string): Promise<NegotiatedConnection> {
     if (this.#closed) throw closedError();
-    const name = `${nameOf(endpoint)} ${channel}`;
+    const name = `${formatAddress(endpoint)} ${channel}`;
     for (let existing = this.#connections.get(name); existing !== undefined; existing = this.#connections.get(name)) {
       const connection = await this.#orClosed(existing);
       if (!connection.closed) return connection;
@@ -415,7 +416,7 @@ export class KafkaClient {
       return await this.#orClosed(opening);
     } catch (error) {
       if (this.#connections.get(name) === opening) this.#connections.delete(name);
-      this.#unreachable.add(nameOf(endpoint));
+      this.#unreachable.add(formatAddress(endpoint));
       throw error;
     }
   }
@@ -511,10 +512,6 @@ export function brokerError(what: string, code: number, message?: string | null)
 
 function describeKey(key: CoordinatorKey): string {
   return typeof key === "string" ? `group ${key}` : `transactional ID ${key.transactionalId}`;
-}
-
-function nameOf({ host, port }: Endpoint): string {
-  return `${host}:${port}`;
 }
 
 function closedError(): OperationalError {

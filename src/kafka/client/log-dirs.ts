@@ -2,8 +2,9 @@ import type { Decoded } from "../../codec/schema.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { alterReplicaLogDirs } from "../protocol/messages/alter-replica-log-dirs.ts";
 import { describeLogDirs } from "../protocol/messages/describe-log-dirs.ts";
+import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { perTopic } from "./group-offsets.ts";
-import { brokerError, type KafkaClient, type RetryOptions, type TopicPartition } from "./kafka-client.ts";
+import { brokerError, type KafkaClient, type RetryOptions } from "./kafka-client.ts";
 
 export interface ReplicaDirectory extends TopicPartition {
   readonly directory: string;

@@ -1,8 +1,9 @@
 import type { Long } from "../../lib/long.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { listOffsets } from "../protocol/messages/list-offsets.ts";
+import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { perTopic } from "./group-offsets.ts";
-import { isLeaderMoving, type KafkaClient, type TopicPartition } from "./kafka-client.ts";
+import { isLeaderMoving, type KafkaClient } from "./kafka-client.ts";
 
 /** A number selects the first record whose timestamp is at or after it, in milliseconds since the epoch. */
 export type OffsetSpec = "earliest" | "latest" | "max-timestamp" | Long;

@@ -7,6 +7,7 @@ import { ErrorCode } from "../protocol/error-codes.ts";
 import { initProducerId } from "../protocol/messages/init-producer-id.ts";
 import { metadata as metadataApi } from "../protocol/messages/metadata.ts";
 import { produce } from "../protocol/messages/produce.ts";
+import type { TopicPartition } from "../protocol/topic-partition.ts";
 import {
   addToSequence,
   BATCH_HEADER_BYTES,
@@ -16,13 +17,7 @@ import {
   NO_SEQUENCE,
 } from "../records/batch.ts";
 import { buildBatch, type RecordToWrite } from "../records/build.ts";
-import {
-  isCoordinatorMoving,
-  isLeaderMoving,
-  brokerError,
-  type KafkaClient,
-  type TopicPartition,
-} from "./kafka-client.ts";
+import { brokerError, isCoordinatorMoving, isLeaderMoving, type KafkaClient } from "./kafka-client.ts";
 import { partitionFor, StickyPartition } from "./partitioner.ts";
 
 export interface ProducerOptions {

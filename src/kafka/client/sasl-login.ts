@@ -1,3 +1,4 @@
+import { formatAddress } from "../../lib/address.ts";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
 import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import { saslAuthenticate } from "../protocol/messages/sasl-authenticate.ts";
@@ -12,7 +13,7 @@ const VERSION = 1;
 export function clientSasl(mechanism: string, login: ClientLogin): ClientSasl {
   return {
     authenticate: async (send, { host, port }) => {
-      const broker = `${host}:${port}`;
+      const broker = formatAddress({ host, port });
       const handshake = await send(saslHandshake, VERSION, { mechanism });
       if (handshake.errorCode === ErrorCode.UNSUPPORTED_SASL_MECHANISM)
         throw new OperationalError(

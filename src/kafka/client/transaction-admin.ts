@@ -8,14 +8,9 @@ import { describeTransactions } from "../protocol/messages/describe-transactions
 import { initProducerId } from "../protocol/messages/init-producer-id.ts";
 import { listTransactions } from "../protocol/messages/list-transactions.ts";
 import { writeTxnMarkers } from "../protocol/messages/write-txn-markers.ts";
+import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { perTopic } from "./group-offsets.ts";
-import {
-  brokerError,
-  isCoordinatorMoving,
-  isLeaderMoving,
-  type KafkaClient,
-  type TopicPartition,
-} from "./kafka-client.ts";
+import { brokerError, isCoordinatorMoving, isLeaderMoving, type KafkaClient } from "./kafka-client.ts";
 import type { Identity } from "./producer.ts";
 
 export interface ListedTransaction {

@@ -8,15 +8,10 @@ import { addPartitionsToTxn, LAST_CLIENT_VERSION } from "../protocol/messages/ad
 import { endTxn } from "../protocol/messages/end-txn.ts";
 import { initProducerId } from "../protocol/messages/init-producer-id.ts";
 import { txnOffsetCommit } from "../protocol/messages/txn-offset-commit.ts";
+import type { TopicPartition } from "../protocol/topic-partition.ts";
 import type { VersionBounds } from "./api-negotiation.ts";
 import { offsetsPerTopic, perTopic, type GroupMetadata, type OffsetToCommit } from "./group-offsets.ts";
-import {
-  brokerError,
-  isCoordinatorMoving,
-  type CoordinatorKey,
-  type KafkaClient,
-  type TopicPartition,
-} from "./kafka-client.ts";
+import { brokerError, isCoordinatorMoving, type CoordinatorKey, type KafkaClient } from "./kafka-client.ts";
 import { Producer, type Identity, type ProducerOptions, type RecordToSend, type Sent } from "./producer.ts";
 
 export interface TransactionalProducerOptions extends Omit<ProducerOptions, "acks" | "idempotent"> {

@@ -5,6 +5,7 @@ import { ConfigReading } from "../../lib/config/read.ts";
 import { must } from "../../lib/assert.ts";
 import type { Properties } from "../../lib/properties.ts";
 import { repeated } from "../../lib/repeated.ts";
+import type { Endpoint } from "../protocol/endpoint.ts";
 import type { ApiVersion } from "./api-version.ts";
 import { compareApiVersions, latestApiVersion, parseApiVersion, recordVersion } from "./api-version.ts";
 import { isAuthorizerKey, readAuthorizerConfig, type AuthorizerConfig } from "./authorizer-config.ts";
@@ -17,7 +18,7 @@ import {
   readListenerOverrides,
   type ListenerOverride,
 } from "./listener-keys.ts";
-import type { Endpoint, SecurityProtocol } from "./listeners.ts";
+import type { SecurityProtocol } from "./listeners.ts";
 import { parseEndpoints, parseProtocolMap, securityProtocols, splitList } from "./listeners.ts";
 import { checkSasl } from "./sasl-checks.ts";
 import { checkSslConfigs } from "./ssl-config.ts";

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
 import { Secret } from "../../lib/config/key.ts";
+import { formatEndpoint } from "../protocol/endpoint.ts";
 import { usesSasl } from "../protocol/security-protocol.ts";
 import type { BrokerConfig } from "./broker-config.ts";
-import { formatEndpoint } from "./listeners.ts";
 
 const RESTART = "change it in the broker's properties file, and restart the broker";
 

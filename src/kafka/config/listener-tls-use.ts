@@ -2,10 +2,10 @@ import type { Host } from "../../host/host.ts";
 import type { TlsCredentials } from "../../host/tls.ts";
 import type { PortUse } from "../../host/tls/self-check.ts";
 import { OperationalError } from "../../lib/error.ts";
+import type { Endpoint } from "../protocol/endpoint.ts";
 import { loadCredentials, verifiesHostName, type SslSettings } from "../security/tls/ssl-settings.ts";
 import type { BrokerConfig } from "./broker-config.ts";
 import { listenerConfig } from "./listener-keys.ts";
-import type { Endpoint } from "./listeners.ts";
 
 /** What a broker and `odradek doctor` both need to check a TLS listener. */
 

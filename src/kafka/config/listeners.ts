@@ -69,11 +69,6 @@ export function parseEndpoints(
   return { value: endpoints, problems };
 }
 
-export function formatEndpoint(endpoint: Endpoint): string {
-  const host = endpoint.host.includes(":") ? `[${endpoint.host}]` : endpoint.host;
-  return `${endpoint.listenerName}://${host}:${endpoint.port}`;
-}
-
 export function splitList(text: string): string[] {
   return text
     .trim()

@@ -1,13 +1,13 @@
 import type { ConfigNote, ConfigReading } from "../../lib/config/read.ts";
 import type { Properties, Property } from "../../lib/properties.ts";
 import { hidden } from "../../lib/secrets.ts";
+import type { Endpoint } from "../protocol/endpoint.ts";
 import { usesSasl } from "../protocol/security-protocol.ts";
 import { mechanismProblem } from "../security/sasl/login-modules.ts";
 import { isMechanism, mechanisms } from "../security/sasl/mechanism.ts";
 import type { brokerKeys } from "./broker-keys.ts";
 import { saslKeys } from "./keys/sasl.ts";
 import { isBrokerKey, listenerConfig, parseListenerKey, type ListenerOverride } from "./listener-keys.ts";
-import type { Endpoint } from "./listeners.ts";
 import { clientKeyAdvice, isKnownMechanism, unknownKeyProblem, whyIgnored, type SaslUse } from "./stray-sasl-keys.ts";
 
 type Reading = ConfigReading<typeof brokerKeys>;

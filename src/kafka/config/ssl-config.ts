@@ -1,11 +1,11 @@
 import { toError } from "../../lib/error.ts";
 import type { Properties, Property } from "../../lib/properties.ts";
+import type { Endpoint } from "../protocol/endpoint.ts";
 import { usesTls } from "../protocol/security-protocol.ts";
 import { parseMappingRules } from "../security/tls/principal-mapping.ts";
 import { unsupportedSslValue } from "../security/tls/supported-values.ts";
 import { brokerKeys } from "./broker-keys.ts";
 import { isBrokerKey, parseListenerKey, type Notes } from "./listener-keys.ts";
-import type { Endpoint } from "./listeners.ts";
 
 const DEFAULT_PRINCIPAL_BUILDER = "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder";
 

@@ -9,17 +9,17 @@ import type {
   controlledShutdownRequest,
   controlledShutdownResponse,
 } from "../protocol/messages/controlled-shutdown.ts";
+import type { TopicPartition } from "../protocol/topic-partition.ts";
 import type { Step, ZkReply, ZkRequest } from "../znodes/requests.ts";
 import { BrokerChannel } from "./channel.ts";
 import { ControllerConditions, explainDeletion } from "./conditions.ts";
 import type { ControllerContext } from "./context.ts";
 import { handleEvent } from "./core.ts";
 import type {
-  ControllerResponse,
   ControllerEffect,
   ControllerEvent,
+  ControllerResponse,
   Elected,
-  NamedPartition,
   OngoingReassignment,
   Refusal,
   RequestedReassignment,
@@ -189,7 +189,7 @@ export class Controller {
 
   /** Handles ElectLeaders. Resolves with undefined where `alterIsr` responds with NOT_CONTROLLER. */
   async electLeaders(
-    partitions: readonly NamedPartition[],
+    partitions: readonly TopicPartition[],
     strategy: "preferred" | "unclean",
   ): Promise<readonly Elected[] | undefined> {
     const answer = await this.#submit((ticket) => ({ kind: "electLeaders", partitions, strategy, ticket }));

@@ -6,27 +6,23 @@ import type { controlledShutdownResponse } from "../protocol/messages/controlled
 import type { leaderAndIsrRequest, leaderAndIsrResponse } from "../protocol/messages/leader-and-isr.ts";
 import type { stopReplicaRequest, stopReplicaResponse } from "../protocol/messages/stop-replica.ts";
 import type { updateMetadataRequest, updateMetadataResponse } from "../protocol/messages/update-metadata.ts";
+import type { TopicPartition } from "../protocol/topic-partition.ts";
 import type { ReplicaAssignment } from "../znodes/topic.ts";
 import type { LiveBroker } from "./context.ts";
 
-export interface NamedPartition {
-  readonly topic: string;
-  readonly partition: number;
-}
-
 /** The result of a requested election for one partition: the new leader, or why none was elected. */
-export interface Elected extends NamedPartition {
+export interface Elected extends TopicPartition {
   readonly outcome:
     | { readonly kind: "leader"; readonly leader: number }
     | { readonly kind: "failed"; readonly errorCode: ErrorCode; readonly message: string | null };
 }
 
-export interface RequestedReassignment extends NamedPartition {
+export interface RequestedReassignment extends TopicPartition {
   /** Null cancels the reassignment in progress. */
   readonly replicas: readonly number[] | null;
 }
 
-export interface OngoingReassignment extends NamedPartition, ReplicaAssignment {}
+export interface OngoingReassignment extends TopicPartition, ReplicaAssignment {}
 
 export interface Refusal {
   readonly errorCode: ErrorCode;
@@ -105,7 +101,7 @@ export type ControllerEvent =
   | { readonly kind: "alterIsr"; readonly request: Decoded<typeof alterIsrRequest>; readonly ticket: number }
   | {
       readonly kind: "electLeaders";
-      readonly partitions: readonly NamedPartition[];
+      readonly partitions: readonly TopicPartition[];
       readonly strategy: "preferred" | "unclean";
       readonly ticket: number;
     }

@@ -1,6 +1,7 @@
 import { must } from "../../lib/assert.ts";
 import { toError } from "../../lib/error.ts";
-import { decodePreferredElection, type TopicPartition } from "../znodes/notifications.ts";
+import type { TopicPartition } from "../protocol/topic-partition.ts";
+import { decodePreferredElection } from "../znodes/notifications.ts";
 import { paths } from "../znodes/paths.ts";
 import { sendAll, exists, expectCode, getData, ZkCode, type Step } from "../znodes/requests.ts";
 import { isBeingReassigned } from "../znodes/topic.ts";

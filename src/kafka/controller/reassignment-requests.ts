@@ -1,6 +1,7 @@
 import { must } from "../../lib/assert.ts";
 import { toError } from "../../lib/error.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
+import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { decodeReassignments, encodeReassignments, type PartitionTarget } from "../znodes/notifications.ts";
 import { paths } from "../znodes/paths.ts";
 import { exists, expectCode, getData, remove, sendOne, setData, ZkCode, type Step } from "../znodes/requests.ts";
@@ -14,7 +15,7 @@ import {
 } from "../znodes/topic.ts";
 import type { ControllerContext, Partition } from "./context.ts";
 import { topicBytesMax } from "./create-topics.ts";
-import type { ControllerEvent, NamedPartition, Refusal, RequestedReassignment } from "./effects.ts";
+import type { ControllerEvent, Refusal, RequestedReassignment } from "./effects.ts";
 import { reassign, type Obstacle } from "./reassignment.ts";
 import type { ControllerState } from "./state.ts";
 import { fencedWrites } from "./zookeeper.ts";
@@ -164,7 +165,7 @@ function named(brokers: readonly number[]): string {
   return brokers.slice(0, NAMED_MAX).join(", ") + (brokers.length > NAMED_MAX ? ", ..." : "");
 }
 
-function keyOf({ topic, partition }: NamedPartition): string {
+function keyOf({ topic, partition }: TopicPartition): string {
   return `${topic}-${partition}`;
 }
 

@@ -1,17 +1,13 @@
 import type { Clock, Timers } from "../../host/clock.ts";
 import { partitionName } from "../log/files/names.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
+import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { FetchSession, SessionEntry, type EntryResult } from "./fetch-session.ts";
 import { availableBytes, type FetchOptions, type PartitionFetch } from "./fetch.ts";
 import type { FetchClock } from "./leader-state.ts";
 import type { Partition } from "./partition.ts";
 import type { PartitionChange } from "./ports.ts";
 import type { ReplicaThrottle } from "./throttle.ts";
-
-export interface TopicPartition {
-  readonly topic: string;
-  readonly partition: number;
-}
 
 export interface FollowerPartition extends TopicPartition, PartitionFetch {
   readonly logStartOffset: number;

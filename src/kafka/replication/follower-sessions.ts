@@ -1,14 +1,10 @@
 import { partitionName } from "../log/files/names.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
+import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { FetchSessionCache, type SessionCacheOptions } from "./fetch-session-cache.ts";
 import { INITIAL_EPOCH, isFullFetch, NO_SESSION, toSend } from "./fetch-session.ts";
 import type { Fetched } from "./fetch.ts";
-import {
-  FollowerSession,
-  type FollowerPartition,
-  type FollowerSessionOptions,
-  type TopicPartition,
-} from "./follower-session.ts";
+import { FollowerSession, type FollowerPartition, type FollowerSessionOptions } from "./follower-session.ts";
 
 export interface FollowerFetch {
   readonly replicaId: number;

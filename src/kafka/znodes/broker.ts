@@ -1,4 +1,5 @@
 import { errorCode, OperationalError } from "../../lib/error.ts";
+import { formatEndpoint } from "../protocol/endpoint.ts";
 import { badZnode, decodeJson, encodeJson, type ZnodeObject } from "./json.ts";
 import { paths } from "./paths.ts";
 
@@ -107,11 +108,6 @@ function decodeEndpoints(path: string, json: ZnodeObject): Endpoint[] {
     if (securityProtocol === undefined) throw badZnode(path, `${protocolName} of "${text}" is not a security protocol`);
     return { listenerName, host: match[2] ?? "", port: Number(match[3]), securityProtocol };
   });
-}
-
-function formatEndpoint(endpoint: Endpoint): string {
-  const host = endpoint.host.includes(":") ? `[${endpoint.host}]` : endpoint.host;
-  return `${endpoint.listenerName}://${host}:${endpoint.port}`;
 }
 
 export function encodeFeatures(

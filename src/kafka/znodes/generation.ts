@@ -1,7 +1,7 @@
 import { must } from "../../lib/assert.ts";
+import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { decodeProducerIdBlock, encodeProducerIdBlock } from "./cluster.ts";
 import { badZnode, decodeJson, encodeJson } from "./json.ts";
-import type { TopicPartition } from "./notifications.ts";
 import { createWithParents } from "./operations.ts";
 import { paths } from "./paths.ts";
 import {

@@ -1,10 +1,6 @@
+import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { decodeJson, encodeJson, type ZnodeObject } from "./json.ts";
 import { paths } from "./paths.ts";
-
-export interface TopicPartition {
-  readonly topic: string;
-  readonly partition: number;
-}
 
 /**
  * A new /isr_change_notification/isr_change_NNNNNNNNNN: partitions whose state a leader has written. Source:

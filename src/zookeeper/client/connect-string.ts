@@ -1,13 +1,8 @@
-import { parseAddress } from "../../lib/address.ts";
+import { parseAddress, type Address } from "../../lib/address.ts";
 import { OperationalError } from "../../lib/error.ts";
 
-export interface ServerAddress {
-  readonly host: string;
-  readonly port: number;
-}
-
 export interface ConnectString {
-  readonly servers: readonly ServerAddress[];
+  readonly servers: readonly Address[];
   /** The prefix for all of this client's paths; empty for the root. */
   readonly chroot: string;
 }
@@ -22,7 +17,7 @@ export function parseConnectString(text: string): ConnectString {
     .split(",")
     .map((server) => server.trim())
     .filter((server) => server !== "")
-    .map((server): ServerAddress => {
+    .map((server): Address => {
       const address = parseAddress(server);
       if (address === undefined)
         throw new OperationalError("EINVAL", `"${server}" in the ZooKeeper connect string "${text}" is not host:port`);

@@ -1,7 +1,7 @@
 import type { Host } from "../../host/host.ts";
 import type { Connection } from "../../host/net.ts";
 import { Backoff, Sleeper } from "../../host/wait.ts";
-import type { ServerAddress } from "./connect-string.ts";
+import type { Address } from "../../lib/address.ts";
 import { connectToMember, type ZooKeeperSecurity } from "./security.ts";
 
 /**
@@ -14,13 +14,13 @@ const RECONNECT_PAUSE_MS_MAX = 1000;
 /** Tries an ensemble's servers in turn, in a random order, and backs off when all of them have failed. */
 export class Dialer {
   readonly #host: Host;
-  readonly #servers: readonly ServerAddress[];
+  readonly #servers: readonly Address[];
   readonly #security: ZooKeeperSecurity | undefined;
   #isStopped = false;
   readonly #sleeper: Sleeper;
   #abandonConnect: (() => void) | undefined;
 
-  constructor(host: Host, servers: readonly ServerAddress[], security: ZooKeeperSecurity | undefined) {
+  constructor(host: Host, servers: readonly Address[], security: ZooKeeperSecurity | undefined) {
     this.#host = host;
     this.#sleeper = new Sleeper(host.timers);
     this.#servers = servers;
@@ -28,7 +28,7 @@ export class Dialer {
   }
 
   /** Runs until `stop`. `serve` resolves when its connection has ended, with true if it had a session. */
-  async run(serve: (server: ServerAddress) => Promise<boolean>): Promise<void> {
+  async run(serve: (server: Address) => Promise<boolean>): Promise<void> {
     const servers = shuffle(this.#servers, this.#host);
     let failures = 0;
     const backoff = new Backoff(RECONNECT_PAUSE_MS_FIRST, RECONNECT_PAUSE_MS_MAX);
@@ -47,7 +47,7 @@ export class Dialer {
   }
 
   /** Resolves with undefined as soon as `stop` is called, because an unreachable server takes the whole timeout. */
-  connect(server: ServerAddress, timeoutMs: number): Promise<Connection | undefined> {
+  connect(server: Address, timeoutMs: number): Promise<Connection | undefined> {
     return new Promise((resolve, reject) => {
       this.#abandonConnect = () => resolve(undefined);
       connectToMember(this.#host, { ...server, timeoutMs }, this.#security).then(

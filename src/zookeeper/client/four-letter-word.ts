@@ -1,4 +1,5 @@
 import type { Host } from "../../host/host.ts";
+import { formatAddress } from "../../lib/address.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import { connectToMember, type ZooKeeperSecurity } from "./security.ts";
 
@@ -28,7 +29,7 @@ export async function fourLetterWord(
         timer.cancel();
         if (error === undefined && chunks.length > 0) resolve(Buffer.concat(chunks).toString("utf8"));
         else
-          reject(error ?? new OperationalError("ERR_NO_ANSWER", `no response to ${word} from ${at.host}:${at.port}`));
+          reject(error ?? new OperationalError("ERR_NO_ANSWER", `no response to ${word} from ${formatAddress(at)}`));
       },
     });
     connection.write(Buffer.from(word, "latin1"));

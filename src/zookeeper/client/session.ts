@@ -2,6 +2,7 @@ import { Reader } from "../../codec/reader.ts";
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
 import type { Connection } from "../../host/net.ts";
+import { formatAddress, type Address } from "../../lib/address.ts";
 import { assertNever } from "../../lib/assert.ts";
 import { isOperational, toError } from "../../lib/error.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
@@ -9,7 +10,7 @@ import { ErrorCode } from "../protocol/errors.ts";
 import { NO_SESSION, toHex, ZXID_ZERO, type Zxid } from "../protocol/ids.ts";
 import { OpCode, Xid, type EventType } from "../protocol/op-codes.ts";
 import { authPacket, replyHeader, watcherEvent } from "../protocol/records.ts";
-import { parseConnectString, relativePath, type ConnectString, type ServerAddress } from "./connect-string.ts";
+import { parseConnectString, relativePath, type ConnectString } from "./connect-string.ts";
 import { Dialer } from "./dialer.ts";
 import { connectFrame, Handshake, type Grant, type HandshakeStep, type Session } from "./handshake.ts";
 import { Link, packet } from "./link.ts";
@@ -80,7 +81,7 @@ export class ClientSession {
   #lastZxidSeen: Zxid = ZXID_ZERO;
   #link: Link | undefined;
   /** By server, since the last established connection. */
-  readonly #failures = new Map<ServerAddress, string>();
+  readonly #failures = new Map<Address, string>();
 
   constructor(host: Host, options: SessionOptions) {
     this.#host = host;
@@ -119,7 +120,7 @@ export class ClientSession {
   /** Why the client is not connected: the last failure with each server. */
   get failures(): string {
     return this.address.servers
-      .map((server) => `${server.host}:${server.port}: ${this.#failures.get(server) ?? "no response yet"}`)
+      .map((server) => `${formatAddress(server)}: ${this.#failures.get(server) ?? "no response yet"}`)
       .join("; ");
   }
 
@@ -223,7 +224,7 @@ export class ClientSession {
   }
 
   /** Resolves when the connection ends, with true if a session was established on it. */
-  async #serveConnection(server: ServerAddress): Promise<boolean> {
+  async #serveConnection(server: Address): Promise<boolean> {
     // Leave time to retry a single server before the session expires: Apache ZooKeeper 3.8.0 neither responds to nor
     // closes connections that it accepts early in its startup.
     const attemptMs = this.#timeoutMs / Math.max(2, this.address.servers.length);
@@ -234,7 +235,7 @@ export class ClientSession {
       if (!isOperational(error)) throw error;
       this.#failures.set(server, toError(error).message);
       this.#log.debug("Failed to connect to ZooKeeper", {
-        server: `${server.host}:${server.port}`,
+        server: formatAddress(server),
         error: toError(error),
       });
       return false;
@@ -257,7 +258,7 @@ export class ClientSession {
           if (this.#state !== "authFailed")
             this.#failures.set(server, established ? reason : `${NO_SESSION_GRANTED} (${reason})`);
           if (this.#isActive())
-            this.#log.debug("Connection to ZooKeeper closed", { server: `${server.host}:${server.port}`, reason });
+            this.#log.debug("Connection to ZooKeeper closed", { server: formatAddress(server), reason });
           resolve();
         },
       });
@@ -276,7 +277,7 @@ export class ClientSession {
   }
 
   /** Returns false if the connection must be closed. */
-  #advanceHandshake(step: HandshakeStep, link: Link, server: ServerAddress): boolean {
+  #advanceHandshake(step: HandshakeStep, link: Link, server: Address): boolean {
     switch (step.kind) {
       case "send":
         link.send(step.frame);
@@ -300,7 +301,7 @@ export class ClientSession {
     }
   }
 
-  #begin({ session, timeoutMs }: Grant, link: Link, server: ServerAddress): void {
+  #begin({ session, timeoutMs }: Grant, link: Link, server: Address): void {
     link.keepAlive(timeoutMs);
     this.#failures.clear();
     this.#hasConnected = true;
@@ -310,7 +311,7 @@ export class ClientSession {
     this.#state = "connected";
     this.#noteResponse();
     this.#log.info("Connected to ZooKeeper", {
-      server: `${server.host}:${server.port}`,
+      server: formatAddress(server),
       session: `0x${toHex(session.id)}`,
       timeoutMs,
       resumed,

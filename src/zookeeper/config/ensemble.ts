@@ -1,3 +1,4 @@
+import { formatAddress, formatHost, type Address } from "../../lib/address.ts";
 import type { Properties, Property } from "../../lib/properties.ts";
 
 /**
@@ -20,11 +21,6 @@ export interface Member {
   readonly electionPort: number;
   readonly role: "participant" | "observer";
   readonly clientAddress: Address | undefined;
-}
-
-export interface Address {
-  readonly host: string;
-  readonly port: number;
 }
 
 /** The voters in each group, and their weights (1 if absent). */
@@ -89,12 +85,8 @@ function hostOf(text: string): string {
 
 export function formatMember(member: Member): string {
   const { clientAddress } = member;
-  const client = clientAddress === undefined ? "" : `;${bracketed(clientAddress.host)}:${clientAddress.port}`;
-  return `${bracketed(member.host)}:${member.quorumPort}:${member.electionPort}:${member.role}${client}`;
-}
-
-function bracketed(host: string): string {
-  return host.includes(":") ? `[${host}]` : host;
+  const client = clientAddress === undefined ? "" : `;${formatAddress(clientAddress)}`;
+  return `${formatHost(member.host)}:${member.quorumPort}:${member.electionPort}:${member.role}${client}`;
 }
 
 /**

@@ -1,10 +1,11 @@
 import { isWildcardAddress } from "../../host/net.ts";
+import { formatAddress, type Address } from "../../lib/address.ts";
 import { ConfigReading } from "../../lib/config/read.ts";
 import type { ConfigValues } from "../../lib/config/key.ts";
 import type { Properties } from "../../lib/properties.ts";
 import { textLines } from "../../lib/text-file.ts";
 import { checkSecurity, readAuthSchemes } from "./check-security.ts";
-import { isEnsembleKey, readEnsemble, voters, type Address, type Ensemble, type Member } from "./ensemble.ts";
+import { isEnsembleKey, readEnsemble, voters, type Ensemble, type Member } from "./ensemble.ts";
 import { unusedOptionAdvice } from "./java-options.ts";
 import { memberKeys } from "./member-keys.ts";
 import { isAuthProviderKey } from "./security-keys.ts";
@@ -240,7 +241,7 @@ function readClientAddress(reading: Reading, self: Member | undefined): Address 
   reading.expect(
     same,
     ["clientPort", "clientPortAddress"],
-    `conflicts with the client address ${named.host}:${named.port} in this member's server line`,
+    `conflicts with the client address ${formatAddress(named)} in this member's server line`,
   );
   return named;
 }

@@ -3,6 +3,7 @@ import type { Host } from "../../host/host.ts";
 import type { Connection, ConnectOptions, Listener, ListenOptions, Network } from "../../host/net.ts";
 import type { ClientAuth, TlsCredentials } from "../../host/tls.ts";
 import { tlsError } from "../../host/tls/errors.ts";
+import { formatAddress } from "../../lib/address.ts";
 import type { Secret } from "../../lib/config/key.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { authenticationError, type DigestLogin } from "./digest-md5.ts";
@@ -120,7 +121,7 @@ export class QuorumNetwork implements Network {
 
   async #exchange(connection: Connection, run: (held: HeldConnection) => Promise<void>): Promise<Connection> {
     const { timeoutMs } = this.#security;
-    const peer = `${connection.remoteHost}:${connection.remotePort}`;
+    const peer = formatAddress({ host: connection.remoteHost, port: connection.remotePort });
     const advice = "check quorum.auth.enableSasl and sslQuorum on every member";
     const held = new HeldConnection(
       connection,

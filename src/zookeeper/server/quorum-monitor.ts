@@ -1,5 +1,6 @@
 import { Condition, type ConditionReport } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
+import { formatAddress } from "../../lib/address.ts";
 import { voters, type Ensemble, type Member } from "../config/ensemble.ts";
 
 export interface QuorumMonitorOptions {
@@ -46,7 +47,7 @@ export class QuorumMonitor {
     const { self, ensemble } = this.#options;
     const leader = ensemble.members.find(({ id }) => id === this.#leader);
     if (leader === undefined) return this.#noQuorum();
-    const address = `${leader.host}:${leader.quorumPort}`;
+    const address = formatAddress({ host: leader.host, port: leader.quorumPort });
     return leader.id === self.id
       ? {
           message: "Not serving: elected leader, waiting for a quorum of followers to sync",
@@ -75,7 +76,9 @@ export class QuorumMonitor {
         reason: `${needed}: all have responded, but they have not agreed on a leader`,
         action: "If this lasts, check that all members have the same server.N lines and different myid files",
       };
-    const names = missing.map(({ id, host, electionPort }) => `member ${id} (${host}:${electionPort})`);
+    const names = missing.map(
+      ({ id, host, electionPort }) => `member ${id} (${formatAddress({ host, port: electionPort })})`,
+    );
     return {
       message: "No quorum",
       reason: `${needed}: waiting for ${names.join(" and ")}`,

@@ -3,6 +3,7 @@ import type { Logger } from "../../host/log.ts";
 import type { Connection, Listener, ListenOptions } from "../../host/net.ts";
 import { listenWithRetry } from "../../host/listen-with-retry.ts";
 import { RequestBudget } from "../../host/request-budget.ts";
+import { formatAddress } from "../../lib/address.ts";
 import { must } from "../../lib/assert.ts";
 import { isOperational } from "../../lib/error.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
@@ -223,7 +224,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   refused(connection: ClientConnection, reason: string): void {
     this.#log.warn("Closing client connection after invalid input", {
       reason,
-      from: `${connection.remoteHost}:${connection.remotePort}`,
+      from: formatAddress({ host: connection.remoteHost, port: connection.remotePort }),
       session: `0x${toHex(connection.session)}`,
     });
   }

@@ -1,8 +1,9 @@
 import { expect, test } from "vitest";
 import { World } from "../../../host/sim/world.ts";
-import type { Elected, NamedPartition } from "../../controller/effects.ts";
+import type { Elected } from "../../controller/effects.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { electLeaders } from "../../protocol/messages/elect-leaders.ts";
+import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { metadataOf, Served, updateCache } from "../testing/served.ts";
 import { electLeadersRoute } from "./elect-leaders.ts";
 
@@ -15,7 +16,7 @@ async function setUp({ isController = true } = {}) {
   const metadata = metadataOf(BROKERS, { t: [1, 1], u: [1] });
   const strategies: string[] = [];
   const controller = {
-    electLeaders: (partitions: readonly NamedPartition[], strategy: string) => {
+    electLeaders: (partitions: readonly TopicPartition[], strategy: string) => {
       strategies.push(strategy);
       const elected = partitions.map((named): Elected => ({
         ...named,

@@ -2,11 +2,12 @@ import type { Clock, Timers } from "../../../host/clock.ts";
 import type { Input } from "../../../codec/schema.ts";
 import type { Pace } from "../../../host/request-pacer.ts";
 import type { Controller } from "../../controller/controller.ts";
-import type { Elected, NamedPartition } from "../../controller/effects.ts";
+import type { Elected } from "../../controller/effects.ts";
 import { onCluster } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { electLeaders, type electLeadersResponse } from "../../protocol/messages/elect-leaders.ts";
+import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { byTopicInSteps } from "../by-topic.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import { waitForMetadata } from "../metadata/wait.ts";
@@ -18,7 +19,7 @@ export interface ElectLeadersServices {
   controller(): Pick<Controller, "electLeaders"> | undefined;
 }
 
-interface PartitionResult extends NamedPartition {
+interface PartitionResult extends TopicPartition {
   readonly errorCode: ErrorCode;
   readonly errorMessage: string | null;
 }

@@ -1,9 +1,9 @@
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
-import type { TopicPartition } from "../../coordinators/group/types.ts";
 import { onGroup, onTopic, permits } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { offsetDelete } from "../../protocol/messages/offset-delete.ts";
+import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 
 export interface OffsetDeleteServices {

@@ -3,16 +3,13 @@ import { Condition } from "../../../host/condition.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import { isOperational, toError } from "../../../lib/error.ts";
+import { formatEndpoint, type Endpoint } from "../../protocol/endpoint.ts";
 
-interface Address {
-  readonly listenerName: string;
-  readonly host: string;
-  readonly port: number;
-}
+type NamedAddress = Omit<Endpoint, "securityProtocol">;
 
 export interface AdvertisedCheckOptions {
-  readonly advertised: readonly Address[];
-  readonly bound: readonly Address[];
+  readonly advertised: readonly NamedAddress[];
+  readonly bound: readonly NamedAddress[];
   readonly interBrokerListener: string;
 }
 
@@ -29,10 +26,10 @@ export function checkAdvertised(host: Host, log: Logger, options: AdvertisedChec
   let timer: Timer | undefined;
   let closed = false;
 
-  const check = async (address: Address, bound: Address | undefined): Promise<void> => {
+  const check = async (address: NamedAddress, bound: NamedAddress | undefined): Promise<void> => {
     const reason = await connectFailure(host, address);
     if (closed) return;
-    const fields = { advertised: urlOf(address), listening: bound && urlOf(bound) };
+    const fields = { advertised: formatEndpoint(address), listening: bound && formatEndpoint(bound) };
     if (address.listenerName !== options.interBrokerListener) {
       if (reason !== undefined)
         log.warn("Broker cannot reach an advertised address; clients may still be able to", {
@@ -54,7 +51,7 @@ export function checkAdvertised(host: Host, log: Logger, options: AdvertisedChec
     }
   };
   // Not awaited at shutdown, which must not wait for an address that drops packets.
-  const start = (address: Address, bound: Address | undefined): void =>
+  const start = (address: NamedAddress, bound: NamedAddress | undefined): void =>
     void check(address, bound).catch((error: unknown) => host.fail(toError(error)));
 
   for (const address of options.advertised) {
@@ -69,7 +66,7 @@ export function checkAdvertised(host: Host, log: Logger, options: AdvertisedChec
 }
 
 /** Why the address accepts no connection, or undefined if it does. */
-export async function connectFailure({ net }: Host, { host, port }: Address): Promise<string | undefined> {
+export async function connectFailure({ net }: Host, { host, port }: NamedAddress): Promise<string | undefined> {
   try {
     (await net.connect({ host, port, timeoutMs: CONNECT_MS_MAX })).destroy();
     return undefined;
@@ -77,8 +74,4 @@ export async function connectFailure({ net }: Host, { host, port }: Address): Pr
     if (!isOperational(error)) throw error;
     return toError(error).message;
   }
-}
-
-function urlOf({ listenerName, host, port }: Address): string {
-  return `${listenerName}://${host.includes(":") ? `[${host}]` : host}:${port}`;
 }

@@ -4,7 +4,7 @@ import type { Logger } from "../../../host/log.ts";
 import { isOperational, OperationalError, toError } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
-import { formatEndpoint, type Endpoint } from "../../config/listeners.ts";
+import { formatEndpoint, type Endpoint } from "../../protocol/endpoint.ts";
 import type { BrokerRegistration } from "../../znodes/broker.ts";
 import { isOutage, type ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { BrokerSettings } from "../settings/broker-settings.ts";

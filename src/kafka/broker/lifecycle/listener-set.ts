@@ -3,11 +3,12 @@ import type { Timer } from "../../../host/clock.ts";
 import { Condition } from "../../../host/condition.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
+import { formatAddress } from "../../../lib/address.ts";
 import { OperationalError, toError } from "../../../lib/error.ts";
 import { Slots } from "../../../lib/slots.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
-import { formatEndpoint, type Endpoint } from "../../config/listeners.ts";
 import type { Server } from "../../network/server.ts";
+import { formatEndpoint, type Endpoint } from "../../protocol/endpoint.ts";
 import type { BrokerSasl } from "../security/listener-sasl.ts";
 import type { BrokerTls } from "../security/listener-tls.ts";
 import type { BrokerSettings } from "../settings/broker-settings.ts";
@@ -164,7 +165,7 @@ function bindError({ listenerName, host, port }: Endpoint, error: unknown): Oper
   const cause = toError(error);
   return new OperationalError(
     "ERR_LISTENER",
-    `listener ${listenerName} failed to bind ${host}:${port}: ${cause.message}. ` +
+    `listener ${listenerName} failed to bind ${formatAddress({ host, port })}: ${cause.message}. ` +
       "Check listeners, and whether another process uses the port",
     { cause },
   );

@@ -1,16 +1,12 @@
 import type { Decoded } from "../../../codec/schema.ts";
+import type { Address } from "../../../lib/address.ts";
 import type { updateMetadataRequest } from "../../protocol/messages/update-metadata.ts";
 import type { BrokerId, LeaderEpoch } from "../../protocol/ids.ts";
-
-export interface Endpoint {
-  readonly host: string;
-  readonly port: number;
-}
 
 export interface LiveBroker {
   readonly id: BrokerId;
   readonly rack: string | null;
-  readonly endpoints: ReadonlyMap<string, Endpoint>;
+  readonly endpoints: ReadonlyMap<string, Address>;
 }
 
 export interface PartitionMetadata {

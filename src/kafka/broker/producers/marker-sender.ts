@@ -1,9 +1,10 @@
 import { isOperational } from "../../../lib/error.ts";
 import type { NegotiatedConnection } from "../../client/api-negotiation.ts";
-import type { Marker, MarkerResult, TopicPartition } from "../../coordinators/transaction/types.ts";
+import type { Marker, MarkerResult } from "../../coordinators/transaction/types.ts";
 import { partitionName } from "../../log/files/names.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { writeTxnMarkers } from "../../protocol/messages/write-txn-markers.ts";
+import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { anyTopicInMetadata, countPartitions } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import { byTopic } from "../by-topic.ts";

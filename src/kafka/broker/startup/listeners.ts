@@ -1,10 +1,10 @@
 import { RequestBudget } from "../../../host/request-budget.ts";
-import type { Endpoint } from "../../config/listeners.ts";
 import { ConnectionQuotas } from "../../network/connection-quotas.ts";
 import { RequestMetrics } from "../../network/request-metrics.ts";
 import { RequestQueueLimit } from "../../network/request-queue-limit.ts";
 import type { Route } from "../../network/request.ts";
 import { Server, type ServerOptions } from "../../network/server.ts";
+import type { Endpoint } from "../../protocol/endpoint.ts";
 import { ListenerSet } from "../lifecycle/listener-set.ts";
 import type { StartupContext } from "./context.ts";
 import type { Quotas } from "./quotas.ts";

@@ -1,4 +1,5 @@
 import type { Host } from "../../../host/host.ts";
+import { formatAddress } from "../../../lib/address.ts";
 import { BUILD } from "../../../lib/build.ts";
 import type { JaasFile } from "../../../lib/jaas-file.ts";
 import type { Environment } from "../../../lib/java-options.ts";
@@ -174,7 +175,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     brokerId,
     build: BUILD.build,
     listeners: listeners.bound
-      .map(({ endpoint, server }) => `${endpoint.listenerName}://${endpoint.host}:${server.port}`)
+      .map(({ endpoint, server }) => `${endpoint.listenerName}://${formatAddress({ host: endpoint.host, port: server.port })}`)
       .join(", "),
     clusterId,
     // Scripts and test fixtures wait for Apache's words.

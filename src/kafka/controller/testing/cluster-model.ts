@@ -2,6 +2,7 @@ import { assert, assertNever, must } from "../../../lib/assert.ts";
 import type { Prng } from "../../../lib/prng.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { toBrokerId, toLeaderEpoch } from "../../protocol/ids.ts";
+import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import type { BrokerRegistration } from "../../znodes/broker.ts";
 import { encodeIsrChange } from "../../znodes/notifications.ts";
 import {
@@ -22,11 +23,10 @@ import {
 } from "../../znodes/topic.ts";
 import { handleEvent } from "../core.ts";
 import type {
-  ControllerResponse,
   ControlExchange,
   ControllerEvent,
+  ControllerResponse,
   ControlRequest,
-  NamedPartition,
   RequestedReassignment,
 } from "../effects.ts";
 import { SessionLostError, ControllerState, type ControllerConfig } from "../state.ts";
@@ -229,7 +229,7 @@ export class ClusterModel {
     return this.#ask((ticket) => ({ kind: "controlledShutdown", brokerId, brokerEpoch, ticket }));
   }
 
-  electLeaders(partitions: readonly NamedPartition[], strategy: "preferred" | "unclean"): number {
+  electLeaders(partitions: readonly TopicPartition[], strategy: "preferred" | "unclean"): number {
     return this.#ask((ticket) => ({ kind: "electLeaders", partitions, strategy, ticket }));
   }
 

@@ -8,6 +8,7 @@ import { TaskGroup } from "../../../lib/task-group.ts";
 import { randomUuidText } from "../../../lib/uuid.ts";
 import { ErrorCode, errorName } from "../../protocol/error-codes.ts";
 import { GROUP_METADATA_TOPIC } from "../../protocol/internal-topics.ts";
+import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { Codec } from "../../records/batch.ts";
 import { buildBatch } from "../../records/build.ts";
 import { DECOMPRESSED_BYTES_MAX } from "../../records/compression.ts";
@@ -29,7 +30,6 @@ import type {
   StoredRecord,
   SyncRequest,
   SyncResult,
-  TopicPartition,
 } from "./types.ts";
 
 export interface GroupConfig {

@@ -1,5 +1,6 @@
 import { assert, assertNever } from "../../../lib/assert.ts";
 import { errorName, ErrorCode } from "../../protocol/error-codes.ts";
+import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { partitionForKey } from "../internal-topic.ts";
 import { groupAppendError } from "./append-errors.ts";
 import { GroupContext, joinError, syncError, type GroupRules } from "./context.ts";
@@ -22,7 +23,6 @@ import type {
   Now,
   StoredMember,
   SyncRequest,
-  TopicPartition,
 } from "./types.ts";
 
 export type { GroupRules } from "./context.ts";

@@ -1,4 +1,5 @@
-import type { CommittedOffset, LoadedGroup, LoadedOffset, TopicPartition } from "./types.ts";
+import type { TopicPartition } from "../../protocol/topic-partition.ts";
+import type { CommittedOffset, LoadedGroup, LoadedOffset } from "./types.ts";
 
 /** A group's offset state for one topic partition. */
 export interface OffsetEntry extends TopicPartition {

@@ -1,9 +1,10 @@
 import type { Long } from "../../../lib/long.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
+import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import type { GroupContext } from "./context.ts";
 import type { Group, GroupsPartition } from "./group.ts";
 import type { PartitionsByTopic } from "./group-offsets.ts";
-import type { CommittedOffset, Now, StoredRecord, TopicPartition } from "./types.ts";
+import type { CommittedOffset, Now, StoredRecord } from "./types.ts";
 
 /**
  * Removes offsets and groups: on request, when their topic is deleted, or when they expire. Each removal appends

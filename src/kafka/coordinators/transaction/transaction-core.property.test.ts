@@ -2,16 +2,10 @@ import { expect, test } from "vitest";
 import { assert, must } from "../../../lib/assert.ts";
 import { Prng } from "../../../lib/prng.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
+import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { TransactionCore } from "./transaction-core.ts";
 import { includes, isOpen } from "./transitions.ts";
-import type {
-  Marker,
-  Producer,
-  StoredTransaction,
-  TopicPartition,
-  TransactionEffect,
-  TransactionRequest,
-} from "./types.ts";
+import type { Marker, Producer, StoredTransaction, TransactionEffect, TransactionRequest } from "./types.ts";
 
 /**
  * Runs random requests, append outcomes, marker outcomes and failovers against one transactional id. A failover may

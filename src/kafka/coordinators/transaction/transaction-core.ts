@@ -1,6 +1,7 @@
 import type { LogFields } from "../../../host/log.ts";
 import { assert, assertNever, must } from "../../../lib/assert.ts";
 import { ErrorCode, errorName } from "../../protocol/error-codes.ts";
+import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { Deadlines, type DeadlineHandle } from "../deadlines.ts";
 import { partitionForKey } from "../internal-topic.ts";
 import { fits } from "../record-codec.ts";
@@ -21,7 +22,6 @@ import type {
   MarkerResult,
   Now,
   StoredTransaction,
-  TopicPartition,
   TransactionEffect,
   TransactionRecord,
   TransactionRequest,

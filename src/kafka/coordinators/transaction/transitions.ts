@@ -1,11 +1,11 @@
 import { ErrorCode } from "../../protocol/error-codes.ts";
+import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import type {
   AddRequest,
   ClaimedProducer,
   EndRequest,
   InitRequest,
   StoredTransaction,
-  TopicPartition,
   TransactionResult,
 } from "./types.ts";
 

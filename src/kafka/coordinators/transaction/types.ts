@@ -1,11 +1,12 @@
 import type { LogFields } from "../../../host/log.ts";
 import type { Long } from "../../../lib/long.ts";
 import type { ErrorCode } from "../../protocol/error-codes.ts";
-import type { TopicPartition } from "../group/types.ts";
+import type { TopicPartition } from "../../protocol/topic-partition.ts";
 
 /** Inputs and outputs of the transaction coordinator's core, independent of the wire and disk formats. */
 
-export type { Now, TopicPartition } from "../group/types.ts";
+export type { Now } from "../group/types.ts";
+export type { TopicPartition };
 
 /** The states that are stored, in the order of their codes. Source: TransactionState in TransactionMetadata.scala. */
 export const TRANSACTION_STATES = [

@@ -4,10 +4,10 @@ import type { Host } from "../../../host/host.ts";
 import type { Connection, Listener, Network } from "../../../host/net.ts";
 import { listenWithRetry } from "../../../host/listen-with-retry.ts";
 import { Sleeper } from "../../../host/wait.ts";
+import type { Address } from "../../../lib/address.ts";
 import { isOperational, toError } from "../../../lib/error.ts";
 import { FrameDecoder } from "../../../lib/frames.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
-import type { Address } from "../../config/ensemble.ts";
 import type { Greeting } from "../../security/quorum-network.ts";
 import { decodeInitialMessage, encodeInitialMessage, FRAME_BYTES_MAX, type InitialMessage } from "./notification.ts";
 

@@ -1,8 +1,9 @@
 import { Alarm } from "../../../host/alarm.ts";
 import type { Host } from "../../../host/host.ts";
+import type { Address } from "../../../lib/address.ts";
 import { assert, must } from "../../../lib/assert.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import { formatEnsemble, type Address, type Ensemble } from "../../config/ensemble.ts";
+import { formatEnsemble, type Ensemble } from "../../config/ensemble.ts";
 import { Connections, type ConnectionsOptions } from "./connections.ts";
 import { Election, type Candidacy, type DecidedState } from "./election.ts";
 import { electorateOf } from "./electorate.ts";

@@ -1,6 +1,6 @@
+import { formatAddress, type Address } from "../../../lib/address.ts";
 import { must } from "../../../lib/assert.ts";
 import { readInt64, writeInt64 } from "../../../lib/int64.ts";
-import type { Address } from "../../config/ensemble.ts";
 
 /**
  * The election port's wire format: the dialer's initial message, then notifications in both directions, each with an
@@ -96,7 +96,7 @@ const ADDRESS_BYTES_MAX = 2048;
 
 /** Layout: int64 -65536, int64 server id, int32 length, then the sender's election address as `host:port`. */
 export function encodeInitialMessage(id: number, address: Address): Buffer {
-  const text = Buffer.from(`${address.host.includes(":") ? `[${address.host}]` : address.host}:${address.port}`);
+  const text = Buffer.from(formatAddress(address));
   const message = Buffer.allocUnsafe(INITIAL_HEAD_BYTES + text.length);
   writeInt64(message, INITIAL_VERSION, 0);
   writeInt64(message, id, 8);

@@ -2,10 +2,11 @@ import { Alarm } from "../../../host/alarm.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Connection } from "../../../host/net.ts";
 import { Sleeper } from "../../../host/wait.ts";
+import { formatAddress, type Address } from "../../../lib/address.ts";
 import { assert, assertNever, must } from "../../../lib/assert.ts";
 import { errorCode, isOperational, toError } from "../../../lib/error.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
-import type { Address, Member } from "../../config/ensemble.ts";
+import type { Member } from "../../config/ensemble.ts";
 import type { JuteLimits } from "../../jute/limits.ts";
 import type { SessionId, Zxid } from "../../protocol/ids.ts";
 import type { Transaction } from "../../protocol/transactions.ts";
@@ -160,7 +161,7 @@ export class Learner {
         if (last)
           return this.#finish({
             failure: "lost",
-            reason: `failed to connect to the leader at ${leader.host}:${leader.port}: ${toError(error).message}`,
+            reason: `failed to connect to the leader at ${formatAddress(leader)}: ${toError(error).message}`,
           });
         log.debug("Failed to connect to the leader, retrying", { ...leader, error });
         await this.#sleeper.sleep(retryMs);

@@ -1,6 +1,7 @@
 import { must } from "../../../../lib/assert.ts";
 import { decodeSubscription, encodeSubscription } from "../../../protocol/consumer-protocol.ts";
 import { ErrorCode, errorName } from "../../../protocol/error-codes.ts";
+import type { TopicPartition } from "../../../protocol/topic-partition.ts";
 import { GroupCore, type GroupRules } from "../group-core.ts";
 import type {
   CommitPartition,
@@ -12,7 +13,6 @@ import type {
   StoredGroup,
   StoredMember,
   StoredRecord,
-  TopicPartition,
 } from "../types.ts";
 
 /**
