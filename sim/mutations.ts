@@ -217,12 +217,20 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'if (isEmpty) return { kind: "step", step: { kind: "end", cutAt: OPEN_END }, lost: [] };',
     by: "nodes",
   },
+  {
+    name: "the clean-up of moved replicas deletes a partition's only copy",
+    file: "kafka/replication/replica-manager.ts",
+    find: 'await logs.assignments.setAside(name, "reason" in verdict ? verdict.reason : "unassigned");',
+    replace: "await logs.delete(topic, partition);",
+    by: "nodes",
+    firstSeed: 18,
+  },
   // Logs and producers
   {
     name: "a roll names the new segment before the old one is written",
     file: "kafka/log/append/log-appender.ts",
-    find: 'this.addSegment(base, isWritten ? "live" : "pending");',
-    replace: "this.addSegment(base);",
+    find: 'old.stage === "live" && old.writtenBytes === old.sizeBytes; if (isWritten) old.trim();',
+    replace: "true; this.queue.afterWritten(old, (error) => error ?? old.trim());",
     by: "nodes",
   },
   {

@@ -141,8 +141,6 @@ export function drawRounds(seed: string, minutes: number): readonly (readonly No
   });
 }
 
-const DRAWN_KINDS: readonly FaultKind[] = ["roll", "headerRot", "unsyncedPower", "remove", "shutdown", "markerRot"];
-
 /** Maintenance follows the last round, and is planned with the first. */
 function drawStorageFaults(draws: Prng, untilMs: number, maintenance: readonly MaintenanceKind[]): NodesFault[] {
   const fault = <Kind>(kind: Kind, atMs: number, forMs: number) =>
@@ -153,5 +151,5 @@ function drawStorageFaults(draws: Prng, untilMs: number, maintenance: readonly M
   const afterwards = maintenance.flatMap((kind) =>
     draws.chance(1, kind === "headerRot" ? 3 : 8) ? fault(kind, 0, 0) : [],
   );
-  return [...during, ...afterwards].filter(({ kind }) => DRAWN_KINDS.includes(kind));
+  return [...during, ...afterwards];
 }

@@ -89,7 +89,8 @@ async function startUnderNewId(stage: Stage, draws: Prng): Promise<boolean> {
   node.disk.isHarmed = true;
   stage.note(`${node.name} starts as broker ${NEW_ID}`);
   cluster.restartAs(node, NEW_ID);
-  await world.run({ forMs: draws.between(2000, 7000) });
+  // Usually for longer than it waits for a leader to vouch for the partition.
+  await world.run({ forMs: draws.chance(1, 3) ? draws.between(2000, 7000) : 16_000 });
   await stop(stage, id);
   if (draws.chance(1, 2)) files.rename(`/${META_PROPERTIES_FILE}`, meta);
   else files.remove(meta);
