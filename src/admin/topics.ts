@@ -3,16 +3,16 @@ import type {
   DescribedConfig,
   NewTopic,
   Outcome,
-  PartitionDescription,
   TopicDescription,
 } from "../kafka/client/cluster-admin.ts";
 import { ErrorCode } from "../kafka/protocol/error-codes.ts";
+import { must } from "../lib/assert.ts";
 import { OperationalError } from "../lib/error.ts";
 import { javaHashMapOrder } from "../lib/java-hash.ts";
 import { javaPattern } from "../lib/java-pattern.ts";
-import { must } from "../lib/assert.ts";
 import { hideSecrets } from "../lib/secrets.ts";
 import { throwIfFailed } from "./admin.ts";
+import { isAtMinIsr, isOffline, isUnderMinIsr, isUnderReplicated, type PartitionState } from "./health/predicates.ts";
 
 /** The logic of the topic commands. Source: core/…/admin/TopicCommand.scala of Apache Kafka 2.7.1. */
 
@@ -91,21 +91,15 @@ export async function describeTopics(
 export const PARTITION_FILTERS = ["under-replicated", "unavailable", "under-min-isr", "at-min-isr"] as const;
 export type PartitionFilter = (typeof PARTITION_FILTERS)[number];
 
-export function matchesFilter(
-  filter: PartitionFilter,
-  { leader, replicas, adding, isr }: PartitionDescription,
-  minIsr: number | undefined,
-): boolean {
-  switch (filter) {
-    case "under-replicated":
-      return replicas.filter((id) => !adding.includes(id)).length > isr.length;
-    case "unavailable":
-      return leader < 0;
-    case "under-min-isr":
-      return leader < 0 || (minIsr !== undefined && isr.length < minIsr);
-    case "at-min-isr":
-      return isr.length === minIsr;
-  }
+const FILTERS: Record<PartitionFilter, (partition: PartitionState, minIsr: number | undefined) => boolean> = {
+  "under-replicated": isUnderReplicated,
+  unavailable: isOffline,
+  "under-min-isr": isUnderMinIsr,
+  "at-min-isr": isAtMinIsr,
+};
+
+export function matchesFilter(filter: PartitionFilter, partition: PartitionState, minIsr: number | undefined): boolean {
+  return FILTERS[filter](partition, minIsr);
 }
 
 const REPLICATION_FACTOR_MAX = 32_767;

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { SimulatedBrokers } from "../../test/support/simulated-brokers.ts";
-import { clusterStatus, isHealthy } from "./status.ts";
+import { clusterStatus } from "./status.ts";
 
 test("brokers are told apart by their addresses, whatever their broker.id; one that is down is missing", async () => {
   const brokers = await SimulatedBrokers.start(2);
@@ -14,7 +14,7 @@ test("brokers are told apart by their addresses, whatever their broker.id; one t
     { id: 8, member: "standalone", broker: true },
   ]);
   expect(before.nodes.filter(({ controller }) => controller)).toHaveLength(1);
-  expect([isHealthy(before), before.underReplicated, before.offline]).toEqual([true, [], []]);
+  expect([before.healthy, before.underReplicated, before.offline]).toEqual([true, [], []]);
   brokers.kill(2);
   await world.run({ forMs: 20_000 });
   const after = await status();
@@ -22,5 +22,5 @@ test("brokers are told apart by their addresses, whatever their broker.id; one t
     { id: 7, broker: true, controller: true },
     { id: 8, broker: false, controller: false },
   ]);
-  expect(isHealthy(after)).toBe(false);
+  expect(after.healthy).toBe(false);
 });

@@ -1,3 +1,5 @@
+import { healthLevel, isOffline, isUnderReplicated, partitionsWhere } from "../admin/health/predicates.ts";
+import { takeSnapshot, type ClusterSnapshot } from "../admin/health/snapshot.ts";
 import type { Host } from "../host/host.ts";
 import { KafkaClient, type Endpoint } from "../kafka/client/kafka-client.ts";
 import { memberState, type MemberMode } from "../zookeeper/client/four-letter-word.ts";
@@ -15,6 +17,7 @@ export interface NodeStatus {
 }
 
 export interface ClusterStatus {
+  readonly healthy: boolean;
   readonly nodes: readonly NodeStatus[];
   /** Under-replicated and leaderless partitions, as topic-partition. Undefined if no broker responds. */
   readonly underReplicated: readonly string[] | undefined;
@@ -29,14 +32,6 @@ export interface ReachableNode {
 
 const TIMEOUT_MS = 2000;
 
-export function isHealthy(status: ClusterStatus): boolean {
-  return (
-    status.nodes.every(({ member, broker }) => member !== undefined && broker) &&
-    status.underReplicated?.length === 0 &&
-    status.offline?.length === 0
-  );
-}
-
 /** Queries members and brokers over the wire; one that does not respond counts as down. */
 export async function clusterStatus(
   host: Host,
@@ -47,27 +42,34 @@ export async function clusterStatus(
 ): Promise<ClusterStatus> {
   const [members, cluster] = await Promise.all([
     Promise.all(nodes.map(({ zookeeper }) => memberState(host, zookeeper, timeoutMs, zookeeperSecurity))),
-    fetchBrokerStatus(host, { bootstrap: nodes.map(({ kafka }) => kafka), security }, timeoutMs),
+    snapshotFrom(host, { bootstrap: nodes.map(({ kafka }) => kafka), security }, timeoutMs),
   ]);
+  const states = nodes.map(({ id, kafka }, at) => {
+    // A node's number need not be its broker.id, which is the user's to edit.
+    const broker = cluster?.brokers.find(({ host: name, port }) => name === kafka.host && port === kafka.port);
+    const member = members[at];
+    return {
+      id,
+      pid: pids[id],
+      member: member?.kind === "serving" ? member.mode : undefined,
+      broker: broker !== undefined,
+      controller: broker !== undefined && broker.nodeId === cluster?.controllerId,
+    };
+  });
+  const level = healthLevel({
+    services: states.flatMap(({ member, broker }) => [member !== undefined, broker]),
+    hasController: (cluster?.controllerId ?? -1) >= 0,
+    partitions: cluster?.topics.flatMap(({ partitions }) => partitions),
+  });
   return {
-    nodes: nodes.map(({ id, kafka }, at) => {
-      // A node's number need not be its broker.id, which is the user's to edit.
-      const broker = cluster?.brokers.find(({ host: name, port }) => name === kafka.host && port === kafka.port);
-      const member = members[at];
-      return {
-        id,
-        pid: pids[id],
-        member: member?.kind === "serving" ? member.mode : undefined,
-        broker: broker !== undefined,
-        controller: broker !== undefined && broker.nodeId === cluster?.controllerId,
-      };
-    }),
-    underReplicated: cluster?.underReplicated,
-    offline: cluster?.offline,
+    healthy: level === "healthy",
+    nodes: states,
+    underReplicated: cluster && partitionsWhere(cluster.topics, isUnderReplicated),
+    offline: cluster && partitionsWhere(cluster.topics, isOffline),
   };
 }
 
-async function fetchBrokerStatus(host: Host, target: Brokers, timeoutMs: number) {
+async function snapshotFrom(host: Host, target: Brokers, timeoutMs: number): Promise<ClusterSnapshot | undefined> {
   const client = new KafkaClient({
     host,
     ...target,
@@ -76,18 +78,7 @@ async function fetchBrokerStatus(host: Host, target: Brokers, timeoutMs: number)
     random: host.random,
   });
   try {
-    const { brokers, controllerId, topics } = await client.metadata(null);
-    const partitions = topics.flatMap(({ name, partitions: of }) =>
-      of.map((partition) => ({ ...partition, name: `${name ?? ""}-${partition.partitionIndex}` })),
-    );
-    return {
-      brokers,
-      controllerId,
-      underReplicated: partitions
-        .filter(({ isrNodes, replicaNodes }) => isrNodes.length < replicaNodes.length)
-        .map(({ name }) => name),
-      offline: partitions.filter(({ leaderId }) => leaderId < 0).map(({ name }) => name),
-    };
+    return await takeSnapshot(client);
   } catch {
     return undefined;
   } finally {

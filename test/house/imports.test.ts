@@ -127,7 +127,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
 
   secure: ["lib", "host", "kafka/security"],
   node: ["lib", "host", "codec", "zookeeper", "kafka"],
-  cluster: ["lib", "host", "codec", "zookeeper", "kafka", "node", "secure"],
+  cluster: ["lib", "host", "codec", "zookeeper", "kafka", "node", "secure", "admin/health"],
   deploy: [
     "lib",
     "host",
@@ -183,6 +183,21 @@ test("imports follow the table", () => {
     }
   }
   expect(wrong).toEqual([]);
+});
+
+test("no file imports itself through others, not even for types", () => {
+  const cycles: string[] = [];
+  const done = new Set<string>();
+  const sources = new Set(files);
+  const visit = (file: string, path: readonly string[]): void => {
+    if (path.includes(file)) cycles.push([...path.slice(path.indexOf(file)), file].join(" -> "));
+    else if (sources.has(file) && !done.has(file)) {
+      for (const imported of new Set(importsOf(file))) visit(imported, [...path, file]);
+      done.add(file);
+    }
+  };
+  for (const file of files) visit(file, []);
+  expect(cycles, "move what both sides need into a file that imports neither").toEqual([]);
 });
 
 /** What the benchmark stands on, from the package's root. */

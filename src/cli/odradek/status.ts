@@ -11,7 +11,7 @@ import { addressText, memberText, portErrorText } from "../../admin/doctor/wordi
 import { existingCluster } from "../../cluster/cluster-directory.ts";
 import { runningCluster, UNIDENTIFIED_REASON } from "../../cluster/cluster-lock.ts";
 import { adminAccess } from "../../cluster/security.ts";
-import { clusterStatus, isHealthy, type ClusterStatus } from "../../cluster/status.ts";
+import { clusterStatus, type ClusterStatus } from "../../cluster/status.ts";
 import type { AdminIo } from "../admin-session.ts";
 import { loadNode } from "../doctor/node-files.ts";
 import { fittedTable, MISSING } from "../print/table.ts";
@@ -104,12 +104,11 @@ async function localStatus(directory: string, options: StatusOptions, io: AdminI
   const access = await adminAccess(io.host, cluster);
   const running = await runningCluster(directory);
   const told = await clusterStatus(io.host, cluster.nodes, running?.nodes ?? {}, options.timeout, access);
-  if (options.json === true)
-    io.out(JSON.stringify({ healthy: isHealthy(told), supervisor: running?.pid ?? null, ...told }));
+  if (options.json === true) io.out(JSON.stringify({ supervisor: running?.pid ?? null, ...told }));
   else for (const line of lines(told)) io.out(line);
   if (running !== undefined && running.pid === undefined)
     io.err(`the cluster's process ids are unknown: ${UNIDENTIFIED_REASON}`);
-  return isHealthy(told) ? ExitCode.ok : ExitCode.failed;
+  return told.healthy ? ExitCode.ok : ExitCode.failed;
 }
 
 function lines({ nodes, underReplicated, offline }: ClusterStatus): string[] {
@@ -125,7 +124,7 @@ function lines({ nodes, underReplicated, offline }: ClusterStatus): string[] {
   ];
 }
 
-function partitionLines({ underReplicated, offline }: Omit<ClusterStatus, "nodes">): string[] {
+function partitionLines({ underReplicated, offline }: Pick<ClusterStatus, "underReplicated" | "offline">): string[] {
   return [...partitions("under-replicated", underReplicated), ...partitions("without a leader", offline)];
 }
 

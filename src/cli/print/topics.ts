@@ -1,3 +1,4 @@
+import { replicationFactor } from "../../admin/health/predicates.ts";
 import type { PartitionDescription, TopicDescription } from "../../kafka/client/cluster-admin.ts";
 import { formatted, joined, type Formatted } from "../../lib/printable.ts";
 
@@ -38,11 +39,6 @@ export function partitionLine(topic: string, partition: PartitionDescription, is
       : "";
   const brokers = formatted`Leader: ${leader < 0 ? "none" : leader}\tReplicas: ${replicas.join(",")}\tIsr: ${isr.join(",")}`;
   return formatted`\tTopic: ${topic}\tPartition: ${index}\t${brokers}${moves}${isDeleting ? formatted`\t${DELETING}` : ""}\n`;
-}
-
-/** Excludes replicas that a reassignment is still adding. */
-export function replicationFactor({ replicas, adding }: PartitionDescription): number {
-  return replicas.filter((id) => !adding.includes(id)).length;
 }
 
 export function collisionWarning(name: string): Formatted {

@@ -1,21 +1,14 @@
+import { isOffline, outOfSync } from "../../admin/health/predicates.ts";
+import { metadataFrom, snapshotOf, type ClusterSnapshot } from "../../admin/health/snapshot.ts";
 import type { ClusterMetadata } from "../../kafka/client/kafka-client.ts";
-import { metadata } from "../../kafka/protocol/messages/metadata.ts";
 import { Refusal, type Session } from "./session.ts";
 
 /** Judges the cluster by the metadata of every available node, because a client may ask any of them. */
 
 export async function viewsOf(session: Session, topics: readonly string[] | null): Promise<ClusterMetadata[]> {
-  const request = {
-    topics: topics?.map((name) => ({ name })) ?? null,
-    allowAutoTopicCreation: false,
-    includeClusterAuthorizedOperations: false,
-    includeTopicAuthorizedOperations: false,
-  };
   // This rejects if no node is available.
   if (session.availableNodes.length === 0) await session.client.metadata([]);
-  return Promise.all(
-    session.availableNodes.map(async (id) => (await session.client.send(id, metadata, () => request)).response),
-  );
+  return Promise.all(session.availableNodes.map((id) => metadataFrom(session.client, id, topics)));
 }
 
 /** Resolves with the names of all topics. */
@@ -23,14 +16,16 @@ export async function untilHealthy(session: Session): Promise<string[]> {
   let views: ClusterMetadata[] = [];
   await session.until(async () => {
     views = await viewsOf(session, null);
-    const problem = views.map((view) => problemOf(view, session.availableNodes)).find((found) => found !== undefined);
+    const problem = views
+      .map((view) => problemOf(snapshotOf(view), session.availableNodes))
+      .find((found) => found !== undefined);
     if (problem !== undefined) return problem;
     return new Set(views.map(leadershipOf)).size > 1 ? "the brokers disagree about topics or leaders" : undefined;
   });
   return views[0]?.topics.flatMap(({ name }) => name ?? []) ?? [];
 }
 
-function problemOf({ brokers, controllerId, topics }: ClusterMetadata, nodes: readonly number[]): string | undefined {
+function problemOf({ brokers, controllerId, topics }: ClusterSnapshot, nodes: readonly number[]): string | undefined {
   const registered: number[] = brokers.map(({ nodeId }) => nodeId);
   const missing = nodes.find((id) => !registered.includes(id));
   if (missing !== undefined) return `broker ${missing} is not registered`;
@@ -38,11 +33,14 @@ function problemOf({ brokers, controllerId, topics }: ClusterMetadata, nodes: re
   if (stale !== undefined) return `node ${stale} is down, paused or isolated, but its broker is still registered`;
   if (!nodes.includes(controllerId)) return "there is no controller";
   for (const { name, partitions } of topics) {
-    for (const { partitionIndex, leaderId, replicaNodes, isrNodes } of partitions) {
-      if (!nodes.includes(leaderId)) return `${name}-${partitionIndex} has no leader`;
-      const wrong = replicaNodes.find((id) => nodes.includes(id) !== isrNodes.includes(id));
-      if (wrong !== undefined)
-        return `replica ${wrong} of ${name}-${partitionIndex} is ${nodes.includes(wrong) ? "not" : "still"} in the ISR`;
+    for (const partition of partitions) {
+      const at = `${name}-${partition.index}`;
+      if (isOffline(partition)) return `${at} has no leader`;
+      // A test must not go on while a reassignment is still going to change a leader.
+      const behind = outOfSync(partition).find((id) => nodes.includes(id));
+      if (behind !== undefined) return `replica ${behind} of ${at} is not in the ISR`;
+      const gone = partition.isr.find((id) => !nodes.includes(id));
+      if (gone !== undefined) return `replica ${gone} of ${at} is still in the ISR`;
     }
   }
   return undefined;

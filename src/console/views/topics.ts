@@ -1,7 +1,10 @@
 import { throwIfFailed, type Admin } from "../../admin/admin.ts";
+import { isOffline, isUnderReplicated, replicationFactor } from "../../admin/health/predicates.ts";
+import { takeSnapshot, withMoves } from "../../admin/health/snapshot.ts";
 import { deletePartitionRecords, partitionName } from "../../admin/partitions.ts";
 import { partitionsIn } from "../../admin/transactions.ts";
-import { brokerError, type ClusterMetadata, type TopicPartition } from "../../kafka/client/kafka-client.ts";
+import type { TopicDescription } from "../../kafka/client/cluster-admin.ts";
+import { brokerError, type TopicPartition } from "../../kafka/client/kafka-client.ts";
 import { replicasOn, type StoredReplica } from "../../kafka/client/log-dirs.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { must } from "../../lib/assert.ts";
@@ -52,23 +55,20 @@ export interface TopicSetting {
   readonly sensitive: boolean;
 }
 
-type TopicMetadata = ClusterMetadata["topics"][number];
-
-/** Sorted by name. Takes one request. */
+/** Sorted by name. */
 export async function topicSummaries({ client }: Admin): Promise<{ brokers: number; topics: TopicSummary[] }> {
-  const { topics, brokers } = await client.metadata(null);
-  return { brokers: brokers.length, topics: topics.map(summaryOf).toSorted((a, b) => (a.name < b.name ? -1 : 1)) };
+  const { topics, brokers } = await takeSnapshot(client);
+  return { brokers: brokers.length, topics: topics.map(summaryOf) };
 }
 
-function summaryOf({ name, isInternal, partitions }: TopicMetadata): TopicSummary {
+function summaryOf({ name, internal, partitions }: TopicDescription): TopicSummary {
   return {
-    name: name ?? "",
-    internal: isInternal,
+    name,
+    internal,
     partitions: partitions.length,
-    replicationFactor: partitions[0]?.replicaNodes.length ?? 0,
-    underReplicated: partitions.filter((one) => one.leaderId >= 0 && one.isrNodes.length < one.replicaNodes.length)
-      .length,
-    offline: partitions.filter(({ leaderId }) => leaderId < 0).length,
+    replicationFactor: partitions[0] === undefined ? 0 : replicationFactor(partitions[0]),
+    underReplicated: partitions.filter(isUnderReplicated).length,
+    offline: partitions.filter(isOffline).length,
   };
 }
 
@@ -89,34 +89,36 @@ export async function topicUsages(admin: Admin): Promise<TopicUsage[]> {
 
 /** Rejects with UNKNOWN_TOPIC_OR_PARTITION if the topic does not exist. */
 export async function topicView(admin: Admin, topic: string): Promise<TopicView> {
-  const { topics, brokers } = await admin.client.metadata([topic]);
-  const found = must(topics[0], `the metadata of topic ${topic}`);
+  const metadata = await admin.client.metadata([topic]);
+  const found = must(metadata.topics[0], `the metadata of topic ${topic}`);
   if (found.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
     throw new OperationalError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${topic} does not exist`);
   if (found.errorCode !== ErrorCode.NONE) throw brokerError(`failed to describe topic ${topic}`, found.errorCode);
-  const partitions = found.partitions.toSorted((a, b) => a.partitionIndex - b.partitionIndex);
+  const { topics, brokers } = await withMoves(admin.client, metadata);
+  const described = must(topics[0], `topic ${topic}`);
+  const { partitions } = described;
   const [ranges, stored] = await Promise.all([
     offsetRanges(
       admin,
-      partitions.map(({ partitionIndex: partition }) => ({ topic, partition })),
+      partitions.map(({ index: partition }) => ({ topic, partition })),
     ),
     storedReplicas(admin),
   ]);
   const sizes = new Map(
     stored.filter((one) => one.topic === topic).map((one) => [`${one.partition} ${one.broker}`, one.bytes]),
   );
-  const live = new Set(brokers.map(({ nodeId }) => nodeId));
-  const ids = new Set([...live, ...partitions.flatMap(({ replicaNodes }) => replicaNodes)]);
+  const live = new Set<number>(brokers.map(({ nodeId }) => nodeId));
+  const ids = new Set([...live, ...partitions.flatMap(({ replicas }) => replicas)]);
   return {
-    ...summaryOf(found),
+    ...summaryOf(described),
     brokers: [...ids].toSorted((a, b) => a - b).map((id) => ({ id, live: live.has(id) })),
-    partitionViews: partitions.map(({ partitionIndex: partition, leaderId, replicaNodes, isrNodes }, index) => ({
+    partitionViews: partitions.map(({ index: partition, leader, replicas, isr }, index) => ({
       partition,
-      leader: leaderId,
+      leader,
       ...must(ranges[index], "offsets"),
-      replicas: replicaNodes.map((broker) => ({
+      replicas: replicas.map((broker) => ({
         broker,
-        inSync: live.has(broker) && isrNodes.includes(broker),
+        inSync: live.has(broker) && isr.includes(broker),
         bytes: sizes.get(`${partition} ${broker}`) ?? null,
       })),
     })),

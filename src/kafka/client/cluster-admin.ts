@@ -11,9 +11,9 @@ import { deleteTopics } from "../protocol/messages/delete-topics.ts";
 import { describeConfigs } from "../protocol/messages/describe-configs.ts";
 import { incrementalAlterConfigs } from "../protocol/messages/incremental-alter-configs.ts";
 import type { VersionBounds } from "./api-negotiation.ts";
-import type { KafkaClient, TopicPartition } from "./kafka-client.ts";
+import type { ClusterMetadata, KafkaClient, TopicPartition } from "./kafka-client.ts";
 import { partitionOffsets, type OffsetOptions, type OffsetSpec, type OffsetResult } from "./partition-offsets.ts";
-import { listReassignments } from "./reassignments.ts";
+import { listReassignments, type Reassignment } from "./reassignments.ts";
 
 export interface ClusterDescription {
   /** Null if the broker does not report one. */
@@ -162,30 +162,8 @@ export class ClusterAdmin {
 
   /** All topics, sorted by name. */
   async topics({ internal }: { readonly internal: boolean }): Promise<TopicDescription[]> {
-    const [{ topics }, reassigned] = await Promise.all([this.#client.metadata(null), this.#reassignments()]);
-    const described = topics
-      .filter(({ name, isInternal }) => name !== null && (internal || !isInternal))
-      .map((topic): TopicDescription => {
-        const name = topic.name ?? "";
-        const partitions = topic.partitions.map(
-          ({
-            partitionIndex: index,
-            leaderId: leader,
-            replicaNodes: replicas,
-            isrNodes: isr,
-          }): PartitionDescription => {
-            const { adding, removing } = reassigned.get(`${name}-${index}`) ?? NO_REASSIGNMENT;
-            return { index, leader, replicas, isr, adding, removing };
-          },
-        );
-        return {
-          name,
-          id: topic.topicId,
-          internal: topic.isInternal,
-          partitions: partitions.toSorted((a, b) => a.index - b.index),
-        };
-      });
-    return described.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+    const [metadata, moves] = await Promise.all([this.#client.metadata(null), this.#reassignments()]);
+    return describedTopics(metadata, moves).filter((topic) => internal || !topic.internal);
   }
 
   async createTopic(
@@ -330,14 +308,13 @@ export class ClusterAdmin {
   }
 
   /** Reassignments in progress, keyed by `topic-partition`. Empty if the request is unsupported or unauthorized. */
-  async #reassignments(): Promise<ReadonlyMap<string, Reassignment>> {
+  async #reassignments(): Promise<readonly Reassignment[]> {
     try {
-      const active = await listReassignments(this.#client, this.#timeoutMs);
-      return new Map(active.map((one) => [`${one.topic}-${one.partition}`, one]));
+      return await listReassignments(this.#client, this.#timeoutMs);
     } catch (error) {
       const code = errorCode(error);
       if (code !== "ERR_UNSUPPORTED_VERSION" && code !== "CLUSTER_AUTHORIZATION_FAILED") throw error;
-      return new Map();
+      return [];
     }
   }
 
@@ -365,16 +342,25 @@ export class ClusterAdmin {
   }
 }
 
+/** Sorted by name. */
+export function describedTopics({ topics }: ClusterMetadata, moves: readonly Reassignment[]): TopicDescription[] {
+  const moving = new Map(moves.map((move) => [`${move.topic}-${move.partition}`, move]));
+  const described = topics.flatMap(({ name, topicId: id, isInternal: internal, partitions: listed }) => {
+    if (name === null) return [];
+    const partitions = listed.map(
+      ({ partitionIndex: index, leaderId: leader, replicaNodes: replicas, isrNodes: isr }) => {
+        const { adding = [], removing = [] } = moving.get(`${name}-${index}`) ?? {};
+        return { index, leader, replicas, isr, adding, removing };
+      },
+    );
+    return { name, id, internal, partitions: partitions.toSorted((a, b) => a.index - b.index) };
+  });
+  return described.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+}
+
 function isRetried({ errorCode: code }: { readonly errorCode: number }): boolean {
   return code === ErrorCode.NOT_CONTROLLER || code === ErrorCode.THROTTLING_QUOTA_EXCEEDED;
 }
-
-interface Reassignment {
-  readonly adding: readonly number[];
-  readonly removing: readonly number[];
-}
-
-const NO_REASSIGNMENT: Reassignment = { adding: [], removing: [] };
 
 /** The broker to send to: a broker's own config is known only to that broker. */
 function brokerFor({ type, name }: ConfigResource): number | "any" {

@@ -3,7 +3,7 @@ import { toBrokerId } from "../protocol/ids.ts";
 import { alterPartitionReassignments } from "../protocol/messages/alter-partition-reassignments.ts";
 import { listPartitionReassignments } from "../protocol/messages/list-partition-reassignments.ts";
 import { perTopic } from "./group-offsets.ts";
-import { brokerError, type KafkaClient, type TopicPartition } from "./kafka-client.ts";
+import { brokerError, type KafkaClient, type RetryOptions, type TopicPartition } from "./kafka-client.ts";
 
 /** Partition reassignment (KIP-455). Both requests follow the controller, and reject on a top-level error code. */
 
@@ -27,15 +27,20 @@ export interface ReassignmentFailure extends TopicPartition {
 /** Added to the operation's timeout to get the request timeout. */
 const GRACE_MS = 5000;
 
-export async function listReassignments(client: KafkaClient, timeoutMs: number): Promise<Reassignment[]> {
+export async function listReassignments(
+  client: KafkaClient,
+  timeoutMs: number,
+  options: RetryOptions = {},
+): Promise<Reassignment[]> {
   const { response } = await client.retry(
     {
       again: (reply) => reply.response.errorCode === ErrorCode.NOT_CONTROLLER,
       onAgain: () => client.forgetController(),
+      retryTimeoutMs: options.retryTimeoutMs,
     },
     () =>
       client.send("controller", listPartitionReassignments, () => ({ timeoutMs, topics: null }), {
-        timeoutMs: timeoutMs + GRACE_MS,
+        timeoutMs: options.timeoutMs ?? timeoutMs + GRACE_MS,
       }),
   );
   if (response.errorCode !== ErrorCode.NONE)

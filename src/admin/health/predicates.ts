@@ -1,0 +1,64 @@
+import type { PartitionDescription } from "../../kafka/client/cluster-admin.ts";
+
+/* What the commands, the console, the deployer and the test kit mean by each word. Partitions are judged as by
+ * core/…/admin/TopicCommand.scala of Apache Kafka 2.7.1. */
+
+export type PartitionState = Pick<PartitionDescription, "leader" | "replicas" | "isr" | "adding">;
+
+/** Excludes the replicas that a reassignment is adding. */
+export function replicationFactor({ replicas, adding }: PartitionState): number {
+  return replicas.filter((id) => !adding.includes(id)).length;
+}
+
+export function isUnderReplicated(partition: PartitionState): boolean {
+  return partition.isr.length < replicationFactor(partition);
+}
+
+export function isOffline({ leader }: PartitionState): boolean {
+  return leader < 0;
+}
+
+export function isUnderMinIsr(partition: PartitionState, minIsr: number | undefined): boolean {
+  return isOffline(partition) || partition.isr.length < (minIsr ?? 0);
+}
+
+export function isAtMinIsr({ isr }: PartitionState, minIsr: number | undefined): boolean {
+  return isr.length === minIsr;
+}
+
+/** The replicas outside the ISR, including those that a reassignment is adding. */
+export function outOfSync({ replicas, isr }: PartitionState): number[] {
+  return replicas.filter((id) => !isr.includes(id));
+}
+
+/** The brokers that the partition waits for. Without a leader, those are its last in-sync replicas. */
+export function neededBrokers(partition: PartitionState): readonly number[] {
+  if (isOffline(partition) && partition.isr.length > 0) return partition.isr;
+  return outOfSync(partition).filter((id) => !partition.adding.includes(id));
+}
+
+/** As topic-partition. */
+export function partitionsWhere<
+  Topic extends { readonly name: string; readonly partitions: readonly PartitionDescription[] },
+>(topics: readonly Topic[], holds: (partition: PartitionDescription, topic: Topic) => boolean): string[] {
+  return topics.flatMap((topic) =>
+    topic.partitions.filter((partition) => holds(partition, topic)).map(({ index }) => `${topic.name}-${index}`),
+  );
+}
+
+/** `unavailable`: some data cannot be read or written. `degraded`: all can, with less redundancy. */
+export type HealthLevel = "healthy" | "degraded" | "unavailable" | "unreachable";
+
+export interface Observed {
+  /** For each member, whether it serves, and for each broker, whether it is up. */
+  readonly services: readonly boolean[];
+  readonly hasController: boolean;
+  /** Undefined if no broker responds. */
+  readonly partitions: readonly PartitionState[] | undefined;
+}
+
+export function healthLevel({ services, hasController, partitions }: Observed): HealthLevel {
+  if (partitions === undefined) return "unreachable";
+  if (partitions.some(isOffline)) return "unavailable";
+  return hasController && !services.includes(false) && !partitions.some(isUnderReplicated) ? "healthy" : "degraded";
+}

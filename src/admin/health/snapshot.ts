@@ -1,0 +1,76 @@
+import { describedTopics, type TopicDescription } from "../../kafka/client/cluster-admin.ts";
+import type { ClusterMetadata, KafkaClient } from "../../kafka/client/kafka-client.ts";
+import { listReassignments, type Reassignment } from "../../kafka/client/reassignments.ts";
+import { metadata as metadataApi } from "../../kafka/protocol/messages/metadata.ts";
+import { ignoreOperational } from "../../lib/error.ts";
+import { isUnderReplicated } from "./predicates.ts";
+
+/** What one broker says about the cluster, with the reassignments that explain replicas outside an ISR. */
+export interface ClusterSnapshot {
+  /** -1 if there is none. */
+  readonly controllerId: number;
+  /** The registered ones. */
+  readonly brokers: ClusterMetadata["brokers"];
+  /** Sorted by name. */
+  readonly topics: readonly TopicDescription[];
+}
+
+/** A controller that is down or hangs must not keep the state of its cluster from being shown. */
+const ONE_ATTEMPT = { timeoutMs: 2000, retryTimeoutMs: 0 };
+
+export function snapshotOf(metadata: ClusterMetadata, moves: readonly Reassignment[] = []): ClusterSnapshot {
+  return { controllerId: metadata.controllerId, brokers: metadata.brokers, topics: describedTopics(metadata, moves) };
+}
+
+/** Asks any broker. Rejects if none responds. */
+export async function takeSnapshot(client: KafkaClient): Promise<ClusterSnapshot> {
+  return withMoves(client, await client.metadata(null));
+}
+
+/** Asks the controller only about a cluster that would otherwise look under-replicated. */
+export async function withMoves(client: KafkaClient, metadata: ClusterMetadata): Promise<ClusterSnapshot> {
+  const plain = snapshotOf(metadata);
+  if (shortTopics(plain).length === 0) return plain;
+  const moves = await movesInProgress(client);
+  if (moves === undefined) return plain;
+  const snapshot = snapshotOf(metadata, moves);
+  const short = shortTopics(snapshot);
+  if (short.length === 0) return snapshot;
+  // A move that ended between the two responses is in neither, but has changed its partition's replicas.
+  const later = await metadataFrom(client, "controller", short, ONE_ATTEMPT.timeoutMs).catch(ignoreOperational);
+  const now = new Map((later ? describedTopics(later, moves) : []).map(({ name, partitions }) => [name, partitions]));
+  const topics = snapshot.topics.map((topic) => ({
+    ...topic,
+    partitions: topic.partitions.map((partition, at) => {
+      const moved = now.get(topic.name)?.[at] ?? partition;
+      return isUnderReplicated(partition) && moved.replicas.length < partition.replicas.length ? moved : partition;
+    }),
+  }));
+  return { ...snapshot, topics };
+}
+
+/** Undefined if the controller does not respond, or the user may not describe the cluster. */
+export function movesInProgress(client: KafkaClient): Promise<Reassignment[] | undefined> {
+  return listReassignments(client, ONE_ATTEMPT.timeoutMs, ONE_ATTEMPT).catch(ignoreOperational);
+}
+
+/** Asks one broker, and leaves the client's cache as it is. Null stands for all topics. */
+export async function metadataFrom(
+  client: KafkaClient,
+  broker: number | "controller",
+  topics: readonly string[] | null,
+  timeoutMs?: number,
+): Promise<ClusterMetadata> {
+  const request = {
+    topics: topics?.map((name) => ({ name })) ?? null,
+    allowAutoTopicCreation: false,
+    includeClusterAuthorizedOperations: false,
+    includeTopicAuthorizedOperations: false,
+  };
+  const options = { versions: { first: 1 }, ...(timeoutMs === undefined ? {} : { timeoutMs }) };
+  return (await client.send(broker, metadataApi, () => request, options)).response;
+}
+
+function shortTopics({ topics }: ClusterSnapshot): string[] {
+  return topics.filter(({ partitions }) => partitions.some(isUnderReplicated)).map(({ name }) => name);
+}
