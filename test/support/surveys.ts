@@ -84,7 +84,14 @@ export function surveyOf(spec: ClusterSpec, { running, dead = [], facts = {}, re
   const live = where("kafka");
   const holders = replicas ?? nodes.slice(0, 3).map(({ id }) => id);
   const isr = holders.filter((id) => live.some((node) => node.id === id));
-  const partition = { index: 0, leader: isr[0] ?? -1, replicas: holders, isr: isr.length > 0 ? isr : holders };
+  const partition = {
+    index: 0,
+    leader: isr[0] ?? -1,
+    replicas: holders,
+    isr: isr.length > 0 ? isr : holders,
+    adding: [],
+    removing: [],
+  };
   const topics = [{ name: "orders", minInsyncReplicas: undefined, partitions: [partition] }];
   const mode = (node: NodeSpec) => (node === nodes[1] ? ("leader" as const) : ("follower" as const));
   const cluster = {

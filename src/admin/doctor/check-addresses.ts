@@ -1,7 +1,9 @@
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
-import { isLoopback, sameAddress, type ClusterFacts, type Facts, type NodeFacts } from "./facts.ts";
-import { portFix, problem, warning, type Finding } from "./finding.ts";
-import { addressText, portErrorText } from "./wording.ts";
+import { portFix, problem, warning, type Finding } from "../finding.ts";
+import { isLoopback, sameAddress } from "../health/addresses.ts";
+import type { ClusterFacts } from "../health/facts.ts";
+import { addressText, portErrorText } from "../health/wording.ts";
+import type { Facts, NodeFacts } from "./facts.ts";
 
 /** Whether the addresses in a node's files can work. */
 export function checkAddresses({ nodes, cluster }: Facts): Finding[] {

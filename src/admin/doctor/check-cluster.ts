@@ -1,17 +1,18 @@
+import { shellWord } from "../../lib/shell-word.ts";
+import { counted, someOf } from "../../lib/wording.ts";
+import { portFix, problem, warning, type Finding } from "../finding.ts";
+import { sameAddress } from "../health/addresses.ts";
+import { isRunning, type BrokerFacts, type ClusterFacts, type MemberFacts, type TopicFacts } from "../health/facts.ts";
 import {
+  isUnderMinIsr,
+  neededBrokers,
   isOffline,
-  isRunning,
   isUnderReplicated,
   partitionsWhere,
-  sameAddress,
-  type BrokerFacts,
-  type ClusterFacts,
-  type Facts,
-  type MemberFacts,
-  type TopicFacts,
-} from "./facts.ts";
-import { portFix, problem, servicesOf, warning, type Finding } from "./finding.ts";
-import { addressText, counted, memberText, portErrorText, shellWord, someOf } from "./wording.ts";
+  type PartitionState,
+} from "../health/predicates.ts";
+import { addressText, memberText, portErrorText } from "../health/wording.ts";
+import { servicesOf, type Facts } from "./facts.ts";
 
 /** The checks of a running cluster, as seen from this machine. */
 export function checkCluster(facts: Facts): Finding[] {
@@ -183,13 +184,16 @@ function checkController({ nodes }: Facts, { brokers, topics, controllerId, regi
 
 export function checkPartitions({ cluster }: Facts): Finding[] {
   const topics = cluster?.topics ?? [];
-  type Test = Parameters<typeof partitionsWhere>[1];
-  const isBelowMinimum: Test = (partition, { minInsyncReplicas = 1 }) =>
-    !isOffline(partition) && isUnderReplicated(partition) && partition.isr.length < minInsyncReplicas;
+  type Test = (partition: PartitionState, topic: TopicFacts) => boolean;
+  const isBelowMinimum: Test = (partition, { minInsyncReplicas }) =>
+    !isOffline(partition) && isUnderReplicated(partition) && isUnderMinIsr(partition, minInsyncReplicas);
   const report = (code: string, what: string, holds: Test): Finding[] => {
     const names = partitionsWhere(topics, holds);
     if (names.length === 0) return [];
-    const missing = missingBrokers(topics, holds);
+    const needed = topics.flatMap((topic) =>
+      topic.partitions.filter((one) => holds(one, topic)).flatMap(neededBrokers),
+    );
+    const missing = [...new Set(needed)].toSorted((a, b) => a - b);
     const fix = `Start ${missing.length === 1 ? "broker" : "brokers"} ${missing.join(", ")}. A broker that has just started needs time to catch up; if it does not, run the doctor on its server.`;
     return [problem(code, `${counted(names.length, "partition")} ${what}: ${someOf(names)}.`, fix)];
   };
@@ -202,16 +206,4 @@ export function checkPartitions({ cluster }: Facts): Finding[] {
       (partition, topic) => isUnderReplicated(partition) && !isOffline(partition) && !isBelowMinimum(partition, topic),
     ),
   ];
-}
-
-/** Without a leader, the last in-sync replicas are the ones that are needed. */
-function missingBrokers(topics: readonly TopicFacts[], holds: Parameters<typeof partitionsWhere>[1]): number[] {
-  const ids = topics.flatMap((topic) =>
-    topic.partitions
-      .filter((partition) => holds(partition, topic))
-      .flatMap(({ leader, replicas, isr }) =>
-        leader < 0 && isr.length > 0 ? isr : replicas.filter((id) => !isr.includes(id)),
-      ),
-  );
-  return [...new Set(ids)].toSorted((a, b) => a - b);
 }

@@ -1,6 +1,9 @@
-import { isUp, sameAddress, type ClusterFacts, type Facts, type NodeFacts, type ServerLine } from "./facts.ts";
-import { problem, warning, type Finding } from "./finding.ts";
-import { addressText, shellWord } from "./wording.ts";
+import { shellWord } from "../../lib/shell-word.ts";
+import { problem, warning, type Finding } from "../finding.ts";
+import { sameAddress } from "../health/addresses.ts";
+import { isUp, type ClusterFacts, type ServerLine } from "../health/facts.ts";
+import { addressText } from "../health/wording.ts";
+import type { Facts, NodeFacts } from "./facts.ts";
 
 export function checkIds({ nodes, cluster }: Facts): Finding[] {
   return nodes.flatMap((node) => [

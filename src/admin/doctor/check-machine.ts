@@ -1,6 +1,7 @@
-import type { DirectoryFacts, Facts, ServiceFacts, UnitFacts } from "./facts.ts";
-import { problem, ROLE_NAMES, servicesOf, warning, type Finding } from "./finding.ts";
-import { shellWord, sizeText, someOf } from "./wording.ts";
+import { shellWord } from "../../lib/shell-word.ts";
+import { sizeText, someOf } from "../../lib/wording.ts";
+import { problem, warning, type Finding } from "../finding.ts";
+import { ROLE_NAMES, servicesOf, type DirectoryFacts, type Facts, type ServiceFacts, type UnitFacts } from "./facts.ts";
 
 /** The checks of a node's files and of the machine that it runs on. */
 

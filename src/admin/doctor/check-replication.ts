@@ -1,7 +1,10 @@
+import { shellWord } from "../../lib/shell-word.ts";
+import { counted, someOf } from "../../lib/wording.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
-import type { Facts, ReplicationKey, ReplicationSettings, TopicFacts } from "./facts.ts";
-import { problem, warning, type Finding } from "./finding.ts";
-import { counted, shellWord, someOf } from "./wording.ts";
+import { problem, warning, type Finding } from "../finding.ts";
+import type { ReplicationKey, ReplicationSettings, TopicFacts } from "../health/facts.ts";
+import { replicationFactor } from "../health/predicates.ts";
+import type { Facts } from "./facts.ts";
 
 const OFFSETS_TOPIC = "__consumer_offsets";
 const TRANSACTIONS_TOPIC = "__transaction_state";
@@ -122,7 +125,7 @@ function checkSettings(
 }
 
 function factorOf({ partitions }: TopicFacts): number {
-  return partitions.reduce((least, { replicas }) => Math.min(least, replicas.length), Infinity);
+  return partitions.reduce((least, partition) => Math.min(least, replicationFactor(partition)), Infinity);
 }
 
 function checkTopics(topics: readonly TopicFacts[], brokers: number): Finding[] {

@@ -1,7 +1,8 @@
+import { counted, someOf } from "../../lib/wording.ts";
 import { RENEWAL_MS } from "../../secure/credentials.ts";
-import type { CertificateFacts, Facts, SecurityFacts } from "./facts.ts";
-import { problem, servicesOf, warning, type Finding } from "./finding.ts";
-import { counted, someOf } from "./wording.ts";
+import { problem, warning, type Finding } from "../finding.ts";
+import type { CertificateFacts, SecurityFacts } from "../health/facts.ts";
+import { servicesOf, type Facts } from "./facts.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 

@@ -1,20 +1,11 @@
+import type { CheckResult, Finding } from "../finding.ts";
+import { checkAddresses } from "./check-addresses.ts";
 import { checkCluster, checkPartitions } from "./check-cluster.ts";
 import { checkIds } from "./check-ids.ts";
 import { checkDisks, checkFiles, checkLimits, checkUnits } from "./check-machine.ts";
-import { checkAddresses } from "./check-addresses.ts";
 import { checkReplication } from "./check-replication.ts";
 import { checkSecurity } from "./check-security.ts";
-import type { Facts } from "./facts.ts";
-import { servicesOf, type Finding } from "./finding.ts";
-
-export interface CheckResult {
-  readonly name: string;
-  readonly title: string;
-  /** Why the check could not be made. */
-  readonly skipped: string | undefined;
-  /** Problems first. */
-  readonly findings: readonly Finding[];
-}
+import { servicesOf, type Facts } from "./facts.ts";
 
 interface Check {
   readonly name: string;

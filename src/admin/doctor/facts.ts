@@ -1,116 +1,13 @@
 import type { Endpoint } from "../../kafka/client/kafka-client.ts";
+import type { SetAsideEntry } from "../../kafka/log/set-aside/entry.ts";
 import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
+import type { ClusterFacts, PortFacts, ReplicationSettings, SecurityFacts, ServerLine } from "../health/facts.ts";
 
 /** What the checks judge. Facts are plain data, so that they can be gathered on one machine and judged on another. */
 export interface Facts {
   readonly nodes: readonly NodeFacts[];
   /** Undefined if the files name no address to ask. */
   readonly cluster: ClusterFacts | undefined;
-}
-
-export interface PortFacts {
-  readonly address: Endpoint;
-  /** The code of the error that a connection ended with, such as ECONNREFUSED; undefined if the port is open. */
-  readonly error: string | undefined;
-}
-
-export const REPLICATION_KEYS = [
-  "default.replication.factor",
-  "min.insync.replicas",
-  "offsets.topic.replication.factor",
-  "transaction.state.log.replication.factor",
-  "transaction.state.log.min.isr",
-] as const;
-export type ReplicationKey = (typeof REPLICATION_KEYS)[number];
-export type ReplicationSettings = Readonly<Partial<Record<ReplicationKey, number>>>;
-
-/** A `server.N` line. */
-export interface ServerLine {
-  readonly id: number;
-  readonly host: string;
-  readonly quorumPort: number;
-  readonly electionPort: number;
-  readonly clientPort: number | undefined;
-}
-
-export interface ClusterFacts {
-  readonly members: readonly MemberFacts[];
-  /** The running ensemble's server lines, or else those of the node's file. */
-  readonly ensemble: readonly PeerFacts[];
-  /** Kafka's znodes; undefined if there was no session. */
-  readonly registry: { readonly clusterId: string | undefined } | undefined;
-  /** The addresses that the survey began with. */
-  readonly bootstrap: readonly PortFacts[];
-  /** Those that are registered or hold a replica, by ascending id. */
-  readonly brokers: readonly BrokerFacts[];
-  readonly clusterId: string | undefined;
-  readonly controllerId: number | undefined;
-  /** Undefined if no broker responds. */
-  readonly topics: readonly TopicFacts[] | undefined;
-  readonly security?: SecurityFacts | undefined;
-}
-
-export interface SecurityFacts {
-  /** The ports on network addresses that work without TLS, each with its service's name. */
-  readonly plaintext: readonly string[];
-  readonly certificates: readonly CertificateFacts[];
-  /** Only from a node's files: the listeners that accept unsigned tokens, and why a store could not be read. */
-  readonly unsignedTokens?: readonly string[] | undefined;
-  readonly storeErrors?: readonly string[] | undefined;
-  readonly tlsProblems?: readonly TlsProblemFacts[] | undefined;
-}
-
-/** What a handshake of a port with its own stores showed. */
-export interface TlsProblemFacts {
-  readonly where: string;
-  /** False if only some clients refuse the certificate. */
-  readonly fails: boolean;
-  readonly reason: string;
-  readonly action: string;
-}
-
-export interface CertificateFacts {
-  /** The address that presented it, or its use in a node's files. */
-  readonly where: string;
-  readonly subject: string;
-  readonly expiresMs: number;
-  /** Negative if it has expired. */
-  readonly remainingMs: number;
-}
-
-export interface MemberFacts {
-  /** Undefined unless exactly one server line fits the address. */
-  readonly id: number | undefined;
-  readonly address: Endpoint;
-  readonly state: MemberState;
-}
-
-export interface PeerFacts extends ServerLine {
-  /** Only in a thorough survey. */
-  readonly ports: { readonly quorum: PortFacts; readonly election: PortFacts } | undefined;
-}
-
-export interface BrokerFacts {
-  readonly id: number;
-  readonly registered: boolean;
-  /** The advertised address that clients are given first; undefined if the broker is known only by its replicas. */
-  readonly advertised: PortFacts | undefined;
-  readonly otherListeners: readonly PortFacts[];
-  /** The values in effect, and those of them that were set with kafka-configs.sh. */
-  readonly settings: ReplicationSettings;
-  readonly dynamicSettings: ReplicationSettings;
-}
-
-export interface TopicFacts {
-  readonly name: string;
-  /** Only in a thorough survey. */
-  readonly minInsyncReplicas: number | undefined;
-  readonly partitions: readonly {
-    readonly index: number;
-    readonly leader: number;
-    readonly replicas: readonly number[];
-    readonly isr: readonly number[];
-  }[];
 }
 
 export type Role = "member" | "broker";
@@ -190,34 +87,8 @@ export interface UnitFacts {
   readonly openFileLimit: number | undefined;
 }
 
-export function isUp({ registered, advertised }: BrokerFacts): boolean {
-  return registered && advertised !== undefined && advertised.error === undefined;
+export function servicesOf({ nodes }: Facts): ServiceFacts<unknown>[] {
+  return nodes.flatMap(({ member, broker }) => [member, broker].filter((service) => service !== undefined));
 }
 
-/** Whether any member or broker responds. */
-export function isRunning({ members, topics }: ClusterFacts): boolean {
-  return topics !== undefined || members.some(({ state }) => state.kind === "serving" || state.kind === "waiting");
-}
-
-export function isLoopback(host: string): boolean {
-  return /^(localhost|127\.[\d.]+|::1)$/i.test(host);
-}
-
-export function sameAddress(a: Endpoint, b: Endpoint): boolean {
-  return a.port === b.port && a.host.toLowerCase() === b.host.toLowerCase();
-}
-
-type Partition = TopicFacts["partitions"][number];
-
-export const isUnderReplicated = ({ isr, replicas }: Partition): boolean => isr.length < replicas.length;
-export const isOffline = ({ leader }: Partition): boolean => leader < 0;
-
-/** As topic-partition. */
-export function partitionsWhere(
-  topics: readonly TopicFacts[],
-  holds: (partition: Partition, topic: TopicFacts) => boolean,
-): string[] {
-  return topics.flatMap((topic) =>
-    topic.partitions.filter((partition) => holds(partition, topic)).map(({ index }) => `${topic.name}-${index}`),
-  );
-}
+export const ROLE_NAMES = { member: "ZooKeeper member", broker: "broker" } as const;

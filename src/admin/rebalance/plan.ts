@@ -1,7 +1,7 @@
 import type { TopicPartition } from "../../kafka/client/kafka-client.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { counted, someOf } from "../doctor/wording.ts";
+import { counted, someOf } from "../../lib/wording.ts";
 import { comparePartitions, partitionName } from "../partitions.ts";
 import { balanceBytes, balanceLeaders, balanceReplicas } from "./balance.ts";
 import {

@@ -3,7 +3,7 @@ import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { fetch } from "../../kafka/protocol/messages/fetch.ts";
 import { listOffsets } from "../../kafka/protocol/messages/list-offsets.ts";
 import { errorCode, isOperational } from "../../lib/error.ts";
-import { portErrorText } from "../doctor/wording.ts";
+import { portErrorText } from "../health/wording.ts";
 import { splitBatches, type StoredBatch } from "./stored-batch.ts";
 
 /** With this replica id, followers answer too, up to their high watermark. Source: Request.DebuggingConsumerId. */

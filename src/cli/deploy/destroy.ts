@@ -1,4 +1,3 @@
-import { counted } from "../../admin/doctor/wording.ts";
 import { planDestroy } from "../../deploy/plan/destroy.ts";
 import { placeText } from "../../deploy/remote/fleet.ts";
 import type { Script } from "../../deploy/remote/script.ts";
@@ -6,6 +5,7 @@ import { all, changeServer } from "../../deploy/roll/execute.ts";
 import { retireScript, uninstallScript } from "../../deploy/roll/scripts.ts";
 import { vaultDirectory } from "../../deploy/security/vault.ts";
 import { surveySite } from "../../deploy/survey/survey.ts";
+import { counted } from "../../lib/wording.ts";
 import type { AdminIo } from "../admin-session.ts";
 import { reportLines } from "../doctor/report.ts";
 import { ExitCode } from "../odradek/io.ts";

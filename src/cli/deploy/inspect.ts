@@ -1,6 +1,7 @@
 import { diagnose } from "../../admin/doctor/diagnose.ts";
-import { surveyCluster, type ClusterTarget } from "../../admin/doctor/survey.ts";
-import { addressText } from "../../admin/doctor/wording.ts";
+import { surveyCluster } from "../../admin/health/survey.ts";
+import type { ClusterTarget } from "../../admin/health/target.ts";
+import { addressText } from "../../admin/health/wording.ts";
 import { membersOf } from "../../deploy/cluster-file/spec.ts";
 import { placeText } from "../../deploy/remote/fleet.ts";
 import { missingVaultAdvice, vaultDirectory } from "../../deploy/security/vault.ts";

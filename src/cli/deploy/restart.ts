@@ -1,4 +1,4 @@
-import { problem } from "../../admin/doctor/finding.ts";
+import { problem } from "../../admin/finding.ts";
 import { planRestart } from "../../deploy/plan/restart.ts";
 import { checkResponse } from "../../deploy/preflight/changes.ts";
 import { checkSecurity } from "../../deploy/preflight/security.ts";

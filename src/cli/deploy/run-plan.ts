@@ -1,5 +1,6 @@
-import type { CheckResult } from "../../admin/doctor/diagnose.ts";
+import type { CheckResult } from "../../admin/finding.ts";
 import { readLayout } from "../../admin/rebalance/survey.ts";
+import { hostAndPort } from "../../deploy/cluster-file/spec.ts";
 import { planJson, planLines } from "../../deploy/plan/describe.ts";
 import type { Step } from "../../deploy/plan/steps.ts";
 import { checkAvailability } from "../../deploy/preflight/changes.ts";
@@ -8,7 +9,6 @@ import type { Source } from "../../deploy/roll/source.ts";
 import { accessOf, vaultDirectory, writeVault, type Vault } from "../../deploy/security/vault.ts";
 import { commonView, hasData, type Survey } from "../../deploy/survey/facts.ts";
 import type { Site } from "../../deploy/survey/survey.ts";
-import { hostAndPort } from "../../deploy/cluster-file/spec.ts";
 import { isOperational, toError } from "../../lib/error.ts";
 import { clientPaths } from "../../secure/client-files.ts";
 import { withAdmin, type AdminIo } from "../admin-session.ts";

@@ -1,7 +1,6 @@
 import process from "node:process";
 import { confirm } from "@clack/prompts";
-import type { CheckResult } from "../../admin/doctor/diagnose.ts";
-import type { Finding } from "../../admin/doctor/finding.ts";
+import type { CheckResult, Finding } from "../../admin/finding.ts";
 import { loadClusterFile } from "../../deploy/cluster-file/load.ts";
 import type { ClusterSpec, NodeSpec } from "../../deploy/cluster-file/spec.ts";
 import { Fleet } from "../../deploy/remote/fleet.ts";

@@ -1,13 +1,7 @@
 import { dirname, resolve } from "node:path";
-import type {
-  BrokerSettings,
-  MemberSettings,
-  NodeFacts,
-  Role,
-  SecurityFacts,
-  ServiceFacts,
-} from "../../admin/doctor/facts.ts";
-import { probePort } from "../../admin/doctor/survey-brokers.ts";
+import type { BrokerSettings, MemberSettings, NodeFacts, Role, ServiceFacts } from "../../admin/doctor/facts.ts";
+import type { SecurityFacts } from "../../admin/health/facts.ts";
+import { probePort } from "../../admin/health/survey-brokers.ts";
 import type { Host } from "../../host/host.ts";
 import { isWildcardAddress } from "../../host/net.ts";
 import { openFileLimit } from "../../host/real/descriptors.ts";

@@ -6,7 +6,7 @@ import { temporaryDirectory } from "../../../test/support/processes.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
 import { checkSecurity } from "../../admin/doctor/check-security.ts";
 import type { Facts } from "../../admin/doctor/facts.ts";
-import { surveyCluster } from "../../admin/doctor/survey.ts";
+import { surveyCluster } from "../../admin/health/survey.ts";
 import { openCluster, type ClusterFlags } from "../../cluster/cluster-directory.ts";
 import { realHost } from "../../host/real/host.ts";
 import { filesIn, loadNode } from "./node-files.ts";

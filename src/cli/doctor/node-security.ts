@@ -1,6 +1,6 @@
 import { X509Certificate } from "node:crypto";
-import type { CertificateFacts, SecurityFacts, TlsProblemFacts } from "../../admin/doctor/facts.ts";
-import { networkPorts } from "../../admin/doctor/survey-security.ts";
+import type { CertificateFacts, SecurityFacts, TlsProblemFacts } from "../../admin/health/facts.ts";
+import { networkPorts } from "../../admin/health/survey-security.ts";
 import type { Host } from "../../host/host.ts";
 import type { TlsCredentials } from "../../host/tls.ts";
 import { peerCertificate } from "../../host/tls/peer-certificate.ts";

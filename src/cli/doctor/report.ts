@@ -1,7 +1,7 @@
-import type { CheckResult } from "../../admin/doctor/diagnose.ts";
-import { isRunning, isUp, type Facts } from "../../admin/doctor/facts.ts";
-import { servicesOf, type Finding, type Severity } from "../../admin/doctor/finding.ts";
-import { counted } from "../../admin/doctor/wording.ts";
+import { servicesOf, type Facts } from "../../admin/doctor/facts.ts";
+import type { CheckResult, Finding, Severity } from "../../admin/finding.ts";
+import { isRunning, isUp } from "../../admin/health/facts.ts";
+import { counted } from "../../lib/wording.ts";
 
 const WIDTH = 100;
 const MARGIN = " ".repeat(9);

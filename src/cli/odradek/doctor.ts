@@ -1,7 +1,8 @@
 import { diagnose } from "../../admin/doctor/diagnose.ts";
-import type { ClusterFacts, Facts } from "../../admin/doctor/facts.ts";
-import { servicesOf } from "../../admin/doctor/finding.ts";
-import { surveyCluster, type ClusterTarget } from "../../admin/doctor/survey.ts";
+import { servicesOf, type Facts } from "../../admin/doctor/facts.ts";
+import type { ClusterFacts } from "../../admin/health/facts.ts";
+import { surveyCluster } from "../../admin/health/survey.ts";
+import type { ClusterTarget } from "../../admin/health/target.ts";
 import type { AdminIo } from "../admin-session.ts";
 import { nodeFacts } from "../doctor/node-facts.ts";
 import { loadNode, localNodeFiles, targetOf, type LoadedNode } from "../doctor/node-files.ts";

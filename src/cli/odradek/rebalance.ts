@@ -1,8 +1,8 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 import type { Admin } from "../../admin/admin.ts";
-import { counted } from "../../admin/doctor/wording.ts";
 import type { Goal, Plan } from "../../admin/rebalance/plan.ts";
 import { planFor } from "../../admin/rebalance/survey.ts";
+import { counted } from "../../lib/wording.ts";
 import type { AdminIo } from "../admin-session.ts";
 import { planLines } from "../print/plan.ts";
 import { clusterCommand, withCluster, type RunAdmin } from "./cluster-command.ts";

@@ -1,13 +1,8 @@
-import {
-  isOffline,
-  isUnderReplicated,
-  isUp,
-  partitionsWhere,
-  type BrokerFacts,
-  type ClusterFacts,
-} from "../../admin/doctor/facts.ts";
-import { isHealthy as isSurveyHealthy, surveyCluster, type ClusterTarget } from "../../admin/doctor/survey.ts";
-import { addressText, memberText, portErrorText } from "../../admin/doctor/wording.ts";
+import { isUp, isHealthy as isSurveyHealthy, type BrokerFacts, type ClusterFacts } from "../../admin/health/facts.ts";
+import { isOffline, isUnderReplicated, partitionsWhere } from "../../admin/health/predicates.ts";
+import { surveyCluster } from "../../admin/health/survey.ts";
+import type { ClusterTarget } from "../../admin/health/target.ts";
+import { addressText, memberText, portErrorText } from "../../admin/health/wording.ts";
 import { existingCluster } from "../../cluster/cluster-directory.ts";
 import { runningCluster, UNIDENTIFIED_REASON } from "../../cluster/cluster-lock.ts";
 import { adminAccess } from "../../cluster/security.ts";

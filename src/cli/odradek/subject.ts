@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { Option, type Command } from "commander";
-import type { ClusterTarget } from "../../admin/doctor/survey.ts";
+import type { ClusterTarget } from "../../admin/health/target.ts";
 import { holdsCluster } from "../../cluster/cluster-directory.ts";
 import type { Host } from "../../host/host.ts";
 import { realHost } from "../../host/real/host.ts";

@@ -1,6 +1,6 @@
 import type { Command } from "commander";
-import { sizeText } from "../../admin/doctor/wording.ts";
 import { verifyReplicas } from "../../admin/verify/verify.ts";
+import { sizeText } from "../../lib/wording.ts";
 import type { AdminIo } from "../admin-session.ts";
 import { verificationLines } from "../print/verification.ts";
 import { clusterCommand, withCluster, type ClusterOptions, type RunAdmin } from "./cluster-command.ts";

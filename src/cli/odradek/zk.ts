@@ -1,4 +1,4 @@
-import { addressText } from "../../admin/doctor/wording.ts";
+import { addressText } from "../../admin/health/wording.ts";
 import type { Host } from "../../host/host.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";

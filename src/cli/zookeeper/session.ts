@@ -1,4 +1,4 @@
-import { memberText } from "../../admin/doctor/wording.ts";
+import { memberText } from "../../admin/health/wording.ts";
 import type { Host } from "../../host/host.ts";
 import { within } from "../../host/wait.ts";
 import { ZooKeeperClient, type Outcome, type ZooKeeperClientOptions } from "../../zookeeper/client/client.ts";

@@ -1,8 +1,9 @@
 import { diagnose } from "../../admin/doctor/diagnose.ts";
-import { isUp, type MemberFacts } from "../../admin/doctor/facts.ts";
-import type { Finding } from "../../admin/doctor/finding.ts";
-import { BrokerProbes } from "../../admin/doctor/survey-brokers.ts";
-import { surveyCluster, type ClusterTarget } from "../../admin/doctor/survey.ts";
+import type { Finding } from "../../admin/finding.ts";
+import { isUp, type MemberFacts } from "../../admin/health/facts.ts";
+import { BrokerProbes } from "../../admin/health/survey-brokers.ts";
+import { surveyCluster } from "../../admin/health/survey.ts";
+import type { ClusterTarget } from "../../admin/health/target.ts";
 import type { Host } from "../../host/host.ts";
 import { healthOf, type Sample } from "./sample.ts";
 

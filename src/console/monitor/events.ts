@@ -1,4 +1,4 @@
-import { addressText } from "../../admin/doctor/wording.ts";
+import { addressText } from "../../admin/health/wording.ts";
 import { partitionName } from "../../admin/partitions.ts";
 import type { TopicPartition } from "../../kafka/client/kafka-client.ts";
 import { epochOf } from "./members.ts";

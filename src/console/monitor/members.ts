@@ -1,4 +1,4 @@
-import { addressText } from "../../admin/doctor/wording.ts";
+import { addressText } from "../../admin/health/wording.ts";
 import type { Host } from "../../host/host.ts";
 import type { Endpoint } from "../../kafka/client/kafka-client.ts";
 import { errorCode } from "../../lib/error.ts";

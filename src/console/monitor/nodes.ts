@@ -1,4 +1,4 @@
-import { isLoopback } from "../../admin/doctor/facts.ts";
+import { isLoopback } from "../../admin/health/addresses.ts";
 import type { Observation } from "./monitor.ts";
 import type { BrokerSample, MemberSample, PartitionSample, Sample } from "./sample.ts";
 

@@ -1,4 +1,4 @@
-import { sameAddress } from "../../admin/doctor/facts.ts";
+import { sameAddress } from "../../admin/health/addresses.ts";
 import { comparePartitions } from "../../admin/partitions.ts";
 import type { Host } from "../../host/host.ts";
 import { within } from "../../host/wait.ts";

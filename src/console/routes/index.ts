@@ -1,4 +1,4 @@
-import { addressText } from "../../admin/doctor/wording.ts";
+import { addressText } from "../../admin/health/wording.ts";
 import { protocolOf } from "../../kafka/client/security.ts";
 import { NO_INPUT, route, type Routes } from "../server/route.ts";
 import { clusterRoutes } from "./cluster/index.ts";

@@ -1,5 +1,5 @@
 import { adminOf, type Admin } from "../../admin/admin.ts";
-import type { ClusterTarget } from "../../admin/doctor/survey.ts";
+import type { ClusterTarget } from "../../admin/health/target.ts";
 import type { Host } from "../../host/host.ts";
 import { KafkaClient, type Endpoint } from "../../kafka/client/kafka-client.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";

@@ -1,4 +1,4 @@
-import type { ClusterTarget } from "../../admin/doctor/survey.ts";
+import type { ClusterTarget } from "../../admin/health/target.ts";
 import type { Host } from "../../host/host.ts";
 import { clientSecurityOf } from "../../kafka/client/security-properties.ts";
 import { loadZooKeeperSecurity } from "../../zookeeper/client/security.ts";

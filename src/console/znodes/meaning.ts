@@ -1,11 +1,22 @@
-import { addressText, someOf } from "../../admin/doctor/wording.ts";
+import { addressText } from "../../admin/health/wording.ts";
 import { partitionName } from "../../admin/partitions.ts";
 import { decodeBrokerRegistration } from "../../kafka/znodes/broker.ts";
-import { decodeClusterId, decodeController, decodeControllerEpoch, decodeProducerIdBlock } from "../../kafka/znodes/cluster.ts";
+import {
+  decodeClusterId,
+  decodeController,
+  decodeControllerEpoch,
+  decodeProducerIdBlock,
+} from "../../kafka/znodes/cluster.ts";
 import { decodeConfig, decodeConfigChange } from "../../kafka/znodes/config.ts";
-import { decodeIsrChange, decodeLogDirEvent, decodePreferredElection, decodeReassignments } from "../../kafka/znodes/notifications.ts";
+import {
+  decodeIsrChange,
+  decodeLogDirEvent,
+  decodePreferredElection,
+  decodeReassignments,
+} from "../../kafka/znodes/notifications.ts";
 import { decodePartitionState, decodeTopic, isBeingReassigned } from "../../kafka/znodes/topic.ts";
 import { errorCode } from "../../lib/error.ts";
+import { someOf } from "../../lib/wording.ts";
 
 /** What Kafka's znodes are for. Source: core/src/main/scala/kafka/zk/ZkData.scala. */
 

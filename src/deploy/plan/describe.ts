@@ -1,4 +1,4 @@
-import { someOf } from "../../admin/doctor/wording.ts";
+import { someOf } from "../../lib/wording.ts";
 import type { Service } from "../cluster-file/spec.ts";
 import type { Change } from "../node-files/changes.ts";
 import { placeText } from "../remote/fleet.ts";

@@ -1,4 +1,4 @@
-import type { Finding } from "../../admin/doctor/finding.ts";
+import type { Finding } from "../../admin/finding.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { dataDirectories, SERVICES } from "../layout.ts";
 import { checkClusterIds, checkOwnership, holdsOtherFiles } from "../preflight/installation.ts";

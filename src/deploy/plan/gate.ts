@@ -1,5 +1,12 @@
-import { partitionsWhere } from "../../admin/doctor/facts.ts";
-import { counted, memberText, someOf } from "../../admin/doctor/wording.ts";
+import {
+  isOffline,
+  isUnderReplicated,
+  neededBrokers,
+  outOfSync,
+  partitionsWhere,
+} from "../../admin/health/predicates.ts";
+import { memberText } from "../../admin/health/wording.ts";
+import { counted, someOf } from "../../lib/wording.ts";
 import type { MemberSpec } from "../cluster-file/spec.ts";
 import { commonView, isServing, type BrokerView, type ClusterView } from "../survey/facts.ts";
 import type { Gate, Update } from "./steps.ts";
@@ -19,13 +26,19 @@ export function obstacle(cluster: ClusterView, { members, brokers, excused, vaca
     if (missing !== undefined) return `broker ${missing.id} has not joined the cluster`;
     if (!isLive(controllerId) || controllerId !== views[0]?.controllerId) return "the cluster has no controller";
     if (isLive(vacant)) return `the former broker ${vacant} is still registered`;
-    const behind = partitionsWhere(topics, ({ leader, replicas, isr }) =>
-      leader < 0
-        ? isr.length === 0 || isr.some((id) => !excused.includes(id))
-        : replicas.some((id) => !isr.includes(id) && !excused.includes(id)),
+    const isAwaited = (id: number): boolean => !excused.includes(id);
+    const behind = partitionsWhere(topics, (partition) =>
+      isOffline(partition)
+        ? partition.isr.length === 0 || neededBrokers(partition).some(isAwaited)
+        : isUnderReplicated(partition) && neededBrokers(partition).some(isAwaited),
     );
     if (behind.length > 0)
       return `${counted(behind.length, "partition")} under-replicated or without a leader: ${someOf(behind)}`;
+    const moving = partitionsWhere(
+      topics,
+      (partition) => !isOffline(partition) && outOfSync(partition).some(isAwaited),
+    );
+    if (moving.length > 0) return `${counted(moving.length, "partition")} being moved: ${someOf(moving)}`;
   }
   return undefined;
 }

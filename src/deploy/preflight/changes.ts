@@ -1,6 +1,6 @@
-import { partitionsWhere } from "../../admin/doctor/facts.ts";
-import { problem, warning, type Finding } from "../../admin/doctor/finding.ts";
-import { counted, someOf } from "../../admin/doctor/wording.ts";
+import { problem, warning, type Finding } from "../../admin/finding.ts";
+import { partitionsWhere } from "../../admin/health/predicates.ts";
+import { counted, someOf } from "../../lib/wording.ts";
 import { membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
 import { SERVICES } from "../layout.ts";
 import { differingIds, ensembleOf, isEstablished, leavers } from "../plan/ensemble.ts";

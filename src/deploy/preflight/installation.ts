@@ -1,5 +1,5 @@
-import { problem, type Finding } from "../../admin/doctor/finding.ts";
-import { someOf } from "../../admin/doctor/wording.ts";
+import { problem, type Finding } from "../../admin/finding.ts";
+import { someOf } from "../../lib/wording.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { dataDirectories, PROGRAM_ENTRIES, SERVICES, settingsPath } from "../layout.ts";
 import { fileChanges } from "../node-files/changes.ts";

@@ -1,5 +1,4 @@
-import type { CheckResult } from "../../admin/doctor/diagnose.ts";
-import { problem, warning, type Finding } from "../../admin/doctor/finding.ts";
+import { problem, warning, type CheckResult, type Finding } from "../../admin/finding.ts";
 import { engineProblems } from "../engine/problems.ts";
 import type { Target } from "../plan/plan.ts";
 import { isSameRelease } from "../plan/planned-server.ts";

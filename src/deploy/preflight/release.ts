@@ -1,5 +1,5 @@
-import { problem, warning, type Finding } from "../../admin/doctor/finding.ts";
-import { sizeText } from "../../admin/doctor/wording.ts";
+import { problem, warning, type Finding } from "../../admin/finding.ts";
+import { sizeText } from "../../lib/wording.ts";
 import type { Architecture } from "../bare-server.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import type { EngineProblem } from "../engine/problem.ts";

@@ -1,5 +1,5 @@
-import { problem, warning, type Finding } from "../../admin/doctor/finding.ts";
-import { someOf } from "../../admin/doctor/wording.ts";
+import { problem, warning, type Finding } from "../../admin/finding.ts";
+import { someOf } from "../../lib/wording.ts";
 import { AUTHORITY_FILE, NODE_IDENTITY_FILE } from "../../secure/node-settings.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { securityDirectory, SERVICES } from "../layout.ts";

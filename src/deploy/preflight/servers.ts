@@ -1,6 +1,8 @@
 import { checkSpace, checkTemporary } from "../../admin/doctor/check-machine.ts";
-import { portFix, problem, warning, type Finding } from "../../admin/doctor/finding.ts";
-import { addressText, portErrorText, shellWord, someOf } from "../../admin/doctor/wording.ts";
+import { portFix, problem, warning, type Finding } from "../../admin/finding.ts";
+import { addressText, portErrorText } from "../../admin/health/wording.ts";
+import { shellWord } from "../../lib/shell-word.ts";
+import { someOf } from "../../lib/wording.ts";
 import type { ClusterSpec, NodeSpec, Service } from "../cluster-file/spec.ts";
 import { dataDirectories, SERVICES } from "../layout.ts";
 import { placeText, type Place } from "../remote/fleet.ts";

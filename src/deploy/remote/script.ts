@@ -1,4 +1,4 @@
-import { shellWord } from "../../admin/doctor/wording.ts";
+import { shellWord } from "../../lib/shell-word.ts";
 
 /** Text for bash whose values are all quoted. Only `bash` and `lines` make one. */
 class Script {

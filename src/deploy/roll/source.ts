@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
-import { problem, type Finding } from "../../admin/doctor/finding.ts";
+import { problem, type Finding } from "../../admin/finding.ts";
 import { BUILD_FILE, buildIn } from "../../lib/build.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";

@@ -1,3 +1,4 @@
+import { takeSnapshot } from "../../admin/health/snapshot.ts";
 import { listQuotas } from "../../admin/quotas.ts";
 import type { Host } from "../../host/host.ts";
 import { ClusterAdmin, type ConfigResult } from "../../kafka/client/cluster-admin.ts";
@@ -50,21 +51,12 @@ function clientOf({ host, access }: Reach, bootstrap: readonly Endpoint[], retry
 async function brokerView(reach: Reach, at: Endpoint): Promise<BrokerView | undefined> {
   const client = clientOf(reach, [at], 0);
   try {
-    const { controllerId, brokers, topics } = await client.metadata(null);
+    const { controllerId, brokers, topics } = await takeSnapshot(client);
     if (brokers.length === 0) return undefined;
     return {
       controllerId,
       brokers: brokers.map(({ nodeId: id, host: address }) => ({ id, address })).toSorted((a, b) => a.id - b.id),
-      topics: topics.map(({ name, partitions }) => ({
-        name: name ?? "",
-        minInsyncReplicas: undefined,
-        partitions: partitions.map(({ partitionIndex: index, leaderId: leader, replicaNodes, isrNodes: isr }) => ({
-          index,
-          leader,
-          replicas: replicaNodes,
-          isr,
-        })),
-      })),
+      topics: topics.map(({ name, partitions }) => ({ name, minInsyncReplicas: undefined, partitions })),
     };
   } catch {
     return undefined;

@@ -1,4 +1,5 @@
-import type { DirectoryFacts, PortFacts, TopicFacts } from "../../admin/doctor/facts.ts";
+import type { DirectoryFacts } from "../../admin/doctor/facts.ts";
+import type { PortFacts, TopicFacts } from "../../admin/health/facts.ts";
 import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
 import type { Engine, MemberSpec, PortsSpec, Service } from "../cluster-file/spec.ts";
 import type { StoredSettings } from "../engine/problems.ts";

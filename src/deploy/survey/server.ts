@@ -1,5 +1,6 @@
 import { isIP } from "node:net";
-import { isLoopback, type PortFacts } from "../../admin/doctor/facts.ts";
+import { isLoopback } from "../../admin/health/addresses.ts";
+import type { PortFacts } from "../../admin/health/facts.ts";
 import type { Clock } from "../../host/clock.ts";
 import type { Endpoint } from "../../kafka/client/kafka-client.ts";
 import { BUILD_FILE, buildIn } from "../../lib/build.ts";

@@ -1,4 +1,4 @@
-import { addressText } from "../../../admin/doctor/wording.ts";
+import { addressText } from "../../../admin/health/wording.ts";
 import { Checkup } from "../../monitor/checkup.ts";
 import { ClusterMonitor } from "../../monitor/monitor.ts";
 import { RebalanceJobs } from "../../monitor/rebalance-jobs.ts";

@@ -1,4 +1,4 @@
-import { addressText } from "../../../admin/doctor/wording.ts";
+import { addressText } from "../../../admin/health/wording.ts";
 import { comparePartitions, partitionName } from "../../../admin/partitions.ts";
 import { epochOf, lagOf } from "../../monitor/members.ts";
 import type { Observation } from "../../monitor/monitor.ts";

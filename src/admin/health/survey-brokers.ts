@@ -5,6 +5,7 @@ import { isSecurityError, type ClientSecurity } from "../../kafka/client/securit
 import { formatAddress, type Address } from "../../lib/address.ts";
 import { errorCode } from "../../lib/error.ts";
 import { REPLICATION_KEYS, type PortFacts, type ReplicationSettings, type TopicFacts } from "./facts.ts";
+import { takeSnapshot } from "./snapshot.ts";
 
 /** Opens a connection and closes it again. Never rejects. */
 export async function probePort(host: Host, at: Address, timeoutMs: number): Promise<PortFacts> {
@@ -56,23 +57,14 @@ export class BrokerProbes {
 
   topics(at: Address, { withConfigs }: { readonly withConfigs: boolean }): Promise<TopicFacts[] | undefined> {
     return this.#with(at, async (client) => {
-      const { topics } = await client.metadata(null);
-      const resources = withConfigs ? topics.map(({ name }) => ({ type: "topic" as const, name: name ?? "" })) : [];
+      const { topics } = await takeSnapshot(client);
+      const resources = withConfigs ? topics.map(({ name }) => ({ type: "topic" as const, name })) : [];
       const configs = await new ClusterAdmin(client).describeConfigs(resources, { synonyms: false }).catch(() => []);
-      return topics
-        .map(({ name, partitions }, index) => ({
-          name: name ?? "",
-          minInsyncReplicas: replicationSettings(configs[index]?.entries ?? [])["min.insync.replicas"],
-          partitions: partitions
-            .map(({ partitionIndex, leaderId, replicaNodes, isrNodes }) => ({
-              index: partitionIndex,
-              leader: leaderId,
-              replicas: replicaNodes,
-              isr: isrNodes,
-            }))
-            .toSorted((a, b) => a.index - b.index),
-        }))
-        .toSorted((a, b) => (a.name < b.name ? -1 : 1));
+      return topics.map(({ name, partitions }, index) => ({
+        name,
+        minInsyncReplicas: replicationSettings(configs[index]?.entries ?? [])["min.insync.replicas"],
+        partitions,
+      }));
     });
   }
 

@@ -1,40 +1,17 @@
 import type { Host } from "../../host/host.ts";
 import type { ClusterMetadata } from "../../kafka/client/kafka-client.ts";
-import { protocolOf, type ClientSecurity } from "../../kafka/client/security.ts";
+import { protocolOf } from "../../kafka/client/security.ts";
 import type { BrokerRegistration } from "../../kafka/znodes/broker.ts";
 import { formatAddress, type Address } from "../../lib/address.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
 import { memberState } from "../../zookeeper/client/four-letter-word.ts";
-import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
-import {
-  isLoopback,
-  isOffline,
-  isUnderReplicated,
-  isUp,
-  partitionsWhere,
-  sameAddress,
-  type BrokerFacts,
-  type ClusterFacts,
-  type MemberFacts,
-  type PortFacts,
-  type ServerLine,
-} from "./facts.ts";
+import { isLoopback, sameAddress } from "./addresses.ts";
+import type { BrokerFacts, ClusterFacts, MemberFacts, PortFacts, ServerLine } from "./facts.ts";
 import { BrokerProbes, probePort, replicationSettings, type BrokerResponse } from "./survey-brokers.ts";
 import { notingCertificates, plaintextPorts } from "./survey-security.ts";
 import { readZnodes, type Znodes } from "./survey-zookeeper.ts";
-
-/** What is known of a cluster beforehand. One broker or one member is enough to find the rest. */
-export interface ClusterTarget {
-  readonly bootstrap: readonly Address[];
-  readonly security?: ClientSecurity;
-  readonly zookeeper: ConnectString | undefined;
-  readonly zookeeperSecurity?: ZooKeeperSecurity | undefined;
-  /** The server lines of a node's file. */
-  readonly servers?: readonly ServerLine[];
-  /** Brokers that ought to run, whether or not the cluster knows them. */
-  readonly brokerIds?: readonly number[];
-}
+import type { ClusterTarget } from "./target.ts";
 
 export interface SurveyOptions {
   /** For each connection and each request. */
@@ -107,16 +84,6 @@ export async function surveyCluster(on: Host, target: ClusterTarget, options: Su
     topics,
     security: { plaintext: plaintextPorts(target, members, metadata, znodes), certificates: certificates() },
   };
-}
-
-export function isHealthy({ members, brokers, controllerId, topics }: ClusterFacts): boolean {
-  return (
-    members.every(({ state }) => state.kind === "serving") &&
-    brokers.every(isUp) &&
-    controllerId !== undefined &&
-    topics !== undefined &&
-    partitionsWhere(topics, (partition) => isUnderReplicated(partition) || isOffline(partition)).length === 0
-  );
 }
 
 /** The response to rely on. A broker that has lost ZooKeeper still responds, with what it last knew. */

@@ -1,5 +1,4 @@
-import type { Address } from "../../lib/address.ts";
-import type { Facts, ServiceFacts } from "./facts.ts";
+import type { Address } from "../lib/address.ts";
 
 /** A problem keeps something from working or will lose data. A warning is a risk. */
 export type Severity = "problem" | "warning";
@@ -15,6 +14,15 @@ export interface Finding {
   readonly commands: readonly string[];
 }
 
+export interface CheckResult {
+  readonly name: string;
+  readonly title: string;
+  /** Why the check could not be made. */
+  readonly skipped: string | undefined;
+  /** Problems first. */
+  readonly findings: readonly Finding[];
+}
+
 const finding =
   (severity: Severity) =>
   (code: string, message: string, fix: string, ...commands: string[]): Finding => ({
@@ -27,12 +35,6 @@ const finding =
 
 export const problem: ReturnType<typeof finding> = finding("problem");
 export const warning: ReturnType<typeof finding> = finding("warning");
-
-export function servicesOf({ nodes }: Facts): ServiceFacts<unknown>[] {
-  return nodes.flatMap(({ member, broker }) => [member, broker].filter((service) => service !== undefined));
-}
-
-export const ROLE_NAMES = { member: "ZooKeeper member", broker: "broker" } as const;
 
 /** What to do about a port that cannot be reached. `ifRefused` is for a machine that responds. */
 export function portFix({ host, port }: Address, code: string, ifRefused: string): string {

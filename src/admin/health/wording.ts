@@ -33,22 +33,3 @@ export function memberText(state: MemberState): string {
   if (state.kind === "unreachable") return portErrorText(state.code);
   return state.kind === "waiting" ? "running without a quorum" : "the port is open, but no member responds";
 }
-
-export function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? "" : "s"}`;
-}
-
-export function sizeText(bytes: number): string {
-  if (bytes < 1024) return `${bytes} B`;
-  if (bytes < 1024 ** 2) return `${Math.floor(bytes / 1024)} KiB`;
-  return bytes < 1024 ** 3 ? `${Math.floor(bytes / 1024 ** 2)} MiB` : `${(bytes / 1024 ** 3).toFixed(1)} GiB`;
-}
-
-const NAMES_SHOWN_MAX = 5;
-
-export function someOf(names: readonly (string | number)[]): string {
-  const more = names.length - NAMES_SHOWN_MAX;
-  return names.slice(0, NAMES_SHOWN_MAX).join(", ") + (more > 0 ? ` and ${more} more` : "");
-}
-
-export { shellWord } from "../../lib/shell-word.ts";

@@ -1,9 +1,10 @@
 import type { Host } from "../../host/host.ts";
 import type { ClusterMetadata } from "../../kafka/client/kafka-client.ts";
 import { formatAddress, type Address } from "../../lib/address.ts";
-import { isLoopback, type CertificateFacts, type MemberFacts } from "./facts.ts";
-import type { ClusterTarget } from "./survey.ts";
+import { isLoopback } from "./addresses.ts";
+import type { CertificateFacts, MemberFacts } from "./facts.ts";
 import type { Znodes } from "./survey-zookeeper.ts";
+import type { ClusterTarget } from "./target.ts";
 
 /** A host that notes the certificate of every server that it connects to. */
 export function notingCertificates(inner: Host): { host: Host; certificates: () => CertificateFacts[] } {

@@ -1,0 +1,125 @@
+import type { PartitionDescription } from "../../kafka/client/cluster-admin.ts";
+import type { Address } from "../../lib/address.ts";
+import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
+import { healthLevel } from "./predicates.ts";
+
+/** What a survey finds, as plain data. */
+export interface ClusterFacts {
+  readonly members: readonly MemberFacts[];
+  /** The running ensemble's server lines, or else those of the node's file. */
+  readonly ensemble: readonly PeerFacts[];
+  /** Kafka's znodes; undefined if there was no session. */
+  readonly registry: { readonly clusterId: string | undefined } | undefined;
+  /** The addresses that the survey began with. */
+  readonly bootstrap: readonly PortFacts[];
+  /** Those that are registered or hold a replica, by ascending id. */
+  readonly brokers: readonly BrokerFacts[];
+  readonly clusterId: string | undefined;
+  readonly controllerId: number | undefined;
+  /** Undefined if no broker responds. */
+  readonly topics: readonly TopicFacts[] | undefined;
+  readonly security?: SecurityFacts | undefined;
+}
+
+export interface PortFacts {
+  readonly address: Address;
+  /** The code of the error that a connection ended with, such as ECONNREFUSED; undefined if the port is open. */
+  readonly error: string | undefined;
+}
+
+export const REPLICATION_KEYS = [
+  "default.replication.factor",
+  "min.insync.replicas",
+  "offsets.topic.replication.factor",
+  "transaction.state.log.replication.factor",
+  "transaction.state.log.min.isr",
+] as const;
+
+export type ReplicationKey = (typeof REPLICATION_KEYS)[number];
+
+export type ReplicationSettings = Readonly<Partial<Record<ReplicationKey, number>>>;
+
+/** A `server.N` line. */
+export interface ServerLine {
+  readonly id: number;
+  readonly host: string;
+  readonly quorumPort: number;
+  readonly electionPort: number;
+  readonly clientPort: number | undefined;
+}
+
+export interface SecurityFacts {
+  /** The ports on network addresses that work without TLS, each with its service's name. */
+  readonly plaintext: readonly string[];
+  readonly certificates: readonly CertificateFacts[];
+  /** Only from a node's files: the listeners that accept unsigned tokens, and why a store could not be read. */
+  readonly unsignedTokens?: readonly string[] | undefined;
+  readonly storeErrors?: readonly string[] | undefined;
+  readonly tlsProblems?: readonly TlsProblemFacts[] | undefined;
+}
+
+/** What a handshake of a port with its own stores showed. */
+export interface TlsProblemFacts {
+  readonly where: string;
+  /** False if only some clients refuse the certificate. */
+  readonly fails: boolean;
+  readonly reason: string;
+  readonly action: string;
+}
+
+export interface CertificateFacts {
+  /** The address that presented it, or its use in a node's files. */
+  readonly where: string;
+  readonly subject: string;
+  readonly expiresMs: number;
+  /** Negative if it has expired. */
+  readonly remainingMs: number;
+}
+
+export interface MemberFacts {
+  /** Undefined unless exactly one server line fits the address. */
+  readonly id: number | undefined;
+  readonly address: Address;
+  readonly state: MemberState;
+}
+
+export interface PeerFacts extends ServerLine {
+  /** Only in a thorough survey. */
+  readonly ports: { readonly quorum: PortFacts; readonly election: PortFacts } | undefined;
+}
+
+export interface BrokerFacts {
+  readonly id: number;
+  readonly registered: boolean;
+  /** The advertised address that clients are given first; undefined if the broker is known only by its replicas. */
+  readonly advertised: PortFacts | undefined;
+  readonly otherListeners: readonly PortFacts[];
+  /** The values in effect, and those of them that were set with kafka-configs.sh. */
+  readonly settings: ReplicationSettings;
+  readonly dynamicSettings: ReplicationSettings;
+}
+
+export interface TopicFacts {
+  readonly name: string;
+  /** Only in a thorough survey. */
+  readonly minInsyncReplicas: number | undefined;
+  readonly partitions: readonly PartitionDescription[];
+}
+
+export function isUp({ registered, advertised }: BrokerFacts): boolean {
+  return registered && advertised !== undefined && advertised.error === undefined;
+}
+
+/** Whether any member or broker responds. */
+export function isRunning({ members, topics }: ClusterFacts): boolean {
+  return topics !== undefined || members.some(({ state }) => state.kind === "serving" || state.kind === "waiting");
+}
+
+export function isHealthy({ members, brokers, controllerId, topics }: ClusterFacts): boolean {
+  const level = healthLevel({
+    services: [...members.map(({ state }) => state.kind === "serving"), ...brokers.map(isUp)],
+    hasController: controllerId !== undefined,
+    partitions: topics?.flatMap(({ partitions }) => partitions),
+  });
+  return level === "healthy";
+}

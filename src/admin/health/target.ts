@@ -1,0 +1,17 @@
+import type { ClientSecurity } from "../../kafka/client/security.ts";
+import type { Address } from "../../lib/address.ts";
+import type { ConnectString } from "../../zookeeper/client/connect-string.ts";
+import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
+import type { ServerLine } from "./facts.ts";
+
+/** What is known of a cluster beforehand. One broker or one member is enough to find the rest. */
+export interface ClusterTarget {
+  readonly bootstrap: readonly Address[];
+  readonly security?: ClientSecurity;
+  readonly zookeeper: ConnectString | undefined;
+  readonly zookeeperSecurity?: ZooKeeperSecurity | undefined;
+  /** The server lines of a node's file. */
+  readonly servers?: readonly ServerLine[];
+  /** Brokers that ought to run, whether or not the cluster knows them. */
+  readonly brokerIds?: readonly number[];
+}
