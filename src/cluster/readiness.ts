@@ -1,3 +1,5 @@
+import { isUnderReplicated } from "../admin/health/predicates.ts";
+import { takeSnapshot } from "../admin/health/snapshot.ts";
 import type { Host } from "../host/host.ts";
 import { sleep } from "../host/wait.ts";
 import { KafkaClient, type ClusterMetadata, type Endpoint } from "../kafka/client/kafka-client.ts";
@@ -28,10 +30,10 @@ export async function whenReady(
   signal: AbortSignal,
   onSilence?: (error: Error) => void,
 ): Promise<Endpoint | undefined> {
-  const told = await pollMetadata(
+  const told = await poll(
     host,
     brokers,
-    { topics: [], signal, onSilence },
+    { ask: (client) => client.metadata([]), signal, onSilence },
     (answer) => answer.brokers.length >= brokers.bootstrap.length && controllerOf(answer) !== undefined,
   );
   return told === undefined ? undefined : controllerOf(told);
@@ -42,32 +44,30 @@ function controllerOf({ brokers, controllerId }: ClusterMetadata): Endpoint | un
 }
 
 /**
- * Resolves when every partition's replicas are in sync, or after SYNC_MS_MAX. Until then a restarted cluster rejects
+ * Resolves when no partition is under-replicated, or after SYNC_MS_MAX. Until then a restarted cluster rejects
  * writes that need min.insync.replicas, which some clients treat as a failure.
  */
 export async function whenInSync(host: Host, brokers: Brokers, signal: AbortSignal): Promise<void> {
   const untilMs = host.clock.monotonicMs() + SYNC_MS_MAX;
-  await pollMetadata(host, brokers, { topics: null, signal, untilMs }, ({ topics }) =>
-    topics.every(({ partitions }) =>
-      partitions.every(({ isrNodes, replicaNodes }) => isrNodes.length === replicaNodes.length),
-    ),
+  await poll(host, brokers, { ask: takeSnapshot, signal, untilMs }, ({ topics }) =>
+    topics.every(({ partitions }) => !partitions.some(isUnderReplicated)),
   );
 }
 
-interface PollOptions {
-  readonly topics: readonly string[] | null;
+interface PollOptions<T> {
+  readonly ask: (client: KafkaClient) => Promise<T>;
   readonly signal: AbortSignal;
   readonly untilMs?: number;
   readonly onSilence?: ((error: Error) => void) | undefined;
 }
 
-/** The first metadata response that `isWanted` accepts; undefined after an abort or the deadline. */
-async function pollMetadata(
+/** The first answer that `isWanted` accepts; undefined after an abort or the deadline. */
+async function poll<T>(
   host: Host,
   brokers: Brokers,
-  { topics, signal, untilMs = Number.POSITIVE_INFINITY, onSilence }: PollOptions,
-  isWanted: (answer: ClusterMetadata) => boolean,
-): Promise<ClusterMetadata | undefined> {
+  { ask, signal, untilMs = Number.POSITIVE_INFINITY, onSilence }: PollOptions<T>,
+  isWanted: (answer: T) => boolean,
+): Promise<T | undefined> {
   const client = new KafkaClient({
     host,
     ...brokers,
@@ -87,7 +87,7 @@ async function pollMetadata(
   };
   try {
     while (!signal.aborted && host.clock.monotonicMs() < untilMs) {
-      const answer = await client.metadata(topics).catch(failed);
+      const answer = await ask(client).catch(failed);
       if (answer !== undefined && isWanted(answer)) return answer;
       await sleep(host.timers, POLL_MS, signal);
     }

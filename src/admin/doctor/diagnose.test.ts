@@ -98,7 +98,9 @@ function healthy() {
       })),
       clusterId: "abc",
       controllerId: 1,
-      topics: [{ name: "t", minInsyncReplicas: 2, partitions: [{ index: 0, leader: 1, replicas: ids, isr: ids }] }],
+      topics: [
+        { name: "t", minInsyncReplicas: 2, partitions: [{ index: 0, leader: 1, replicas: ids, isr: ids, adding: [] }] },
+      ],
     },
   };
   const [member, broker, cluster] = [facts.nodes[0]!.member!, facts.nodes[0]!.broker!, facts.cluster!];

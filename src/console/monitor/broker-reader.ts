@@ -1,10 +1,11 @@
+import { metadataFrom, movesInProgress } from "../../admin/health/snapshot.ts";
 import { partitionName } from "../../admin/partitions.ts";
 import { perTopic } from "../../kafka/client/group-offsets.ts";
 import type { ClusterMetadata, Endpoint, KafkaClient, TopicPartition } from "../../kafka/client/kafka-client.ts";
 import { logDirsOf } from "../../kafka/client/log-dirs.ts";
+import type { Reassignment } from "../../kafka/client/reassignments.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { listOffsets } from "../../kafka/protocol/messages/list-offsets.ts";
-import { metadata } from "../../kafka/protocol/messages/metadata.ts";
 
 export interface LogDirectory {
   readonly path: string;
@@ -48,17 +49,15 @@ export class BrokerReader {
         this.#client = this.#connect();
         return await this.#client.metadata(topics);
       }
-      const request = {
-        topics,
-        allowAutoTopicCreation: false,
-        includeClusterAuthorizedOperations: false,
-        includeTopicAuthorizedOperations: false,
-      };
-      return (await this.#client.send(id, metadata, () => request, { versions: { first: 1 } })).response;
+      return await metadataFrom(this.#client, id, topics);
     } catch {
       await this.disconnect();
       return undefined;
     }
+  }
+
+  async moves(): Promise<Reassignment[] | undefined> {
+    return this.#client && movesInProgress(this.#client);
   }
 
   async storage(id: number, led: readonly TopicPartition[]): Promise<StorageReading | undefined> {

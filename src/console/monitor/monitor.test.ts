@@ -120,6 +120,7 @@ const many = (leaderOf) =>
     leader: leaderOf((partition % 3) + 1),
     replicas: [(partition % 3) + 1, ((partition + 1) % 3) + 1],
     isr: [1, 2, 3],
+    adding: [],
   }));
 
 test("thousands of changes are one event, also across samples, and the timeline is bounded", () => {

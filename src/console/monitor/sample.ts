@@ -1,3 +1,10 @@
+import {
+  healthLevel,
+  isOffline,
+  isUnderReplicated,
+  type HealthLevel,
+  type PartitionState,
+} from "../../admin/health/predicates.ts";
 import type { Endpoint, TopicPartition } from "../../kafka/client/kafka-client.ts";
 import type { MemberMode } from "../../zookeeper/client/four-letter-word.ts";
 
@@ -49,18 +56,11 @@ export interface MemberStats {
   readonly latencyMs: number;
 }
 
-export interface PartitionSample extends TopicPartition {
-  /** -1 if there is none. */
-  readonly leader: number;
-  readonly replicas: readonly number[];
-  readonly isr: readonly number[];
-}
+export type PartitionSample = TopicPartition & PartitionState;
 
 export interface Health {
-  /** `unavailable`: some data cannot be read or written. `degraded`: all can, with less redundancy. */
-  readonly level: "healthy" | "degraded" | "unavailable" | "unreachable";
+  readonly level: HealthLevel;
   readonly underReplicated: number;
-  /** Partitions without a leader, or whose leader does not respond. */
   readonly offline: number;
 }
 
@@ -72,15 +72,17 @@ export function leads({ role }: MemberSample): boolean {
   return role === "leader" || role === "standalone";
 }
 
-export function healthOf({ brokers, members, partitions, controller }: Sample): Health {
+/** A leader that does not respond counts as none, although the cluster names it until its session expires. */
+export function healthOf({ brokers, members, partitions: listed, controller }: Sample): Health {
   const up = new Set(brokers.filter(responds).map(({ id }) => id));
-  const offline = partitions.filter(({ leader }) => !up.has(leader)).length;
-  const underReplicated = partitions.filter(({ isr, replicas }) => isr.length < replicas.length).length;
-  const isWhole =
-    underReplicated === 0 &&
-    controller !== null &&
-    brokers.every(({ state }) => state === "up") &&
-    members.every(({ stats }) => stats !== null);
-  const level = up.size === 0 ? "unreachable" : offline > 0 ? "unavailable" : isWhole ? "healthy" : "degraded";
-  return { level, underReplicated, offline };
+  const partitions = listed.map((partition) => (up.has(partition.leader) ? partition : { ...partition, leader: -1 }));
+  return {
+    level: healthLevel({
+      services: [...members.map(({ stats }) => stats !== null), ...brokers.map(({ state }) => state === "up")],
+      hasController: controller !== null,
+      partitions: up.size === 0 ? undefined : partitions,
+    }),
+    underReplicated: partitions.filter(isUnderReplicated).length,
+    offline: partitions.filter(isOffline).length,
+  };
 }

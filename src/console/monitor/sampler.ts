@@ -1,8 +1,10 @@
 import { sameAddress } from "../../admin/health/addresses.ts";
-import { comparePartitions } from "../../admin/partitions.ts";
+import { isUnderReplicated } from "../../admin/health/predicates.ts";
+import { snapshotOf, type ClusterSnapshot } from "../../admin/health/snapshot.ts";
 import type { Host } from "../../host/host.ts";
 import { within } from "../../host/wait.ts";
 import type { ClusterMetadata, Endpoint } from "../../kafka/client/kafka-client.ts";
+import type { Reassignment } from "../../kafka/client/reassignments.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { BrokerReader, type Connect, type StorageReading } from "./broker-reader.ts";
 import { readMember, readMemberId, type MemberReading } from "./members.ts";
@@ -44,6 +46,7 @@ export class Sampler {
   readonly #options: SamplerOptions;
   readonly #seeds: readonly { readonly reader: BrokerReader; readonly view: Probe<ClusterMetadata> }[];
   readonly #brokers = new Map<number, WatchedBroker>();
+  readonly #moves = new Probe<readonly Reassignment[]>();
   #members: readonly WatchedMember[] = [];
   /** The broker that is asked for the partitions. */
   #source: number | undefined;
@@ -172,10 +175,23 @@ export class Sampler {
     const { value } = broker.view;
     if (value === undefined || value === this.#known) return;
     this.#known = value;
-    this.#partitions = partitionsOf(value);
+    this.#partitions = await this.#withMoves(value, broker.reader);
     const added = await this.#register(value);
     const asked = [...this.#brokers].filter(([id]) => added.includes(id)).map(([id, one]) => this.#askBroker(id, one));
     await within(this.#options.host.timers, PATIENCE_MS, Promise.all(asked));
+  }
+
+  async #withMoves(view: ClusterMetadata, reader: BrokerReader): Promise<PartitionSample[]> {
+    const partitions = partitionsOf(snapshotOf(view));
+    if (!partitions.some(isUnderReplicated)) {
+      this.#moves.value = undefined;
+      return partitions;
+    }
+    // The last round's list still has the moves that ended after `view` was read.
+    const earlier = this.#moves.value ?? [];
+    const asked = this.#moves.refresh(() => reader.moves());
+    await within(this.#options.host.timers, this.#isFirst ? TIMEOUT_MS : PATIENCE_MS, asked);
+    return partitionsOf(snapshotOf(view, [...earlier, ...(this.#moves.value ?? [])]));
   }
 
   async #askInFull(id: number, broker: WatchedBroker): Promise<boolean> {
@@ -232,16 +248,15 @@ export class Sampler {
   }
 }
 
-function partitionsOf({ topics }: ClusterMetadata): PartitionSample[] {
-  return topics
-    .flatMap(({ name, partitions }) =>
-      partitions.map(({ partitionIndex, leaderId, replicaNodes, isrNodes }) => ({
-        topic: name ?? "",
-        partition: partitionIndex,
-        leader: leaderId,
-        replicas: replicaNodes,
-        isr: isrNodes,
-      })),
-    )
-    .toSorted(comparePartitions);
+function partitionsOf({ topics }: ClusterSnapshot): PartitionSample[] {
+  return topics.flatMap(({ name: topic, partitions }) =>
+    partitions.map(({ index, leader, replicas, isr, adding }) => ({
+      topic,
+      partition: index,
+      leader,
+      replicas,
+      isr,
+      adding,
+    })),
+  );
 }

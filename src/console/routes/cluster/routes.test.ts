@@ -36,6 +36,7 @@ test("responses stay small with 5,000 partitions", () => {
     leader: 1,
     replicas: [1],
     isr: [1],
+    adding: [],
   }));
   const replicas = partitions.map(({ topic, partition }) => ({ topic, partition, bytes: partition, isFuture: false }));
   const observed = {
