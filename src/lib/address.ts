@@ -38,3 +38,11 @@ export function formatHost(host: string): string {
 export function isConnectable({ host, port }: Address): boolean {
   return Number.isInteger(port) && port >= 0 && port <= PORT_MAX && !host.includes("\0");
 }
+
+export function isLoopback(host: string): boolean {
+  return /^(localhost|127\.[\d.]+|::1)$/i.test(host);
+}
+
+export function sameAddress(a: Address, b: Address): boolean {
+  return a.port === b.port && a.host.toLowerCase() === b.host.toLowerCase();
+}

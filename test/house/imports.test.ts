@@ -107,7 +107,6 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "codec",
     "kafka/protocol",
     "kafka/records",
-    "kafka/log",
     "kafka/client",
     "kafka/security",
     "kafka/znodes",

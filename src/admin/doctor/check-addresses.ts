@@ -1,6 +1,6 @@
+import { isLoopback, sameAddress } from "../../lib/address.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import { portFix, problem, warning, type Finding } from "../finding.ts";
-import { isLoopback, sameAddress } from "../health/addresses.ts";
 import type { ClusterFacts } from "../health/facts.ts";
 import { addressText, portErrorText } from "../health/wording.ts";
 import type { Facts, NodeFacts } from "./facts.ts";

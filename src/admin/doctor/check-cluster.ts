@@ -1,7 +1,7 @@
+import { sameAddress } from "../../lib/address.ts";
 import { shellWord } from "../../lib/shell-word.ts";
 import { counted, someOf } from "../../lib/wording.ts";
 import { portFix, problem, warning, type Finding } from "../finding.ts";
-import { sameAddress } from "../health/addresses.ts";
 import { isRunning, type BrokerFacts, type ClusterFacts, type MemberFacts, type TopicFacts } from "../health/facts.ts";
 import {
   isUnderMinIsr,

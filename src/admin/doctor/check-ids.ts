@@ -1,6 +1,6 @@
+import { sameAddress } from "../../lib/address.ts";
 import { shellWord } from "../../lib/shell-word.ts";
 import { problem, warning, type Finding } from "../finding.ts";
-import { sameAddress } from "../health/addresses.ts";
 import { isUp, type ClusterFacts, type ServerLine } from "../health/facts.ts";
 import { addressText } from "../health/wording.ts";
 import type { Facts, NodeFacts } from "./facts.ts";

@@ -1,5 +1,4 @@
 import type { Endpoint } from "../../kafka/client/kafka-client.ts";
-import type { SetAsideEntry } from "../../kafka/log/set-aside/entry.ts";
 import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
 import type { ClusterFacts, PortFacts, ReplicationSettings, SecurityFacts, ServerLine } from "../health/facts.ts";
 

@@ -1,10 +1,10 @@
-import { sameAddress } from "../../admin/health/addresses.ts";
 import { isUnderReplicated } from "../../admin/health/predicates.ts";
 import { snapshotOf, type ClusterSnapshot } from "../../admin/health/snapshot.ts";
 import type { Host } from "../../host/host.ts";
 import { within } from "../../host/wait.ts";
 import type { ClusterMetadata, Endpoint } from "../../kafka/client/kafka-client.ts";
 import type { Reassignment } from "../../kafka/client/reassignments.ts";
+import { sameAddress } from "../../lib/address.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { BrokerReader, type Connect, type StorageReading } from "./broker-reader.ts";
 import { readMember, readMemberId, type MemberReading } from "./members.ts";

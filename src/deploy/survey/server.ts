@@ -1,8 +1,8 @@
 import { isIP } from "node:net";
-import { isLoopback } from "../../admin/health/addresses.ts";
 import type { PortFacts } from "../../admin/health/facts.ts";
 import type { Clock } from "../../host/clock.ts";
 import type { Endpoint } from "../../kafka/client/kafka-client.ts";
+import { isLoopback } from "../../lib/address.ts";
 import { BUILD_FILE, buildIn } from "../../lib/build.ts";
 import { isHost } from "../cluster-file/schema.ts";
 import { ENGINES, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
