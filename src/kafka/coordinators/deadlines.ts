@@ -1,5 +1,11 @@
 import { Heap } from "../../lib/heap.ts";
 
+/** The time of an input: `ms` is monotonic and drives deadlines; `wallMs` is stored and drives expiry. */
+export interface Now {
+  readonly ms: number;
+  readonly wallMs: number;
+}
+
 /** What the owner of a deadline keeps in order to cancel it. */
 export interface DeadlineHandle {
   readonly atMs: number;

@@ -1,9 +1,7 @@
-import { Alarm } from "../../../host/alarm.ts";
-import type { Timer } from "../../../host/clock.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import { SLICE_ITEMS } from "../../../host/request-pacer.ts";
-import { assert, assertNever, must } from "../../../lib/assert.ts";
+import { assert, assertNever } from "../../../lib/assert.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import { randomUuidText } from "../../../lib/uuid.ts";
 import { ErrorCode, errorName } from "../../protocol/error-codes.ts";
@@ -15,6 +13,7 @@ import { DECOMPRESSED_BYTES_MAX } from "../../records/compression.ts";
 import type { Partition } from "../../replication/partition.ts";
 import { produceTo, type InSyncMin } from "../../replication/produce.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
+import { CoreDriver } from "../core-driver.ts";
 import { InternalTopic, type InternalTopicListener } from "../internal-topic.ts";
 import { GroupCore, type GroupRules } from "./group-core.ts";
 import { GroupLoad } from "./group-load.ts";
@@ -25,7 +24,6 @@ import type {
   JoinRequest,
   JoinResult,
   MemberRef,
-  Now,
   OffsetProducer,
   StoredRecord,
   SyncRequest,
@@ -77,15 +75,9 @@ export class GroupCoordinator {
   readonly #log: Logger;
   readonly #tasks: TaskGroup;
   readonly #topic: InternalTopic<GroupLoad>;
-  readonly #alarm: Alarm;
-  #alarmAtMs: number | undefined;
+  readonly #driver: CoreDriver<GroupEffect, Waiting>;
   /** Until the partition count is known, a placeholder that owns no partition and so returns NOT_COORDINATOR. */
   #core: GroupCore;
-  readonly #waiting = new Map<number, Waiting>();
-  #lastTicket = 0;
-  #isApplyingEffects = false;
-  #expiryTimer: Timer | undefined;
-  #closed = false;
 
   constructor(options: GroupCoordinatorOptions) {
     const { host, config } = options;
@@ -101,11 +93,7 @@ export class GroupCoordinator {
       partitionCount: () => options.partitionCount(),
     });
     this.#core = new GroupCore({ rules: config.rules, partitionCount: 1 });
-    this.#alarm = new Alarm(host, () => {
-      this.#alarmAtMs = undefined;
-      this.#core.expire(this.#now());
-      this.#applyEffects();
-    });
+    this.#driver = new CoreDriver({ host, core: () => this.#core, apply: (effect) => this.#apply(effect) });
   }
 
   /** Exposed for the simulation's checks. */
@@ -115,16 +103,17 @@ export class GroupCoordinator {
 
   /** Starts the periodic check for expired offsets. */
   start(): void {
-    this.#expireOffsets();
+    this.#driver.nowAndEvery(this.#options.config.retentionCheckMs, (partition, now) =>
+      this.#core.expireOffsets(partition, now),
+    );
   }
 
   /** Unloads all groups, fails waiting requests with NOT_COORDINATOR, and waits for pending appends. */
   async close(): Promise<void> {
-    this.#closed = true;
-    this.#expiryTimer?.cancel();
+    this.#driver.stop();
     await this.#topic.close();
     await this.#tasks.settled();
-    assert(this.#waiting.size === 0, `${this.#waiting.size} group requests are still waiting after close`);
+    this.#driver.assertAllAnswered();
   }
 
   // ---- requests
@@ -132,7 +121,7 @@ export class GroupCoordinator {
   join(request: Omit<JoinRequest, "memberSuffix">): Promise<JoinResult | "superseded"> {
     const memberSuffix = randomUuidText(this.#options.host.random);
     return new Promise((settle) =>
-      this.#submit({ kind: "joined", settle }, (ticket, now) =>
+      this.#driver.submit({ kind: "joined", settle }, (ticket, now) =>
         this.#core.join({ ...request, memberSuffix }, ticket, now),
       ),
     );
@@ -140,7 +129,7 @@ export class GroupCoordinator {
 
   sync(request: SyncRequest): Promise<SyncResult | "superseded"> {
     return new Promise((settle) =>
-      this.#submit({ kind: "synced", settle }, (ticket, now) => this.#core.sync(request, ticket, now)),
+      this.#driver.submit({ kind: "synced", settle }, (ticket, now) => this.#core.sync(request, ticket, now)),
     );
   }
 
@@ -149,7 +138,7 @@ export class GroupCoordinator {
     if (request.partitions.length > SLICE_ITEMS && this.#isTooLarge(request))
       return Promise.resolve(request.partitions.map(() => ErrorCode.INVALID_COMMIT_OFFSET_SIZE));
     return new Promise((settle) =>
-      this.#submit({ kind: "committed", settle }, (ticket, now) => this.#core.commit(request, ticket, now)),
+      this.#driver.submit({ kind: "committed", settle }, (ticket, now) => this.#core.commit(request, ticket, now)),
     );
   }
 
@@ -171,7 +160,7 @@ export class GroupCoordinator {
 
   /** Call in the same turn as the marker's append. */
   endTransaction(partition: number, producerId: number, committed: boolean): void {
-    this.#run(() => this.#core.endTransaction(partition, producerId, committed));
+    this.#driver.run(() => this.#core.endTransaction(partition, producerId, committed));
   }
 
   /** The partition that a commit for the group would be appended to now, or the error that it would get. */
@@ -183,14 +172,14 @@ export class GroupCoordinator {
   }
 
   heartbeat(member: MemberRef): ErrorCode {
-    return this.#run((now) => this.#core.heartbeat(member, now));
+    return this.#driver.run((now) => this.#core.heartbeat(member, now));
   }
 
   leave(
     groupId: string,
     members: readonly { readonly memberId: string; readonly instanceId: string | null }[],
   ): ReturnType<GroupCore["leave"]> {
-    return this.#run((now) => this.#core.leave(groupId, members, now));
+    return this.#driver.run((now) => this.#core.leave(groupId, members, now));
   }
 
   /** Returns all committed offsets if `wanted` is null. */
@@ -207,51 +196,19 @@ export class GroupCoordinator {
   }
 
   deleteGroups(ids: readonly string[]): readonly ErrorCode[] {
-    return this.#run((now) => this.#core.deleteGroups(ids, now));
+    return this.#driver.run((now) => this.#core.deleteGroups(ids, now));
   }
 
   deleteOffsets(groupId: string, partitions: readonly TopicPartition[]): ReturnType<GroupCore["deleteOffsets"]> {
-    return this.#run((now) => this.#core.deleteOffsets(groupId, partitions, now));
+    return this.#driver.run((now) => this.#core.deleteOffsets(groupId, partitions, now));
   }
 
   /** Removes the offsets of partitions that were deleted from the cluster. */
   partitionsDeleted(partitions: readonly TopicPartition[]): void {
-    this.#run((now) => this.#core.partitionsDeleted(partitions, now));
-  }
-
-  #submit(waiting: Waiting, input: (ticket: number, now: Now) => void): void {
-    const ticket = ++this.#lastTicket;
-    this.#waiting.set(ticket, waiting);
-    input(ticket, this.#now());
-    this.#applyEffects();
-  }
-
-  #run<T>(input: (now: Now) => T): T {
-    const result = input(this.#now());
-    this.#applyEffects();
-    return result;
-  }
-
-  #now(): Now {
-    const { clock } = this.#options.host;
-    return { ms: clock.monotonicMs(), wallMs: clock.wallMs() };
+    this.#driver.run((now) => this.#core.partitionsDeleted(partitions, now));
   }
 
   // ---- effects
-
-  /** Applies the effects in order. An append that completes synchronously adds more effects during the loop. */
-  #applyEffects(): void {
-    if (this.#isApplyingEffects) return;
-    this.#isApplyingEffects = true;
-    const { effects } = this.#core;
-    for (let at = 0; at < effects.length; at++) this.#apply(must(effects[at], "effect"));
-    effects.length = 0;
-    this.#isApplyingEffects = false;
-    const deadlineMs = this.#core.nextDeadlineMs;
-    if (deadlineMs === this.#alarmAtMs) return;
-    this.#alarmAtMs = deadlineMs;
-    this.#alarm.set(deadlineMs);
-  }
 
   #apply(effect: GroupEffect): void {
     switch (effect.kind) {
@@ -273,8 +230,7 @@ export class GroupCoordinator {
   }
 
   #respond(effect: Exclude<GroupEffect, { readonly kind: "append" | "log" }>): void {
-    const waiting = must(this.#waiting.get(effect.ticket), `waiting group request with ticket ${effect.ticket}`);
-    this.#waiting.delete(effect.ticket);
+    const waiting = this.#driver.take(effect.ticket);
     if (effect.kind === "superseded" && waiting.kind !== "committed") waiting.settle("superseded");
     else if (effect.kind === "joined" && waiting.kind === "joined") waiting.settle(effect.result);
     else if (effect.kind === "synced" && waiting.kind === "synced") waiting.settle(effect.result);
@@ -330,10 +286,9 @@ export class GroupCoordinator {
   }
 
   #appended(partition: number, token: number, error: ErrorCode, baseOffset: number): void {
-    if (token !== 0) this.#core.appended(token, error, baseOffset, this.#now());
+    if (token !== 0) this.#driver.run((now) => this.#core.appended(token, error, baseOffset, now));
     else if (error !== ErrorCode.NONE)
       this.#log.warn("Failed to append group tombstones", { partition, error: errorName(error) });
-    this.#applyEffects();
   }
 
   // ---- ownership
@@ -355,7 +310,7 @@ export class GroupCoordinator {
         ),
       elected: (partition, leaderEpoch) => this.#core.loading(partition, leaderEpoch),
       epochChanged: (partition, leaderEpoch) => this.#core.newEpoch(partition, leaderEpoch),
-      resigned: (partition) => this.#run((now) => this.#core.unloaded(partition, now)),
+      resigned: (partition) => this.#driver.run((now) => this.#core.unloaded(partition, now)),
       createLoader: () => new GroupLoad(),
       loaded: (partition, leaderEpoch, load, failure) => this.#loaded(partition, leaderEpoch, load, failure),
       loadAborted: (partition) => this.#log.info("Aborted loading groups", { partition }),
@@ -372,26 +327,6 @@ export class GroupCoordinator {
         records: load.problems,
         first: load.firstProblem,
       });
-    this.#core.loaded(partition, leaderEpoch, load.finish(), this.#now());
-    this.#applyEffects();
-  }
-
-  // ---- expiry
-
-  /** Checks one partition per event loop turn. */
-  #expireOffsets(): void {
-    const { timers } = this.#options.host;
-    const partitions = [...this.#core.ownedPartitions];
-    const next = (): void => {
-      if (this.#closed) return;
-      const partition = partitions.shift();
-      if (partition === undefined) {
-        this.#expiryTimer = timers.after(this.#options.config.retentionCheckMs, () => this.#expireOffsets());
-        return;
-      }
-      this.#run((now) => this.#core.expireOffsets(partition, now));
-      timers.soon(next);
-    };
-    next();
+    this.#driver.run((now) => this.#core.loaded(partition, leaderEpoch, load.finish(), now));
   }
 }

@@ -4,11 +4,7 @@ import type { ErrorCode } from "../../protocol/error-codes.ts";
 
 /** Inputs and outputs of the group coordinator's core, independent of the wire and disk formats. */
 
-/** The time of an input: `ms` is monotonic and drives deadlines; `wallMs` is stored and drives offset expiry. */
-export interface Now {
-  readonly ms: number;
-  readonly wallMs: number;
-}
+export type { Now } from "../deadlines.ts";
 
 /** An assignment protocol that a member supports, with the member's metadata for it. */
 export interface GroupProtocol {

@@ -1,14 +1,13 @@
-import { Alarm } from "../../../host/alarm.ts";
-import type { Timer } from "../../../host/clock.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
-import { assert, assertNever, must } from "../../../lib/assert.ts";
+import { assertNever } from "../../../lib/assert.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../protocol/internal-topics.ts";
 import { buildBatch } from "../../records/build.ts";
 import { produceTo, type InSyncMin } from "../../replication/produce.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
+import { CoreDriver } from "../core-driver.ts";
 import { InternalTopic, type InternalTopicListener } from "../internal-topic.ts";
 import { TransactionCore, type TransactionRules } from "./transaction-core.ts";
 import { TransactionLoad } from "./transaction-load.ts";
@@ -19,7 +18,6 @@ import type {
   InitRequest,
   Marker,
   MarkerResult,
-  Now,
   Producer,
   TopicPartition,
   TransactionEffect,
@@ -64,15 +62,9 @@ export class TransactionCoordinator {
   /** Not awaited by `close`: appends and markers end when replication closes, and their outcomes are then ignored. */
   readonly #tasks: TaskGroup;
   readonly #topic: InternalTopic<TransactionLoad>;
-  readonly #alarm: Alarm;
-  #alarmAtMs: number | undefined;
+  readonly #driver: CoreDriver<TransactionEffect, (result: TransactionResult) => void>;
   /** Until the partition count is known, a placeholder that owns no partition and so returns NOT_COORDINATOR. */
   #core: TransactionCore;
-  readonly #waiting = new Map<number, (result: TransactionResult) => void>();
-  #lastTicket = 0;
-  #isApplyingEffects = false;
-  readonly #checkTimers = new Map<string, Timer>();
-  #closed = false;
 
   constructor(options: TransactionCoordinatorOptions) {
     const { host, config } = options;
@@ -88,10 +80,7 @@ export class TransactionCoordinator {
       partitionCount: () => options.partitionCount(),
     });
     this.#core = new TransactionCore({ rules: config.rules, partitionCount: 1 });
-    this.#alarm = new Alarm(host, () => {
-      this.#alarmAtMs = undefined;
-      this.#run((now) => this.#core.expire(now));
-    });
+    this.#driver = new CoreDriver({ host, core: () => this.#core, apply: (effect) => this.#apply(effect) });
   }
 
   /** The queries that change nothing. */
@@ -101,17 +90,16 @@ export class TransactionCoordinator {
 
   /** Starts the periodic checks for timed-out transactions and expired ids. */
   start(): void {
-    this.#schedule("abortTimedOut", this.#options.config.timeoutCheckMs);
-    this.#schedule("expireIds", this.#options.config.expiryCheckMs);
+    const { timeoutCheckMs, expiryCheckMs } = this.#options.config;
+    this.#driver.every(timeoutCheckMs, (partition, now) => this.#core.abortTimedOut(partition, now));
+    this.#driver.every(expiryCheckMs, (partition, now) => this.#core.expireIds(partition, now));
   }
 
   /** Unloads all transactions and fails waiting requests with NOT_COORDINATOR. */
   async close(): Promise<void> {
-    this.#closed = true;
-    for (const timer of this.#checkTimers.values()) timer.cancel();
+    this.#driver.stop();
     await this.#topic.close();
-    this.#alarm.set(undefined);
-    assert(this.#waiting.size === 0, `${this.#waiting.size} transaction requests are still waiting after close`);
+    this.#driver.assertAllAnswered();
   }
 
   /** Call in the same turn as the role change. `leaderEpoch` is undefined if this broker is not the leader. */
@@ -139,37 +127,17 @@ export class TransactionCoordinator {
   }
 
   #submit(request: TransactionRequest): Promise<TransactionResult> {
-    const ticket = ++this.#lastTicket;
-    return new Promise((settle) => {
-      this.#waiting.set(ticket, settle);
-      this.#run((now) => this.#core.submit(request, ticket, now));
-    });
+    return new Promise((settle) =>
+      this.#driver.submit(settle, (ticket, now) => this.#core.submit(request, ticket, now)),
+    );
   }
 
   // ---- effects
 
-  /** Feeds the core an input and applies its effects. An append that completes at once adds more during the loop. */
-  #run(input: (now: Now) => void): void {
-    const { clock } = this.#options.host;
-    input({ ms: clock.monotonicMs(), wallMs: clock.wallMs() });
-    if (this.#isApplyingEffects) return;
-    this.#isApplyingEffects = true;
-    const { effects } = this.#core;
-    for (const effect of effects) this.#apply(effect);
-    effects.length = 0;
-    this.#isApplyingEffects = false;
-    // An alarm that is early does no harm, and leaving it saves a timer for each held request.
-    const deadlineMs = this.#core.nextDeadlineMs;
-    if (this.#closed || deadlineMs === undefined || deadlineMs >= (this.#alarmAtMs ?? Infinity)) return;
-    this.#alarmAtMs = deadlineMs;
-    this.#alarm.set(deadlineMs);
-  }
-
   #apply(effect: TransactionEffect): void {
     switch (effect.kind) {
       case "respond":
-        must(this.#waiting.get(effect.ticket), "a waiting transaction request")(effect.result);
-        this.#waiting.delete(effect.ticket);
+        this.#driver.take(effect.ticket)(effect.result);
         break;
       case "append":
         this.#append(effect);
@@ -178,7 +146,7 @@ export class TransactionCoordinator {
         for (const sent of this.#options.sendMarkers(effect.marker, effect.partitions))
           this.#tasks.run(async () => {
             const results = await sent;
-            this.#run((now) => this.#core.markersWritten(effect.token, results, now));
+            this.#driver.run((now) => this.#core.markersWritten(effect.token, results, now));
           });
         break;
       case "log":
@@ -192,7 +160,7 @@ export class TransactionCoordinator {
   #append({ partition, records, token }: Extract<TransactionEffect, { kind: "append" }>): void {
     const { host, config, replicas, inSyncMin } = this.#options;
     const report = (error: ErrorCode): void => {
-      if (token !== undefined) this.#run((now) => this.#core.appended(token, error, now));
+      if (token !== undefined) this.#driver.run((now) => this.#core.appended(token, error, now));
     };
     const found = replicas.find(TRANSACTION_STATE_TOPIC, partition);
     if (typeof found === "number") return report(found);
@@ -208,7 +176,7 @@ export class TransactionCoordinator {
     else report(outcome.error);
   }
 
-  // ---- ownership and checks
+  // ---- ownership
 
   #topicListener(): InternalTopicListener<TransactionLoad> {
     return {
@@ -222,7 +190,7 @@ export class TransactionCoordinator {
         ),
       elected: (partition, leaderEpoch) => this.#core.loading(partition, leaderEpoch),
       epochChanged: (partition, leaderEpoch) => this.#core.newEpoch(partition, leaderEpoch),
-      resigned: (partition) => this.#run(() => this.#core.unloaded(partition)),
+      resigned: (partition) => this.#driver.run(() => this.#core.unloaded(partition)),
       createLoader: () => new TransactionLoad(),
       loaded: (partition, _leaderEpoch, load, failure) => this.#loaded(partition, load, failure),
       loadAborted: (partition) => this.#log.info("Aborted loading transactions", { partition }),
@@ -244,22 +212,7 @@ export class TransactionCoordinator {
         records: load.problems,
         first: load.firstProblem,
       });
-    this.#run(() => this.#core.loaded(partition, load.transactions));
-  }
-
-  /** Runs the check every `intervalMs`, on one partition per event loop turn. */
-  #schedule(check: "abortTimedOut" | "expireIds", intervalMs: number): void {
-    const { timers } = this.#options.host;
-    const next = ([partition, ...rest]: readonly number[]): void => {
-      if (this.#closed) return;
-      if (partition === undefined) return this.#schedule(check, intervalMs);
-      this.#run((now) => this.#core[check](partition, now));
-      timers.soon(() => next(rest));
-    };
-    this.#checkTimers.set(
-      check,
-      timers.after(intervalMs, () => next(this.#core.ownedPartitions)),
-    );
+    this.#driver.run(() => this.#core.loaded(partition, load.transactions));
   }
 }
 
