@@ -1,7 +1,7 @@
 import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
 import type { Host } from "../../host/host.ts";
 import { isWildcardAddress } from "../../host/net.ts";
-import type { ClientAuth, TlsCredentials } from "../../host/tls.ts";
+import type { ClientAuth } from "../../host/tls.ts";
 import type { PortUse } from "../../host/tls/self-check.ts";
 import type { Secret } from "../../lib/config/key.ts";
 import { OperationalError } from "../../lib/error.ts";
@@ -9,22 +9,53 @@ import { JAAS_FILE_PROPERTY, readJaasFile, type JaasFile } from "../../lib/jaas-
 import type { MemberConfig } from "../config/member-config.ts";
 import { loginIn, passwordsIn, slipsIn } from "./logins.ts";
 import type { QuorumSecurity, QuorumTls } from "./quorum-network.ts";
-import { credentialSource, type TlsSettings } from "./stores.ts";
+import { credentialSource, type CredentialSource, type TlsSettings } from "./stores.ts";
 
 /** What a member needs to authenticate clients and peers, read from the files that its config names. */
 export interface MemberSecurity {
-  readonly clientTls:
-    | { readonly credentials: () => Promise<TlsCredentials>; readonly clientAuth: ClientAuth }
-    | undefined;
+  readonly clientTls: { readonly credentials: CredentialSource; readonly clientAuth: ClientAuth } | undefined;
   /** Of the clients' SASL users; undefined if the JAAS file has no section for them. */
   readonly passwords: ReadonlyMap<string, Secret> | undefined;
   readonly quorum: QuorumSecurity | undefined;
 }
 
-export const NO_SECURITY: MemberSecurity = { clientTls: undefined, passwords: undefined, quorum: undefined };
+/** Stops reloading the stores. */
+export function closeMemberSecurity({ clientTls, quorum }: MemberSecurity): void {
+  clientTls?.credentials.close();
+  quorum?.tls?.credentials.close();
+}
 
-/** Throws ERR_JAAS, ERR_TLS_STORE or ERR_TLS_SETTINGS. */
-export async function loadMemberSecurity(host: Host, config: MemberConfig): Promise<MemberSecurity> {
+/**
+ * Starts a member with its security, which is closed if the start fails. Throws ERR_JAAS, ERR_TLS_STORE or
+ * ERR_TLS_SETTINGS.
+ */
+export async function withMemberSecurity<T>(
+  host: Host,
+  config: MemberConfig,
+  start: (security: MemberSecurity) => Promise<T>,
+): Promise<T> {
+  const opened: CredentialSource[] = [];
+  const open: OpenStores = async (prefix) => {
+    const source = await credentialSource(
+      host,
+      tlsSettings(config, prefix),
+      portUse(config, prefix),
+      config.sslQuorumReloadCertFiles,
+    );
+    opened.push(source);
+    return source;
+  };
+  try {
+    return await start(await load(host, config, open));
+  } catch (error) {
+    for (const source of opened) source.close();
+    throw error;
+  }
+}
+
+type OpenStores = (prefix: "ssl" | "sslQuorum") => Promise<CredentialSource>;
+
+async function load(host: Host, config: MemberConfig, open: OpenStores): Promise<MemberSecurity> {
   const location = config.javaSecurityAuthLoginConfig;
   const jaas =
     location === undefined
@@ -39,26 +70,23 @@ export async function loadMemberSecurity(host: Host, config: MemberConfig): Prom
   const clientTls =
     config.secureClientPort === 0 && !config.clientPortUnification
       ? undefined
-      : {
-          credentials: await credentialsOf(host, config, "ssl"),
-          clientAuth: config.sslClientAuth,
-        };
+      : { credentials: await open("ssl"), clientAuth: config.sslClientAuth };
   return {
     clientTls,
     passwords,
-    quorum: config.mode === "quorum" ? await quorumSecurity(host, config, jaas) : undefined,
+    quorum: config.mode === "quorum" ? await quorumSecurity(config, jaas, open) : undefined,
   };
 }
 
 async function quorumSecurity(
-  host: Host,
   config: MemberConfig,
   jaas: JaasFile | undefined,
+  open: OpenStores,
 ): Promise<QuorumSecurity | undefined> {
   const tls: QuorumTls | undefined =
     config.sslQuorum || config.portUnification
       ? {
-          credentials: await credentialsOf(host, config, "sslQuorum"),
+          credentials: await open("sslQuorum"),
           dials: config.sslQuorum,
           allowsPlaintext: config.portUnification,
           clientAuth: config.sslQuorumClientAuth,
@@ -76,14 +104,6 @@ async function quorumSecurity(
   if (tls === undefined && passwords === undefined) return undefined;
   const timeoutMs = config.tickTime * config.syncLimit;
   return { tls, passwords, login, requiresSasl: config.quorumAuthServerRequireSasl, timeoutMs };
-}
-
-function credentialsOf(
-  host: Host,
-  config: MemberConfig,
-  prefix: "ssl" | "sslQuorum",
-): Promise<() => Promise<TlsCredentials>> {
-  return credentialSource(host, tlsSettings(config, prefix), portUse(config, prefix), config.sslQuorumReloadCertFiles);
 }
 
 export function portUse(config: MemberConfig, prefix: "ssl" | "sslQuorum"): PortUse {

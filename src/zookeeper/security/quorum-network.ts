@@ -1,7 +1,7 @@
 import { HeldConnection } from "../../host/held-connection.ts";
 import type { Host } from "../../host/host.ts";
 import type { Connection, ConnectOptions, Listener, ListenOptions, Network } from "../../host/net.ts";
-import type { ClientAuth, TlsCredentials } from "../../host/tls.ts";
+import type { ClientAuth } from "../../host/tls.ts";
 import { tlsError } from "../../host/tls/errors.ts";
 import { formatAddress } from "../../lib/address.ts";
 import type { Secret } from "../../lib/config/key.ts";
@@ -9,6 +9,7 @@ import { OperationalError } from "../../lib/error.ts";
 import { authenticationError, type DigestLogin } from "./digest-md5.ts";
 import { Handshakes } from "./handshakes.ts";
 import { checkIdentity, offersSasl, proveIdentity } from "./quorum-sasl.ts";
+import type { CredentialSource } from "./stores.ts";
 
 export interface QuorumSecurity {
   readonly tls: QuorumTls | undefined;
@@ -22,7 +23,7 @@ export interface QuorumSecurity {
 }
 
 export interface QuorumTls {
-  readonly credentials: () => Promise<TlsCredentials>;
+  readonly credentials: CredentialSource;
   /** False while TLS is being introduced: it is then only accepted. */
   readonly dials: boolean;
   readonly allowsPlaintext: boolean;
@@ -74,7 +75,7 @@ export class QuorumNetwork implements Network {
 
   async connect(options: ConnectOptions): Promise<Connection> {
     const { tls, login, timeoutMs } = this.#security;
-    const credentials = tls?.dials === true ? await tls.credentials() : undefined;
+    const credentials = tls?.dials === true ? tls.credentials.current : undefined;
     let connection = await this.#host.net.connect(options);
     if (tls !== undefined && credentials !== undefined) {
       const settings = { credentials, serverName: options.host, verifiesHostName: tls.verifiesHostName, timeoutMs };
@@ -91,7 +92,7 @@ export class QuorumNetwork implements Network {
     const { tls, timeoutMs } = this.#security;
     if (tls === undefined) return accepted;
     const { clientAuth, allowsPlaintext } = tls;
-    const settings = { credentials: await tls.credentials(), clientAuth, allowsPlaintext, timeoutMs };
+    const settings = { credentials: tls.credentials.current, clientAuth, allowsPlaintext, timeoutMs };
     const { connection, peer } = await this.#host.tls.accept(accepted, settings);
     // Apache looks the address up in the DNS. The server lines say more: who may be a member at all.
     const names = [connection.remoteHost, ...tls.memberHosts];

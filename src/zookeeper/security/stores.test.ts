@@ -21,13 +21,16 @@ test("a member warns about its own certificate, and keeps it if the next one wou
     protocol: "TLS",
   };
   const use = { isForPeers: true, clientAuth: "required", expected: { host: "m1", setting: "server.1" } };
-  const source = await credentialSource({ ...node.host, disk: { readFile } }, settings, use, true);
+  const source = await world.settle(credentialSource({ ...node.host, disk: { readFile } }, settings, use, true));
   for (own of [valid, elsewhere]) {
-    await world.run({ forMs: 11_000 });
-    expect((await source()).identity.chain).toEqual([valid.certificate]);
+    await world.run({ forMs: 15_000 });
+    expect(source.current.identity.chain).toEqual([valid.certificate]);
   }
+  source.close();
+  await world.run({ forMs: 60_000 });
   expect(node.log.lines()).toEqual([
     expect.stringMatching(/will fail.*keyStore.location \(\/own.pem\): its certificate CN=member has expired/),
-    expect.stringMatching(/previous certificates stay in use[^]*is not for m1/),
+    expect.stringMatching(/Reloaded TLS certificates/),
+    expect.stringMatching(/keeping the previous ones[^]*is not for m1/),
   ]);
 });

@@ -1,6 +1,7 @@
 import type { Host } from "../../host/host.ts";
 import { tlsVersions, type TlsCredentials } from "../../host/tls.ts";
 import { loadTrustedOrDefault, type TrustHost } from "../../host/tls/default-trust.ts";
+import { Reloader } from "../../host/tls/reloader.ts";
 import { OwnStoreError } from "../../host/tls/remedies.ts";
 import { checkOwnPort, failsAlike, logSelfCheck, type PortUse } from "../../host/tls/self-check.ts";
 import { loadIdentity } from "../../host/tls/stores.ts";
@@ -45,21 +46,20 @@ export async function loadCredentials(
   return credentials;
 }
 
-const REREAD_MS = 10_000;
+export type CredentialSource = Pick<Reloader<TlsCredentials>, "current" | "close">;
 
 /**
- * Returns the credentials for a new connection. With `rereads`, renewed files are picked up as connections are made. A
- * member never connects to itself, so a failed handshake with its own stores does not stop the start.
+ * The credentials for new connections. With `reloads`, they follow the stores' files. A member never connects to itself,
+ * so a failed handshake with its own stores does not stop the start.
  */
 export async function credentialSource(
-  host: Pick<Host, "disk" | "tls" | "clock" | "log">,
+  host: Pick<Host, "disk" | "tls" | "clock" | "timers" | "log">,
   settings: TlsSettings,
   use: PortUse,
-  rereads: boolean,
-): Promise<() => Promise<TlsCredentials>> {
+  reloads: boolean,
+): Promise<CredentialSource> {
   const load = async (previous?: TlsCredentials): Promise<TlsCredentials> => {
     const next = await loadCredentials(host, settings);
-    if (previous !== undefined && certificatesOf(previous) === certificatesOf(next)) return previous;
     const check = await checkOwnPort(host, next, use);
     if (
       previous !== undefined &&
@@ -70,21 +70,8 @@ export async function credentialSource(
     logSelfCheck(host.log, {}, check);
     return next;
   };
-  let current = Promise.resolve(await load());
-  let readAt = host.clock.monotonicMs();
-  return () => {
-    if (!rereads || host.clock.monotonicMs() - readAt < REREAD_MS) return current;
-    readAt = host.clock.monotonicMs();
-    current = current.then((previous) =>
-      load(previous).catch((error: unknown) => {
-        host.log.warn("Failed to reload the TLS stores; the previous certificates stay in use", { error });
-        return previous;
-      }),
-    );
-    return current;
-  };
-}
-
-function certificatesOf({ identity, trusted }: TlsCredentials): string {
-  return JSON.stringify([identity?.chain, trusted]);
+  if (!reloads) return { current: await load(), close: () => undefined };
+  const paths = [settings.keyStore, settings.trustStore].filter(isSet).map(({ path }) => path);
+  const fields = { stores: use.isForPeers ? "ssl.quorum" : "ssl" };
+  return Reloader.start({ host, log: host.log, fields, inputs: () => ({ settings: "", paths }), load });
 }

@@ -1,5 +1,6 @@
 import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
+import { Backoff, Sleeper } from "../../host/wait.ts";
 import { assert, must } from "../../lib/assert.ts";
 import { BUILD } from "../../lib/build.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
@@ -12,7 +13,7 @@ import { zxid, type Zxid } from "../protocol/ids.ts";
 import { Elector } from "../quorum/election/elector.ts";
 import type { Vote } from "../quorum/election/notification.ts";
 import type { History } from "../quorum/zab/history.ts";
-import { loadMemberSecurity } from "../security/member-security.ts";
+import { withMemberSecurity, type MemberSecurity } from "../security/member-security.ts";
 import { QuorumNetwork, type QuorumSecurity } from "../security/quorum-network.ts";
 import { EpochFiles } from "../store/epochs.ts";
 import { announceServing, NO_CLIENT_PORT } from "./client-port.ts";
@@ -63,9 +64,10 @@ export class QuorumMember {
   readonly #tasks: TaskGroup;
   #term: LeaderTerm | LearnerTerm | undefined;
   #wantsSnapshot = false;
-  /** Reset to 0 once the member serves. */
-  #backoffMs = 0;
-  #endBackoff: (() => void) | undefined;
+  /** In the current term. */
+  #hasServed = false;
+  readonly #backoff = new Backoff(BACKOFF_MS, BACKOFF_MS_MAX);
+  readonly #sleeper: Sleeper;
   #closed = false;
 
   private constructor(
@@ -78,6 +80,7 @@ export class QuorumMember {
   ) {
     const { ensemble } = config;
     this.#host = host;
+    this.#sleeper = new Sleeper(host.timers);
     this.#quorumHost = security === undefined ? host : { ...host, net: new QuorumNetwork(host, security) };
     this.#config = config;
     this.#self = must(config.self, "server.N entry for this member");
@@ -111,7 +114,10 @@ export class QuorumMember {
    */
   static async start(host: Host, config: MemberConfig): Promise<QuorumMember> {
     assert(config.mode === "quorum", "QuorumMember requires a quorum config");
-    const security = await loadMemberSecurity(host, config);
+    return withMemberSecurity(host, config, (security) => QuorumMember.#open(host, config, security));
+  }
+
+  static async #open(host: Host, config: MemberConfig, security: MemberSecurity): Promise<QuorumMember> {
     const server = new ClientServer(host, config, security);
     const data = await MemberData.open(host, config, server);
     let member: QuorumMember | undefined;
@@ -166,7 +172,7 @@ export class QuorumMember {
     this.#monitor.close();
     this.#noPort.close();
     this.#term?.close();
-    this.#endBackoff?.();
+    this.#sleeper.close();
     await this.#elector.close();
     await this.#tasks.settled();
     await this.#server.close();
@@ -263,19 +269,12 @@ export class QuorumMember {
       },
     });
     this.#term = term;
-    this.#backoffMs = Math.min(Math.max(BACKOFF_MS, 2 * this.#backoffMs), BACKOFF_MS_MAX);
+    this.#hasServed = false;
     const { failure, reason } = await term.run();
     this.#host.log[this.#closed ? "info" : "warn"]("Stopped following the leader", { leader: leaderId, reason });
     if (failure === "diverged") this.#wantsSnapshot = true;
     if (failure === "reconfigured") throw new OperationalError("ZK_RECONFIGURED", reason);
-    if (this.#backoffMs > 0 && !this.#closed) await this.#backOff();
-  }
-
-  #backOff(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#endBackoff = resolve;
-      this.#host.timers.after(this.#backoffMs, resolve);
-    });
+    if (!this.#hasServed) await this.#sleeper.sleep(this.#backoff.next());
   }
 
   #quorumOptions() {
@@ -295,7 +294,8 @@ export class QuorumMember {
   }
 
   #serving(epoch: number, mode: string): void {
-    this.#backoffMs = 0;
+    this.#hasServed = true;
+    this.#backoff.reset();
     this.#elector.synced(epoch);
     this.#monitor.synced();
     this.#writeConfig();

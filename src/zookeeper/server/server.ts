@@ -13,7 +13,7 @@ import { ErrorCode } from "../protocol/errors.ts";
 import { NO_SESSION, NO_ZXID, toHex, type SessionId } from "../protocol/ids.ts";
 import { OpCode, Perms } from "../protocol/op-codes.ts";
 import { Handshakes } from "../security/handshakes.ts";
-import type { MemberSecurity } from "../security/member-security.ts";
+import { closeMemberSecurity, type MemberSecurity } from "../security/member-security.ts";
 import { permits, type AclPolicy } from "../tree/acl.ts";
 import { clientOperation, createSessionOperation } from "../tree/operations.ts";
 import type { QuotaNumbers } from "../tree/quota.ts";
@@ -67,7 +67,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   readonly #connectionsByHost = new Map<string, number>();
   readonly #idle: ExpiryQueue<ClientConnection>;
   readonly #idleTicker: Ticker;
-  readonly #clientTls: MemberSecurity["clientTls"];
+  readonly #security: MemberSecurity;
   readonly #authenticator: Authenticator;
   readonly #handshakes: Handshakes;
   readonly #listeners: Listener[] = [];
@@ -83,7 +83,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
     this.config = config;
     this.startedAt = host.clock.monotonicMs();
     this.#log = host.log.child("zookeeper-server");
-    this.#clientTls = security.clientTls;
+    this.#security = security;
     this.#authenticator = new Authenticator(host, config, security);
     this.#handshakes = new Handshakes(host);
     this.policy = this.#authenticator.policy;
@@ -161,6 +161,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
 
   async close(): Promise<void> {
     this.#idleTicker.stop();
+    closeMemberSecurity(this.#security);
     for (const listener of this.#listeners) await listener.close();
     this.#handshakes.close();
     this.stopServing();
@@ -169,12 +170,12 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   }
 
   #acceptTls(socket: Connection, allowsPlaintext: boolean): void {
-    const { credentials, clientAuth } = must(this.#clientTls, "TLS settings of a port that accepts TLS");
+    const { credentials, clientAuth } = must(this.#security.clientTls, "TLS settings of a port that accepts TLS");
     const timeoutMs = this.config.nioSessionlessCnxnTimeout;
     this.#handshakes.run(
       socket,
       async () =>
-        this.host.tls.accept(socket, { credentials: await credentials(), clientAuth, allowsPlaintext, timeoutMs }),
+        this.host.tls.accept(socket, { credentials: credentials.current, clientAuth, allowsPlaintext, timeoutMs }),
       ({ connection, peer }) => this.#accept(connection, peer?.subject),
     );
   }

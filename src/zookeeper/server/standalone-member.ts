@@ -4,7 +4,7 @@ import { assert } from "../../lib/assert.ts";
 import type { Family } from "../../lib/metrics.ts";
 import type { MemberConfig } from "../config/member-config.ts";
 import { toHex } from "../protocol/ids.ts";
-import { loadMemberSecurity } from "../security/member-security.ts";
+import { withMemberSecurity, type MemberSecurity } from "../security/member-security.ts";
 import { announceServing, NO_CLIENT_PORT } from "./client-port.ts";
 import { LocalCommitter } from "./local-committer.ts";
 import { MemberData } from "./member-data.ts";
@@ -34,7 +34,11 @@ export class StandaloneMember {
    */
   static async start(host: Host, config: MemberConfig): Promise<StandaloneMember> {
     assert(config.mode === "standalone", "StandaloneMember requires a standalone config");
-    const server = new ClientServer(host, config, await loadMemberSecurity(host, config));
+    return withMemberSecurity(host, config, (security) => StandaloneMember.#open(host, config, security));
+  }
+
+  static async #open(host: Host, config: MemberConfig, security: MemberSecurity): Promise<StandaloneMember> {
+    const server = new ClientServer(host, config, security);
     const data = await MemberData.open(host, config, server);
     const member = new StandaloneMember(host, data, server);
     try {
