@@ -5,6 +5,7 @@ import { errorCode, OperationalError } from "../../lib/error.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { alterIsr } from "../protocol/messages/alter-isr.ts";
 import { ControllerLink, type BrokerEndpoint } from "./controller-link.ts";
+import { PeerLink } from "./peer-link.ts";
 
 const LATENCY_MS = 10;
 
@@ -40,13 +41,13 @@ function stage(): Stage {
     controller: at(1),
     replies: new Map(),
   };
-  const link = new ControllerLink({
-    host,
-    endpoint: () => state.controller,
-    open: (endpoint) => {
+  const peer = new PeerLink({
+    address: () => state.controller,
+    connect: async (endpoint) => {
       self.opened.push(endpoint.port === 9092 ? endpoint.id : endpoint.port);
       let abort: (error: Error) => void = () => undefined;
       return {
+        closed: false,
         send: (_api, _version, request) => {
           self.requests.push(
             `${endpoint.id}@${Math.round(world.nowMs)}: ${(request as unknown as { brokerId: number }).brokerId}`,
@@ -69,6 +70,7 @@ function stage(): Stage {
       };
     },
   });
+  const link = new ControllerLink({ host, endpoint: () => state.controller, link: peer });
   const state: Stage = Object.assign(self, {
     link,
     send: async (broker: number) =>

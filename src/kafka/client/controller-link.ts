@@ -4,7 +4,7 @@ import type { Host } from "../../host/host.ts";
 import { Sleeper } from "../../host/wait.ts";
 import { isOperational, OperationalError, toError } from "../../lib/error.ts";
 import type { Api } from "../protocol/api.ts";
-import type { BrokerLink } from "./broker-link.ts";
+import type { Link, PeerLink } from "./peer-link.ts";
 
 const RETRY_MS = 100;
 
@@ -15,13 +15,12 @@ export interface BrokerEndpoint {
   readonly port: number;
 }
 
-type Link = Pick<BrokerLink, "send" | "close">;
-
 export interface ControllerLinkOptions {
   readonly host: Pick<Host, "clock" | "timers" | "log">;
   /** The controller according to this broker's metadata. */
   endpoint(): BrokerEndpoint | undefined;
-  open(endpoint: BrokerEndpoint): Link;
+  /** A link that follows `endpoint`. */
+  readonly link: Link & Pick<PeerLink, "disconnect">;
 }
 
 /**
@@ -33,7 +32,6 @@ export class ControllerLink {
   readonly #options: ControllerLinkOptions;
   readonly #unreachable: Condition;
   #last: Promise<unknown> = Promise.resolve();
-  #open: { readonly endpoint: BrokerEndpoint; readonly link: Link } | undefined;
   #closed = false;
   readonly #retry: Sleeper;
 
@@ -61,7 +59,7 @@ export class ControllerLink {
   close(): void {
     this.#closed = true;
     this.#unreachable.close();
-    this.#open?.link.close();
+    this.#options.link.close();
     this.#retry.close();
   }
 
@@ -77,44 +75,28 @@ export class ControllerLink {
           "ECONNABORTED",
           `the controller link was closed before the ${api.name} response arrived`,
         );
-      const link = this.#currentLink();
-      if (link !== undefined) {
-        const response = await this.#trySend(link, api, version, request);
-        if (response !== undefined && !isNotController(response)) {
-          this.#unreachable.end("Controller is reachable again");
-          return response;
-        }
-        this.#disconnect();
+      const controller = this.#options.endpoint()?.id;
+      const response = controller === undefined ? undefined : await this.#trySend(controller, api, version, request);
+      if (response !== undefined && !isNotController(response)) {
+        this.#unreachable.end("Controller is reachable again");
+        return response;
       }
+      this.#options.link.disconnect();
       await this.#retry.sleep(RETRY_MS);
     }
   }
 
-  #currentLink(): Link | undefined {
-    const endpoint = this.#options.endpoint();
-    const open = this.#open;
-    if (endpoint === undefined) {
-      this.#disconnect();
-      return undefined;
-    }
-    if (open?.endpoint.host === endpoint.host && open.endpoint.port === endpoint.port) return open.link;
-    this.#disconnect();
-    const link = this.#options.open(endpoint);
-    this.#open = { endpoint, link };
-    return link;
-  }
-
   async #trySend<A extends Api>(
-    link: Link,
+    controller: number,
     api: A,
     version: number,
     request: Input<A["request"]>,
   ): Promise<Decoded<A["response"]> | undefined> {
     try {
-      return await link.send(api, version, request);
+      return await this.#options.link.send(api, version, request);
     } catch (thrown) {
       if (!isOperational(thrown)) throw thrown;
-      const fields = { api: api.name, controller: this.#open?.endpoint.id };
+      const fields = { api: api.name, controller };
       this.#unreachable.holds(() => ({
         message: "Controller is unreachable, retrying",
         reason: toError(thrown).message,
@@ -123,10 +105,5 @@ export class ControllerLink {
       }));
       return undefined;
     }
-  }
-
-  #disconnect(): void {
-    this.#open?.link.close();
-    this.#open = undefined;
   }
 }

@@ -6,9 +6,9 @@ import { assert, must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { Prng } from "../../lib/prng.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
+import type { Link } from "../client/peer-link.ts";
 import type { Api } from "../protocol/api.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
-import type { LeaderLink } from "./replica-fetcher.ts";
 import { ReplicaFetchers } from "./replica-fetchers.ts";
 import { ModelLeader, ModelLog, ModelReplica, type ModelBatch } from "./testing/replica-model.ts";
 
@@ -183,7 +183,7 @@ class Cluster {
   }
 
   /** A link to a leader that delays or loses requests and responses. A crashed process never gets its response. */
-  open(from: Broker, leader: number): LeaderLink {
+  open(from: Broker, leader: number): Link {
     const { host } = from;
     const { server } = this.broker(leader);
     const pending = new Set<(error: Error) => void>();

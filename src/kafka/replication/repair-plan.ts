@@ -1,14 +1,8 @@
+import type { Link } from "../client/peer-link.ts";
 import { OPEN_END, type Damage, type OffsetRange } from "../log/recovery/damage-file.ts";
 import type { LogRepair } from "../log/recovery/repair-log.ts";
 import type { Leadership } from "./partition.ts";
-import {
-  readEpochEnd,
-  readHole,
-  readLogEnd,
-  type DamagedReplica,
-  type LogEnd,
-  type RepairLink,
-} from "./repair-source.ts";
+import { readEpochEnd, readHole, readLogEnd, type DamagedReplica, type LogEnd } from "./repair-source.ts";
 
 /** About the most that one step of a repair holds in memory. */
 const STEP_BYTES = 16 * 1024 * 1024;
@@ -23,7 +17,7 @@ export interface RepairInputs {
   readonly mayHandOver: boolean;
   readonly assignment: Leadership;
   /** Undefined if the broker is not live. */
-  linkTo(broker: number): RepairLink | undefined;
+  linkTo(broker: number): Link | undefined;
   /** Whether an operator has chosen to go on without the replicas that do not respond. */
   acceptsLoss(): Promise<boolean>;
 }

@@ -1,5 +1,5 @@
 import { isOperational } from "../../lib/error.ts";
-import type { BrokerLink } from "../client/broker-link.ts";
+import type { Link } from "../client/peer-link.ts";
 import { LeaderEpochs, type EpochEnd } from "../log/files/leader-epochs.ts";
 import { OPEN_END, type Damage, type OffsetRange } from "../log/recovery/damage-file.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
@@ -18,8 +18,6 @@ const DEBUGGING_REPLICA_ID = -2;
 const LATEST = -1;
 const EARLIEST = -2;
 const FETCH_BYTES = 1024 * 1024;
-
-export type RepairLink = Pick<BrokerLink, "send" | "close">;
 
 export interface DamagedReplica {
   readonly topic: string;
@@ -53,7 +51,7 @@ export interface LogEnd {
  * continue the log in epochs that the history lacks.
  */
 export async function readHole(
-  link: RepairLink,
+  link: Link,
   replica: DamagedReplica,
   hole: OffsetRange,
   bytesMax: number,
@@ -93,14 +91,14 @@ export async function readHole(
 }
 
 /** Undefined if the replica does not respond. */
-export async function readLogEnd(link: RepairLink, replica: DamagedReplica): Promise<LogEnd | undefined> {
+export async function readLogEnd(link: Link, replica: DamagedReplica): Promise<LogEnd | undefined> {
   const offset = await listOffset(link, replica, LATEST);
   if (offset === undefined) return undefined;
   const last = offset === 0 ? Buffer.alloc(0) : await read(link, replica, offset - 1);
   return last && { epoch: last.length === 0 ? -1 : batchLeaderEpoch(last, 0), offset };
 }
 
-async function listOffset(link: RepairLink, replica: DamagedReplica, timestamp: number): Promise<number | undefined> {
+async function listOffset(link: Link, replica: DamagedReplica, timestamp: number): Promise<number | undefined> {
   const topics = [{ name: replica.topic, partitions: [{ partitionIndex: replica.partition, timestamp }] }];
   const request = { replicaId: DEBUGGING_REPLICA_ID, isolationLevel: 0, topics };
   const response = await orUndefined(link.send(listOffsets, LIST_OFFSETS_VERSION, request));
@@ -110,7 +108,7 @@ async function listOffset(link: RepairLink, replica: DamagedReplica, timestamp: 
 
 /** Complete, valid batches from `fetchOffset` on; empty if the replica has none. */
 async function read(
-  link: RepairLink,
+  link: Link,
   { topic, partition }: DamagedReplica,
   fetchOffset: number,
 ): Promise<Buffer | undefined> {
@@ -140,7 +138,7 @@ async function read(
  * the partition's leader in `currentLeaderEpoch`. A damaged one is not.
  */
 export async function readEpochEnd(
-  link: RepairLink,
+  link: Link,
   { topic, partition }: Pick<DamagedReplica, "topic" | "partition">,
   request: { readonly replicaId: number; readonly currentLeaderEpoch: number; readonly leaderEpoch: number },
 ): Promise<EpochEnd | undefined> {

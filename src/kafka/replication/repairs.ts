@@ -3,6 +3,7 @@ import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
 import { Backoff, Sleeper } from "../../host/wait.ts";
 import type { TaskGroup } from "../../lib/task-group.ts";
+import type { Link } from "../client/peer-link.ts";
 import type { LogManager } from "../log/manager/log-manager.ts";
 import type { PartitionLog } from "../log/log.ts";
 import { ACCEPT_LOSS_FILE, formatRanges, type Damage, type OffsetRange } from "../log/recovery/damage-file.ts";
@@ -11,7 +12,6 @@ import { ErrorCode } from "../protocol/error-codes.ts";
 import type { Leadership } from "./partition.ts";
 import type { IsrPort, IsrSubject } from "./ports.ts";
 import { planRepair, type RepairPlan } from "./repair-plan.ts";
-import type { RepairLink } from "./repair-source.ts";
 
 const RETRY_MS = 250;
 /** If the leadership keeps coming back, the other replica is damaged too, and the records are copied instead. */
@@ -27,7 +27,7 @@ export interface RepairCluster {
   /** From the controller's latest UpdateMetadata, which also covers replicas that it considers offline. */
   assignmentOf(topic: string, partition: number): Leadership | undefined;
   /** Undefined if the broker is not live. */
-  linkTo(broker: number): RepairLink | undefined;
+  linkTo(broker: number): Link | undefined;
   closeLinks(): void;
   /** Makes the controller send LeaderAndIsr for this broker's replicas again. */
   notifyController(): void;

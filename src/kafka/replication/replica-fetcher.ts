@@ -5,7 +5,7 @@ import type { Logger } from "../../host/log.ts";
 import { Sleeper } from "../../host/wait.ts";
 import { AssertionFailure } from "../../lib/assert.ts";
 import { isOperational, toError } from "../../lib/error.ts";
-import type { BrokerLink } from "../client/broker-link.ts";
+import type { Link } from "../client/peer-link.ts";
 import type { Api } from "../protocol/api.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { fetch } from "../protocol/messages/fetch.ts";
@@ -25,18 +25,14 @@ import type { FollowedReplica, FollowerAppended, FollowerData } from "./ports.ts
 /** The API versions of inter.broker.protocol.version 2.7. */
 const versions = { fetch: 12, listOffsets: 5, offsetForLeaderEpoch: 3 } as const;
 
-/** A fetcher's connection to the leader. */
 /** A follower may learn of a leader before its address, and lose a leader before it learns of the next. */
 const UNREACHABLE_GRACE_MS = 1000;
-
-export type LeaderLink = Pick<BrokerLink, "send" | "close">;
 
 export interface ReplicaFetcherOptions {
   readonly host: Host;
   readonly leader: number;
   readonly rules: FetcherConfig;
-  /** Opens a link to the leader's current address; undefined if the address is unknown. */
-  open(): LeaderLink | undefined;
+  readonly link: Link;
 }
 
 /**
@@ -52,7 +48,6 @@ export class ReplicaFetcher {
   readonly #core: FetcherCore;
   /** Truncations and appends in progress, by partition. */
   readonly #busy = new Map<string, Promise<void>>();
-  #link: LeaderLink | undefined;
   readonly #unreachable: Condition;
   readonly #sleeper: Sleeper;
   #closed = false;
@@ -106,7 +101,7 @@ export class ReplicaFetcher {
     this.#closed = true;
     this.#unreachable.end("Stopped following the unreachable leader", { leader: this.#options.leader });
     this.#core.unfollowAll();
-    this.#link?.close();
+    this.#options.link.close();
     this.#sleeper.wake();
   }
 
@@ -174,20 +169,13 @@ export class ReplicaFetcher {
     version: number,
     request: Input<A["request"]>,
   ): Promise<Decoded<A["response"]> | undefined> {
-    this.#link ??= this.#options.open();
-    if (this.#link === undefined) {
-      this.#reportUnreachable(api, "the controller does not list the leader as a live broker");
-      return undefined;
-    }
     try {
-      const response = await this.#link.send(api, version, request);
+      const response = await this.#options.link.send(api, version, request);
       this.#unreachable.end("Leader is reachable again", { leader: this.#options.leader });
       return response;
     } catch (thrown) {
       if (!isOperational(thrown)) throw thrown;
       this.#reportUnreachable(api, toError(thrown).message);
-      this.#link.close();
-      this.#link = undefined;
       return undefined;
     }
   }

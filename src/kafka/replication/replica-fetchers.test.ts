@@ -8,7 +8,8 @@ import { OperationalError } from "../../lib/error.ts";
 import { FrameDecoder } from "../../lib/frames.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import { Reader } from "../../codec/reader.ts";
-import { BrokerLink } from "../client/broker-link.ts";
+import { BrokerConnection } from "../client/broker-connection.ts";
+import { PeerLink } from "../client/peer-link.ts";
 import type { Api } from "../protocol/api.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { encodeFrame } from "../protocol/frame.ts";
@@ -16,7 +17,6 @@ import { requestHeader, requestHeaderVersion, responseHeader, responseHeaderVers
 import { fetch } from "../protocol/messages/fetch.ts";
 import { listOffsets } from "../protocol/messages/list-offsets.ts";
 import { offsetForLeaderEpoch } from "../protocol/messages/offset-for-leader-epoch.ts";
-import type { LeaderLink } from "./replica-fetcher.ts";
 import { ReplicaFetchers, fetcherOf } from "./replica-fetchers.ts";
 import { ModelLeader, ModelLog, ModelReplica, type ModelLed } from "./testing/replica-model.ts";
 
@@ -25,7 +25,6 @@ const rules = { replicaId: 2, maxWaitMs: 500, minBytes: 1, maxBytes: 1000, parti
 interface LeaderSpec {
   /** The round-trip time. */
   delayMs: number;
-  /** What `open` returns. */
   reachable: "yes" | "silent" | "unknown";
   readonly leader: ModelLeader;
   readonly led: Map<string, ModelLed>;
@@ -52,7 +51,12 @@ class Bench {
       tasks: this.tasks,
       rules,
       fetchersPerLeader,
-      open: (leader, fetcher) => this.#open(leader, fetcher),
+      open: (leader, fetcher) =>
+        new PeerLink({
+          address: () =>
+            this.leader(leader).reachable === "unknown" ? undefined : { host: `kafka${leader}`, port: 9092 },
+          connect: async () => this.#connect(leader, fetcher),
+        }),
     });
   }
 
@@ -85,15 +89,17 @@ class Bench {
     return replica;
   }
 
-  #open(id: number, fetcher: number): LeaderLink | undefined {
+  #connect(id: number, fetcher: number) {
     const spec = this.leader(id);
-    if (spec.reachable === "unknown") return undefined;
     this.opened.push(`${id}/${fetcher}`);
     this.openLinks++;
     let closed = false;
     const pending = new Set<(error: Error) => void>();
     const { timers } = this.node.host;
-    return {
+    const connection = {
+      get closed() {
+        return closed;
+      },
       send: async <A extends Api>(
         api: A,
         version: number,
@@ -107,6 +113,9 @@ class Bench {
             if (spec.reachable === "yes") timers.after(spec.delayMs, resolve);
             else timers.after(1000, () => reject(new OperationalError("ETIMEDOUT", "silent")));
           });
+        } catch (error) {
+          connection.close();
+          throw error;
         } finally {
           this.inFlight--;
         }
@@ -119,6 +128,7 @@ class Bench {
         for (const reject of pending) reject(new OperationalError("ECONNABORTED", "closed"));
       },
     };
+    return connection;
   }
 
   run(ms: number): Promise<void> {
@@ -553,12 +563,15 @@ describe("over a network", () => {
       rules,
       fetchersPerLeader: 1,
       open: (_leader, fetcher) =>
-        new BrokerLink(follower.host, {
-          host: machine.address,
-          port,
-          clientId: `broker-2-fetcher-${fetcher}`,
-          connectTimeoutMs: 1000,
-          requestTimeoutMs: 1000,
+        new PeerLink({
+          address: () => ({ host: machine.address, port }),
+          connect: (at) =>
+            BrokerConnection.connect(follower.host, {
+              ...at,
+              clientId: `broker-2-fetcher-${fetcher}`,
+              connectTimeoutMs: 1000,
+              requestTimeoutMs: 1000,
+            }),
         }),
     });
     const replica = new ModelReplica("t", 0);

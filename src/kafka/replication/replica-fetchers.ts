@@ -1,10 +1,11 @@
 import type { Host } from "../../host/host.ts";
 import { javaAbs, javaHash } from "../../lib/java-hash.ts";
 import type { TaskGroup } from "../../lib/task-group.ts";
+import type { Link } from "../client/peer-link.ts";
 import { partitionName } from "../log/files/names.ts";
 import type { FetcherConfig, Followed } from "./fetcher-core.ts";
 import type { FollowedReplica, Followers } from "./ports.ts";
-import { ReplicaFetcher, type LeaderLink } from "./replica-fetcher.ts";
+import { ReplicaFetcher } from "./replica-fetcher.ts";
 
 export interface FetcherOptions {
   readonly host: Host;
@@ -12,8 +13,8 @@ export interface FetcherOptions {
   readonly rules: FetcherConfig;
   /** num.replica.fetchers */
   readonly fetchersPerLeader: number;
-  /** Opens a link for one fetcher to the leader's address in the current metadata; undefined if it is unknown. */
-  open(leader: number, fetcher: number): LeaderLink | undefined;
+  /** Opens one fetcher's link, which follows the leader's address. */
+  open(leader: number, fetcher: number): Link;
 }
 
 /** The ID of the fetcher that replicates a partition. Source: AbstractFetcherManager.getFetcherId. */
@@ -108,7 +109,7 @@ export class ReplicaFetchers implements Followers {
     const present = this.#fetchers.get(key);
     if (present !== undefined) return present;
     const { host, rules, tasks } = this.#options;
-    const fetcher = new ReplicaFetcher({ host, leader, rules, open: () => this.#options.open(leader, id) });
+    const fetcher = new ReplicaFetcher({ host, leader, rules, link: this.#options.open(leader, id) });
     this.#fetchers.set(key, fetcher);
     this.#running.add(fetcher);
     tasks.run(async () => {

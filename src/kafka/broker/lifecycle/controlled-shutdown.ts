@@ -2,8 +2,8 @@ import type { Timer, Timers } from "../../../host/clock.ts";
 import type { Host } from "../../../host/host.ts";
 import { within } from "../../../host/wait.ts";
 import { isOperational, toError } from "../../../lib/error.ts";
-import type { BrokerLink } from "../../client/broker-link.ts";
 import type { BrokerEndpoint } from "../../client/controller-link.ts";
+import type { Link } from "../../client/peer-link.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { controlledShutdown } from "../../protocol/messages/controlled-shutdown.ts";
 
@@ -12,8 +12,6 @@ const VERSION = 3;
 /** Allows one retry after the default backoff, and leaves time to close the logs within 10 s of a SIGTERM. */
 const IDLE_MS_MAX = 6000;
 const NO_FOLLOWER = "the remaining partitions have no replica on another live broker";
-
-type Link = Pick<BrokerLink, "send" | "close">;
 
 export interface ControlledShutdownOptions {
   readonly host: Pick<Host, "timers" | "log">;

@@ -2,7 +2,7 @@ import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import { isOperational, toError } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
-import type { BrokerConnection } from "../../client/broker-connection.ts";
+import type { PeerLink } from "../../client/peer-link.ts";
 import type { Endpoint } from "../../znodes/broker.ts";
 import { brokerOfPath, paths } from "../../znodes/paths.ts";
 import {
@@ -25,7 +25,7 @@ export interface FastFailoverOptions {
   readonly zookeeper: ZooKeeperSession;
   readonly tasks: TaskGroup;
   readonly interBrokerListener: string;
-  connect(endpoint: Endpoint): Promise<BrokerConnection>;
+  open(endpoint: Endpoint): PeerLink;
 }
 
 /**
@@ -105,7 +105,7 @@ export class FastFailover {
     const { host, log, brokerId } = this.#options;
     return new PeerWatch({
       host,
-      connect: () => this.#options.connect(endpoint),
+      link: this.#options.open(endpoint),
       probe: () => this.#run(sendProbe(broker, brokerId)),
       remove: async (probeVersion) => {
         if ((await this.#run(removeSilentBroker(broker, probeVersion))) !== true) return;

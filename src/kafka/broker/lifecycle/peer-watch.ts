@@ -2,7 +2,7 @@ import type { Host } from "../../../host/host.ts";
 import { PeerTimeout } from "../../../host/peer-timeout.ts";
 import { Backoff, Sleeper } from "../../../host/wait.ts";
 import { errorCode, isOperational, toError } from "../../../lib/error.ts";
-import type { BrokerConnection } from "../../client/broker-connection.ts";
+import type { PeerLink } from "../../client/peer-link.ts";
 
 /** How long a broker has to answer a probe. */
 const ANSWER_MS_MAX = 300;
@@ -14,7 +14,7 @@ const FAILURES_MAX = 2;
 
 export interface PeerWatchOptions {
   readonly host: Pick<Host, "clock" | "timers" | "fail">;
-  connect(): Promise<BrokerConnection>;
+  readonly link: PeerLink;
   /** Resolves with the version of the unanswered probe, or with undefined if none could be sent. */
   probe(): Promise<number | undefined>;
   /** Removes the broker's registration, unless it has answered that probe. */
@@ -35,7 +35,6 @@ interface Suspicion {
  */
 export class PeerWatch {
   readonly #options: PeerWatchOptions;
-  #connection: BrokerConnection | undefined;
   readonly #sleeper: Sleeper;
   #probeTimeout: PeerTimeout | undefined;
   #isClosed = false;
@@ -43,7 +42,7 @@ export class PeerWatch {
   constructor(options: PeerWatchOptions) {
     this.#options = options;
     this.#sleeper = new Sleeper(options.host.timers);
-    // Not awaited at shutdown, which must not wait for an address that drops packets.
+    // Not awaited at shutdown, which must not wait for ZooKeeper.
     this.#run().catch((error: unknown) => options.host.fail(toError(error)));
   }
 
@@ -51,7 +50,7 @@ export class PeerWatch {
     this.#isClosed = true;
     this.#sleeper.close();
     this.#probeTimeout?.close();
-    this.#connection?.close();
+    this.#options.link.close();
   }
 
   async #run(): Promise<void> {
@@ -92,13 +91,11 @@ export class PeerWatch {
   /** Resolves when the connection has failed or closed. */
   async #holdConnection(): Promise<"refused" | "failed" | "closed"> {
     try {
-      this.#connection = await this.#options.connect();
+      await (await this.#options.link.connection()).whenClosed();
+      return "closed";
     } catch (error) {
       if (!isOperational(error)) throw error;
       return errorCode(error) === "ECONNREFUSED" ? "refused" : "failed";
     }
-    if (this.#isClosed) this.#connection.close();
-    await this.#connection.whenClosed();
-    return "closed";
   }
 }

@@ -1,9 +1,15 @@
+import type { Address } from "../../../lib/address.ts";
 import type { BrokerEndpoint } from "../../client/controller-link.ts";
 import type { MetadataCache } from "./metadata-cache.ts";
 
+/** A live broker's address for the given listener. Allocates nothing. */
+export function addressOf(metadata: MetadataCache, listenerName: string, id: number): Address | undefined {
+  return metadata.broker(id)?.endpoints.get(listenerName);
+}
+
 /** A live broker's endpoint for the given listener. */
 export function endpointOf(metadata: MetadataCache, listenerName: string, id: number): BrokerEndpoint | undefined {
-  const at = metadata.broker(id)?.endpoints.get(listenerName);
+  const at = addressOf(metadata, listenerName, id);
   return at === undefined ? undefined : { id, host: at.host, port: at.port };
 }
 

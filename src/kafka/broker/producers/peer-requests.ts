@@ -3,6 +3,7 @@ import { isOperational } from "../../../lib/error.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import { NegotiatedConnection } from "../../client/api-negotiation.ts";
 import type { BrokerEndpoint } from "../../client/controller-link.ts";
+import { PeerLink } from "../../client/peer-link.ts";
 import type { ClientSecurity } from "../../client/security.ts";
 import { endpointOf } from "../metadata/endpoints.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
@@ -32,9 +33,9 @@ interface Queued<Item, Result> {
   readonly settle: (result: Result | undefined) => void;
 }
 
-interface Link<Item, Result> {
+interface Peer<Item, Result> {
   readonly endpoint: BrokerEndpoint;
-  connection: NegotiatedConnection | undefined;
+  readonly link: PeerLink<NegotiatedConnection>;
   /** The items of the request in flight. */
   sending: Queued<Item, Result>[];
   queue: Queued<Item, Result>[];
@@ -50,8 +51,7 @@ const ITEMS_PER_REQUEST_MAX = 1000;
 export class PeerRequests<Item, Result> {
   readonly #peers: Peers;
   readonly #protocol: PeerProtocol<Item, Result>;
-  readonly #links = new Map<number, Link<Item, Result>>();
-  /** Not awaited by `close`: a connection attempt cannot be aborted, and its result is then discarded. */
+  readonly #known = new Map<number, Peer<Item, Result>>();
   readonly #tasks: TaskGroup;
   #closed = false;
 
@@ -61,9 +61,9 @@ export class PeerRequests<Item, Result> {
     this.#tasks = new TaskGroup((error) => peers.host.fail(error));
     // A broker that has left the cluster may never respond, and its work has moved to others.
     peers.metadata.watch(() => {
-      for (const link of this.#links.values()) {
-        const now = endpointOf(peers.metadata, peers.listenerName, link.endpoint.id);
-        if (now?.host !== link.endpoint.host || now.port !== link.endpoint.port) this.#drop(link);
+      for (const peer of this.#known.values()) {
+        const now = endpointOf(peers.metadata, peers.listenerName, peer.endpoint.id);
+        if (now?.host !== peer.endpoint.host || now.port !== peer.endpoint.port) this.#drop(peer);
       }
       return this.#closed;
     });
@@ -71,54 +71,58 @@ export class PeerRequests<Item, Result> {
 
   /** Makes one attempt. Resolves with undefined if the broker is unknown, unreachable or does not respond in time. */
   send(brokerId: number, item: Item): Promise<Result | undefined> {
-    const link = this.#linkTo(brokerId);
-    if (link === undefined) return Promise.resolve(undefined);
-    if (!link.isBusy) this.#tasks.run(() => this.#drain(link));
-    link.isBusy = true;
-    return new Promise((settle) => link.queue.push({ item, settle }));
+    const peer = this.#peerOf(brokerId);
+    if (peer === undefined) return Promise.resolve(undefined);
+    if (!peer.isBusy) this.#tasks.run(() => this.#drain(peer));
+    peer.isBusy = true;
+    return new Promise((settle) => peer.queue.push({ item, settle }));
   }
 
   close(): void {
     this.#closed = true;
-    for (const link of this.#links.values()) this.#drop(link);
+    for (const peer of this.#known.values()) this.#drop(peer);
   }
 
-  #linkTo(brokerId: number): Link<Item, Result> | undefined {
-    const known = this.#links.get(brokerId);
+  #peerOf(brokerId: number): Peer<Item, Result> | undefined {
+    const known = this.#known.get(brokerId);
     if (known !== undefined || this.#closed) return known;
     const endpoint = endpointOf(this.#peers.metadata, this.#peers.listenerName, brokerId);
     if (endpoint === undefined) return undefined;
-    const link = { endpoint, connection: undefined, sending: [], queue: [], isBusy: false };
-    this.#links.set(brokerId, link);
-    return link;
+    const peer = {
+      endpoint,
+      link: new PeerLink({ address: () => endpoint, connect: () => this.#connect(endpoint) }),
+      sending: [],
+      queue: [],
+      isBusy: false,
+    };
+    this.#known.set(brokerId, peer);
+    return peer;
   }
 
-  async #drain(link: Link<Item, Result>): Promise<void> {
+  async #drain(peer: Peer<Item, Result>): Promise<void> {
     try {
-      while (link.queue.length > 0) {
-        if (link.connection?.closed !== false) link.connection = await this.#connect(link.endpoint);
-        if (this.#links.get(link.endpoint.id) !== link) break;
-        const items = this.#take(link);
-        const results = await this.#protocol.exchange(link.connection, items);
-        for (const { item, settle } of link.sending.splice(0)) settle(results.get(this.#protocol.keyOf(item)));
+      while (peer.queue.length > 0) {
+        const connection = await peer.link.connection();
+        const items = this.#take(peer);
+        const results = await this.#protocol.exchange(connection, items);
+        for (const { item, settle } of peer.sending.splice(0)) settle(results.get(this.#protocol.keyOf(item)));
       }
-      link.isBusy = false;
-      if (this.#links.get(link.endpoint.id) !== link) this.#drop(link);
     } catch (error) {
       if (!isOperational(error)) throw error;
-      this.#drop(link);
+      this.#drop(peer);
     }
+    peer.isBusy = false;
   }
 
   /** Moves the items of the next request out of the queue. */
-  #take(link: Link<Item, Result>): Item[] {
+  #take(peer: Peer<Item, Result>): Item[] {
     const keys = new Set<string | number>();
-    for (const queued of link.queue.splice(0)) {
+    for (const queued of peer.queue.splice(0)) {
       const key = this.#protocol.keyOf(queued.item);
-      (keys.has(key) || keys.size >= ITEMS_PER_REQUEST_MAX ? link.queue : link.sending).push(queued);
+      (keys.has(key) || keys.size >= ITEMS_PER_REQUEST_MAX ? peer.queue : peer.sending).push(queued);
       keys.add(key);
     }
-    return link.sending.map(({ item }) => item);
+    return peer.sending.map(({ item }) => item);
   }
 
   #connect({ host: address, port }: BrokerEndpoint): Promise<NegotiatedConnection> {
@@ -134,9 +138,9 @@ export class PeerRequests<Item, Result> {
     });
   }
 
-  #drop(link: Link<Item, Result>): void {
-    if (this.#links.get(link.endpoint.id) === link) this.#links.delete(link.endpoint.id);
-    link.connection?.close();
-    for (const { settle } of [...link.sending.splice(0), ...link.queue.splice(0)]) settle(undefined);
+  #drop(peer: Peer<Item, Result>): void {
+    if (this.#known.get(peer.endpoint.id) === peer) this.#known.delete(peer.endpoint.id);
+    peer.link.close();
+    for (const { settle } of [...peer.sending.splice(0), ...peer.queue.splice(0)]) settle(undefined);
   }
 }

@@ -1,5 +1,3 @@
-import { isDeepStrictEqual } from "node:util";
-import { OperationalError } from "../../../lib/error.ts";
 import type { Endpoint } from "../../config/listeners.ts";
 import type { LiveBroker } from "../../controller/context.ts";
 import { Controller } from "../../controller/controller.ts";
@@ -52,35 +50,19 @@ export function createController(
   return membership.controller;
 }
 
-/** A link that moves, between two requests, to the address that the broker now advertises. */
+/** A link to the address that the broker advertises in its latest registration of the same epoch. */
 function followingLink(context: StartupContext, broker: LiveBroker, current: () => LiveBroker | undefined): BrokerLink {
   const listenerName = context.config.interBrokerListenerName;
-  const endpointOf = ({ endpoints }: LiveBroker): Endpoint | undefined =>
-    endpoints.find((each) => each.listenerName === listenerName);
-  const open = (at: Endpoint | undefined): BrokerLink =>
-    at === undefined
-      ? unreachable(
-          `broker ${broker.id} has no listener ${listenerName}, which is this broker's inter-broker listener: ` +
-            "check listeners and inter.broker.listener.name on both brokers",
-        )
-      : openControlLink(context, at);
-  let endpoint = endpointOf(broker);
-  let link = open(endpoint);
-  return {
-    send: (api, version, request) => {
-      const now = current();
-      if (now?.epoch === broker.epoch && !isDeepStrictEqual(endpointOf(now), endpoint)) {
-        link.close();
-        endpoint = endpointOf(now);
-        link = open(endpoint);
-      }
-      return link.send(api, version, request);
-    },
-    close: () => link.close(),
+  let latest = broker;
+  const address = (): Endpoint | undefined => {
+    const now = current();
+    if (now?.epoch === broker.epoch) latest = now;
+    return latest.endpoints.find((each) => each.listenerName === listenerName);
   };
-}
-
-/** A link that fails every request. One misconfigured broker must look unreachable, not stop the controller. */
-function unreachable(why: string): BrokerLink {
-  return { send: () => Promise.reject(new OperationalError("ERR_LISTENER", why)), close: () => undefined };
+  return openControlLink(
+    context,
+    address,
+    `broker ${broker.id} has no listener ${listenerName}, which is this broker's inter-broker listener: ` +
+      "check listeners and inter.broker.listener.name on both brokers",
+  );
 }

@@ -1,7 +1,6 @@
-import { BrokerConnection } from "../../client/broker-connection.ts";
 import { FastFailover } from "../lifecycle/fast-failover.ts";
 import type { StartupContext } from "./context.ts";
-import { controlConnectionOptions } from "./links.ts";
+import { openControlLink } from "./links.ts";
 
 /** Undefined if odradek.fast.failover.enable is false. */
 export function createFastFailover(context: StartupContext): FastFailover | undefined {
@@ -14,6 +13,6 @@ export function createFastFailover(context: StartupContext): FastFailover | unde
     zookeeper,
     tasks: context.zookeeperTasks,
     interBrokerListener: config.interBrokerListenerName,
-    connect: (endpoint) => BrokerConnection.connect(host, controlConnectionOptions(context, endpoint)),
+    open: (endpoint) => openControlLink(context, () => endpoint),
   });
 }

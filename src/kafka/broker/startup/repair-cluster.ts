@@ -1,15 +1,16 @@
+import type { Address } from "../../../lib/address.ts";
 import { isOperational } from "../../../lib/error.ts";
-import type { BrokerLink } from "../../client/broker-link.ts";
+import type { Link } from "../../client/peer-link.ts";
 import type { RepairCluster } from "../../replication/repairs.ts";
 import { announceLogDirFailure } from "../../znodes/operations.ts";
-import { endpointOf } from "../metadata/endpoints.ts";
+import { addressOf } from "../metadata/endpoints.ts";
 import type { StartupContext } from "./context.ts";
 import { openControlLink } from "./links.ts";
 
 /** Connects repairs to the metadata, the other brokers and the controller. */
 export function createRepairCluster(context: StartupContext): RepairCluster {
   const { log, brokerId, config, metadata, zookeeper, zookeeperTasks } = context;
-  const links = new Map<string, BrokerLink>();
+  const links = new Map<number, Link>();
   let notifying = false;
   let wanted = false;
   const notify = async (): Promise<void> => {
@@ -25,11 +26,10 @@ export function createRepairCluster(context: StartupContext): RepairCluster {
   return {
     assignmentOf: (topic, partition) => metadata.partition(topic, partition),
     linkTo: (broker) => {
-      const endpoint = endpointOf(metadata, config.interBrokerListenerName, broker);
-      if (endpoint === undefined) return undefined;
-      const address = `${endpoint.host}:${endpoint.port}`;
-      if (!links.has(address)) links.set(address, openControlLink(context, endpoint));
-      return links.get(address);
+      const address = (): Address | undefined => addressOf(metadata, config.interBrokerListenerName, broker);
+      if (address() === undefined) return undefined;
+      if (!links.has(broker)) links.set(broker, openControlLink(context, address));
+      return links.get(broker);
     },
     closeLinks: () => {
       for (const link of links.values()) link.close();

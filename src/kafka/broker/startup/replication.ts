@@ -1,7 +1,8 @@
 import type { Family } from "../../../lib/metrics.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
-import { BrokerLink } from "../../client/broker-link.ts";
+import { BrokerConnection } from "../../client/broker-connection.ts";
 import { ControllerLink } from "../../client/controller-link.ts";
+import { PeerLink } from "../../client/peer-link.ts";
 import { RACK_AWARE_SELECTOR } from "../../config/keys/log.ts";
 import { IsrUpdates } from "../../replication/isr-updates.ts";
 import { LogMoves } from "../../replication/log-moves.ts";
@@ -9,7 +10,7 @@ import type { Partition } from "../../replication/partition.ts";
 import { ReplicaFetchers } from "../../replication/replica-fetchers.ts";
 import { ReplicaManager } from "../../replication/replica-manager.ts";
 import { readTopicIdentities } from "../../znodes/operations.ts";
-import { endpointOf } from "../metadata/endpoints.ts";
+import { addressOf } from "../metadata/endpoints.ts";
 import { moveFamilies } from "../move-metrics.ts";
 import type { StartupContext } from "./context.ts";
 import { findController, openControlLink } from "./links.ts";
@@ -39,7 +40,7 @@ export function createReplication(context: StartupContext, storage: Storage): Re
   const toController = new ControllerLink({
     host,
     endpoint: () => findController(context),
-    open: (endpoint) => openControlLink(context, endpoint),
+    link: openControlLink(context, () => findController(context)),
   });
   const isr = new IsrUpdates({
     timers: host.timers,
@@ -108,20 +109,21 @@ function createFetchers(
       backoffMs: config.replicaFetchBackoffMs,
       throttle: throttles.follower,
     },
-    open: (leader, fetcher) => {
-      const at = endpointOf(metadata, config.interBrokerListenerName, leader);
-      if (at === undefined) return undefined;
-      const clientId = `broker-${brokerId}-fetcher-${fetcher}`;
-      return new BrokerLink(host, {
-        host: at.host,
-        port: at.port,
-        clientId,
-        security: interBrokerSecurity,
-        connectTimeoutMs: config.replicaSocketTimeoutMs,
-        requestTimeoutMs: config.requestTimeoutMs,
-        poolResponses: true,
-      });
-    },
+    open: (leader, fetcher) =>
+      new PeerLink({
+        address: () => addressOf(metadata, config.interBrokerListenerName, leader),
+        whyUnknown: "the controller does not list the leader as a live broker",
+        connect: (at) =>
+          BrokerConnection.connect(host, {
+            host: at.host,
+            port: at.port,
+            clientId: `broker-${brokerId}-fetcher-${fetcher}`,
+            security: interBrokerSecurity,
+            connectTimeoutMs: config.replicaSocketTimeoutMs,
+            requestTimeoutMs: config.requestTimeoutMs,
+            poolResponses: true,
+          }),
+      }),
   });
   settings.observe({ changed: () => fetchers.resize(settings.config.numReplicaFetchers) });
   return fetchers;

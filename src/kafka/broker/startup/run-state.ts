@@ -40,7 +40,7 @@ export class RunState {
       brokerId,
       brokerEpoch: () => membership.brokerEpoch,
       endpoint: () => findController(context),
-      open: (endpoint) => openControlLink(context, endpoint),
+      open: (endpoint) => openControlLink(context, () => endpoint),
       watchProgress: (progressed) => watchHandOver(context, this.#replicas.partitions, progressed),
       hasLiveFollower: (topic, partition) =>
         metadata
