@@ -6,7 +6,7 @@ import type { Api } from "../protocol/api.ts";
 import { requestHeader, requestHeaderVersion } from "../protocol/header.ts";
 import { apiVersions } from "../protocol/messages/api-versions.ts";
 import { FEW_ITEMS } from "../protocol/request-limits.ts";
-import { DistinctItems } from "./distinct-items.ts";
+import { DistinctItems, isPlainlyDistinct } from "./distinct-items.ts";
 import type { Route } from "./request.ts";
 
 /** A request whose header has been read. Its methods return what is wrong with it as a string. */
@@ -54,7 +54,7 @@ export class IncomingRequest {
     const body = api.request.read(reader, this.version);
     if (reader.bad) return reader.exceeded === "items" ? false : this.#problem(limits.itemsMax);
     this.body = body;
-    if (reader.items > 1) runSteps(this.#removeRepeated(body));
+    if (limits.distinct?.some((list) => !isPlainlyDistinct(body, list)) === true) runSteps(this.#removeRepeated(body));
     return true;
   }
 

@@ -11,6 +11,19 @@ interface Place {
   readonly index: number;
 }
 
+/** A quick check for small requests, nearly all of which repeat nothing. */
+export function isPlainlyDistinct(parent: Item, { field, keyOf, partitions, inner }: DistinctList): boolean {
+  const items = parent[field] as readonly Item[] | null;
+  if (items === null) return true;
+  if (items.length > 1) {
+    const keys = new Set<unknown>();
+    for (const item of items) keys.add(keyOf === undefined ? item : keyOf(item));
+    if (keys.size < items.length) return false;
+  }
+  const nested = partitions ?? inner;
+  return nested === undefined || items.every((item) => isPlainlyDistinct(item, nested));
+}
+
 /** Removes repeated items from a decoded request, in place. */
 export class DistinctItems {
   /** The items that were kept in the place of several. Undefined if there is none. */

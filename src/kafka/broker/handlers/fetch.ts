@@ -128,12 +128,12 @@ async function fetchAsConsumer(
       apiVersion < BATCHES_FROM
         ? await fetchMessages(targets, { ...options, magic: apiVersion < FORMAT_1_FROM ? 0 : 1 }, services)
         : await fetchFrom(targets, options, services.timers);
-    const results = fetched.map((one, index) => {
+    const toResult = (one: Fetched, index: number): PartitionResult => {
       const { partition } = must(targets[index], "a result's target");
       if (typeof partition !== "number") partition.traffic.fetched(one.bytes, isFailure(one));
       return resultOf(must(begun[index], "a result's partition"), one);
-    });
-    if (pace !== undefined) await pace.pause();
+    };
+    const results = pace === undefined ? fetched.map(toResult) : await pace.map(fetched, toResult);
     return { sessionId: services.sessions.create(sessionRequest, fetched), responses: grouped(results, apiVersion) };
   } finally {
     session?.endRequest();
