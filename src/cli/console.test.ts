@@ -6,7 +6,6 @@ import { GroupAdmin } from "../kafka/client/group-admin.ts";
 import { fetchOffsets } from "../kafka/client/group-offsets.ts";
 import { produce as produceApi } from "../kafka/protocol/messages/produce.ts";
 import { buildBatch } from "../kafka/records/build.ts";
-import { errorCode } from "../lib/error.ts";
 import { consoleConsumer } from "./kafka/console-consumer.ts";
 import { consoleProducer } from "./kafka/console-producer.ts";
 import { consumeCommand, type ConsumeOptions } from "./odradek/consume.ts";
@@ -480,9 +479,11 @@ test.each<
   ],
 ])("reports a usage error: %s", async (_name, tool, argv, problem) => {
   const { host } = new World({ seed: 1 }).addNode("client");
-  const running = tool(argv, new Terminal(host).io);
-  await expect(running).rejects.toThrow(problem);
-  expect(await running.catch(errorCode)).toBe("ERR_USAGE");
+  const terminal = new Terminal(host);
+  expect(await tool(argv, terminal.io)).toBe(1);
+  expect(terminal.stderr.at(-1)).toMatch(problem);
+  expect(terminal.stderr.at(-1)).not.toContain("\n");
+  expect(terminal.printed).toBe("");
 });
 
 test("reports an unreachable broker at once; the producer fails after --timeout, the consumer waits until interrupted", async () => {

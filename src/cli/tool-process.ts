@@ -2,10 +2,9 @@ import process from "node:process";
 import type { Writable } from "node:stream";
 import { isatty } from "node:tty";
 import { realHost } from "../host/real/host.ts";
-import { errorText, toError } from "../lib/error.ts";
 import { multiline, printable } from "../lib/printable.ts";
 import { commandIo, type CommandIo } from "./odradek/io.ts";
-import { interruptExitCode, type ByteOutput, type ToolIo, type ToolRun } from "./tool-io.ts";
+import { interruptExitCode, type ByteOutput, type ToolRun } from "./tool-io.ts";
 
 const SIGNALS = ["SIGINT", "SIGTERM"] as const;
 
@@ -39,16 +38,6 @@ export async function withToolIo(run: ToolRun): Promise<number> {
     interrupt: interrupt.signal,
     interactive: isatty(0) && isatty(1),
   });
-}
-
-/** Runs one of Kafka's console scripts, then exits explicitly so that an open stdin can't keep the process alive. */
-export async function runTool(run: (argv: readonly string[], io: ToolIo) => Promise<number>): Promise<never> {
-  try {
-    process.exit(await withToolIo((io) => run(process.argv.slice(2), io)));
-  } catch (thrown) {
-    processIo().err(errorText(toError(thrown)));
-    process.exit(1);
-  }
 }
 
 /** Passes bytes on unchanged, except that a terminal gets no control characters other than line breaks and tabs. */

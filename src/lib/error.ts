@@ -20,6 +20,13 @@ export class OperationalError extends Error {
   }
 }
 
+/** An invalid option, argument or setting. The message names it. */
+export class UsageError extends OperationalError {
+  constructor(message: Printable, options?: { cause?: unknown }) {
+    super("ERR_USAGE", message, options);
+  }
+}
+
 /** `instanceof Error` misses Node's own errors when this code runs in another realm, as it does under jest. */
 export function isError(value: unknown): value is Error {
   return value instanceof Error || types.isNativeError(value);

@@ -22,17 +22,17 @@ import {
   type Permission,
 } from "../../kafka/protocol/acls.ts";
 import { ZooKeeperSession } from "../../kafka/znodes/zookeeper-session.ts";
-import { OperationalError, toError } from "../../lib/error.ts";
+import { OperationalError, toError, UsageError } from "../../lib/error.ts";
 import { formatted, joined, type Formatted } from "../../lib/printable.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import { hasIdentity, type ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { withAdmin, type AdminIo } from "../admin-session.ts";
 import { parsePair } from "../client-properties.ts";
 import { splitLines } from "../lines.ts";
-import { exactlyOne, sessionOptions, type Script } from "./admin-script.ts";
-import { withOptions } from "./cluster-script.ts";
-import { conflict, type GivenOptions, type OptionSpec } from "./jopt.ts";
-import { ScriptExit, usage } from "./script.ts";
+import { sessionOptions } from "./admin-connection.ts";
+import type { GivenOptions, OptionSpec } from "./jopt.ts";
+import { conflict, exactlyOne } from "./options.ts";
+import { adminScript, ScriptExit, type Script } from "./script.ts";
 import { scriptClient, scriptSecurity, ZK_TLS_SPEC } from "./with-zookeeper.ts";
 
 /** kafka-acls.sh. Source: core/…/admin/AclCommand.scala of Apache Kafka 2.7.1. */
@@ -113,13 +113,13 @@ export function kafkaAcls(
   io: AdminIo,
   input: () => AsyncIterable<Buffer> = () => process.stdin,
 ): Promise<number> {
-  return withOptions(SCRIPT, argv, io, async (options) => {
+  return adminScript(SCRIPT, async (options) => {
     const resources = resourcesOf(options);
     const principals = principalsOf(options, "principal");
     const plan = options.has("list") ? [] : planOf(options, resources);
     const additions = options.has("add") ? plan.map((one) => ({ ...one, acls: aclsOf(one) })) : [];
     if (additions.some(({ acls }) => acls.length === 0))
-      throw usage("--add requires --allow-principal or --deny-principal");
+      throw new UsageError("--add requires --allow-principal or --deny-principal");
     await withAcls(options, io, async (admin) => {
       for (const { resource, entries, acls } of additions) {
         io.out(formatted`Adding ACLs for resource \`${patternText(resource)}\`: \n ${entryLines(entries)} \n`);
@@ -137,7 +137,7 @@ export function kafkaAcls(
       }
     });
     return ScriptExit.ok;
-  });
+  })(argv, io);
 }
 
 async function remove(
@@ -151,7 +151,8 @@ async function remove(
       if (answers !== undefined) {
         io.out(questionFor(one));
         const { value } = await answers.next();
-        if (value === undefined) throw usage("the input ended without an answer; add --force to remove without asking");
+        if (value === undefined)
+          throw new UsageError("the input ended without an answer; add --force to remove without asking");
         if (value.toString().toLowerCase() !== "y") continue;
       }
       await admin.remove(filtersOf(one));
@@ -172,7 +173,7 @@ function resourcesOf(options: GivenOptions): NamedResource[] {
   const text = options.one("resource-pattern-type") ?? "literal";
   const patternType = parseName(PATTERN_FILTER_CODES, text);
   if (patternType === undefined && text.toLowerCase() !== "any")
-    throw usage(`--resource-pattern-type: "${text}" is not one of literal, prefixed, any, match`);
+    throw new UsageError(`--resource-pattern-type: "${text}" is not one of literal, prefixed, any, match`);
   const named = (option: string, resourceType: NamedResource["resourceType"]): NamedResource[] =>
     options
       .all(option)
@@ -189,7 +190,7 @@ function resourcesOf(options: GivenOptions): NamedResource[] {
 
 function planOf(options: GivenOptions, resources: readonly NamedResource[]): ResourceEntries[] {
   if (resources.length === 0)
-    throw usage(
+    throw new UsageError(
       "name a resource: --topic, --group, --transactional-id, --delegation-token, or --cluster (only literal)",
     );
   const grantees = (permission: Permission, prefix: string): Grantees => ({
@@ -208,7 +209,7 @@ function planOf(options: GivenOptions, resources: readonly NamedResource[]): Res
 function principalsOf(options: GivenOptions, option: string): string[] {
   const principals = options.all(option).map((text) => text.trim());
   const untyped = principals.find((principal) => !principal.includes(":"));
-  if (untyped !== undefined) throw usage(`--${option}: "${untyped}" has no type; write User:${untyped}`);
+  if (untyped !== undefined) throw new UsageError(`--${option}: "${untyped}" has no type; write User:${untyped}`);
   return [...new Set(principals)];
 }
 
@@ -240,19 +241,19 @@ async function withAcls(options: GivenOptions, io: AdminIo, work: (admin: AclAdm
 function zookeeperOf(options: GivenOptions, security: ZooKeeperSecurity, { err }: AdminIo): string {
   const authorizer = options.one("authorizer");
   if (authorizer !== undefined && !ACL_AUTHORIZERS.includes(authorizer))
-    throw usage(`--authorizer: can't load the Java class ${authorizer}; use ${ACL_AUTHORIZERS.join(" or ")}`);
+    throw new UsageError(`--authorizer: can't load the Java class ${authorizer}; use ${ACL_AUTHORIZERS.join(" or ")}`);
   const pairs = options.all("authorizer-properties").map((text) => parsePair(text, "--authorizer-properties"));
   const properties = new Map(pairs.map(({ key, value }) => [key, value]));
   const connect = properties.get("authorizer.zookeeper.url") ?? properties.get("zookeeper.connect");
-  if (connect === undefined) throw usage("--authorizer-properties must include zookeeper.connect=host:port");
+  if (connect === undefined) throw new UsageError("--authorizer-properties must include zookeeper.connect=host:port");
   for (const [key, value] of properties) {
     if (key === "zookeeper.connect" || key === "authorizer.zookeeper.url" || value === "false") continue;
     if (key.includes("zookeeper.ssl."))
-      throw usage(`--authorizer-properties: put ${key} in the file of --zk-tls-config-file`);
+      throw new UsageError(`--authorizer-properties: put ${key} in the file of --zk-tls-config-file`);
     // A client with an identity always sets ACLs.
     if (key.endsWith("zookeeper.set.acl") && hasIdentity(security)) continue;
     if (key.endsWith("zookeeper.set.acl"))
-      throw usage(
+      throw new UsageError(
         `--authorizer-properties: ${key} needs --zk-tls-config-file with a key store, or a JAAS file in KAFKA_OPTS`,
       );
     err(`--authorizer-properties: ${key} has no effect`);
@@ -260,7 +261,7 @@ function zookeeperOf(options: GivenOptions, security: ZooKeeperSecurity, { err }
   try {
     parseConnectString(connect);
   } catch (error) {
-    throw usage(`--authorizer-properties: ${toError(error).message}`);
+    throw new UsageError(`--authorizer-properties: ${toError(error).message}`);
   }
   return connect;
 }

@@ -1,23 +1,16 @@
 import { throwIfFailed } from "../../admin/admin.ts";
+import { conflict, exactlyOne, fileOption } from "./options.ts";
 import { ZK_TLS_SPEC } from "./with-zookeeper.ts";
 import { alterConfigs, describeConfigs, parseConfigs, type ConfigEdit } from "../../admin/configs.ts";
 import type { ConfigResourceType } from "../../kafka/client/cluster-admin.ts";
 import { must } from "../../lib/assert.ts";
-import { errorText, toError } from "../../lib/error.ts";
+import { UsageError } from "../../lib/error.ts";
 import { printText, type AdminIo } from "../admin-session.ts";
 import { mistakeNotices, readLiteralProperties } from "../client-properties.ts";
 import { configsText, updatedLine } from "../print/configs.ts";
-import { conflict, type GivenOptions, type OptionSpec } from "./jopt.ts";
-import {
-  CONNECTION_OR_ZOOKEEPER_SPECS,
-  exactlyOne,
-  isUsageError,
-  adminOptions,
-  administer,
-  usageError,
-  type Script,
-} from "./admin-script.ts";
-import { fileOption, ScriptExit, usage } from "./script.ts";
+import type { GivenOptions, OptionSpec } from "./jopt.ts";
+import { administer, CONNECTION_OR_ZOOKEEPER_SPECS } from "./admin-connection.ts";
+import { adminScript, ScriptExit, type Script } from "./script.ts";
 import { alterEntity, describeEntities } from "./quota-configs.ts";
 import { selectionOf, type Selection } from "./quota-entities.ts";
 import { parseUserConfigs } from "./user-configs.ts";
@@ -142,20 +135,10 @@ function entityOf(options: GivenOptions): Entity | Selection | string {
 
 const SCRIPT: Script = { name: "kafka-configs.sh", specs: CONFIGS_SPECS, check };
 
-/** Failures are printed to stderr, with exit code 1. */
-export async function kafkaConfigs(argv: readonly string[], io: AdminIo): Promise<number> {
-  const options = adminOptions(SCRIPT, argv, io);
-  if (typeof options === "number") return options;
-  try {
-    await (options.has("alter") ? alter : describe)(options, io);
-    return 0;
-  } catch (thrown) {
-    const error = toError(thrown);
-    if (isUsageError(error)) return usageError(SCRIPT.name, error.message, io.err);
-    io.err(errorText(error));
-    return ScriptExit.failed;
-  }
-}
+export const kafkaConfigs = adminScript(SCRIPT, async (options, io) => {
+  await (options.has("alter") ? alter : describe)(options, io);
+  return ScriptExit.ok;
+});
 
 async function describe(options: GivenOptions, io: AdminIo): Promise<void> {
   const entity = checked(options);
@@ -171,7 +154,7 @@ async function describe(options: GivenOptions, io: AdminIo): Promise<void> {
       }
     },
     onZnodes: () => {
-      if (all) throw usage("--all needs the brokers' configs: use --bootstrap-server and --command-config");
+      if (all) throw new UsageError("--all needs the brokers' configs: use --bootstrap-server and --command-config");
       return describeZnodes(entity, io);
     },
   });

@@ -1,5 +1,6 @@
 import { rangeAssignor, roundRobinAssignor, type Assignor } from "../../kafka/client/assignors.ts";
 import type { ConsumedRecord, ConsumerSource } from "../../kafka/client/consumer.ts";
+import { UsageError } from "../../lib/error.ts";
 import { javaPattern } from "../../lib/java-pattern.ts";
 import { parseBootstrap } from "../bootstrap.ts";
 import { ClientConfig, readLiteralProperties, readProperties, readTextProperties } from "../client-properties.ts";
@@ -8,8 +9,9 @@ import { deserializerNamed } from "../deserializers.ts";
 import { INTERNAL_FORMATTERS } from "../print/internal-records.ts";
 import { DEFAULT_FORMAT, formatRecord, type RecordFormat, type FieldFormatter } from "../print/records.ts";
 import { interruptExitCode, type ToolIo } from "../tool-io.ts";
-import { conflict, type GivenOptions, type OptionSpec } from "./jopt.ts";
-import { fileOption, pairOption, ScriptExit, scriptOptions, usage } from "./script.ts";
+import type { GivenOptions, OptionSpec } from "./jopt.ts";
+import { conflict, fileOption, pairOption } from "./options.ts";
+import { ScriptExit, streamingScript, type Script } from "./script.ts";
 
 /**
  * kafka-console-consumer.sh. Source: core/…/tools/ConsoleConsumer.scala of Apache Kafka 2.7.1, with additions from 3.8.
@@ -95,16 +97,16 @@ const CONSUMER_PROPERTIES = [
 /** Bound of the random number in a generated group id, the same as in Apache's tool. */
 const GENERATED_GROUPS = 100_000;
 
+const SCRIPT: Script<ToolIo> = { name: "kafka-console-consumer.sh", specs: CONSOLE_CONSUMER_OPTIONS };
+
 /** Exits with 0 on --max-messages, on --timeout-ms, or when the output is closed. Prints the count to stderr. */
-export async function consoleConsumer(argv: readonly string[], io: ToolIo): Promise<number> {
-  const options = await scriptOptions("kafka-console-consumer.sh", CONSOLE_CONSUMER_OPTIONS, argv, io);
-  if (typeof options === "number") return options;
+export const consoleConsumer = streamingScript(SCRIPT, async (options, io) => {
   const { ended, count } = await consume(await requestOf(options, io), io);
   io.err(`Processed a total of ${count} messages`);
   if (options.has("enable-systest-events")) await io.output.write(Buffer.from("shutdown_complete\n"));
   if (ended === "interrupt") return interruptExitCode(io.interrupt);
   return ended === "failure" ? ScriptExit.failed : ScriptExit.ok;
-}
+});
 
 async function requestOf(options: GivenOptions, io: ToolIo): Promise<ConsumeRequest> {
   const settings = new ClientConfig(
@@ -118,15 +120,15 @@ async function requestOf(options: GivenOptions, io: ToolIo): Promise<ConsumeRequ
   for (const notice of settings.notices) io.err(notice);
   const problem =
     conflict(options, "from-beginning", ["offset"]) ?? conflict(options, "topic", ["include", "whitelist"]);
-  if (problem !== undefined) throw usage(problem);
+  if (problem !== undefined) throw new UsageError(problem);
   const given = settings.word("auto.offset.reset", ["earliest", "latest", "none"]);
   const fromBeginning = options.has("from-beginning");
   if (fromBeginning && given !== undefined && given !== "earliest")
-    throw usage(`--from-beginning can't be used with auto.offset.reset=${given}`);
+    throw new UsageError(`--from-beginning can't be used with auto.offset.reset=${given}`);
   const isolation =
     options.one("isolation-level") ?? settings.word("isolation.level", ["read_uncommitted", "read_committed"]);
   if (isolation !== undefined && isolation !== "read_uncommitted" && isolation !== "read_committed")
-    throw usage(`--isolation-level ${isolation}: expected read_uncommitted or read_committed`);
+    throw new UsageError(`--isolation-level ${isolation}: expected read_uncommitted or read_committed`);
   const max = options.number("max-messages") ?? -1;
   const timeoutMs = options.number("timeout-ms") ?? -1;
   return {
@@ -156,11 +158,12 @@ async function sourceOf(options: GivenOptions, settings: ClientConfig, io: ToolI
   const topic = options.one("topic");
   const included = options.has("include") ? "include" : "whitelist";
   const pattern = options.one(included);
-  if (topic === undefined && pattern === undefined) throw usage("--topic or --include is required");
+  if (topic === undefined && pattern === undefined) throw new UsageError("--topic or --include is required");
   const groupId = await groupOf(options, settings, io);
   const partition = options.number("partition");
   if (topic !== undefined && partition !== undefined) {
-    if (groupId !== undefined) throw usage("--partition can't be used with a group: the group assigns partitions");
+    if (groupId !== undefined)
+      throw new UsageError("--partition can't be used with a group: the group assigns partitions");
     return { kind: "partitions", partitions: [{ topic, partition, offset: offsetOf(options) }] };
   }
   const topics = topic === undefined ? javaPattern(pattern ?? "", `--${included}`) : [topic];
@@ -199,7 +202,7 @@ async function groupOf(options: GivenOptions, settings: ClientConfig, io: ToolIo
   const inPairs = await readLiteralProperties({ disk: io.host.disk, pairs: pairOption(options, "consumer-property") });
   const given = [options.one("group"), inPairs.get("group.id")?.value.trim(), inFile.get("group.id")?.value.trim()];
   const groups = new Set(given.filter((group) => group !== undefined));
-  if (groups.size > 1) throw usage(`conflicting group ids: ${[...groups].join(", ")}`);
+  if (groups.size > 1) throw new UsageError(`conflicting group ids: ${[...groups].join(", ")}`);
   return options.one("group") ?? settings.text("group.id");
 }
 
@@ -208,7 +211,7 @@ function offsetOf(options: GivenOptions): number | "earliest" | "latest" {
   if (text === "earliest" || text === "latest") return text;
   const offset = Number(text);
   if (!/^\+?\d+$/.test(text) || !Number.isSafeInteger(offset))
-    throw usage(`--offset ${text}: expected earliest, latest or an offset`);
+    throw new UsageError(`--offset ${text}: expected earliest, latest or an offset`);
   return offset;
 }
 
@@ -236,7 +239,7 @@ async function formatOf(options: GivenOptions, io: ToolIo): Promise<(record: Con
     };
   const kind = FORMATTER.exec(named)?.[1];
   if (kind === undefined)
-    throw usage(
+    throw new UsageError(
       `--formatter ${named}: Java classes can't be loaded; the built-in formatters are ` +
         "kafka.tools.DefaultMessageFormatter, LoggingMessageFormatter and NoOpMessageFormatter, and " +
         `${[...INTERNAL_FORMATTERS.keys()].join(", ")}. In a shell, put a name with a $ in single quotes`,
@@ -255,7 +258,7 @@ async function formatOf(options: GivenOptions, io: ToolIo): Promise<(record: Con
     if (className === undefined) return undefined;
     const show = deserializerNamed(className);
     if (show === undefined)
-      throw usage(
+      throw new UsageError(
         `${key} ${className}: supported are the deserializers in org.apache.kafka.common.serialization for ` +
           "String, ByteArray, Bytes, Short, Integer, Long, Float, Double and UUID",
       );

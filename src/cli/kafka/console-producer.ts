@@ -1,10 +1,12 @@
+import { UsageError } from "../../lib/error.ts";
 import { parseBootstrap } from "../bootstrap.ts";
 import { ClientConfig, readProperties, readTextProperties } from "../client-properties.ts";
 import { CODECS, produce, type ProduceRequest } from "../produce.ts";
 import { DEFAULT_LINE_RULES, ruleConflict, type LineRules } from "../record-line.ts";
 import { interruptExitCode, type ToolIo } from "../tool-io.ts";
 import type { GivenOptions, OptionSpec } from "./jopt.ts";
-import { fileOption, pairOption, ScriptExit, scriptOptions, usage } from "./script.ts";
+import { fileOption, pairOption } from "./options.ts";
+import { ScriptExit, streamingScript, type Script } from "./script.ts";
 
 /**
  * kafka-console-producer.sh. Source: core/…/tools/ConsoleProducer.scala of Apache Kafka 2.7.1, with improvements from
@@ -127,17 +129,17 @@ const PRODUCER_PROPERTIES = [
   "buffer.memory",
 ];
 
+const SCRIPT: Script<ToolIo> = { name: "kafka-console-producer.sh", specs: CONSOLE_PRODUCER_OPTIONS };
+
 /**
  * Like Apache's tool, reports unacknowledged records but still exits with 0. Exits with 1 if a line can't be parsed, or
  * if a send fails with --sync.
  */
-export async function consoleProducer(argv: readonly string[], io: ToolIo): Promise<number> {
-  const options = await scriptOptions("kafka-console-producer.sh", CONSOLE_PRODUCER_OPTIONS, argv, io);
-  if (typeof options === "number") return options;
+export const consoleProducer = streamingScript(SCRIPT, async (options, io) => {
   const { ended } = await produce(await requestOf(options, io), io);
   if (ended === "interrupt") return interruptExitCode(io.interrupt);
   return ended === "failure" ? ScriptExit.failed : ScriptExit.ok;
-}
+});
 
 async function requestOf(options: GivenOptions, io: ToolIo): Promise<ProduceRequest> {
   const [server = options.one("broker-list") ?? "", via] = options.has("bootstrap-server")
@@ -158,14 +160,14 @@ async function requestOf(options: GivenOptions, io: ToolIo): Promise<ProduceRequ
   /** A command-line option overrides the producer config. */
   const numberOption = (option: string, key: string, otherwise: number): number => {
     const given = options.number(option);
-    if (given !== undefined && given < 0) throw usage(`--${option} ${given}: must not be negative`);
+    if (given !== undefined && given < 0) throw new UsageError(`--${option} ${given}: must not be negative`);
     return given ?? settings.number(key) ?? otherwise;
   };
   const acks = options.has("request-required-acks")
     ? acksOf(options.one("request-required-acks") ?? "")
     : (settings.parsed("acks", (text) => ACKS.get(text.toLowerCase()), ACKS_EXPECTED) ?? -1);
   const idempotent = settings.flag("enable.idempotence");
-  if (idempotent === true && acks !== -1) throw usage("enable.idempotence requires acks=all");
+  if (idempotent === true && acks !== -1) throw new UsageError("enable.idempotence requires acks=all");
   return {
     bootstrap: parseBootstrap(server, via),
     security: await settings.security(io.host),
@@ -205,7 +207,7 @@ const ACKS_EXPECTED = "all, -1, 0 or 1";
 
 function acksOf(text: string): -1 | 0 | 1 {
   const acks = ACKS.get(text.toLowerCase());
-  if (acks === undefined) throw usage(`--request-required-acks ${text}: expected ${ACKS_EXPECTED}`);
+  if (acks === undefined) throw new UsageError(`--request-required-acks ${text}: expected ${ACKS_EXPECTED}`);
   return acks;
 }
 
@@ -214,14 +216,15 @@ function codecOf(options: GivenOptions): number {
   if (!options.has("compression-codec")) return CODECS.get("none") ?? 0;
   const name = options.one("compression-codec") || "gzip";
   const codec = CODECS.get(name);
-  if (codec === undefined) throw usage(`--compression-codec ${name}: expected ${[...CODECS.keys()].join(", ")}`);
+  if (codec === undefined)
+    throw new UsageError(`--compression-codec ${name}: expected ${[...CODECS.keys()].join(", ")}`);
   return codec;
 }
 
 async function rulesOf(options: GivenOptions, io: ToolIo): Promise<LineRules> {
   const reader = options.one("line-reader");
   if (!READERS.includes(reader))
-    throw usage(
+    throw new UsageError(
       `--line-reader ${reader}: Java classes can't be loaded; omit the option to use the built-in line reader`,
     );
   const properties = await readTextProperties(
@@ -242,6 +245,6 @@ async function rulesOf(options: GivenOptions, io: ToolIo): Promise<LineRules> {
     nullMarker: text("null.marker"),
   };
   const conflict = ruleConflict(rules);
-  if (conflict !== undefined) throw usage(conflict);
+  if (conflict !== undefined) throw new UsageError(conflict);
   return rules;
 }

@@ -30,16 +30,10 @@ import {
   resetRows,
   stateNotice,
 } from "../print/groups.ts";
-import { conflict, type GivenOptions, type OptionSpec } from "./jopt.ts";
-import {
-  CONNECTION_SPECS,
-  exactlyOne,
-  isUsageError,
-  adminOptions,
-  sessionOptions,
-  usageError,
-  type Script,
-} from "./admin-script.ts";
+import type { GivenOptions, OptionSpec } from "./jopt.ts";
+import { CONNECTION_SPECS, sessionOptions } from "./admin-connection.ts";
+import { conflict, exactlyOne } from "./options.ts";
+import { adminScript, ScriptExit, type Script } from "./script.ts";
 
 /**
  * kafka-consumer-groups.sh. Source of flags and outputs: core/…/admin/ConsumerGroupCommand.scala of Apache Kafka 2.7.1.
@@ -145,23 +139,23 @@ function check(options: GivenOptions): string | undefined {
   return options.has("topic") ? conflict(options, "list", ["topic"]) : undefined;
 }
 
-const SCRIPT: Script = { name: "kafka-consumer-groups.sh", specs: GROUPS_SPECS, check };
-
-/** Like Apache's tool, prints failures to stdout and still exits with 0. Only a usage error exits with 1. */
-export async function kafkaConsumerGroups(argv: readonly string[], io: AdminIo): Promise<number> {
-  const options = adminOptions(SCRIPT, argv, io);
-  if (typeof options === "number") return options;
-  try {
-    const action = await actionOf(options, io);
-    await withAdmin(io, await sessionOptions(options, io, options.number("timeout") ?? TIMEOUT_MS), action);
-  } catch (thrown) {
-    const error = toError(thrown);
-    if (isUsageError(error)) return usageError(SCRIPT.name, error.message, io.err);
+const SCRIPT: Script = {
+  name: "kafka-consumer-groups.sh",
+  specs: GROUPS_SPECS,
+  check,
+  // Like Apache's tool, prints failures to stdout and still exits with 0.
+  onFailure: (error, io) => {
     printText(io.out, errorLine(`Executing consumer group command failed due to ${error.message}`));
     io.err(error instanceof OperationalError ? `${error.code}: ${error.message}` : errorText(error));
-  }
-  return 0;
-}
+    return ScriptExit.ok;
+  },
+};
+
+export const kafkaConsumerGroups = adminScript(SCRIPT, async (options, io) => {
+  const action = await actionOf(options, io);
+  await withAdmin(io, await sessionOptions(options, io, options.number("timeout") ?? TIMEOUT_MS), action);
+  return ScriptExit.ok;
+});
 
 /** Parses the remaining arguments and returns the action to run against the cluster. */
 async function actionOf(options: GivenOptions, io: AdminIo): Promise<(admin: Admin) => Promise<void>> {

@@ -1,6 +1,7 @@
 import { within } from "../../host/wait.ts";
 import { Consumer, type ConsumerOptions } from "../../kafka/client/consumer.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
+import { UsageError } from "../../lib/error.ts";
 import { errorReporter, parseBootstrap } from "../bootstrap.ts";
 import { ClientConfig, readProperties } from "../client-properties.ts";
 import { RecordCounter } from "../perf/record-counter.ts";
@@ -8,7 +9,8 @@ import { metricsTable, MIB, perSecond, Report } from "../perf/report.ts";
 import { dateFormat } from "../print/date-format.ts";
 import { interruptExitCode, type ToolIo } from "../tool-io.ts";
 import type { GivenOptions, OptionSpec } from "./jopt.ts";
-import { fileOption, ScriptExit, scriptOptions, usage } from "./script.ts";
+import { fileOption } from "./options.ts";
+import { ScriptExit, streamingScript, type Script } from "./script.ts";
 
 /** kafka-consumer-perf-test.sh. Source: core/…/tools/ConsumerPerformance.scala of Apache Kafka 2.7.1. */
 
@@ -77,10 +79,10 @@ interface Progress {
   readonly rebalanceMs: number;
 }
 
+const SCRIPT: Script<ToolIo> = { name: "kafka-consumer-perf-test.sh", specs: CONSUMER_PERF_OPTIONS };
+
 /** Like Apache's tool, exits with 0 after a timeout. */
-export async function consumerPerfTest(argv: readonly string[], io: ToolIo): Promise<number> {
-  const options = await scriptOptions("kafka-consumer-perf-test.sh", CONSUMER_PERF_OPTIONS, argv, io);
-  if (typeof options === "number") return options;
+export const consumerPerfTest = streamingScript(SCRIPT, async (options, io) => {
   const { host } = io;
   const config = new ClientConfig(
     await readProperties({ disk: host.disk, file: fileOption(options, "consumer.config") }),
@@ -88,7 +90,7 @@ export async function consumerPerfTest(argv: readonly string[], io: ToolIo): Pro
   );
   for (const notice of config.notices) io.err(notice);
   for (const name of ["reporting-interval", "fetch-size"])
-    if ((options.number(name) ?? 1) < 1) throw usage(`--${name} must be at least 1`);
+    if ((options.number(name) ?? 1) < 1) throw new UsageError(`--${name} must be at least 1`);
   const timeText = dateFormat(options.one("date-format") ?? "yyyy-MM-dd HH:mm:ss:SSS", "--date-format");
   const via = options.has("bootstrap-server") ? "bootstrap-server" : "broker-list";
   const groupId = options.one("group") ?? `perf-consumer-${host.random.below(GENERATED_GROUPS)}`;
@@ -137,7 +139,7 @@ export async function consumerPerfTest(argv: readonly string[], io: ToolIo): Pro
     await client.close();
     await report.flush();
   }
-}
+});
 
 /** Polls until the counter is done, no record arrives in time, or the user interrupts. Returns the start and the end. */
 async function measure(

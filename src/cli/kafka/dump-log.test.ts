@@ -64,7 +64,10 @@ test("reports what it can't read, dumps the rest and exits with 1", async () => 
     expect.stringMatching(/^\/zeroed\/100.log, offset 101: not a record of __consumer_offsets/),
     expect.stringMatching(/^\/zeroed\/100.log, position \d+: .* 100 bytes are unreadable$/),
   ]);
-  await expect(dump("--files /good/100.log --value-decoder-class my.Decoder")).rejects.toThrow("can't be loaded");
+  expect(await dump("--files /good/100.log --value-decoder-class my.Decoder")).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("can't be loaded"),
+  });
 });
 
 test("finds no inconsistency in the preallocated indexes of an empty segment", async () => {

@@ -1,5 +1,5 @@
 import { extname } from "node:path";
-import { errorCode, isOperational, plainMessage, toError } from "../../lib/error.ts";
+import { errorCode, isOperational, plainMessage, toError, UsageError } from "../../lib/error.ts";
 import {
   decodeOffsetsRecord,
   decodeTransactionRecord,
@@ -12,9 +12,9 @@ import { DumpOutput, type Findings } from "../dump/dump-output.ts";
 import { dumpSegment } from "../dump/dump-segment.ts";
 import type { FieldFormatter } from "../print/records.ts";
 import { interruptExitCode, type ToolIo } from "../tool-io.ts";
-import { commaList } from "./cluster-script.ts";
 import type { GivenOptions, OptionSpec } from "./jopt.ts";
-import { ScriptExit, scriptOptions, usage } from "./script.ts";
+import { commaList } from "./options.ts";
+import { ScriptExit, streamingScript, type Script } from "./script.ts";
 
 /** kafka-dump-log.sh. Source: core/…/tools/DumpLogSegments.scala of Apache Kafka 2.7.1. */
 
@@ -42,10 +42,10 @@ export const DUMP_LOG_OPTIONS: readonly OptionSpec[] = [
   { name: "max-message-size", arg: "required", type: "int", ignored: "silently", help: "No effect." },
 ];
 
+const SCRIPT: Script<ToolIo> = { name: "kafka-dump-log.sh", specs: DUMP_LOG_OPTIONS };
+
 /** Exits with 1 if a file or a record can't be read. As with Apache's tool, inconsistencies are only reported. */
-export async function dumpLog(argv: readonly string[], io: ToolIo): Promise<number> {
-  const options = await scriptOptions("kafka-dump-log.sh", DUMP_LOG_OPTIONS, argv, io);
-  if (typeof options === "number") return options;
+export const dumpLog = streamingScript(SCRIPT, async (options, io) => {
   const output = new DumpOutput(io);
   const dump = fileDumper(options, io, output);
   const findings: Findings[] = [];
@@ -67,7 +67,7 @@ export async function dumpLog(argv: readonly string[], io: ToolIo): Promise<numb
   }
   for (const line of findings.flatMap(({ lines }) => lines)) io.err(line);
   return output.failed ? ScriptExit.failed : ScriptExit.ok;
-}
+});
 
 function fileDumper(options: GivenOptions, io: ToolIo, output: DumpOutput): (path: string) => Promise<Findings[]> {
   const { disk } = io.host;
@@ -88,7 +88,7 @@ function fileDumper(options: GivenOptions, io: ToolIo, output: DumpOutput): (pat
       case ".snapshot":
         return dumpSnapshot(disk, path, output);
       case "":
-        throw usage("expected a .log, .index, .timeindex, .txnindex or .snapshot file");
+        throw new UsageError("expected a .log, .index, .timeindex, .txnindex or .snapshot file");
       default:
         await output.warn(`Ignoring unknown file ${path}`);
         return [];
@@ -107,6 +107,7 @@ function decoderOf(options: GivenOptions): RecordDecoder | undefined {
 function fieldDecoder(options: GivenOptions, option: string): FieldFormatter {
   const name = options.one(option) ?? "kafka.serializer.StringDecoder";
   const decoder = FIELD_DECODERS.get(name);
-  if (decoder === undefined) throw usage(`--${option} ${name}: Java classes can't be loaded; use ${DECODER_HELP}`);
+  if (decoder === undefined)
+    throw new UsageError(`--${option} ${name}: Java classes can't be loaded; use ${DECODER_HELP}`);
   return decoder;
 }

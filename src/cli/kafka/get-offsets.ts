@@ -4,13 +4,13 @@ import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import type { OffsetSpec } from "../../kafka/client/partition-offsets.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { OperationalError, UsageError } from "../../lib/error.ts";
 import { parseLong } from "../../lib/long-text.ts";
 import { withAdmin, type AdminIo } from "../admin-session.ts";
-import { CONNECTION_SPECS, sessionOptions } from "./admin-script.ts";
-import { commaList, withAlias, withOptions } from "./cluster-script.ts";
-import { conflict, type GivenOptions, type OptionSpec } from "./jopt.ts";
-import { ScriptExit, usage } from "./script.ts";
+import { CONNECTION_SPECS, sessionOptions } from "./admin-connection.ts";
+import type { GivenOptions, OptionSpec } from "./jopt.ts";
+import { commaList, conflict, withAlias } from "./options.ts";
+import { adminScript, ScriptExit, type ScriptRun } from "./script.ts";
 
 /**
  * kafka-get-offsets.sh of Apache Kafka 3.8.0, and the class kafka.tools.GetOffsetShell of 2.7.1. Both take the options
@@ -53,20 +53,24 @@ interface Release {
   readonly printsMissing: boolean;
 }
 
-export function kafkaGetOffsets(argv: readonly string[], io: AdminIo): Promise<number> {
-  const compare: Release["compare"] = (a, b) => (partitionName(a) < partitionName(b) ? -1 : 1);
-  return getOffsets({ name: "kafka-get-offsets.sh", compare, prefersName: false, printsMissing: false }, argv, io);
-}
+export const kafkaGetOffsets = getOffsets({
+  name: "kafka-get-offsets.sh",
+  compare: (a, b) => (partitionName(a) < partitionName(b) ? -1 : 1),
+  prefersName: false,
+  printsMissing: false,
+});
 
-export function getOffsetShell(argv: readonly string[], io: AdminIo): Promise<number> {
-  const name = "kafka-run-class.sh kafka.tools.GetOffsetShell";
-  return getOffsets({ name, compare: comparePartitions, prefersName: true, printsMissing: true }, argv, io);
-}
+export const getOffsetShell = getOffsets({
+  name: "kafka-run-class.sh kafka.tools.GetOffsetShell",
+  compare: comparePartitions,
+  prefersName: true,
+  printsMissing: true,
+});
 
-function getOffsets(release: Release, argv: readonly string[], io: AdminIo): Promise<number> {
+function getOffsets(release: Release): ScriptRun<AdminIo> {
   const check = (options: GivenOptions): string | undefined =>
     conflict(options, "topic-partitions", ["topic", "partitions"]);
-  return withOptions({ name: release.name, specs: GET_OFFSETS_SPECS, check }, argv, io, async (options) => {
+  return adminScript({ name: release.name, specs: GET_OFFSETS_SPECS, check }, async (options, io) => {
     const at = offsetSpec(options.one("time") ?? "latest");
     const session = await sessionOptions(withAlias(options, "broker-list", "bootstrap-server"), io);
     return withAdmin(io, session, async ({ client, cluster }) => {
@@ -89,7 +93,7 @@ function offsetSpec(text: string): OffsetSpec {
   if (time !== undefined && time >= 0) return time;
   const special = SPECIAL_TIMES.find((name, index) => name === text || time === -1 - index);
   if (special === undefined)
-    throw usage(
+    throw new UsageError(
       `--time ${text}: expected latest (-1), earliest (-2), max-timestamp (-3) or milliseconds since the epoch`,
     );
   return special;
@@ -130,13 +134,13 @@ async function selectPartitions(
 function partitionNumbers(text: string | undefined): Set<number> {
   const items = commaList(text);
   if (!items.every((item) => /^[+-]?\d+$/.test(item)))
-    throw usage(`--partitions ${text}: expected comma-separated partition numbers`);
+    throw new UsageError(`--partitions ${text}: expected comma-separated partition numbers`);
   return new Set(items.map(Number));
 }
 
 function parseRule(rule: string): (at: TopicPartition) => boolean {
   const match = /^([^:]*)(?::(?:(\d*)|(\d*)-(\d*)))?$/.exec(rule);
-  if (match === null) throw usage(`--topic-partitions ${rule}: expected TOPIC, TOPIC:NUMBER or TOPIC:FROM-TO`);
+  if (match === null) throw new UsageError(`--topic-partitions ${rule}: expected TOPIC, TOPIC:NUMBER or TOPIC:FROM-TO`);
   const [, topics, only, from, to] = match.map((group) => (group === "" ? undefined : group));
   const pattern = topicPattern(topics ?? ".*", "--topic-partitions");
   const first = Number(only ?? from ?? 0);

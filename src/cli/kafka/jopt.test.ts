@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { conflict, parseArguments, type GivenOptions, type OptionSpec, type ParsedArguments } from "./jopt.ts";
+import { parseArguments, type GivenOptions, type OptionSpec, type ParsedArguments } from "./jopt.ts";
+import { conflict } from "./options.ts";
 
 const specs: readonly OptionSpec[] = [
   { name: "topic", arg: "required", help: "The topic." },

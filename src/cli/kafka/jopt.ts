@@ -201,9 +201,3 @@ function isNumber(text: string, type: "int" | "long"): boolean {
   if (value === undefined) return false;
   return type === "long" || (value <= INT_MAX && value >= -INT_MAX - 1);
 }
-
-/** Returns an error message if `name` is given together with one of `others`. */
-export function conflict(options: GivenOptions, name: string, others: readonly string[]): string | undefined {
-  const other = options.has(name) ? others.find((one) => options.has(one)) : undefined;
-  return other === undefined ? undefined : `--${other} can't be used with --${name}`;
-}

@@ -1,8 +1,7 @@
-import { toError } from "../../lib/error.ts";
+import { toError, UsageError } from "../../lib/error.ts";
 import { textLines } from "../../lib/text-file.ts";
 import type { AdminIo } from "../admin-session.ts";
 import { readUserText, type UserFile } from "../user-file.ts";
-import { usage } from "./script.ts";
 
 /**
  * Reads a JSON file as Apache's tools do: the last of two equal keys counts, and whatever follows the first object is
@@ -17,7 +16,7 @@ export async function readJsonFile({ host, err }: AdminIo, file: UserFile): Prom
       text.slice(0, end).replace(/\\(["\\/bfnrt]|u[\da-fA-F]{4})?/g, (all, code) => (code ? all : "\\\\")),
     );
   } catch (error) {
-    throw usage(`${file.path} is not valid JSON: ${toError(error).message}`);
+    throw new UsageError(`${file.path} is not valid JSON: ${toError(error).message}`);
   }
   if (text.slice(end).trim() !== "")
     err(

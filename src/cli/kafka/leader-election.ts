@@ -1,13 +1,14 @@
 import { electPartitionLeaders, partitionName, type ElectionType } from "../../admin/partitions.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
+import { UsageError } from "../../lib/error.ts";
 import { withAdmin, type AdminIo } from "../admin-session.ts";
 import { exceptionText } from "../print/java-errors.ts";
-import { CONNECTION_SPECS, exactlyOne, sessionOptions, type Script } from "./admin-script.ts";
-import { withAlias, withOptions } from "./cluster-script.ts";
+import { CONNECTION_SPECS, sessionOptions } from "./admin-connection.ts";
 import type { GivenOptions } from "./jopt.ts";
+import { exactlyOne, fileOption, withAlias } from "./options.ts";
 import { readPartitionsFile } from "./partitions-file.ts";
-import { fileOption, ScriptExit, usage } from "./script.ts";
+import { adminScript, ScriptExit, type Script } from "./script.ts";
 
 /** kafka-leader-election.sh. Source: core/…/admin/LeaderElectionCommand.scala of Apache Kafka 2.7.1. */
 
@@ -36,35 +37,34 @@ const SCRIPT: Script = {
   check: (options) => exactlyOne(options, ["topic", "all-topic-partitions", "path-to-json-file"]),
 };
 
-export function kafkaLeaderElection(argv: readonly string[], io: AdminIo): Promise<number> {
-  return withOptions(SCRIPT, argv, io, async (options) => {
-    const type = electionType(options.one("election-type") ?? "");
-    const wanted = await partitionsOf(options, io);
-    const session = await sessionOptions(withAlias(options, "admin.config", "command-config"), io);
-    const results = await withAdmin(io, session, ({ client }) =>
-      electPartitionLeaders(client, type, wanted, session.requestTimeoutMs),
+export const kafkaLeaderElection = adminScript(SCRIPT, async (options, io) => {
+  const type = electionType(options.one("election-type") ?? "");
+  const wanted = await partitionsOf(options, io);
+  const session = await sessionOptions(withAlias(options, "admin.config", "command-config"), io);
+  const results = await withAdmin(io, session, ({ client }) =>
+    electPartitionLeaders(client, type, wanted, session.requestTimeoutMs),
+  );
+  for (const [code, text] of [
+    [ErrorCode.NONE, `Successfully completed leader election (${type})`],
+    [ErrorCode.ELECTION_NOT_NEEDED, "Valid replica already elected"],
+  ] as const) {
+    const names = results.filter((result) => result.code === code).map(partitionName);
+    if (names.length > 0) io.out(`${text} for partitions ${names.join(", ")}`);
+  }
+  const failed = results.filter(({ code }) => code !== ErrorCode.NONE && code !== ErrorCode.ELECTION_NOT_NEEDED);
+  for (const result of failed)
+    io.out(
+      `Error completing leader election (${type}) for partition: ${partitionName(result)}: ${exceptionText(result)}`,
     );
-    for (const [code, text] of [
-      [ErrorCode.NONE, `Successfully completed leader election (${type})`],
-      [ErrorCode.ELECTION_NOT_NEEDED, "Valid replica already elected"],
-    ] as const) {
-      const names = results.filter((result) => result.code === code).map(partitionName);
-      if (names.length > 0) io.out(`${text} for partitions ${names.join(", ")}`);
-    }
-    const failed = results.filter(({ code }) => code !== ErrorCode.NONE && code !== ErrorCode.ELECTION_NOT_NEEDED);
-    for (const result of failed)
-      io.out(
-        `Error completing leader election (${type}) for partition: ${partitionName(result)}: ${exceptionText(result)}`,
-      );
-    if (failed.length === 0) return ScriptExit.ok;
-    io.err(`${failed.length} replica(s) could not be elected`);
-    return ScriptExit.failed;
-  });
-}
+  if (failed.length === 0) return ScriptExit.ok;
+  io.err(`${failed.length} replica(s) could not be elected`);
+  return ScriptExit.failed;
+});
 
 function electionType(text: string): ElectionType {
   const type = text.toUpperCase();
-  if (type !== "PREFERRED" && type !== "UNCLEAN") throw usage(`--election-type ${text}: expected preferred or unclean`);
+  if (type !== "PREFERRED" && type !== "UNCLEAN")
+    throw new UsageError(`--election-type ${text}: expected preferred or unclean`);
   return type;
 }
 

@@ -102,10 +102,12 @@ test("commits transactions of the given duration", async () => {
   expect(stdout).toMatch(/^([A-Z]\n){40}$/);
 });
 
+const failure = (problem: string) => ({ code: 1, stdout: "", stderr: expect.stringContaining(problem) });
+
 test("fails without a result if records can't be delivered, and stops when interrupted", async () => {
   const { brokers, host, run } = await setUp(1, ["message.max.bytes=1000"]);
   const line = (more: string): string => `--topic t --num-records 100 --throughput 10 ${more}`;
-  await expect(run(producerPerfTest, line(`--record-size 2000 ${PROPS}`))).rejects.toThrow("MESSAGE_TOO_LARGE");
+  expect(await run(producerPerfTest, line(`--record-size 2000 ${PROPS}`))).toMatchObject(failure("MESSAGE_TOO_LARGE"));
   for (const [more, problem] of [
     [`--record-size 2000000 ${PROPS}`, "max.request.size"],
     [PROPS, "exactly one of --record-size, --payload-file"],
@@ -113,13 +115,13 @@ test("fails without a result if records can't be delivered, and stops when inter
     [`--record-size 1 ${PROPS} acks=1 enable.idempotence=true`, "requires acks=all"],
     [`--record-size 1 ${PROPS} --throughput 0`, "expected a positive number"],
   ] as const)
-    await expect(run(producerPerfTest, line(more))).rejects.toThrow(problem);
+    expect(await run(producerPerfTest, line(more))).toMatchObject(failure(problem));
   const io = new PrintedToolIo(host);
   host.timers.after(500, () => io.controller.abort("SIGINT"));
   expect(await run(producerPerfTest, line(`--record-size 1 ${PROPS}`), io)).toMatchObject({ code: 130, stdout: "" });
   host.timers.after(500, () => brokers.kill(1));
-  await expect(run(producerPerfTest, line(`--record-size 1 ${PROPS} delivery.timeout.ms=1000`))).rejects.toThrow(
-    "not delivered within delivery.timeout.ms",
+  expect(await run(producerPerfTest, line(`--record-size 1 ${PROPS} delivery.timeout.ms=1000`))).toMatchObject(
+    failure("not delivered within delivery.timeout.ms"),
   );
 });
 

@@ -1,6 +1,7 @@
 import { resolve } from "node:path";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { BATCH_HEADER_BYTES, Codec } from "../../kafka/records/batch.ts";
+import { UsageError } from "../../lib/error.ts";
 import { javaPattern } from "../../lib/java-pattern.ts";
 import { errorReporter, parseBootstrap, waitForCluster } from "../bootstrap.ts";
 import { ClientConfig, readProperties } from "../client-properties.ts";
@@ -10,10 +11,9 @@ import { ProduceStats } from "../perf/produce-stats.ts";
 import { metricsTable, Report } from "../perf/report.ts";
 import { CODECS } from "../produce.ts";
 import { interruptExitCode, unlessAborted, type ToolIo } from "../tool-io.ts";
-import { exactlyOne } from "./admin-script.ts";
-import { fromArgparse } from "./argparse.ts";
 import type { GivenOptions, OptionSpec } from "./jopt.ts";
-import { fileOption, pairOption, ScriptExit, scriptOptions, usage } from "./script.ts";
+import { exactlyOne, fileOption, pairOption } from "./options.ts";
+import { ScriptExit, streamingScript, type Script } from "./script.ts";
 import { readUserFile } from "../user-file.ts";
 
 /** kafka-producer-perf-test.sh. Source: tools/…/ProducerPerformance.java of Apache Kafka 2.7.1. */
@@ -71,11 +71,14 @@ const ACKS = { all: -1, "-1": -1, "0": 0, "1": 1 } as const;
 const IDEMPOTENT_IN_FLIGHT_MAX = 5;
 const PAYLOAD_FILE_BYTES_MAX = 256 * 1024 * 1024;
 
+const SCRIPT: Script<ToolIo> = {
+  name: "kafka-producer-perf-test.sh",
+  specs: PRODUCER_PERF_OPTIONS,
+  syntax: "argparse",
+};
+
 /** Exits with 1, without a result, as soon as a record can't be delivered. */
-export async function producerPerfTest(argv: readonly string[], io: ToolIo): Promise<number> {
-  const words = argv.length === 0 ? ["--help"] : fromArgparse(PRODUCER_PERF_OPTIONS, argv);
-  const options = await scriptOptions("kafka-producer-perf-test.sh", PRODUCER_PERF_OPTIONS, words, io);
-  if (typeof options === "number") return options;
+export const producerPerfTest = streamingScript(SCRIPT, async (options, io) => {
   const { host } = io;
   const config = new ClientConfig(
     await readProperties({
@@ -87,7 +90,7 @@ export async function producerPerfTest(argv: readonly string[], io: ToolIo): Pro
   );
   for (const notice of config.notices) io.err(notice);
   const servers = config.text("bootstrap.servers");
-  if (servers === undefined) throw usage("no brokers given: add --producer-props bootstrap.servers=HOST:PORT");
+  if (servers === undefined) throw new UsageError("no brokers given: add --producer-props bootstrap.servers=HOST:PORT");
   const bootstrap = parseBootstrap(servers, "bootstrap.servers");
   const settings = settingsOf(options, config);
   const clientId = config.text("client.id") ?? "producer-1";
@@ -141,7 +144,7 @@ export async function producerPerfTest(argv: readonly string[], io: ToolIo): Pro
     await client.close();
     await report.flush();
   }
-}
+});
 
 /** The defaults are those of Apache Kafka 2.7.1's producer. */
 function settingsOf(options: GivenOptions, config: ClientConfig): LoadSettings {
@@ -150,7 +153,7 @@ function settingsOf(options: GivenOptions, config: ClientConfig): LoadSettings {
   const acks = ACKS[config.word("acks", ["all", "-1", "0", "1"]) ?? (idempotent ? "all" : "1")];
   const inFlightMax = config.number("max.in.flight.requests.per.connection", 1) ?? 5;
   if (idempotent && (acks !== -1 || inFlightMax > IDEMPOTENT_IN_FLIGHT_MAX))
-    throw usage(
+    throw new UsageError(
       "enable.idempotence, which transactions imply, requires acks=all and max.in.flight.requests.per.connection of at most " +
         `${IDEMPOTENT_IN_FLIGHT_MAX}`,
     );
@@ -173,16 +176,16 @@ function settingsOf(options: GivenOptions, config: ClientConfig): LoadSettings {
 
 async function loadOf(options: GivenOptions, settings: LoadSettings, io: ToolIo, report: Report): Promise<Load> {
   const problem = exactlyOne(options, ["record-size", "payload-file"]);
-  if (problem !== undefined) throw usage(problem);
+  if (problem !== undefined) throw new UsageError(problem);
   const records = options.number("num-records") ?? 0;
-  if (records < 1) throw usage(`--num-records ${records}: must be at least 1`);
+  if (records < 1) throw new UsageError(`--num-records ${records}: must be at least 1`);
   const rate = options.number("throughput") ?? 0;
   if (!(rate < 0 || rate > 0))
-    throw usage(`--throughput ${options.one("throughput")}: expected a positive number, or -1 for no limit`);
+    throw new UsageError(`--throughput ${options.one("throughput")}: expected a positive number, or -1 for no limit`);
   const checkSize = (size: number): void => {
     const sizeMax = settings.requestBytesMax - BATCH_HEADER_BYTES - RECORD_OVERHEAD_BYTES;
     if (size < 0 || size > sizeMax)
-      throw usage(`a record of ${size} bytes can't be sent: max.request.size allows 0 to ${sizeMax}`);
+      throw new UsageError(`a record of ${size} bytes can't be sent: max.request.size allows 0 to ${sizeMax}`);
   };
   const size = options.number("record-size");
   if (size !== undefined) checkSize(size);
@@ -210,7 +213,7 @@ async function readPayloads(options: GivenOptions, io: ToolIo, report: Report): 
   }
   payloads.push(bytes.subarray(at));
   while (payloads.at(-1)?.length === 0) payloads.pop();
-  if (payloads.length === 0) throw usage(`--payload-file: ${file.path} contains no values`);
+  if (payloads.length === 0) throw new UsageError(`--payload-file: ${file.path} contains no values`);
   report.print(`Number of messages read: ${payloads.length}`);
   return payloads;
 }

@@ -18,11 +18,11 @@ import { configEntityOf, findEntityConfigs, withQuotaChanges, type FoundConfigs 
 import type { ZooKeeperSession } from "../../kafka/znodes/zookeeper-session.ts";
 import { must } from "../../lib/assert.ts";
 import { javaDouble } from "../../lib/config/key.ts";
+import { UsageError } from "../../lib/error.ts";
 import { withAdmin, type AdminIo } from "../admin-session.ts";
-import { sessionOptions } from "./admin-script.ts";
+import { sessionOptions } from "./admin-connection.ts";
 import type { GivenOptions } from "./jopt.ts";
 import { entityText, updatedText, type Selection } from "./quota-entities.ts";
-import { usage } from "./script.ts";
 import { credentialChanges, credentialsLine, storedCredentials } from "./user-configs.ts";
 import { inZooKeeper } from "./with-zookeeper.ts";
 import { requireSet } from "./zookeeper-configs.ts";
@@ -81,7 +81,8 @@ export async function alterEntity(
   const credentials = credentialChanges(edit);
   const hasCredentials = credentials.set.length + credentials.remove.length > 0;
   const user = entity.clientId === undefined ? (entity.user ?? undefined) : undefined;
-  if (hasCredentials && user === undefined) throw usage("SCRAM credentials belong to one named user, without a client");
+  if (hasCredentials && user === undefined)
+    throw new UsageError("SCRAM credentials belong to one named user, without a client");
 
   const connect = options.one("zookeeper");
   if (connect !== undefined) {

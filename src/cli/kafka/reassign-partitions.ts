@@ -10,15 +10,15 @@ import { placeReplicas } from "../../kafka/controller/assignment.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { OperationalError, UsageError } from "../../lib/error.ts";
 import { withAdmin, type AdminIo } from "../admin-session.ts";
 import { exceptionMessage } from "../print/java-errors.ts";
-import { CONNECTION_OR_ZOOKEEPER_SPECS, exactlyOne, sessionOptions, type Script } from "./admin-script.ts";
-import { commaList, withOptions } from "./cluster-script.ts";
+import { CONNECTION_OR_ZOOKEEPER_SPECS, sessionOptions } from "./admin-connection.ts";
 import { GivenOptions } from "./jopt.ts";
+import { commaList, exactlyOne, fileOption } from "./options.ts";
 import { readAssignmentFile, readTopicsFile, type Assignment } from "./partitions-file.ts";
 import { directoryMoves, directoryStates, startDirectoryMoves } from "./reassign-log-dirs.ts";
-import { fileOption, ScriptExit, usage } from "./script.ts";
+import { adminScript, ScriptExit, type Script } from "./script.ts";
 
 /** kafka-reassign-partitions.sh. Source: core/…/admin/ReassignPartitionsCommand.scala of Apache Kafka 2.7.1. */
 
@@ -101,17 +101,15 @@ interface Run {
   readonly timeoutMs: number;
 }
 
-export function kafkaReassignPartitions(argv: readonly string[], io: AdminIo): Promise<number> {
-  return withOptions(SCRIPT, argv, io, async (given) => {
-    const options = withOneConnection(given, io);
-    const action = await actionOf(options, io);
-    const session = await sessionOptions(options, io);
-    const isOk = await withAdmin(io, session, (admin) =>
-      action({ admin, options, out: io.out, timeoutMs: session.requestTimeoutMs }),
-    );
-    return isOk ? ScriptExit.ok : ScriptExit.failed;
-  });
-}
+export const kafkaReassignPartitions = adminScript(SCRIPT, async (given, io) => {
+  const options = withOneConnection(given, io);
+  const action = await actionOf(options, io);
+  const session = await sessionOptions(options, io);
+  const isOk = await withAdmin(io, session, (admin) =>
+    action({ admin, options, out: io.out, timeoutMs: session.requestTimeoutMs }),
+  );
+  return isOk ? ScriptExit.ok : ScriptExit.failed;
+});
 
 function withOneConnection(options: GivenOptions, { out }: AdminIo): GivenOptions {
   if (!options.has("zookeeper")) return options;
@@ -136,9 +134,9 @@ async function actionOf(options: GivenOptions, io: AdminIo): Promise<(run: Run) 
   const file = must(fileOption(options, FILE), "file");
   const targets = await readAssignmentFile(io, file, options.has("execute"));
   if (options.has("execute")) {
-    if (targets.length === 0) throw usage(`${file.path}: "partitions" is empty`);
+    if (targets.length === 0) throw new UsageError(`${file.path}: "partitions" is empty`);
     const empty = targets.find(({ replicas }) => replicas.length === 0);
-    if (empty !== undefined) throw usage(`${file.path}: ${partitionName(empty)} has no replicas`);
+    if (empty !== undefined) throw new UsageError(`${file.path}: ${partitionName(empty)} has no replicas`);
   }
   const action = options.has("execute") ? execute : options.has("verify") ? verify : cancel;
   return (run) => action(run, targets.toSorted(comparePartitions));
@@ -159,7 +157,7 @@ async function generate({ admin: { client }, options, out }: Run, topics: readon
   const { brokers, partitions } = await readLayout(client);
   const ids = commaList(options.one("broker-list"));
   const invalid = ids.find((id, index) => !/^\d+$/.test(id) || ids.indexOf(id) < index);
-  if (invalid !== undefined) throw usage(`--broker-list: "${invalid}" is not a broker id, or is listed twice`);
+  if (invalid !== undefined) throw new UsageError(`--broker-list: "${invalid}" is not a broker id, or is listed twice`);
   const candidates = brokers
     .filter(({ id }) => ids.map(Number).includes(id))
     .map(({ id, rack }) => ({ id, rack: options.has("disable-rack-aware") ? null : rack }))
@@ -171,7 +169,9 @@ async function generate({ admin: { client }, options, out }: Run, topics: readon
     const placed = placeReplicas(candidates, own.length, own[0].replicas.length, { random: client.host.random });
     if ("replicas" in placed) return placed.replicas.map((replicas, partition) => ({ topic, partition, replicas }));
     const { reason, message } = placed.failure;
-    throw usage(`${topic}: ${message}; ${reason === "racks" ? "add --disable-rack-aware" : "extend --broker-list"}`);
+    throw new UsageError(
+      `${topic}: ${message}; ${reason === "racks" ? "add --disable-rack-aware" : "extend --broker-list"}`,
+    );
   });
   out("Current partition replica assignment");
   out(assignmentJson(current));

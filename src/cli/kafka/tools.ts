@@ -1,8 +1,10 @@
+import process from "node:process";
+import { realHost } from "../../host/real/host.ts";
 import { formatted, joined, type Printable } from "../../lib/printable.ts";
 import type { AdminIo } from "../admin-session.ts";
 import type { ToolIo } from "../tool-io.ts";
-import { runTool } from "../tool-process.ts";
-import { runAdminScript } from "./admin-script.ts";
+import { processIo, withToolIo } from "../tool-process.ts";
+import type { ScriptRun } from "./script.ts";
 
 export interface Tool {
   /** The tool's script is kafka-NAME.sh. Undefined if it has none. */
@@ -13,14 +15,18 @@ export interface Tool {
   readonly run: (argv: readonly string[]) => Promise<void>;
 }
 
-type Load<Io> = () => Promise<(argv: readonly string[], io: Io) => Promise<number>>;
+type Load<Io> = () => Promise<ScriptRun<Io>>;
 
+/** Sets the exit code instead of exiting, so that all output is flushed first. */
 function admin(load: Load<AdminIo>): Tool["run"] {
-  return (argv) => runAdminScript(async (_all, io) => (await load())(argv, io));
+  return async (argv) => {
+    process.exitCode = await (await load())(argv, { ...processIo(), host: realHost({ logLevel: "silent" }) });
+  };
 }
 
+/** Exits explicitly, so that an open stdin can't keep the process alive. */
 function streaming(load: Load<ToolIo>): Tool["run"] {
-  return (argv) => runTool(async (_all, io) => (await load())(argv, io));
+  return async (argv) => process.exit(await withToolIo(async (io) => (await load())(argv, io)));
 }
 
 /** Each tool is loaded on demand, so that the others add nothing to its start-up time. */

@@ -16,20 +16,13 @@ import type { ConfigChange, NewTopic, TopicDescription } from "../../kafka/clien
 import { isInternalTopic } from "../../kafka/protocol/internal-topics.ts";
 import { paths } from "../../kafka/znodes/paths.ts";
 import { listChildren, type Step } from "../../kafka/znodes/requests.ts";
-import { errorText, OperationalError, toError } from "../../lib/error.ts";
+import { errorText, OperationalError, UsageError } from "../../lib/error.ts";
 import { printText, type AdminIo } from "../admin-session.ts";
 import { collisionWarning, partitionLine, topicLine, topicList } from "../print/topics.ts";
-import { conflict, type GivenOptions, type OptionSpec } from "./jopt.ts";
-import {
-  CONNECTION_OR_ZOOKEEPER_SPECS,
-  exactlyOne,
-  isUsageError,
-  adminOptions,
-  administer,
-  usageError,
-  type Script,
-} from "./admin-script.ts";
-import { ScriptExit, usage } from "./script.ts";
+import type { GivenOptions, OptionSpec } from "./jopt.ts";
+import { administer, CONNECTION_OR_ZOOKEEPER_SPECS } from "./admin-connection.ts";
+import { conflict, exactlyOne } from "./options.ts";
+import { adminScript, ScriptExit, type Script } from "./script.ts";
 import {
   alterInZooKeeper,
   createInZooKeeper,
@@ -165,27 +158,26 @@ function altersConfigs(options: GivenOptions): boolean {
   return options.has("alter") && (options.has("config") || options.has("delete-config"));
 }
 
-const SCRIPT: Script = { name: "kafka-topics.sh", specs: TOPICS_SPECS, check };
-
-/** Like Apache's tool, prints failures other than usage errors to stdout. */
-export async function kafkaTopics(argv: readonly string[], io: AdminIo): Promise<number> {
-  const options = adminOptions(SCRIPT, argv, io);
-  if (typeof options === "number") return options;
-  try {
-    const request = requestOf(options);
-    await administer(options, io, {
-      atBroker: actionOf(options, request, io),
-      onZnodes: () => onZnodes(options, request, io),
-    });
-    return 0;
-  } catch (thrown) {
-    const error = toError(thrown);
-    if (isUsageError(error)) return usageError(SCRIPT.name, error.message, io.err);
+const SCRIPT: Script = {
+  name: "kafka-topics.sh",
+  specs: TOPICS_SPECS,
+  check,
+  // Like Apache's tool, prints failures to stdout.
+  onFailure: (error, io) => {
     io.out(`Error while executing topic command : ${error.message}`);
     io.err(error instanceof OperationalError ? `${error.code}: ${error.message}` : errorText(error));
     return ScriptExit.failed;
-  }
-}
+  },
+};
+
+export const kafkaTopics = adminScript(SCRIPT, async (options, io) => {
+  const request = requestOf(options);
+  await administer(options, io, {
+    atBroker: actionOf(options, request, io),
+    onZnodes: () => onZnodes(options, request, io),
+  });
+  return ScriptExit.ok;
+});
 
 /** The topic to create. With --alter, its fields are the changes. */
 function requestOf(options: GivenOptions): NewTopic & { readonly configs: ReadonlyMap<string, string> } {
@@ -244,7 +236,8 @@ function actionOf(options: GivenOptions, request: Request, { out }: AdminIo): (a
 
 function* onZnodes(options: GivenOptions, request: Request, io: AdminIo): Step<void> {
   if (options.has("create")) return yield* createInZooKeeper(request, options.has("if-not-exists"), io);
-  if (options.has("topic-id")) throw usage("--topic-id needs a broker: use --bootstrap-server and --command-config");
+  if (options.has("topic-id"))
+    throw new UsageError("--topic-id needs a broker: use --bootstrap-server and --command-config");
   const matches = matcherOf(options);
   const topics = (yield* listChildren(paths.topics))
     .filter((name) => matches({ name, id: ZERO_UUID }) && !(options.has("exclude-internal") && isInternalTopic(name)))

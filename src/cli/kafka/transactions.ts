@@ -9,11 +9,10 @@ import type { Long } from "../../lib/long.ts";
 import { parseLong } from "../../lib/long-text.ts";
 import { formatted, joined, printable } from "../../lib/printable.ts";
 import { withAdmin, type AdminIo } from "../admin-session.ts";
-import { CONNECTION_SPECS, sessionOptions, usageError } from "./admin-script.ts";
+import { CONNECTION_SPECS, sessionOptions } from "./admin-connection.ts";
 import { fromArgparse } from "./argparse.ts";
-import { withOptions } from "./cluster-script.ts";
 import type { GivenOptions, OptionSpec } from "./jopt.ts";
-import { ScriptExit } from "./script.ts";
+import { adminScript, reportUsage, ScriptExit } from "./script.ts";
 import { VERSION_LINE } from "./version.ts";
 
 /** kafka-transactions.sh. Source: tools/…/TransactionsCommand.java of Apache Kafka 3.8.0. */
@@ -131,17 +130,20 @@ export async function kafkaTransactions(argv: readonly string[], io: AdminIo): P
   const names = [...SUBCOMMANDS.keys()];
   const abbreviated = names.filter((one) => one.startsWith(name));
   const subcommand = SUBCOMMANDS.get(abbreviated.length === 1 ? (abbreviated[0] ?? "") : name);
-  if (subcommand === undefined) return usageError(NAME, `expected one of the commands ${names.join(", ")}`, io.err);
+  if (subcommand === undefined) {
+    reportUsage(NAME, `expected one of the commands ${names.join(", ")}`, io);
+    return ScriptExit.failed;
+  }
   const specs = [...CONNECTION_SPECS, ...subcommand.specs];
   const words = [
     ...fromArgparse(CONNECTION_SPECS, argv.slice(0, at)),
     ...fromArgparse(subcommand.specs, argv.slice(at + 1)),
   ];
-  const script = { name: `${NAME} ${name}`, specs, check: subcommand.check ?? (() => undefined) };
-  return withOptions(script, words, io, async (options) => {
+  const script = { name: `${NAME} ${name}`, specs, check: subcommand.check };
+  return adminScript(script, async (options) => {
     printTable(await withAdmin(io, await sessionOptions(options, io), (admin) => subcommand.run(admin, options)), io);
     return ScriptExit.ok;
-  });
+  })(words, io);
 }
 
 function help({ out }: AdminIo): number {

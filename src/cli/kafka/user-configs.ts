@@ -9,7 +9,7 @@ import {
   ITERATIONS_MIN,
   saltPassword,
 } from "../../kafka/security/sasl/scram-credential.ts";
-import { usage } from "./script.ts";
+import { UsageError } from "../../lib/error.ts";
 
 /** SCRAM credentials in kafka-configs.sh. Source of the outputs: ConfigCommand.scala of Apache Kafka 2.7.1. */
 
@@ -25,7 +25,7 @@ export function parseUserConfigs(text: string, option: string): Map<string, stri
   try {
     return parseConfigs(text, option);
   } catch {
-    throw usage(`${option}: expected name=value pairs, with a credential in brackets: SCRAM-SHA-512=[...]`);
+    throw new UsageError(`${option}: expected name=value pairs, with a credential in brackets: SCRAM-SHA-512=[...]`);
   }
 }
 
@@ -49,9 +49,10 @@ export async function storedCredentials(host: Host, passwords: readonly ScramPas
 
 function parsePassword(mechanism: ScramMechanism, text: string): ScramPassword {
   const [, count = "-1", password = ""] = /^(?:iterations=(-?\d+),)?password=(.*)$/s.exec(text) ?? [];
-  if (password === "") throw usage(`${mechanism}: expected a password in brackets, optionally after iterations=N,`);
+  if (password === "")
+    throw new UsageError(`${mechanism}: expected a password in brackets, optionally after iterations=N,`);
   const iterations = count === "-1" ? ITERATIONS_MIN : Number(count);
   if (iterations < ITERATIONS_MIN || iterations > ITERATIONS_MAX)
-    throw usage(`${mechanism}: expected ${ITERATIONS_MIN} to ${ITERATIONS_MAX} iterations`);
+    throw new UsageError(`${mechanism}: expected ${ITERATIONS_MIN} to ${ITERATIONS_MAX} iterations`);
   return { mechanism, password, iterations };
 }

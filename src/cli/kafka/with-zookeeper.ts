@@ -1,14 +1,13 @@
 import type { Host } from "../../host/host.ts";
 import { secureAcl } from "../../kafka/znodes/security.ts";
 import { ZooKeeperSession } from "../../kafka/znodes/zookeeper-session.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { OperationalError, UsageError } from "../../lib/error.ts";
 import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import { hasIdentity, type ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { ensembleSecurityOf } from "../client-security.ts";
 import { zookeeperSecurityOf } from "../zookeeper/security.ts";
 import type { GivenOptions, OptionSpec } from "./jopt.ts";
-import { usage } from "./script.ts";
 
 /** The same as in kafka-topics.sh and kafka-configs.sh of Kafka 2.7.1. */
 const SESSION_TIMEOUT_MS = 30_000;
@@ -55,7 +54,7 @@ export async function withZooKeeper<T>(
   try {
     parseConnectString(connect);
   } catch (error) {
-    throw error instanceof OperationalError ? usage(`--zookeeper: ${error.message}`) : error;
+    throw error instanceof OperationalError ? new UsageError(`--zookeeper: ${error.message}`) : error;
   }
   const client = scriptClient(host, connect, security, SESSION_TIMEOUT_MS);
   const limit = host.timers.after(forMs, () => void client.abandon());

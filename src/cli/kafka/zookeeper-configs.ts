@@ -10,9 +10,8 @@ import { defaultEntity } from "../../kafka/znodes/names.ts";
 import { changeConfig, readConfig } from "../../kafka/znodes/operations.ts";
 import { paths } from "../../kafka/znodes/paths.ts";
 import { listChildren, type Step } from "../../kafka/znodes/requests.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { OperationalError, UsageError } from "../../lib/error.ts";
 import type { AdminIo } from "../admin-session.ts";
-import { usage } from "./script.ts";
 
 /** kafka-configs.sh on the znodes of topics and brokers, without a broker. Source: ConfigCommand.scala. */
 
@@ -75,14 +74,14 @@ function* requireStopped({ name }: ConfigEntity, keys: readonly string[]): Step<
   const unchecked = keys.filter((key) => !isDynamicOnly(key));
   const running = (yield* listChildren(paths.brokerIds)).find((id) => name === defaultEntity || id === name);
   if (unchecked.length > 0 && running !== undefined)
-    throw usage(
+    throw new UsageError(
       `broker ${running} is running, so ${unchecked.join(", ")} can't be set in ZooKeeper: use --bootstrap-server, ` +
         "and --command-config for the login",
     );
 }
 
 function typeOf({ type }: ConfigTarget): "topics" | "brokers" {
-  if (type === "broker-logger") throw usage("loggers are not in ZooKeeper: use --bootstrap-server");
+  if (type === "broker-logger") throw new UsageError("loggers are not in ZooKeeper: use --bootstrap-server");
   return type === "topic" ? "topics" : "brokers";
 }
 

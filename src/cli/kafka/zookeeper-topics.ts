@@ -15,10 +15,9 @@ import { paths } from "../../kafka/znodes/paths.ts";
 import { expectCode, getData, listChildren, sendAll, ZkCode, type Step } from "../../kafka/znodes/requests.ts";
 import { decodePartitionState } from "../../kafka/znodes/topic.ts";
 import { must } from "../../lib/assert.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { OperationalError, UsageError } from "../../lib/error.ts";
 import { printText, type AdminIo } from "../admin-session.ts";
 import { collisionWarning, partitionLine, topicLine } from "../print/topics.ts";
-import { usage } from "./script.ts";
 import { readRegistrations } from "./zookeeper-brokers.ts";
 import { changeTopicZnode } from "./zookeeper-configs.ts";
 
@@ -32,7 +31,9 @@ export function* listInZooKeeper(topics: readonly string[], { out }: AdminIo): S
 export function* createInZooKeeper(topic: NewTopic, ifNotExists: boolean, { host, out }: AdminIo): Step<void> {
   const { name, partitions, replicationFactor, assignment, configs = new Map<string, string>() } = topic;
   if (assignment === undefined && ((partitions ?? 0) < 1 || (replicationFactor ?? 0) < 1))
-    throw usage("the brokers' defaults are not in ZooKeeper: give --partitions and --replication-factor, at least 1");
+    throw new UsageError(
+      "the brokers' defaults are not in ZooKeeper: give --partitions and --replication-factor, at least 1",
+    );
   printText(out, collisionWarning(name));
   const entries = Array.from(configs, ([key, value]) => ({ name: key, value }));
   const checked = createTopicConfigs(entries);
@@ -105,7 +106,9 @@ export interface TopicReport {
 export function* describeInZooKeeper(topics: readonly string[], report: TopicReport, { out }: AdminIo): Step<void> {
   const { filter, onlyOverrides } = report;
   if (filter === "at-min-isr" || filter === "under-min-isr")
-    throw usage(`--${filter}-partitions needs the brokers' configs: use --bootstrap-server and --command-config`);
+    throw new UsageError(
+      `--${filter}-partitions needs the brokers' configs: use --bootstrap-server and --command-config`,
+    );
   const alive = new Set((yield* readCandidates()).map(({ id }) => id));
   const deleting = new Set(yield* listChildren(paths.deleteTopics));
   for (const [name, assignments] of yield* readAssignments(topics)) {

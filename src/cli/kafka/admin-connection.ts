@@ -1,62 +1,15 @@
-import process from "node:process";
 import type { Admin } from "../../admin/admin.ts";
-import { realHost } from "../../host/real/host.ts";
 import { protocolOf } from "../../kafka/client/security.ts";
 import { createPersistentPaths } from "../../kafka/znodes/operations.ts";
 import { paths } from "../../kafka/znodes/paths.ts";
 import type { Step } from "../../kafka/znodes/requests.ts";
-import { errorCode, errorText, OperationalError, toError } from "../../lib/error.ts";
-import { multiline } from "../../lib/printable.ts";
-import { hideAssignedSecrets } from "../../lib/secrets.ts";
+import { errorCode } from "../../lib/error.ts";
 import { withAdmin, type AdminIo, type SessionOptions } from "../admin-session.ts";
 import { parseBootstrap } from "../bootstrap.ts";
 import { ClientConfig, readProperties } from "../client-properties.ts";
-import { processIo } from "../tool-process.ts";
-import { parseArguments, type GivenOptions, type OptionSpec } from "./jopt.ts";
-import { ScriptExit } from "./script.ts";
-import { VERSION_LINE } from "./version.ts";
+import type { GivenOptions, OptionSpec } from "./jopt.ts";
 import { inZooKeeper, scriptSecurity } from "./with-zookeeper.ts";
 import { brokersInZooKeeper } from "./zookeeper-brokers.ts";
-
-/** One of Kafka's admin scripts. */
-export interface Script {
-  /** The script's file name, for messages. */
-  readonly name: string;
-  readonly specs: readonly OptionSpec[];
-  /** Validates the combination of options. Returns an error message, or undefined if it is valid. */
-  readonly check: (options: GivenOptions) => string | undefined;
-}
-
-/** Returns the options, or an exit code after printing help, the version or a usage error. Never throws. */
-export function adminOptions(
-  { name, specs, check }: Script,
-  argv: readonly string[],
-  { out, err }: AdminIo,
-): GivenOptions | number {
-  const parsed = parseArguments(name, specs, argv.length === 0 ? ["--help"] : argv);
-  switch (parsed.kind) {
-    case "help":
-      (argv.length === 0 ? err : out)(multiline(parsed.text.trimEnd()));
-      return argv.length === 0 ? ScriptExit.failed : 0;
-    case "version":
-      out(VERSION_LINE);
-      return 0;
-    case "invalid":
-      return usageError(name, parsed.message, err);
-    case "options": {
-      const problem = check(parsed.options);
-      if (problem !== undefined) return usageError(name, problem, err);
-      for (const notice of parsed.notices) err(notice);
-      return parsed.options;
-    }
-  }
-}
-
-export function usageError(name: string, problem: string, err: (line: string) => void): number {
-  err(`${name}: ${hideAssignedSecrets(problem)}`);
-  err(`Run ${name} --help to list the options`);
-  return ScriptExit.failed;
-}
 
 export const CONNECTION_SPECS: readonly OptionSpec[] = [
   {
@@ -140,29 +93,4 @@ export async function administer(options: GivenOptions, io: AdminIo, work: Admin
     });
   }
   return withAdmin(io, session, (admin) => work.atBroker(admin));
-}
-
-/** Returns an error message unless exactly one of the options is given. */
-export function exactlyOne(options: GivenOptions, names: readonly string[]): string | undefined {
-  const given = names.filter((name) => options.has(name));
-  const flags = (list: readonly string[]): string[] => list.map((name) => `--${name}`);
-  return given.length === 1
-    ? undefined
-    : `exactly one of ${flags(names).join(", ")} is required${given.length === 0 ? "" : `, got ${flags(given).join(" and ")}`}`;
-}
-
-/** Whether the error was caused by the arguments rather than by the cluster. */
-export function isUsageError(error: Error): boolean {
-  return error instanceof OperationalError && ["ERR_USAGE", "ERR_PROPERTIES", "ERR_CONFIG"].includes(error.code);
-}
-
-/** Runs a script in this process. Sets the exit code instead of exiting, so that all output is flushed first. */
-export async function runAdminScript(run: (argv: readonly string[], io: AdminIo) => Promise<number>): Promise<void> {
-  const io: AdminIo = { ...processIo(), host: realHost({ logLevel: "silent" }) };
-  try {
-    process.exitCode = await run(process.argv.slice(2), io);
-  } catch (thrown) {
-    io.err(errorText(toError(thrown)));
-    process.exitCode = ScriptExit.failed;
-  }
 }
