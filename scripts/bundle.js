@@ -11,11 +11,8 @@ import { licenseNotices } from "./license-notices.js";
 
 /** What bin/ runs, and what a node starts as a process or a thread. They find each other in this one directory. */
 async function bundlePrograms() {
-  const commands = readdirSync(join(base, "src/cli")).filter((name) =>
-    /^(odradek|odradek-deploy|kafka-[a-z-]+|zookeeper-[a-z-]+)\.ts$/.test(name),
-  );
   const sources = [
-    ...commands.map((name) => `cli/${name}`),
+    ...readdirSync(join(base, "src/cli/main")).map((name) => `cli/main/${name}`),
     "cluster/node-process.ts",
     "cluster/member-worker.ts",
     "kafka/log/work/record-jobs.ts",

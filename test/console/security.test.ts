@@ -4,7 +4,7 @@ import type { Page } from "playwright-core";
 import { expect, onTestFinished, test } from "vitest";
 import { aclsThroughBrokers } from "../../src/admin/acls.ts";
 import { createUser } from "../../src/admin/users.ts";
-import { parseBootstrap } from "../../src/cli/bootstrap.ts";
+import { parseBootstrap } from "../../src/cli/connection/bootstrap.ts";
 import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { clientSecurityOf } from "../../src/kafka/client/security-properties.ts";
 import { metadata } from "../../src/kafka/protocol/messages/metadata.ts";

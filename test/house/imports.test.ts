@@ -247,12 +247,12 @@ test("every file is reached: from the package's entry, a command or a test", () 
   }
   // What bin/ runs, and what is started as a process or a thread of its own.
   const entries = new Set([
-    "cli/kafka-server-start.ts",
-    "cli/zookeeper-server-start.ts",
-    "cli/zookeeper-server-control.ts",
-    "cli/zookeeper-shell.ts",
-    "cli/odradek.ts",
-    "cli/kafka-tools.ts",
+    "cli/main/kafka-server-start.ts",
+    "cli/main/zookeeper-server-start.ts",
+    "cli/main/zookeeper-server-control.ts",
+    "cli/main/zookeeper-shell.ts",
+    "cli/main/odradek.ts",
+    "cli/main/kafka-tools.ts",
     "cluster/node-process.ts",
     "cluster/member-worker.ts",
     "console/console-process.ts",

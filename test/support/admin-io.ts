@@ -1,5 +1,5 @@
-import type { AdminIo } from "../../src/cli/admin-session.ts";
-import { commandIo } from "../../src/cli/odradek/io.ts";
+import type { AdminIo } from "../../src/cli/connection/admin-session.ts";
+import { commandIo } from "../../src/cli/io/command-io.ts";
 import type { Host } from "../../src/host/host.ts";
 
 /** What a command has printed, as bytes would have come. */

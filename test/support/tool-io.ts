@@ -1,4 +1,4 @@
-import type { ToolIo } from "../../src/cli/tool-io.ts";
+import type { ToolIo } from "../../src/cli/io/tool-io.ts";
 import type { Host } from "../../src/host/host.ts";
 
 /** The streams of a command that reads no input. `stdout` has one character per byte. */

@@ -7,7 +7,7 @@ import { secretFiles } from "../../deploy/security/secret-files.ts";
 import { newVault } from "../../deploy/security/vault.ts";
 import { surveySite, type Site } from "../../deploy/survey/survey.ts";
 import { must } from "../../lib/assert.ts";
-import type { AdminIo } from "../admin-session.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
 import { installationDirectory } from "../doctor/node-files.ts";
 import { runPlan, type PlanOptions, type Prepared } from "./run-plan.ts";
 

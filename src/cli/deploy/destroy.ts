@@ -6,9 +6,9 @@ import { retireScript, uninstallScript } from "../../deploy/roll/scripts.ts";
 import { vaultDirectory } from "../../deploy/security/vault.ts";
 import { surveySite } from "../../deploy/survey/survey.ts";
 import { counted } from "../../lib/wording.ts";
-import type { AdminIo } from "../admin-session.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
 import { reportLines } from "../doctor/report.ts";
-import { ExitCode } from "../odradek/io.ts";
+import { ExitCode } from "../io/command-io.ts";
 import { findingsOf, hasProblem, humanOutput, requireConsent, withSite, type SiteOptions } from "./session.ts";
 
 export interface DestroyOptions extends SiteOptions {

@@ -4,8 +4,8 @@ import type { NodeSpec } from "../../deploy/cluster-file/spec.ts";
 import { placeText } from "../../deploy/remote/fleet.ts";
 import { bash } from "../../deploy/remote/script.ts";
 import { toError } from "../../lib/error.ts";
-import type { AdminIo } from "../admin-session.ts";
-import { ExitCode } from "../odradek/io.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
+import { ExitCode } from "../io/command-io.ts";
 import { chosenNodes, withSite, type SiteOptions } from "./session.ts";
 
 const LINES = 100;

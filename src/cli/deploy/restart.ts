@@ -4,7 +4,7 @@ import { checkResponse } from "../../deploy/preflight/changes.ts";
 import { checkSecurity } from "../../deploy/preflight/security.ts";
 import { checkAccess, on, servicesOf } from "../../deploy/preflight/servers.ts";
 import { surveySite } from "../../deploy/survey/survey.ts";
-import type { AdminIo } from "../admin-session.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
 import { runPlan, type PlanOptions } from "./run-plan.ts";
 import { chosenNodes } from "./session.ts";
 

@@ -11,9 +11,9 @@ import { commonView, hasData, type Survey } from "../../deploy/survey/facts.ts";
 import type { Site } from "../../deploy/survey/survey.ts";
 import { isOperational, toError } from "../../lib/error.ts";
 import { clientPaths } from "../../secure/client-files.ts";
-import { withAdmin, type AdminIo } from "../admin-session.ts";
+import { withAdmin, type AdminIo } from "../connection/admin-session.ts";
 import { reportLines } from "../doctor/report.ts";
-import { ExitCode } from "../odradek/io.ts";
+import { ExitCode } from "../io/command-io.ts";
 import { reachGoal, type MoveOptions } from "../odradek/moves.ts";
 import { findingsOf, hasProblem, humanOutput, requireConsent, withSite, type SiteOptions } from "./session.ts";
 

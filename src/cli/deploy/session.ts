@@ -9,7 +9,7 @@ import { accessOf, readVault } from "../../deploy/security/vault.ts";
 import type { Site } from "../../deploy/survey/survey.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { Printable } from "../../lib/printable.ts";
-import type { AdminIo } from "../admin-session.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
 
 /** The options of every command that works on the servers of a cluster file. */
 export interface SiteOptions {

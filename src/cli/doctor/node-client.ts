@@ -15,7 +15,7 @@ import { formatLoginModule } from "../../lib/jaas.ts";
 import { memberState, type MemberState } from "../../zookeeper/client/four-letter-word.ts";
 import { zookeeperTlsKeys } from "../../zookeeper/client/tls-keys.ts";
 import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
-import { ensembleSecurityOf } from "../client-security.ts";
+import { ensembleSecurityOf } from "../connection/client-security.ts";
 
 /**
  * The listener by which commands on a node reach its broker. A secured inter-broker listener comes first: the node's

@@ -15,7 +15,7 @@ import { errorCode, isOperational, toError } from "../../lib/error.ts";
 import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
 import { portUse, tlsSettings } from "../../zookeeper/security/member-security.ts";
 import { loadCredentials } from "../../zookeeper/security/stores.ts";
-import { ensembleSecurityOf } from "../client-security.ts";
+import { ensembleSecurityOf } from "../connection/client-security.ts";
 import { brokerZooKeeperProperties } from "./node-client.ts";
 
 /** What a node's files say about its ports and certificates. */

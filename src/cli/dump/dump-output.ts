@@ -1,6 +1,6 @@
 import { nextTurn } from "../../host/wait.ts";
 import { OperationalError } from "../../lib/error.ts";
-import type { ToolIo } from "../tool-io.ts";
+import type { ToolIo } from "../io/tool-io.ts";
 
 const FLUSH_BYTES = 65_536;
 

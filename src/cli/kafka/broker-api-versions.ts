@@ -2,7 +2,7 @@ import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { apiVersions } from "../../kafka/protocol/messages/api-versions.ts";
 import { isOperational, toError } from "../../lib/error.ts";
 import { formatted, type Printable } from "../../lib/printable.ts";
-import { withAdmin } from "../admin-session.ts";
+import { withAdmin } from "../connection/admin-session.ts";
 import { apiVersionsText } from "../print/api-versions.ts";
 import { CONNECTION_SPECS, sessionOptions } from "./admin-connection.ts";
 import { adminScript, ScriptExit, type Script } from "./script.ts";

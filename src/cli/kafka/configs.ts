@@ -5,8 +5,8 @@ import { alterConfigs, describeConfigs, parseConfigs, type ConfigEdit } from "..
 import type { ConfigResourceType } from "../../kafka/client/cluster-admin.ts";
 import { must } from "../../lib/assert.ts";
 import { UsageError } from "../../lib/error.ts";
-import { printText, type AdminIo } from "../admin-session.ts";
-import { mistakeNotices, readLiteralProperties } from "../client-properties.ts";
+import { printText, type AdminIo } from "../connection/admin-session.ts";
+import { mistakeNotices, readLiteralProperties } from "../connection/client-properties.ts";
 import { configsText, updatedLine } from "../print/configs.ts";
 import type { GivenOptions, OptionSpec } from "./jopt.ts";
 import { administer, CONNECTION_OR_ZOOKEEPER_SPECS } from "./admin-connection.ts";

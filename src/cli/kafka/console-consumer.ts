@@ -2,13 +2,18 @@ import { rangeAssignor, roundRobinAssignor, type Assignor } from "../../kafka/cl
 import type { ConsumedRecord, ConsumerSource } from "../../kafka/client/consumer.ts";
 import { UsageError } from "../../lib/error.ts";
 import { javaPattern } from "../../lib/java-pattern.ts";
-import { parseBootstrap } from "../bootstrap.ts";
-import { ClientConfig, readLiteralProperties, readProperties, readTextProperties } from "../client-properties.ts";
-import { consume, type ConsumeRequest } from "../consume.ts";
-import { deserializerNamed } from "../deserializers.ts";
+import { parseBootstrap } from "../connection/bootstrap.ts";
+import {
+  ClientConfig,
+  readLiteralProperties,
+  readProperties,
+  readTextProperties,
+} from "../connection/client-properties.ts";
+import { consume, type ConsumeRequest } from "../records/consume.ts";
+import { deserializerNamed } from "../records/deserializers.ts";
 import { INTERNAL_FORMATTERS } from "../print/internal-records.ts";
 import { DEFAULT_FORMAT, formatRecord, type RecordFormat, type FieldFormatter } from "../print/records.ts";
-import { interruptExitCode, type ToolIo } from "../tool-io.ts";
+import { interruptExitCode, type ToolIo } from "../io/tool-io.ts";
 import type { GivenOptions, OptionSpec } from "./jopt.ts";
 import { conflict, fileOption, pairOption } from "./options.ts";
 import { ScriptExit, streamingScript, type Script } from "./script.ts";

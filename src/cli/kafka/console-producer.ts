@@ -1,9 +1,9 @@
 import { UsageError } from "../../lib/error.ts";
-import { parseBootstrap } from "../bootstrap.ts";
-import { ClientConfig, readProperties, readTextProperties } from "../client-properties.ts";
-import { CODECS, produce, type ProduceRequest } from "../produce.ts";
-import { DEFAULT_LINE_RULES, ruleConflict, type LineRules } from "../record-line.ts";
-import { interruptExitCode, type ToolIo } from "../tool-io.ts";
+import { parseBootstrap } from "../connection/bootstrap.ts";
+import { ClientConfig, readProperties, readTextProperties } from "../connection/client-properties.ts";
+import { CODECS, produce, type ProduceRequest } from "../records/produce.ts";
+import { DEFAULT_LINE_RULES, ruleConflict, type LineRules } from "../records/record-line.ts";
+import { interruptExitCode, type ToolIo } from "../io/tool-io.ts";
 import type { GivenOptions, OptionSpec } from "./jopt.ts";
 import { fileOption, pairOption } from "./options.ts";
 import { ScriptExit, streamingScript, type Script } from "./script.ts";

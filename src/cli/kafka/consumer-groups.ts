@@ -17,8 +17,8 @@ import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
 import { errorCode, errorText, OperationalError, toError } from "../../lib/error.ts";
 import { formatted, type Formatted } from "../../lib/printable.ts";
 import { decodeText } from "../../lib/text-file.ts";
-import { printText, withAdmin, type AdminIo } from "../admin-session.ts";
-import { resetScenario, SCENARIO_FLAGS } from "../reset-scenario.ts";
+import { printText, withAdmin, type AdminIo } from "../connection/admin-session.ts";
+import { resetScenario, SCENARIO_FLAGS } from "../options/reset-scenario.ts";
 import {
   deletedGroups,
   deletedOffsetRows,

@@ -11,7 +11,7 @@ import { dumpOffsetIndex, dumpSnapshot, dumpTimeIndex, dumpTxnIndex, type IndexD
 import { DumpOutput, type Findings } from "../dump/dump-output.ts";
 import { dumpSegment } from "../dump/dump-segment.ts";
 import type { FieldFormatter } from "../print/records.ts";
-import { interruptExitCode, type ToolIo } from "../tool-io.ts";
+import { interruptExitCode, type ToolIo } from "../io/tool-io.ts";
 import type { GivenOptions, OptionSpec } from "./jopt.ts";
 import { commaList } from "./options.ts";
 import { ScriptExit, streamingScript, type Script } from "./script.ts";

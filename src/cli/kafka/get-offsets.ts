@@ -6,7 +6,7 @@ import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
 import { parseLong } from "../../lib/long-text.ts";
-import { withAdmin, type AdminIo } from "../admin-session.ts";
+import { withAdmin, type AdminIo } from "../connection/admin-session.ts";
 import { CONNECTION_SPECS, sessionOptions } from "./admin-connection.ts";
 import type { GivenOptions, OptionSpec } from "./jopt.ts";
 import { commaList, conflict, withAlias } from "./options.ts";

@@ -1,7 +1,7 @@
 import { toError, UsageError } from "../../lib/error.ts";
 import { textLines } from "../../lib/text-file.ts";
-import type { AdminIo } from "../admin-session.ts";
-import { readUserText, type UserFile } from "../user-file.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
+import { readUserText, type UserFile } from "../options/user-file.ts";
 
 /**
  * Reads a JSON file as Apache's tools do: the last of two equal keys counts, and whatever follows the first object is

@@ -2,7 +2,7 @@ import { electPartitionLeaders, partitionName, type ElectionType } from "../../a
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { UsageError } from "../../lib/error.ts";
-import { withAdmin, type AdminIo } from "../admin-session.ts";
+import { withAdmin, type AdminIo } from "../connection/admin-session.ts";
 import { exceptionText } from "../print/java-errors.ts";
 import { CONNECTION_SPECS, sessionOptions } from "./admin-connection.ts";
 import type { GivenOptions } from "./jopt.ts";

@@ -3,7 +3,7 @@ import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { logDirsOf } from "../../kafka/client/log-dirs.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { UsageError } from "../../lib/error.ts";
-import { withAdmin } from "../admin-session.ts";
+import { withAdmin } from "../connection/admin-session.ts";
 import { exceptionClass } from "../print/java-errors.ts";
 import { CONNECTION_SPECS, sessionOptions } from "./admin-connection.ts";
 import { commaList } from "./options.ts";

@@ -1,8 +1,8 @@
 import { partitionName, type Deletion } from "../../admin/partitions.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { UsageError } from "../../lib/error.ts";
-import type { AdminIo } from "../admin-session.ts";
-import type { UserFile } from "../user-file.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
+import type { UserFile } from "../options/user-file.ts";
 import { readJsonFile } from "./json-file.ts";
 
 /** The JSON files that list partitions. Every function throws ERR_USAGE, with the file's name and the entry's place. */

@@ -3,18 +3,18 @@ import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { BATCH_HEADER_BYTES, Codec } from "../../kafka/records/batch.ts";
 import { UsageError } from "../../lib/error.ts";
 import { javaPattern } from "../../lib/java-pattern.ts";
-import { errorReporter, parseBootstrap, waitForCluster } from "../bootstrap.ts";
-import { ClientConfig, readProperties } from "../client-properties.ts";
+import { errorReporter, parseBootstrap, waitForCluster } from "../connection/bootstrap.ts";
+import { ClientConfig, readProperties } from "../connection/client-properties.ts";
 import { LoadProducer, RECORD_OVERHEAD_BYTES, type LoadSettings } from "../perf/load-producer.ts";
 import { awaitTopic, initTransactions, newProducerIdentity, produceLoad, type Load } from "../perf/produce-load.ts";
 import { ProduceStats } from "../perf/produce-stats.ts";
 import { metricsTable, Report } from "../perf/report.ts";
-import { CODECS } from "../produce.ts";
-import { interruptExitCode, unlessAborted, type ToolIo } from "../tool-io.ts";
+import { CODECS } from "../records/produce.ts";
+import { interruptExitCode, unlessAborted, type ToolIo } from "../io/tool-io.ts";
 import type { GivenOptions, OptionSpec } from "./jopt.ts";
 import { exactlyOne, fileOption, pairOption } from "./options.ts";
 import { ScriptExit, streamingScript, type Script } from "./script.ts";
-import { readUserFile } from "../user-file.ts";
+import { readUserFile } from "../options/user-file.ts";
 
 /** kafka-producer-perf-test.sh. Source: tools/…/ProducerPerformance.java of Apache Kafka 2.7.1. */
 

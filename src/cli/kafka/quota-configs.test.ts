@@ -3,7 +3,7 @@ import { PrintedIo } from "../../../test/support/admin-io.ts";
 import { QuotaCluster } from "../../../test/support/quota-cluster.ts";
 import { apis } from "../../kafka/protocol/apis.ts";
 import { errorName } from "../../kafka/protocol/error-codes.ts";
-import type { AdminIo } from "../admin-session.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
 import { listCommand, removeCommand, setCommand } from "../odradek/quotas.ts";
 import { kafkaConfigs } from "./configs.ts";
 

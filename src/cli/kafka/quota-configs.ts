@@ -19,7 +19,7 @@ import type { ZooKeeperSession } from "../../kafka/znodes/zookeeper-session.ts";
 import { must } from "../../lib/assert.ts";
 import { javaDouble } from "../../lib/config/key.ts";
 import { UsageError } from "../../lib/error.ts";
-import { withAdmin, type AdminIo } from "../admin-session.ts";
+import { withAdmin, type AdminIo } from "../connection/admin-session.ts";
 import { sessionOptions } from "./admin-connection.ts";
 import type { GivenOptions } from "./jopt.ts";
 import { entityText, updatedText, type Selection } from "./quota-entities.ts";

@@ -11,7 +11,7 @@ import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
-import { withAdmin, type AdminIo } from "../admin-session.ts";
+import { withAdmin, type AdminIo } from "../connection/admin-session.ts";
 import { exceptionMessage } from "../print/java-errors.ts";
 import { CONNECTION_OR_ZOOKEEPER_SPECS, sessionOptions } from "./admin-connection.ts";
 import { GivenOptions } from "./jopt.ts";

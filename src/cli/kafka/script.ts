@@ -1,8 +1,8 @@
 import { errorText, OperationalError, toError, UsageError } from "../../lib/error.ts";
 import { multiline } from "../../lib/printable.ts";
 import { hideAssignedSecrets } from "../../lib/secrets.ts";
-import type { AdminIo } from "../admin-session.ts";
-import type { ToolIo } from "../tool-io.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
+import type { ToolIo } from "../io/tool-io.ts";
 import { fromArgparse } from "./argparse.ts";
 import { parseArguments, type GivenOptions, type OptionSpec } from "./jopt.ts";
 import { VERSION_LINE } from "./version.ts";

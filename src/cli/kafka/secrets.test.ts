@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { PrintedIo } from "../../../test/support/admin-io.ts";
 import { World } from "../../host/sim/world.ts";
-import type { ToolIo } from "../tool-io.ts";
+import type { ToolIo } from "../io/tool-io.ts";
 import { kafkaConfigs } from "./configs.ts";
 import { consoleConsumer } from "./console-consumer.ts";
 import { consoleProducer } from "./console-producer.ts";

@@ -1,9 +1,9 @@
 import process from "node:process";
 import { realHost } from "../../host/real/host.ts";
 import { formatted, joined, type Printable } from "../../lib/printable.ts";
-import type { AdminIo } from "../admin-session.ts";
-import type { ToolIo } from "../tool-io.ts";
-import { processIo, withToolIo } from "../tool-process.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
+import type { ToolIo } from "../io/tool-io.ts";
+import { processIo, withToolIo } from "../io/tool-process.ts";
 import type { ScriptRun } from "./script.ts";
 
 export interface Tool {

@@ -17,7 +17,7 @@ import { isInternalTopic } from "../../kafka/protocol/internal-topics.ts";
 import { paths } from "../../kafka/znodes/paths.ts";
 import { listChildren, type Step } from "../../kafka/znodes/requests.ts";
 import { errorText, OperationalError, UsageError } from "../../lib/error.ts";
-import { printText, type AdminIo } from "../admin-session.ts";
+import { printText, type AdminIo } from "../connection/admin-session.ts";
 import { collisionWarning, partitionLine, topicLine, topicList } from "../print/topics.ts";
 import type { GivenOptions, OptionSpec } from "./jopt.ts";
 import { administer, CONNECTION_OR_ZOOKEEPER_SPECS } from "./admin-connection.ts";

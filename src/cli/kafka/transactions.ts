@@ -8,7 +8,7 @@ import { OperationalError } from "../../lib/error.ts";
 import type { Long } from "../../lib/long.ts";
 import { parseLong } from "../../lib/long-text.ts";
 import { formatted, joined, printable } from "../../lib/printable.ts";
-import { withAdmin, type AdminIo } from "../admin-session.ts";
+import { withAdmin, type AdminIo } from "../connection/admin-session.ts";
 import { CONNECTION_SPECS, sessionOptions } from "./admin-connection.ts";
 import { fromArgparse } from "./argparse.ts";
 import type { GivenOptions, OptionSpec } from "./jopt.ts";

@@ -5,7 +5,7 @@ import { OperationalError, UsageError } from "../../lib/error.ts";
 import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import { hasIdentity, type ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
-import { ensembleSecurityOf } from "../client-security.ts";
+import { ensembleSecurityOf } from "../connection/client-security.ts";
 import { zookeeperSecurityOf } from "../zookeeper/security.ts";
 import type { GivenOptions, OptionSpec } from "./jopt.ts";
 

@@ -11,7 +11,7 @@ import { changeConfig, readConfig } from "../../kafka/znodes/operations.ts";
 import { paths } from "../../kafka/znodes/paths.ts";
 import { listChildren, type Step } from "../../kafka/znodes/requests.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
-import type { AdminIo } from "../admin-session.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
 
 /** kafka-configs.sh on the znodes of topics and brokers, without a broker. Source: ConfigCommand.scala. */
 

@@ -16,7 +16,7 @@ import { expectCode, getData, listChildren, sendAll, ZkCode, type Step } from ".
 import { decodePartitionState } from "../../kafka/znodes/topic.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
-import { printText, type AdminIo } from "../admin-session.ts";
+import { printText, type AdminIo } from "../connection/admin-session.ts";
 import { collisionWarning, partitionLine, topicLine } from "../print/topics.ts";
 import { readRegistrations } from "./zookeeper-brokers.ts";
 import { changeTopicZnode } from "./zookeeper-configs.ts";

@@ -11,10 +11,10 @@ import {
 import { aclsThroughBrokers, listAcls } from "../../admin/acls.ts";
 import { aclHost, WILDCARD, type Acl, type AclFilter } from "../../kafka/protocol/acls.ts";
 import { OperationalError } from "../../lib/error.ts";
-import type { AdminIo } from "../admin-session.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
 import { fittedTable } from "../print/table.ts";
 import { clusterCommand, collect, withCluster, type ClusterOptions, type RunAdmin } from "./cluster-command.ts";
-import { ExitCode } from "./io.ts";
+import { ExitCode } from "../io/command-io.ts";
 
 export interface AclsOptions extends ClusterOptions {
   readonly topic?: readonly string[];

@@ -1,8 +1,8 @@
 import { InvalidArgumentError, type Command } from "commander";
 import type { Admin } from "../../admin/admin.ts";
-import { bootstrapOf, type BootstrapOptions } from "../bootstrap.ts";
-import { securityOf } from "../client-security.ts";
-import { withAdmin, type AdminIo } from "../admin-session.ts";
+import { bootstrapOf, type BootstrapOptions } from "../connection/bootstrap.ts";
+import { securityOf } from "../connection/client-security.ts";
+import { withAdmin, type AdminIo } from "../connection/admin-session.ts";
 import { addBootstrapOptions } from "./bootstrap-options.ts";
 
 /** Options shared by the `topics`, `groups` and `transactions` subcommands. */

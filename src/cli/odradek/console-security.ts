@@ -2,8 +2,8 @@ import process from "node:process";
 import type { SecuritySettings } from "../../console/messages.ts";
 import { realHost } from "../../host/real/host.ts";
 import { hasIdentity } from "../../zookeeper/client/security.ts";
-import { readProperties } from "../client-properties.ts";
-import { ensembleSecurityOf, securityOf, type SecurityOptions } from "../client-security.ts";
+import { readProperties } from "../connection/client-properties.ts";
+import { ensembleSecurityOf, securityOf, type SecurityOptions } from "../connection/client-security.ts";
 
 export interface ConsoleSecurity {
   readonly settings: SecuritySettings;

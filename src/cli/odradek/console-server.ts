@@ -7,7 +7,7 @@ import { ConsoleListener } from "../../console/listener.ts";
 import type { NodeControl } from "../../console/server/node-control.ts";
 import { formatAddress, type Address } from "../../lib/address.ts";
 import { OperationalError } from "../../lib/error.ts";
-import type { SecurityOptions } from "../client-security.ts";
+import type { SecurityOptions } from "../connection/client-security.ts";
 
 export interface ConsoleServerOptions extends SecurityOptions {
   readonly bootstrap: readonly Address[];

@@ -5,11 +5,11 @@ import process from "node:process";
 import { InvalidArgumentError, type Command } from "commander";
 import { formatAddress } from "../../lib/address.ts";
 import { errorCode, isOperational, OperationalError, toError } from "../../lib/error.ts";
-import type { AdminIo } from "../admin-session.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
 import { nodePropertiesOf, installationDirectory, loadNode, localNodeFiles, targetOf } from "../doctor/node-files.ts";
 import { collect, type RunAdmin } from "./cluster-command.ts";
 import { consoleLine, DEFAULT_CONSOLE_PORT, serveConsole } from "./console-server.ts";
-import { ExitCode } from "./io.ts";
+import { ExitCode } from "../io/command-io.ts";
 import { addSubjectOptions, requireTarget, subjectOf, subjectOptions, type SubjectOptions } from "./subject.ts";
 
 interface ConsoleOptions extends SubjectOptions {

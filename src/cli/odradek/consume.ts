@@ -1,13 +1,13 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 import type { ConsumedRecord, ConsumerSource } from "../../kafka/client/consumer.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { bootstrapOf, type BootstrapOptions } from "../bootstrap.ts";
-import { securityOf } from "../client-security.ts";
-import { consume } from "../consume.ts";
+import { bootstrapOf, type BootstrapOptions } from "../connection/bootstrap.ts";
+import { securityOf } from "../connection/client-security.ts";
+import { consume } from "../records/consume.ts";
 import { DEFAULT_FORMAT, formatRecord, type RecordFormat } from "../print/records.ts";
-import { interruptExitCode, type ToolIo, type ToolRun } from "../tool-io.ts";
+import { interruptExitCode, type ToolIo, type ToolRun } from "../io/tool-io.ts";
 import { addBootstrapOptions } from "./bootstrap-options.ts";
-import { ExitCode } from "./io.ts";
+import { ExitCode } from "../io/command-io.ts";
 import { milliseconds } from "./produce.ts";
 
 export interface ConsumeOptions extends BootstrapOptions {

@@ -4,7 +4,7 @@ import { Option, type Command } from "commander";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
 import type { DestroyOptions } from "../deploy/destroy.ts";
 import type { PlanOptions } from "../deploy/run-plan.ts";
-import type * as Deployer from "../odradek-deploy.ts";
+import type * as Deployer from "../main/odradek-deploy.ts";
 import { collect, positive, type RunAdmin } from "./cluster-command.ts";
 import type { InitOptions } from "./init.ts";
 import { addMoveOptions } from "./moves.ts";

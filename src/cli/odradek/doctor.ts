@@ -3,12 +3,12 @@ import { servicesOf, type Facts } from "../../admin/doctor/facts.ts";
 import type { ClusterFacts } from "../../admin/health/facts.ts";
 import { surveyCluster } from "../../admin/health/survey.ts";
 import type { ClusterTarget } from "../../admin/health/target.ts";
-import type { AdminIo } from "../admin-session.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
 import { nodeFacts } from "../doctor/node-facts.ts";
 import { loadNode, localNodeFiles, targetOf, type LoadedNode } from "../doctor/node-files.ts";
 import { reportLines } from "../doctor/report.ts";
 import { overridesOf, serverUnits, unitsOf } from "../doctor/systemd.ts";
-import { ExitCode } from "./io.ts";
+import { ExitCode } from "../io/command-io.ts";
 import { securedTarget, subjectOf, type Subject, type SubjectOptions } from "./subject.ts";
 
 export interface DoctorOptions extends SubjectOptions {

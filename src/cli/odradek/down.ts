@@ -4,7 +4,7 @@ import { runningCluster, UNIDENTIFIED_REASON } from "../../cluster/cluster-lock.
 import { realTimers } from "../../host/real/clock.ts";
 import { sleep } from "../../host/wait.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
-import { ExitCode, type CommandIo } from "./io.ts";
+import { ExitCode, type CommandIo } from "../io/command-io.ts";
 
 const STOP_MS_MAX = 60_000;
 const POLL_MS = 50;

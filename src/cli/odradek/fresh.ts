@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { freshen } from "../../cluster/fresh.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { ExitCode, type CommandIo } from "./io.ts";
+import { ExitCode, type CommandIo } from "../io/command-io.ts";
 
 /** Resets a copied node directory by removing its data and stored identity. */
 export async function fresh(

@@ -16,11 +16,11 @@ import { must } from "../../lib/assert.ts";
 import { errorCode, isOperational, OperationalError, toError } from "../../lib/error.ts";
 import { decodeText } from "../../lib/text-file.ts";
 import { exactJson } from "../../lib/long-text.ts";
-import { printText, type AdminIo } from "../admin-session.ts";
-import { resetScenario, SCENARIO_FLAGS } from "../reset-scenario.ts";
+import { printText, type AdminIo } from "../connection/admin-session.ts";
+import { resetScenario, SCENARIO_FLAGS } from "../options/reset-scenario.ts";
 import { deletedOffsetRows, groupMembers, groupOffsets, groupState, groupStates, resetRows } from "../print/groups.ts";
 import { clusterCommand, collect, withCluster, type ClusterOptions, type RunAdmin } from "./cluster-command.ts";
-import { ExitCode } from "./io.ts";
+import { ExitCode } from "../io/command-io.ts";
 
 export interface ListGroupsOptions extends ClusterOptions {
   readonly state?: boolean;

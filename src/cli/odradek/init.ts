@@ -9,7 +9,7 @@ import { lookalikeIn } from "../../lib/config/mistakes.ts";
 import { errorCode, OperationalError, plainMessage, toError } from "../../lib/error.ts";
 import { printable } from "../../lib/printable.ts";
 import { repeated } from "../../lib/repeated.ts";
-import { ExitCode, type CommandIo } from "./io.ts";
+import { ExitCode, type CommandIo } from "../io/command-io.ts";
 
 export interface InitOptions {
   readonly file: string;

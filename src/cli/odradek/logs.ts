@@ -3,7 +3,7 @@ import { existingCluster } from "../../cluster/cluster-directory.ts";
 import { followNodeLog, lastLines } from "../../cluster/node-log.ts";
 import { readableLines } from "../../host/log-text.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { ExitCode, type CommandIo } from "./io.ts";
+import { ExitCode, type CommandIo } from "../io/command-io.ts";
 
 const LINES = 100;
 const POLL_MS = 200;

@@ -4,7 +4,7 @@ import { Mover, type Progress } from "../../admin/rebalance/execute.ts";
 import type { Goal } from "../../admin/rebalance/plan.ts";
 import { moveToGoal, THROTTLE_DEFAULT, THROTTLE_MIN, type Executed } from "../../admin/rebalance/reach.ts";
 import { counted, sizeText } from "../../lib/wording.ts";
-import type { AdminIo } from "../admin-session.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
 import { planLines } from "../print/plan.ts";
 import type { ClusterOptions } from "./cluster-command.ts";
 import { ProgressBar } from "./progress-bar.ts";

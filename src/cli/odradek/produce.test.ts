@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { parseLine } from "../record-line.ts";
+import { parseLine } from "../records/record-line.ts";
 import { lineRules } from "./produce.ts";
 
 test.each([",", ":", "\t"])("--null %j works when no separator in use equals it", (marker) => {

@@ -1,12 +1,12 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { OperationalError } from "../../lib/error.ts";
-import { bootstrapOf, type BootstrapOptions } from "../bootstrap.ts";
-import { securityOf } from "../client-security.ts";
-import { CODECS, produce, type ProduceRequest } from "../produce.ts";
-import { DEFAULT_LINE_RULES, type LineRules } from "../record-line.ts";
-import { interruptExitCode, type ToolIo, type ToolRun } from "../tool-io.ts";
+import { bootstrapOf, type BootstrapOptions } from "../connection/bootstrap.ts";
+import { securityOf } from "../connection/client-security.ts";
+import { CODECS, produce, type ProduceRequest } from "../records/produce.ts";
+import { DEFAULT_LINE_RULES, type LineRules } from "../records/record-line.ts";
+import { interruptExitCode, type ToolIo, type ToolRun } from "../io/tool-io.ts";
 import { addBootstrapOptions } from "./bootstrap-options.ts";
-import { ExitCode } from "./io.ts";
+import { ExitCode } from "../io/command-io.ts";
 
 export interface ProduceOptions extends BootstrapOptions {
   readonly timeout: number;

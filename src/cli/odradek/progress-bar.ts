@@ -1,5 +1,5 @@
 import { SingleBar } from "cli-progress";
-import type { AdminIo } from "../admin-session.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
 
 const LINE_INTERVAL_MS = 5000;
 const BAR_STEPS = 1000;

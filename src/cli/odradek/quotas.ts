@@ -10,10 +10,10 @@ import {
   type QuotaEntity,
 } from "../../kafka/protocol/quotas.ts";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
-import type { AdminIo } from "../admin-session.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
 import { fittedTable } from "../print/table.ts";
 import { clusterCommand, withCluster, type ClusterOptions, type RunAdmin } from "./cluster-command.ts";
-import { ExitCode } from "./io.ts";
+import { ExitCode } from "../io/command-io.ts";
 
 export interface QuotasOptions extends ClusterOptions {
   readonly user?: string;

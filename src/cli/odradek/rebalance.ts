@@ -3,10 +3,10 @@ import type { Admin } from "../../admin/admin.ts";
 import type { Goal, Plan } from "../../admin/rebalance/plan.ts";
 import { planFor } from "../../admin/rebalance/survey.ts";
 import { counted } from "../../lib/wording.ts";
-import type { AdminIo } from "../admin-session.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
 import { planLines } from "../print/plan.ts";
 import { clusterCommand, withCluster, type RunAdmin } from "./cluster-command.ts";
-import { ExitCode } from "./io.ts";
+import { ExitCode } from "../io/command-io.ts";
 import { addMoveOptions, reachGoal, withMover, type MoveOptions } from "./moves.ts";
 
 export interface RebalanceOptions extends MoveOptions {

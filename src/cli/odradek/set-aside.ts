@@ -4,12 +4,12 @@ import { partitionName } from "../../kafka/log/files/names.ts";
 import { SET_ASIDE_REASONS, listEntries, type SetAsideEntry } from "../../kafka/log/set-aside/entry.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { counted, sizeText } from "../../lib/wording.ts";
-import type { AdminIo } from "../admin-session.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
 import { installationDirectory, loadNode, localNodeFiles } from "../doctor/node-files.ts";
 import { fittedTable } from "../print/table.ts";
 import { entryAt, moveEntryBack, produceEntry } from "../set-aside/restore.ts";
 import { clusterCommand, collect, withCluster, type ClusterOptions, type RunAdmin } from "./cluster-command.ts";
-import { ExitCode } from "./io.ts";
+import { ExitCode } from "../io/command-io.ts";
 import { subjectOf, subjectOptions, type SubjectOptions } from "./subject.ts";
 
 interface ListOptions extends SubjectOptions {

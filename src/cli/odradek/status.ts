@@ -7,10 +7,10 @@ import { existingCluster } from "../../cluster/cluster-directory.ts";
 import { runningCluster, UNIDENTIFIED_REASON } from "../../cluster/cluster-lock.ts";
 import { adminAccess } from "../../cluster/security.ts";
 import { clusterStatus, type ClusterStatus } from "../../cluster/status.ts";
-import type { AdminIo } from "../admin-session.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
 import { loadNode } from "../doctor/node-files.ts";
 import { fittedTable, MISSING } from "../print/table.ts";
-import { ExitCode } from "./io.ts";
+import { ExitCode } from "../io/command-io.ts";
 import { requireTarget, securedTarget, subjectOf, type SubjectOptions } from "./subject.ts";
 
 export interface StatusOptions extends SubjectOptions {

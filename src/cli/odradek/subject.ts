@@ -8,9 +8,14 @@ import { realHost } from "../../host/real/host.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { joined } from "../../lib/printable.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
-import type { AdminIo } from "../admin-session.ts";
-import { bootstrapOf, type BootstrapOptions } from "../bootstrap.ts";
-import { COMMAND_CONFIG_VARIABLE, ensembleSecurityOf, readCommandConfig, securityOf } from "../client-security.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
+import { bootstrapOf, type BootstrapOptions } from "../connection/bootstrap.ts";
+import {
+  COMMAND_CONFIG_VARIABLE,
+  ensembleSecurityOf,
+  readCommandConfig,
+  securityOf,
+} from "../connection/client-security.ts";
 import {
   nodePropertiesOf,
   filesIn,

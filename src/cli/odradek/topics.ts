@@ -16,7 +16,7 @@ import { outcomeText, type TopicDescription } from "../../kafka/client/cluster-a
 import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { printText, type AdminIo } from "../admin-session.ts";
+import { printText, type AdminIo } from "../connection/admin-session.ts";
 import { partitionLine, topicLine } from "../print/topics.ts";
 import {
   clusterCommand,
@@ -26,7 +26,7 @@ import {
   type ClusterOptions,
   type RunAdmin,
 } from "./cluster-command.ts";
-import { ExitCode } from "./io.ts";
+import { ExitCode } from "../io/command-io.ts";
 import { addMoveOptions, reachGoal, type MoveOptions } from "./moves.ts";
 
 export interface ListTopicsOptions extends ClusterOptions {

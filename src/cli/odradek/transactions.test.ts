@@ -6,7 +6,7 @@ import { adminOf } from "../../admin/admin.ts";
 import { abortTransaction, planAbort } from "../../admin/transactions.ts";
 import { buildBatch } from "../../kafka/records/build.ts";
 import { produceTo } from "../../kafka/replication/produce.ts";
-import type { AdminIo } from "../admin-session.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
 import { consoleConsumer } from "../kafka/console-consumer.ts";
 import { kafkaTransactions } from "../kafka/transactions.ts";
 import { consumeCommand } from "./consume.ts";

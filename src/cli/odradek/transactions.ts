@@ -10,11 +10,11 @@ import {
 } from "../../admin/transactions.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { exactJson } from "../../lib/long-text.ts";
-import type { AdminIo } from "../admin-session.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
 import { abortPlanLines, describedLines, hangingLines, listedLines, stableOffsetLines } from "../print/transactions.ts";
 import { clusterCommand, withCluster, type ClusterOptions, type RunAdmin } from "./cluster-command.ts";
 import { wholeNumber } from "./consume.ts";
-import { ExitCode } from "./io.ts";
+import { ExitCode } from "../io/command-io.ts";
 
 export interface TransactionsOptions extends ClusterOptions {
   readonly open?: boolean;

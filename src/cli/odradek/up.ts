@@ -19,10 +19,10 @@ import { OperationalError, plainMessage, toError } from "../../lib/error.ts";
 import { formatted, joined, multiline, type Printable } from "../../lib/printable.ts";
 import { shellWord } from "../../lib/shell-word.ts";
 import { clientPaths } from "../../secure/client-files.ts";
-import { endpointText } from "../bootstrap.ts";
+import { endpointText } from "../connection/bootstrap.ts";
 import { SupervisedNodes } from "./console-nodes.ts";
 import { consoleLine, serveConsole, type ConsoleServer } from "./console-server.ts";
-import { ExitCode, type CommandIo } from "./io.ts";
+import { ExitCode, type CommandIo } from "../io/command-io.ts";
 
 /** The flags; undefined if not given. */
 export interface UpOptions {

@@ -3,11 +3,11 @@ import { createUser, deleteUser, setPassword } from "../../admin/users.ts";
 import { describeScramUsers, type ScramUser } from "../../kafka/client/scram-users.ts";
 import { isScram, scramMechanisms, type ScramMechanism } from "../../kafka/security/sasl/mechanism.ts";
 import { ITERATIONS_MAX, ITERATIONS_MIN } from "../../kafka/security/sasl/scram-credential.ts";
-import type { AdminIo } from "../admin-session.ts";
-import { readNewPassword } from "../new-password.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
+import { readNewPassword } from "../options/new-password.ts";
 import { fittedTable } from "../print/table.ts";
 import { clusterCommand, withCluster, type ClusterOptions, type RunAdmin } from "./cluster-command.ts";
-import { ExitCode } from "./io.ts";
+import { ExitCode } from "../io/command-io.ts";
 
 export interface PasswordOptions extends ClusterOptions {
   readonly passwordFile?: string;

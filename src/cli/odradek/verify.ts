@@ -1,10 +1,10 @@
 import type { Command } from "commander";
 import { verifyReplicas } from "../../admin/verify/verify.ts";
 import { sizeText } from "../../lib/wording.ts";
-import type { AdminIo } from "../admin-session.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
 import { verificationLines } from "../print/verification.ts";
 import { clusterCommand, withCluster, type ClusterOptions, type RunAdmin } from "./cluster-command.ts";
-import { ExitCode } from "./io.ts";
+import { ExitCode } from "../io/command-io.ts";
 import { ProgressBar } from "./progress-bar.ts";
 
 const EXIT_CODES = { equal: ExitCode.ok, different: ExitCode.failed, incomplete: 3 } as const;

@@ -2,7 +2,7 @@ import { addressText } from "../../admin/health/wording.ts";
 import type { Host } from "../../host/host.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
-import { ensembleSecurityOf } from "../client-security.ts";
+import { ensembleSecurityOf } from "../connection/client-security.ts";
 import { nodePropertiesOf, loadNode, localNodeFiles, targetOf } from "../doctor/node-files.ts";
 import { requireTarget, subjectOf, type SubjectOptions } from "./subject.ts";
 

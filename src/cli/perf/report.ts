@@ -1,5 +1,5 @@
 import { printable } from "../../lib/printable.ts";
-import type { ToolIo } from "../tool-io.ts";
+import type { ToolIo } from "../io/tool-io.ts";
 
 /** Apache's tools call this many bytes a MB. */
 export const MIB = 1024 * 1024;

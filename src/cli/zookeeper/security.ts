@@ -3,7 +3,7 @@ import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
 import type { Host } from "../../host/host.ts";
 import { decodeProperties } from "../../lib/properties.ts";
 import { loadZooKeeperSecurity, type ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
-import { readUserFile } from "../user-file.ts";
+import { readUserFile } from "../options/user-file.ts";
 
 /** How a command connects to ZooKeeper: by the properties file that `option` names, and by KAFKA_OPTS. */
 export async function zookeeperSecurityOf(

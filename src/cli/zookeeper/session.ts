@@ -7,7 +7,7 @@ import { memberState } from "../../zookeeper/client/four-letter-word.ts";
 import type { Watcher } from "../../zookeeper/client/watches.ts";
 import { ErrorCode } from "../../zookeeper/protocol/errors.ts";
 import { EventType } from "../../zookeeper/protocol/op-codes.ts";
-import { endpointText } from "../bootstrap.ts";
+import { endpointText } from "../connection/bootstrap.ts";
 import { ShellError } from "./arguments.ts";
 import { errorMessage } from "./format.ts";
 

@@ -5,7 +5,7 @@ import { isatty } from "node:tty";
 import { realHost } from "../../host/real/host.ts";
 import { multiline, printable } from "../../lib/printable.ts";
 import { zookeeperSecurityOf } from "./security.ts";
-import { processIo } from "../tool-process.ts";
+import { processIo } from "../io/tool-process.ts";
 import type { ShellArguments } from "./arguments.ts";
 import { Shell, type ShellOptions } from "./shell.ts";
 

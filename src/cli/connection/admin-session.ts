@@ -1,0 +1,54 @@
+import { adminOf, type Admin } from "../../admin/admin.ts";
+import type { Host } from "../../host/host.ts";
+import { KafkaClient } from "../../kafka/client/kafka-client.ts";
+import type { ClientSecurity } from "../../kafka/client/security.ts";
+import type { Address } from "../../lib/address.ts";
+import { multiline, printable, type Printable } from "../../lib/printable.ts";
+import { waitForCluster } from "./bootstrap.ts";
+import type { CommandIo } from "../io/command-io.ts";
+
+/** The environment of an admin command. `out` and `err` take lines without a trailing newline. */
+export interface AdminIo extends CommandIo {
+  readonly host: Host;
+  /** The standard output, if it is a terminal on which a progress bar can be drawn. */
+  readonly terminal?: NodeJS.WritableStream | undefined;
+}
+
+export interface SessionOptions {
+  readonly bootstrap: readonly Address[];
+  readonly security?: ClientSecurity | undefined;
+  readonly clientId: string;
+  /** Timeout of a single request. */
+  readonly requestTimeoutMs: number;
+  /** Timeout of an operation including its retries. Also applies to the first connection. */
+  readonly totalTimeoutMs: number;
+}
+
+/** Runs `work` once a broker has responded, then closes the connections. Rejects if `waitForCluster` or `work` does. */
+export async function withAdmin<T>(
+  io: AdminIo,
+  { bootstrap, security, clientId, requestTimeoutMs, totalTimeoutMs }: SessionOptions,
+  work: (admin: Admin) => Promise<T>,
+): Promise<T> {
+  const client = new KafkaClient({
+    host: io.host,
+    bootstrap,
+    security,
+    clientId,
+    requestTimeoutMs,
+    retryTimeoutMs: totalTimeoutMs,
+    random: io.host.random,
+  });
+  try {
+    await waitForCluster(client, bootstrap, totalTimeoutMs, io.err);
+    return await work(adminOf(client, requestTimeoutMs));
+  } finally {
+    await client.close();
+  }
+}
+
+/** Writes newline-terminated text, as the functions in print/ return it, to a line-based output. */
+export function printText(write: (line: Printable) => void, text: Printable): void {
+  const escaped = printable(text);
+  if (escaped !== "") write(multiline(escaped.replace(/\n$/, "")));
+}

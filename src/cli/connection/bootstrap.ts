@@ -1,0 +1,121 @@
+import { resolve } from "node:path";
+import type { Host } from "../../host/host.ts";
+import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
+import { parseAddress, type Address } from "../../lib/address.ts";
+import { OperationalError, toError } from "../../lib/error.ts";
+import { hidden, hideSecrets } from "../../lib/secrets.ts";
+import type { SecurityOptions } from "./client-security.ts";
+
+const DEFAULT_PORT = 9092;
+/** What Kafka's clients skip before a host, such as `PLAINTEXT://`. Source: Utils.java, getHost. */
+const PREFIX = /^.*[/@=](?=.*:\d+$)|^\w+:\/\//;
+
+/**
+ * Parses `host:port,[::1]:port,PLAINTEXT://host:port,:port,...`. Without `defaultPort` every address needs a port, as
+ * in Kafka's scripts. Spaces and semicolons separate addresses too, where Kafka would use only the last one. Throws
+ * ERR_USAGE naming the option.
+ */
+export function parseBootstrap(
+  text: string,
+  option: string,
+  { defaultPort }: { readonly defaultPort?: number } = {},
+): Address[] {
+  const invalid = (part: string): OperationalError => {
+    const shown = (given: string): string => hideSecrets(given.replace(/[^/,]*@/g, ""));
+    return new OperationalError(
+      "ERR_USAGE",
+      `${option} ${shown(text)}: expected a comma-separated list of host:port, got "${shown(text) === text ? part : hidden}"`,
+    );
+  };
+  const parts = text.split(/[\s,;，；"']+/).filter((part) => part !== "");
+  if (parts.length === 0) throw invalid(text);
+  return parts.map((part) => {
+    const address = parseAddress(part.replace(PREFIX, ""));
+    const port = address?.port ?? defaultPort;
+    if (address === undefined || port === undefined || port === 0 || /[/=]/.test(address.host)) throw invalid(part);
+    return { host: address.host, port };
+  });
+}
+
+export interface BootstrapOptions extends SecurityOptions {
+  readonly bootstrap?: string | undefined;
+  /** Same as `bootstrap`, under the name that Kafka's scripts use. */
+  readonly bootstrapServer?: string | undefined;
+  readonly dir: string;
+}
+
+/**
+ * The brokers given with `--bootstrap` or `--bootstrap-server`, or else those of the cluster in `--dir`.
+ * Throws ERR_USAGE if both options are given with different values.
+ */
+export async function bootstrapOf({ bootstrap, bootstrapServer, dir }: BootstrapOptions): Promise<Address[]> {
+  if (bootstrap !== undefined && bootstrapServer !== undefined && bootstrap !== bootstrapServer)
+    throw new OperationalError(
+      "ERR_USAGE",
+      `--bootstrap ${bootstrap} conflicts with --bootstrap-server ${bootstrapServer}: they are the same option, so use only one`,
+    );
+  const [option, text] = bootstrap === undefined ? ["--bootstrap-server", bootstrapServer] : ["--bootstrap", bootstrap];
+  if (text !== undefined) return parseBootstrap(text, option, { defaultPort: DEFAULT_PORT });
+  // Imported lazily: Kafka's scripts never need it, and it would slow their startup.
+  const { existingCluster } = await import("../../cluster/cluster-directory.ts");
+  const { nodes } = await existingCluster(resolve(dir));
+  return nodes.map(({ kafka }) => kafka);
+}
+
+export function endpointText({ host, port }: Address): string {
+  return `${host.includes(":") ? `[${host}]` : host}:${port}`;
+}
+
+/** Minimum interval between two reports of the same error. */
+const REPEAT_INTERVAL_MS = 5000;
+
+/** Returns a function that prints each error at once, and repeats of it at most every few seconds. */
+export function errorReporter({ clock }: Host, err: (line: string) => void): (error: Error) => void {
+  const reportedMs = new Map<string, number>();
+  return ({ message }) => {
+    const nowMs = clock.monotonicMs();
+    if (nowMs - (reportedMs.get(message) ?? -Infinity) < REPEAT_INTERVAL_MS) return;
+    reportedMs.set(message, nowMs);
+    err(message);
+  };
+}
+
+const RETRY_BACKOFF_MS = 250;
+
+/**
+ * Resolves once a broker has responded. Retriable errors are printed as they occur. Rejects with ERR_UNREACHABLE after
+ * `forMs`, and also rejects if the client is closed in the meantime.
+ */
+export async function waitForCluster(
+  client: KafkaClient,
+  bootstrap: readonly Address[],
+  forMs: number,
+  err: (line: string) => void,
+): Promise<void> {
+  const { clock } = client.host;
+  const untilMs = clock.monotonicMs() + forMs;
+  const report = errorReporter(client.host, err);
+  const where = bootstrap.map(endpointText).join(", ");
+  for (;;) {
+    try {
+      await client.metadata([]);
+      return;
+    } catch (error) {
+      if (!client.isRetriable(error)) throw error;
+      const { message } = toError(error);
+      if (clock.monotonicMs() + RETRY_BACKOFF_MS >= untilMs)
+        throw new OperationalError(
+          "ERR_UNREACHABLE",
+          `no broker reachable at ${where} within ${forMs / 1000} s: ${message}`,
+          { cause: error },
+        );
+      report(
+        new OperationalError(
+          "ERR_UNREACHABLE",
+          `no broker reachable at ${where} yet, retrying for up to ${forMs / 1000} s: ${message}`,
+        ),
+      );
+      await client.pause(RETRY_BACKOFF_MS);
+    }
+  }
+}

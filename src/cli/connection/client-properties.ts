@@ -1,0 +1,188 @@
+import process from "node:process";
+import { USER_FILE_BYTES_MAX, type Disk } from "../../host/disk.ts";
+import type { Host } from "../../host/host.ts";
+import { clientSecurityOf } from "../../kafka/client/security-properties.ts";
+import type { ClientSecurity } from "../../kafka/client/security.ts";
+import { securityProtocols, usesSasl, usesTls } from "../../kafka/protocol/security-protocol.ts";
+import { clientLoginKeys } from "../../kafka/security/sasl/client-properties.ts";
+import { clientTlsKeys } from "../../kafka/security/tls/client-properties.ts";
+import { encodingWarning, likelyMistake } from "../../lib/config/mistakes.ts";
+import { isProviderKey, resolveVariables, unusableProviders } from "../../lib/config/providers.ts";
+import { OperationalError } from "../../lib/error.ts";
+import { parseLoginModule } from "../../lib/jaas.ts";
+import { keyStoreOptionWarning } from "../../lib/java-options.ts";
+import { parseLong } from "../../lib/long-text.ts";
+import {
+  decodeProperties,
+  placeOf,
+  quoteKey,
+  quoteProperty,
+  type Properties,
+  type Property,
+} from "../../lib/properties.ts";
+import { zookeeperTlsKeys } from "../../zookeeper/client/tls-keys.ts";
+import { readUserFile } from "../options/user-file.ts";
+
+export interface PropertySources {
+  readonly disk: Disk;
+  /** A file in java.util.Properties syntax, and the option that named it. */
+  readonly file?: { readonly option: string; readonly path: string } | undefined;
+  /** `key=value` pairs and the option that supplied them. They override the file. */
+  readonly pairs?: { readonly option: string; readonly values: readonly string[] } | undefined;
+}
+
+/** Splits `key=value` at the first equals sign, as Kafka's scripts do. Without one, the value is empty. */
+export function parsePair(text: string, option: string): Property {
+  const at = text.indexOf("=");
+  return {
+    key: at < 0 ? text : text.slice(0, at),
+    value: at < 0 ? "" : text.slice(at + 1),
+    origin: option,
+    line: undefined,
+  };
+}
+
+/** Resolves the variables of config providers. Throws ERR_USAGE if the file can't be read, or a ConfigError. */
+export async function readProperties(sources: PropertySources): Promise<Properties> {
+  return resolveVariables(await readLiteralProperties(sources), "the client's configuration", {
+    readFile: (path) => sources.disk.readFile(path, USER_FILE_BYTES_MAX),
+    environment: process.env,
+  });
+}
+
+/** For properties that do not configure this client, whose variables are not its own to resolve. */
+export async function readLiteralProperties({ disk, file, pairs }: PropertySources): Promise<Properties> {
+  const properties = new Map(
+    file === undefined ? [] : decodeProperties(await readUserFile(disk, file, USER_FILE_BYTES_MAX), file.path),
+  );
+  for (const text of pairs?.values ?? []) {
+    const property = parsePair(text, pairs?.option ?? "");
+    properties.set(property.key, property);
+  }
+  return properties;
+}
+
+/**
+ * The properties of a line reader or a formatter. No data is stored under them, so they are read in the file's own
+ * encoding. Reports keys that are not in `used`, and flags that are neither true nor false.
+ */
+export async function readTextProperties(
+  sources: PropertySources,
+  used: readonly string[],
+  err: (line: string) => void,
+): Promise<ReadonlyMap<string, string>> {
+  const properties = await readLiteralProperties(sources);
+  const keys = [...properties.keys()];
+  for (const [index, property] of [...properties.values()].entries()) {
+    const { key, value, origin } = property;
+    if (!used.includes(key)) err(`${origin} ${quoteKey(property, keys.slice(0, index))} has no effect`);
+    else if (/^(?:print|parse|ignore)\./.test(key) && !/^(?:true|false)$/i.test(value.trim()))
+      err(note(property, `treated as false; ${likelyMistake(property) ?? "expected true or false"}`));
+  }
+  return new Map([...properties].map(([key, { value, written = value }]) => [key, written]));
+}
+
+/** Keys that never get a "no effect" notice: the command line overrides the first, and the second is always checked. */
+const ALWAYS_KNOWN = ["bootstrap.servers", "security.protocol"];
+
+/**
+ * Typed access to a client's properties. Throws ERR_USAGE, with the property's location, for an invalid value.
+ * `notices` lists the properties that have no effect or are probably mistaken.
+ */
+export class ClientConfig {
+  readonly #properties: Properties;
+  readonly notices: readonly string[];
+
+  /** @param used The keys that the caller will read. */
+  constructor(properties: Properties, used: readonly string[]) {
+    this.#properties = properties;
+    const name = this.text("security.protocol")?.toUpperCase() ?? "PLAINTEXT";
+    const protocol = securityProtocols.find((known) => known === name) ?? "PLAINTEXT";
+    this.parsed("security.protocol", () => (protocol === name ? name : undefined), securityProtocols.join(" or "));
+    const known = new Set([
+      ...used,
+      ...ALWAYS_KNOWN,
+      // One file serves the commands that connect to brokers and those that connect to ZooKeeper.
+      ...Object.keys(zookeeperTlsKeys),
+      ...(usesTls(protocol) ? clientTlsKeys : []),
+      ...(usesSasl(protocol) ? clientLoginKeys : []),
+    ]);
+    const jaas = usesSasl(protocol) ? properties.get("sasl.jaas.config") : undefined;
+    const hasKey = [...properties.keys()].some((key) => /^ssl\.key(?:store)?\.(?:location|key|pem)$/.test(key));
+    const keyStore = usesTls(protocol) && !hasKey && keyStoreOptionWarning(process.env, "ssl.keystore.location");
+    this.notices = [
+      ...(keyStore ? [keyStore] : []),
+      // Parsed here too, where its line is known.
+      ...((jaas && parseLoginModule(jaas.value, `${placeOf(jaas)}: ${jaas.key}`).slips) ?? []),
+      ...noEffectNotices(properties, known),
+      ...mistakeNotices(properties, used),
+      ...unusableProviders(properties).map(({ property, message }) => note(property, message)),
+    ];
+  }
+
+  /** Loads the stores that the properties name. */
+  security(host: Host): Promise<ClientSecurity> {
+    return clientSecurityOf(host, new Map([...this.#properties].map(([key, { value }]) => [key, value])));
+  }
+
+  text(key: string): string | undefined {
+    return this.#properties.get(key)?.value.trim();
+  }
+
+  /** A 64-bit integer of at least `min`, reduced to the largest safe integer. */
+  number(key: string, min = 0): number | undefined {
+    const property = this.#properties.get(key);
+    if (property === undefined) return undefined;
+    const value = parseLong(property.value.trim());
+    if (value === undefined || value < min) throw invalid(property, `expected an integer of at least ${min}`);
+    return Math.min(Number(value), Number.MAX_SAFE_INTEGER);
+  }
+
+  flag(key: string): boolean | undefined {
+    const word = this.word(key, ["true", "false"]);
+    return word === undefined ? undefined : word === "true";
+  }
+
+  /** One of `words`, case-insensitively. */
+  word<W extends string>(key: string, words: readonly W[]): W | undefined {
+    const property = this.#properties.get(key);
+    if (property === undefined) return undefined;
+    const found = words.find((word) => word === property.value.trim().toLowerCase());
+    if (found === undefined) throw invalid(property, `expected ${words.join(" or ")}`);
+    return found;
+  }
+
+  /** The value as parsed by `parse`, which returns undefined for invalid text. */
+  parsed<T>(key: string, parse: (text: string) => T | undefined, expected: string): T | undefined {
+    const property = this.#properties.get(key);
+    if (property === undefined) return undefined;
+    const value = parse(property.value.trim());
+    if (value === undefined) throw invalid(property, `expected ${expected}`);
+    return value;
+  }
+}
+
+function noEffectNotices(properties: Properties, known: ReadonlySet<string>): string[] {
+  const keys = [...properties.keys()];
+  return [...properties.values()].flatMap((property, index) => {
+    if (known.has(property.key) || isProviderKey(property.key)) return [];
+    return [`${placeOf(property)}: ${quoteKey(property, keys.slice(0, index))} has no effect`];
+  });
+}
+
+/** Warns of how the file was saved, and of values of `keys` that probably don't mean what the file's writer meant. */
+export function mistakeNotices(properties: Properties, keys: readonly string[]): string[] {
+  return [...properties.values()].flatMap((property) => {
+    const mistake = property.line !== undefined && keys.includes(property.key) ? likelyMistake(property) : undefined;
+    return [encodingWarning(property), mistake && note(property, mistake)].filter((notice) => notice !== undefined);
+  });
+}
+
+function note(property: Property, text: string): string {
+  return `${placeOf(property)}: ${quoteProperty(property)}: ${text}`;
+}
+
+function invalid(property: Property, problem: string): OperationalError {
+  const mistake = likelyMistake(property);
+  return new OperationalError("ERR_USAGE", note(property, mistake === undefined ? problem : `${problem}; ${mistake}`));
+}

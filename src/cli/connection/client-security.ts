@@ -1,0 +1,57 @@
+import process from "node:process";
+import type { Host } from "../../host/host.ts";
+import { clientSecurityOf } from "../../kafka/client/security-properties.ts";
+import type { ClientSecurity } from "../../kafka/client/security.ts";
+import { OperationalError } from "../../lib/error.ts";
+import { loadZooKeeperSecurity, type ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
+import { ClientConfig, readProperties } from "./client-properties.ts";
+
+export const COMMAND_CONFIG_VARIABLE = "ODRADEK_COMMAND_CONFIG";
+
+/** How an `odradek` command secures its connections. */
+export interface SecurityOptions {
+  readonly commandConfig?: string | undefined;
+  /** The client properties that a node's own files amount to. They apply without `commandConfig`. */
+  readonly nodeProperties?: ReadonlyMap<string, string> | undefined;
+}
+
+export async function readCommandConfig({ disk }: Host, path: string): Promise<ClientConfig> {
+  return new ClientConfig(await readProperties({ disk, file: { option: "--command-config", path } }), []);
+}
+
+/** Prints the notices about the file's properties. Throws if the file, or a store that it names, can't be used. */
+export async function securityOf(
+  { commandConfig, nodeProperties }: SecurityOptions,
+  { host, err }: { readonly host: Host; readonly err: (line: string) => void },
+): Promise<ClientSecurity> {
+  if (commandConfig !== undefined && commandConfig !== "") {
+    const config = await readCommandConfig(host, commandConfig);
+    for (const notice of config.notices) err(notice);
+    return config.security(host);
+  }
+  if (nodeProperties === undefined) return {};
+  return clientSecurityOf(host, nodeProperties).catch(blameNode);
+}
+
+/** The same for ZooKeeper: by the zookeeper.ssl.* keys among the same properties, and by KAFKA_OPTS. */
+export async function ensembleSecurityOf(
+  { commandConfig = "", nodeProperties = new Map() }: SecurityOptions,
+  host: Host,
+): Promise<ZooKeeperSecurity> {
+  if (commandConfig !== "") {
+    const file = { option: "--command-config", path: commandConfig };
+    return loadZooKeeperSecurity(host, await readProperties({ disk: host.disk, file }), process.env);
+  }
+  const properties = [...nodeProperties].map(
+    ([key, value]) => [key, { key, value, origin: "the node's files", line: undefined }] as const,
+  );
+  return loadZooKeeperSecurity(host, new Map(properties), process.env).catch(blameNode);
+}
+
+function blameNode(error: unknown): never {
+  if (!(error instanceof OperationalError)) throw error;
+  throw new OperationalError(
+    error.code,
+    `the node's own credentials can't be used: ${error.message}. Run as the broker's user, or give --command-config`,
+  );
+}

@@ -1,0 +1,26 @@
+import process from "node:process";
+import { JAAS_FILE_PROPERTY } from "../../lib/jaas-file.ts";
+import { systemProperties, TRUST_STORE_PROPERTY } from "../../lib/java-options.ts";
+import { hideAssignedSecrets } from "../../lib/secrets.ts";
+import { ObservedBroker } from "../../node/observed-broker.ts";
+import { VERSION_LINE } from "../kafka/version.ts";
+import { fail, runServer, serverArguments, serverHost, usage, warnOfJavaSettings } from "../server/process.ts";
+
+/** kafka-server-start.sh server.properties [--override property=value]... */
+const [configPath, ...args] = serverArguments(process.argv);
+// The title replaces the arguments in the process list. It keeps the words by which the stop scripts find the broker.
+const shown = process.argv.map(hideAssignedSecrets);
+if (shown.some((argument, index) => argument !== process.argv[index]))
+  process.title = [process.argv0, ...shown.slice(1)].join(" ");
+if (configPath === undefined || process.argv.includes("--help"))
+  fail(usage("kafka-server-start.sh [-daemon] server.properties [--override property=value]..."));
+if (process.argv.includes("--version")) {
+  console.log(VERSION_LINE);
+  process.exit(0);
+}
+const used = systemProperties(process.env).filter(
+  ({ name }) => name === JAAS_FILE_PROPERTY || name.startsWith(TRUST_STORE_PROPERTY) || name.startsWith("zookeeper."),
+);
+warnOfJavaSettings(new Set(used.map(({ origin }) => origin)), "ssl.keystore.location");
+const host = serverHost();
+void runServer((signal) => ObservedBroker.start(host, configPath, args, [], signal));

@@ -1,0 +1,16 @@
+import process from "node:process";
+import { mentionsSecret } from "../../lib/secrets.ts";
+import { toolNamed, unknownClassMessage } from "../kafka/tools.ts";
+import { processIo } from "../io/tool-process.ts";
+
+/** Kafka's client scripts as one program. The first argument is a tool's name, or the name of its class. */
+const [name = "", ...argv] = process.argv.slice(2);
+// The title replaces the arguments in the process list.
+if (argv.some(mentionsSecret)) process.title = `odradek ${name}`;
+const tool = toolNamed(name);
+if (tool === undefined) {
+  processIo().err(unknownClassMessage(name));
+  process.exitCode = 1;
+} else {
+  void tool.run(argv);
+}

@@ -1,0 +1,9 @@
+/** The commands that work on a cluster file. They are a program of their own, so that the others start without them. */
+
+export { errorText } from "../../lib/error.ts";
+export { deploy } from "../deploy/deploy.ts";
+export { destroy } from "../deploy/destroy.ts";
+export { doctor, status } from "../deploy/inspect.ts";
+export { logs } from "../deploy/logs.ts";
+export { restart } from "../deploy/restart.ts";
+export { init } from "../odradek/init.ts";

@@ -1,0 +1,13 @@
+import process from "node:process";
+import { realHost } from "../../host/real/host.ts";
+import { fail } from "../server/process.ts";
+import { processIo } from "../io/tool-process.ts";
+import { controlMember } from "../zookeeper/server-control.ts";
+
+/** Run by zkServer.sh: COMMAND CONFIG-FILE START-SCRIPT */
+const [command = "", configPath = "", startScript = ""] = process.argv.slice(2);
+const io = { ...processIo(), host: realHost({ logLevel: "silent" }) };
+controlMember(command, { configPath, startScript, environment: process.env }, io).then(
+  (code) => void (process.exitCode = code),
+  fail,
+);

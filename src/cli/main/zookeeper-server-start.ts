@@ -1,0 +1,17 @@
+import process from "node:process";
+import { quoteProperty } from "../../lib/properties.ts";
+import { ObservedMember } from "../../node/observed-member.ts";
+import { memberArguments } from "../../zookeeper/config/arguments.ts";
+import { readJavaOptions } from "../../zookeeper/config/java-options.ts";
+import { runServer, serverArguments, serverHost, tell, warnOfJavaSettings } from "../server/process.ts";
+
+/** zookeeper-server-start.sh zookeeper.properties */
+const options = readJavaOptions(process.env);
+for (const option of options.values()) tell("info", `${quoteProperty(option)}, from ${option.origin}`);
+warnOfJavaSettings(new Set(Array.from(options.values(), ({ origin }) => origin)), "ssl.keyStore.location");
+const host = serverHost();
+void runServer(async () => {
+  const given = memberArguments(serverArguments(process.argv), options);
+  const member = await ObservedMember.start(host, given.path, given.options);
+  return { stop: () => member.close() };
+});

@@ -1,0 +1,12 @@
+import process from "node:process";
+import { fail, usage } from "../server/process.ts";
+import { parseShellArguments } from "../zookeeper/arguments.ts";
+import { runShellProcess } from "../zookeeper/terminal.ts";
+
+/** zookeeper-shell.sh host:port[/path] [-timeout ms] [command [argument]...] */
+async function main(argv: readonly string[]): Promise<number> {
+  if (argv.length === 0) throw usage("zookeeper-shell.sh zookeeper_host:port[/path] [args...]");
+  return runShellProcess({ ...parseShellArguments(argv), banner: true });
+}
+
+main(process.argv.slice(2)).then((code) => void (process.exitCode = code), fail);

@@ -1,0 +1,50 @@
+import { parseDateTime, parseDuration } from "../../admin/java-time.ts";
+import type { ResetScenario } from "../../admin/reset-plan.ts";
+import { OperationalError } from "../../lib/error.ts";
+import type { Long } from "../../lib/long.ts";
+import { parseLong } from "../../lib/long-text.ts";
+
+/** The mutually exclusive flags that select a group's new offsets, without dashes. */
+export const SCENARIO_FLAGS = [
+  "to-offset",
+  "shift-by",
+  "to-datetime",
+  "by-duration",
+  "to-earliest",
+  "to-latest",
+  "to-current",
+] as const;
+
+/**
+ * Returns the selected scenario, or undefined if no flag is given. `argument` returns a flag's argument: "" if it takes
+ * none, undefined if the flag is absent. Throws ERR_USAGE, ERR_DATE_TIME or ERR_DURATION.
+ */
+export function resetScenario(
+  argument: (flag: (typeof SCENARIO_FLAGS)[number]) => string | undefined,
+  nowMs: number,
+): ResetScenario | undefined {
+  const flag = SCENARIO_FLAGS.find((one) => argument(one) !== undefined);
+  const value = flag === undefined ? "" : (argument(flag) ?? "");
+  switch (flag) {
+    case undefined:
+      return undefined;
+    case "to-offset":
+      return { kind: flag, offset: wholeNumber(flag, value) };
+    case "shift-by":
+      return { kind: flag, by: wholeNumber(flag, value) };
+    case "to-datetime":
+      return { kind: "to-time", time: parseDateTime(value) };
+    case "by-duration":
+      return { kind: "to-time", time: nowMs - parseDuration(value) };
+    case "to-earliest":
+    case "to-latest":
+    case "to-current":
+      return { kind: flag };
+  }
+}
+
+function wholeNumber(flag: string, text: string): Long {
+  const value = parseLong(text);
+  if (value === undefined) throw new OperationalError("ERR_USAGE", `--${flag}: "${text}" is not a 64-bit integer`);
+  return value;
+}

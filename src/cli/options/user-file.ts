@@ -1,0 +1,26 @@
+import { USER_FILE_BYTES_MAX, type Disk } from "../../host/disk.ts";
+import { errorCode, isOperational, OperationalError, toError } from "../../lib/error.ts";
+import { decodeText } from "../../lib/text-file.ts";
+
+/** A file that an option names. */
+export interface UserFile {
+  readonly option: string;
+  readonly path: string;
+}
+
+/** Throws ERR_USAGE if the file can't be read or is larger than `bytesMax`. */
+export async function readUserFile(disk: Disk, { option, path }: UserFile, bytesMax: number): Promise<Buffer> {
+  try {
+    return await disk.readFile(path, bytesMax);
+  } catch (error) {
+    if (!isOperational(error)) throw error;
+    const code = errorCode(error) ?? "EIO";
+    const problem = code === "ENOENT" ? `${path} does not exist` : `${path} can't be read (${code})`;
+    throw new OperationalError("ERR_USAGE", `${option}: ${code === "EFBIG" ? toError(error).message : problem}`);
+  }
+}
+
+/** Reads a text file that a user wrote. Throws like `readUserFile`. */
+export async function readUserText(disk: Disk, file: UserFile): Promise<string> {
+  return decodeText(await readUserFile(disk, file, USER_FILE_BYTES_MAX));
+}

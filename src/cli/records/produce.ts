@@ -1,0 +1,146 @@
+import { KafkaClient } from "../../kafka/client/kafka-client.ts";
+import { Producer, type ProducerOptions, type RecordToSend } from "../../kafka/client/producer.ts";
+import type { ClientSecurity } from "../../kafka/client/security.ts";
+import { TransactionalProducer } from "../../kafka/client/transactional-producer.ts";
+import { Codec } from "../../kafka/records/batch.ts";
+import type { Address } from "../../lib/address.ts";
+import { errorCode, toError } from "../../lib/error.ts";
+import { textLayout } from "../../lib/text-file.ts";
+import { waitForCluster, errorReporter } from "../connection/bootstrap.ts";
+import { splitLines } from "../io/lines.ts";
+import { endTransaction } from "./produce-transaction.ts";
+import { parseLine, type LineRecord, type LineRules } from "./record-line.ts";
+import { unlessAborted, untilAborted, type ToolIo } from "../io/tool-io.ts";
+
+export interface ProduceRequest {
+  readonly bootstrap: readonly Address[];
+  readonly security?: ClientSecurity | undefined;
+  readonly clientId: string;
+  readonly topic: string;
+  readonly rules: LineRules;
+  /** Wait for each record's acknowledgement before sending the next, and stop at the first failure. */
+  readonly sync: boolean;
+  /** `metadataTimeoutMs` also limits the wait for the first broker to respond. */
+  readonly producer: Omit<ProducerOptions, "onRetriableError">;
+  /** Send all records in one transaction. The outcome is `input` only if it was committed. */
+  readonly transaction?: { readonly transactionalId: string; readonly transactionTimeoutMs: number } | undefined;
+}
+
+export interface ProduceOutcome {
+  readonly ended: "input" | "interrupt" | "failure";
+  /** Records that were not acknowledged. */
+  readonly failed: number;
+}
+
+/** The values of --compression. */
+export const CODECS: ReadonlyMap<string, number> = new Map(Object.entries(Codec));
+
+const PROMPT = Buffer.from(">");
+
+/**
+ * Sends each input line as a record. Outside a transaction, all lines read are sent however it stops. Errors are
+ * printed to `err`. Rejects with ERR_UNREACHABLE if no broker responds, and also if the transaction cannot begin.
+ */
+export async function produce(request: ProduceRequest, io: ToolIo): Promise<ProduceOutcome> {
+  const { bootstrap, clientId, producer: options, transaction } = request;
+  const { host, interrupt, err } = io;
+  const client = new KafkaClient({
+    host,
+    bootstrap,
+    security: request.security,
+    clientId,
+    requestTimeoutMs: options.requestTimeoutMs,
+    random: host.random,
+  });
+  try {
+    const reached = await unlessAborted(
+      waitForCluster(client, bootstrap, options.metadataTimeoutMs, err).then(() => true),
+      interrupt,
+    );
+    if (reached === undefined) return { ended: "interrupt", failed: 0 };
+    const settings = { ...options, onRetriableError: errorReporter(host, err) };
+    if (transaction === undefined) {
+      const producer = new Producer(client, settings);
+      const sent = await sendLines(producer, request, io);
+      await producer.close();
+      return { ended: interrupt.aborted ? "interrupt" : sent.ended, failed: sent.failed };
+    }
+    const producer = new TransactionalProducer(client, { ...settings, ...transaction });
+    const begun = await unlessAborted(
+      producer
+        .init()
+        .then(() => producer.begin())
+        .then(() => true),
+      interrupt,
+    );
+    if (begun === undefined) return { ended: "interrupt", failed: 0 };
+    const sent = await sendLines(producer, request, io).catch(async (error: unknown) => {
+      await endTransaction(producer, false, io);
+      throw error;
+    });
+    const committed = await endTransaction(producer, sent.ended === "input", io);
+    return { ended: committed ? "input" : interrupt.aborted ? "interrupt" : "failure", failed: sent.failed };
+  } finally {
+    await client.close();
+  }
+}
+
+/** Resolves when it stops reading. The result's `failed` goes on counting until all records have completed. */
+async function sendLines(
+  producer: Pick<Producer, "send" | "bufferFull" | "drained">,
+  { topic, rules, sync, transaction }: ProduceRequest,
+  io: ToolIo,
+): Promise<ProduceOutcome> {
+  const { interrupt, err } = io;
+  const outcome: { ended: ProduceOutcome["ended"]; failed: number } = { ended: "input", failed: 0 };
+  const doomed = new AbortController();
+  const stop = AbortSignal.any([interrupt, doomed.signal]);
+  const fail = (record: LineRecord, thrown: unknown): void => {
+    outcome.failed++;
+    // In a transaction, all later records fail because of the first.
+    if (doomed.signal.aborted || errorCode(thrown) === "ERR_TRANSACTION_ABORTED") return;
+    err(failureLine(topic, record, toError(thrown)));
+    if (transaction !== undefined) doomed.abort();
+  };
+  const prompt = async (): Promise<void> => {
+    if (io.interactive) await io.output.write(PROMPT);
+  };
+  let number = 0;
+  await prompt();
+  for await (const line of splitLines(untilAborted(io.input, stop))) {
+    if (stop.aborted) break;
+    if (number === 0) warnOfWideText(line, err);
+    let record: LineRecord;
+    try {
+      record = parseLine(line, ++number, rules);
+    } catch (error) {
+      if (errorCode(error) !== "ERR_LINE") throw error;
+      err(toError(error).message);
+      outcome.ended = "failure";
+      break;
+    }
+    const toSend: RecordToSend = { topic, ...record };
+    const sent = producer.send(toSend).then(
+      () => true,
+      (error: unknown) => fail(record, error),
+    );
+    if (sync && (await sent) !== true) {
+      outcome.ended = "failure";
+      break;
+    }
+    if (producer.bufferFull) await producer.drained();
+    await prompt();
+  }
+  return outcome;
+}
+
+function warnOfWideText(firstLine: Buffer, err: ToolIo["err"]): void {
+  const { wide, markBytes } = textLayout(firstLine);
+  if (wide !== undefined && markBytes > 0)
+    err(`the input seems to be ${wide}, whose lines can't be told apart byte by byte: convert it with iconv -t UTF-8`);
+}
+
+function failureLine(topic: string, { key, value }: LineRecord, error: Error): string {
+  const size = (bytes: Buffer | null): string => (bytes === null ? "null" : `${bytes.length} bytes`);
+  return `Error when sending message to topic ${topic} with key: ${size(key)}, value: ${size(value)} with error: ${error.message}`;
+}

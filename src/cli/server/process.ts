@@ -1,0 +1,98 @@
+import process from "node:process";
+import { Startup } from "../../cluster/startup.ts";
+import { checkSystem } from "../../cluster/system.ts";
+import { PRIORITY } from "../../host/log-text.ts";
+import { realHost, type RealHost } from "../../host/real/host.ts";
+import { isJournal, logLevelOf, logStyleOf } from "../../host/real/log-settings.ts";
+import { errorText, OperationalError, toError } from "../../lib/error.ts";
+import { keyStoreOptionWarning } from "../../lib/java-options.ts";
+import { printable, type Printable } from "../../lib/printable.ts";
+import { failureExitCode } from "./exit-code.ts";
+
+/** A server's arguments, without the two that `run-class -mark` adds to identify it in the process list. */
+export function serverArguments(argv: readonly string[]): readonly string[] {
+  return argv[2] === "--no-java" ? argv.slice(4) : argv.slice(2);
+}
+
+/** A server's host, which logs as the environment and the standard output suggest. */
+export function serverHost(): RealHost {
+  try {
+    return realHost({ logLevel: logLevelOf(process.env), logStyle: logStyleOf(process.env, 1), foldsLogLines: true });
+  } catch (error) {
+    return fail(error);
+  }
+}
+
+/** Prints to the standard error, with a priority if that is the journal. */
+export function tell(level: keyof typeof PRIORITY, text: Printable): void {
+  const lines = printable(text);
+  console.error(isJournal(process.env, 2) ? lines.replace(/^/gm, `<${PRIORITY[level]}>`) : lines);
+}
+
+export interface Running {
+  stop(): Promise<void>;
+}
+
+/**
+ * Runs a server until SIGTERM, SIGINT or SIGHUP: then stops it and exits with 0, or by SIGHUP. A failure to start is one
+ * line (a stack trace only for an unexpected error) and exit code 1.
+ */
+export async function runServer(start: (signal: AbortSignal) => Promise<Running>): Promise<void> {
+  let stopping = false;
+  const stop = (signal: NodeJS.Signals): void => {
+    if (stopping) return;
+    stopping = true;
+    startup
+      .abort()
+      .then((running) => running?.stop())
+      .then(
+        () => end(signal),
+        (error: unknown) => fail(error),
+      );
+  };
+  process.on("SIGTERM", stop);
+  process.on("SIGINT", stop);
+  // Node resets the SIGHUP disposition that nohup set, so bin/run-class passes it in the environment.
+  process.on("SIGHUP", process.env["ODRADEK_NOHUP"] === "yes" ? () => undefined : stop);
+  const startup = new Startup(async (signal) => {
+    checkSystem();
+    return start(signal);
+  });
+  await startup.server.catch((error: unknown) => stopping || fail(error));
+}
+
+function end(signal: NodeJS.Signals): never {
+  if (signal === "SIGHUP") {
+    // On exit Node aborts if it cannot restore a closed terminal; dying of the signal avoids that.
+    process.removeAllListeners(signal);
+    process.kill(process.pid, signal);
+  }
+  process.exit(0);
+}
+
+export function fail(thrown: unknown): never {
+  tell("error", errorText(toError(thrown)));
+  process.exit(failureExitCode(thrown, process.env));
+}
+
+export function usage(line: string): OperationalError {
+  return new OperationalError("ERR_USAGE", `USAGE: ${line}`);
+}
+
+const JAVA_SETTINGS = [
+  "KAFKA_HEAP_OPTS",
+  "KAFKA_JVM_PERFORMANCE_OPTS",
+  "KAFKA_OPTS",
+  "KAFKA_LOG4J_OPTS",
+  "JMX_PORT",
+  "SERVER_JVMFLAGS",
+];
+
+/** Warns of JVM variables left in units and scripts, except those in `read`, which were used, and those that name a file. */
+export function warnOfJavaSettings(read: ReadonlySet<string>, keyStoreSetting: string): void {
+  const warning = keyStoreOptionWarning(process.env, keyStoreSetting);
+  if (warning !== undefined) tell("warn", warning);
+  for (const name of JAVA_SETTINGS)
+    if (process.env[name] !== undefined && !read.has(name) && !/(?<!\S)@|VMOptionsFile/.test(process.env[name]))
+      tell("warn", `${name} is set and has no effect: there is no JVM here`);
+}
