@@ -262,6 +262,20 @@ test("rejected batches use no sequence numbers; an unknown outcome or lost produ
   ]);
 });
 
+test.each(["NOT_LEADER_OR_FOLLOWER", "UNKNOWN_TOPIC_OR_PARTITION"] as const)(
+  "a batch that failed with %s may be in the log, so the next one must not look like its duplicate",
+  async (code) => {
+    const { producer, written, script, settle } = await stage({ lingerMs: 0, idempotent: true, retries: 0 });
+    script.push(ErrorCode[code]);
+    expect(await settle(codeOf(producer.send(record("a"))))).toBe(code);
+    await settle(producer.send(record("b")));
+    expect(written.map(({ values, producerId, sequence }) => [values[0], producerId, sequence])).toEqual([
+      ["a", 100, 0],
+      ["b", 101, 0],
+    ]);
+  },
+);
+
 test("disables idempotence if the cluster forbids it, and waits while producer IDs are unavailable", async () => {
   const { cluster, producer, written, troubles, settle } = await stage({ lingerMs: 0, idempotent: true });
   const codes = [ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, ErrorCode.CLUSTER_AUTHORIZATION_FAILED];

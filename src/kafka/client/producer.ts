@@ -139,8 +139,11 @@ const RETRIABLE = new Set<number>([
   ErrorCode.NETWORK_EXCEPTION,
   ErrorCode.CONCURRENT_TRANSACTIONS,
 ]);
-/** The batch may have been written despite these errors. */
+/** The batch may have been written despite these errors. The first two also end a wait for replication. */
 const UNCERTAIN = new Set<number>([
+  ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.NETWORK_EXCEPTION,
   ErrorCode.REQUEST_TIMED_OUT,
   ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
   ErrorCode.UNKNOWN_SERVER_ERROR,
