@@ -7,7 +7,7 @@ export interface Mutation {
   readonly find: string;
   readonly replace: string;
   /** What must catch it: one of a world's first seeds, or a scenario if it needs a history that seeds rarely have. */
-  readonly by: "nodes" | "cluster" | "groups" | "ensemble" | Scenario;
+  readonly by: "nodes" | "cluster" | "groups" | "ensemble" | "operators" | Scenario;
   /** Where the search starts, to save time: a seed that has caught it. Default: 1. */
   readonly firstSeed?: number;
 }
@@ -700,5 +700,19 @@ export const MUTATIONS: readonly Mutation[] = [
     find: "if (request.ready && queue === undefined)",
     replace: "if (request.ready)",
     by: "ensemble",
+  },
+  {
+    name: "a restored log directory is trusted",
+    file: "kafka/broker/lifecycle/generations.ts",
+    find: "to < stored",
+    replace: "false",
+    by: "operators",
+  },
+  {
+    name: "a restored ZooKeeper hands out leader epochs again",
+    file: "kafka/broker/lifecycle/generations.ts",
+    find: "raiseLeaderEpochs([...logs.logs], LEADER_EPOCH_MARGIN)",
+    replace: "raiseLeaderEpochs([], LEADER_EPOCH_MARGIN)",
+    by: "operators",
   },
 ];

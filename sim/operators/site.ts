@@ -8,6 +8,8 @@ import type { ConsumedRecord } from "../../src/kafka/client/consumer.ts";
 import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import type { Producer } from "../../src/kafka/client/producer.ts";
 import type { TransactionalProducer } from "../../src/kafka/client/transactional-producer.ts";
+import { parseLeaderEpochs } from "../../src/kafka/log/files/checkpoint.ts";
+import { LEADER_EPOCH_FILE } from "../../src/kafka/log/files/names.ts";
 import type { PartitionLog } from "../../src/kafka/log/log.ts";
 import type { Partition } from "../../src/kafka/replication/partition.ts";
 import { ZooKeeperClient } from "../../src/zookeeper/client/client.ts";
@@ -213,9 +215,10 @@ export class Site {
     for (const node of cluster.machines) cluster.restart(node);
     await convergence.agreed({ preferred: false });
     await this.#caughtUp();
-    for (const topic of this.topics.filter((name) => !name.startsWith("__"))) await this.write(topic, 1);
+    for (const topic of this.topics) await this.write(topic, 1);
     await this.#caughtUp();
-    for (const leader of this.replicas().filter(({ isLeader, topic }) => isLeader && !topic.startsWith("__"))) {
+    await convergence.until("leader epochs are saved", () => this.#unsavedEpoch());
+    for (const leader of this.replicas().filter(({ isLeader }) => isLeader)) {
       this.#checkReplicas(leader);
       await this.#checkConsumer(leader);
     }
@@ -235,6 +238,19 @@ export class Site {
       }
       return undefined;
     });
+  }
+
+  /** Brokers write the file in the background, once an epoch has a record. */
+  #unsavedEpoch(): string | undefined {
+    for (const { id, partitions } of this.convergence.running) {
+      for (const { log } of partitions.filter(({ topic }) => this.topics.includes(topic))) {
+        const path = `${log.directory}/${LEADER_EPOCH_FILE}`;
+        const saved = parseLeaderEpochs(this.cluster.node(id).disk.peek(path)?.toString() ?? "", path).at(-1)?.epoch;
+        if ((log.endOffsetForEpoch(saved ?? -1)?.endOffset ?? 0) < log.endOffset)
+          return `broker ${id} has ${saved} in ${path} instead of ${log.latestEpoch}`;
+      }
+    }
+    return undefined;
   }
 
   #checkReplicas({ topic, partition, log: { name }, inSync }: Partition): void {
