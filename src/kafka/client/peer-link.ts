@@ -1,6 +1,6 @@
 import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Address } from "../../lib/address.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { OperationalError, toError } from "../../lib/error.ts";
 import type { Api } from "../protocol/api.ts";
 import type { BrokerConnection } from "./broker-connection.ts";
 
@@ -110,7 +110,7 @@ export class PeerLink<Connection extends Closable = BrokerConnection> {
         },
         (error: unknown) => {
           if (this.#attempt === attempt) this.#attempt = undefined;
-          reject(error);
+          reject(toError(error));
         },
       );
     });
