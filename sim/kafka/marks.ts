@@ -37,7 +37,6 @@ export const MARKS = [
   "Removed the registration of a dead broker",
   "Broker registration was deleted from ZooKeeper; registering again",
 ] as const;
-export type Mark = (typeof MARKS)[number];
 
 export class Marks {
   readonly counts = new Map<string, number>(MARKS.map((mark) => [mark, 0]));

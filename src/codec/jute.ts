@@ -30,7 +30,6 @@ export function juteScalar<T>(kind: ScalarKind) {
     field({ kind }, options);
 }
 
-export const byte = juteScalar<number>("int8");
 export const boolean = juteScalar<boolean>("bool");
 export const int = juteScalar<number>("int32");
 /** A safe integer. */

@@ -42,7 +42,10 @@ export function runningRuntime(): Runtime {
   return { binary, license, version: process.versions.node, architecture, isRunning: true };
 }
 
-/** The Node.js in an official .tar.gz or .tar.xz. Throws ERR_TARBALL if it cannot be read or shipped. */
+/**
+ * The Node.js in an official .tar.gz or .tar.xz. Throws ERR_TARBALL if it cannot be read or shipped.
+ * @public scripts/dist.js imports it from dist/.
+ */
 export async function archivedRuntime(archive: string): Promise<Runtime> {
   const files = await readArchive(archive).catch((error: unknown) => {
     throw tarballError(`cannot read ${archive} (${toError(error).message}): ${REMEDY}`, error);

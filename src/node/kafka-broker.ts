@@ -1,21 +1,8 @@
 import { resolve } from "node:path";
 import type { Host } from "../host/host.ts";
 import { Broker, type BrokerOptions } from "../kafka/broker/broker.ts";
-import { loadBrokerConfig, type LoadedBroker } from "../kafka/config/load.ts";
+import type { LoadedBroker } from "../kafka/config/load.ts";
 import { loadZooKeeperSecurity } from "../zookeeper/client/security.ts";
-
-/**
- * Starts a broker from its server.properties; `args` are `--override key=value`. Rejects with the errors of
- * loadBrokerConfig and Broker.start, whose messages say what to fix.
- */
-export async function startKafkaBroker(
-  host: Host,
-  configPath: string,
-  args: readonly string[],
-  signal?: AbortSignal,
-): Promise<Broker> {
-  return startLoadedBroker(host, await loadBrokerConfig(host.disk, configPath, args), signal);
-}
 
 /** Starts a broker from an already loaded config. */
 export async function startLoadedBroker(

@@ -15,7 +15,10 @@ export class ObservedBroker {
     this.#endpoint = endpoint;
   }
 
-  /** /ready responds while the broker is still starting. Rejects like startKafkaBroker, or with ERR_METRICS_PORT. */
+  /**
+   * /ready responds while the broker is still starting. Rejects like loadBrokerConfig and Broker.start, or with
+   * ERR_METRICS_PORT.
+   */
   static async start(
     host: RealHost,
     configPath: string,

@@ -235,31 +235,3 @@ test("the benchmark stands on clients and on the tests' support, and nothing sta
   expect(wrong).toEqual([]);
   expect(files.filter((file) => importsOf(file).some((imported) => imported.startsWith("../bench")))).toEqual([]);
 });
-
-test("every file is reached: from the package's entry, a command or a test", () => {
-  const imported = new Set(files.flatMap(importsOf));
-  const tests = readdirSync(resolve(SRC, "../test"), { recursive: true, encoding: "utf8" }).filter((file) =>
-    file.endsWith(".ts"),
-  );
-  for (const file of tests) {
-    const text = readFileSync(resolve(SRC, "../test", file), "utf8");
-    for (const match of text.matchAll(/["'](?:\.\.\/)+src\/([^"']+)["']/g)) imported.add(match[1] ?? "");
-  }
-  // What bin/ runs, and what is started as a process or a thread of its own.
-  const entries = new Set([
-    "cli/main/kafka-server-start.ts",
-    "cli/main/zookeeper-server-start.ts",
-    "cli/main/zookeeper-server-control.ts",
-    "cli/main/zookeeper-shell.ts",
-    "cli/main/odradek.ts",
-    "cli/main/kafka-tools.ts",
-    "cluster/node-process.ts",
-    "cluster/member-worker.ts",
-    "console/console-process.ts",
-    "console/web/main.tsx",
-  ]);
-  const dead = files.filter(
-    (file) => !file.endsWith(".test.ts") && !file.endsWith(".d.ts") && !entries.has(file) && !imported.has(file),
-  );
-  expect(dead, "nothing imports these files").toEqual([]);
-});

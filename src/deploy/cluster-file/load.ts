@@ -11,8 +11,6 @@ import { isPassword, joinItems } from "./setting-lists.ts";
 import { YamlSource, type KeyPath } from "./source.ts";
 import type { ClusterSpec, NodeSpec, PathsSpec } from "./spec.ts";
 
-export const CLUSTER_FILE = "cluster.yaml";
-
 /** Throws ERR_CONFIG_FILE if the file can't be read, and a ConfigError that lists its mistakes with line and key. */
 export async function loadClusterFile(disk: Pick<Disk, "readFile">, file: string): Promise<ClusterSpec> {
   const bytes = await disk.readFile(file, USER_FILE_BYTES_MAX).catch((thrown: unknown) => {

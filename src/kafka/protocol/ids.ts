@@ -11,7 +11,6 @@ export type Offset = Brand<number, "Offset">;
 
 export const toBrokerId = (value: number): BrokerId => value as BrokerId;
 export const toLeaderEpoch = (value: number): LeaderEpoch => value as LeaderEpoch;
-export const toOffset = (value: number): Offset => value as Offset;
 
 /** A field that decodes to a branded ID and encodes any number. */
 function id<T extends number>(kind: "int32" | "int64" | "timestamp") {

@@ -309,5 +309,3 @@ export const memberKeys = {
   ...securityFileKeys,
   ...securityPropertyKeys,
 };
-
-export type MemberKey = keyof typeof memberKeys;

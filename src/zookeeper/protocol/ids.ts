@@ -34,11 +34,6 @@ export function counterOf(id: Zxid): number {
   return id - epochOf(id) * COUNTER_RANGE;
 }
 
-export function nextZxid(id: Zxid): Zxid {
-  assert(counterOf(id) < COUNTER_MAX, "zxid counter is exhausted for this epoch");
-  return zxid(id + 1);
-}
-
 export function sessionId(value: bigint): SessionId {
   return BigInt.asIntN(64, value) as SessionId;
 }

@@ -136,24 +136,6 @@ export function Facts({
   );
 }
 
-/** A bar for a share or for progress. `value` is from 0 to 1. */
-export function Meter({
-  label,
-  value,
-  color,
-}: {
-  readonly label: string;
-  readonly value: number;
-  readonly color?: string;
-}): ReactNode {
-  const percent = Math.round(100 * Math.min(1, Math.max(0, value || 0)));
-  return (
-    <span className="meter" role="meter" aria-label={label} aria-valuenow={percent}>
-      <span style={{ width: `${percent}%`, background: color }} />
-    </span>
-  );
-}
-
 /** A block of the user's data, as text. */
 export function Code({ children }: { readonly children: ReactNode }): ReactNode {
   return (
