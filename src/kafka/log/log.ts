@@ -1,7 +1,4 @@
 import { assert } from "../../lib/assert.ts";
-import { closeAll } from "../../lib/close-all.ts";
-import { makeDirectoryDurably } from "../../host/durable-directory.ts";
-import { syncFile } from "../../host/durable-file.ts";
 import type { Long } from "../../lib/long.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import {
@@ -14,7 +11,7 @@ import {
 } from "../records/batch.ts";
 import { checkReplicated, refused, validateRecords, type Refusal } from "../records/validate.ts";
 import type { EpochEnd } from "./files/leader-epochs.ts";
-import { LogAccess } from "./log-access.ts";
+import type { LogAccess } from "./log-access.ts";
 import { produceRules, type LogConfig } from "./log-config.ts";
 import {
   segmentOptions,
@@ -22,31 +19,24 @@ import {
   type LeaderAppend,
   type LogContext,
   type LogParts,
-  type LogPath,
   type UnexpectedOffset,
 } from "./log-context.ts";
-import { LogAppender } from "./append/log-appender.ts";
-import { LogReader, type LogRead, type TimestampOffset } from "./read/log-reader.ts";
-import { partitionName } from "./files/names.ts";
+import type { LogAppender } from "./append/log-appender.ts";
+import type { LogRead, LogReader, TimestampOffset } from "./read/log-reader.ts";
 import type { ProducerEntry } from "./producers/producer-state.ts";
-import {
-  belowOffset,
-  deletableSegments,
-  oldestSnapshotNeeded,
-  retentionRules,
-  type RetentionRule,
-  type RetentionView,
-} from "./retention.ts";
-import { BatchChecker, type CheckedLog } from "./recovery/batch-checker.ts";
+import { BatchChecker } from "./recovery/batch-checker.ts";
 import type { KnownGaps } from "./recovery/known-gaps.ts";
-import { SegmentDeleter } from "./segments/segment-deleter.ts";
-import { swapSegments } from "./segments/segment-swap.ts";
 import { Segment } from "./segments/segment.ts";
 import type { ReadLimits } from "./read/tail-cache.ts";
 import type { AbortedTxn } from "./indexes/txn-index.ts";
 import type { WriteDone } from "./append/write-queue.ts";
-import { resetLog, truncateLog, type TruncatedLog } from "./truncation.ts";
 import type { RecordWork } from "./work/record-work.ts";
+import { LogState } from "./log-state.ts";
+import { abandon, close } from "./operations/close.ts";
+import { deleteOldSegments, pruneSnapshots } from "./operations/delete-old.ts";
+import { skipTo, takeOver } from "./operations/move.ts";
+import { replaceSegments } from "./operations/replace-segments.ts";
+import { truncateFullyAndStartAt, truncateTo } from "./operations/truncate.ts";
 
 export type { Appended, LeaderAppend, UnexpectedOffset } from "./log-context.ts";
 
@@ -65,63 +55,31 @@ export class PartitionLog {
   onTruncated: ((activeBase: number) => void) | undefined;
   /** Called when a read finds a corrupt batch, with the base offset of its segment. */
   onCorrupt: ((baseOffset: number) => void) | undefined;
-  readonly #context: LogContext;
-  readonly #directory: LogPath;
+  readonly #state: LogState;
   readonly #access: LogAccess;
   readonly #appender: LogAppender;
-  readonly #checked: CheckedLog;
   readonly #reader: LogReader;
-  readonly #deleter: SegmentDeleter;
-
-  // startOffset ≤ lastStableOffset ≤ highWatermark ≤ endOffset
-  #startOffset: number;
-  #highWatermark: number;
-  #firstUnstableOffset: number | undefined;
-
-  readonly #skipFlushIfEmpty: boolean;
-  #truncations = 0;
-  #checkpointMax = Infinity;
   /** The log in another directory that has taken over. It answers the reads that were under way. */
   #successor: PartitionLog | undefined;
 
   constructor(context: LogContext, parts: LogParts) {
-    this.#context = context;
     this.topic = parts.topic;
     this.partition = parts.partition;
     this.logDirectory = parts.logDirectory;
-    this.#directory = parts.directory;
-    this.#skipFlushIfEmpty = parts.skipFlushIfEmpty;
-    this.#startOffset = parts.startOffset;
-    this.#highWatermark = Math.min(Math.max(parts.highWatermark, parts.startOffset), parts.endOffset);
-    this.#access = new LogAccess(context, parts);
-    this.#appender = new LogAppender(context, parts, {
-      onFailure: (error) => this.#access.fail(error),
-      background: this.#access.background,
-      flush: async (upTo) => {
-        await this.flush(upTo);
-        return this.isOpen ? undefined : (this.#access.failure ?? this.#access.unusableError());
-      },
-    });
-    this.#checked = {
-      segments: parts.segments,
-      epochs: parts.epochs,
-      gaps: parts.gaps,
-      startOffset: () => this.#startOffset,
-      endOffset: () => this.endOffset,
-    };
-    this.#reader = new LogReader(this.#checked, this.#appender.tail, context);
-    this.#deleter = new SegmentDeleter(context.timers, this.#access.background);
-    this.setHighWatermark(this.#highWatermark);
+    this.#state = new LogState(context, parts, this);
+    this.#access = this.#state.access;
+    this.#appender = this.#state.appender;
+    this.#reader = this.#state.reader;
   }
 
   /** `topic-partition`. */
   get name(): string {
-    return partitionName(this.topic, this.partition);
+    return this.#state.name;
   }
 
   /** The partition's own directory. */
   get directory(): string {
-    return this.#directory.path;
+    return this.#state.directory.path;
   }
 
   get config(): LogConfig {
@@ -135,11 +93,11 @@ export class PartitionLog {
 
   /** Shared by all logs of the broker. */
   get work(): RecordWork {
-    return this.#context.work;
+    return this.#state.context.work;
   }
 
   get startOffset(): number {
-    return this.#startOffset;
+    return this.#state.startOffset;
   }
 
   get endOffset(): number {
@@ -152,13 +110,11 @@ export class PartitionLog {
   }
 
   get highWatermark(): number {
-    return this.#highWatermark;
+    return this.#state.highWatermark;
   }
 
   get lastStableOffset(): number {
-    return this.#firstUnstableOffset === undefined
-      ? this.#highWatermark
-      : Math.min(this.#firstUnstableOffset, this.#highWatermark);
+    return this.#state.lastStableOffset;
   }
 
   /** Everything below is durable. */
@@ -185,7 +141,7 @@ export class PartitionLog {
 
   /** The number of truncations started, not counting those with nothing to remove. */
   get truncations(): number {
-    return this.#truncations;
+    return this.#state.truncations;
   }
 
   get isOpen(): boolean {
@@ -194,7 +150,7 @@ export class PartitionLog {
 
   /** Open, and neither being truncated or closed nor replacing segments. */
   get isIdle(): boolean {
-    return this.isOpen && this.#access.busy === undefined;
+    return this.#state.isIdle;
   }
 
   /** Bytes appended that are not in the files yet. */
@@ -226,7 +182,7 @@ export class PartitionLog {
     const unusable = this.#unusable();
     if (unusable !== undefined) return unusable;
     const { config } = this;
-    const wallMs = this.#context.clock.wallMs();
+    const wallMs = this.#state.context.clock.wallMs();
     const valid = append.validated ?? validateRecords(records, produceRules(config, append.origin), wallMs);
     if (valid.kind === "refused") return valid;
     if (valid.kind === "empty") return this.#appendNothing(-1, -1, NO_TIMESTAMP, false, onWritten);
@@ -260,7 +216,7 @@ export class PartitionLog {
     if (firstOffset < this.endOffset) return { kind: "unexpected-offset", firstOffset, lastOffset: checked.lastOffset };
     return this.#append(
       checked.size === records.length ? records : records.subarray(0, checked.size),
-      this.#context.clock.wallMs(),
+      this.#state.context.clock.wallMs(),
       NO_TIMESTAMP,
       onWritten,
     );
@@ -275,7 +231,14 @@ export class PartitionLog {
     onWritten: WriteDone,
   ): Appended {
     this.#appender.queue.afterWritten(this.#appender.segments.active, onWritten);
-    return { kind: "appended", firstOffset, lastOffset, logAppendTime, logStartOffset: this.#startOffset, duplicate };
+    return {
+      kind: "appended",
+      firstOffset,
+      lastOffset,
+      logAppendTime,
+      logStartOffset: this.#state.startOffset,
+      duplicate,
+    };
   }
 
   #append(bytes: Buffer, wallMs: number, logAppendTime: number, onWritten: WriteDone): Appended | Refusal {
@@ -284,15 +247,15 @@ export class PartitionLog {
       this.#appender.append(bytes, wallMs, onWritten);
     } catch (thrown) {
       this.#access.changeFailed(thrown);
-      return refused(ErrorCode.KAFKA_STORAGE_ERROR, `Disk error while writing to ${this.#directory.path}.`);
+      return refused(ErrorCode.KAFKA_STORAGE_ERROR, `Disk error while writing to ${this.#state.directory.path}.`);
     }
-    this.#refreshUnstable();
+    this.#state.refreshUnstable();
     return {
       kind: "appended",
       firstOffset,
       lastOffset: this.endOffset - 1,
       logAppendTime,
-      logStartOffset: this.#startOffset,
+      logStartOffset: this.#state.startOffset,
       duplicate: false,
     };
   }
@@ -312,10 +275,7 @@ export class PartitionLog {
 
   /** Sets the high watermark, clamped to the log's start and end offsets, and returns the new value. */
   setHighWatermark(offset: number): number {
-    this.#highWatermark = Math.min(Math.max(offset, this.#startOffset), this.endOffset);
-    this.#appender.producers.onHighWatermark(this.#highWatermark);
-    this.#refreshUnstable();
-    return this.#highWatermark;
+    return this.#state.setHighWatermark(offset);
   }
 
   /** Moves the high watermark forward only. Returns true if it moved. */
@@ -324,46 +284,23 @@ export class PartitionLog {
       offset <= this.endOffset,
       `the high watermark ${offset} of ${this.name} exceeds the log end offset ${this.endOffset}`,
     );
-    return offset > this.#highWatermark && this.setHighWatermark(offset) === offset;
+    return offset > this.#state.highWatermark && this.setHighWatermark(offset) === offset;
   }
 
   /** Advances the log start offset, for DeleteRecords or to follow the leader. Fails above the high watermark. */
   advanceStartOffset(offset: number): Refusal | undefined {
-    if (offset > this.#highWatermark) {
+    if (offset > this.#state.highWatermark) {
       return refused(
         ErrorCode.OFFSET_OUT_OF_RANGE,
-        `The log of ${this.name} cannot start at ${offset}: the high watermark is ${this.#highWatermark}.`,
+        `The log of ${this.name} cannot start at ${offset}: the high watermark is ${this.#state.highWatermark}.`,
       );
     }
-    if (offset > this.#startOffset) this.#moveStart(offset);
+    if (offset > this.#state.startOffset) this.#state.moveStart(offset);
     return undefined;
   }
 
-  #moveStart(offset: number): void {
-    const { flusher, epochs, producers, snapshots } = this.#appender;
-    const moved = offset > this.#startOffset;
-    this.#startOffset = offset;
-    flusher.recoveryPoint = Math.max(flusher.recoveryPoint, offset);
-    epochs.truncateFromStart(offset);
-    this.#appender.saveEpochs();
-    producers.onLogStart(offset);
-    snapshots.pruneLater(this.#access.background, (taken) => taken < offset);
-    this.#refreshUnstable();
-    if (moved) this.onStartMoved?.();
-  }
-
-  #refreshUnstable(): void {
-    const first = this.#appender.producers.firstUnstableOffset;
-    this.#firstUnstableOffset = first === undefined ? undefined : Math.max(first, this.#startOffset);
-    const stable = this.lastStableOffset;
-    assert(
-      this.#startOffset <= stable && stable <= this.#highWatermark && this.#highWatermark <= this.endOffset,
-      `the offsets of ${this.name} are out of order: ${this.#startOffset}, ${stable}, ${this.#highWatermark}, ${this.endOffset}`,
-    );
-  }
-
   expireProducers(wallMs: number): void {
-    this.#appender.producers.expire(wallMs, this.#context.producerExpirationMs);
+    this.#appender.producers.expire(wallMs, this.#state.context.producerExpirationMs);
   }
 
   // ---- leader epochs
@@ -375,7 +312,7 @@ export class PartitionLog {
   /** The leader epoch of the record at the log start offset, if known. */
   get startEpoch(): number | undefined {
     const [first] = this.#appender.epochs.entries;
-    return first !== undefined && first.startOffset <= this.#startOffset ? first.epoch : undefined;
+    return first !== undefined && first.startOffset <= this.#state.startOffset ? first.epoch : undefined;
   }
 
   /**
@@ -426,16 +363,16 @@ export class PartitionLog {
 
   #unreadable(offset: number): Refusal | undefined {
     if (!this.isOpen) return this.#notOpen();
-    return offset >= this.#startOffset && offset <= this.endOffset
+    return offset >= this.#state.startOffset && offset <= this.endOffset
       ? undefined
       : refused(
           ErrorCode.OFFSET_OUT_OF_RANGE,
-          `Offset ${offset} is out of range for ${this.name}, which has offsets ${this.#startOffset} to ${this.endOffset}.`,
+          `Offset ${offset} is out of range for ${this.name}, which has offsets ${this.#state.startOffset} to ${this.endOffset}.`,
         );
   }
 
   checkerFor(segment: Segment): BatchChecker {
-    return new BatchChecker(this.#checked, segment);
+    return new BatchChecker(this.#state.checked, segment);
   }
 
   /** Aborted transactions that overlap [from, to), for read_committed consumers. May include extra ones. */
@@ -446,7 +383,7 @@ export class PartitionLog {
   /** The first record, at or above the log's start, whose timestamp is not below `timestamp`. */
   async offsetForTimestamp(timestamp: Long): Promise<TimestampOffset | undefined> {
     await this.#appender.queue.written(this.#appender.segments.active);
-    const found = await this.guarded(() => this.#reader.offsetForTimestamp(timestamp, this.#startOffset));
+    const found = await this.guarded(() => this.#reader.offsetForTimestamp(timestamp, this.#state.startOffset));
     return found ?? this.#successor?.offsetForTimestamp(timestamp);
   }
 
@@ -461,9 +398,9 @@ export class PartitionLog {
    * all segments and -2 only the first.
    */
   async segmentOffsetsBefore(timestamp: Long, countMax: number): Promise<number[]> {
-    const log = { start: this.#startOffset, end: this.endOffset };
+    const log = { start: this.#state.startOffset, end: this.endOffset };
     const offsets = await this.guarded(() =>
-      this.#reader.segmentOffsetsBefore(timestamp, log, this.#context.clock.wallMs()),
+      this.#reader.segmentOffsetsBefore(timestamp, log, this.#state.context.clock.wallMs()),
     );
     return (offsets ?? (await this.#successor?.segmentOffsetsBefore(timestamp, countMax)) ?? []).slice(0, countMax);
   }
@@ -478,110 +415,37 @@ export class PartitionLog {
    * Rejects if the log is unusable (ERR_LOG_STORAGE) or on an I/O error. `setsAside` keeps the removed records.
    */
   truncateTo(offset: number, { setsAside = false } = {}): Promise<boolean> {
-    assert(offset >= 0, `${this.name} cannot be truncated to ${offset}`);
-    return this.#exclusively(async () => {
-      if (offset >= this.endOffset) {
-        this.#appender.epochs.truncateFromEnd(this.endOffset);
-        this.#appender.saveEpochs();
-        return false;
-      }
-      await (setsAside && this.sizeBytes > 0 ? this.#setAsideFrom(offset) : this.#truncate(truncateLog, offset));
-      return true;
-    });
-  }
-
-  #setAsideFrom(offset: number): Promise<void> {
-    const { disk, setAside } = this.#context;
-    const { topic, partition, endOffset, highWatermark } = this;
-    const startOffset = Math.max(offset, this.#startOffset);
-    const reason = startOffset < highWatermark ? "truncated" : "uncommitted";
-    const note = { topic, partition, reason, startOffset, endOffset, highWatermark } as const;
-    return setAside.add(this.logDirectory, note, async (keptIn) => {
-      await makeDirectoryDurably(disk, keptIn);
-      for (const segment of this.segments) if (segment.baseOffset > offset && segment.unsynced) await segment.sync();
-      this.#access.checkOpen();
-      await this.#truncate(truncateLog, offset, keptIn);
-    });
+    return truncateTo(this.#state, offset, setsAside);
   }
 
   /** Removes all records, leaving an empty log that starts at `offset`. */
   truncateFullyAndStartAt(offset: number): Promise<void> {
-    return this.#exclusively(() => this.#truncate(resetLog, offset));
+    return truncateFullyAndStartAt(this.#state, offset);
   }
 
   /** No checkpoint of the recovery point or the high watermark may exceed this offset. */
   get checkpointMax(): number {
-    return this.#checkpointMax;
+    return this.#state.checkpointMax;
   }
 
   /** Must precede the removal of the records from `offset` on, or recovery would take them for lost. */
   lowerCheckpoints(offset: number): Promise<void> {
-    this.#checkpointMax = offset;
-    return this.#context.saveCheckpoints(this.logDirectory);
-  }
-
-  async #truncate(
-    change: (log: TruncatedLog, offset: number) => Promise<void>,
-    offset: number,
-    keptIn?: string,
-  ): Promise<void> {
-    this.#truncations++;
-    const log: TruncatedLog = {
-      context: this.#context,
-      appender: this.#appender,
-      background: this.#access.background,
-      startOffset: () => this.#startOffset,
-      lowerCheckpoints: async (to) => {
-        await this.lowerCheckpoints(to);
-        this.#access.checkOpen();
-      },
-      epochsSaved: async () => {
-        await this.#appender.epochsSaved();
-        this.#access.checkOpen();
-      },
-      directory: this.#directory.path,
-      keptIn,
-      deleteSegments: (gone) => this.#deleteSegments(gone, "truncated", keptIn),
-      moveEnd: (startOffset, endOffset, producers) => {
-        this.#startOffset = startOffset;
-        this.#appender.resetEndOffset(endOffset, producers);
-        this.#reader.truncated();
-        this.setHighWatermark(Math.min(this.#highWatermark, endOffset));
-      },
-    };
-    await change(log, offset);
-    if (keptIn !== undefined) await this.#context.disk.syncDirectory(keptIn);
-    // The truncation must be durable before any append, or a crash could bring back old records among the new ones.
-    await this.#appender.segments.active.sync();
-    await this.#context.disk.syncDirectory(this.#directory.path);
-    await this.#checked.gaps.truncated(this.#appender.segments.active.baseOffset);
-    this.#checkpointMax = Infinity;
-    this.onTruncated?.(this.#appender.segments.active.baseOffset);
-    // The log start offset and the cleaner's offset may have moved back, and must not cover the next appends.
-    await this.#context.saveCheckpoints(this.logDirectory);
-  }
-
-  /** Pending flushes and writes finish first; meanwhile appends are rejected and flushes wait. */
-  #exclusively<T>(task: () => Promise<T>): Promise<T> {
-    return this.#access.exclusively(async () => {
-      await this.#appender.flusher.settled();
-      await this.#appender.queue.settled();
-      // A pending write may have failed.
-      this.#access.checkOpen();
-      return task();
-    });
+    return this.#state.lowerCheckpoints(offset);
   }
 
   // ---- compaction
 
   /** Updates the record of what the cleaner has changed. No truncation or close overlaps with the write. */
   async recordCompaction(update: (gaps: KnownGaps) => Promise<void>): Promise<void> {
-    await this.#access.swap(() => update(this.#checked.gaps));
+    await this.#access.swap(() => update(this.#state.gaps));
   }
 
   /** Creates a `.cleaned` segment that will replace the one at `baseOffset` and possibly those that follow it. */
   createCleaned(baseOffset: number): Segment {
-    return Segment.create(segmentOptions(this.#context, this.#directory, this.config, baseOffset), "cleaned");
+    return Segment.create(
+      segmentOptions(this.#state.context, this.#state.directory, this.config, baseOffset),
+      "cleaned",
+    );
   }
 
   /**
@@ -589,27 +453,8 @@ export class PartitionLog {
    * truncation count when cleaning began. Returns false, without adding `cleaned`, if the log has changed since then or
    * is no longer usable.
    */
-  async replaceSegments(sources: readonly Segment[], cleaned: Segment, truncations: number): Promise<boolean> {
-    const replaced = await this.#access.swap(() =>
-      cleaned.use(async () => {
-        const { segments } = this.#appender;
-        if (
-          !this.isOpen ||
-          truncations !== this.#truncations ||
-          sources.some((source) => source.active || !segments.all.includes(source))
-        )
-          return false;
-        return swapSegments(this.#context.disk, this.#directory, cleaned, {
-          isOpen: () => this.isOpen,
-          swap: () => {
-            segments.replace(sources, cleaned);
-            this.#appender.tail.dropBefore((segments.after(cleaned) ?? segments.active).baseOffset);
-            this.#deleter.scheduleDeletion(sources, this.config.fileDeleteDelayMs);
-          },
-        });
-      }),
-    );
-    return replaced ?? false;
+  replaceSegments(sources: readonly Segment[], cleaned: Segment, truncations: number): Promise<boolean> {
+    return replaceSegments(this.#state, sources, cleaned, truncations);
   }
 
   // ---- moves between log directories
@@ -626,13 +471,7 @@ export class PartitionLog {
 
   /** Extends the log to `offset` without records, for a copy of a log that ends in a gap. No writes may be pending. */
   skipTo(offset: number): void {
-    if (offset <= this.endOffset) return;
-    try {
-      this.#appender.roll(offset);
-      this.#appender.resetEndOffset(offset, this.#appender.producers);
-    } catch (thrown) {
-      this.#access.changeFailed(thrown);
-    }
+    skipTo(this.#state, offset);
   }
 
   /**
@@ -640,132 +479,50 @@ export class PartitionLog {
    * epochs without records, and producers whose batches are gone. Throws on an I/O error, and `source` is then intact.
    */
   takeOver(source: PartitionLog, path: string): void {
-    assert(this.endOffset === source.endOffset, `the copy of ${this.name} ends at ${this.endOffset}`);
-    const { epochs, snapshots, flusher } = this.#appender;
-    const { producers } = source.#appender;
-    this.#context.disk.renameSync(this.directory, path);
-    this.moved(path);
-    // The next flush must make the new name durable.
-    flusher.newFiles = true;
-    this.#appender.defersFlushes = false;
-    this.#appender.producers = producers;
-    // Recovery starts from the snapshot at the base of a segment.
-    snapshots.resetLastSnapshotOffset(Math.max(0, this.endOffset - 1));
-    snapshots.take(producers);
-    this.#appender.roll(this.endOffset);
-    epochs.clear();
-    for (const { epoch, startOffset } of source.#appender.epochs.entries) epochs.assign(epoch, startOffset);
+    takeOver(this.#state, source.#state, path);
     this.setHighWatermark(source.highWatermark);
     this.advanceStartOffset(source.startOffset);
     this.onStartMoved = source.onStartMoved;
     this.onCorrupt = source.onCorrupt;
     source.#successor = this;
+    source.#state.isReplaced = true;
   }
 
   // ---- retention
 
   /** Deletes segments that breach retention or are below the log start offset. Returns the number deleted. */
-  async deleteOldSegments(): Promise<number> {
-    const rules =
-      (await this.guarded(() => retentionRules(this.config, this.#retentionView(), this.#context.clock.wallMs()))) ??
-      [];
-    let count = 0;
-    for (const rule of rules) count += (await this.guarded(() => this.#deleteBy(rule))) ?? 0;
-    return count;
-  }
-
-  #retentionView(): RetentionView {
-    return {
-      segments: this.#appender.segments,
-      startOffset: this.#startOffset,
-      highWatermark: this.#highWatermark,
-      endOffset: this.endOffset,
-    };
-  }
-
-  async #deleteBy(rule: RetentionRule): Promise<number> {
-    if (!this.isIdle || this.#successor !== undefined) return 0;
-    const { segments } = this.#appender;
-    const unwanted = deletableSegments(this.#retentionView(), rule).length;
-    if (unwanted === 0) return 0;
-    if (unwanted === segments.all.length) this.#appender.roll(this.endOffset);
-    this.#moveStart(Math.max(this.#startOffset, (segments.all[unwanted] ?? segments.active).baseOffset));
-    const startOffset = this.#startOffset;
-    const truncations = this.#truncations;
-    // An epoch history that starts before the first segment would show that segments are missing.
-    await this.#appender.epochsSaved();
-    if (!this.isIdle || truncations !== this.#truncations) return 0;
-    const gone = deletableSegments(this.#retentionView(), belowOffset(segments, startOffset));
-    this.#deleteSegments(gone, rule.why);
-    return gone.length;
-  }
-
-  /** Takes segments out of the log; their files are removed after file.delete.delay.ms. */
-  #deleteSegments(gone: readonly Segment[], why: string, keptIn?: string): void {
-    if (gone.length === 0) return;
-    this.#context.log.info("Deleted log segments", {
-      log: this.name,
-      why,
-      baseOffsets: gone.map((segment) => segment.baseOffset),
-    });
-    this.#appender.segments.remove(gone);
-    this.#deleter.scheduleDeletion(gone, this.config.fileDeleteDelayMs, keptIn);
+  deleteOldSegments(): Promise<number> {
+    return deleteOldSegments(this.#state);
   }
 
   /**
    * Called after the recovery point is checkpointed. Removes snapshots that no recovery or truncation is likely to
    * need.
    */
-  async pruneSnapshots(): Promise<void> {
-    const oldest = oldestSnapshotNeeded(this.#appender.segments, this.recoveryPoint);
-    await this.guarded(() => this.#appender.snapshots.prune((offset) => offset < oldest));
+  pruneSnapshots(): Promise<void> {
+    return pruneSnapshots(this.#state);
   }
 
   // ---- flush and close
 
   /** Makes everything below `upTo` durable and advances the recovery point to it. */
-  async flush(upTo = this.endOffset): Promise<void> {
-    while (this.#access.exclusive !== undefined) await this.#access.exclusive;
-    // The log may have been truncated in the meantime.
-    if (this.isOpen) await this.guarded(() => this.#appender.flusher.flush(Math.min(upTo, this.endOffset)));
+  flush(upTo = this.endOffset): Promise<void> {
+    return this.#state.flush(upTo);
   }
 
   /** Flushes, trims and closes all files, so that the next startup needs no recovery. */
-  async close(): Promise<void> {
-    await this.#exclusively(async () => {
-      const { segments, flusher, snapshots, producers } = this.#appender;
-      if (segments.active.active) segments.active.deactivate();
-      segments.active.trim();
-      // A log that never had a record has nothing to flush.
-      if (this.endOffset > 0 || !this.#skipFlushIfEmpty) {
-        await flusher.flush(this.endOffset);
-        const snapshot = snapshots.take(producers);
-        if (snapshot !== undefined) await syncFile(this.#context.disk, snapshot);
-        await this.#context.disk.syncDirectory(this.#directory.path);
-      }
-      this.#access.state = "closed";
-      await this.#closeFiles();
-    });
+  close(): Promise<void> {
+    return close(this.#state);
   }
 
   /** Closes the log without writing, because it is being deleted or its disk failed. Later errors are not reported. */
-  async abandon(): Promise<void> {
-    if (this.isOpen) this.#access.state = "retired";
-    while (this.#access.busy !== undefined) await this.#access.busy;
-    await this.#appender.queue.settled();
-    // Errors from closing the files no longer matter.
-    await this.#closeFiles().catch(() => undefined);
+  abandon(): Promise<void> {
+    return abandon(this.#state);
   }
 
   /** Called after the directory is renamed. */
   moved(path: string): void {
-    this.#directory.path = path;
-  }
-
-  async #closeFiles(): Promise<void> {
-    const { tail, segments } = this.#appender;
-    tail.truncateTo(0);
-    await closeAll([this.#deleter, ...segments.all]);
+    this.#state.directory.path = path;
   }
 
   /** Runs I/O on the log's files. Yields undefined if that fails the log, or if a segment was deleted meanwhile. */

@@ -1,0 +1,157 @@
+import { assert } from "../../lib/assert.ts";
+import { LogAccess } from "./log-access.ts";
+import type { LogContext, LogParts, LogPath } from "./log-context.ts";
+import { LogAppender } from "./append/log-appender.ts";
+import { LogReader } from "./read/log-reader.ts";
+import { partitionName } from "./files/names.ts";
+import type { CheckedLog } from "./recovery/batch-checker.ts";
+import type { KnownGaps } from "./recovery/known-gaps.ts";
+import { SegmentDeleter } from "./segments/segment-deleter.ts";
+import type { Segment } from "./segments/segment.ts";
+
+export interface LogListeners {
+  readonly onStartMoved: (() => void) | undefined;
+  readonly onTruncated: ((activeBase: number) => void) | undefined;
+}
+
+/** The parts and offsets of one log. Only PartitionLog and the operations that it delegates to see this. */
+export class LogState {
+  readonly topic: string;
+  readonly partition: number;
+  readonly logDirectory: string;
+  readonly context: LogContext;
+  readonly directory: LogPath;
+  readonly access: LogAccess;
+  readonly appender: LogAppender;
+  readonly checked: CheckedLog;
+  readonly gaps: KnownGaps;
+  readonly reader: LogReader;
+  readonly deleter: SegmentDeleter;
+  readonly listeners: LogListeners;
+  readonly skipFlushIfEmpty: boolean;
+
+  // startOffset ≤ lastStableOffset ≤ highWatermark ≤ endOffset
+  startOffset: number;
+  highWatermark: number;
+  #firstUnstableOffset: number | undefined;
+
+  truncations = 0;
+  checkpointMax = Infinity;
+  /** A log in another directory has taken over. */
+  isReplaced = false;
+
+  constructor(context: LogContext, parts: LogParts, listeners: LogListeners) {
+    this.topic = parts.topic;
+    this.partition = parts.partition;
+    this.logDirectory = parts.logDirectory;
+    this.context = context;
+    this.directory = parts.directory;
+    this.gaps = parts.gaps;
+    this.listeners = listeners;
+    this.skipFlushIfEmpty = parts.skipFlushIfEmpty;
+    this.startOffset = parts.startOffset;
+    this.highWatermark = Math.min(Math.max(parts.highWatermark, parts.startOffset), parts.endOffset);
+    this.access = new LogAccess(context, parts);
+    this.appender = new LogAppender(context, parts, {
+      onFailure: (error) => this.access.fail(error),
+      background: this.access.background,
+      flush: async (upTo) => {
+        await this.flush(upTo);
+        return this.access.isOpen ? undefined : (this.access.failure ?? this.access.unusableError());
+      },
+    });
+    this.checked = {
+      segments: parts.segments,
+      epochs: parts.epochs,
+      gaps: parts.gaps,
+      startOffset: () => this.startOffset,
+      endOffset: () => this.endOffset,
+    };
+    this.reader = new LogReader(this.checked, this.appender.tail, context);
+    this.deleter = new SegmentDeleter(context.timers, this.access.background);
+    this.setHighWatermark(this.highWatermark);
+  }
+
+  get endOffset(): number {
+    return this.appender.offset;
+  }
+
+  get name(): string {
+    return partitionName(this.topic, this.partition);
+  }
+
+  get lastStableOffset(): number {
+    return this.#firstUnstableOffset === undefined
+      ? this.highWatermark
+      : Math.min(this.#firstUnstableOffset, this.highWatermark);
+  }
+
+  get isIdle(): boolean {
+    return this.access.isOpen && this.access.busy === undefined;
+  }
+
+  setHighWatermark(offset: number): number {
+    this.highWatermark = Math.min(Math.max(offset, this.startOffset), this.endOffset);
+    this.appender.producers.onHighWatermark(this.highWatermark);
+    this.refreshUnstable();
+    return this.highWatermark;
+  }
+
+  moveStart(offset: number): void {
+    const { flusher, epochs, producers, snapshots } = this.appender;
+    const moved = offset > this.startOffset;
+    this.startOffset = offset;
+    flusher.recoveryPoint = Math.max(flusher.recoveryPoint, offset);
+    epochs.truncateFromStart(offset);
+    this.appender.saveEpochs();
+    producers.onLogStart(offset);
+    snapshots.pruneLater(this.access.background, (taken) => taken < offset);
+    this.refreshUnstable();
+    if (moved) this.listeners.onStartMoved?.();
+  }
+
+  refreshUnstable(): void {
+    const first = this.appender.producers.firstUnstableOffset;
+    this.#firstUnstableOffset = first === undefined ? undefined : Math.max(first, this.startOffset);
+    const stable = this.lastStableOffset;
+    assert(
+      this.startOffset <= stable && stable <= this.highWatermark && this.highWatermark <= this.endOffset,
+      `the offsets of ${this.name} are out of order: ${this.startOffset}, ${stable}, ${this.highWatermark}, ${this.endOffset}`,
+    );
+  }
+
+  lowerCheckpoints(offset: number): Promise<void> {
+    this.checkpointMax = offset;
+    return this.context.saveCheckpoints(this.logDirectory);
+  }
+
+  async flush(upTo: number): Promise<void> {
+    while (this.access.exclusive !== undefined) await this.access.exclusive;
+    // The log may have been truncated in the meantime.
+    if (this.access.isOpen)
+      await this.access.guarded(() => this.appender.flusher.flush(Math.min(upTo, this.endOffset)));
+  }
+
+  /** Pending flushes and writes finish first; meanwhile appends are rejected and flushes wait. */
+  exclusively<T>(task: () => Promise<T>): Promise<T> {
+    return this.access.exclusively(async () => {
+      await this.appender.flusher.settled();
+      await this.appender.queue.settled();
+      // A pending write may have failed.
+      this.access.checkOpen();
+      return task();
+    });
+  }
+
+  /** Takes segments out of the log; their files are removed after file.delete.delay.ms. */
+  deleteSegments(gone: readonly Segment[], why: string, keptIn?: string): void {
+    if (gone.length === 0) return;
+    this.context.log.info("Deleted log segments", {
+      log: this.name,
+      why,
+      baseOffsets: gone.map((segment) => segment.baseOffset),
+    });
+    this.appender.segments.remove(gone);
+    this.deleter.scheduleDeletion(gone, this.appender.config.fileDeleteDelayMs, keptIn);
+  }
+}

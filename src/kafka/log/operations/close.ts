@@ -1,0 +1,34 @@
+import { closeAll } from "../../../lib/close-all.ts";
+import { syncFile } from "../../../host/durable-file.ts";
+import type { LogState } from "../log-state.ts";
+
+export async function close(log: LogState): Promise<void> {
+  await log.exclusively(async () => {
+    const { segments, flusher, snapshots, producers } = log.appender;
+    if (segments.active.active) segments.active.deactivate();
+    segments.active.trim();
+    // A log that never had a record has nothing to flush.
+    if (log.endOffset > 0 || !log.skipFlushIfEmpty) {
+      await flusher.flush(log.endOffset);
+      const snapshot = snapshots.take(producers);
+      if (snapshot !== undefined) await syncFile(log.context.disk, snapshot);
+      await log.context.disk.syncDirectory(log.directory.path);
+    }
+    log.access.state = "closed";
+    await closeFiles(log);
+  });
+}
+
+export async function abandon(log: LogState): Promise<void> {
+  if (log.access.isOpen) log.access.state = "retired";
+  while (log.access.busy !== undefined) await log.access.busy;
+  await log.appender.queue.settled();
+  // Errors from closing the files no longer matter.
+  await closeFiles(log).catch(() => undefined);
+}
+
+async function closeFiles(log: LogState): Promise<void> {
+  const { tail, segments } = log.appender;
+  tail.truncateTo(0);
+  await closeAll([log.deleter, ...segments.all]);
+}

@@ -1,0 +1,50 @@
+import {
+  belowOffset,
+  deletableSegments,
+  oldestSnapshotNeeded,
+  retentionRules,
+  type RetentionRule,
+  type RetentionView,
+} from "../retention.ts";
+import type { LogState } from "../log-state.ts";
+
+export async function deleteOldSegments(log: LogState): Promise<number> {
+  const rules =
+    (await log.access.guarded(() =>
+      retentionRules(log.appender.config, retentionView(log), log.context.clock.wallMs()),
+    )) ?? [];
+  let count = 0;
+  for (const rule of rules) count += (await log.access.guarded(() => deleteBy(log, rule))) ?? 0;
+  return count;
+}
+
+function retentionView(log: LogState): RetentionView {
+  return {
+    segments: log.appender.segments,
+    startOffset: log.startOffset,
+    highWatermark: log.highWatermark,
+    endOffset: log.endOffset,
+  };
+}
+
+async function deleteBy(log: LogState, rule: RetentionRule): Promise<number> {
+  if (!log.isIdle || log.isReplaced) return 0;
+  const { segments } = log.appender;
+  const unwanted = deletableSegments(retentionView(log), rule).length;
+  if (unwanted === 0) return 0;
+  if (unwanted === segments.all.length) log.appender.roll(log.endOffset);
+  log.moveStart(Math.max(log.startOffset, (segments.all[unwanted] ?? segments.active).baseOffset));
+  const startOffset = log.startOffset;
+  const truncations = log.truncations;
+  // An epoch history that starts before the first segment would show that segments are missing.
+  await log.appender.epochsSaved();
+  if (!log.isIdle || truncations !== log.truncations) return 0;
+  const gone = deletableSegments(retentionView(log), belowOffset(segments, startOffset));
+  log.deleteSegments(gone, rule.why);
+  return gone.length;
+}
+
+export async function pruneSnapshots(log: LogState): Promise<void> {
+  const oldest = oldestSnapshotNeeded(log.appender.segments, log.appender.flusher.recoveryPoint);
+  await log.access.guarded(() => log.appender.snapshots.prune((offset) => offset < oldest));
+}
