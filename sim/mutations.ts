@@ -403,9 +403,9 @@ export const MUTATIONS: readonly Mutation[] = [
   // Transactions
   {
     name: "read_committed reads open transactions",
-    file: "kafka/log/log.ts",
-    find: "Math.min(this.#firstUnstableOffset, this.#highWatermark)",
-    replace: "this.#highWatermark",
+    file: "kafka/log/log-state.ts",
+    find: "Math.min(this.#firstUnstableOffset, this.highWatermark)",
+    replace: "this.highWatermark",
     by: { file: "transaction-scenarios", title: "read_committed skips" },
   },
   {
@@ -476,7 +476,7 @@ export const MUTATIONS: readonly Mutation[] = [
     name: "compaction goes past the last stable offset",
     file: "kafka/log/log.ts",
     find: "Math.min(this.recoveryPoint, this.lastStableOffset,",
-    replace: "Math.min(this.recoveryPoint, this.#highWatermark,",
+    replace: "Math.min(this.recoveryPoint, this.highWatermark,",
     by: { file: "transaction-scenarios", title: "neither an open" },
   },
   {

@@ -2,12 +2,13 @@ import { isUnderReplicated } from "../admin/health/predicates.ts";
 import { takeSnapshot } from "../admin/health/snapshot.ts";
 import type { Host } from "../host/host.ts";
 import { sleep } from "../host/wait.ts";
-import { KafkaClient, type ClusterMetadata, type Endpoint } from "../kafka/client/kafka-client.ts";
+import { KafkaClient, type ClusterMetadata } from "../kafka/client/kafka-client.ts";
 import type { ClientSecurity } from "../kafka/client/security.ts";
+import type { Address } from "../lib/address.ts";
 import { toError } from "../lib/error.ts";
 
 export interface Brokers {
-  readonly bootstrap: readonly Endpoint[];
+  readonly bootstrap: readonly Address[];
   readonly security: ClientSecurity | undefined;
 }
 
@@ -29,7 +30,7 @@ export async function whenReady(
   brokers: Brokers,
   signal: AbortSignal,
   onSilence?: (error: Error) => void,
-): Promise<Endpoint | undefined> {
+): Promise<Address | undefined> {
   const told = await poll(
     host,
     brokers,
@@ -39,7 +40,7 @@ export async function whenReady(
   return told === undefined ? undefined : controllerOf(told);
 }
 
-function controllerOf({ brokers, controllerId }: ClusterMetadata): Endpoint | undefined {
+function controllerOf({ brokers, controllerId }: ClusterMetadata): Address | undefined {
   return brokers.find(({ nodeId }) => nodeId === controllerId);
 }
 

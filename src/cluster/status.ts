@@ -1,7 +1,8 @@
 import { healthLevel, isOffline, isUnderReplicated, partitionsWhere } from "../admin/health/predicates.ts";
 import { takeSnapshot, type ClusterSnapshot } from "../admin/health/snapshot.ts";
 import type { Host } from "../host/host.ts";
-import { KafkaClient, type Endpoint } from "../kafka/client/kafka-client.ts";
+import { KafkaClient } from "../kafka/client/kafka-client.ts";
+import type { Address } from "../lib/address.ts";
 import { memberState, type MemberMode } from "../zookeeper/client/four-letter-word.ts";
 import type { Brokers } from "./readiness.ts";
 import type { AdminAccess } from "./security.ts";
@@ -26,8 +27,8 @@ export interface ClusterStatus {
 
 export interface ReachableNode {
   readonly id: number;
-  readonly kafka: Endpoint;
-  readonly zookeeper: Endpoint;
+  readonly kafka: Address;
+  readonly zookeeper: Address;
 }
 
 const TIMEOUT_MS = 2000;

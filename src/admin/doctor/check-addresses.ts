@@ -1,8 +1,8 @@
-import { isLoopback, sameAddress } from "../../lib/address.ts";
+import { formatAddress, isLoopback, sameAddress } from "../../lib/address.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import { portFix, problem, warning, type Finding } from "../finding.ts";
 import type { ClusterFacts } from "../health/facts.ts";
-import { addressText, portErrorText } from "../health/wording.ts";
+import { portErrorText } from "../health/wording.ts";
 import type { Facts, NodeFacts } from "./facts.ts";
 
 /** Whether the addresses in a node's files can work. */
@@ -14,7 +14,7 @@ function checkMember({ member }: NodeFacts): Finding[] {
   const client = member?.settings?.client;
   if (member?.settings === undefined || client === undefined) return [];
   if (!client.isOwn) {
-    const message = `The member's client address ${addressText(client)} is not an address of this machine.`;
+    const message = `The member's client address ${formatAddress(client)} is not an address of this machine.`;
     return [problem("foreign-listener", message, `Correct or remove clientPortAddress in ${member.file}.`)];
   }
   if (member.settings.state?.kind !== "silent") return [];
@@ -31,7 +31,7 @@ function checkListeners({ broker, member }: NodeFacts, cluster: ClusterFacts | u
     return foreign.map(({ address }) =>
       problem(
         "foreign-listener",
-        `listeners has ${addressText(address)}, which is not an address of this machine.`,
+        `listeners has ${formatAddress(address)}, which is not an address of this machine.`,
         `In ${file}, put this machine's own address into listeners ("hostname -I" shows it). A public address that ` +
           "is forwarded to this machine belongs in advertised.listeners.",
       ),
@@ -44,7 +44,7 @@ function checkListeners({ broker, member }: NodeFacts, cluster: ClusterFacts | u
     others.some((other) => other.advertised !== undefined && !isLoopback(other.advertised.address.host));
   const useOwnAddress = `Set advertised.listeners in ${file} to an address of this machine that clients and other brokers can reach`;
   for (const { address, error } of advertised) {
-    const shown = `The broker advertises ${addressText(address)}`;
+    const shown = `The broker advertises ${formatAddress(address)}`;
     const holder = others.find((other) => other.advertised && sameAddress(other.advertised.address, address));
     if (holder !== undefined)
       findings.push(problem("address-in-use", `${shown}, as broker ${holder.id} does.`, `${useOwnAddress}.`));
@@ -79,7 +79,7 @@ function checkListeners({ broker, member }: NodeFacts, cluster: ClusterFacts | u
     findings.push(
       warning(
         "metrics-unreachable",
-        `The metrics port ${addressText(metrics.address)} cannot be reached: ${portErrorText(metrics.error)}.`,
+        `The metrics port ${formatAddress(metrics.address)} cannot be reached: ${portErrorText(metrics.error)}.`,
         portFix(metrics.address, metrics.error, "Restart the broker to apply odradek.metrics.port."),
       ),
     );
@@ -91,7 +91,7 @@ function checkConnect({ broker, member }: NodeFacts): Finding[] {
   const { servers, client } = member.settings;
   const connect = parseConnectString(broker.settings.zookeeperConnect);
   if (connect.servers.length > 1 || servers.length < 2) return [];
-  const all = servers.map(({ host, clientPort }) => addressText({ host, port: clientPort ?? client.port }));
+  const all = servers.map(({ host, clientPort }) => formatAddress({ host, port: clientPort ?? client.port }));
   const value = new Set(all).size === all.length ? `${all.join(",")}${connect.chroot}` : "HOST:PORT,HOST:PORT,...";
   return [
     warning(

@@ -1,4 +1,4 @@
-import { sameAddress } from "../../lib/address.ts";
+import { formatAddress, sameAddress } from "../../lib/address.ts";
 import { shellWord } from "../../lib/shell-word.ts";
 import { counted, someOf } from "../../lib/wording.ts";
 import { portFix, problem, warning, type Finding } from "../finding.ts";
@@ -11,7 +11,7 @@ import {
   partitionsWhere,
   type PartitionState,
 } from "../health/predicates.ts";
-import { addressText, memberText, portErrorText } from "../health/wording.ts";
+import { memberText, portErrorText } from "../health/wording.ts";
 import { servicesOf, type Facts } from "./facts.ts";
 
 /** The checks of a running cluster, as seen from this machine. */
@@ -35,8 +35,8 @@ export function checkCluster(facts: Facts): Finding[] {
 function notRunning(facts: Facts, { bootstrap, members }: ClusterFacts): Finding[] {
   if (facts.nodes.length === 0) {
     const tried = [
-      ...bootstrap.map(({ address, error = "" }) => `${addressText(address)}: ${portErrorText(error)}`),
-      ...members.map(({ address, state }) => `${addressText(address)}: ${memberText(state)}`),
+      ...bootstrap.map(({ address, error = "" }) => `${formatAddress(address)}: ${portErrorText(error)}`),
+      ...members.map(({ address, state }) => `${formatAddress(address)}: ${memberText(state)}`),
     ];
     const codes = [
       ...bootstrap.map(({ error }) => error),
@@ -62,7 +62,7 @@ function notRunning(facts: Facts, { bootstrap, members }: ClusterFacts): Finding
 }
 
 function checkMember({ id, address, state }: MemberFacts): Finding[] {
-  const name = `ZooKeeper member ${id === undefined ? "" : `${id} `}at ${addressText(address)}`;
+  const name = `ZooKeeper member ${id === undefined ? "" : `${id} `}at ${formatAddress(address)}`;
   if (state.kind === "serving") return [];
   if (state.kind === "waiting")
     return [
@@ -93,7 +93,7 @@ function checkOneEnsemble({ members }: ClusterFacts): Finding[] {
   );
   const isAlone = ({ state }: MemberFacts): boolean => state.kind === "serving" && state.mode === "standalone";
   if (heads.length < 2 && !(members.length > 1 && heads.some(isAlone))) return [];
-  const modes = heads.map(({ address, state }) => `${addressText(address)} is ${memberText(state)}`);
+  const modes = heads.map(({ address, state }) => `${formatAddress(address)} is ${memberText(state)}`);
   return [
     problem(
       "separate-ensembles",
@@ -117,7 +117,7 @@ function checkPeerPorts({ members, ensemble }: ClusterFacts): Finding[] {
       if (error === undefined || (kind === "quorum" && !leads && error === "ECONNREFUSED")) return [];
       return problem(
         `${kind}-port-unreachable`,
-        `The ${kind} port of server.${id}, ${addressText(address)}, cannot be reached: ${portErrorText(error)}.`,
+        `The ${kind} port of server.${id}, ${formatAddress(address)}, cannot be reached: ${portErrorText(error)}.`,
         portFix(
           address,
           error,
@@ -133,7 +133,7 @@ function checkBroker({ id, registered, advertised, otherListeners }: BrokerFacts
   const own = nodes.find(({ broker }) => broker?.settings?.id === id)?.broker;
   if (!registered) {
     if (advertised !== undefined && advertised.error === undefined) {
-      const message = `Broker ${id} runs at ${addressText(advertised.address)}, but is not registered in ZooKeeper.`;
+      const message = `Broker ${id} runs at ${formatAddress(advertised.address)}, but is not registered in ZooKeeper.`;
       return [problem("broker-unregistered", message, "Run the doctor on its server, which may not reach ZooKeeper.")];
     }
     const { name: unit, activeState } = own?.units?.[0] ?? {};
@@ -161,7 +161,7 @@ function checkBroker({ id, registered, advertised, otherListeners }: BrokerFacts
     // A further listener may be meant for another network.
     return (port === advertised ? problem : warning)(
       "advertised-unreachable",
-      `Broker ${id} advertises ${addressText(address)}, which cannot be reached from here: ${portErrorText(error)}.`,
+      `Broker ${id} advertises ${formatAddress(address)}, which cannot be reached from here: ${portErrorText(error)}.`,
       portFix(
         address,
         error,

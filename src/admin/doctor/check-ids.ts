@@ -1,8 +1,7 @@
-import { sameAddress } from "../../lib/address.ts";
+import { formatAddress, sameAddress } from "../../lib/address.ts";
 import { shellWord } from "../../lib/shell-word.ts";
 import { problem, warning, type Finding } from "../finding.ts";
 import { isUp, type ClusterFacts, type ServerLine } from "../health/facts.ts";
-import { addressText } from "../health/wording.ts";
 import type { Facts, NodeFacts } from "./facts.ts";
 
 export function checkIds({ nodes, cluster }: Facts): Finding[] {
@@ -89,7 +88,7 @@ function checkRegistration(node: NodeFacts, cluster: ClusterFacts | undefined): 
   return [
     problem(
       "broker-id-in-use",
-      `broker.id is ${id}, but broker ${id} runs at ${addressText(address)}, which ${node.broker.file} does not name.`,
+      `broker.id is ${id}, but broker ${id} runs at ${formatAddress(address)}, which ${node.broker.file} does not name.`,
       `If that is another server, set an unused id here, such as broker.id=${unused}` +
         `${owners.length > 0 ? `, then ${emptying(node)}` : ""}. If it is this broker, restart it to apply the file.`,
     ),

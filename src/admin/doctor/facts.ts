@@ -1,4 +1,4 @@
-import type { Endpoint } from "../../kafka/client/kafka-client.ts";
+import type { Address } from "../../lib/address.ts";
 import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
 import type { ClusterFacts, PortFacts, ReplicationSettings, SecurityFacts, ServerLine } from "../health/facts.ts";
 
@@ -43,7 +43,7 @@ export interface MemberSettings {
   readonly servers: readonly (ServerLine & { readonly isOwn: boolean })[];
   /** With quorumListenOnAllIPs, the own server line may hold an address that is translated to this machine's. */
   readonly listensOnAll: boolean;
-  readonly client: (Endpoint & { readonly isOwn: boolean }) | undefined;
+  readonly client: (Address & { readonly isOwn: boolean }) | undefined;
   readonly state: MemberState | undefined;
 }
 

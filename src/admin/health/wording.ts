@@ -1,9 +1,4 @@
-import type { Address } from "../../lib/address.ts";
 import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
-
-export function addressText({ host, port }: Address): string {
-  return `${host.includes(":") ? `[${host}]` : host}:${port}`;
-}
 
 const ERROR_TEXTS: Readonly<Record<string, string>> = {
   ECONNREFUSED: "connection refused",

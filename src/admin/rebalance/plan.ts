@@ -1,4 +1,4 @@
-import type { TopicPartition } from "../../kafka/client/kafka-client.ts";
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { counted, someOf } from "../../lib/wording.ts";

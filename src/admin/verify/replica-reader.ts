@@ -1,7 +1,8 @@
-import { isLeaderMoving, type KafkaClient, type TopicPartition } from "../../kafka/client/kafka-client.ts";
+import { isLeaderMoving, type KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { fetch } from "../../kafka/protocol/messages/fetch.ts";
 import { listOffsets } from "../../kafka/protocol/messages/list-offsets.ts";
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { errorCode, isOperational } from "../../lib/error.ts";
 import { portErrorText } from "../health/wording.ts";
 import { splitBatches, type StoredBatch } from "./stored-batch.ts";

@@ -1,7 +1,6 @@
 import { diagnose } from "../../admin/doctor/diagnose.ts";
 import { surveyCluster } from "../../admin/health/survey.ts";
 import type { ClusterTarget } from "../../admin/health/target.ts";
-import { addressText } from "../../admin/health/wording.ts";
 import { membersOf } from "../../deploy/cluster-file/spec.ts";
 import { placeText } from "../../deploy/remote/fleet.ts";
 import { missingVaultAdvice, vaultDirectory } from "../../deploy/security/vault.ts";
@@ -9,6 +8,7 @@ import { probePorts } from "../../deploy/survey/server.ts";
 import type { Site } from "../../deploy/survey/survey.ts";
 import type { Host } from "../../host/host.ts";
 import type { ConnectOptions, Connection } from "../../host/net.ts";
+import { formatAddress } from "../../lib/address.ts";
 import { OperationalError, relayed, toError } from "../../lib/error.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { reportLines } from "../doctor/report.ts";
@@ -85,10 +85,10 @@ function probingHost({ host, fleet }: Site): Host {
   const probe = async (to: ConnectOptions): Promise<string | undefined> =>
     (await probePorts(fleet.routeTo(to.host), [to]))[0]?.error;
   const connect = async (to: ConnectOptions): Promise<Connection> => {
-    const probed = errors.get(addressText(to)) ?? probe(to);
-    errors.set(addressText(to), probed);
+    const probed = errors.get(formatAddress(to)) ?? probe(to);
+    errors.set(formatAddress(to), probed);
     const code = await probed;
-    if (code !== undefined) throw new OperationalError(relayed(code), `${addressText(to)} can't be reached`);
+    if (code !== undefined) throw new OperationalError(relayed(code), `${formatAddress(to)} can't be reached`);
     return host.net.connect(to);
   };
   return { ...host, net: { ...host.net, connect } };

@@ -1,6 +1,5 @@
 import type { CheckResult } from "../../admin/finding.ts";
 import { readLayout } from "../../admin/rebalance/survey.ts";
-import { hostAndPort } from "../../deploy/cluster-file/spec.ts";
 import { planJson, planLines } from "../../deploy/plan/describe.ts";
 import type { Step } from "../../deploy/plan/steps.ts";
 import { checkAvailability } from "../../deploy/preflight/changes.ts";
@@ -9,6 +8,7 @@ import type { Source } from "../../deploy/roll/source.ts";
 import { accessOf, vaultDirectory, writeVault, type Vault } from "../../deploy/security/vault.ts";
 import { commonView, hasData, type Survey } from "../../deploy/survey/facts.ts";
 import type { Site } from "../../deploy/survey/survey.ts";
+import { formatAddress } from "../../lib/address.ts";
 import { isOperational, toError } from "../../lib/error.ts";
 import { clientPaths } from "../../secure/client-files.ts";
 import { withAdmin, type AdminIo } from "../connection/admin-session.ts";
@@ -59,7 +59,9 @@ export function runPlan(
       ...found,
       ...(findings.length > 0 ? [{ name: "availability", title: "Availability", skipped: undefined, findings }] : []),
     ];
-    const bootstrap = spec.nodes.map(({ address }) => hostAndPort(address, spec.ports.kafka)).join(",");
+    const bootstrap = spec.nodes
+      .map(({ address }) => formatAddress({ host: address, port: spec.ports.kafka }))
+      .join(",");
     const result = (ok: boolean, error: string | null = null): number => {
       const outcome = { ok, changed: hasBegun, bootstrap, findings: findingsOf(checks), steps: planJson(steps), error };
       if (options.json === true) io.out(JSON.stringify({ ...outcome, clientFiles: clients }));

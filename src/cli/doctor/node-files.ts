@@ -7,9 +7,9 @@ import type { ServerLine } from "../../admin/health/facts.ts";
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import type { Host } from "../../host/host.ts";
 import { isWildcardAddress } from "../../host/net.ts";
-import type { Endpoint } from "../../kafka/client/kafka-client.ts";
 import type { BrokerConfig } from "../../kafka/config/broker-config.ts";
 import { loadBrokerConfig } from "../../kafka/config/load.ts";
+import type { Address } from "../../lib/address.ts";
 import { ConfigError } from "../../lib/config/read.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { JaasFile } from "../../lib/jaas-file.ts";
@@ -111,7 +111,7 @@ export function withoutSamples({ broker, member }: LoadedNode): LoadedNode {
 }
 
 /** The address at which this machine reaches one of its own listeners. */
-export function localAddress({ host, port }: Endpoint): Endpoint {
+export function localAddress({ host, port }: Address): Address {
   return { host: host === "" || isWildcardAddress(host) ? "localhost" : host, port };
 }
 

@@ -2,11 +2,12 @@ import { isUp, isHealthy as isSurveyHealthy, type BrokerFacts, type ClusterFacts
 import { isOffline, isUnderReplicated, partitionsWhere } from "../../admin/health/predicates.ts";
 import { surveyCluster } from "../../admin/health/survey.ts";
 import type { ClusterTarget } from "../../admin/health/target.ts";
-import { addressText, memberText, portErrorText } from "../../admin/health/wording.ts";
+import { memberText, portErrorText } from "../../admin/health/wording.ts";
 import { existingCluster } from "../../cluster/cluster-directory.ts";
 import { runningCluster, UNIDENTIFIED_REASON } from "../../cluster/cluster-lock.ts";
 import { adminAccess } from "../../cluster/security.ts";
 import { clusterStatus, type ClusterStatus } from "../../cluster/status.ts";
+import { formatAddress } from "../../lib/address.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { loadNode } from "../doctor/node-files.ts";
 import { fittedTable, MISSING } from "../print/table.ts";
@@ -42,13 +43,13 @@ export async function surveyedStatus(
   const offline = topics && partitionsWhere(topics, isOffline);
   const members = cluster.members.map(({ id, address, state }) => ({
     id: id ?? null,
-    address: addressText(address),
+    address: formatAddress(address),
     mode: state.kind === "serving" ? state.mode : null,
     error: state.kind === "serving" ? null : memberText(state),
   }));
   const brokers = cluster.brokers.map((broker) => ({
     id: broker.id,
-    address: broker.advertised === undefined ? null : addressText(broker.advertised.address),
+    address: broker.advertised === undefined ? null : formatAddress(broker.advertised.address),
     up: isUp(broker),
     controller: broker.id === cluster.controllerId,
     error: brokerError(broker),
@@ -85,7 +86,7 @@ function brokerError({ registered, advertised }: BrokerFacts): string | null {
 
 function hints({ bootstrap, topics, controllerId }: ClusterFacts): string[] {
   const failed = bootstrap.flatMap(({ address, error }) =>
-    topics !== undefined || error === undefined ? [] : `${addressText(address)}: ${portErrorText(error)}`,
+    topics !== undefined || error === undefined ? [] : `${formatAddress(address)}: ${portErrorText(error)}`,
   );
   return [
     ...failed,

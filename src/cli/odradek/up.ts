@@ -14,12 +14,11 @@ import { adminAccess, adminConfigOf, refreshCredentials } from "../../cluster/se
 import { Supervisor, type SupervisorEvent } from "../../cluster/supervisor.ts";
 import { checkSystem } from "../../cluster/system.ts";
 import { realHost, type RealHost } from "../../host/real/host.ts";
-import type { Endpoint } from "../../kafka/client/kafka-client.ts";
+import { formatAddress, type Address } from "../../lib/address.ts";
 import { OperationalError, plainMessage, toError } from "../../lib/error.ts";
 import { formatted, joined, multiline, type Printable } from "../../lib/printable.ts";
 import { shellWord } from "../../lib/shell-word.ts";
 import { clientPaths } from "../../secure/client-files.ts";
-import { endpointText } from "../connection/bootstrap.ts";
 import { SupervisedNodes } from "./console-nodes.ts";
 import { consoleLine, serveConsole, type ConsoleServer } from "./console-server.ts";
 import { ExitCode, type CommandIo } from "../io/command-io.ts";
@@ -163,7 +162,7 @@ async function openConsole(
   try {
     return await serveConsole({
       bootstrap: nodes.map(({ kafka }) => kafka),
-      zookeeper: nodes.map(({ zookeeper }) => endpointText(zookeeper)).join(","),
+      zookeeper: nodes.map(({ zookeeper }) => formatAddress(zookeeper)).join(","),
       commandConfig: isSecure ? adminConfigOf(directory) : undefined,
       nodes: control,
       host: options.consoleHost,
@@ -225,8 +224,8 @@ function report(
 ): ReadyReport {
   return {
     readyMs: Math.round(readyMs),
-    kafka: cluster.nodes.map(({ kafka }) => endpointText(kafka)),
-    zookeeper: cluster.nodes.map(({ zookeeper }) => endpointText(zookeeper)),
+    kafka: cluster.nodes.map(({ kafka }) => formatAddress(kafka)),
+    zookeeper: cluster.nodes.map(({ zookeeper }) => formatAddress(zookeeper)),
     console: webConsole?.url ?? null,
     consoleTokenFile: webConsole?.tokenFile,
     clientFiles: cluster.isSecure ? clientPaths(clientsDirectory(cluster.directory)) : undefined,
@@ -240,8 +239,8 @@ function announceReady(ready: ReadyReport, options: UpOptions, io: CommandIo): v
 }
 
 /** The brokers also reach each other at these addresses. */
-function warnUnreachable(brokers: readonly Endpoint[], error: Error, io: CommandIo): void {
-  const line = `still waiting: no broker reachable at ${brokers.map(endpointText).join(", ")} (${plainMessage(error)}). The address in advertised.listeners in each node's server.properties must be reachable from this machine too`;
+function warnUnreachable(brokers: readonly Address[], error: Error, io: CommandIo): void {
+  const line = `still waiting: no broker reachable at ${brokers.map(formatAddress).join(", ")} (${plainMessage(error)}). The address in advertised.listeners in each node's server.properties must be reachable from this machine too`;
   io.err(line);
   sendToParent(line);
 }

@@ -1,5 +1,5 @@
-import { addressText } from "../../admin/health/wording.ts";
 import type { Host } from "../../host/host.ts";
+import { formatAddress } from "../../lib/address.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { ensembleSecurityOf } from "../connection/client-security.ts";
@@ -25,7 +25,7 @@ export async function zkTarget(words: readonly string[], options: SubjectOptions
   if (target?.zookeeper === undefined) throw new OperationalError("ERR_USAGE", "name the members with --zookeeper");
   const { servers, chroot } = target.zookeeper;
   const security = await ensembleSecurityOf({ ...options, nodeProperties: nodePropertiesOf(nodes) }, host);
-  return { connect: servers.map(addressText).join(",") + chroot, security, words };
+  return { connect: servers.map(formatAddress).join(",") + chroot, security, words };
 }
 
 /** Puts back the `--` that Commander drops, which the shell needs in `set /a -- -1`. */

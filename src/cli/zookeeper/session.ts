@@ -1,13 +1,13 @@
 import { memberText } from "../../admin/health/wording.ts";
 import type { Host } from "../../host/host.ts";
 import { within } from "../../host/wait.ts";
+import { formatAddress } from "../../lib/address.ts";
 import { ZooKeeperClient, type Outcome, type ZooKeeperClientOptions } from "../../zookeeper/client/client.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
 import { memberState } from "../../zookeeper/client/four-letter-word.ts";
 import type { Watcher } from "../../zookeeper/client/watches.ts";
 import { ErrorCode } from "../../zookeeper/protocol/errors.ts";
 import { EventType } from "../../zookeeper/protocol/op-codes.ts";
-import { endpointText } from "../connection/bootstrap.ts";
 import { ShellError } from "./arguments.ts";
 import { errorMessage } from "./format.ts";
 
@@ -128,7 +128,7 @@ export class ShellSession {
     );
     const hopeful = members.some(({ state }) => state.kind === "serving");
     if (await this.connectedWithin(hopeful ? this.client.sessionTimeoutMs : 0)) return true;
-    const states = members.map(({ at, state }) => `${endpointText(at)}: ${memberText(state)}`);
+    const states = members.map(({ at, state }) => `${formatAddress(at)}: ${memberText(state)}`);
     this.events.unreachable(`No session with ZooKeeper. ${states.join("; ")}`);
     return false;
   }

@@ -1,11 +1,13 @@
 import { metadataFrom, movesInProgress } from "../../admin/health/snapshot.ts";
 import { partitionName } from "../../admin/partitions.ts";
 import { perTopic } from "../../kafka/client/group-offsets.ts";
-import type { ClusterMetadata, Endpoint, KafkaClient, TopicPartition } from "../../kafka/client/kafka-client.ts";
+import type { ClusterMetadata, KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { logDirsOf } from "../../kafka/client/log-dirs.ts";
 import type { Reassignment } from "../../kafka/client/reassignments.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { listOffsets } from "../../kafka/protocol/messages/list-offsets.ts";
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
+import type { Address } from "../../lib/address.ts";
 
 export interface LogDirectory {
   readonly path: string;
@@ -23,19 +25,19 @@ export interface StorageReading {
 }
 
 /** Makes a client with these timeouts for the cluster that is being watched. */
-export type Connect = (bootstrap: readonly Endpoint[], timeoutMs: number) => KafkaClient;
+export type Connect = (bootstrap: readonly Address[], timeoutMs: number) => KafkaClient;
 
 const LATEST = -1;
 const STORAGE = { channel: "storage", timeoutMs: 10_000, retryTimeoutMs: 0 };
 
 /** Reads from one broker, where a KafkaClient would turn to another. A failure resolves with undefined. */
 export class BrokerReader {
-  readonly address: Endpoint;
+  readonly address: Address;
   readonly #connect: () => KafkaClient;
   #client: KafkaClient | undefined;
   #isClosed = false;
 
-  constructor(connect: Connect, address: Endpoint, timeoutMs: number) {
+  constructor(connect: Connect, address: Address, timeoutMs: number) {
     this.address = address;
     this.#connect = () => connect([address], timeoutMs);
   }

@@ -1,6 +1,6 @@
-import { addressText } from "../../admin/health/wording.ts";
 import { partitionName } from "../../admin/partitions.ts";
-import type { TopicPartition } from "../../kafka/client/kafka-client.ts";
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
+import { formatAddress } from "../../lib/address.ts";
 import { epochOf } from "./members.ts";
 import { healthOf, responds, type BrokerState, type MemberRole, type Sample } from "./sample.ts";
 
@@ -38,11 +38,11 @@ const MERGE_MS = 3000;
 export function changesBetween(before: Sample, after: Sample): Change[] {
   const changes: Change[] = [];
   for (const { id, address, role, stats } of after.members) {
-    const old = before.members.find((member) => addressText(member.address) === addressText(address));
+    const old = before.members.find((member) => formatAddress(member.address) === formatAddress(address));
     const epoch = stats === null ? null : epochOf(stats.zxid);
     const isReelected = role === "leader" && epoch !== epochOf(old?.stats?.zxid ?? 0n);
     if (old !== undefined && (old.role !== role || isReelected))
-      changes.push({ kind: "member", member: id === null ? addressText(address) : String(id), role, epoch });
+      changes.push({ kind: "member", member: id === null ? formatAddress(address) : String(id), role, epoch });
   }
   for (const { id, state } of after.brokers)
     if (state !== (before.brokers.find((broker) => broker.id === id)?.state ?? "down"))

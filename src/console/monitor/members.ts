@@ -1,6 +1,5 @@
-import { addressText } from "../../admin/health/wording.ts";
 import type { Host } from "../../host/host.ts";
-import type { Endpoint } from "../../kafka/client/kafka-client.ts";
+import { formatAddress, type Address } from "../../lib/address.ts";
 import { errorCode } from "../../lib/error.ts";
 import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import { fourLetterWord } from "../../zookeeper/client/four-letter-word.ts";
@@ -14,7 +13,7 @@ const MODES = ["leader", "follower", "observer", "standalone"] as const;
 /** Asks with `srvr`, the only four-letter word that members allow by default. Never rejects. */
 export async function readMember(
   host: Host,
-  at: Endpoint,
+  at: Address,
   timeoutMs: number,
   security?: ZooKeeperSecurity,
 ): Promise<MemberReading> {
@@ -46,11 +45,11 @@ export function parseSrvr(text: string): MemberReading {
 /** `srvr` does not tell a member's id, but the first byte of each session id that it grants does. Never rejects. */
 export async function readMemberId(
   host: Host,
-  at: Endpoint,
+  at: Address,
   timeoutMs: number,
   security?: ZooKeeperSecurity,
 ): Promise<number | null> {
-  const client = new ZooKeeperClient(host, { connect: addressText(at), sessionTimeoutMs: 2 * timeoutMs, security });
+  const client = new ZooKeeperClient(host, { connect: formatAddress(at), sessionTimeoutMs: 2 * timeoutMs, security });
   const limit = host.timers.after(timeoutMs, () => void client.abandon());
   client.start();
   const session = (await client.whenConnected()) ? client.session : undefined;

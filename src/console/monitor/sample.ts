@@ -5,7 +5,8 @@ import {
   type HealthLevel,
   type PartitionState,
 } from "../../admin/health/predicates.ts";
-import type { Endpoint, TopicPartition } from "../../kafka/client/kafka-client.ts";
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
+import type { Address } from "../../lib/address.ts";
 import type { MemberMode } from "../../zookeeper/client/four-letter-word.ts";
 
 /** The state of a cluster at one moment. */
@@ -30,7 +31,7 @@ export type BrokerState = "up" | "unreachable" | "joining" | "down";
 export interface BrokerSample {
   readonly id: number;
   /** Null for a broker that is known only by its replicas. */
-  readonly address: Endpoint | null;
+  readonly address: Address | null;
   readonly rack: string | null;
   readonly state: BrokerState;
 }
@@ -41,7 +42,7 @@ export type MemberRole = MemberMode | "electing" | "silent" | "down";
 export interface MemberSample {
   /** Null until the member has served. */
   readonly id: number | null;
-  readonly address: Endpoint;
+  readonly address: Address;
   readonly role: MemberRole;
   /** Null unless it serves. */
   readonly stats: MemberStats | null;

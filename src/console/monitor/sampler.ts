@@ -2,9 +2,9 @@ import { isUnderReplicated } from "../../admin/health/predicates.ts";
 import { snapshotOf, type ClusterSnapshot } from "../../admin/health/snapshot.ts";
 import type { Host } from "../../host/host.ts";
 import { within } from "../../host/wait.ts";
-import type { ClusterMetadata, Endpoint } from "../../kafka/client/kafka-client.ts";
+import type { ClusterMetadata } from "../../kafka/client/kafka-client.ts";
 import type { Reassignment } from "../../kafka/client/reassignments.ts";
-import { sameAddress } from "../../lib/address.ts";
+import { sameAddress, type Address } from "../../lib/address.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { BrokerReader, type Connect, type StorageReading } from "./broker-reader.ts";
 import { readMember, readMemberId, type MemberReading } from "./members.ts";
@@ -14,9 +14,9 @@ import type { BrokerSample, PartitionSample, Sample } from "./sample.ts";
 export interface SamplerOptions {
   readonly host: Host;
   readonly connect: Connect;
-  readonly bootstrap: readonly Endpoint[];
+  readonly bootstrap: readonly Address[];
   /** The members' client addresses, with their ids if these are known. */
-  readonly members: readonly (Endpoint & { readonly id?: number })[];
+  readonly members: readonly (Address & { readonly id?: number })[];
   readonly zookeeperSecurity?: ZooKeeperSecurity | undefined;
 }
 
@@ -29,7 +29,7 @@ interface WatchedBroker {
 }
 
 interface WatchedMember {
-  readonly address: Endpoint;
+  readonly address: Address;
   readonly reading: Probe<MemberReading>;
   readonly id: Probe<number | null>;
 }
@@ -120,7 +120,7 @@ export class Sampler {
     await Promise.all([...this.#seeds, ...this.#brokers.values()].map(({ reader }) => reader.close()));
   }
 
-  #reader(at: Endpoint): BrokerReader {
+  #reader(at: Address): BrokerReader {
     return new BrokerReader(this.#options.connect, at, TIMEOUT_MS);
   }
 

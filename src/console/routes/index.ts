@@ -1,5 +1,5 @@
-import { addressText } from "../../admin/health/wording.ts";
 import { protocolOf } from "../../kafka/client/security.ts";
+import { formatAddress } from "../../lib/address.ts";
 import { NO_INPUT, route, type Routes } from "../server/route.ts";
 import { clusterRoutes } from "./cluster/index.ts";
 import { dataRoutes } from "./data/index.ts";
@@ -11,7 +11,7 @@ export const routes = {
     changes: false,
     input: NO_INPUT,
     handle: (_input, { target, readOnly, nodes }) => ({
-      bootstrap: target.bootstrap.map(addressText),
+      bootstrap: target.bootstrap.map(formatAddress),
       readOnly,
       hasZooKeeper: target.zookeeper !== undefined,
       isSecured: protocolOf(target.security) !== "PLAINTEXT",

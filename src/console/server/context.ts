@@ -1,7 +1,8 @@
 import { adminOf, type Admin } from "../../admin/admin.ts";
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import type { Host } from "../../host/host.ts";
-import { KafkaClient, type Endpoint } from "../../kafka/client/kafka-client.ts";
+import { KafkaClient } from "../../kafka/client/kafka-client.ts";
+import type { Address } from "../../lib/address.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import type { NodeControl } from "./node-control.ts";
 import type { Security } from "./security.ts";
@@ -18,13 +19,13 @@ export interface ConsoleContext {
   /** Aborted when the console closes. */
   readonly closed: AbortSignal;
   /** A client with its own connections, for fetches that wait. The caller closes it. */
-  newClient(bootstrap?: readonly Endpoint[], timeoutMs?: number): KafkaClient;
+  newClient(bootstrap?: readonly Address[], timeoutMs?: number): KafkaClient;
   /** The result of `create`, which is called once for each console: for caches and samplers. */
   shared<T>(create: (context: ConsoleContext) => T): T;
 }
 
 export interface ContextOptions extends Security {
-  readonly bootstrap: readonly Endpoint[];
+  readonly bootstrap: readonly Address[];
   /** `host:port,host:port/chroot` */
   readonly zookeeper?: string | undefined;
   readonly nodes?: NodeControl | undefined;

@@ -1,4 +1,3 @@
-import { addressText } from "../../admin/health/wording.ts";
 import { partitionName } from "../../admin/partitions.ts";
 import { decodeBrokerRegistration } from "../../kafka/znodes/broker.ts";
 import {
@@ -15,6 +14,7 @@ import {
   decodeReassignments,
 } from "../../kafka/znodes/notifications.ts";
 import { decodePartitionState, decodeTopic, isBeingReassigned } from "../../kafka/znodes/topic.ts";
+import { formatAddress } from "../../lib/address.ts";
 import { errorCode } from "../../lib/error.ts";
 import { someOf } from "../../lib/wording.ts";
 
@@ -179,7 +179,7 @@ function read(path: string, { kind, topic, broker }: Meaning, data: Buffer): Pai
   }
   if (kind === "broker") {
     const { endpoints, rack } = decodeBrokerRegistration(broker ?? -1, data);
-    const listeners = endpoints.map((at): Pair => ["listener", `${at.listenerName}://${addressText(at)}`]);
+    const listeners = endpoints.map((at): Pair => ["listener", `${at.listenerName}://${formatAddress(at)}`]);
     return rack === null ? listeners : [...listeners, ["rack", rack]];
   }
   if (kind === "topic") {

@@ -84,7 +84,3 @@ export type MemberSpec = Pick<NodeSpec, "id" | "address">;
 export function membersOf(spec: ClusterSpec): readonly MemberSpec[] {
   return spec.nodes.filter((node) => node.isMember);
 }
-
-export function hostAndPort(address: string, port: number): string {
-  return `${address.includes(":") ? `[${address}]` : address}:${port}`;
-}

@@ -1,6 +1,7 @@
 import { checkSpace, checkTemporary } from "../../admin/doctor/check-machine.ts";
 import { portFix, problem, warning, type Finding } from "../../admin/finding.ts";
-import { addressText, portErrorText } from "../../admin/health/wording.ts";
+import { portErrorText } from "../../admin/health/wording.ts";
+import { formatAddress } from "../../lib/address.ts";
 import { shellWord } from "../../lib/shell-word.ts";
 import { someOf } from "../../lib/wording.ts";
 import type { ClusterSpec, NodeSpec, Service } from "../cluster-file/spec.ts";
@@ -105,7 +106,7 @@ export function checkRoutes({ facts }: Server, readable: readonly Server[]): Fin
     .map(({ address, error = "" }) => {
       const ports = closed.filter((one) => one.address.host === address.host).map((one) => one.address.port);
       const others = ports.length > 1 ? ` The same goes for port ${someOf(ports.slice(1))}.` : "";
-      const message = `it can't reach ${addressText(address)}: ${portErrorText(error)}.${others}`;
+      const message = `it can't reach ${formatAddress(address)}: ${portErrorText(error)}.${others}`;
       return problem("port-unreachable", message, portFix(address, error, ""));
     });
 }

@@ -2,8 +2,9 @@ import { takeSnapshot } from "../../admin/health/snapshot.ts";
 import { listQuotas } from "../../admin/quotas.ts";
 import type { Host } from "../../host/host.ts";
 import { ClusterAdmin, type ConfigResult } from "../../kafka/client/cluster-admin.ts";
-import { KafkaClient, type Endpoint } from "../../kafka/client/kafka-client.ts";
+import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import type { ClientSecurity } from "../../kafka/client/security.ts";
+import type { Address } from "../../lib/address.ts";
 import { memberState } from "../../zookeeper/client/four-letter-word.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import type { PortsSpec } from "../cluster-file/spec.ts";
@@ -43,12 +44,12 @@ export async function viewCluster(reach: Reach, addresses: readonly string[]): P
   };
 }
 
-function clientOf({ host, access }: Reach, bootstrap: readonly Endpoint[], retryTimeoutMs: number): KafkaClient {
+function clientOf({ host, access }: Reach, bootstrap: readonly Address[], retryTimeoutMs: number): KafkaClient {
   const options = { clientId: "odradek-deploy", requestTimeoutMs: RESPONSE_MS_MAX, random: host.random };
   return new KafkaClient({ host, bootstrap, retryTimeoutMs, security: access?.kafka, ...options });
 }
 
-async function brokerView(reach: Reach, at: Endpoint): Promise<BrokerView | undefined> {
+async function brokerView(reach: Reach, at: Address): Promise<BrokerView | undefined> {
   const client = clientOf(reach, [at], 0);
   try {
     const { controllerId, brokers, topics } = await takeSnapshot(client);

@@ -1,8 +1,7 @@
 import { isIP } from "node:net";
 import type { PortFacts } from "../../admin/health/facts.ts";
 import type { Clock } from "../../host/clock.ts";
-import type { Endpoint } from "../../kafka/client/kafka-client.ts";
-import { isLoopback } from "../../lib/address.ts";
+import { isLoopback, type Address } from "../../lib/address.ts";
 import { BUILD_FILE, buildIn } from "../../lib/build.ts";
 import { isHost } from "../cluster-file/schema.ts";
 import { ENGINES, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
@@ -66,7 +65,7 @@ export async function awaitLastStep(ssh: Ssh): Promise<void> {
 export async function surveyServer(
   ssh: Ssh,
   spec: ClusterSpec,
-  { clock, peers }: { readonly clock: Clock; readonly peers: readonly Endpoint[] },
+  { clock, peers }: { readonly clock: Clock; readonly peers: readonly Address[] },
 ): Promise<ServerFacts> {
   const { install } = spec.paths;
   const { staged, undo, roster } = workplace(spec);
@@ -314,7 +313,7 @@ const CONNECT_ERRORS = [
 ] as const;
 
 /** Opens a connection from the server to each address, and closes it again. */
-export async function probePorts(ssh: Ssh, addresses: readonly Endpoint[]): Promise<PortFacts[]> {
+export async function probePorts(ssh: Ssh, addresses: readonly Address[]): Promise<PortFacts[]> {
   if (addresses.length === 0) return [];
   const answers = await ask(
     ssh,

@@ -10,8 +10,9 @@ import { createTopics } from "../protocol/messages/create-topics.ts";
 import { deleteTopics } from "../protocol/messages/delete-topics.ts";
 import { describeConfigs } from "../protocol/messages/describe-configs.ts";
 import { incrementalAlterConfigs } from "../protocol/messages/incremental-alter-configs.ts";
+import type { TopicPartition } from "../protocol/topic-partition.ts";
 import type { VersionBounds } from "./api-negotiation.ts";
-import type { ClusterMetadata, KafkaClient, TopicPartition } from "./kafka-client.ts";
+import type { ClusterMetadata, KafkaClient } from "./kafka-client.ts";
 import { partitionOffsets, type OffsetOptions, type OffsetSpec, type OffsetResult } from "./partition-offsets.ts";
 import { listReassignments, type Reassignment } from "./reassignments.ts";
 

@@ -2,7 +2,7 @@ import type { Decoded, Input } from "../../codec/schema.ts";
 import { ZERO_UUID } from "../../codec/model.ts";
 import type { Host } from "../../host/host.ts";
 import { Backoff, Sleeper } from "../../host/wait.ts";
-import { formatAddress } from "../../lib/address.ts";
+import { formatAddress, type Address } from "../../lib/address.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, isOperational, OperationalError } from "../../lib/error.ts";
 import { ERR_NATIVE_MODULE } from "../../lib/native-module.ts";
@@ -10,18 +10,14 @@ import type { Api } from "../protocol/api.ts";
 import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import { findCoordinator } from "../protocol/messages/find-coordinator.ts";
 import { metadata as metadataApi } from "../protocol/messages/metadata.ts";
+import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { NegotiatedConnection, type VersionedResponse, type VersionBounds } from "./api-negotiation.ts";
 import { isSecurityError, type ClientSecurity } from "./security.ts";
-
-export interface Endpoint {
-  readonly host: string;
-  readonly port: number;
-}
 
 export interface KafkaClientOptions {
   readonly host: Host;
   /** Used until brokers are known, and whenever no known broker responds. Must not be empty. */
-  readonly bootstrap: readonly Endpoint[];
+  readonly bootstrap: readonly Address[];
   readonly clientId: string;
   /** The timeout for one request, and for establishing a connection. */
   readonly requestTimeoutMs: number;
@@ -54,11 +50,6 @@ export interface RetryPolicy<T> {
   readonly retryTimeoutMs?: number | undefined;
   /** Shortens the first backoff. Each later one doubles, up to the usual length. */
   readonly firstBackoffMs?: number | undefined;
-}
-
-export interface TopicPartition {
-  readonly topic: string;
-  readonly partition: number;
 }
 
 /** A partition's cached metadata. */
@@ -118,7 +109,7 @@ interface KnownTopic {
 export class KafkaClient {
   readonly host: Host;
   readonly #options: KafkaClientOptions;
-  readonly #brokers = new Map<number, Endpoint>();
+  readonly #brokers = new Map<number, Address>();
   /** Endpoints that failed to connect since the last metadata response. */
   readonly #unreachable = new Set<string>();
   readonly #topics = new Map<string, KnownTopic>();
@@ -143,7 +134,7 @@ export class KafkaClient {
   }
 
   /** The last known address of a broker or coordinator. */
-  endpointOf(brokerId: number): Endpoint | undefined {
+  endpointOf(brokerId: number): Address | undefined {
     return this.#brokers.get(brokerId);
   }
 
@@ -343,7 +334,7 @@ export class KafkaClient {
     for (const connecting of connections) await connecting.then((connection) => connection.close(), ignored);
   }
 
-  async #locate(id: number): Promise<Endpoint> {
+  async #locate(id: number): Promise<Address> {
     const known = this.#brokers.get(id);
     // An unreachable broker may have restarted at a different address.
     if (known === undefined || this.#unreachable.has(formatAddress(known))) await this.metadata([]);
@@ -381,7 +372,7 @@ export class KafkaClient {
   }
 
   async #exchange<A extends Api>(
-    endpoint: Endpoint,
+    endpoint: Address,
     api: A,
     request: (version: number) => Input<A["request"]>,
     options: SendOptions,
@@ -394,7 +385,7 @@ export class KafkaClient {
   }
 
   /** Reuses an open or pending connection, or opens a new one. */
-  async #connect(endpoint: Endpoint, channel: string): Promise<NegotiatedConnection> {
+  async #connect(endpoint: Address, channel: string): Promise<NegotiatedConnection> {
     if (this.#closed) throw closedError();
     const name = `${formatAddress(endpoint)} ${channel}`;
     for (let existing = this.#connections.get(name); existing !== undefined; existing = this.#connections.get(name)) {

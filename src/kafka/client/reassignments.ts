@@ -2,8 +2,9 @@ import { ErrorCode } from "../protocol/error-codes.ts";
 import { toBrokerId } from "../protocol/ids.ts";
 import { alterPartitionReassignments } from "../protocol/messages/alter-partition-reassignments.ts";
 import { listPartitionReassignments } from "../protocol/messages/list-partition-reassignments.ts";
+import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { perTopic } from "./group-offsets.ts";
-import { brokerError, type KafkaClient, type RetryOptions, type TopicPartition } from "./kafka-client.ts";
+import { brokerError, type KafkaClient, type RetryOptions } from "./kafka-client.ts";
 
 /** Partition reassignment (KIP-455). Both requests follow the controller, and reject on a top-level error code. */
 

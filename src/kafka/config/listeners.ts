@@ -1,18 +1,8 @@
 import { repeated } from "../../lib/repeated.ts";
+import type { Endpoint } from "../protocol/endpoint.ts";
 import { securityProtocols, type SecurityProtocol } from "../protocol/security-protocol.ts";
 
 export { securityProtocols, type SecurityProtocol };
-
-/** An endpoint in configs, znodes and responses. Source: core/src/main/scala/kafka/cluster/EndPoint.scala. */
-export interface Endpoint {
-  /** Upper case. */
-  readonly listenerName: string;
-  /** Empty for the machine's host name. IPv6 addresses have no brackets. */
-  readonly host: string;
-  /** 0: any free port. */
-  readonly port: number;
-  readonly securityProtocol: SecurityProtocol;
-}
 
 /** A parsed value, with one message for each problem found. */
 export interface Parsed<T> {

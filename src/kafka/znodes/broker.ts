@@ -1,20 +1,11 @@
 import { errorCode, OperationalError } from "../../lib/error.ts";
-import { formatEndpoint } from "../protocol/endpoint.ts";
+import { formatEndpoint, type Endpoint } from "../protocol/endpoint.ts";
 import { badZnode, decodeJson, encodeJson, type ZnodeObject } from "./json.ts";
 import { paths } from "./paths.ts";
 
 /** A security protocol's id on the wire is its index in this list. */
 export const securityProtocols = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"] as const;
 export type SecurityProtocol = (typeof securityProtocols)[number];
-
-export interface Endpoint {
-  /** Upper case. */
-  readonly listenerName: string;
-  /** IPv6 addresses have no brackets. Empty if the registration has no host. */
-  readonly host: string;
-  readonly port: number;
-  readonly securityProtocol: SecurityProtocol;
-}
 
 export interface VersionRange {
   readonly min: number;

@@ -1,4 +1,4 @@
-import { addressText } from "../../../admin/health/wording.ts";
+import { formatAddress } from "../../../lib/address.ts";
 import { Checkup } from "../../monitor/checkup.ts";
 import { ClusterMonitor } from "../../monitor/monitor.ts";
 import { RebalanceJobs } from "../../monitor/rebalance-jobs.ts";
@@ -35,7 +35,7 @@ export function services(context: ConsoleContext): Services {
   const jobs = new RebalanceJobs((timeoutMs) => context.newClient(bootstrap, timeoutMs));
   const znodes =
     zookeeper &&
-    new ZnodeBrowser(host, zookeeper.servers.map(addressText).join(",") + zookeeper.chroot, zookeeperSecurity);
+    new ZnodeBrowser(host, zookeeper.servers.map(formatAddress).join(",") + zookeeper.chroot, zookeeperSecurity);
   context.closed.addEventListener(
     "abort",
     () => void Promise.allSettled([monitor.close(), jobs.close(), znodes?.close()]),

@@ -1,5 +1,5 @@
-import { addressText } from "../../../admin/health/wording.ts";
 import { comparePartitions, partitionName } from "../../../admin/partitions.ts";
+import { formatAddress } from "../../../lib/address.ts";
 import { epochOf, lagOf } from "../../monitor/members.ts";
 import type { Observation } from "../../monitor/monitor.ts";
 import { bytesOf, loadOf, nodesOf, representatives, skewOf } from "../../monitor/nodes.ts";
@@ -21,7 +21,7 @@ export function brokerViews(observed: Observation) {
   };
   return loaded.map((broker) => ({
     ...broker,
-    address: broker.address && addressText(broker.address),
+    address: broker.address && formatAddress(broker.address),
     isController: broker.id === controller,
     skew: {
       replicas: skew("replicas", broker.replicas),
@@ -35,7 +35,7 @@ export function memberView(member: MemberSample, all: readonly MemberSample[]) {
   const { id, address, role, stats } = member;
   return {
     id,
-    address: addressText(address),
+    address: formatAddress(address),
     role,
     lag: lagOf(member, all),
     stats: stats && { ...stats, zxid: `0x${stats.zxid.toString(16)}`, epoch: epochOf(stats.zxid) },

@@ -1,9 +1,10 @@
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
+import { formatAddress } from "../../../lib/address.ts";
 import { isOperational, toError } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import type { PeerLink } from "../../client/peer-link.ts";
-import type { Endpoint } from "../../znodes/broker.ts";
+import type { Endpoint } from "../../protocol/endpoint.ts";
 import { brokerOfPath, paths } from "../../znodes/paths.ts";
 import {
   answerProbe,
@@ -92,7 +93,7 @@ export class FastFailover {
     for (const broker of brokers) {
       const endpoint = broker.endpoints.find(({ listenerName }) => listenerName === interBrokerListener);
       if (broker.id === brokerId || endpoint === undefined) continue;
-      const key = `${broker.epoch}@${endpoint.host}:${endpoint.port}`;
+      const key = `${broker.epoch}@${formatAddress(endpoint)}`;
       if (!gone.delete(key)) this.#peers.set(key, this.#watchPeer(broker, endpoint));
     }
     for (const [key, peer] of gone) {
@@ -111,7 +112,7 @@ export class FastFailover {
         if ((await this.#run(removeSilentBroker(broker, probeVersion))) !== true) return;
         log.warn("Removed the registration of a dead broker", {
           broker: broker.id,
-          reason: `${endpoint.host}:${endpoint.port} refuses connections, and the broker did not answer a probe`,
+          reason: `${formatAddress(endpoint)} refuses connections, and the broker did not answer a probe`,
         });
       },
     });

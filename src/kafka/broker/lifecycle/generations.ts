@@ -2,7 +2,7 @@ import type { Timer } from "../../../host/clock.ts";
 import { replaceTextFile } from "../../../host/durable-file.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
-import { errorCode, OperationalError, plainMessage, toError } from "../../../lib/error.ts";
+import { isOperational, OperationalError, plainMessage, toError } from "../../../lib/error.ts";
 import { forEach } from "../../../lib/for-each.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import { readTextFile } from "../../log/files/checkpoint.ts";
@@ -152,7 +152,7 @@ export class Generations {
     try {
       await task();
     } catch (error) {
-      if (errorCode(error) === undefined) throw error;
+      if (!isOperational(error)) throw error;
       if (!isOutage(error) && !this.#closed)
         this.#options.log.warn("Failed to advance the generation", { reason: plainMessage(toError(error)) });
     }
@@ -170,7 +170,7 @@ async function readFiles(options: GenerationsOptions): Promise<Map<string, Expec
   for (const { path, failure } of options.logs.directories) {
     if (failure !== undefined) continue;
     const text = await readTextFile(options.host.disk, `${path}/${GENERATION_FILE}`).catch((error: unknown) => {
-      if (errorCode(error) === undefined) throw error;
+      if (!isOperational(error)) throw error;
       return "";
     });
     const match = text.startsWith(head) ? /^from=(\d{1,9})\nto=(\d{1,9})\n$/.exec(text.slice(head.length)) : null;

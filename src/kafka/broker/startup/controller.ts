@@ -1,7 +1,7 @@
-import type { Endpoint } from "../../config/listeners.ts";
 import type { LiveBroker } from "../../controller/context.ts";
 import { Controller } from "../../controller/controller.ts";
 import type { BrokerLink } from "../../controller/ports.ts";
+import type { Endpoint } from "../../protocol/endpoint.ts";
 import type { Advertiser } from "../lifecycle/advertiser.ts";
 import type { Membership, StartupContext } from "./context.ts";
 import { openControlLink } from "./links.ts";

@@ -1,6 +1,7 @@
 import type { Long } from "../../../lib/long.ts";
 import type { LogFields } from "../../../host/log.ts";
 import type { ErrorCode } from "../../protocol/error-codes.ts";
+import type { TopicPartition } from "../../protocol/topic-partition.ts";
 
 /** Inputs and outputs of the group coordinator's core, independent of the wire and disk formats. */
 
@@ -71,11 +72,6 @@ export interface SyncResult {
   readonly protocolType: string | null;
   readonly protocolName: string | null;
   readonly assignment: Buffer;
-}
-
-export interface TopicPartition {
-  readonly topic: string;
-  readonly partition: number;
 }
 
 export interface CommitPartition extends TopicPartition {

@@ -4,6 +4,7 @@ import { assertNever } from "../../../lib/assert.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../protocol/internal-topics.ts";
+import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { buildBatch } from "../../records/build.ts";
 import { produceTo, type InSyncMin } from "../../replication/produce.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
@@ -19,7 +20,6 @@ import type {
   Marker,
   MarkerResult,
   Producer,
-  TopicPartition,
   TransactionEffect,
   TransactionRequest,
   TransactionResult,

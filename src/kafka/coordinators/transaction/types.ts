@@ -6,7 +6,6 @@ import type { TopicPartition } from "../../protocol/topic-partition.ts";
 /** Inputs and outputs of the transaction coordinator's core, independent of the wire and disk formats. */
 
 export type { Now } from "../group/types.ts";
-export type { TopicPartition };
 
 /** The states that are stored, in the order of their codes. Source: TransactionState in TransactionMetadata.scala. */
 export const TRANSACTION_STATES = [
