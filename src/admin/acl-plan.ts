@@ -13,7 +13,7 @@ import {
   type Permission,
   type ResourceType,
 } from "../kafka/protocol/acls.ts";
-import { OperationalError } from "../lib/error.ts";
+import { UsageError } from "../lib/error.ts";
 
 /** Turns what a command line says into ACLs and filters. Mistakes throw ERR_USAGE. Source: AclCommand.scala. */
 
@@ -77,7 +77,7 @@ export function planEntries(
 export function aclsOf({ resource, entries }: ResourceEntries): Acl[] {
   const { patternType } = resource;
   if (patternType === undefined || patternType === "Match")
-    throw usage("an ACL's pattern type is literal or prefixed; any and match only select ACLs");
+    throw new UsageError("an ACL's pattern type is literal or prefixed; any and match only select ACLs");
   return entries.map((entry) => aclOf({ ...resource, patternType }, entry));
 }
 
@@ -94,16 +94,12 @@ export function principalOf(text: string): string {
 export function parseOperation(text: string): AclOperation {
   const operation = parseName(OPERATION_CODES, text.trim());
   if (operation === undefined)
-    throw usage(`--operation: "${text}" is not one of ${namesOf(OPERATION_CODES).join(", ")}`);
+    throw new UsageError(`--operation: "${text}" is not one of ${namesOf(OPERATION_CODES).join(", ")}`);
   return operation;
 }
 
 function checkSupported(resourceType: ResourceType, operation: AclOperation): void {
   const supported = SUPPORTED_OPERATIONS[resourceType];
   if (operation !== "All" && !supported.includes(operation))
-    throw usage(`${operation} is not an operation on a ${resourceType}; use ${supported.join(", ")} or All`);
-}
-
-function usage(problem: string): OperationalError {
-  return new OperationalError("ERR_USAGE", problem);
+    throw new UsageError(`${operation} is not an operation on a ${resourceType}; use ${supported.join(", ")} or All`);
 }

@@ -7,7 +7,7 @@ import type {
   DescribedConfig,
 } from "../kafka/client/cluster-admin.ts";
 import { must } from "../lib/assert.ts";
-import { OperationalError } from "../lib/error.ts";
+import { OperationalError, UsageError } from "../lib/error.ts";
 import { hideSecrets } from "../lib/secrets.ts";
 import { throwIfFailed } from "./admin.ts";
 
@@ -79,8 +79,7 @@ export function parseConfigs(text: string, option: string): Map<string, string> 
     pairs.map((pair, index) => {
       const [name = "", value, ...rest] = pair.split(new RegExp(`\\s*=\\s*${outside}`));
       if (value === undefined || rest.length > 0)
-        throw new OperationalError(
-          "ERR_USAGE",
+        throw new UsageError(
           `${option}: "${hideSecrets(pair, pairs.slice(0, index))}": expected name=value, with brackets around a value that contains commas or equals signs`,
         );
       return [name.trim(), value.replaceAll(/[[\]]/g, "").trim()];

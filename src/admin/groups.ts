@@ -5,7 +5,7 @@ import { decodeAssignment } from "../kafka/protocol/consumer-protocol.ts";
 import { ErrorCode, errorName } from "../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
 import { must } from "../lib/assert.ts";
-import { errorCode, OperationalError } from "../lib/error.ts";
+import { errorCode, OperationalError, UsageError } from "../lib/error.ts";
 import type { Long } from "../lib/long.ts";
 import type { Admin } from "./admin.ts";
 import type { PlannedOffset } from "./csv.ts";
@@ -95,10 +95,7 @@ export function parseGroupStates(words: readonly string[], option: string): Grou
   return words.map((word) => {
     const state = GROUP_STATES.find((one) => one.toLowerCase() === word.trim().toLowerCase());
     if (state === undefined)
-      throw new OperationalError(
-        "ERR_USAGE",
-        `${option}: "${word}" is not a group state: expected one of ${GROUP_STATES.join(", ")}`,
-      );
+      throw new UsageError(`${option}: "${word}" is not a group state: expected one of ${GROUP_STATES.join(", ")}`);
     return state;
   });
 }
@@ -287,10 +284,7 @@ export async function resetGroup(
   );
   const [first] = uncommitted;
   if (first !== undefined)
-    throw new OperationalError(
-      "ERR_USAGE",
-      `${nameOf(first)} can't be shifted: group ${group} has no committed offset for it`,
-    );
+    throw new UsageError(`${nameOf(first)} can't be shifted: group ${group} has no committed offset for it`);
   if (execute && rows.length > 0) {
     const codes = await admin.groups.resetOffsets(group, rows);
     const refused = codes.findIndex((code) => code !== ErrorCode.NONE);
@@ -351,8 +345,7 @@ async function resolvePartitions(
     const [topic = "", numbers] = text.split(":");
     if (numbers === undefined) whole.push(topic);
     for (const number of numbers?.replace(/,+$/, "").split(",") ?? []) {
-      if (!/^\+?\d+$/.test(number))
-        throw new OperationalError("ERR_USAGE", `--topic ${text}: "${number}" is not a partition number`);
+      if (!/^\+?\d+$/.test(number)) throw new UsageError(`--topic ${text}: "${number}" is not a partition number`);
       found.set(`${topic}-${Number(number)}`, { topic, partition: Number(number) });
     }
   }

@@ -7,7 +7,7 @@ import type {
 } from "../kafka/client/cluster-admin.ts";
 import { ErrorCode } from "../kafka/protocol/error-codes.ts";
 import { must } from "../lib/assert.ts";
-import { OperationalError } from "../lib/error.ts";
+import { OperationalError, UsageError } from "../lib/error.ts";
 import { javaHashMapOrder } from "../lib/java-hash.ts";
 import { javaPattern } from "../lib/java-pattern.ts";
 import { hideSecrets } from "../lib/secrets.ts";
@@ -144,8 +144,7 @@ export async function addPartitions(
 
 /** Parses `0:1,1:2`: the replicas of partition 0, then those of partition 1, and so on. Throws ERR_USAGE. */
 export function parseReplicaAssignment(text: string, option: string): number[][] {
-  const invalid = (problem: string): OperationalError =>
-    new OperationalError("ERR_USAGE", `${option} ${text}: ${problem}`);
+  const invalid = (problem: string): UsageError => new UsageError(`${option} ${text}: ${problem}`);
   const partitions = text
     .replace(/,+$/, "")
     .split(",")
@@ -172,7 +171,7 @@ export function parseTopicConfigs(texts: readonly string[], option: string): Map
     texts.map((text) => {
       const [name = "", value, ...rest] = text.split(/\s*=\s*/);
       if (value === undefined || value === "" || rest.some((part) => part !== ""))
-        throw new OperationalError("ERR_USAGE", `${option} ${hideSecrets(text)}: expected name=value`);
+        throw new UsageError(`${option} ${hideSecrets(text)}: expected name=value`);
       return [name.trim(), value.trim()];
     }),
   );

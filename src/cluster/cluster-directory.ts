@@ -11,7 +11,7 @@ import { realDisk } from "../host/real/disk.ts";
 import { loadBrokerConfig, type LoadedBroker } from "../kafka/config/load.ts";
 import { formatAddress, type Address } from "../lib/address.ts";
 import { must } from "../lib/assert.ts";
-import { errorCode, OperationalError, toError } from "../lib/error.ts";
+import { errorCode, OperationalError, toError, UsageError } from "../lib/error.ts";
 import { decodeProperties, placeOf, quoteProperty, type Properties } from "../lib/properties.ts";
 import { decodeText } from "../lib/text-file.ts";
 import { loadMemberConfig } from "../zookeeper/config/load.ts";
@@ -65,15 +65,13 @@ export async function openCluster(directory: string, flags: ClusterFlags): Promi
   const nodes = (await readClusterFile(path)) ?? (await createCluster(planOf(path, flags)));
   const file = `${path}/${CLUSTER_FILE}`;
   if (flags.nodes !== undefined && flags.nodes !== nodes.count) {
-    throw new OperationalError(
-      "ERR_USAGE",
+    throw new UsageError(
       `${file}${nodes.line === undefined ? "" : `:${nodes.line}`}: the cluster has ${nodes.count} ${nodes.count === 1 ? "node" : "nodes"}, which --nodes ${flags.nodes} contradicts: leave the flag out, or choose another --dir`,
     );
   }
   const { isSecure } = nodes;
   if (flags.secure !== undefined && flags.secure !== isSecure)
-    throw new OperationalError(
-      "ERR_USAGE",
+    throw new UsageError(
       isSecure
         ? `the cluster in ${path} is secure, which cannot be turned off: leave the option out, or choose another directory`
         : `the cluster in ${path} was created without --secure, and its data is open to anyone: choose another --dir for a secure cluster, or secure this one by hand (docs/security.md)`,
@@ -288,10 +286,7 @@ function checkFlags(nodes: readonly ReadNode[], flags: ClusterFlags): void {
   ): void => {
     if (wanted === undefined || found === undefined || found === own) return;
     const meant = own === wanted ? "" : `, which gives this node ${own}`;
-    throw new OperationalError(
-      "ERR_USAGE",
-      `${place} contradicts ${flag} ${wanted}${meant}: leave the flag out, or change the file`,
-    );
+    throw new UsageError(`${place} contradicts ${flag} ${wanted}${meant}: leave the flag out, or change the file`);
   };
   for (const node of nodes) {
     const { member, broker } = node;
@@ -318,8 +313,7 @@ function checkFlags(nodes: readonly ReadNode[], flags: ClusterFlags): void {
     );
     const { metricsAddress } = broker.config;
     if (flags.metricsPort !== undefined && metricsAddress === undefined) {
-      throw new OperationalError(
-        "ERR_USAGE",
+      throw new UsageError(
         `${node.brokerFile} sets no odradek.metrics.port, which --metrics-port ${flags.metricsPort} contradicts: leave the flag out, or add odradek.metrics.port=${at("metricsPort")} to the file`,
       );
     }

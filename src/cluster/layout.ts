@@ -1,6 +1,6 @@
 import { isWildcardAddress } from "../host/net.ts";
 import { formatHost } from "../lib/address.ts";
-import { OperationalError } from "../lib/error.ts";
+import { UsageError } from "../lib/error.ts";
 import { brokerSettings, memberSettings, SECURE_LISTENER, type Setting } from "../secure/node-settings.ts";
 
 /** A port that a node opens, and the flag that chose it. */
@@ -220,7 +220,7 @@ function lines(...all: readonly string[]): string {
 function checkPlan(plan: ClusterPlan): void {
   const { nodes, host, advertise, directory } = plan;
   const expect = (holds: boolean, message: string): void => {
-    if (!holds) throw new OperationalError("ERR_USAGE", message);
+    if (!holds) throw new UsageError(message);
   };
   // myid is at most 254 where extended types are on, and broker.id must stay below reserved.broker.max.id.
   expect(

@@ -1,4 +1,4 @@
-import { OperationalError, toError } from "./error.ts";
+import { toError, UsageError } from "./error.ts";
 
 /**
  * Syntax of java.util.regex that RegExp lacks or interprets differently: quoting, POSIX and Unicode classes, anchors,
@@ -13,13 +13,12 @@ const JAVA_ONLY = /\\(?:[QEpPAzZGhHRXaex]|0)|[*+?}]\+|&&|\(\?(?![:=!]|<)|(?<!\\)
 export function javaPattern(text: string, option: string): RegExp {
   const foreign = JAVA_ONLY.exec(text);
   if (foreign !== null)
-    throw new OperationalError(
-      "ERR_USAGE",
+    throw new UsageError(
       `${option} ${text}: "${foreign[0]}" is Java-specific regular expression syntax and is not supported`,
     );
   try {
     return new RegExp(text);
   } catch (error) {
-    throw new OperationalError("ERR_USAGE", `${option}: ${toError(error).message}`, { cause: error });
+    throw new UsageError(`${option}: ${toError(error).message}`, { cause: error });
   }
 }

@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import type { Host } from "../../host/host.ts";
 import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { parseAddress, type Address } from "../../lib/address.ts";
-import { OperationalError, toError } from "../../lib/error.ts";
+import { OperationalError, toError, UsageError } from "../../lib/error.ts";
 import { hidden, hideSecrets } from "../../lib/secrets.ts";
 import type { SecurityOptions } from "./client-security.ts";
 
@@ -22,8 +22,7 @@ export function parseBootstrap(
 ): Address[] {
   const invalid = (part: string): OperationalError => {
     const shown = (given: string): string => hideSecrets(given.replace(/[^/,]*@/g, ""));
-    return new OperationalError(
-      "ERR_USAGE",
+    return new UsageError(
       `${option} ${shown(text)}: expected a comma-separated list of host:port, got "${shown(text) === text ? part : hidden}"`,
     );
   };
@@ -50,8 +49,7 @@ export interface BootstrapOptions extends SecurityOptions {
  */
 export async function bootstrapOf({ bootstrap, bootstrapServer, dir }: BootstrapOptions): Promise<Address[]> {
   if (bootstrap !== undefined && bootstrapServer !== undefined && bootstrap !== bootstrapServer)
-    throw new OperationalError(
-      "ERR_USAGE",
+    throw new UsageError(
       `--bootstrap ${bootstrap} conflicts with --bootstrap-server ${bootstrapServer}: they are the same option, so use only one`,
     );
   const [option, text] = bootstrap === undefined ? ["--bootstrap-server", bootstrapServer] : ["--bootstrap", bootstrap];

@@ -8,7 +8,7 @@ import { clientLoginKeys } from "../../kafka/security/sasl/client-properties.ts"
 import { clientTlsKeys } from "../../kafka/security/tls/client-properties.ts";
 import { encodingWarning, likelyMistake } from "../../lib/config/mistakes.ts";
 import { isProviderKey, resolveVariables, unusableProviders } from "../../lib/config/providers.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { OperationalError, UsageError } from "../../lib/error.ts";
 import { parseLoginModule } from "../../lib/jaas.ts";
 import { keyStoreOptionWarning } from "../../lib/java-options.ts";
 import { parseLong } from "../../lib/long-text.ts";
@@ -184,5 +184,5 @@ function note(property: Property, text: string): string {
 
 function invalid(property: Property, problem: string): OperationalError {
   const mistake = likelyMistake(property);
-  return new OperationalError("ERR_USAGE", note(property, mistake === undefined ? problem : `${problem}; ${mistake}`));
+  return new UsageError(note(property, mistake === undefined ? problem : `${problem}; ${mistake}`));
 }

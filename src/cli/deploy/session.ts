@@ -7,7 +7,7 @@ import { Fleet } from "../../deploy/remote/fleet.ts";
 import { tunnelledTls } from "../../deploy/remote/tunnel-connection.ts";
 import { accessOf, readVault } from "../../deploy/security/vault.ts";
 import type { Site } from "../../deploy/survey/survey.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { OperationalError, UsageError } from "../../lib/error.ts";
 import type { Printable } from "../../lib/printable.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 
@@ -53,10 +53,7 @@ export function humanOutput({ json }: SiteOptions, io: AdminIo): (line: Printabl
 export function chosenNodes({ nodes, file }: ClusterSpec, name: string | undefined): readonly NodeSpec[] {
   const chosen = nodes.filter(({ id, address }) => name === undefined || [String(id), address].includes(name));
   if (chosen.length > 0) return chosen;
-  throw new OperationalError(
-    "ERR_USAGE",
-    `there is no node ${name}: ${file} has ${nodes.map(({ id }) => id).join(", ")}`,
-  );
+  throw new UsageError(`there is no node ${name}: ${file} has ${nodes.map(({ id }) => id).join(", ")}`);
 }
 
 export function findingsOf(checks: readonly CheckResult[]): (Finding & { readonly check: string })[] {
@@ -71,10 +68,7 @@ export function hasProblem(checks: readonly CheckResult[]): boolean {
 export async function requireConsent(message: string, { yes }: { readonly yes?: boolean }): Promise<void> {
   if (yes === true) return;
   if (!process.stdin.isTTY || !process.stderr.isTTY)
-    throw new OperationalError(
-      "ERR_USAGE",
-      "there is no terminal to ask on, so nothing was changed: confirm with --yes",
-    );
+    throw new UsageError("there is no terminal to ask on, so nothing was changed: confirm with --yes");
   if ((await confirm({ message, initialValue: false, output: process.stderr })) !== true)
     throw new OperationalError("ERR_CANCELLED", "cancelled: nothing was changed");
 }

@@ -1,7 +1,7 @@
 import { basename } from "node:path";
 import type { Disk, File } from "../../host/disk.ts";
 import { BATCH_PREFIX_BYTES, declaredBatchSize } from "../../kafka/records/batch.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { UsageError } from "../../lib/error.ts";
 
 const WINDOW_BYTES = 65_536;
 /** The limit on a batch's decompressed size. */
@@ -11,7 +11,7 @@ export const DECOMPRESSED_BYTES_MAX = 0x4000_0000;
 export function baseOffsetOf(path: string): number {
   const [digits = ""] = basename(path).split(".");
   if (!/^\d+$/.test(digits) || !Number.isSafeInteger(Number(digits)))
-    throw new OperationalError("ERR_USAGE", "the name must begin with the segment's base offset, as in 0.log");
+    throw new UsageError("the name must begin with the segment's base offset, as in 0.log");
   return Number(digits);
 }
 

@@ -10,7 +10,7 @@ import {
 } from "../../admin/acl-plan.ts";
 import { aclsThroughBrokers, listAcls } from "../../admin/acls.ts";
 import { aclHost, WILDCARD, type Acl, type AclFilter } from "../../kafka/protocol/acls.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { UsageError } from "../../lib/error.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { fittedTable } from "../print/table.ts";
 import { clusterCommand, collect, withCluster, type ClusterOptions, type RunAdmin } from "./cluster-command.ts";
@@ -49,7 +49,7 @@ export async function addCommand(options: AclsOptions, io: AdminIo): Promise<num
 /** Prints the matching ACLs, and removes them only with --yes. Exits with 1 if nothing was removed. */
 export async function removeCommand(options: AclsOptions, io: AdminIo): Promise<number> {
   const resources = resourcesOf(options);
-  if (resources.length === 0 && options.principal === undefined) throw usage("give --principal or a resource");
+  if (resources.length === 0 && options.principal === undefined) throw new UsageError("give --principal or a resource");
   const filters = hasRole(options) ? aclsFor(options) : filtersOf(resources, options);
   const acls = await withCluster(options, io, ({ client }) => {
     const admin = aclsThroughBrokers(client);
@@ -68,20 +68,23 @@ function hasRole({ producer, consumer, idempotent }: AclsOptions): boolean {
 function aclsFor(options: AclsOptions): Acl[] {
   const { principal, host = [WILDCARD], operation, producer = false, consumer = false, deny = false } = options;
   const resources = resourcesOf(options);
-  if (principal === undefined) throw usage("give --principal");
-  if (resources.length === 0) throw usage("give a resource: --topic, --group, --transactional-id or --cluster");
+  if (principal === undefined) throw new UsageError("give --principal");
+  if (resources.length === 0)
+    throw new UsageError("give a resource: --topic, --group, --transactional-id or --cluster");
   if (hasRole(options) === (operation !== undefined))
-    throw usage("give either --operation, or --producer or --consumer");
-  if (options.idempotent === true && !producer) throw usage("--idempotent requires --producer");
-  if (hasRole(options) && deny) throw usage("--deny requires --operation");
-  if (hasRole(options) && options.topic === undefined) throw usage("--producer and --consumer require --topic");
-  if (hasRole(options) && options.cluster === true) throw usage("--cluster requires --operation");
-  if (hasRole(options) && consumer !== (options.group !== undefined)) throw usage("--consumer and --group go together");
+    throw new UsageError("give either --operation, or --producer or --consumer");
+  if (options.idempotent === true && !producer) throw new UsageError("--idempotent requires --producer");
+  if (hasRole(options) && deny) throw new UsageError("--deny requires --operation");
+  if (hasRole(options) && options.topic === undefined)
+    throw new UsageError("--producer and --consumer require --topic");
+  if (hasRole(options) && options.cluster === true) throw new UsageError("--cluster requires --operation");
+  if (hasRole(options) && consumer !== (options.group !== undefined))
+    throw new UsageError("--consumer and --group go together");
   if (consumer && !producer && options.transactionalId !== undefined)
-    throw usage("--transactional-id requires --producer");
+    throw new UsageError("--transactional-id requires --producer");
   const nonAddress = host.find((one) => one !== WILDCARD && isIP(one) === 0);
   if (nonAddress !== undefined)
-    throw usage(`--host: "${nonAddress}" is not an IP address or *, so it would never match`);
+    throw new UsageError(`--host: "${nonAddress}" is not an IP address or *, so it would never match`);
   const grantees = { principals: principal.map(principalOf), hosts: host.map(aclHost) };
   const idempotent = options.idempotent === true;
   const access = { operations: (operation ?? []).map(parseOperation), producer, consumer, idempotent };
@@ -130,10 +133,6 @@ function print(acls: readonly Acl[], { json }: AclsOptions, io: AdminIo): void {
   ]);
   if (json === true) io.out(JSON.stringify(acls));
   else if (rows.length > 0) for (const line of fittedTable(TITLES, rows)) io.out(line);
-}
-
-function usage(problem: string): OperationalError {
-  return new OperationalError("ERR_USAGE", problem);
 }
 
 export function addAcls(program: Command, directory: string, run: RunAdmin): void {

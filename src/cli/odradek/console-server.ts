@@ -6,7 +6,7 @@ import process from "node:process";
 import { ConsoleListener } from "../../console/listener.ts";
 import type { NodeControl } from "../../console/server/node-control.ts";
 import { formatAddress, type Address } from "../../lib/address.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { UsageError } from "../../lib/error.ts";
 import type { SecurityOptions } from "../connection/client-security.ts";
 
 export interface ConsoleServerOptions extends SecurityOptions {
@@ -38,7 +38,7 @@ export async function serveConsole(options: ConsoleServerOptions): Promise<Conso
   const { host = "localhost", port, allowHost = [] } = options;
   const given = process.env["ODRADEK_CONSOLE_TOKEN"] || undefined;
   if (given !== undefined && !TOKEN.test(given))
-    throw new OperationalError("ERR_USAGE", "ODRADEK_CONSOLE_TOKEN must be 16 to 256 ASCII characters without spaces");
+    throw new UsageError("ODRADEK_CONSOLE_TOKEN must be 16 to 256 ASCII characters without spaces");
   const address = host === "localhost" ? "127.0.0.1" : (await lookup(host)).address;
   const isLoopback = /^(127\.|::1$)/.test(address);
   const security =

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import process from "node:process";
 import { InvalidArgumentError, type Command } from "commander";
 import { formatAddress } from "../../lib/address.ts";
-import { errorCode, isOperational, OperationalError, toError } from "../../lib/error.ts";
+import { errorCode, isOperational, OperationalError, toError, UsageError } from "../../lib/error.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { nodePropertiesOf, installationDirectory, loadNode, localNodeFiles, targetOf } from "../doctor/node-files.ts";
 import { collect, type RunAdmin } from "./cluster-command.ts";
@@ -52,8 +52,7 @@ async function serveUntilStopped(options: ConsoleOptions, io: AdminIo): Promise<
     subject.kind === "local" ? await localNodeFiles(subject.directory) : subject.kind === "node" ? [subject.files] : [];
   const nodes = await Promise.all(files.map((of) => loadNode(io.host, of)));
   const target = subject.kind === "remote" ? subject.target : (targetOf(nodes) ?? nodes.map(requireTarget)[0]);
-  if (target === undefined || target.bootstrap.length === 0)
-    throw new OperationalError("ERR_USAGE", "name the brokers with --bootstrap");
+  if (target === undefined || target.bootstrap.length === 0) throw new UsageError("name the brokers with --bootstrap");
   const { bootstrap, zookeeper } = target;
   const stopped = new Promise((done) => {
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, done);

@@ -1,6 +1,6 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 import type { ConsumedRecord, ConsumerSource } from "../../kafka/client/consumer.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { UsageError } from "../../lib/error.ts";
 import { bootstrapOf, type BootstrapOptions } from "../connection/bootstrap.ts";
 import { securityOf } from "../connection/client-security.ts";
 import { consume } from "../records/consume.ts";
@@ -67,13 +67,14 @@ function sourceOf(
   topics: readonly string[],
   { group, partition, offset, fromBeginning }: ConsumeOptions,
 ): ConsumerSource {
-  const usage = (problem: string): OperationalError => new OperationalError("ERR_USAGE", problem);
-  if (offset !== undefined && partition === undefined) throw usage("--offset requires --partition");
-  if (offset !== undefined && fromBeginning === true) throw usage("--offset can't be used with --from-beginning");
+  if (offset !== undefined && partition === undefined) throw new UsageError("--offset requires --partition");
+  if (offset !== undefined && fromBeginning === true)
+    throw new UsageError("--offset can't be used with --from-beginning");
   if (partition !== undefined) {
     const [topic, ...others] = topics;
-    if (group !== undefined) throw usage("--partition can't be used with --group: the group assigns partitions");
-    if (topic === undefined || others.length > 0) throw usage("--partition requires exactly one topic");
+    if (group !== undefined)
+      throw new UsageError("--partition can't be used with --group: the group assigns partitions");
+    if (topic === undefined || others.length > 0) throw new UsageError("--partition requires exactly one topic");
     return { kind: "partitions", partitions: [{ topic, partition, ...(offset !== undefined && { offset }) }] };
   }
   if (group === undefined) return { kind: "topics", topics };

@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { freshen } from "../../cluster/fresh.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { UsageError } from "../../lib/error.ts";
 import { ExitCode, type CommandIo } from "../io/command-io.ts";
 
 /** Resets a copied node directory by removing its data and stored identity. */
@@ -11,8 +11,7 @@ export async function fresh(
 ): Promise<number> {
   const directory = resolve(nodeDirectory);
   if (options.yes !== true)
-    throw new OperationalError(
-      "ERR_USAGE",
+    throw new UsageError(
       `this deletes the Kafka and ZooKeeper data in ${directory}, and keeps its config and myid: confirm with --yes`,
     );
   const removed = await freshen(directory);

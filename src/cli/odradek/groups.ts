@@ -13,7 +13,7 @@ import {
 import { warningText, type ResetScenario } from "../../admin/reset-plan.ts";
 import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
 import { must } from "../../lib/assert.ts";
-import { errorCode, isOperational, OperationalError, toError } from "../../lib/error.ts";
+import { errorCode, isOperational, toError, UsageError } from "../../lib/error.ts";
 import { decodeText } from "../../lib/text-file.ts";
 import { exactJson } from "../../lib/long-text.ts";
 import { printText, type AdminIo } from "../connection/admin-session.ts";
@@ -51,7 +51,7 @@ export async function describeGroups(
   io: AdminIo,
 ): Promise<number> {
   if (options.members === true && options.state === true)
-    throw new OperationalError("ERR_USAGE", "--members and --state can't be used together");
+    throw new UsageError("--members and --state can't be used together");
   return withCluster(options, io, async (admin) => {
     const states = await groupStateRows(admin, names);
     const existing = states.filter(({ state }) => state !== "Dead").map(({ group }) => group);
@@ -148,10 +148,7 @@ function scenarioOf(options: ResetGroupOptions, nowMs: number): ResetScenario {
     ...(options.fromFile === undefined ? [] : ["from-file"]),
   ];
   if (given.length !== 1)
-    throw new OperationalError(
-      "ERR_USAGE",
-      `exactly one of --${[...SCENARIO_FLAGS, "from-file"].join(", --")} is required`,
-    );
+    throw new UsageError(`exactly one of --${[...SCENARIO_FLAGS, "from-file"].join(", --")} is required`);
   try {
     const scenario = resetScenario((flag) => {
       const value = byFlag[flag];
@@ -161,17 +158,14 @@ function scenarioOf(options: ResetGroupOptions, nowMs: number): ResetScenario {
     return scenario ?? { kind: "to-current" };
   } catch (error) {
     if (!isOperational(error)) throw error;
-    throw new OperationalError("ERR_USAGE", toError(error).message, { cause: error });
+    throw new UsageError(toError(error).message, { cause: error });
   }
 }
 
 async function scopeOf({ topic, allTopics, fromFile }: ResetGroupOptions, { host }: AdminIo): Promise<ResetScope> {
   if (fromFile !== undefined) {
     if (topic !== undefined || allTopics === true)
-      throw new OperationalError(
-        "ERR_USAGE",
-        "--from-file can't be used with --topic or --all-topics: the file lists the partitions",
-      );
+      throw new UsageError("--from-file can't be used with --topic or --all-topics: the file lists the partitions");
     try {
       return {
         kind: "plan",
@@ -182,13 +176,13 @@ async function scopeOf({ topic, allTopics, fromFile }: ResetGroupOptions, { host
       };
     } catch (error) {
       if (!isOperational(error) || errorCode(error) === "ERR_CSV") throw error;
-      throw new OperationalError("ERR_USAGE", `--from-file ${fromFile} can't be read: ${toError(error).message}`, {
+      throw new UsageError(`--from-file ${fromFile} can't be read: ${toError(error).message}`, {
         cause: error,
       });
     }
   }
   if ((topic === undefined) === (allTopics !== true))
-    throw new OperationalError("ERR_USAGE", "exactly one of --topic and --all-topics is required");
+    throw new UsageError("exactly one of --topic and --all-topics is required");
   return topic === undefined ? { kind: "committed" } : { kind: "topics", topics: topic };
 }
 
@@ -204,10 +198,10 @@ export async function deleteNamedGroups(
   io: AdminIo,
 ): Promise<number> {
   if ((options.offsets === true) !== (options.topic !== undefined))
-    throw new OperationalError("ERR_USAGE", "--offsets and --topic must be used together");
+    throw new UsageError("--offsets and --topic must be used together");
   const [first, ...others] = names;
   if (options.offsets === true) {
-    if (others.length > 0) throw new OperationalError("ERR_USAGE", "--offsets requires exactly one group");
+    if (others.length > 0) throw new UsageError("--offsets requires exactly one group");
     const { error, rows } = await withCluster(options, io, (admin) =>
       deleteOffsets(admin, must(first, "group"), options.topic ?? []),
     );

@@ -6,7 +6,7 @@ import { expandHome, parseClusterFile } from "../../deploy/cluster-file/load.ts"
 import { A_HOST, HOSTS_MAX, isHost, isSshUser } from "../../deploy/cluster-file/schema.ts";
 import { clusterFileText } from "../../deploy/cluster-file/template.ts";
 import { lookalikeIn } from "../../lib/config/mistakes.ts";
-import { errorCode, OperationalError, plainMessage, toError } from "../../lib/error.ts";
+import { errorCode, OperationalError, plainMessage, toError, UsageError } from "../../lib/error.ts";
 import { printable } from "../../lib/printable.ts";
 import { repeated } from "../../lib/repeated.ts";
 import { ExitCode, type CommandIo } from "../io/command-io.ts";
@@ -75,10 +75,10 @@ const SECURE = { message: "Secure the cluster with TLS, passwords and ACLs? Doin
 /** Writes a commented cluster file. Without --hosts it asks on `terminal` for what the options do not say. */
 export async function init(options: InitOptions, io: CommandIo, terminal: Terminal | undefined): Promise<number> {
   const { file } = options;
-  const exists = usageError(`${file} exists: edit it, name another with --file, or replace it with --force`);
+  const exists = new UsageError(`${file} exists: edit it, name another with --file, or replace it with --force`);
   if (options.force !== true && existsSync(file)) throw exists;
   if (options.hosts === undefined && terminal === undefined)
-    throw usageError("there is no terminal to ask on: name the servers, as in --hosts 10.0.0.1,10.0.0.2,10.0.0.3");
+    throw new UsageError("there is no terminal to ask on: name the servers, as in --hosts 10.0.0.1,10.0.0.2,10.0.0.3");
 
   const asking = options.hosts === undefined ? terminal : undefined;
   const hosts = hostList((await answerTo(HOSTS, options.hosts, asking)) ?? "");
@@ -112,15 +112,11 @@ async function answerTo(
     return unlessCancelled(await text({ message, placeholder, validate, ...terminal })).trim() || undefined;
   }
   const problem = given === undefined ? undefined : check(given.trim());
-  if (problem !== undefined) throw usageError(`${flag}: ${problem}`);
+  if (problem !== undefined) throw new UsageError(`${flag}: ${problem}`);
   return given?.trim() || undefined;
 }
 
 function unlessCancelled<Answer>(answer: Answer): Exclude<Answer, symbol> {
   if (isCancel(answer)) throw new OperationalError("ERR_CANCELLED", "cancelled: nothing was written");
   return answer as Exclude<Answer, symbol>;
-}
-
-function usageError(message: string): OperationalError {
-  return new OperationalError("ERR_USAGE", message);
 }

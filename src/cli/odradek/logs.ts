@@ -2,7 +2,7 @@ import process from "node:process";
 import { existingCluster } from "../../cluster/cluster-directory.ts";
 import { followNodeLog, lastLines } from "../../cluster/node-log.ts";
 import { readableLines } from "../../host/log-text.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { UsageError } from "../../lib/error.ts";
 import { ExitCode, type CommandIo } from "../io/command-io.ts";
 
 const LINES = 100;
@@ -20,10 +20,7 @@ export async function logs(node: string | undefined, options: LogsOptions, io: C
   const { nodes } = await existingCluster(options.dir);
   const chosen = nodes.filter(({ id }) => node === undefined || String(id) === node);
   if (chosen.length === 0)
-    throw new OperationalError(
-      "ERR_USAGE",
-      `there is no node ${node ?? ""}: the cluster has ${nodes.map(({ id }) => id).join(", ")}`,
-    );
+    throw new UsageError(`there is no node ${node ?? ""}: the cluster has ${nodes.map(({ id }) => id).join(", ")}`);
   const print = (id: number, line: string): void => {
     if (options.json === true) io.out(line);
     else for (const text of readableLines(line)) io.out(chosen.length > 1 ? `${id} ${text}` : text);

@@ -1,5 +1,5 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
-import { OperationalError } from "../../lib/error.ts";
+import { UsageError } from "../../lib/error.ts";
 import { bootstrapOf, type BootstrapOptions } from "../connection/bootstrap.ts";
 import { securityOf } from "../connection/client-security.ts";
 import { CODECS, produce, type ProduceRequest } from "../records/produce.ts";
@@ -59,17 +59,16 @@ export async function produceCommand(topic: string, options: ProduceOptions, io:
 }
 
 function transactionOf({ transactionalId, transactionTimeout, acks }: ProduceOptions): ProduceRequest["transaction"] {
-  const usage = (problem: string): OperationalError => new OperationalError("ERR_USAGE", problem);
   if (transactionalId === undefined) {
-    if (transactionTimeout !== undefined) throw usage("--transaction-timeout requires --transactional-id");
+    if (transactionTimeout !== undefined) throw new UsageError("--transaction-timeout requires --transactional-id");
     return undefined;
   }
   if (transactionalId === "" || Buffer.byteLength(transactionalId) > ID_BYTES_MAX)
-    throw usage(`--transactional-id must have 1 to ${ID_BYTES_MAX} bytes`);
-  if (acks !== "all") throw usage("--transactional-id requires --acks all");
+    throw new UsageError(`--transactional-id must have 1 to ${ID_BYTES_MAX} bytes`);
+  if (acks !== "all") throw new UsageError("--transactional-id requires --acks all");
   const transactionTimeoutMs = transactionTimeout ?? TRANSACTION_TIMEOUT_MS;
   if (transactionTimeoutMs > TRANSACTION_TIMEOUT_MS_MAX)
-    throw usage(`--transaction-timeout must be at most ${TRANSACTION_TIMEOUT_MS_MAX}`);
+    throw new UsageError(`--transaction-timeout must be at most ${TRANSACTION_TIMEOUT_MS_MAX}`);
   return { transactionalId, transactionTimeoutMs };
 }
 
@@ -79,14 +78,10 @@ export function lineRules({
   headers = false,
   null: nullMarker,
 }: Pick<ProduceOptions, "keySeparator" | "headers" | "null">): LineRules {
-  if (keySeparator === "")
-    throw new OperationalError("ERR_USAGE", "--key-separator is empty: give at least one character");
+  if (keySeparator === "") throw new UsageError("--key-separator is empty: give at least one character");
   const { headersDelimiter, headersSeparator, headersKeySeparator } = DEFAULT_LINE_RULES;
-  const conflict = (flag: string): OperationalError =>
-    new OperationalError(
-      "ERR_USAGE",
-      `--null ${JSON.stringify(nullMarker)} is also a separator of ${flag}: choose other text`,
-    );
+  const conflict = (flag: string): UsageError =>
+    new UsageError(`--null ${JSON.stringify(nullMarker)} is also a separator of ${flag}: choose other text`);
   if (nullMarker !== undefined) {
     if (nullMarker === keySeparator) throw conflict("--key-separator");
     if (headers && [headersDelimiter, headersSeparator, headersKeySeparator].includes(nullMarker))

@@ -9,7 +9,7 @@ import {
   type Quota,
   type QuotaEntity,
 } from "../../kafka/protocol/quotas.ts";
-import { errorCode, OperationalError, toError } from "../../lib/error.ts";
+import { errorCode, toError, UsageError } from "../../lib/error.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { fittedTable } from "../print/table.ts";
 import { clusterCommand, withCluster, type ClusterOptions, type RunAdmin } from "./cluster-command.ts";
@@ -65,13 +65,12 @@ export async function removeCommand(keys: readonly string[], options: QuotasOpti
 function parsePair(pair: string): [string, number] {
   const [, key = "", value = ""] = /^(.*?)=(.*)$/s.exec(pair) ?? [];
   if (isQuotaKey(key)) return [key, parseQuotaValue(key, value)];
-  throw new OperationalError("ERR_USAGE", `"${pair}": expected QUOTA=VALUE, with one of ${QUOTA_KEYS.join(", ")}`);
+  throw new UsageError(`"${pair}": expected QUOTA=VALUE, with one of ${QUOTA_KEYS.join(", ")}`);
 }
 
 function entityOf(options: QuotasOptions): QuotaEntity {
   const nameOf = (flag: string, name: string | undefined, isDefault = false): string | null | undefined => {
-    if (isDefault && name !== undefined)
-      throw new OperationalError("ERR_USAGE", `give either --${flag} or --default-${flag}`);
+    if (isDefault && name !== undefined) throw new UsageError(`give either --${flag} or --default-${flag}`);
     return isDefault ? null : name;
   };
   const names = {
@@ -86,7 +85,7 @@ function asUsage<T>(check: () => T): T {
   try {
     return check();
   } catch (error) {
-    throw errorCode(error) === "INVALID_REQUEST" ? new OperationalError("ERR_USAGE", toError(error).message) : error;
+    throw errorCode(error) === "INVALID_REQUEST" ? new UsageError(toError(error).message) : error;
   }
 }
 

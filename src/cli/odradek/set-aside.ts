@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import { InvalidArgumentError, type Command } from "commander";
 import { partitionName } from "../../kafka/log/files/names.ts";
 import { SET_ASIDE_REASONS, listEntries, type SetAsideEntry } from "../../kafka/log/set-aside/entry.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { UsageError } from "../../lib/error.ts";
 import { counted, sizeText } from "../../lib/wording.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { installationDirectory, loadNode, localNodeFiles } from "../doctor/node-files.ts";
@@ -50,7 +50,7 @@ async function logDirectories(options: ListOptions, { host }: AdminIo): Promise<
   if (options.logDir !== undefined) {
     for (const path of options.logDir)
       if ((await host.disk.stat(resolve(path)))?.kind !== "directory")
-        throw new OperationalError("ERR_USAGE", `--log-dir: ${path} is not a directory`);
+        throw new UsageError(`--log-dir: ${path} is not a directory`);
     return options.logDir.map((path) => resolve(path));
   }
   const subject = await subjectOf(options, host);
@@ -59,13 +59,13 @@ async function logDirectories(options: ListOptions, { host }: AdminIo): Promise<
   const loaded = await Promise.all(nodes.map((files) => loadNode(host, files)));
   const directories = loaded.flatMap(({ broker }) => broker?.config?.logDirs ?? []);
   if (directories.length > 0) return directories.map((path) => resolve(path));
-  throw new OperationalError("ERR_USAGE", "found no valid server.properties. Name a log directory with --log-dir");
+  throw new UsageError("found no valid server.properties. Name a log directory with --log-dir");
 }
 
 async function restore(path: string, options: RestoreOptions, io: AdminIo): Promise<number> {
   const { topic, inPlace = false } = options;
   if ((topic !== undefined) === inPlace)
-    throw new OperationalError("ERR_USAGE", "give either --topic, to write the records to a topic, or --in-place");
+    throw new UsageError("give either --topic, to write the records to a topic, or --in-place");
   const entry = await entryAt(io.host.disk, resolve(path));
   if (topic === undefined) {
     const directory = await moveEntryBack(io.host.disk, entry);
@@ -89,7 +89,7 @@ async function remove(paths: readonly string[], options: { yes?: boolean }, io: 
   const entries: SetAsideEntry[] = [];
   for (const path of paths) entries.push(await entryAt(io.host.disk, resolve(path)));
   if (options.yes !== true)
-    throw new OperationalError("ERR_USAGE", "this may delete the last copy of these records. Add --yes to confirm");
+    throw new UsageError("this may delete the last copy of these records. Add --yes to confirm");
   for (const { path, sizeBytes, topic, partition } of entries) {
     await io.host.disk.removeDirectory(path);
     io.out(`Removed ${sizeText(sizeBytes)} of ${partitionName(topic, partition)}.`);

@@ -5,7 +5,7 @@ import type { ClusterTarget } from "../../admin/health/target.ts";
 import { holdsCluster } from "../../cluster/cluster-directory.ts";
 import type { Host } from "../../host/host.ts";
 import { realHost } from "../../host/real/host.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { OperationalError, UsageError } from "../../lib/error.ts";
 import { joined } from "../../lib/printable.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
@@ -96,7 +96,7 @@ export async function subjectOf(options: SubjectOptions, host: Host): Promise<Su
   const hasBootstrap = (options.bootstrap ?? options.bootstrapServer) !== undefined;
   const hasFiles = (serverConfig ?? zookeeperConfig) !== undefined;
   if (hasBootstrap || zookeeper !== undefined) {
-    if (hasFiles) throw new OperationalError("ERR_USAGE", "give either a node's files, or --bootstrap and --zookeeper");
+    if (hasFiles) throw new UsageError("give either a node's files, or --bootstrap and --zookeeper");
     const bootstrap = hasBootstrap ? await bootstrapOf(options) : [];
     return {
       kind: "remote",
@@ -137,9 +137,7 @@ function connectOf(text: string): ConnectString {
   try {
     return parseConnectString(text);
   } catch (error) {
-    throw error instanceof OperationalError
-      ? new OperationalError("ERR_USAGE", `--zookeeper: ${error.message}`)
-      : error;
+    throw error instanceof OperationalError ? new UsageError(`--zookeeper: ${error.message}`) : error;
   }
 }
 

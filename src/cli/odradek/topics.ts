@@ -15,7 +15,7 @@ import {
 import { outcomeText, type TopicDescription } from "../../kafka/client/cluster-admin.ts";
 import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { UsageError } from "../../lib/error.ts";
 import { printText, type AdminIo } from "../connection/admin-session.ts";
 import { partitionLine, topicLine } from "../print/topics.ts";
 import {
@@ -114,7 +114,7 @@ function filterOf({
     ...(underMinIsr === true ? ["under-min-isr" as const] : []),
     ...(atMinIsr === true ? ["at-min-isr" as const] : []),
   ];
-  if (given.length > 1) throw new OperationalError("ERR_USAGE", `--${given.join(" and --")} can't be used together`);
+  if (given.length > 1) throw new UsageError(`--${given.join(" and --")} can't be used together`);
   return given[0];
 }
 
@@ -129,8 +129,7 @@ export interface CreateTopicOptions extends ClusterOptions {
 export async function createNamedTopic(name: string, options: CreateTopicOptions, io: AdminIo): Promise<number> {
   const { partitions, replicationFactor, replicaAssignment } = options;
   if (replicaAssignment !== undefined && (partitions !== undefined || replicationFactor !== undefined))
-    throw new OperationalError(
-      "ERR_USAGE",
+    throw new UsageError(
       "--replica-assignment can't be used with --partitions or --replication-factor: it determines both",
     );
   const assignment =
@@ -197,12 +196,9 @@ export async function alterTopic(name: string, options: AlterTopicOptions, io: A
   const { partitions: count, replicationFactor: factor, unset = [] } = options;
   const set = parseTopicConfigs(options.set ?? [], "--set");
   if (count === undefined && factor === undefined && set.size === 0 && unset.length === 0)
-    throw new OperationalError(
-      "ERR_USAGE",
-      "nothing to change: specify --partitions, --replication-factor, --set or --unset",
-    );
+    throw new UsageError("nothing to change: specify --partitions, --replication-factor, --set or --unset");
   if (factor === undefined && (options.throttle ?? options.ignoreRacks) !== undefined)
-    throw new OperationalError("ERR_USAGE", "--throttle, --no-throttle and --ignore-racks need --replication-factor");
+    throw new UsageError("--throttle, --no-throttle and --ignore-racks need --replication-factor");
   return withCluster(options, io, async (admin) => {
     const { cluster } = admin;
     const found = await selectTopics(cluster, { matches: named([name]), internal: true });

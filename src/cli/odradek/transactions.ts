@@ -8,7 +8,7 @@ import {
   stableOffsets,
   type AbortTarget,
 } from "../../admin/transactions.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { UsageError } from "../../lib/error.ts";
 import { exactJson } from "../../lib/long-text.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { abortPlanLines, describedLines, hangingLines, listedLines, stableOffsetLines } from "../print/transactions.ts";
@@ -34,12 +34,8 @@ function print<T>(
   else if (rows.length > 0) for (const line of lines(rows)) io.out(line);
 }
 
-function usage(problem: string): OperationalError {
-  return new OperationalError("ERR_USAGE", problem);
-}
-
 function checkPartition({ topic, partition }: TransactionsOptions): void {
-  if (partition !== undefined && topic === undefined) throw usage("--partition requires --topic");
+  if (partition !== undefined && topic === undefined) throw new UsageError("--partition requires --topic");
 }
 
 export async function listCommand(options: TransactionsOptions, io: AdminIo): Promise<number> {
@@ -54,7 +50,8 @@ export async function describeCommand(
   io: AdminIo,
 ): Promise<number> {
   checkPartition(options);
-  if ((ids.length === 0) === (options.topic === undefined)) throw usage("give either transactional IDs or --topic");
+  if ((ids.length === 0) === (options.topic === undefined))
+    throw new UsageError("give either transactional IDs or --topic");
   if (options.topic !== undefined) {
     print(await withCluster(options, io, (admin) => stableOffsets(admin, options)), stableOffsetLines, options, io);
     return ExitCode.ok;
@@ -105,7 +102,7 @@ function targetOf(
   if (transactionalId !== undefined && (topic ?? partition ?? startOffset) === undefined) return { transactionalId };
   if (transactionalId === undefined && topic !== undefined && partition !== undefined && startOffset !== undefined)
     return { topic, partition, startOffset };
-  throw usage("give either a transactional ID, or all of --topic, --partition and --start-offset");
+  throw new UsageError("give either a transactional ID, or all of --topic, --partition and --start-offset");
 }
 
 export function addTransactions(program: Command, directory: string, run: RunAdmin): void {

@@ -1,6 +1,6 @@
 import process from "node:process";
 import type { Disk } from "../../host/disk.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { OperationalError, UsageError } from "../../lib/error.ts";
 import { decodeText } from "../../lib/text-file.ts";
 import { readUserFile } from "./user-file.ts";
 
@@ -16,7 +16,7 @@ export async function readNewPassword(disk: Disk, path: string | undefined): Pro
   const bytes = path === undefined ? await readInput() : await readUserFile(disk, { option, path }, PASSWORD_BYTES_MAX);
   const password = decodeText(bytes).replace(/\r?\n$/, "");
   if (password === "" || /[\r\n]/.test(password))
-    throw new OperationalError("ERR_USAGE", `${path ?? "standard input"}: expected one line with the password`);
+    throw new UsageError(`${path ?? "standard input"}: expected one line with the password`);
   return password;
 }
 
@@ -25,7 +25,7 @@ async function readInput(): Promise<Buffer> {
   for await (const chunk of process.stdin as AsyncIterable<Buffer>) {
     input = Buffer.concat([input, chunk]);
     if (input.length > PASSWORD_BYTES_MAX)
-      throw new OperationalError("ERR_USAGE", `standard input: a password has at most ${PASSWORD_BYTES_MAX} bytes`);
+      throw new UsageError(`standard input: a password has at most ${PASSWORD_BYTES_MAX} bytes`);
   }
   return input;
 }

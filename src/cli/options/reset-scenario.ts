@@ -1,6 +1,6 @@
 import { parseDateTime, parseDuration } from "../../admin/java-time.ts";
 import type { ResetScenario } from "../../admin/reset-plan.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { UsageError } from "../../lib/error.ts";
 import type { Long } from "../../lib/long.ts";
 import { parseLong } from "../../lib/long-text.ts";
 
@@ -45,6 +45,6 @@ export function resetScenario(
 
 function wholeNumber(flag: string, text: string): Long {
   const value = parseLong(text);
-  if (value === undefined) throw new OperationalError("ERR_USAGE", `--${flag}: "${text}" is not a 64-bit integer`);
+  if (value === undefined) throw new UsageError(`--${flag}: "${text}" is not a 64-bit integer`);
   return value;
 }

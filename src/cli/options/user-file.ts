@@ -1,5 +1,5 @@
 import { USER_FILE_BYTES_MAX, type Disk } from "../../host/disk.ts";
-import { errorCode, isOperational, OperationalError, toError } from "../../lib/error.ts";
+import { errorCode, isOperational, toError, UsageError } from "../../lib/error.ts";
 import { decodeText } from "../../lib/text-file.ts";
 
 /** A file that an option names. */
@@ -16,7 +16,7 @@ export async function readUserFile(disk: Disk, { option, path }: UserFile, bytes
     if (!isOperational(error)) throw error;
     const code = errorCode(error) ?? "EIO";
     const problem = code === "ENOENT" ? `${path} does not exist` : `${path} can't be read (${code})`;
-    throw new OperationalError("ERR_USAGE", `${option}: ${code === "EFBIG" ? toError(error).message : problem}`);
+    throw new UsageError(`${option}: ${code === "EFBIG" ? toError(error).message : problem}`);
   }
 }
 

@@ -1,4 +1,4 @@
-import { OperationalError } from "../../lib/error.ts";
+import { UsageError } from "../../lib/error.ts";
 
 type Field = (date: Date, width: number) => string;
 
@@ -34,12 +34,11 @@ const FIELDS: Readonly<Record<string, Field>> = {
 export function dateFormat(pattern: string, option: string): (wallMs: number) => string {
   const parts = [...pattern.matchAll(/''|'((?:[^']|'')*)'|([A-Za-z])\2*|./gs)].map(
     ([text, quoted, letter]): ((date: Date) => string) => {
-      if (text === "'") throw new OperationalError("ERR_USAGE", `${option} ${pattern}: a quote is not closed`);
+      if (text === "'") throw new UsageError(`${option} ${pattern}: a quote is not closed`);
       if (letter === undefined) return () => (quoted ?? text).replaceAll("''", "'");
       const field = FIELDS[letter];
       if (field === undefined)
-        throw new OperationalError(
-          "ERR_USAGE",
+        throw new UsageError(
           `${option} ${pattern}: "${letter}" is not supported; use ${Object.keys(FIELDS).join(", ")}, and quote text`,
         );
       return (date) => field(date, text.length);

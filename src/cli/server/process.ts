@@ -4,7 +4,7 @@ import { checkSystem } from "../../cluster/system.ts";
 import { PRIORITY } from "../../host/log-text.ts";
 import { realHost, type RealHost } from "../../host/real/host.ts";
 import { isJournal, logLevelOf, logStyleOf } from "../../host/real/log-settings.ts";
-import { errorText, OperationalError, toError } from "../../lib/error.ts";
+import { errorText, toError, UsageError } from "../../lib/error.ts";
 import { keyStoreOptionWarning } from "../../lib/java-options.ts";
 import { printable, type Printable } from "../../lib/printable.ts";
 import { failureExitCode } from "./exit-code.ts";
@@ -75,8 +75,8 @@ export function fail(thrown: unknown): never {
   process.exit(failureExitCode(thrown, process.env));
 }
 
-export function usage(line: string): OperationalError {
-  return new OperationalError("ERR_USAGE", `USAGE: ${line}`);
+export function usage(line: string): UsageError {
+  return new UsageError(`USAGE: ${line}`);
 }
 
 const JAVA_SETTINGS = [

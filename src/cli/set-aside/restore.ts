@@ -15,7 +15,7 @@ import {
   batchRecordCount,
   isBatchChecksumValid,
 } from "../../kafka/records/batch.ts";
-import { OperationalError, toError } from "../../lib/error.ts";
+import { OperationalError, toError, UsageError } from "../../lib/error.ts";
 import type { Admin } from "../../admin/admin.ts";
 import { partitionsIn } from "../../admin/transactions.ts";
 
@@ -26,8 +26,7 @@ export async function entryAt(disk: Disk, path: string): Promise<SetAsideEntry> 
   const isInPlace = basename(dirname(path)) === SET_ASIDE_DIRECTORY && (await disk.stat(path))?.kind === "directory";
   const entry = isInPlace ? await readEntry(disk, path) : undefined;
   if (entry !== undefined) return entry;
-  throw new OperationalError(
-    "ERR_USAGE",
+  throw new UsageError(
     `${path} holds no records that a broker has set aside. Run "odradek set-aside list" on the broker's machine for the paths`,
   );
 }

@@ -1,4 +1,4 @@
-import { OperationalError } from "../../lib/error.ts";
+import { OperationalError, UsageError } from "../../lib/error.ts";
 
 /** A failed shell command. The shell prints the message and goes on. */
 export class ShellError extends OperationalError {
@@ -30,15 +30,14 @@ export function parseShellArguments(argv: readonly string[]): ShellArguments {
     // Apache ignores unknown options.
     if (!["-server", "-timeout", "-zk-tls-config-file"].includes(option)) continue;
     const value = rest.shift();
-    if (value === undefined) throw new OperationalError("ERR_USAGE", `Error: no argument found for option ${option}`);
+    if (value === undefined) throw new UsageError(`Error: no argument found for option ${option}`);
     values.set(option, value);
   }
   const connect = values.get("-server");
-  if (connect === undefined)
-    throw new OperationalError("ERR_USAGE", "USAGE: zookeeper-shell.sh zookeeper_host:port[/path] [args...]");
+  if (connect === undefined) throw new UsageError("USAGE: zookeeper-shell.sh zookeeper_host:port[/path] [args...]");
   const timeout = values.get("-timeout") ?? String(SESSION_TIMEOUT_MS);
   if (!/^\+?0*[1-9]\d{0,8}$/.test(timeout))
-    throw new OperationalError("ERR_USAGE", `-timeout ${timeout}: expected a positive number of milliseconds`);
+    throw new UsageError(`-timeout ${timeout}: expected a positive number of milliseconds`);
   return { connect, sessionTimeoutMs: Number(timeout), tlsConfigFile: values.get("-zk-tls-config-file"), words: rest };
 }
 
@@ -69,11 +68,11 @@ export function parseCommandLine(words: readonly string[], known: readonly strin
       for (let letters = word.replace(/^--?/, ""); letters !== "";) {
         const name = isKnown(letters) ? letters : letters.charAt(0);
         if (!isKnown(name))
-          throw new ShellError(`org.apache.commons.cli.UnrecognizedOptionException: Unrecognized option: ${word}`);
+          throw new UsageError(`org.apache.commons.cli.UnrecognizedOptionException: Unrecognized option: ${word}`);
         letters = letters.slice(name.length);
         const value = known.includes(name) ? "" : letters === "" ? rest.shift() : letters;
         if (value === undefined)
-          throw new ShellError(`org.apache.commons.cli.MissingArgumentException: Missing argument for option: ${name}`);
+          throw new UsageError(`org.apache.commons.cli.MissingArgumentException: Missing argument for option: ${name}`);
         if (!known.includes(name)) letters = "";
         options.set(name, value);
       }
@@ -85,15 +84,15 @@ export function parseCommandLine(words: readonly string[], known: readonly strin
 /** Throws unless `text` is a whole number of at most `bits` bits, with a sign. */
 export function integer(text: string, what: string, bits: 32 | 64): bigint {
   if (/^[+-]?\d+$/.test(text) && BigInt.asIntN(bits, BigInt(text)) === BigInt(text)) return BigInt(text);
-  throw new ShellError(`${what} must be ${bits === 64 ? "a long" : "an int"} value`);
+  throw new UsageError(`${what} must be ${bits === 64 ? "a long" : "an int"} value`);
 }
 
 /** Returns the path, or throws with the message of PathUtils.validatePath. */
 export function validPath(path: string, { sequential = false } = {}): string {
   const full = sequential ? `${path}1` : path;
-  if (full === "") throw new ShellError("Path length must be > 0");
-  if (!full.startsWith("/")) throw new ShellError("Path must start with / character");
-  if (full !== "/" && full.endsWith("/")) throw new ShellError("Path must not end with / character");
+  if (full === "") throw new UsageError("Path length must be > 0");
+  if (!full.startsWith("/")) throw new UsageError("Path must start with / character");
+  if (full !== "/" && full.endsWith("/")) throw new UsageError("Path must not end with / character");
   const found = /(?<=\/)\/|(?<=\/\.?)\.(?=\/|$)|[^ -~\u00a0-\ud7ff\uf900-\uffef]/.exec(full);
   if (found === null) return path;
   const reasons: Readonly<Record<string, string>> = {
@@ -101,7 +100,7 @@ export function validPath(path: string, { sequential = false } = {}): string {
     ".": "relative paths not allowed",
     "\0": "null character not allowed",
   };
-  throw new ShellError(
+  throw new UsageError(
     `Invalid path string "${full}" caused by ${reasons[found[0]] ?? "invalid character"} @${found.index}`,
   );
 }

@@ -1,6 +1,6 @@
 import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
 import { realDisk } from "../../host/real/disk.ts";
-import { plainMessage, toError } from "../../lib/error.ts";
+import { plainMessage, toError, UsageError } from "../../lib/error.ts";
 import { decodeProperties } from "../../lib/properties.ts";
 import { OpCode } from "../../zookeeper/protocol/op-codes.ts";
 import { getDataResponse, readRequest, reconfigRequest } from "../../zookeeper/protocol/records.ts";
@@ -26,7 +26,7 @@ export const ENSEMBLE_COMMANDS: ShellCommands = {
 async function config(call: Invocation): Promise<void> {
   const { session, options } = call;
   const hasChroot = session.address.chroot !== "";
-  if (hasChroot && options.has("w")) throw new ShellError("config -w needs a connection without a chroot path");
+  if (hasChroot && options.has("w")) throw new UsageError("config -w needs a connection without a chroot path");
   const outsideChroot = (): Buffer => readRequest.encode({ path: CONFIG_PATH, watch: false });
   const { data, stat } = await session.call(CONFIG_PATH, (client) =>
     hasChroot
@@ -46,15 +46,15 @@ async function reconfig(call: Invocation): Promise<void> {
   const [file, version] = [options.get("file"), options.get("v")];
   const replaces = file !== undefined || options.has("members");
   const changes = options.has("add") || options.has("remove");
-  if (!replaces && !changes) throw new ShellError(`reconfig ${RECONFIG_USAGE}`);
+  if (!replaces && !changes) throw new UsageError(`reconfig ${RECONFIG_USAGE}`);
   if (version !== undefined && !/^[\da-f]{1,13}$/i.test(version))
-    throw new ShellError("-v must be followed by a long (configuration version)");
+    throw new UsageError("-v must be followed by a long (configuration version)");
   if (replaces && changes)
-    throw new ShellError(
+    throw new UsageError(
       "Can't use -file or -members together with -add or -remove (mixing incremental and non-incremental modes is not allowed)",
     );
   if (file !== undefined && options.has("members"))
-    throw new ShellError("Can't use -file and -members together (conflicting non-incremental modes)");
+    throw new UsageError("Can't use -file and -members together (conflicting non-incremental modes)");
   const lower = (name: string): string | null => options.get(name)?.toLowerCase() ?? null;
   const body = reconfigRequest.encode({
     joiningServers: lower("add"),

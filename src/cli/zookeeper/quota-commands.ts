@@ -1,3 +1,4 @@
+import { UsageError } from "../../lib/error.ts";
 import { ErrorCode } from "../../zookeeper/protocol/errors.ts";
 import { parentPath, QUOTA_PATH } from "../../zookeeper/tree/paths.ts";
 import { integer, ShellError, validPath } from "./arguments.ts";
@@ -41,7 +42,7 @@ async function writeQuota(session: ShellSession, path: string, quota: Quota): Pr
 }
 
 async function setQuota({ session, options, operands }: Invocation): Promise<void> {
-  if (options.size !== 1) throw new ShellError(`setquota ${SET_USAGE}`);
+  if (options.size !== 1) throw new UsageError(`setquota ${SET_USAGE}`);
   const count = options.get("n");
   const change =
     count === undefined

@@ -1,6 +1,6 @@
 import type { Host } from "../../host/host.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { OperationalError, UsageError } from "../../lib/error.ts";
 import { formatted } from "../../lib/printable.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import { parseCommandLine, ShellError, splitWords, validPath, type ShellArguments } from "./arguments.ts";
@@ -102,7 +102,7 @@ export class Shell {
       const names = (await this.#session.children(validPath(directory.slice(0, -1) || "/"))) ?? [];
       return [names.map((name) => directory + name).filter((path) => path.startsWith(word)), word];
     } catch (error) {
-      if (error instanceof ShellError) return [[], word];
+      if (error instanceof ShellError || error instanceof UsageError) return [[], word];
       throw error;
     }
   }
@@ -130,7 +130,7 @@ export class Shell {
     if (command === undefined) return this.#runBuiltIn(name, args[0]);
     if (!this.#session.isAlive) return this.#output.out("Not connected");
     const line = parseCommandLine(args, command.options ?? []);
-    if (line.operands.length < command.operandsMin) throw new ShellError(`${name} ${command.usage}`);
+    if (line.operands.length < command.operandsMin) throw new UsageError(`${name} ${command.usage}`);
     await command.run({ ...line, ...this.#output, session: this.#session });
   }
 
@@ -164,11 +164,11 @@ export class Shell {
   }
 
   async #redo(number: string | undefined): Promise<void> {
-    if (number === undefined) throw new ShellError("redo cmdno");
+    if (number === undefined) throw new UsageError("redo cmdno");
     const line = this.#history.slice(0, -1)[Number(number)];
-    if (line === undefined) throw new ShellError("Command index out of range");
+    if (line === undefined) throw new UsageError("Command index out of range");
     const words = splitWords(line);
-    if (words[0] === "redo") throw new ShellError("No redoing redos");
+    if (words[0] === "redo") throw new UsageError("No redoing redos");
     this.#history.splice(-1, 1, line);
     await this.#dispatch(words);
   }

@@ -1,3 +1,4 @@
+import { UsageError } from "../../lib/error.ts";
 import { OPEN_ACL } from "../../zookeeper/client/operations.ts";
 import type { Watcher } from "../../zookeeper/client/watches.ts";
 import { ErrorCode } from "../../zookeeper/protocol/errors.ts";
@@ -58,14 +59,14 @@ function watcherOf({ options, operands, session, err }: Invocation, name: string
 function createMode({ options }: Invocation): { type: OpCode; flags: CreateFlag; ttl?: number } {
   const [sequential, ephemeral, container] = [options.has("s"), options.has("e"), options.has("c")];
   if (container && (ephemeral || sequential))
-    throw new ShellError("-c cannot be combined with -s or -e. Containers cannot be ephemeral or sequential.");
+    throw new UsageError("-c cannot be combined with -s or -e. Containers cannot be ephemeral or sequential.");
   const ttlText = options.get("t");
   if (ttlText !== undefined) {
     const ttl = Number(integer(ttlText, "-t argument", 64));
     if (ephemeral || container)
-      throw new ShellError(`TTLs cannot be used with ${ephemeral ? "Ephemeral" : "Container"} znodes`);
+      throw new UsageError(`TTLs cannot be used with ${ephemeral ? "Ephemeral" : "Container"} znodes`);
     if (ttl <= 0 || ttl > TTL_MS_MAX)
-      throw new ShellError(`ttl must be positive and cannot be larger than: ${TTL_MS_MAX}`);
+      throw new UsageError(`ttl must be positive and cannot be larger than: ${TTL_MS_MAX}`);
     const flags = sequential ? CreateFlag.persistentSequentialWithTtl : CreateFlag.persistentWithTtl;
     return { type: OpCode.createTTL, flags, ttl };
   }

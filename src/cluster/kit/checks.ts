@@ -1,12 +1,8 @@
 import { inspect } from "node:util";
 import { nearest } from "../../lib/config/read.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { UsageError } from "../../lib/error.ts";
 
 /** Checks of the arguments that tests pass, which plain JavaScript does not check. All throw ERR_USAGE. */
-
-export function usageError(message: string): OperationalError {
-  return new OperationalError("ERR_USAGE", message);
-}
 
 export function shown(value: unknown): string {
   return inspect(value, { depth: 0, maxStringLength: 80, maxArrayLength: 5, breakLength: Infinity });
@@ -21,7 +17,7 @@ export function meantName(name: string, known: readonly string[]): string | unde
 export function unknownName(what: string, name: string, known: readonly string[], otherwise?: string): Error {
   const near = meantName(name, known);
   const advice = near === undefined ? (otherwise ?? `expected one of ${known.join(", ")}`) : `did you mean ${near}?`;
-  return usageError(`${what} ${shown(name)}: ${advice}`);
+  return new UsageError(`${what} ${shown(name)}: ${advice}`);
 }
 
 /** Equal for names that differ only by swapped letters. */
@@ -31,7 +27,7 @@ function sorted(name: string): string {
 
 export function checkObject(where: string, value: unknown): asserts value is object {
   if (typeof value !== "object" || value === null || Array.isArray(value))
-    throw usageError(`${where}: expected an object, not ${shown(value)}`);
+    throw new UsageError(`${where}: expected an object, not ${shown(value)}`);
 }
 
 export function checkOptions<T extends object>(where: string, given: T, known: readonly (keyof T & string)[]): void {
@@ -43,10 +39,10 @@ export function checkOptions<T extends object>(where: string, given: T, known: r
 /** Accepts undefined. */
 export function checkWhole(where: string, value: number | undefined, min: number, max = 0x7fff_ffff): void {
   if (value !== undefined && !(Number.isInteger(value) && value >= min && value <= max))
-    throw usageError(`${where}: expected a whole number from ${min} to ${max}, not ${shown(value)}`);
+    throw new UsageError(`${where}: expected a whole number from ${min} to ${max}, not ${shown(value)}`);
 }
 
 export function checkName(where: string, value: unknown): asserts value is string {
   if (typeof value !== "string" || value === "" || value.length > 249)
-    throw usageError(`${where}: expected a name of 1 to 249 characters, not ${shown(value)}`);
+    throw new UsageError(`${where}: expected a name of 1 to 249 characters, not ${shown(value)}`);
 }

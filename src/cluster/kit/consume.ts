@@ -5,8 +5,9 @@ import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { fetch } from "../../kafka/protocol/messages/fetch.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
+import { UsageError } from "../../lib/error.ts";
 import type { ConsumedRecord, ConsumeOptions, Data } from "../local-cluster.ts";
-import { checkName, checkOptions, checkWhole, shown, usageError } from "./checks.ts";
+import { checkName, checkOptions, checkWhole, shown } from "./checks.ts";
 import { noSuchPartition } from "./health.ts";
 import { Refusal, type Session } from "./session.ts";
 
@@ -22,7 +23,7 @@ export function checkConsume(topic: string, options: ConsumeOptions): void {
   checkWhole("consume: partition", options.partition, 0);
   checkWhole("consume: timeoutMs", options.timeoutMs, 1);
   if (![undefined, "utf8", "bytes"].includes(options.encoding))
-    throw usageError(`consume: encoding: expected "utf8" or "bytes", not ${shown(options.encoding)}`);
+    throw new UsageError(`consume: encoding: expected "utf8" or "bytes", not ${shown(options.encoding)}`);
 }
 
 /** Reads from the start of each partition, without a group. */
@@ -126,7 +127,7 @@ class TopicReader {
     for (const record of records) this.records.push(record);
     this.#bytes += bytes.length;
     if (this.#bytes > TOTAL_BYTES_MAX)
-      throw usageError(`consume: ${topic} holds more than 256 MiB: use a Kafka client`);
+      throw new UsageError(`consume: ${topic} holds more than 256 MiB: use a Kafka client`);
     return next;
   }
 }

@@ -3,12 +3,13 @@ import fs from "node:fs";
 import { join } from "node:path";
 import { apis } from "../../kafka/protocol/apis.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { UsageError } from "../../lib/error.ts";
 import type { ClusterNode } from "../cluster.ts";
 import type { FaultState, InjectionRule } from "../faults/fault-state.ts";
 import { TOPIC_FIELDS } from "../faults/request-topics.ts";
 import { countHits, createTally } from "../faults/tally.ts";
 import type { InjectOptions } from "../local-cluster.ts";
-import { checkName, checkOptions, checkWhole, shown, unknownName, usageError } from "./checks.ts";
+import { checkName, checkOptions, checkWhole, shown, unknownName } from "./checks.ts";
 import { TemporaryDirectory } from "./temporary-directory.ts";
 
 const INJECTIONS_MAX = 1000;
@@ -49,7 +50,7 @@ export class FaultPlan {
   addInjection(options: InjectOptions): InjectionRule {
     const checked = checkInjection(options);
     if (this.#injections.size >= INJECTIONS_MAX)
-      throw usageError(`inject: there are already ${INJECTIONS_MAX} injections: remove some, or call reset()`);
+      throw new UsageError(`inject: there are already ${INJECTIONS_MAX} injections: remove some, or call reset()`);
     const rule = { ...checked, tally: join((this.#tallies ??= new TemporaryDirectory()).path, randomUUID()) };
     createTally(rule.tally);
     this.#injections.add(rule);
@@ -89,16 +90,16 @@ function checkInjection(options: InjectOptions): Omit<InjectionRule, "tally"> {
   const api = all.find(({ name }) => name.toLowerCase() === options.api.toLowerCase());
   if (api === undefined) throw unknownName("inject: unknown api", options.api, all.map(({ name }) => name).toSorted());
   if (typeof disconnect !== "boolean")
-    throw usageError(`inject: disconnect: expected true or false, not ${shown(disconnect)}`);
+    throw new UsageError(`inject: disconnect: expected true or false, not ${shown(disconnect)}`);
   if (error === undefined && delayMs === undefined && !disconnect)
-    throw usageError("inject: give error, delayMs or disconnect");
-  if (error !== undefined && disconnect) throw usageError("inject: give error or disconnect, not both");
+    throw new UsageError("inject: give error, delayMs or disconnect");
+  if (error !== undefined && disconnect) throw new UsageError("inject: give error or disconnect, not both");
   checkWhole("inject: delayMs", delayMs, 0, DELAY_MS_MAX);
   checkWhole("inject: times", times, 1, TIMES_MAX);
   if (topic !== undefined) {
     checkName("inject: topic", topic);
     if (!TOPIC_FIELDS.has(api.name))
-      throw usageError(
+      throw new UsageError(
         `inject: topic does not work with ${api.name}, only with ${[...TOPIC_FIELDS.keys()].join(", ")}`,
       );
   }

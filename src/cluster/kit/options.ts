@@ -4,18 +4,10 @@ import { ownKeys } from "../../kafka/config/keys/own.ts";
 import { parseListenerKey } from "../../kafka/config/listener-keys.ts";
 import { isTopicKey, topicKeys } from "../../kafka/config/topic-config.ts";
 import { isProviderKey } from "../../lib/config/providers.ts";
+import { UsageError } from "../../lib/error.ts";
 import { repeated } from "../../lib/repeated.ts";
 import type { LocalClusterOptions, TopicOptions } from "../local-cluster.ts";
-import {
-  checkName,
-  checkObject,
-  checkOptions,
-  checkWhole,
-  meantName,
-  shown,
-  unknownName,
-  usageError,
-} from "./checks.ts";
+import { checkName, checkObject, checkOptions, checkWhole, meantName, shown, unknownName } from "./checks.ts";
 
 /** Broker configs of later Kafka versions, alone or by prefix. A broker ignores them with a warning. */
 const LATER_KEYS = `
@@ -54,20 +46,20 @@ export function checkClusterOptions(options: LocalClusterOptions): NewTopic[] {
   if (misspelt !== undefined) throw unknownName("startCluster: unknown option", misspelt, OPTIONS);
   const { settings = {}, topics = [], secure = false } = options;
   if (typeof secure !== "boolean")
-    throw usageError(`startCluster: secure: expected true or false, not ${shown(secure)}`);
+    throw new UsageError(`startCluster: secure: expected true or false, not ${shown(secure)}`);
   checkObject("startCluster: settings", settings);
   const keys = [...Object.keys(brokerKeys), ...Object.keys(ownKeys), ...OTHER_KEYS];
   for (const key of Object.keys(settings)) {
     if (keys.includes(key) || parseListenerKey(key) !== undefined || isProviderKey(key)) continue;
     if (LATER_KEYS.some((later) => (later.endsWith(".") ? key.startsWith(later) : key === later))) continue;
     if (isTopicKey(key))
-      throw usageError(`startCluster: setting ${shown(key)} is a topic config: put it in the config of a topic`);
+      throw new UsageError(`startCluster: setting ${shown(key)} is a topic config: put it in the config of a topic`);
     throw unknownName("startCluster: unknown setting", key, keys, "see docs/config.md for the broker configs");
   }
-  if (!Array.isArray(topics)) throw usageError(`startCluster: topics: expected an array, not ${shown(topics)}`);
+  if (!Array.isArray(topics)) throw new UsageError(`startCluster: topics: expected an array, not ${shown(topics)}`);
   const wanted = topics.map((topic: string | TopicOptions) => newTopic("startCluster: topics", topic));
   const [twice] = repeated(wanted.map(({ name }) => name));
-  if (twice !== undefined) throw usageError(`startCluster: topics: ${shown(twice)} is listed twice`);
+  if (twice !== undefined) throw new UsageError(`startCluster: topics: ${shown(twice)} is listed twice`);
   return wanted;
 }
 

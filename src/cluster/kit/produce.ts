@@ -2,8 +2,9 @@ import { types } from "node:util";
 import { Producer, type RecordToSend } from "../../kafka/client/producer.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { Codec } from "../../kafka/records/batch.ts";
+import { UsageError } from "../../lib/error.ts";
 import type { Data, RecordInput, RecordPosition } from "../local-cluster.ts";
-import { checkName, checkObject, checkOptions, checkWhole, shown, usageError } from "./checks.ts";
+import { checkName, checkObject, checkOptions, checkWhole, shown } from "./checks.ts";
 import { noSuchPartition } from "./health.ts";
 import { DEFAULT_TIMEOUT_MS, type Session } from "./session.ts";
 
@@ -24,7 +25,7 @@ export async function produce(
     const count = found?.partitions.length ?? 0;
     if (found?.errorCode === ErrorCode.LEADER_NOT_AVAILABLE && count === 0) return `topic ${topic} is being created`;
     if (found?.errorCode === ErrorCode.INVALID_TOPIC_EXCEPTION)
-      throw usageError(`produce: ${shown(topic)} is not a valid topic name`);
+      throw new UsageError(`produce: ${shown(topic)} is not a valid topic name`);
     const beyond = records.find(({ partition = 0 }) => partition >= count);
     if (beyond !== undefined) throw noSuchPartition(topic, count === 0 ? undefined : beyond.partition);
     return undefined;
@@ -68,5 +69,5 @@ function toSend(topic: string, record: RecordInput): RecordToSend {
 function bytesOf(what: string, data: Data | null): Buffer | null {
   if (data === null) return null;
   if (typeof data === "string" || types.isUint8Array(data)) return Buffer.from(data);
-  throw usageError(`produce: ${what}: expected a string, a Uint8Array or null, not ${shown(data)}`);
+  throw new UsageError(`produce: ${what}: expected a string, a Uint8Array or null, not ${shown(data)}`);
 }

@@ -2,11 +2,11 @@ import type { Host } from "../../host/host.ts";
 import type { NewTopic } from "../../kafka/client/cluster-admin.ts";
 import type { ClientSecurity } from "../../kafka/client/security.ts";
 import { formatAddress } from "../../lib/address.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { OperationalError, UsageError } from "../../lib/error.ts";
 import { clientPaths, kafkajsOptions, librdkafkaOptions, type ClientSetup } from "../../secure/client-files.ts";
 import type { Cluster } from "../cluster.ts";
 import type { ConsumeOptions, Injection, InjectOptions, LocalCluster } from "../local-cluster.ts";
-import { checkName, checkOptions, checkWhole, usageError } from "./checks.ts";
+import { checkName, checkOptions, checkWhole } from "./checks.ts";
 import { checkConsume, consume } from "./consume.ts";
 import type { FaultPlan } from "./fault-plan.ts";
 import { leaderOf, untilHealthy } from "./health.ts";
@@ -172,7 +172,7 @@ export class RunningCluster {
 
   async #addFault(faulty: Set<number>, id: number): Promise<void> {
     this.#checkOpen();
-    if (!this.#parts.nodes.isRunning(id)) throw usageError(`node ${id} is not running: call start(${id}) first`);
+    if (!this.#parts.nodes.isRunning(id)) throw new UsageError(`node ${id} is not running: call start(${id}) first`);
     faulty.add(id);
     await this.#parts.nodes.updateFaults();
   }
@@ -201,7 +201,7 @@ export class RunningCluster {
 
   #known(node: number): number {
     if (this.#ids.includes(node)) return node;
-    throw usageError(`there is no node ${node}: the cluster has ${this.#ids.join(", ")}`);
+    throw new UsageError(`there is no node ${node}: the cluster has ${this.#ids.join(", ")}`);
   }
 
   #checkOpen(): void {

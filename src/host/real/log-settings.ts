@@ -1,6 +1,6 @@
 import { fstatSync } from "node:fs";
 import { isatty } from "node:tty";
-import { OperationalError } from "../../lib/error.ts";
+import { UsageError } from "../../lib/error.ts";
 
 const LEVELS = ["debug", "info", "warn", "error"] as const;
 const FORMATS = ["text", "json"] as const;
@@ -37,5 +37,5 @@ function choice<T extends string>(env: NodeJS.ProcessEnv, name: string, choices:
   const value = env[name]?.trim() ?? "";
   const chosen = choices.find((each) => each === value.toLowerCase());
   if (chosen !== undefined || value === "") return chosen;
-  throw new OperationalError("ERR_USAGE", `${name}=${value}: expected one of ${choices.join(", ")}`);
+  throw new UsageError(`${name}=${value}: expected one of ${choices.join(", ")}`);
 }

@@ -1,6 +1,6 @@
 import { USER_FILE_BYTES_MAX, type Disk } from "../../host/disk.ts";
 import { resolveVariables, type ProviderSources } from "../../lib/config/providers.ts";
-import { OperationalError, toError } from "../../lib/error.ts";
+import { OperationalError, toError, UsageError } from "../../lib/error.ts";
 import { loadJaasFile, type JaasFile } from "../../lib/jaas-file.ts";
 import { decodeProperties, mergeProperties, type Properties, type Property } from "../../lib/properties.ts";
 import { hideSecrets } from "../../lib/secrets.ts";
@@ -64,10 +64,7 @@ export function parseOverrides(args: readonly string[]): Properties {
     const option = /^--?override(?:=(.*))?$/s.exec(arg);
     const text = option === null ? undefined : (option[1] ?? args[++index]);
     if (text === undefined)
-      throw new OperationalError(
-        "ERR_USAGE",
-        `${hideSecrets(arg, args.slice(0, index))}: expected --override key=value`,
-      );
+      throw new UsageError(`${hideSecrets(arg, args.slice(0, index))}: expected --override key=value`);
     const equals = text.indexOf("=");
     const key = equals === -1 ? text : text.slice(0, equals);
     overrides.set(key, {

@@ -1,4 +1,4 @@
-import { OperationalError } from "../../lib/error.ts";
+import { UsageError } from "../../lib/error.ts";
 import { mergeProperties, type Properties } from "../../lib/properties.ts";
 
 const POSITIONAL_KEYS = ["clientPort", "dataDir", "tickTime", "maxClientCnxns"];
@@ -14,8 +14,7 @@ export function memberArguments(
 ): { readonly path: string; readonly options: Properties } {
   const [first] = args;
   if (first === undefined || first === "--help")
-    throw new OperationalError(
-      "ERR_USAGE",
+    throw new UsageError(
       "USAGE: zookeeper-server-start.sh [-daemon] zookeeper.properties, or port dataDir [tickTime [maxClientCnxns]]",
     );
   if (args.length === 1 || !/^\+?\d+$/.test(first)) return { path: first, options };

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { ResetScenario } from "../../../admin/reset-plan.ts";
-import { OperationalError } from "../../../lib/error.ts";
+import { UsageError } from "../../../lib/error.ts";
 import { NO_INPUT, route } from "../../server/route.ts";
 import { applyReset, deleteGroup, groupDetail, groupLags, groupSummaries, previewReset } from "../../views/groups.ts";
 import { identifier, offset, partitionNumber, PARTITIONS_MAX, topicName } from "./schemas.ts";
@@ -15,10 +15,9 @@ const reset = named.extend({
 });
 
 function scenarioOf({ to, value, topic, partition }: z.output<typeof reset>): ResetScenario {
-  if (partition !== undefined && topic === undefined)
-    throw new OperationalError("ERR_USAGE", "partition needs a topic");
+  if (partition !== undefined && topic === undefined) throw new UsageError("partition needs a topic");
   if (to === "earliest" || to === "latest") return { kind: `to-${to}` };
-  if (value === undefined) throw new OperationalError("ERR_USAGE", `to=${to} needs a value`);
+  if (value === undefined) throw new UsageError(`to=${to} needs a value`);
   if (to === "shift") return { kind: "shift-by", by: value };
   return to === "time" ? { kind: "to-time", time: Math.max(0, value) } : { kind: "to-offset", offset: value };
 }

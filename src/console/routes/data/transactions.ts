@@ -1,7 +1,7 @@
 import { z } from "zod";
 import { partitionName } from "../../../admin/partitions.ts";
 import { planAbort, planKey, type AbortTarget } from "../../../admin/transactions.ts";
-import { OperationalError } from "../../../lib/error.ts";
+import { UsageError } from "../../../lib/error.ts";
 import { NO_INPUT, route } from "../../server/route.ts";
 import { abortConfirmed, transactionsView } from "../../views/transactions.ts";
 import { identifier, offset, partitionNumber, topicName } from "./schemas.ts";
@@ -17,7 +17,7 @@ function targetOf({ transactionalId, topic, partition, startOffset }: z.output<t
   if (transactionalId !== undefined && (topic ?? partition ?? startOffset) === undefined) return { transactionalId };
   if (transactionalId === undefined && topic !== undefined && partition !== undefined && startOffset !== undefined)
     return { topic, partition, startOffset };
-  throw new OperationalError("ERR_USAGE", "give either transactionalId, or all of topic, partition and startOffset");
+  throw new UsageError("give either transactionalId, or all of topic, partition and startOffset");
 }
 
 export const transactionRoutes = {

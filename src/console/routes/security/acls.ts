@@ -12,7 +12,7 @@ import {
   WILDCARD,
   type Acl,
 } from "../../../kafka/protocol/acls.ts";
-import { errorCode, OperationalError } from "../../../lib/error.ts";
+import { errorCode, UsageError } from "../../../lib/error.ts";
 import { route, type Routes } from "../../server/route.ts";
 
 const RESOURCES_MAX = 100;
@@ -49,17 +49,14 @@ const grant = z.object({
 function aclsFor({ roles, operations, ...given }: z.output<typeof grant>): Acl[] {
   const [producer, consumer] = [roles.includes("producer"), roles.includes("consumer")];
   const has = (type: Acl["resourceType"]): boolean => given.resources.some((one) => one.resourceType === type);
-  if (roles.length > 0 === operations.length > 0) throw usage("give either roles or operations");
-  if (roles.length > 0 && given.permission === "Deny") throw usage("a role can only be allowed; deny operations");
-  if (roles.length > 0 && !has("Topic")) throw usage("a role needs a topic");
-  if (consumer && !has("Group")) throw usage("a consumer needs a group");
+  if (roles.length > 0 === operations.length > 0) throw new UsageError("give either roles or operations");
+  if (roles.length > 0 && given.permission === "Deny")
+    throw new UsageError("a role can only be allowed; deny operations");
+  if (roles.length > 0 && !has("Topic")) throw new UsageError("a role needs a topic");
+  if (consumer && !has("Group")) throw new UsageError("a consumer needs a group");
   const resources = given.resources.map((one) => (one.resourceType === "Cluster" ? CLUSTER_RESOURCE : one));
   const grantees = { ...given, principals: [principalOf(given.principal)], hosts: [aclHost(given.host)] };
   return planEntries(resources, [grantees], { operations, producer, consumer, idempotent: producer }).flatMap(aclsOf);
-}
-
-function usage(problem: string): OperationalError {
-  return new OperationalError("ERR_USAGE", problem);
 }
 
 /** Any text, because the ACLs to remove may have been stored by other tools. */
