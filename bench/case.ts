@@ -71,3 +71,7 @@ export function throughput(goal?: number): Figure {
 export function cpuPerGigabyte(goal?: number): Figure {
   return { key: "cpu", title: "CPU", unit: "s/GB", better: "less", ...(goal === undefined ? {} : { goal }) };
 }
+
+export function milliseconds(key: string, title: string, limit?: number): Figure {
+  return { key, title, unit: "ms", better: "less", ...(limit === undefined ? {} : { limit }) };
+}

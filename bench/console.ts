@@ -1,4 +1,6 @@
+import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
+import { parseArgs } from "node:util";
 import { chromium, type Page } from "playwright-core";
 import { realHost } from "../src/host/real/host.ts";
 import { ClusterAdmin } from "../src/kafka/client/cluster-admin.ts";
@@ -9,16 +11,19 @@ import { createOp } from "../src/zookeeper/client/operations.ts";
 import { ZooKeeperClient } from "../src/zookeeper/client/client.ts";
 import { freePlace, up, type Ready } from "../test/support/local-cluster.ts";
 import { packageRoot } from "../test/support/package-root.ts";
-import { eventually, ServerProcess } from "../test/support/processes.ts";
+import { ServerProcess } from "../test/support/processes.ts";
+import { runAlone } from "./alone.ts";
+import { milliseconds, type Case } from "./case.ts";
 import { memoryMb, processTree } from "./processes.ts";
-import { spread } from "./statistics.ts";
+import { scaled, setScale } from "./scale.ts";
 
 /** Measures how soon each page of the console shows a large cluster, and its memory while it tails a busy topic. */
 
-const [PARTITIONS, GROUPS, CHILDREN] = [5000, 1000, 100_000];
-const LOADS = 5;
-const TAIL_SAMPLES = 4;
-const TAIL_SAMPLE_MS = 10_000;
+const { values } = parseArgs({ options: { scale: { type: "string", default: "1" } } });
+setScale(Number(values.scale));
+
+const [PARTITIONS, GROUPS, CHILDREN] = [scaled(5000), scaled(1000), scaled(100_000)];
+const TAIL_SAMPLE_MS = scaled(10_000);
 
 /** Each page, and a text that it shows only once its data has arrived. */
 const PAGES = [
@@ -31,6 +36,8 @@ const PAGES = [
   ["/transactions", "Nothing is held back"],
   ["/zookeeper?path=/many", "item-0"],
 ] as const;
+
+const ARRIVED = /([\d,]+) arrived/;
 
 const host = realHost({ logLevel: "silent" });
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, index) => index);
@@ -57,59 +64,77 @@ async function fill({ kafka, zookeeper }: Ready): Promise<void> {
   znodes.start();
   await znodes.create("/many", null);
   for (let first = 0; first < CHILDREN; first += 5000)
-    await znodes.multi(upTo(5000).map((n) => createOp(`/many/item-${first + n}`, null)));
+    await znodes.multi(upTo(Math.min(5000, CHILDREN - first)).map((n) => createOp(`/many/item-${first + n}`, null)));
   await znodes.close();
 }
 
-async function timePages(page: Page): Promise<void> {
-  for (const [path, text] of PAGES) {
-    const took: number[] = [];
-    for (let load = 0; load < LOADS; load++) {
+function pageCase(page: Page, [path, text]: (typeof PAGES)[number]): Case {
+  return {
+    id: `console-page${path}`,
+    title: `Page ${path}`,
+    topology: "none",
+    rounds: 5,
+    figures: [milliseconds("ms", "")],
+    run: async () => {
       await page.goto("about:blank");
       const began = performance.now();
       await page.goto(path, { waitUntil: "commit" });
       await page.waitForFunction(`document.querySelector("main")?.textContent.includes(${JSON.stringify(text)})`);
-      took.push(Math.round(performance.now() - began));
-    }
-    console.log(`${path.padEnd(24)} first ${took[0]} ms, median ${spread(took).median} ms`);
-  }
+      return { ms: performance.now() - began };
+    },
+  };
 }
 
-async function watchTail(page: Page, ready: Ready, consolePid: number): Promise<void> {
-  const producer = new ServerProcess(`${packageRoot}/bin/kafka-producer-perf-test.sh`, [
-    ..."--topic busy --num-records 100000000 --record-size 1000 --throughput 10000 --producer-props".split(" "),
-    `bootstrap.servers=${ready.kafka.join()}`,
-  ]);
-  try {
-    await page.goto("/records?topic=busy&live=1");
-    const devtools = await page.context().newCDPSession(page);
-    for (let sample = 1; sample <= TAIL_SAMPLES; sample++) {
+/** Each round is a later sample of the same tail. `nodes` are the cluster's processes without the console's. */
+function tailCase(page: Page, ready: Ready, nodes: readonly number[]): Case {
+  let producer: ServerProcess | undefined;
+  return {
+    id: "console-tail",
+    title: "Tail of a busy topic",
+    topology: "none",
+    rounds: 4,
+    figures: [
+      { key: "arrived", title: "arrived", unit: "records", better: "more" },
+      { key: "console", title: "the console's memory", unit: "MB", better: "less" },
+      { key: "page", title: "the page's heap", unit: "MB", better: "less" },
+    ],
+    prepare: async () => {
+      const load = new ServerProcess(`${packageRoot}/bin/kafka-producer-perf-test.sh`, [
+        ..."--topic busy --num-records 100000000 --record-size 1000 --throughput 10000 --producer-props".split(" "),
+        `bootstrap.servers=${ready.kafka.join()}`,
+      ]);
+      process.on("exit", () => load.child.kill("SIGKILL"));
+      producer = load;
+      await page.goto("/records?topic=busy&live=1");
+      await page.getByText(ARRIVED).waitFor();
+    },
+    clean: async () => void (await producer?.stop("SIGKILL")),
+    run: async () => {
       await sleep(TAIL_SAMPLE_MS);
+      const devtools = await page.context().newCDPSession(page);
       await devtools.send("HeapProfiler.collectGarbage");
       const { usedSize } = await devtools.send("Runtime.getHeapUsage");
-      const arrived = /[\d,]+ arrived/.exec((await page.textContent("main")) ?? "")?.[0];
-      const memory = `console ${Math.round(memoryMb(consolePid).rss)} MB, page ${Math.round(usedSize / 1e6)} MB`;
-      console.log(`tail after ${(sample * TAIL_SAMPLE_MS) / 1000} s: ${arrived}; ${memory}`);
-    }
-  } finally {
-    await producer.stop("SIGKILL");
-  }
+      const arrived = ARRIVED.exec((await page.textContent("main")) ?? "")?.[1];
+      const pid = processTree([ready.pids.up]).find((one) => !nodes.includes(one));
+      return {
+        arrived: Number(arrived?.replaceAll(",", "")),
+        console: memoryMb(must(pid, "the console's process")).rss,
+        page: usedSize / 1e6,
+      };
+    },
+  };
 }
 
 const place = await freePlace();
 const { process: cluster, ready } = await up({ ...place, flags: [...place.flags, "--console-port", "0"] });
+// A signal ends the run without the `finally` below.
+process.on("exit", () => cluster.child.kill());
 const browser = await chromium.launch({ executablePath: process.env["CHROMIUM"] ?? "/usr/bin/chromium" });
 try {
   await fill(ready);
-  const processes = (): number[] => processTree([must(cluster.child.pid, "the cluster's process")]);
-  const nodes = processes();
+  const nodes = processTree([ready.pids.up]);
   const page = await browser.newPage({ baseURL: must(ready.console ?? undefined, "the console's address") });
-  await timePages(page);
-  await watchTail(
-    page,
-    ready,
-    await eventually("the console's process", () => processes().find((pid) => !nodes.includes(pid))),
-  );
+  process.exitCode = await runAlone([...PAGES.map((one) => pageCase(page, one)), tailCase(page, ready, nodes)]);
 } finally {
   await browser.close();
   await cluster.stop();

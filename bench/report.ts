@@ -1,3 +1,7 @@
+import { availableParallelism, cpus, totalmem } from "node:os";
+import process from "node:process";
+import { packageRoot } from "../test/support/package-root.ts";
+import { run as runCommand } from "../test/support/processes.ts";
 import { PARTS } from "./profile.ts";
 import type { Result, Row, Value } from "./rows.ts";
 import { versions } from "./settings.ts";
@@ -10,6 +14,19 @@ export interface Run {
   readonly machine: string;
   readonly minutes: number;
   readonly results: readonly Result[];
+}
+
+export async function aboutThisRun(): Promise<Pick<Run, "time" | "commit" | "machine">> {
+  const git = async (...args: readonly string[]): Promise<string> =>
+    (await runCommand("git", ["-C", packageRoot, ...args])).stdout.trim();
+  const commit = (await git("rev-parse", "--short", "HEAD")) || "unknown";
+  // Documentation cannot affect a measurement.
+  const changed = (await git("status", "--porcelain", "--untracked-files=no", "--", ".", ":!docs", ":!*.md")) !== "";
+  return {
+    time: new Date().toISOString(),
+    commit: changed ? `${commit} with changes` : commit,
+    machine: `${availableParallelism()} cores (${cpus()[0]?.model}), ${Math.round(totalmem() / 1e9)} GB and Node.js ${process.versions.node}`,
+  };
 }
 
 const COLUMNS = ["Case", "Unit", "Odradek", "Best peer", "Ratio", "Goal", "Goal's result", "Other peer", "Client"];
@@ -25,7 +42,7 @@ const PEER_NAMES: Readonly<Record<string, string>> = {
 /** The results in Markdown, including failed cases. The manual leaves out the goals. */
 export function table({ commit, machine, minutes, results }: Run, { goals = true } = {}): string {
   const row = (cells: readonly string[]): string =>
-    `| ${cells.filter((_, index) => goals || !COLUMNS[index]?.startsWith("Goal")).join(" | ")} |`;
+    tableRow(cells.filter((_, index) => goals || !COLUMNS[index]?.startsWith("Goal")));
   const lines = results.flatMap(({ id, title, rows, failures }) => [
     ...rows.map((one) => row(cellsOf(one, id.startsWith("zookeeper-")))),
     ...failures.map((failure) => row([title, "", `**failed**: ${cell(failure)}`, ...COLUMNS.slice(3).map(() => "")])),
@@ -84,6 +101,11 @@ libraries. "rest" is kernel threads and the idle sides.
 | case | side | ${PARTS.join(" | ")} | the servers' costliest native functions |
 |---|---|${"---|".repeat(PARTS.length)}---|
 ${lines.join("")}`;
+}
+
+/** A line of a Markdown table. */
+export function tableRow(cells: readonly (string | number)[]): string {
+  return `| ${cells.map((one) => (typeof one === "number" ? digits(one) : one)).join(" | ")} |`;
 }
 
 function cell(text: string): string {

@@ -1,10 +1,8 @@
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
-import { availableParallelism, cpus, totalmem } from "node:os";
 import { join, resolve } from "node:path";
 import process from "node:process";
 import { parseArgs } from "node:util";
 import { packageRoot } from "../test/support/package-root.ts";
-import { run as runCommand } from "../test/support/processes.ts";
 import type { Case } from "./case.ts";
 import { allCases } from "./cases/all.ts";
 import { Clusters } from "./clusters.ts";
@@ -14,7 +12,7 @@ import { setOtherCheckout, setOwnSettings } from "./contestants/plan.ts";
 import { buildDrivers, whatIsMissing } from "./drivers/build.ts";
 import { runCase } from "./harness.ts";
 import { canProfile } from "./profile.ts";
-import { profileTable, table, type Run } from "./report.ts";
+import { aboutThisRun, profileTable, table, type Run } from "./report.ts";
 import type { Result } from "./rows.ts";
 import { setScale } from "./scale.ts";
 
@@ -187,19 +185,6 @@ function secondsFor({ seconds = Infinity, topology }: Case, left: readonly Case[
   const starts = new Set(left.map((each) => each.topology).filter((each) => each !== topology)).size;
   const remaining = CORE_RUN_SECONDS - process.uptime() - starts * TOPOLOGY_START_SECONDS;
   return (seconds * remaining) / left.reduce((sum, each) => sum + (each.seconds ?? 0), 0);
-}
-
-async function aboutThisRun(): Promise<Pick<Run, "time" | "commit" | "machine">> {
-  const git = async (...args: readonly string[]): Promise<string> =>
-    (await runCommand("git", ["-C", packageRoot, ...args])).stdout.trim();
-  const commit = (await git("rev-parse", "--short", "HEAD")) || "unknown";
-  // Documentation cannot affect a measurement.
-  const changed = (await git("status", "--porcelain", "--untracked-files=no", "--", ".", ":!docs", ":!*.md")) !== "";
-  return {
-    time: new Date().toISOString(),
-    commit: changed ? `${commit} with changes` : commit,
-    machine: `${availableParallelism()} cores (${cpus()[0]?.model}), ${Math.round(totalmem() / 1e9)} GB and Node.js ${process.versions.node}`,
-  };
 }
 
 function kindOfRun(): string {

@@ -19,6 +19,8 @@ import {
   type WorstRow,
 } from "../test/support/worst-requests.ts";
 import { cpuMs, loadAverage, memoryMb } from "./processes.ts";
+import { tableRow } from "./report.ts";
+import { properties, type Settings } from "./settings.ts";
 
 /** Sends each API's worst cases to a real broker, and reports the longest hold of its event loop for each. */
 
@@ -92,19 +94,9 @@ const directory = temporaryDirectory();
 const servers: ServerProcess[] = [];
 let onHold: (hold: Hold) => void = () => undefined;
 
-async function start(
-  script: string,
-  settings: Readonly<Record<string, string | number>>,
-  readyText: string,
-  env = {},
-): Promise<ServerProcess> {
+async function start(script: string, settings: Settings, readyText: string, env = {}): Promise<ServerProcess> {
   const file = join(directory.path, `${script}.properties`);
-  writeFileSync(
-    file,
-    Object.entries(settings)
-      .map(([key, value]) => `${key}=${value}\n`)
-      .join(""),
-  );
+  writeFileSync(file, properties(settings));
   const onLine = (line: string): void => {
     if (line.startsWith("loop-probe ")) onHold(JSON.parse(line.slice("loop-probe ".length)) as Hold);
   };
@@ -169,9 +161,7 @@ try {
       hold.clockMs,
       hold.cpuMs,
     ];
-    console.log(
-      `| ${[...title, sender, ...figures.map((one) => (typeof one === "number" ? Math.round(one) : one))].join(" | ")} |`,
-    );
+    console.log(tableRow([...title, sender, ...figures]));
   };
   const isWanted = (name: string): boolean => new RegExp(options.only, "i").test(name);
   for (const row of WORST_ROWS.filter(({ api }) => isWanted(api.name))) {
