@@ -15,6 +15,8 @@ export interface NodeStatus {
   /** Whether its broker is in the cluster's metadata. */
   readonly broker: boolean;
   readonly controller: boolean;
+  /** As its member reports it, which runs in the same process as its broker. */
+  readonly build: string | undefined;
 }
 
 export interface ClusterStatus {
@@ -55,6 +57,7 @@ export async function clusterStatus(
       member: member?.kind === "serving" ? member.mode : undefined,
       broker: broker !== undefined,
       controller: broker !== undefined && broker.nodeId === cluster?.controllerId,
+      build: member?.kind === "serving" ? member.build : undefined,
     };
   });
   const level = healthLevel({

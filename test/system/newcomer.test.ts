@@ -123,7 +123,7 @@ describe("a newcomer", () => {
     const { code, stdout, stderr } = await shell(docsBlock("README.md", "sh", "topics create"));
     expect({ code, stderr }).toEqual({ code: 0, stderr: "group readers has no members\n" });
     expect(stdout).toMatch(
-      /^created topic greetings\nhello\n\nGROUP +TOPIC .*\nreaders +greetings +\d +1 +1 +0 .*\nNODE PROCESS ZOOKEEPER BROKER\n/,
+      /^created topic greetings\nhello\n\nGROUP +TOPIC .*\nreaders +greetings +\d +1 +1 +0 .*\nNODE PROCESS ZOOKEEPER BROKER +BUILD\n/,
     );
     expect(stdout).toContain("partitions under-replicated: none");
     expect(JSON.parse((await odradek("topics", "describe", "greetings", "--json")).stdout)).toMatchObject([

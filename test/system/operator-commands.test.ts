@@ -2,6 +2,7 @@ import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync
 import { join } from "node:path";
 import process from "node:process";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { BUILD } from "../../src/lib/build.ts";
 import { packageRoot } from "../support/package-root.ts";
 import { eventually, freePort, run, ServerProcess, temporaryDirectory } from "../support/processes.ts";
 
@@ -89,7 +90,7 @@ test("the commands find the node's cluster by themselves", async () => {
   broker = new ServerProcess(join(home, "bin/kafka-server-start.sh"), [join(home, "config/server.properties")]);
   await eventually("the cluster is healthy", async () => (await odradek("status")).code === 0);
   expect((await odradek("status")).stdout).toMatch(
-    new RegExp(`^broker +1 +127.0.0.1:${kafkaPort} up, controller$`, "m"),
+    new RegExp(`^broker +1 +127.0.0.1:${kafkaPort} up, controller +${BUILD.version}-\\S+$`, "m"),
   );
   expect(await odradek("topics create orders")).toMatchObject({ code: 0 });
   expect(await odradek("zk ls -R /brokers/ids")).toEqual({

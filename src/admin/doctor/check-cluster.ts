@@ -2,6 +2,7 @@ import { formatAddress, sameAddress } from "../../lib/address.ts";
 import { shellWord } from "../../lib/shell-word.ts";
 import { counted, someOf } from "../../lib/wording.ts";
 import { portFix, problem, warning, type Finding } from "../finding.ts";
+import { buildLines, isMixed, serviceBuilds } from "../health/builds.ts";
 import { isRunning, type BrokerFacts, type ClusterFacts, type MemberFacts, type TopicFacts } from "../health/facts.ts";
 import {
   isUnderMinIsr,
@@ -29,6 +30,20 @@ export function checkCluster(facts: Facts): Finding[] {
     ...checkPeerPorts(cluster),
     ...cluster.brokers.flatMap((broker) => checkBroker(broker, facts)),
     ...checkController(facts, cluster),
+    ...checkBuilds(cluster),
+  ];
+}
+
+function checkBuilds(cluster: ClusterFacts): Finding[] {
+  const builds = serviceBuilds(cluster);
+  if (!isMixed(builds)) return [];
+  return [
+    warning(
+      "mixed-versions",
+      `The nodes run different builds: ${buildLines(builds).join("; ")}.`,
+      "This is expected during an upgrade or a migration: complete it. Do not use transactions while a broker runs " +
+        "Odradek 0.1.0.",
+    ),
   ];
 }
 

@@ -94,6 +94,8 @@ export interface BrokerFacts {
   /** The advertised address that clients are given first; undefined if the broker is known only by its replicas. */
   readonly advertised: PortFacts | undefined;
   readonly otherListeners: readonly PortFacts[];
+  /** Null if it reports none; undefined if its configs could not be read. */
+  readonly build?: string | null | undefined;
   /** The values in effect, and those of them that were set with kafka-configs.sh. */
   readonly settings: ReplicationSettings;
   readonly dynamicSettings: ReplicationSettings;

@@ -3,6 +3,7 @@ import type { ClusterMetadata } from "../../kafka/client/kafka-client.ts";
 import { protocolOf } from "../../kafka/client/security.ts";
 import type { BrokerRegistration } from "../../kafka/znodes/broker.ts";
 import { formatAddress, isLoopback, sameAddress, type Address } from "../../lib/address.ts";
+import { BUILD_CONFIG, validBuild } from "../../lib/build.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
 import { memberState } from "../../zookeeper/client/four-letter-word.ts";
@@ -180,6 +181,8 @@ async function surveyBroker(id: number, { probes, probe, metadata, znodes }: Bro
     registered: (znodes === undefined ? listed : registration) !== undefined,
     advertised,
     otherListeners,
+    build:
+      configs.length === 0 ? undefined : (validBuild(configs.find(({ name }) => name === BUILD_CONFIG)?.value) ?? null),
     settings: replicationSettings(configs),
     dynamicSettings: replicationSettings(configs.filter(({ source }) => source.startsWith("DYNAMIC_"))),
   };

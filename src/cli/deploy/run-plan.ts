@@ -1,6 +1,6 @@
 import type { CheckResult } from "../../admin/finding.ts";
 import { readLayout } from "../../admin/rebalance/survey.ts";
-import { planJson, planLines } from "../../deploy/plan/describe.ts";
+import { installedJson, installedLines, planJson, planLines } from "../../deploy/plan/describe.ts";
 import type { Step } from "../../deploy/plan/steps.ts";
 import { checkAvailability } from "../../deploy/preflight/changes.ts";
 import { Executor } from "../../deploy/roll/execute.ts";
@@ -64,7 +64,8 @@ export function runPlan(
       .join(",");
     const result = (ok: boolean, error: string | null = null): number => {
       const outcome = { ok, changed: hasBegun, bootstrap, findings: findingsOf(checks), steps: planJson(steps), error };
-      if (options.json === true) io.out(JSON.stringify({ ...outcome, clientFiles: clients }));
+      if (options.json === true)
+        io.out(JSON.stringify({ ...outcome, installed: installedJson(survey.servers), clientFiles: clients }));
       return ok ? ExitCode.ok : ExitCode.failed;
     };
     for (const line of [...reportLines({ nodes: [], cluster: undefined }, checks), ""]) say(line);
@@ -72,6 +73,8 @@ export function runPlan(
       say("Nothing was changed.");
       return result(false);
     }
+    const installed = installedLines(survey.servers);
+    if (installed.length > 0) for (const line of [...installed, ""]) say(line);
     if (steps.length === 0) {
       if (vault !== undefined && options.plan !== true) writeVault(spec, vault);
       say(`Nothing to change: the servers match ${spec.file}.`);

@@ -1,5 +1,6 @@
 import { servicesOf, type Facts } from "../../admin/doctor/facts.ts";
 import type { CheckResult, Finding, Severity } from "../../admin/finding.ts";
+import { buildLines, serviceBuilds } from "../../admin/health/builds.ts";
 import { isRunning, isUp } from "../../admin/health/facts.ts";
 import { counted } from "../../lib/wording.ts";
 
@@ -19,6 +20,9 @@ export function reportLines(facts: Facts, checks: readonly CheckResult[]): strin
       ...(topics === undefined ? [] : [counted(topics.length, "topic")]),
     ];
     lines.push(labelled("Cluster", parts.join(", ")));
+    lines.push(
+      ...buildLines(serviceBuilds(facts.cluster)).map((line, index) => labelled(index === 0 ? "Builds" : "", line)),
+    );
   }
   if (lines.length > 0) lines.push("");
   for (const { title, skipped, findings } of checks) {

@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { PrintedIo } from "../../../test/support/admin-io.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
 import { ClusterAdmin } from "../../kafka/client/cluster-admin.ts";
+import { BUILD } from "../../lib/build.ts";
 import { doctor, type DoctorOptions } from "./doctor.ts";
 import { status } from "./status.ts";
 
@@ -34,11 +35,11 @@ test("finds the whole cluster from a broker or from a member, and names a broker
     expect(await run(status, options)).toEqual({
       code: 0,
       stderr: "",
-      stdout: `SERVICE   ID ADDRESS        STATE
-zookeeper -  zookeeper:2181 standalone
-broker    1  kafka1:9092    up, controller
-broker    2  kafka2:9092    up
-broker    3  kafka3:9092    up
+      stdout: `SERVICE   ID ADDRESS        STATE          BUILD
+zookeeper -  zookeeper:2181 standalone     ${BUILD.build}
+broker    1  kafka1:9092    up, controller ${BUILD.build}
+broker    2  kafka2:9092    up             ${BUILD.build}
+broker    3  kafka3:9092    up             ${BUILD.build}
 partitions under-replicated: none
 partitions without a leader: none
 `,

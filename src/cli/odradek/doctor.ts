@@ -1,5 +1,6 @@
 import { diagnose } from "../../admin/doctor/diagnose.ts";
 import { servicesOf, type Facts } from "../../admin/doctor/facts.ts";
+import { serviceBuilds } from "../../admin/health/builds.ts";
 import type { ClusterFacts } from "../../admin/health/facts.ts";
 import { surveyCluster } from "../../admin/health/survey.ts";
 import type { ClusterTarget } from "../../admin/health/target.ts";
@@ -27,7 +28,8 @@ export async function doctor(options: DoctorOptions, io: AdminIo): Promise<numbe
     const skipped = checks.flatMap(({ name, skipped: reason }) =>
       reason === undefined ? [] : { check: name, reason },
     );
-    io.out(JSON.stringify({ ok, files, findings, skipped }));
+    const builds = facts.cluster === undefined ? [] : serviceBuilds(facts.cluster);
+    io.out(JSON.stringify({ ok, files, builds, findings, skipped }));
   } else for (const line of reportLines(facts, checks)) io.out(line);
   return ok ? ExitCode.ok : ExitCode.failed;
 }

@@ -46,6 +46,7 @@ export async function surveyedStatus(
     address: formatAddress(address),
     mode: state.kind === "serving" ? state.mode : null,
     error: state.kind === "serving" ? null : memberText(state),
+    build: state.kind === "serving" ? (state.build ?? null) : undefined,
   }));
   const brokers = cluster.brokers.map((broker) => ({
     id: broker.id,
@@ -53,30 +54,38 @@ export async function surveyedStatus(
     up: isUp(broker),
     controller: broker.id === cluster.controllerId,
     error: brokerError(broker),
+    build: broker.build,
   }));
   if (options.json === true) {
     const partitionLists = { underReplicated: underReplicated ?? null, offline: offline ?? null };
     io.out(JSON.stringify({ healthy, clusterId: cluster.clusterId ?? null, members, brokers, ...partitionLists }));
   } else {
     const rows = [
-      ...members.map(({ id, address, mode, error }) => [
+      ...members.map(({ id, address, mode, error, build }) => [
         "zookeeper",
         String(id ?? MISSING),
         address,
         mode ?? `down: ${error}`,
+        buildCell(build),
       ]),
-      ...brokers.map(({ id, address, controller, error }) => [
+      ...brokers.map(({ id, address, controller, error, build }) => [
         "broker",
         String(id),
         address ?? MISSING,
         error === null ? (controller ? "up, controller" : "up") : `down: ${error}`,
+        buildCell(build),
       ]),
     ];
-    if (rows.length > 0) for (const line of fittedTable(["SERVICE", "ID", "ADDRESS", "STATE"], rows)) io.out(line);
+    if (rows.length > 0)
+      for (const line of fittedTable(["SERVICE", "ID", "ADDRESS", "STATE", "BUILD"], rows)) io.out(line);
     for (const line of partitionLines({ underReplicated, offline })) io.out(line);
   }
   if (!healthy) for (const line of hints(cluster)) io.err(line);
   return healthy ? ExitCode.ok : ExitCode.failed;
+}
+
+function buildCell(build: string | null | undefined): string {
+  return build === undefined ? MISSING : (build ?? "not reported");
 }
 
 function brokerError({ registered, advertised }: BrokerFacts): string | null {
@@ -108,14 +117,15 @@ async function localStatus(directory: string, options: StatusOptions, io: AdminI
 }
 
 function lines({ nodes, underReplicated, offline }: ClusterStatus): string[] {
-  const rows = nodes.map(({ id, pid, member, broker, controller }) => [
+  const rows = nodes.map(({ id, pid, member, broker, controller, build }) => [
     String(id),
     pid === undefined ? "-" : String(pid),
     member ?? "down",
     broker ? (controller ? "up, controller" : "up") : "down",
+    buildCell(build),
   ]);
   return [
-    ...fittedTable(["NODE", "PROCESS", "ZOOKEEPER", "BROKER"], rows),
+    ...fittedTable(["NODE", "PROCESS", "ZOOKEEPER", "BROKER", "BUILD"], rows),
     ...partitionLines({ underReplicated, offline }),
   ];
 }

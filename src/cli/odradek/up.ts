@@ -15,6 +15,7 @@ import { Supervisor, type SupervisorEvent } from "../../cluster/supervisor.ts";
 import { checkSystem } from "../../cluster/system.ts";
 import { realHost, type RealHost } from "../../host/real/host.ts";
 import { formatAddress, type Address } from "../../lib/address.ts";
+import { BUILD } from "../../lib/build.ts";
 import { OperationalError, plainMessage, toError } from "../../lib/error.ts";
 import { formatted, joined, multiline, type Printable } from "../../lib/printable.ts";
 import { shellWord } from "../../lib/shell-word.ts";
@@ -47,6 +48,7 @@ export interface UpOptions {
 /** What `up --json` prints, and what a detached supervisor sends to its parent. */
 export interface ReadyReport {
   readonly readyMs: number;
+  readonly build: string;
   readonly kafka: readonly string[];
   readonly zookeeper: readonly string[];
   /** The console's URL, or null if there is none. */
@@ -224,6 +226,7 @@ function report(
 ): ReadyReport {
   return {
     readyMs: Math.round(readyMs),
+    build: BUILD.build,
     kafka: cluster.nodes.map(({ kafka }) => formatAddress(kafka)),
     zookeeper: cluster.nodes.map(({ zookeeper }) => formatAddress(zookeeper)),
     console: webConsole?.url ?? null,

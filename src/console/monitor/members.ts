@@ -2,7 +2,7 @@ import type { Host } from "../../host/host.ts";
 import { formatAddress, type Address } from "../../lib/address.ts";
 import { errorCode } from "../../lib/error.ts";
 import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
-import { fourLetterWord } from "../../zookeeper/client/four-letter-word.ts";
+import { fourLetterWord, memberBuild } from "../../zookeeper/client/four-letter-word.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { leads, type MemberSample } from "./sample.ts";
 
@@ -33,6 +33,7 @@ export function parseSrvr(text: string): MemberReading {
     role,
     stats: {
       version: field(/^Zookeeper version: ([\w.]{1,20})/m) ?? "",
+      build: memberBuild(text) ?? null,
       zxid: BigInt(field(/^Zxid: (0x[\da-f]{1,16})$/m) ?? 0),
       znodes: Number(field(/^Node count: (\d+)$/m) ?? 0),
       connections: Number(field(/^Connections: (\d+)$/m) ?? 0),

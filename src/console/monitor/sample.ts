@@ -50,6 +50,8 @@ export interface MemberSample {
 
 export interface MemberStats {
   readonly version: string;
+  /** Null for Apache's. */
+  readonly build: string | null;
   readonly zxid: bigint;
   readonly znodes: number;
   readonly connections: number;

@@ -1,5 +1,6 @@
 import type { Host } from "../../host/host.ts";
 import { formatAddress } from "../../lib/address.ts";
+import { validBuild } from "../../lib/build.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import { connectToMember, type ZooKeeperSecurity } from "./security.ts";
 
@@ -28,8 +29,7 @@ export async function fourLetterWord(
       close: (error) => {
         timer.cancel();
         if (error === undefined && chunks.length > 0) resolve(Buffer.concat(chunks).toString("utf8"));
-        else
-          reject(error ?? new OperationalError("ERR_NO_ANSWER", `no response to ${word} from ${formatAddress(at)}`));
+        else reject(error ?? new OperationalError("ERR_NO_ANSWER", `no response to ${word} from ${formatAddress(at)}`));
       },
     });
     connection.write(Buffer.from(word, "latin1"));
@@ -40,12 +40,17 @@ const MODES = ["leader", "follower", "observer", "standalone"] as const;
 export type MemberMode = (typeof MODES)[number];
 
 export type MemberState =
-  | { readonly kind: "serving"; readonly mode: MemberMode }
+  | { readonly kind: "serving"; readonly mode: MemberMode; readonly build?: string | undefined }
   /** It runs, but is not part of a quorum. */
   | { readonly kind: "waiting" }
   /** The port is open, but no member responds on it. */
   | { readonly kind: "silent" }
   | { readonly kind: "unreachable"; readonly code: string };
+
+/** Odradek's build in a response to `srvr`. Apache's members have none, and those of 0.1.0 give only that number. */
+export function memberBuild(response: string): string | undefined {
+  return validBuild(/^Zookeeper version: [\d.]+-odradek-([^,\n]+),/m.exec(response)?.[1]);
+}
 
 /** Asks with `srvr`, which members allow by default. Never rejects. */
 export async function memberState(
@@ -57,7 +62,7 @@ export async function memberState(
   try {
     const response = await fourLetterWord(host, at, "srvr", timeoutMs, security);
     const mode = MODES.find((known) => known === /^Mode: (\S+)$/m.exec(response)?.[1]);
-    if (mode !== undefined) return { kind: "serving", mode };
+    if (mode !== undefined) return { kind: "serving", mode, build: memberBuild(response) };
     return { kind: /not currently serving|^Mode: read-only$/m.test(response) ? "waiting" : "silent" };
   } catch (error) {
     const code = errorCode(error) ?? "EIO";

@@ -2,7 +2,7 @@ import type { ReactNode } from "react";
 import { Card, Empty, Loaded, Page, Table, threadColor, useAction, useApi, useFormat } from "../../ui/index.ts";
 import { useBrokersText } from "./brokers-texts.ts";
 import { useClusterText } from "./cluster-texts.ts";
-import { AskingButton, BrokerBadges, BrokerLink, LIVE, Track, type Broker } from "./parts.tsx";
+import { AskingButton, BrokerBadges, BrokerLink, LIVE, SLOW, Track, type Broker } from "./parts.tsx";
 import { Rebalance } from "./rebalance.tsx";
 
 /** Skew from this size on is marked. */
@@ -49,6 +49,15 @@ export function Share(props: { broker: Broker; all: readonly Broker[]; of: keyof
   );
 }
 
+function Build({ broker }: { readonly broker: Broker }): ReactNode {
+  const t = useBrokersText();
+  const enabled = broker.state === "up";
+  const { data } = useApi("GET /brokers/:id/settings", { id: broker.id }, { ...SLOW, enabled });
+  if (!enabled || data === undefined) return "–";
+  const build = data.settings.find(({ name }) => name === "odradek.build")?.value ?? undefined;
+  return build === undefined ? t.noBuild : <code title={build}>{build}</code>;
+}
+
 function BrokerTable({ brokers }: { readonly brokers: readonly Broker[] }): ReactNode {
   const [t, words, format] = [useBrokersText(), useClusterText(), useFormat()];
   const share = (header: string, of: keyof Broker["skew"]) => ({
@@ -89,6 +98,7 @@ function BrokerTable({ brokers }: { readonly brokers: readonly Broker[] }): Reac
           share(words.replicas, "replicas"),
           share(words.size, "bytes"),
           { id: "outOfSync", header: t.outOfSync, align: "right", cell: ({ outOfSync }) => format.number(outOfSync) },
+          { id: "build", header: t.build, width: 140, cell: (broker) => <Build broker={broker} /> },
         ]}
       />
     </Card>

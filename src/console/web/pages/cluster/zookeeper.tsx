@@ -81,6 +81,10 @@ function Members({ members }: { readonly members: readonly Member[] }): ReactNod
           stat(t.connections, ({ connections }) => format.number(connections)),
           stat(t.latency, ({ latencyMs }) => `${format.number(latencyMs)} ms`),
           stat(t.version, ({ version }) => version),
+          {
+            ...stat(t.build, ({ build }) => (build === null ? t.noBuild : <code title={build}>{build}</code>)),
+            width: 140,
+          },
         ]}
       />
     </Card>
