@@ -7,8 +7,9 @@ import { validBuild } from "../../src/lib/build.ts";
 import { temporaryDirectory } from "../support/processes.ts";
 
 test("a build is named by its commit, and by its sources if they differ from it or there is none", () => {
-  const { path, remove } = temporaryDirectory();
-  onTestFinished(remove);
+  const directory = temporaryDirectory();
+  const { path } = directory;
+  onTestFinished(() => directory.remove());
   const settings = ["user.name=Test", "user.email=test@example.com", "commit.gpgsign=false"].flatMap((one) => [
     "-c",
     one,

@@ -82,6 +82,7 @@ async function unpack(out: string, architecture: string) {
     expect(line).toMatch(new RegExp(`^([d-]rwxr-xr-x|-rw-r--r--) 0/0 .* ${name}/`));
   const root = join(out, name);
   const files = readdirSync(root, { recursive: true, encoding: "utf8" });
+  expect(brokenLinks(root, files)).toEqual([]);
   const binaries = files.filter((path) => path.endsWith(".node"));
   expect(binaries.map((path) => checkBinary(readFileSync(join(root, path)), path, ""))).toEqual(
     Object.keys(manifest.dependencies).map(() => architecture),
@@ -95,7 +96,6 @@ test("the tarball has the running Node.js, its code cache and all licences, and 
   const { root, files } = await unpack(out, process.arch);
   expect(files).toEqual(expect.arrayContaining(["systemd/kafka.service", "zookeeper", "docs/servers.md", "LICENSE"]));
   expect(files.filter((path) => path.endsWith(".compiled"))).not.toEqual([]);
-  expect(brokenLinks(root, files)).toEqual([]);
   const licensed = Object.entries({ ...manifest.dependencies, node: process.versions.node }).map(
     ([name, version]) => `licenses/${name.replace("@", "").replace("/", "-")}-${String(version)}.txt`,
   );

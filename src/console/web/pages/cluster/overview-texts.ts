@@ -141,6 +141,7 @@ export const useOverviewText = messages({
       "advertised-unreachable": "无法连接 broker 公布的地址",
       "no-brokers": "没有已注册的 broker",
       "no-controller": "集群没有控制器",
+      "mixed-versions": "各节点运行的构建版本不一致",
       "offline-partitions": "分区没有 leader",
       "below-min-isr": "同步副本少于 min.insync.replicas",
       "under-replicated": "分区副本不足",
