@@ -1,6 +1,6 @@
 import type { Host } from "../../host/host.ts";
 import { formatAddress } from "../../lib/address.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { UsageError } from "../../lib/error.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { ensembleSecurityOf } from "../connection/client-security.ts";
 import { nodePropertiesOf, loadNode, localNodeFiles, targetOf } from "../doctor/node-files.ts";
@@ -22,7 +22,7 @@ export async function zkTarget(words: readonly string[], options: SubjectOptions
     subject.kind === "local" ? await localNodeFiles(subject.directory) : subject.kind === "node" ? [subject.files] : [];
   const nodes = await Promise.all(files.map((of) => loadNode(host, of)));
   const target = subject.kind === "remote" ? subject.target : (targetOf(nodes) ?? nodes.map(requireTarget)[0]);
-  if (target?.zookeeper === undefined) throw new OperationalError("ERR_USAGE", "name the members with --zookeeper");
+  if (target?.zookeeper === undefined) throw new UsageError("name the members with --zookeeper");
   const { servers, chroot } = target.zookeeper;
   const security = await ensembleSecurityOf({ ...options, nodeProperties: nodePropertiesOf(nodes) }, host);
   return { connect: servers.map(formatAddress).join(",") + chroot, security, words };
