@@ -4,7 +4,7 @@ import { availableParallelism } from "node:os";
 import path from "node:path";
 import process from "node:process";
 import { transformSync } from "esbuild";
-import { applyMutation, MUTATIONS, SEEDS_MAX, type Mutation, type Scenario } from "./mutations.ts";
+import { applyMutation, editsOf, MUTATIONS, SEEDS_MAX, type Mutation, type Scenario } from "./mutations.ts";
 
 /**
  * Shows that the simulation's checks can fail: puts each deliberate fault into a copy of this build, and runs seeds
@@ -42,16 +42,19 @@ async function main(): Promise<number> {
 
 /** Returns what caught the fault; undefined if nothing did. */
 async function run(build: string, mutation: Mutation): Promise<string | undefined> {
-  const { file, by, firstSeed = 1 } = mutation;
-  const target = path.join(build, "src", file.replace(/\.ts$/, ".js"));
-  const original = fs.readFileSync(target);
-  const source = applyMutation(fs.readFileSync(path.join(ROOT, "src", file), "utf8"), mutation);
-  const { code } = transformSync(source, { loader: "ts", target: "node20" });
-  fs.writeFileSync(target, code.replace(/(from "\.[^"]*)\.ts"/g, '$1.js"'));
+  const { by, firstSeed = 1 } = mutation;
+  const originals = editsOf(mutation).map((edit) => {
+    const target = path.join(build, "src", edit.file.replace(/\.ts$/, ".js"));
+    const original = fs.readFileSync(target);
+    const source = applyMutation(fs.readFileSync(path.join(ROOT, "src", edit.file), "utf8"), edit);
+    const { code } = transformSync(source, { loader: "ts", target: "node20" });
+    fs.writeFileSync(target, code.replace(/(from "\.[^"]*)\.ts"/g, '$1.js"'));
+    return { target, original };
+  });
   try {
     return await (typeof by === "string" ? caughtBySeed(build, by, firstSeed) : caughtByScenario(build, by));
   } finally {
-    fs.writeFileSync(target, original);
+    for (const { target, original } of originals) fs.writeFileSync(target, original);
   }
 }
 

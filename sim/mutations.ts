@@ -6,10 +6,19 @@ export interface Mutation {
   /** Must occur exactly once. Whitespace is ignored. */
   readonly find: string;
   readonly replace: string;
+  /** A change in another file, for a fault that two defenses would each stop. */
+  readonly also?: Edit;
   /** What must catch it: one of a world's first seeds, or a scenario if it needs a history that seeds rarely have. */
   readonly by: "nodes" | "cluster" | "groups" | "ensemble" | "operators" | Scenario;
   /** Where the search starts, to save time: a seed that has caught it. Default: 1. */
   readonly firstSeed?: number;
+}
+
+type Edit = Pick<Mutation, "file" | "find" | "replace">;
+
+/** The mutation as changes of one file each. */
+export function editsOf(mutation: Mutation): Mutation[] {
+  return mutation.also === undefined ? [mutation] : [mutation, { ...mutation, ...mutation.also }];
 }
 
 /** A test that must fail. */
@@ -227,10 +236,11 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   // Logs and producers
   {
-    name: "a roll names the new segment before the old one is written",
+    name: "a kill at a roll leaves a gap, and recovery takes it for compaction",
     file: "kafka/log/append/log-appender.ts",
     find: 'old.stage === "live" && old.writtenBytes === old.sizeBytes; if (isWritten) old.trim();',
     replace: "true; this.queue.afterWritten(old, (error) => error ?? old.trim());",
+    also: { file: "kafka/log/recovery/known-gaps.ts", find: "to <= this.#compactedBelow", replace: "true" },
     by: "nodes",
   },
   {

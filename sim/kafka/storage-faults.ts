@@ -1,9 +1,11 @@
 import type { SimNode } from "../../src/host/sim/node.ts";
-import { assertNever, must } from "../../src/lib/assert.ts";
+import type { Partition } from "../../src/kafka/replication/partition.ts";
+import { assertNever } from "../../src/lib/assert.ts";
 import { Prng } from "../../src/lib/prng.ts";
 import { Trouble, type Fault } from "../trouble.ts";
 import { removablePartitions, removeFiles } from "./removals.ts";
 import type { Stage } from "./stage.ts";
+import { KEYED_TOPIC } from "./stored-logs.ts";
 
 export const STORAGE_KINDS = ["roll", "remove"] as const;
 export type StorageKind = (typeof STORAGE_KINDS)[number];
@@ -47,18 +49,24 @@ export class StorageTrouble extends Trouble {
     });
   }
 
-  /** Kills the first broker that has rolled a log whose previous segment is not written yet. */
+  /** Kills a broker that has rolled the keyed log, and has not written its previous segment yet. */
   #killAtRoll({ forMs }: StorageFault, draws: Prng): false {
     const { stage, synced, burst } = this.#scene;
     const { cluster, world } = stage;
     const untilMs = world.nowMs + forMs;
-    const latencyMs = draws.pick([15, 60]);
+    const latencyMs = draws.pick([60, 150]);
     const sparesLeaders = draws.chance(1, 4);
-    const isExposed = (id: number): boolean =>
-      (cluster.running(id)?.partitions ?? []).some(
-        ({ isLeader, log }) =>
-          !(isLeader && sparesLeaders) && log.writtenOffset < must(log.segments.at(-1), "segment").baseOffset,
-      );
+    // Usually the other replicas must have the queued records, or the victim would truncate its gap away.
+    const waitsForOthers = draws.chance(3, 4);
+    const keyedOn = (id: number): Partition | undefined =>
+      cluster.running(id)?.partitions.find(({ topic }) => topic === KEYED_TOPIC);
+    const isExposed = (id: number): boolean => {
+      const log = keyedOn(id)?.log;
+      const next = log?.segments.find(({ baseOffset }) => baseOffset > log.writtenOffset);
+      if (next === undefined) return false;
+      const ends = cluster.brokerIds.flatMap((other) => keyedOn(other)?.log.endOffset ?? []);
+      return !waitsForOthers || ends.every((endOffset) => endOffset >= next.baseOffset);
+    };
     let armed = true;
     const strike = (node: SimNode): void => {
       if (synced && draws.chance(1, 2)) node.powerLoss();
@@ -66,23 +74,21 @@ export class StorageTrouble extends Trouble {
       this.count("roll");
       this.after(draws.between(1, draws.pick([100, 3000])), () => cluster.restart(node));
     };
-    for (const id of cluster.brokerIds) {
-      const node = cluster.node(id);
-      const { options } = node.disk;
-      const usual = stage.diskLatencyMs;
+    // The other replicas keep their speed, so that they get ahead of the victim's files.
+    const slowed = cluster.brokerIds.filter((id) => keyedOn(id)?.isLeader === !sparesLeaders);
+    for (const id of slowed) {
+      const { options } = cluster.node(id).disk;
       options.latencyMs = [latencyMs / 3, latencyMs];
-      this.after(forMs, () => (options.latencyMs = usual));
-      node.afterEvent.push(() => {
-        if (!armed || world.nowMs > untilMs) return;
-        if (!isExposed(id)) return;
-        armed = false;
-        // Followers may fetch the queued records meanwhile, and so keep them in the partition.
-        this.after(draws.below(latencyMs * 500) / 1000, () => {
-          if (isExposed(id)) strike(node);
-          else armed = true;
-        });
-      });
+      this.after(forMs, () => (options.latencyMs = stage.diskLatencyMs));
     }
+    for (const node of cluster.brokers)
+      node.afterEvent.push(() => {
+        const victim = armed && world.nowMs < untilMs ? slowed.find(isExposed) : undefined;
+        if (victim === undefined) return;
+        armed = false;
+        // Long enough for the others to write what they have received.
+        this.after(draws.below(latencyMs / 6), () => strike(cluster.node(victim)));
+      });
     burst();
     return false;
   }

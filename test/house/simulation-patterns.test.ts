@@ -8,7 +8,7 @@ import { GROUP_AMBUSHES } from "../../sim/kafka/groups-work.ts";
 import { DAMAGE_REPORTS, MARKS } from "../../sim/kafka/marks.ts";
 import { MOVE_AMBUSHES } from "../../sim/kafka/moves-work.ts";
 import { TRANSACTION_AMBUSHES } from "../../sim/kafka/transactions-work.ts";
-import { applyMutation, MUTATIONS } from "../../sim/mutations.ts";
+import { applyMutation, editsOf, MUTATIONS } from "../../sim/mutations.ts";
 import { packageRoot } from "../support/package-root.ts";
 
 /** The simulation matches source text and log messages. A pattern that no longer matches would weaken it silently. */
@@ -25,7 +25,7 @@ function sources(directory: string, wanted: (name: string) => boolean = () => tr
     .join("\n");
 }
 
-test.each(MUTATIONS)("the mutation $name applies", (mutation) => {
+test.each(MUTATIONS.flatMap(editsOf))("the mutation $name applies", (mutation) => {
   const source = read("src", mutation.file);
   const mutated = applyMutation(source, mutation);
   // The replacement is not type-checked, so look for the names that it uses.
