@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import type { Host } from "../../host/host.ts";
 import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
-import { parseAddress, type Address } from "../../lib/address.ts";
+import { formatAddress, parseAddress, type Address } from "../../lib/address.ts";
 import { OperationalError, toError, UsageError } from "../../lib/error.ts";
 import { hidden, hideSecrets } from "../../lib/secrets.ts";
 import type { SecurityOptions } from "./client-security.ts";
@@ -60,10 +60,6 @@ export async function bootstrapOf({ bootstrap, bootstrapServer, dir }: Bootstrap
   return nodes.map(({ kafka }) => kafka);
 }
 
-export function endpointText({ host, port }: Address): string {
-  return `${host.includes(":") ? `[${host}]` : host}:${port}`;
-}
-
 /** Minimum interval between two reports of the same error. */
 const REPEAT_INTERVAL_MS = 5000;
 
@@ -93,7 +89,7 @@ export async function waitForCluster(
   const { clock } = client.host;
   const untilMs = clock.monotonicMs() + forMs;
   const report = errorReporter(client.host, err);
-  const where = bootstrap.map(endpointText).join(", ");
+  const where = bootstrap.map(formatAddress).join(", ");
   for (;;) {
     try {
       await client.metadata([]);
