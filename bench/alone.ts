@@ -18,7 +18,8 @@ export async function runAlone(cases: readonly Case[]): Promise<number> {
     say(each.title);
     const clusters = new Clusters(each.topology, { casesOf: () => [], warmUpSecondsMax: 0, say });
     const options = { rounds: each.rounds, repeats: 0, seconds: () => Infinity, profile: false, say };
-    results.push(await runCase(each, clusters, { sides: ["odradek"], ...options }).finally(discardAll));
+    results.push(await runCase(each, clusters, { sides: ["odradek"], ...options }));
+    await discardAll();
   }
   say(`\n${table({ ...about, minutes: process.uptime() / 60, results })}`);
   return results.some(({ failures, rows }) => failures.length > 0 || rows.some(({ met }) => met === false)) ? 1 : 0;

@@ -37,6 +37,9 @@ const PAGES = [
   ["/zookeeper?path=/many", "item-0"],
 ] as const;
 
+/** In the browser. */
+declare const document: { querySelector(selector: string): { readonly textContent: string } | null };
+
 const ARRIVED = /([\d,]+) arrived/;
 
 const host = realHost({ logLevel: "silent" });
@@ -79,7 +82,8 @@ function pageCase(page: Page, [path, text]: (typeof PAGES)[number]): Case {
       await page.goto("about:blank");
       const began = performance.now();
       await page.goto(path, { waitUntil: "commit" });
-      await page.waitForFunction(`document.querySelector("main")?.textContent.includes(${JSON.stringify(text)})`);
+      // A function, because the console's Content Security Policy does not let a string be evaluated again.
+      await page.waitForFunction((wanted) => document.querySelector("main")?.textContent.includes(wanted), text);
       return { ms: performance.now() - began };
     },
   };
