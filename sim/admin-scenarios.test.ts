@@ -16,7 +16,7 @@ const { NONE, NOT_CONTROLLER, NOT_ENOUGH_REPLICAS, MESSAGE_TOO_LARGE } = ErrorCo
 const TOPIC = 2;
 const BROKER = 4;
 
-/** Settings of a topic, a broker or all brokers (no name), one after the other. */
+/** Alters the configs of a topic, a broker or all brokers (empty name). Null deletes a config. */
 async function change(
   s: Scenario,
   broker: number,
@@ -38,7 +38,7 @@ async function change(
   expect(responses).toEqual([{ errorCode: NONE, errorMessage: null, resourceType, resourceName }]);
 }
 
-test("partitions that are added to a topic are led, replicated and written to; a controller that dies meanwhile is followed by one that goes on", async () => {
+test("added partitions get leaders and accept writes, and the next controller completes an interrupted CreatePartitions", async () => {
   await Scenario.play({ topics: ["t"] }, async (s) => {
     await s.topic("t");
     expect(await s.write(1, "t", ["old"])).toBe(NONE);
@@ -62,7 +62,7 @@ test("partitions that are added to a topic are led, replicated and written to; a
         NONE,
       );
     }
-    // Asked, and killed in the midst of it.
+    // Kill the controller while it is creating the partitions.
     const creations = s.heard("Creating partitions").length;
     const asked = grow(controller, 5).catch(() => undefined);
     await s.world.run({ until: () => s.heard("Creating partitions").length > creations, withinMs: 3000 });
@@ -78,7 +78,7 @@ test("partitions that are added to a topic are led, replicated and written to; a
   });
 });
 
-test("records that are deleted are gone from every replica when the answer comes, for a follower that was away too, and stay so", async () => {
+test("DeleteRecords responds once every live replica has deleted, and a follower that was down catches up with it", async () => {
   await Scenario.play({ topics: ["t"] }, async (s) => {
     await s.topic("t", { settings: { "segment.bytes": "1000" } });
     expect(await s.write(1, "t", ["a", "b", "c", "d", "e"])).toBe(NONE);
@@ -94,11 +94,11 @@ test("records that are deleted are gone from every replica when the answer comes
     expect(await outcome(1, 2)).toMatchObject({ errorCode: NONE, lowWatermark: 2 });
     expect(starts()).toEqual([2, 2, 2]);
     expect(await outcome(1, 9)).toMatchObject({ errorCode: ErrorCode.OFFSET_OUT_OF_RANGE });
-    // It can't be told, and is waited for while it counts as alive.
+    // Broker 3 is unreachable but still registered, so the request waits for it.
     s.world.net.partition([s.cluster.node(1)], [s.cluster.node(3)]);
     expect(await outcome(1, 3, 500)).toMatchObject({ errorCode: ErrorCode.REQUEST_TIMED_OUT });
     s.world.net.heal();
-    await s.until("it has heard", () => starts().every((start) => start === 3), 20_000);
+    await s.until("every replica has the new start offset", () => starts().every((start) => start === 3), 20_000);
     s.kill(3);
     await s.until("broker 3 is out", () => s.isr("t").join() === "1,2");
     expect(await outcome(1, -1)).toMatchObject({ errorCode: NONE, lowWatermark: 5 });
@@ -117,17 +117,17 @@ test("records that are deleted are gone from every replica when the answer comes
   });
 });
 
-test("settings that change while brokers run act at once, on all of them, and hold after a restart and for one that was away", async () => {
+test("dynamic configs take effect on all brokers, including one that was down during the change", async () => {
   await Scenario.play({ topics: ["t"], settings: ["log.retention.check.interval.ms=1000"] }, async (s) => {
     await s.topic("t");
     expect(await s.write(1, "t", ["first"])).toBe(NONE);
-    // min.insync.replicas of a topic: asked of any broker.
+    // Any broker accepts a topic config.
     await change(s, 2, TOPIC, "t", { "min.insync.replicas": "3" });
     s.kill(3);
     await s.until("broker 3 is out", () => s.isr("t").join() === "1,2");
     expect(await s.write(1, "t", ["refused"])).toBe(NOT_ENOUGH_REPLICAS);
     await change(s, 2, TOPIC, "t", { "min.insync.replicas": null });
-    // Of all brokers, and of this one alone, which is stronger.
+    // A per-broker config overrides the cluster default.
     await change(s, 2, BROKER, "", { "message.max.bytes": "200" });
     await s.run(500);
     expect(await s.write(1, "t", ["x".repeat(300)])).toBe(MESSAGE_TOO_LARGE);
@@ -149,7 +149,7 @@ test("settings that change while brokers run act at once, on all of them, and ho
     expect(await described(1)).toMatchObject({ value: "1000", configSource: 2 });
     expect(await described(3)).toMatchObject({ value: "200", configSource: 3 });
     expect(s.cluster.brokerIds.map((id) => s.replica(id, "t")?.log.config.maxMessageBytes)).toEqual([1000, 200, 200]);
-    // AlterConfigs replaces: what is not named is the default again.
+    // AlterConfigs replaces all configs, so omitted ones return to their defaults.
     const { responses } = await s.world.settle(
       s.client.send(3, alterConfigs, 2, {
         resources: [
@@ -159,7 +159,7 @@ test("settings that change while brokers run act at once, on all of them, and ho
       }),
     );
     expect(responses[0]?.errorCode).toBe(NONE);
-    await s.until("all have heard", () =>
+    await s.until("all brokers have the new config", () =>
       s.cluster.brokerIds.every((id) => s.replica(id, "t")?.log.config.maxMessageBytes === 5000),
     );
     expect(await s.write(1, "t", ["third"])).toBe(NONE);
@@ -167,7 +167,7 @@ test("settings that change while brokers run act at once, on all of them, and ho
   });
 });
 
-test("a partition without a leader gets one as soon as its topic allows unclean elections, and by ElectLeaders; leaders go back by it", async () => {
+test("an offline partition gets a leader by enabling unclean elections or by ElectLeaders, which also restores the preferred leader", async () => {
   await Scenario.play({ topics: ["t", "u"], unclean: ["t", "u"] }, async (s) => {
     for (const topic of ["t", "u"]) {
       await s.topic(topic, { assignments: [[2, 3]] });
@@ -207,7 +207,7 @@ test("a partition without a leader gets one as soon as its topic allows unclean 
   });
 });
 
-test("a broker that a controller had yet to tell of deletions when it died forgets those topics, and the id and the partitions of one that was made anew", async () => {
+test("a broker that missed deletions before the controller died drops those topics, and gets a recreated one's new id and partitions", async () => {
   await Scenario.play({ topics: ["kept", "remade"], remade: ["gone", "remade"] }, async (s) => {
     const controller = await s.controller();
     const [holder, deaf] = s.others(controller);

@@ -11,7 +11,7 @@ const { NONE, NOT_ENOUGH_REPLICAS, NOT_ENOUGH_REPLICAS_AFTER_APPEND, NOT_LEADER_
 const UNCLEAN = { "unclean.leader.election.enable": "true" };
 const SAFE = { "min.insync.replicas": "2" };
 
-test("a leader that is cut off acknowledges nothing to all; what it alone has is dropped when it is back", async () => {
+test("an isolated leader acknowledges no acks=all write, and truncates its unreplicated records when it rejoins", async () => {
   await Scenario.play({ topics: ["t"] }, async (s) => {
     await s.topic("t", { settings: SAFE });
     expect(await s.write(1, "t", ["both1", "both2"])).toBe(NONE);
@@ -31,7 +31,7 @@ test("a leader that is cut off acknowledges nothing to all; what it alone has is
   });
 });
 
-test("a leader that was paused beyond its session acknowledges nothing once it goes on", async () => {
+test("a leader that was paused past its session timeout acknowledges nothing when it resumes", async () => {
   await Scenario.play({ topics: ["t"] }, async (s) => {
     await s.topic("t", { settings: SAFE });
     expect(await s.write(1, "t", ["both"])).toBe(NONE);
@@ -46,10 +46,10 @@ test("a leader that was paused beyond its session acknowledges nothing once it g
   });
 });
 
-test("logs that went apart in several epochs are cut where they were equal last, after more than one question", async () => {
+test("logs that diverged over several epochs are truncated to their common prefix, in several OffsetsForLeaderEpoch rounds", async () => {
   await Scenario.play({ topics: ["t"], unclean: ["t"], settings: ["replica.lag.time.max.ms=60000"] }, async (s) => {
     const { net } = s.world;
-    // The controller comes second, so that what it says to the second leader is heard while the third hears nothing of either.
+    // The controller is the second leader, so it learns of its own election while the third broker is cut off from it.
     const second = await s.controller();
     const [first, third] = s.others(second);
     await s.topic("t", { assignments: [[first, second, third]], settings: UNCLEAN });
@@ -79,7 +79,7 @@ test("logs that went apart in several epochs are cut where they were equal last,
   });
 });
 
-test("after an unclean election the old leader's longer log is cut, and all are equal again", async () => {
+test("after an unclean election, the old leader's longer log is truncated to match", async () => {
   await Scenario.play({ topics: ["t"], unclean: ["t"] }, async (s) => {
     await s.topic("t", { settings: UNCLEAN });
     expect(await s.write(1, "t", ["all"])).toBe(NONE);
@@ -98,7 +98,7 @@ test("after an unclean election the old leader's longer log is cut, and all are 
   });
 });
 
-test("after an unclean election back to the longer log, the shorter one is cut where its own epoch began", async () => {
+test("after an unclean election back to the longer log, the shorter one is truncated to the start of its own epoch", async () => {
   await Scenario.play({ topics: ["t"], unclean: ["t"], settings: ["replica.lag.time.max.ms=60000"] }, async (s) => {
     await s.topic("t", { assignments: [[1, 2]], settings: UNCLEAN });
     expect(await s.write(1, "t", ["all"])).toBe(NONE);
@@ -118,7 +118,7 @@ test("after an unclean election back to the longer log, the shorter one is cut w
   });
 });
 
-test("without unclean elections nobody leads until the last in-sync replica is back, and nothing is lost", async () => {
+test("without unclean elections, a partition stays offline until its last in-sync replica returns, and loses nothing", async () => {
   await Scenario.play({ topics: ["t"] }, async (s) => {
     await s.topic("t");
     s.kill(2);
@@ -137,7 +137,7 @@ test("without unclean elections nobody leads until the last in-sync replica is b
   });
 });
 
-test("a follower that was away while the leader's log start passed its end starts over there", async () => {
+test("a follower that was down while the leader's log start passed its log end restarts from the new log start", async () => {
   await Scenario.play({ topics: ["t"], settings: ["log.retention.check.interval.ms=500"] }, async (s) => {
     await s.topic("t", { settings: { "retention.bytes": "3000", "segment.bytes": "1024" } });
     expect(await s.write(1, "t", ["first"])).toBe(NONE);
@@ -158,14 +158,17 @@ test("a follower that was away while the leader's log start passed its end start
   });
 });
 
-/** It had two records of one answer, of which the second has to go: a reader was given what came before and what came after, without the first. */
-test("a follower that drops the end of what one answer gave it hides nothing of the rest from readers when it leads", async () => {
+/**
+ * A follower gets two records in one fetch response, truncates the second, and later leads. Its tail cache used to hide
+ * the first record from readers.
+ */
+test("a follower that truncates part of one fetch response serves the rest of it when it leads", async () => {
   await Scenario.play({ topics: ["t"], settings: ["replica.lag.time.max.ms=60000"] }, async (s) => {
     const [first, next, late] = [1, 2, 3];
     await s.topic("t");
     expect(await s.write(first, "t", ["all"])).toBe(NONE);
     s.cluster.node(late).pause();
-    // "one" answers the fetch that waits.
+    // "one" completes the paused follower's pending fetch, so "two" and "dropped" arrive together.
     expect(await s.write(first, "t", ["one", "two"], { acks: 1 })).toBe(NONE);
     await s.until("the next leader has both", () => s.replica(next, "t")?.log.endOffset === 3);
     s.world.net.partition([s.cluster.node(first)], [s.cluster.node(next)]);
@@ -173,7 +176,7 @@ test("a follower that drops the end of what one answer gave it hides nothing of 
     s.cluster.node(late).resume();
     await s.until("the late one has all", () => s.replica(late, "t")?.log.endOffset === 4);
     s.kill(first);
-    await s.until("it has cut its log", () => s.heard("Truncated follower log", late).length > 0);
+    await s.until("it has truncated its log", () => s.heard("Truncated follower log", late).length > 0);
     expect(await s.write(next, "t", ["new"])).toBe(NONE);
     s.kill(next);
     await s.until("the late one leads", () => s.leader("t") === late);
@@ -193,7 +196,7 @@ test("a follower that drops the end of what one answer gave it hides nothing of 
   });
 });
 
-test("an ISR change whose answer is lost with its controller is asked again of the next one", async () => {
+test("an ISR change whose response is lost in a controller crash is retried with the next controller", async () => {
   await Scenario.play({ topics: ["t"], members: 3 }, async (s) => {
     const controller = await s.controller();
     const [leader, follower] = s.others(controller);
@@ -213,15 +216,15 @@ test("an ISR change whose answer is lost with its controller is asked again of t
     expect(s.isr("t").length).toBe(3);
     s.kill(controller);
     await s.until("the next controller", () => s.heard("Controller is ready").length > 1);
-    // It may be the follower that the leader can't reach.
+    // The next controller may be the follower that the leader cannot reach.
     s.world.net.heal();
-    await s.until("the leader has its answer", () => !s.isr("t").includes(controller));
+    await s.until("the leader has its response", () => !s.isr("t").includes(controller));
     expect(await s.write(leader, "t", ["alone"])).toBe(NONE);
     expect((await s.finish()).get("t-0")).toEqual(["first", "second", "alone"]);
   });
 });
 
-test("an ISR goes down to one and comes back; with fewer than min.insync.replicas only acks=all is refused", async () => {
+test("an ISR shrinks to one and recovers; below min.insync.replicas only acks=all writes are rejected", async () => {
   await Scenario.play({ topics: ["t"] }, async (s) => {
     await s.topic("t", { settings: SAFE });
     s.cluster.node(2).pause();
@@ -242,7 +245,7 @@ test("an ISR goes down to one and comes back; with fewer than min.insync.replica
   });
 });
 
-test("brokers that are stopped and started one after the other hand over: produces are told who does not lead, or cut off, and go on at once", async () => {
+test("a rolling restart hands over leadership, and producers resume within a second", async () => {
   await Scenario.play({ topics: ["t"], members: 3 }, async (s) => {
     await s.topic("t", { partitions: 6, settings: SAFE });
     const producers = Array.from(
@@ -286,7 +289,7 @@ test("brokers that are stopped and started one after the other hand over: produc
 });
 
 for (const part of ["leader", "follower", "controller"] as const) {
-  test(`a ${part} that is killed and back within 100 ms loses nothing, and all are in sync again soon`, async () => {
+  test(`a ${part} that is killed and restarted within 100 ms loses nothing, and the ISR recovers`, async () => {
     await Scenario.play({ topics: ["t"] }, async (s) => {
       const controller = await s.controller();
       const [first, second] = s.others(controller);
@@ -322,7 +325,7 @@ for (const part of ["leader", "follower", "controller"] as const) {
   });
 }
 
-test("a broker that lost its power and its session comes back to what the two others have kept", async () => {
+test("a broker that lost power and its session recovers its records from the other two", async () => {
   await Scenario.play({ topics: ["t"], settings: ["log.segment.bytes=4096"] }, async (s) => {
     await s.topic("t", { settings: SAFE });
     const producer = new IdempotentProducer(s.newClient(), {
@@ -348,7 +351,7 @@ test("a broker that lost its power and its session comes back to what the two ot
   });
 });
 
-test("servers that are lost for good are replaced by new ones of the same name and id, one after the other, until nothing of the first three is left: no record is lost", async () => {
+test("replacing every server in turn with an empty one of the same name and id loses no record", async () => {
   await Scenario.play(
     { topics: ["t"], members: 3, settings: ["log.segment.bytes=4096", "replica.lag.time.max.ms=60000"] },
     async (s) => {
@@ -367,8 +370,8 @@ test("servers that are lost for good are replaced by new ones of the same name a
         await s.run(1000);
         const server = [s.cluster.node(id), must(s.cluster.members[id - 1], "member")];
         for (const node of server) node.replace();
-        // Only the end of its session removes it, and only then may another one have its id.
-        await s.until("it is missed", () => s.isr("t").length === 2 && !s.isr("t").includes(id));
+        // Its session must expire before another broker can register the same id.
+        await s.until("it leaves the ISR", () => s.isr("t").length === 2 && !s.isr("t").includes(id));
         for (const node of server) s.cluster.restart(node);
         await s.until("all are in sync", () => s.isr("t").length === 3);
       }
@@ -380,8 +383,11 @@ test("servers that are lost for good are replaced by new ones of the same name a
   );
 });
 
-/** It led, and was the controller: when it is back, with its dead session taken over, nobody has seen it go, and a new controller finds all as it was. */
-test("a controller that is back before anybody has seen it go does not lead on, in the same epoch, without the records that it lost and its followers have", async () => {
+/**
+ * The controller, which is also the leader, crashes with a batch that only its followers have written. It restarts,
+ * takes over its old session and is elected again, so no broker ever sees it fail.
+ */
+test("a controller that restarts undetected does not keep leading in the same epoch without records that it lost", async () => {
   await Scenario.play({ topics: ["t"], settings: ["replica.lag.time.max.ms=60000"] }, async (s) => {
     const { world, cluster } = s;
     const leader = await s.controller();
@@ -390,7 +396,7 @@ test("a controller that is back before anybody has seen it go does not lead on, 
     await s.topic("t", { assignments: [[leader, ...others]] });
     expect(await s.write(leader, "t", ["first"])).toBe(NONE);
     const epoch = must(s.replica(leader, "t"), "replica").leaderEpoch;
-    // Too large to be written at once: followers have it sooner than the leader's disk.
+    // The batch is large enough to be queued, so the followers get it before the leader's disk does.
     node.disk.options.latencyMs = [2000, 2000];
     const kept = "kept".repeat(25_000);
     const written = s.writing(leader, "t", [kept], { acks: 1 });
@@ -408,7 +414,7 @@ test("a controller that is back before anybody has seen it go does not lead on, 
     await world.settle(written);
     await s.until("it is the controller again", () => s.heard("Controller is ready", leader).length > 1);
     world.net.heal();
-    await s.until("somebody leads", () => s.leader("t") !== undefined);
+    await s.until("there is a leader", () => s.leader("t") !== undefined);
     expect(s.leader("t")).not.toBe(leader);
     expect(must(s.replica(must(s.leader("t"), "leader"), "t"), "replica").leaderEpoch).toBeGreaterThan(epoch);
     await s.until("all are in sync", () => s.isr("t").length === 3);
@@ -417,8 +423,11 @@ test("a controller that is back before anybody has seen it go does not lead on, 
   });
 });
 
-/** By reading: it stayed in the ISR, was the preferred leader, and the others would have truncated to its end. */
-test("a leader that lost power, and is back before anybody has seen it go, leads only when it has again what was acknowledged", async () => {
+/**
+ * The leader loses its whole log in a power failure, and restarts within its session timeout. If it stayed in the ISR
+ * as the preferred leader, the others would truncate to its log end.
+ */
+test("a leader that loses power and restarts undetected leads again only after recovering the acknowledged records", async () => {
   await Scenario.play(
     {
       topics: ["t"],
@@ -449,7 +458,7 @@ test("a leader that lost power, and is back before anybody has seen it go, leads
   );
 });
 
-test("of three brokers that all died two come back: they lead and take records, though the third, which stays away, is registered for a while yet", async () => {
+test("after all brokers die, two that restart elect a leader and accept writes while the third is still registered", async () => {
   await Scenario.play({ topics: ["t"] }, async (s) => {
     const first = await s.controller();
     const [second, away] = s.others(first);
@@ -460,7 +469,7 @@ test("of three brokers that all died two come back: they lead and take records, 
     await s.until("one is the controller", () => s.heard("Controller is ready", first).length > 1);
     s.start(second);
     await s.until(
-      "a leader that lives",
+      "a live leader",
       () => [first, second].some((broker) => s.replica(broker, "t")?.isLeader === true),
       10_000,
     );
@@ -469,14 +478,14 @@ test("of three brokers that all died two come back: they lead and take records, 
   });
 });
 
-test("a bit that has rotted in the leader's closed segment goes to no other replica, and the one that has it is repaired from one that is whole", async () => {
+test("a flipped bit in the leader's closed segment is not replicated, and is repaired from an intact replica", async () => {
   await Scenario.play({ topics: ["t"], settings: ["log.segment.bytes=4096"] }, async (s) => {
-    // Broker 3 keeps little of its log's end in memory.
+    // Broker 3 has a small tail cache, so it must read from disk.
     const [whole, late, rotten] = [1, 2, 3];
     const values = Array.from({ length: 60 }, (_, index) => `value-${index}`);
     await s.topic("t", { assignments: [[rotten, whole, late]] });
     expect(await s.write(rotten, "t", values)).toBe(NONE);
-    await s.until("all have all", () =>
+    await s.until("all replicas have all records", () =>
       [rotten, whole, late].every((broker) => s.replica(broker, "t")?.log.endOffset === values.length),
     );
     s.kill(late);
@@ -493,12 +502,12 @@ test("a bit that has rotted in the leader's closed segment goes to no other repl
   });
 });
 
-/** As whoever runs a broker removes a partition's directory while it is down. */
+/** Removes the partition's directory from a stopped broker, as an operator might. */
 function emptyReplica(s: Scenario, broker: number): void {
   for (const step of s.cluster.node(broker).disk.files.removalSteps(`${LOG_DIRECTORY}/t-0`)) step();
 }
 
-test("a topic of 300 partitions on every broker is made within 30 s, and gone within 30 s", async () => {
+test("a topic with 300 partitions on every broker is created within 30 s, and deleted within 30 s", async () => {
   await Scenario.play({ topics: [] }, async (s) => {
     for (const { disk } of s.cluster.brokers) disk.options.syncMs = [1, 10];
     const begunMs = s.world.nowMs;

@@ -4,7 +4,7 @@ import { MARKS } from "./kafka/marks.ts";
 
 const SEEDS = Array.from({ length: 20 }, (_, i) => String(i + 1));
 
-/** Left to the scenarios, as are unclean elections, and to unit tests: they need a history that no short run can be relied on to have. */
+/** Covered by scenarios and unit tests, as are unclean elections, because short random runs rarely reach them. */
 const RARE: readonly string[] = [
   "Requesting the end offset of an older leader epoch",
   "Fetch offset out of range",
@@ -19,11 +19,11 @@ const RARE: readonly string[] = [
 const outcomes: Outcome[] = [];
 
 test.each(SEEDS)(
-  "seed %s: brokers under kills, stops, pauses, partitions and clogs keep what was acknowledged and come together",
+  "seed %s: under kills, stops, pauses, partitions and stalled links, brokers keep acknowledged records and converge",
   async (seed) => {
     const outcome = await runCluster(seed);
     if (seed === SEEDS[0]) expect(await runCluster(seed), "a second run").toEqual(outcome);
-    // A run that harms nothing, or writes nothing, proves nothing.
+    // A run without faults or without writes proves nothing.
     expect(Object.values(outcome.faults).reduce((sum, count) => sum + count, 0)).toBeGreaterThanOrEqual(3);
     expect(outcome.acknowledged).toBeGreaterThan(100);
     expect(outcome.read).toBeGreaterThan(100);
@@ -32,17 +32,17 @@ test.each(SEEDS)(
   },
 );
 
-test("the seeds differ, and together come by what is rare", () => {
+test("the seeds differ, and together cover the rare branches", () => {
   expect(new Set(outcomes.map(({ hash }) => hash)).size).toBe(SEEDS.length);
   const sum = (what: (outcome: Outcome) => number): number =>
     outcomes.reduce((total, outcome) => total + what(outcome), 0);
   const unseen = MARKS.filter((mark) => sum(({ marks }) => marks[mark] ?? 0) === 0);
   expect(unseen.filter((mark) => !RARE.includes(mark))).toEqual([]);
-  // NOT_ENOUGH_REPLICAS, NOT_LEADER_OR_FOLLOWER, and no answer at all.
+  // NOT_ENOUGH_REPLICAS, NOT_LEADER_OR_FOLLOWER, and no response.
   for (const answer of ["19", "6", "none"])
     expect(
       sum(({ answers }) => answers[answer] ?? 0),
-      `answer ${answer}`,
+      `response ${answer}`,
     ).toBeGreaterThan(0);
   expect(sum(({ asynchronousAppends }) => asynchronousAppends)).toBeGreaterThan(0);
   expect(sum(({ readFromFollowers }) => readFromFollowers)).toBeGreaterThan(100);

@@ -9,14 +9,14 @@ import type { ZnodeHistory } from "./kafka/znode-history.ts";
 import { partOf, planEndMs } from "./trouble.ts";
 
 /**
- * Three brokers on ZooKeeper, whole, on the simulated host, with clients that write, read, make topics and delete them.
- * Everything breaks for a while; then all heals, and the cluster has to come together and have kept every promise.
+ * The `cluster` world: three brokers on ZooKeeper, with clients that produce, consume, and create and delete topics.
+ * Faults are injected and then healed. The cluster must converge and have kept all its guarantees.
  */
 
 export interface Outcome extends RecordsOutcome {
   readonly hash: string;
   readonly events: number;
-  /** The world's time. */
+  /** Simulated time. */
   readonly endedMs: number;
   readonly convergedWithinMs: number;
   readonly faults: Readonly<Record<string, number>>;
@@ -60,14 +60,14 @@ async function run(seed: string, options: RunOptions<FaultKind>): Promise<Outcom
   await convergence.quiet();
   await checkEveryReplica(stage);
 
-  // All stop, cleanly, and what is on the disks is held against all that was seen.
+  // Stop all brokers cleanly, and check their disks against everything that clients observed.
   const [starts, znodes] = [convergence.starts(), convergence.znodes()];
   work.check(convergence.checkLogs(znodes, starts));
   stage.endLooking();
   await convergence.stopAll();
   stage.lastCopies.check();
   convergence.checkLogs(znodes, starts);
-  // What stopping has made of it is held to the same rules.
+  // Also check the state changes that the shutdown caused.
   convergence.znodes();
   const { elections, uncleanElections, shrinks, expansions, controllers, topicsMade } = znodes;
   return {

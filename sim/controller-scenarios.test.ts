@@ -49,7 +49,7 @@ test("a leader whose restart the controller never saw does not continue, althoug
     await s.until("the follower is out of sync", () => s.isr("t").length === 1);
     const epoch = must(s.replica(leader, "t"), "replica").leaderEpoch;
 
-    // The follower catches up. The controller's write of the ISR is delayed, and it hears nothing more from ZooKeeper.
+    // The follower catches up. The controller's write of the ISR is delayed, and it gets nothing more from ZooKeeper.
     net.heal();
     net.clog(s.cluster.node(controller), "z1", 5000);
     net.partition(["z1"], [s.cluster.node(controller)], { oneWay: true });

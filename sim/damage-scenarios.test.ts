@@ -137,7 +137,7 @@ test("the last in-sync replica waits for the others until an operator accepts th
   });
 });
 
-test("a follower that is killed just after it has truncated flushed records does not take them for lost", async () => {
+test("a follower that is killed just after truncating flushed records does not report them as lost", async () => {
   const settings = ["log.flush.interval.messages=1", "log.flush.offset.checkpoint.interval.ms=500"];
   await Scenario.play({ topics: ["t"], settings }, async (s) => {
     await s.topic("t");

@@ -2,20 +2,23 @@ import { expect, test } from "vitest";
 import { epochOf } from "../src/zookeeper/protocol/ids.ts";
 import { EnsembleScenario } from "./zookeeper/scenario.ts";
 
-/** What seeds have found of members, each by hand. */
+/** Regression scenarios for ZooKeeper members, each found by a seed or by code review. */
 
-/** Seed 6092 of whole nodes: what the leader read was sent all at once, and until then it was silent for longer than a learner waits, each time anew. */
+/**
+ * A follower is down for thousands of writes, and the leader's disk is slow. The leader used to read all missing
+ * transactions before it sent any, so the learner timed out on every attempt.
+ */
 test.each([
-  ["is brought up to date from many small log files on a slow disk", "0", 12, "diff"],
-  ["gets a snapshot where the leader would be silent for too long to size all its log files", "0.33", 40, "snap"],
-])("a member that was away for long %s", async (_title, snapshotSizeFactor, rounds, by) => {
+  ["catches up from many small log files on a slow disk", "0", 12, "diff"],
+  ["gets a snapshot if sizing the leader's log files would take too long", "0.33", 40, "snap"],
+])("a member that was down for a long time %s", async (_title, snapshotSizeFactor, rounds, by) => {
   await EnsembleScenario.play(
     async (s) => {
       const [leader, one, other] = s.roles;
       one.kill();
       const client = s.client([other]);
       await s.connected(client);
-      // More than the leader's window of what it has committed last.
+      // More transactions than the leader's in-memory commit log holds.
       for (let round = 0; round < rounds; round++)
         await s.world.settle(
           Promise.all(Array.from({ length: 100 }, (_, value) => client.setData("/value", Buffer.from(String(value))))),
@@ -25,7 +28,7 @@ test.each([
       s.syncs.length = 0;
       s.restart(one);
       await s.until("it serves", () => s.logged(one) === s.logged(leader), 60_000);
-      // At the first try: none takes less than the one before.
+      // The first attempt must succeed: a retry would be no faster.
       expect(s.syncs.map(({ learner, kind }) => [learner, kind])).toEqual([[s.idOf(one), by]]);
       expect(await s.finish()).toBe("99");
     },
@@ -33,7 +36,7 @@ test.each([
   );
 });
 
-test("an ensemble of three grows to five, one member at a time, while a client writes on: each reads its new zoo.cfg, and then any two may be gone", async () => {
+test("an ensemble grows from three to five members under load, by rolling restart, and then survives the loss of two", async () => {
   await EnsembleScenario.play(
     async (s) => {
       const client = s.client([s.member(1), s.member(2), s.member(3)]);
@@ -41,7 +44,7 @@ test("an ensemble of three grows to five, one member at a time, while a client w
       const load = { written: 0, over: false };
       const write = async (): Promise<void> => {
         for (; !load.over; load.written += 1) {
-          // Lost with its connection: written again, with the same value.
+          // Retry the same value after a connection loss.
           while (
             !(await client.setData("/value", Buffer.from(String(load.written))).then(
               () => true,
@@ -68,14 +71,17 @@ test("an ensemble of three grows to five, one member at a time, while a client w
   );
 });
 
-/** By reading: the snapshot stood for the epoch after the one that was going on, and the follower took nothing more of that one. */
-test("a follower that loses its leader for a moment, with a proposal that is not committed yet, goes on in the same epoch from a snapshot", async () => {
+/**
+ * A follower reconnects while a proposal is outstanding, and is sent a snapshot. The snapshot used to carry the next
+ * epoch's zxid, so the follower rejected the rest of the current epoch.
+ */
+test("a follower that reconnects with an uncommitted proposal continues in the same epoch from a snapshot", async () => {
   await EnsembleScenario.play(
     async (s) => {
       const [leader, one, other] = s.roles;
       const client = s.client([leader]);
       await s.connected(client);
-      // Only `one` is quick: what it has is not committed when it comes back.
+      // Only `one` has a fast disk, so its proposal is still uncommitted when it reconnects.
       for (const slow of [leader, other]) slow.disk.options.syncMs = [1500, 1500];
       const last = client.setData("/value", Buffer.from("last"));
       await s.world.run({ forMs: 50 });
@@ -93,8 +99,11 @@ test("a follower that loses its leader for a moment, with a proposal that is not
   );
 });
 
-/** By reading: kazoo begins its xids anew on each connection, and its session may come to a member before the transactions that it has asked another one for. */
-test("a client that has changed members, and counts anew there, is not given the answer to what it had asked of the other one", async () => {
+/**
+ * A session moves to another member while a write is in flight, and reuses its xid there. kazoo does this: it restarts
+ * its xids on each connection.
+ */
+test("a client that reuses an xid on another member does not get the response to its earlier request", async () => {
   for (const leads of [true, false]) {
     await EnsembleScenario.play(async (s) => {
       const [leader, left, other] = s.roles;
@@ -114,8 +123,11 @@ test("a client that has changed members, and counts anew there, is not given the
   }
 });
 
-/** By reading: a leader that was never established may have left its promise with one member alone, again and again. */
-test("a member that has promised a much later epoch than the leader's is let in: once the leader steps down, and the next epoch is above both", async () => {
+/**
+ * A member restarts with acceptedEpoch 9 while the leader is in epoch 1. Leaders that repeatedly fail to reach a quorum
+ * can leave that state on a single member.
+ */
+test("a member whose accepted epoch is above the leader's rejoins after the leader steps down and a higher epoch starts", async () => {
   await EnsembleScenario.play(async (s) => {
     const [, one] = s.roles;
     const epochs = "/zookeeper/version-2";
@@ -124,7 +136,7 @@ test("a member that has promised a much later epoch than the leader's is let in:
     files.write(files.file(`${epochs}/acceptedEpoch`), [Buffer.from("9")], 0);
     s.syncs.length = 0;
     s.restart(one);
-    await s.until("it is brought up to date", () =>
+    await s.until("it is synchronized", () =>
       s.syncs.some(({ learner, leader }) => [learner, leader].includes(s.idOf(one))),
     );
     expect(await s.finish()).toBe("first");

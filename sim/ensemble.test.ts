@@ -3,7 +3,7 @@ import { runEnsemble, type Outcome } from "./ensemble.ts";
 
 const SEEDS = Array.from({ length: 20 }, (_, i) => String(i + 1));
 
-test("an ensemble under kills, power loss, partitions, pauses and slow disks keeps what ZooKeeper promises", async () => {
+test("an ensemble keeps ZooKeeper's guarantees under kills, power loss, partitions, pauses and slow disks", async () => {
   const outcomes: Outcome[] = [];
   for (const seed of SEEDS) {
     const outcome = await runEnsemble(seed);
@@ -14,7 +14,7 @@ test("an ensemble under kills, power loss, partitions, pauses and slow disks kee
   const least = (what: (outcome: Outcome) => number): number => Math.min(...outcomes.map(what));
   const sum = (what: (outcome: Outcome) => number): number =>
     outcomes.reduce((total, outcome) => total + what(outcome), 0);
-  // A run that harms nothing, or in which nothing is done, proves nothing.
+  // A run without faults or without load proves nothing.
   expect(least(({ faults }) => Object.values(faults).reduce((total, count) => total + count, 0))).toBeGreaterThan(2);
   expect(least(({ acknowledged }) => acknowledged)).toBeGreaterThan(100);
   expect(least(({ reads }) => reads)).toBeGreaterThan(100);

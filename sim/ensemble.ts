@@ -18,14 +18,14 @@ import { tapQuorum, type SyncBegin, type SyncKind } from "./zookeeper/quorum-tap
 import { ZnodesWork, type ZnodesOutcome } from "./zookeeper/znodes-work.ts";
 
 /**
- * An ensemble, whole, on the simulated host, with clients that do all that clients do. Everything breaks for a while;
- * then all heals, and the ensemble has to come together, serve, and have kept every promise that ZooKeeper makes.
+ * The `ensemble` world: ZooKeeper members and clients on the simulated host. Faults are injected and then healed. The
+ * ensemble must converge, serve requests and have kept all of ZooKeeper's guarantees.
  */
 
 export interface Outcome extends ZnodesOutcome {
   readonly hash: string;
   readonly events: number;
-  /** The world's time. */
+  /** Simulated time. */
   readonly endedMs: number;
   readonly faults: Readonly<Record<string, number>>;
   readonly synchronizations: Readonly<Record<SyncKind, number>>;
@@ -103,7 +103,7 @@ class Run {
     this.#work.start();
     const trouble = new MemberTrouble(this.#scene());
     trouble.begin(this.#plan);
-    // The longest fault that begins last is over by then.
+    // By then even the longest fault that starts last has ended.
     await world.run({ untilMs: FAULTS_UNTIL_MS + 9000 });
     trouble.heal();
     this.#onSync.length = 0;
@@ -126,7 +126,7 @@ class Run {
     };
   }
 
-  /** Whether a member may stop like this: its disk has told it that something can't be read or written. */
+  /** Whether a member's failure is expected, because its disk returned an injected I/O error. */
   #isSick(name: string, reason: Error): boolean {
     const node = this.#members.find((member) => member.node.name === name)?.node;
     return (
@@ -165,7 +165,7 @@ class Run {
       myId: String(id),
       dynamic: undefined,
     };
-    // A life that ends while it starts never settles; one that can't start says so by failing.
+    // The promise never settles if the process is killed during startup.
     QuorumMember.start(tapped, readMemberConfig(files).config)
       .then((member) => this.#invariants.watch(node, member, isVoter))
       .catch((error: unknown) => host.fail(toError(error)));

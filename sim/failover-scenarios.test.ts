@@ -89,7 +89,7 @@ test("a live broker behind a rejecting firewall stays leader, and is replaced on
 });
 
 test.each(["broker", "controller"] as const)(
-  "a live %s that is taken for dead loses no acknowledged record, and registers again",
+  "a live %s that is declared dead loses no acknowledged record, and registers again",
   async (role) => {
     await Scenario.play(OPTIONS, async (s) => {
       const leader = await leaderOf(s, role);

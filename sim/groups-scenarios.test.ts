@@ -37,7 +37,7 @@ const SETTINGS = [
 const T0 = { topic: "t", partition: 0 };
 const SESSION = { groupId: "g", topics: ["t"], sessionTimeoutMs: 3000, rebalanceTimeoutMs: 2000 };
 
-/** A scenario with one partition of the offsets topic, which broker 1 leads, and a topic of three partitions. */
+/** A scenario with a topic of three partitions, and an offsets topic whose only partition broker 1 leads. */
 class Groups {
   readonly s: Scenario;
   readonly client: KafkaClient;
@@ -133,7 +133,7 @@ class Groups {
     return must(consumers[0]?.assignment, "assignment").generation;
   }
 
-  /** Another coordinator than the one given, once it has loaded its groups. */
+  /** Waits until another broker is the coordinator and has loaded its groups. */
   async nextAfter(broker: number): Promise<number> {
     const next = (): number | undefined => this.s.leader(GROUP_METADATA_TOPIC);
     await this.s.until(
@@ -144,7 +144,7 @@ class Groups {
     return this.coordinator;
   }
 
-  /** All heals; coordinators know what their logs say, and all replicas say the same. */
+  /** Heals all faults, and checks that the coordinator's state matches its log and that all replicas agree. */
   async finish(): Promise<void> {
     const { s } = this;
     for (const client of this.#clients) await this.settle(client.close());
@@ -156,7 +156,7 @@ class Groups {
     await s.convergence.agreed({ preferred: false });
     const admin = this.open("the end");
     const groups = await this.settle(new GroupAdmin(admin).list());
-    // Sessions end, and groups without offsets go, so that nothing is appended while brokers stop.
+    // Wait for sessions to expire and empty groups to be deleted, so that nothing is appended during shutdown.
     await s.until(
       "groups are empty",
       () =>
@@ -182,7 +182,7 @@ class Groups {
   }
 }
 
-/** JoinGroup and SyncGroup of one lone member, to the broker that is named, whether it coordinates or not. */
+/** Sends a JoinGroup to the given broker, whether or not it is the coordinator. */
 async function joinAt(
   g: Groups,
   broker: number,
@@ -223,7 +223,7 @@ async function syncAt(g: Groups, broker: number, memberId: string, generationId:
   )?.errorCode;
 }
 
-test("a commit whose answer is lost with its coordinator is there with the next one, and comes to the same when it is repeated", async () => {
+test("a commit whose response is lost in a coordinator crash survives, and its retry is harmless", async () => {
   await Groups.play({}, async (g) => {
     const { s } = g;
     expect(await g.commit(1)).toEqual([NONE]);
@@ -248,7 +248,7 @@ test("a commit whose answer is lost with its coordinator is there with the next 
   });
 });
 
-test("a generation whose assignments can't be stored is nobody's: its sync is not answered with one, and the next coordinator does not know it", async () => {
+test("if a generation's assignments cannot be stored, SyncGroup fails and the next coordinator does not know the member", async () => {
   await Groups.play({}, async (g) => {
     const { s } = g;
     const before = g.coordinator;
@@ -272,13 +272,13 @@ test("a generation whose assignments can't be stored is nobody's: its sync is no
   });
 });
 
-test("a coordinator that was cut off and does not know it hands out a generation, but nobody gets an assignment in it", async () => {
+test("an isolated stale coordinator can start a generation, but cannot hand out assignments", async () => {
   await Groups.play({}, async (g) => {
     const { s } = g;
     const before = g.coordinator;
     s.cutOff(before);
     const next = await g.nextAfter(before);
-    // It does not say that it lives while the old coordinator waits for whoever asked it first.
+    // A long session, because the member sends no heartbeats while the old coordinator's rebalance is waiting.
     const member = g.member({ sessionTimeoutMs: 30_000 });
     const assignment = await g.settle(member.join());
     expect(assignment.partitions.length).toBe(3);
@@ -294,7 +294,7 @@ test("a coordinator that was cut off and does not know it hands out a generation
   });
 });
 
-test("a coordinator that was paused beyond its session answers what had come meanwhile, and stores none of it", async () => {
+test("a coordinator that was paused past its session timeout stores none of the requests that queued up", async () => {
   await Groups.play({}, async (g) => {
     const { s } = g;
     expect(await g.commit(1)).toEqual([NONE]);
@@ -313,7 +313,7 @@ test("a coordinator that was paused beyond its session answers what had come mea
   });
 });
 
-test("a coordinator is killed while a group is being shared out anew: all join again with the next one, and read on where they were", async () => {
+test("after a coordinator is killed during a rebalance, members rejoin the next one and resume from their offsets", async () => {
   await Groups.play({}, async (g) => {
     const { s } = g;
     const ledger = new Ledger("g", () => true);
@@ -334,7 +334,7 @@ test("a coordinator is killed while a group is being shared out anew: all join a
   });
 });
 
-test("a static member that came back while its coordinator could store nothing: the next coordinator has one of the two, never both", async () => {
+test("if a static member restarts while its coordinator is isolated, the next coordinator keeps only one instance", async () => {
   await Groups.play({}, async (g) => {
     const { s } = g;
     const old = g.member({ instanceId: "i" });
@@ -346,7 +346,7 @@ test("a static member that came back while its coordinator could store nothing: 
     await s.until("it is replaced", () => s.heard("Replaced static member", before).length > 0);
     await g.nextAfter(before);
     s.world.net.heal();
-    // Nothing of the replacement was stored, so that the old one is the member until the young one comes here.
+    // The replacement was not stored, so the old instance stays the member until the new one joins here.
     const second = await g.settle(joining);
     expect(second.memberId).not.toBe(first.memberId);
     expect(await g.settle(young.heartbeat())).toBe("ok");
@@ -356,14 +356,14 @@ test("a static member that came back while its coordinator could store nothing: 
   });
 });
 
-test("a static member that stood still while the group was shared out anew commits nothing for the generation before", async () => {
+test("a static member that missed a rebalance cannot commit in the previous generation", async () => {
   await Groups.play({}, async (g) => {
     const { s } = g;
     const still = g.member({ instanceId: "still", sessionTimeoutMs: 20_000 });
     const first = await g.settle(still.join());
     await g.settle(still.commit([{ ...T0, offset: 1, metadata: "1" }]));
     const other = g.member({ instanceId: "other" });
-    // Once the rebalance timeout is over it goes on without the one that does not come.
+    // After the rebalance timeout, the group proceeds without the stalled member.
     const second = await g.settle(other.join());
     expect(second.generation).toBeGreaterThan(first.generation);
     expect(
@@ -376,7 +376,7 @@ test("a static member that stood still while the group was shared out anew commi
   });
 });
 
-test("with fewer than min.insync.replicas commits are refused, and go on when the others are back", async () => {
+test("commits fail below min.insync.replicas, and succeed again when the replicas return", async () => {
   await Groups.play({}, async (g) => {
     const { s } = g;
     expect(await g.commit(1)).toEqual([NONE]);
@@ -398,7 +398,7 @@ test("with fewer than min.insync.replicas commits are refused, and go on when th
   });
 });
 
-test("a group that is larger than a new group.max.size shares itself out anew when it is loaded, and who is too many is refused", async () => {
+test("a group above a lowered group.max.size rebalances when loaded, and rejects the excess member", async () => {
   await Groups.play({}, async (g) => {
     const { s } = g;
     const ledger = new Ledger("g", () => true);
@@ -434,10 +434,10 @@ test("a group that is larger than a new group.max.size shares itself out anew wh
   });
 });
 
-test("offsets of a topic that is deleted go with it, and the next topic of that name begins without", async () => {
+test("deleting a topic deletes its offsets, and a recreated topic starts without any", async () => {
   await Groups.play({ topics: [] }, async (g) => {
     const { s } = g;
-    // The same leaders, so that an epoch stands for one of them.
+    // Use the same assignment twice, so that each leader epoch still maps to one leader.
     const assignments = [
       [1, 2, 3],
       [2, 3, 1],
@@ -458,7 +458,7 @@ test("offsets of a topic that is deleted go with it, and the next topic of that 
   });
 });
 
-test("all brokers are killed at once: what was committed is there, and the group's members are still its members", async () => {
+test("committed offsets and group membership survive when all brokers are killed at once", async () => {
   await Groups.play({}, async (g) => {
     const { s } = g;
     const member = g.member({ sessionTimeoutMs: 20_000 });
@@ -480,7 +480,7 @@ test("all brokers are killed at once: what was committed is there, and the group
   });
 });
 
-test("replicas of the offsets topic are compacted while their leader changes to and fro, and say the same in the end", async () => {
+test("replicas of the offsets topic agree after compaction during repeated leader changes", async () => {
   await Groups.play(
     {
       settings: [
@@ -517,7 +517,7 @@ test("replicas of the offsets topic are compacted while their leader changes to 
   );
 });
 
-test("a broker that is killed while it puts a cleaned segment in its place completes that when it starts, and has lost nothing", async () => {
+test("a broker that is killed during a cleaned segment's swap completes it on restart, and loses nothing", async () => {
   await Groups.play(
     {
       settings: [
@@ -545,7 +545,7 @@ test("a broker that is killed while it puts a cleaned segment in its place compl
               generation: -1,
             });
         })();
-        await s.until("segments are exchanged", swaps, 60_000);
+        await s.until("a segment swap is in progress", swaps, 60_000);
         s.kill(victim);
         await g.settle(committing);
         s.start(victim);

@@ -5,7 +5,7 @@ import { GROUP_MARKS } from "./kafka/group-marks.ts";
 
 const SEEDS = Array.from({ length: 20 }, (_, i) => String(i + 1));
 
-/** Left to the scenarios: they need a history that no short run can be relied on to have. */
+/** Covered by scripted scenarios, because short random runs rarely reach them. */
 const RARE: readonly string[] = [
   "Aborted loading groups",
   "Failed to store group metadata",
@@ -17,11 +17,11 @@ const RARE: readonly string[] = [
 const outcomes: Outcome[] = [];
 
 test.each(SEEDS)(
-  "seed %s: groups whose members come and go while brokers fail keep their commits, share partitions once and read everything",
+  "seed %s: under member churn and broker faults, groups keep their commits, assign each partition once and read everything",
   async (seed) => {
     const outcome = await runGroups(seed);
     if (seed === SEEDS[0]) expect(await runGroups(seed), "a second run").toEqual(outcome);
-    // A run that harms nothing, or commits nothing, proves nothing.
+    // A run without faults or without commits proves nothing.
     expect(Object.values(outcome.faults).reduce((sum, count) => sum + count, 0)).toBeGreaterThanOrEqual(2);
     expect(outcome.incidents).toBeGreaterThan(5);
     expect(outcome.commits).toBeGreaterThan(50);
@@ -31,7 +31,7 @@ test.each(SEEDS)(
   },
 );
 
-test("the seeds differ, and together come by what is rare", () => {
+test("the seeds differ, and together cover the rare branches", () => {
   expect(new Set(outcomes.map(({ hash }) => hash)).size).toBe(SEEDS.length);
   const sum = (what: (outcome: Outcome) => number): number =>
     outcomes.reduce((total, outcome) => total + what(outcome), 0);
@@ -40,8 +40,8 @@ test("the seeds differ, and together come by what is rare", () => {
   const codes = new Set(
     outcomes.flatMap(({ answers }) => Object.keys(answers).map((answer) => Number(answer.split(" ")[1]))),
   );
-  // ILLEGAL_GENERATION is too rare here; a scenario has it.
+  // ILLEGAL_GENERATION is too rare here, and is covered by a scenario.
   for (const code of [15, 16, 25, 27, 68, 69, 79, 82, 86])
-    expect(codes.has(code), `answer ${errorName(code)}`).toBe(true);
+    expect(codes.has(code), `error code ${errorName(code)}`).toBe(true);
   expect(sum(({ groupsDeleted }) => groupsDeleted)).toBeGreaterThan(SEEDS.length / 2);
 });

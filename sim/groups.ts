@@ -9,15 +9,14 @@ import { Stage } from "./kafka/stage.ts";
 import { partOf, planEndMs } from "./trouble.ts";
 
 /**
- * Three brokers on ZooKeeper, whole, on the simulated host, with groups of consumers that come and go, commit and are
- * looked at, while everything breaks. Then all heals, and each group has to come together, to have read everything and
- * to have lost no commit.
+ * The `groups` world: three brokers on ZooKeeper, with consumer groups whose members join, leave and commit while
+ * faults are injected. After healing, each group must stabilize, read everything and have lost no commit.
  */
 
 export interface Outcome extends GroupsOutcome {
   readonly hash: string;
   readonly events: number;
-  /** The world's time. */
+  /** Simulated time. */
   readonly endedMs: number;
   readonly faults: Readonly<Record<string, number>>;
 }

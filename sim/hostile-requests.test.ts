@@ -14,12 +14,12 @@ import { MessageDraw } from "../test/support/random-message.ts";
 import { SimulatedBrokers } from "../test/support/simulated-brokers.ts";
 
 /**
- * A broker under requests that are well formed and make no sense, that are damaged, and that are no requests at all: it
- * answers or closes the connection, never stops, and serves others as before.
+ * Sends a broker nonsensical requests, corrupt requests and random bytes. It must respond or close the connection,
+ * never exit, and keep serving other clients.
  */
 
 const REQUESTS = 4000;
-/** Who is believed to be the controller may tell a broker anything: these come cut off. */
+/** Brokers trust control requests (LeaderAndIsr, StopReplica, UpdateMetadata), so these are only sent truncated. */
 const FROM_CONTROLLERS = new Set([4, 5, 6]);
 const ANSWER_MS = 100;
 
@@ -62,7 +62,7 @@ function framed(bytes: Buffer): Buffer {
   return writer.finishBuffer();
 }
 
-test.each([1, 2, 3])("a broker outlives hostile requests and serves others as before, seed %i", async (seed) => {
+test.each([1, 2, 3])("a broker survives hostile requests and keeps serving, seed %i", async (seed) => {
   await withTripwires(async () => {
     const brokers = await SimulatedBrokers.start(
       1,
@@ -109,7 +109,7 @@ test.each([1, 2, 3])("a broker outlives hostile requests and serves others as be
   });
 });
 
-/** Whether the promise has been fulfilled or rejected; whoever awaits it learns which. */
+/** Returns a predicate for whether the promise has settled. */
 function settled(promise: Promise<unknown>): () => boolean {
   let is = false;
   const settle = (): void => void (is = true);

@@ -6,9 +6,9 @@ import { errorCode, toError } from "../src/lib/error.ts";
 import { partOf, type Fault, type PlanPart } from "./trouble.ts";
 import { Violation } from "./zookeeper/violation.ts";
 
-/** Which part of a seed's plan comes to pass, and for how long. */
+/** Which of a seed's planned faults to inject, and for how long to run. */
 export interface RunOptions<Kind extends string = string> extends PlanPart<Kind> {
-  /** Of the world; a world that knows rounds of faults repeats them so long. */
+  /** Simulated minutes. A world with rounds of faults repeats them for this long. */
   readonly minutes?: number;
   readonly print?: ((line: string) => void) | undefined;
   readonly onEvent?: ((entry: TraceEntry) => void) | undefined;
@@ -17,28 +17,28 @@ export interface RunOptions<Kind extends string = string> extends PlanPart<Kind>
 export interface RunResult {
   readonly hash: string;
   readonly events: number;
-  /** The world's time. */
+  /** Simulated time. */
   readonly endedMs: number;
-  /** Of clients, answered well. */
+  /** Successful client operations. */
   readonly operationsPerSecond?: number;
 }
 
-/** A world whose faults are a plan that is drawn beforehand. */
+/** A world whose faults follow a plan that is drawn in advance. */
 export interface Quarry<Kind extends string = string> {
   readonly kinds: readonly Kind[];
   readonly run: (seed: string, options: RunOptions<Kind>) => Promise<RunResult>;
-  /** The plan, its rounds one after the other. */
+  /** The faults of all rounds, in order. */
   readonly plan: (seed: string, minutes: number) => readonly Fault<Kind>[];
 }
 
-/** Of all runs that held. */
+/** Totals over the runs that passed. */
 export class Tally {
-  /** The worlds' time, and the processor's. */
+  /** Simulated time and CPU time. */
   simulatedMs = 0;
   processorMs = 0;
-  /** The world's time of the shortest run. Finite, for it travels as JSON. */
+  /** The simulated time of the shortest run. Finite, because it is sent as JSON. */
   shortestMs = Number.MAX_SAFE_INTEGER;
-  /** Of clients, answered well, where a world counts them. */
+  /** Successful client operations, in worlds that count them. */
   operations = 0;
 
   add({ simulatedMs, shortestMs, processorMs, operations }: Readonly<Omit<Tally, "add">>): void {
@@ -49,24 +49,24 @@ export class Tally {
   }
 }
 
-/** What is looked for, as data: another process can be told. */
+/** Plain data, so that it can be passed to a child process. */
 export interface HuntOptions<Kind extends string = string> extends PlanPart<Kind> {
   /** One of WORLDS. */
   readonly world: string;
   readonly minutes: number;
-  /** Each seed runs a second time and must take the same steps. */
+  /** Run each seed twice, and require the same events. */
   readonly twice: boolean;
-  /** A failing plan is made small. */
+  /** Minimize a failing plan. */
   readonly shrink: boolean;
   /** Prints every node's log. */
   readonly log: boolean;
   readonly verbose: boolean;
 }
 
-// Thousands of small buffers a simulated second, the pages of its disks among them, come from few allocations.
+// A simulated second allocates thousands of small buffers, including disk pages. A large pool makes that cheap.
 Buffer.poolSize = 256 * 1024;
 
-/** Runs seeds, prints what fails, and makes a failing plan of faults small. */
+/** Runs seeds, prints failures, and minimizes failing fault plans. */
 export class Hunter<Kind extends string> {
   readonly tally = new Tally();
   readonly #quarry: Quarry<Kind>;
@@ -80,14 +80,14 @@ export class Hunter<Kind extends string> {
     this.#options = { minutes, only, ...(without && { without }) };
   }
 
-  /** Whether the seed failed. */
+  /** Returns whether the seed failed. */
   async hunt(seed: string): Promise<boolean> {
     const failure = await this.#try(seed);
     if (failure !== undefined && this.#hunt.shrink) await this.#shrink(seed, failure);
     return failure !== undefined;
   }
 
-  /** Prints one line, and after it what failed. Undefined: the seed holds. */
+  /** Prints the seed's line, followed by any failure. Undefined if the seed passed. */
   async #try(seed: string): Promise<Error | undefined> {
     const { twice, verbose, log } = this.#hunt;
     const print = log ? (line: string) => console.log(line) : undefined;
@@ -101,8 +101,8 @@ export class Hunter<Kind extends string> {
       const told =
         print === undefined ? await this.#attempt(seed, { ...this.#options, print: () => undefined }) : result;
       if (!(told instanceof Error)) {
-        console.log(`seed ${seed} FAILED ${result.message}, and holds when it is run again`);
-        return new Violation("a seed gives one run", seed);
+        console.log(`seed ${seed} FAILED ${result.message}, but passes when it is run again`);
+        return new Violation("runs are deterministic", seed);
       }
       const { stack, cause } = told;
       console.log(`seed ${seed} FAILED ${stack ?? told.message}${cause instanceof Error ? `\n${cause.stack}` : ""}`);
@@ -111,14 +111,14 @@ export class Hunter<Kind extends string> {
     const difference = twice ? await this.#again(seed, trace) : undefined;
     if (difference !== undefined) {
       console.log(`seed ${seed} FAILED in its second run: ${difference}`);
-      return new Violation("a seed gives one run", seed);
+      return new Violation("runs are deterministic", seed);
     }
     if (verbose) console.log(JSON.stringify(result));
     console.log(`seed ${seed} hash ${result.hash} events ${result.events} ok`);
     return undefined;
   }
 
-  /** Where a second run parts from the first, or reaches for something real; undefined where it does neither. */
+  /** Describes where a second run diverges from the first, or uses a real timer or I/O. Undefined if it does not. */
   async #again(seed: string, first: readonly TraceEntry[]): Promise<string | undefined> {
     const second: TraceEntry[] = [];
     const result = await withoutRealWork(() =>
@@ -131,7 +131,7 @@ export class Hunter<Kind extends string> {
     return result instanceof Error ? (result.stack ?? result.message) : undefined;
   }
 
-  /** Leaves out ever smaller parts of the plan, as long as what is left fails in the same way. */
+  /** Removes ever smaller chunks of the plan for as long as the rest fails in the same way. */
   async #shrink(seed: string, failure: Error): Promise<void> {
     const plan = this.#quarry.plan(seed, this.#options.minutes ?? 0);
     const { only, without = [] } = this.#options;
@@ -150,7 +150,8 @@ export class Hunter<Kind extends string> {
 
   async #attempt(seed: string, options: RunOptions<Kind>): Promise<RunResult | Error> {
     const begun = process.cpuUsage();
-    // Connections that are refused and the like are many, and nobody reads where: a run that fails is run again for that.
+    // Stack traces are costly, and expected errors such as refused connections are frequent. A failed run is repeated
+    // with traces.
     const { stackTraceLimit } = Error;
     Error.stackTraceLimit = options.print === undefined ? 0 : stackTraceLimit;
     const result = await this.#quarry.run(seed, options).catch(toError);
@@ -167,7 +168,7 @@ export class Hunter<Kind extends string> {
   }
 }
 
-/** The text of a test that lets these faults fall on the cluster of this seed. */
+/** The source of a test that replays these faults on this seed's cluster. */
 function scenarioOf({ world, minutes }: HuntOptions, seed: string, rule: string, plan: readonly Fault[]): string {
   const faults = plan.map(
     (fault) =>
@@ -184,7 +185,7 @@ function scenarioOf({ world, minutes }: HuntOptions, seed: string, rule: string,
   ].join("\n");
 }
 
-/** What a failure has in common with others of its kind. */
+/** Classifies a failure by its rule or error code, so that shrinking can recognize it. */
 function kindOf(error: Error): string {
   const { cause } = error;
   const own = error instanceof Violation ? error.rule : (errorCode(error) ?? error.name);

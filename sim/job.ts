@@ -4,9 +4,9 @@ import { Hunter, type HuntOptions } from "./hunting.ts";
 import type { Told } from "./sweep.ts";
 import { WORLDS } from "./worlds.ts";
 
-/** A process of a sweep: the hunt is its argument, each message a seed, each answer what came of it. */
+/** A sweep's worker process. It takes its options as an argument, receives seeds as messages, and replies to each. */
 
-const hunt = JSON.parse(must(process.argv[2], "a hunt")) as HuntOptions;
+const hunt = JSON.parse(must(process.argv[2], "the sweep's options")) as HuntOptions;
 const hunter = new Hunter(must(WORLDS.get(hunt.world), hunt.world), hunt);
 
 process.on("message", (seed: string) => {
@@ -18,5 +18,5 @@ process.on("message", (seed: string) => {
     },
   );
 });
-// The sweep is over, or has died.
+// The parent has finished or died.
 process.on("disconnect", () => process.exit());

@@ -9,7 +9,7 @@ import { ZooKeeperClient } from "../src/zookeeper/client/client.ts";
 import { Scenario } from "./kafka/scenario.ts";
 import { CLIENT_PORT } from "./zookeeper/client-tap.ts";
 
-/** Published incidents of Apache's brokers, each named with what it was reported as; docs/simulation.md has the list. */
+/** Published incidents of Apache Kafka, each with its ticket or KIP. docs/simulation.md lists them. */
 
 const { NONE } = ErrorCode;
 const PATIENT = "replica.lag.time.max.ms=60000";
@@ -20,7 +20,7 @@ afterEach(() => {
   visitor = undefined;
 });
 
-/** A client of ZooKeeper's, beside the one of the brokers. */
+/** A ZooKeeper client for the script. */
 function zooKeeper(s: Scenario): ZooKeeperClient {
   if (visitor !== undefined) return visitor;
   visitor = new ZooKeeperClient(s.client.host, {
@@ -35,7 +35,7 @@ function member(s: Scenario): Scenario["cluster"]["members"][number] {
   return must(s.cluster.members[0], "member");
 }
 
-/** Looked at before every event. */
+/** Checks the condition before every event, to stop at an exact moment. */
 function moment(s: Scenario, holds: () => boolean): Promise<void> {
   return s.world.run({ until: holds, withinMs: 30_000 });
 }
@@ -48,15 +48,18 @@ function end(s: Scenario, broker: number): number | undefined {
   return s.replica(broker, "t")?.log.endOffset;
 }
 
-/** KIP-101, its first scenario: a follower that does not know yet what is committed follows anew, and leads before it has fetched. */
-test("a follower keeps what is committed above its own high watermark when the leader's epoch changes, and has it when it leads", async () => {
+/**
+ * KIP-101, first scenario: a follower has a committed record above its own high watermark. The leader epoch changes,
+ * and the follower is elected before it fetches again. Truncating to its high watermark would lose the record.
+ */
+test("a follower keeps committed records above its own high watermark across an epoch change, and has them when it leads", async () => {
   await Scenario.play({ topics: ["t"], settings: [PATIENT] }, async (s) => {
-    // The controller is the follower, so that it hears of the epoch while it hears nothing of the leader.
+    // The controller is the follower, so it learns of the new epoch while it is cut off from the leader.
     const follower = await s.controller();
     const [leader, third] = s.others(follower);
     await s.topic("t", { assignments: [[leader, follower, third]] });
     expect(await s.write(leader, "t", ["first"])).toBe(NONE);
-    await s.until("all know it", () => highWatermark(s, follower) === 1);
+    await s.until("the follower has the high watermark", () => highWatermark(s, follower) === 1);
     const written = s.writing(leader, "t", ["second"]);
     await moment(s, () => end(s, follower) === 2);
     s.world.net.partition([s.cluster.node(leader)], [s.cluster.node(follower)], { oneWay: true });
@@ -72,8 +75,11 @@ test("a follower keeps what is committed above its own high watermark when the l
   });
 });
 
-/** KIP-320 (KAFKA-7395): who has not heard of the epochs since must not read on where the leader's log is another one by now. */
-test("a follower that still fetches in an epoch that is over is fenced, and does not put new records behind those that were dropped", async () => {
+/**
+ * KIP-320 (KAFKA-7395): a follower misses two elections, during which its leader truncates a record that the follower
+ * has. If it could still fetch, it would append new records after the divergent one.
+ */
+test("a follower that fetches in a stale epoch is fenced, and appends nothing after its divergent records", async () => {
   await Scenario.play({ topics: ["t"], settings: [PATIENT] }, async (s) => {
     const { net } = s.world;
     const second = await s.controller();
@@ -83,7 +89,7 @@ test("a follower that still fetches in an epoch that is over is fenced, and does
     net.partition([s.cluster.node(first)], [s.cluster.node(second)]);
     expect(await s.write(first, "t", ["dropped"], { acks: 1 })).toBe(NONE);
     await s.until("the late one has it", () => end(s, late) === 2);
-    // From here on it hears of no controller, and reaches the first leader alone.
+    // From now on it is cut off from the controller and ZooKeeper, and reaches only the first leader.
     const unheard = (): void => net.partition([s.cluster.node(late)], [...s.cluster.members, s.cluster.node(second)]);
     unheard();
     s.kill(first);
@@ -104,8 +110,11 @@ test("a follower that still fetches in an epoch that is over is fenced, and does
   });
 });
 
-/** Partition.maybeExpandIsr: a leader's own high watermark may lag behind what the leader before it has committed. */
-test("a follower comes into the ISR only with all that an earlier leader committed, though its successor does not know yet how much that is", async () => {
+/**
+ * Partition.maybeExpandIsr: a leader commits a record without a lagging follower. The next leader has the record but an
+ * older high watermark, which the lagging follower has reached. That must not admit it to the ISR.
+ */
+test("a follower joins the ISR only with all that the previous leader committed, even if the new leader's high watermark lags", async () => {
   await Scenario.play({ topics: ["t"] }, async (s) => {
     const { net } = s.world;
     const [next, leader, lagging] = [1, 2, 3];
@@ -115,7 +124,7 @@ test("a follower comes into the ISR only with all that an earlier leader committ
     await s.until("broker 2 leads", () => s.leader("t") === leader);
     s.start(next);
     await s.until("all are in sync", () => s.isr("t").length === 3);
-    // The next leader becomes the controller: nobody else hears that there is none.
+    // Make the next leader the controller: the others are cut off from ZooKeeper during the election.
     const nodes = [s.cluster.node(leader), s.cluster.node(lagging)];
     net.partition(nodes, [member(s)]);
     await s.world.settle(zooKeeper(s).delete("/controller"));
@@ -144,8 +153,8 @@ test("a follower comes into the ISR only with all that an earlier leader committ
 });
 
 /**
- * A topic is deleted, of which a broker can't hear; then the controller is struck, and another one deletes the topic and
- * makes it anew. Returns that one's id.
+ * Starts a topic's deletion while the controller cannot reach one replica, then calls `disable` on the controller. The
+ * next controller completes the deletion and recreates the topic. Returns that controller's id.
  */
 async function remade(
   s: Scenario,
@@ -157,10 +166,7 @@ async function remade(
   expect(await s.write(leader, "t", ["first-topic"])).toBe(NONE);
   s.world.net.partition([s.cluster.node(controller)], [s.cluster.node(follower)]);
   await s.world.settle(s.client.send(controller, deleteTopics, 5, { topics: [], topicNames: ["t"], timeoutMs: 500 }));
-  await s.until(
-    "replicas are told to delete, and the one that can hear has",
-    () => s.replica(leader, "t") === undefined,
-  );
+  await s.until("the reachable replica is deleted", () => s.replica(leader, "t") === undefined);
   expect(s.heard("Deleted topic")).toEqual([]);
   strike();
   await s.until("another controller has deleted the topic", () =>
@@ -176,14 +182,14 @@ async function remade(
     }),
   );
   expect(made.topics[0]?.errorCode).toBe(NONE);
-  await s.until("it is led", () => s.replica(leader, "t")?.isLeader === true);
-  // Until brokers have heard of it too, produces are told that there is no such topic.
+  await s.until("it has a leader", () => s.replica(leader, "t")?.isLeader === true);
+  // Produce requests fail with UNKNOWN_TOPIC_OR_PARTITION until the metadata arrives too.
   await s.run(500);
   expect(await s.write(leader, "t", ["second-topic"])).toBe(NONE);
   return next;
 }
 
-/** The broker has the second topic, and knows who the controller is. */
+/** Checks that the broker has the recreated topic and knows the current controller. */
 async function isUntouched(s: Scenario, broker: number, controller: number): Promise<void> {
   expect([s.replica(broker, "t")?.isRunning, end(s, broker)]).toEqual([true, 1]);
   await s.world.settle(s.client.describe(broker, []));
@@ -191,15 +197,18 @@ async function isUntouched(s: Scenario, broker: number, controller: number): Pro
   expect((await s.finish()).get("t-0")).toEqual(["second-topic"]);
 }
 
-/** STALE_CONTROLLER_EPOCH of ReplicaManager.scala. */
-test("what a replaced controller had to say to a broker is refused when it comes at last: a topic of the same name stays", async () => {
+/**
+ * STALE_CONTROLLER_EPOCH (ReplicaManager.scala): a deposed controller's queued StopReplica reaches a broker after the
+ * next controller has recreated the topic.
+ */
+test("a deposed controller's delayed requests are rejected, and a recreated topic survives", async () => {
   await Scenario.play({ topics: ["t"], remade: ["t"] }, async (s) => {
     const { net } = s.world;
     const zombie = await s.controller();
     const [leader, follower] = s.others(zombie);
     const cutOff = (): void => net.partition([s.cluster.node(zombie)], [s.cluster.node(leader), ...s.cluster.members]);
     const next = await remade(s, zombie, [leader, follower], cutOff);
-    // It reaches the follower again, and does not know yet that it is replaced.
+    // The old controller reaches the follower again, and still does not know that it was replaced.
     net.heal();
     cutOff();
     await s.until(
@@ -212,21 +221,21 @@ test("what a replaced controller had to say to a broker is refused when it comes
   });
 });
 
-test("a controller that was paused beyond its session undoes nothing of its successor's once it goes on, and is a broker like the others", async () => {
+test("a controller that was paused past its session timeout undoes none of its successor's work, and resigns", async () => {
   await Scenario.play({ topics: ["t"], remade: ["t"] }, async (s) => {
     const zombie = await s.controller();
     const [leader, follower] = s.others(zombie);
     const next = await remade(s, zombie, [leader, follower], () => s.cluster.node(zombie).pause());
     s.world.net.heal();
     s.cluster.node(zombie).resume();
-    await s.until("it has heard", () => s.heard("Resigned as controller", zombie).length > 0);
+    await s.until("it resigns", () => s.heard("Resigned as controller", zombie).length > 0);
     await s.run(3000);
     await isUntouched(s, follower, next);
   });
 });
 
-/** KAFKA-6082: a controller that does not know of its successor writes no state over what that one relies on. */
-test("a controller that was replaced without noticing changes nothing in ZooKeeper: its writes fail by the version of /controller_epoch", async () => {
+/** KAFKA-6082: a controller misses its successor's election, and is then asked to shrink an ISR. */
+test("a deposed controller changes nothing in ZooKeeper: its writes fail the /controller_epoch version check", async () => {
   await Scenario.play({ topics: ["t"], settings: ["replica.lag.time.max.ms=1000"] }, async (s) => {
     const { net } = s.world;
     const state = async (): Promise<unknown> => {
@@ -241,22 +250,25 @@ test("a controller that was replaced without noticing changes nothing in ZooKeep
     net.partition([member(s)], [s.cluster.node(zombie)], { oneWay: true });
     net.partition([s.cluster.node(leader)], [member(s), s.cluster.node(next)]);
     await s.world.settle(zooKeeper(s).delete("/controller"));
-    // The leader knows of the old controller alone, and asks it to take the new one out.
+    // The leader knows only the old controller, and asks it to remove the new one from the ISR.
     expect(await s.write(leader, "t", ["second"], { acks: 1 })).toBe(NONE);
     await s.until("the next controller", () => s.heard("Controller is ready", next).length > 0);
-    await s.until("the ISR is to shrink", () => s.heard("Shrinking ISR", leader).length > 0);
+    await s.until("the leader requests an ISR shrink", () => s.heard("Shrinking ISR", leader).length > 0);
     await s.run(200);
     expect(await state()).toEqual(before);
     expect(s.heard("Resigned as controller", zombie)).toEqual([]);
     net.heal();
-    await s.until("it has heard", () => s.heard("Resigned as controller", zombie).length > 0);
+    await s.until("it resigns", () => s.heard("Resigned as controller", zombie).length > 0);
     expect(s.heard("Controller moved", zombie)).not.toEqual([]);
     expect((await s.finish()).get("t-0")).toEqual(["first", "second"]);
   });
 });
 
-/** KAFKA-2729, "Cached zkVersion not equal to that in zookeeper", as Partition.scala logs it; KIP-497 has it end with an answer. */
-test("a leader that was replaced without hearing of it shrinks no ISR and acknowledges nothing, and follows without a restart once it hears", async () => {
+/**
+ * KAFKA-2729 ("Cached zkVersion not equal to that in zookeeper"), fixed by KIP-497: a leader misses the election of its
+ * successor, and tries to shrink the ISR when its followers stop fetching.
+ */
+test("a deposed leader neither shrinks the ISR nor acknowledges writes, and becomes a follower without a restart", async () => {
   await Scenario.play({ topics: ["t"] }, async (s) => {
     const controller = await s.controller();
     const [preferred, stale] = s.others(controller);

@@ -363,7 +363,7 @@ describe("moves between log directories", () => {
     const c = await begun(2);
     await c.until(() => c.metric(2, 'odradek_replication_throttled_bytes_total{throttle="log_dirs"}') > 30 * KB);
     await c.set(BROKER, "2", MOVE_RATE, "0");
-    // The leader loses its end, as after an unclean election, and goes on with other records.
+    // The leader loses its tail, as after an unclean election, and continues with other records.
     await c.stop(2);
     await c.world.settle(c.replica(1).log.truncateTo(10));
     await c.stop(1);

@@ -64,7 +64,7 @@ const LEARNER = "zookeeper/quorum/zab/learner-core.ts";
 export const MUTATIONS: readonly Mutation[] = [
   // Fast failover
   {
-    name: "fast failover ignores the answer to a probe",
+    name: "fast failover ignores the reply to a probe",
     file: PROBES,
     find: "remove(probePath(broker), probeVersion)",
     replace: "remove(probePath(broker))",
@@ -92,7 +92,7 @@ export const MUTATIONS: readonly Mutation[] = [
     by: { file: "failover-scenarios", title: "a late removal spares the registration" },
   },
   {
-    name: "fast failover takes a timeout for a refusal",
+    name: "fast failover treats a timeout as a refused connection",
     file: "kafka/broker/lifecycle/peer-watch.ts",
     find: 'errorCode(error) === "ECONNREFUSED"',
     replace: "true",
@@ -103,11 +103,11 @@ export const MUTATIONS: readonly Mutation[] = [
     file: "kafka/broker/lifecycle/registration-watch.ts",
     find: "this.#options.registerAgain(watched.sessionId);",
     replace: "",
-    by: { file: "failover-scenarios", title: "a live broker that is taken for dead" },
+    by: { file: "failover-scenarios", title: "a live broker that is declared dead" },
   },
   // Replication
   {
-    name: "acks=all is answered before the ISR has it",
+    name: "acks=all is acknowledged before the ISR has the batch",
     file: PARTITION,
     find: "if (this.isLeader && this.log.highWatermark < requiredOffset)",
     replace: "if (false)",
@@ -122,21 +122,21 @@ export const MUTATIONS: readonly Mutation[] = [
     by: "nodes",
   },
   {
-    name: "the high watermark waits for nobody",
+    name: "the high watermark does not wait for followers",
     file: LEADER_STATE,
     find: "if (follower.logEndOffset >= lowest)",
     replace: "if (true)",
     by: "nodes",
   },
   {
-    name: "the high watermark waits for the committed ISR alone",
+    name: "the high watermark uses the committed ISR instead of the maximal ISR",
     file: LEADER_STATE,
     find: "this.#maximalIsr.has(id) || nowMs - caughtUpOf(follower) <= lagMsMax",
     replace: "this.#isr.includes(id)",
     by: "nodes",
   },
   {
-    name: "a follower joins the ISR before it has what is committed",
+    name: "a follower joins the ISR below the high watermark",
     file: LEADER_STATE,
     find: "&& follower.logEndOffset >= highWatermark && follower.logEndOffset >= this.epochStartOffset",
     replace: "",
@@ -150,7 +150,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: "",
     by: {
       file: "kafka-incidents",
-      title: "a follower comes into the ISR only with all that an earlier leader committed",
+      title: "a follower joins the ISR only with all",
     },
   },
   {
@@ -180,21 +180,21 @@ export const MUTATIONS: readonly Mutation[] = [
     file: PARTITION,
     find: "if (currentLeaderEpoch !== -1 && currentLeaderEpoch < this.#leaderEpoch)",
     replace: "if (false)",
-    by: { file: "kafka-incidents", title: "a follower that still fetches in an epoch that is over is fenced" },
+    by: { file: "kafka-incidents", title: "a follower that fetches in a stale" },
   },
   {
-    name: "a follower does not take over the leader's high watermark",
+    name: "a follower ignores the leader's high watermark",
     file: PARTITION,
     find: "log.setHighWatermark(Math.min(highWatermark, log.endOffset));",
     replace: "",
     by: "nodes",
   },
   {
-    name: "a leader sends what has rotted",
+    name: "a leader serves a corrupt batch",
     file: "kafka/log/recovery/read-check.ts",
     find: "!isBatchChecksumValid(bytes, at, size) ||",
     replace: "",
-    by: { file: "cluster-scenarios", title: "a bit that has rotted" },
+    by: { file: "cluster-scenarios", title: "a flipped bit in the leader's" },
   },
   {
     name: "a truncation leaves the checkpoints above the log's end",
@@ -212,7 +212,7 @@ export const MUTATIONS: readonly Mutation[] = [
     firstSeed: 15,
   },
   {
-    name: "acks=1 is answered for a batch that is dropped",
+    name: "acks=1 is acknowledged for a dropped batch",
     file: "kafka/replication/produce.ts",
     find: "const minimum = ",
     replace:
@@ -258,7 +258,7 @@ export const MUTATIONS: readonly Mutation[] = [
     by: "nodes",
   },
   {
-    name: "a batch that is sent again is appended again",
+    name: "a retried batch is appended twice",
     file: "kafka/log/producers/producer-state.ts",
     find: 'if (origin === "client") { const duplicate = findDuplicate(entry, batch, at);',
     replace: 'if (origin === "client") { return undefined; const duplicate = findDuplicate(entry, batch, at);',
@@ -279,7 +279,7 @@ export const MUTATIONS: readonly Mutation[] = [
     by: "nodes",
   },
   {
-    name: "a time index is not cut with its log",
+    name: "a time index is not truncated with its log",
     file: "kafka/log/segments/segment.ts",
     find: "this.timeIndex.truncateTo(offset);",
     replace: "",
@@ -301,36 +301,36 @@ export const MUTATIONS: readonly Mutation[] = [
     by: "nodes",
   },
   {
-    name: "leader epochs are not cut with their log",
+    name: "leader epochs are not truncated with their log",
     file: "kafka/log/files/leader-epochs.ts",
     find: "this.#dropFromEnd((entry) => entry.startOffset >= endOffset);",
     replace: "",
     by: { file: "cluster-scenarios", title: "after an unclean election back to the longer log" },
   },
   {
-    name: "what is left of a cut entry is hidden by the entries before it",
+    name: "the tail cache hides the remainder of a truncated entry",
     file: "kafka/log/read/tail-cache.ts",
     find: "cut ||= batchLastOffset(newest.bytes, 0) < offset;",
     replace: "",
-    by: { file: "cluster-scenarios", title: "a follower that drops the end of what one answer gave it" },
+    by: { file: "cluster-scenarios", title: "a follower that truncates part of one" },
   },
   {
-    name: "a new controller does not see who has restarted",
+    name: "a new controller does not detect restarted brokers",
     file: "kafka/controller/failover.ts",
     find: "yield* recognizeRestarts(state, restarted);",
     replace: "",
-    by: { file: "cluster-scenarios", title: "a controller that is back before anybody has seen it go" },
+    by: { file: "cluster-scenarios", title: "a controller that restarts undetected does" },
   },
   // Controller
   {
-    name: "the controller elects whoever lives",
+    name: "the controller elects a live replica outside the ISR",
     file: "kafka/controller/leader-election.ts",
     find: "const inSync = online.find((replica) => current.isr.includes(replica));",
     replace: "const inSync = online[0];",
     by: "nodes",
   },
   {
-    name: "who leaves in good order hands over to anybody",
+    name: "a controlled shutdown moves leadership outside the ISR",
     file: "kafka/controller/leader-election.ts",
     find: "const leader = online.find((replica) => current.isr.includes(replica) && !context.shuttingDown.has(replica));",
     replace: "const leader = online.find((replica) => !context.shuttingDown.has(replica));",
@@ -338,25 +338,25 @@ export const MUTATIONS: readonly Mutation[] = [
     firstSeed: 6,
   },
   {
-    name: "brokers obey a controller that was replaced",
+    name: "brokers accept requests from a stale controller",
     file: "kafka/replication/replica-manager.ts",
     find: "if (epoch < this.#controllerEpoch)",
     replace: "if (false)",
-    by: { file: "kafka-incidents", title: "what a replaced controller had to say to a broker is refused" },
+    by: { file: "kafka-incidents", title: "a deposed controller's delayed requests are" },
   },
   {
-    name: "brokers delete for a controller that was replaced",
+    name: "brokers accept StopReplica from a stale controller",
     file: "kafka/replication/replica-manager.ts",
     find: "Promise<StopError[] | ErrorCode> {",
     replace: "Promise<StopError[] | ErrorCode> { request = { ...request, controllerEpoch: this.#controllerEpoch };",
-    by: { file: "kafka-incidents", title: "what a replaced controller had to say to a broker is refused" },
+    by: { file: "kafka-incidents", title: "a deposed controller's delayed requests are" },
   },
   {
     name: "a broker does not look for deletions that it missed",
     file: "kafka/broker/lifecycle/missed-deletions.ts",
     find: "if (known.length > 0)",
     replace: "if (false)",
-    by: { file: "admin-scenarios", title: "a broker that a controller had yet to tell of deletions" },
+    by: { file: "admin-scenarios", title: "a broker that missed deletions before" },
   },
   {
     name: "deleted topics stay in the metadata",
@@ -374,7 +374,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   // Groups
   {
-    name: "a commit is answered though its append failed",
+    name: "a commit is acknowledged although its append failed",
     file: "kafka/coordinators/group/offset-commits.ts",
     find: "const failed = error !== ErrorCode.NONE;",
     replace: "const failed = false;",
@@ -382,7 +382,7 @@ export const MUTATIONS: readonly Mutation[] = [
     firstSeed: 3,
   },
   {
-    name: "a commit of an earlier generation is taken",
+    name: "a commit of an earlier generation is accepted",
     file: "kafka/coordinators/group/offset-commits.ts",
     find: "if (generation !== group.generation)",
     replace: "if (false)",
@@ -390,7 +390,7 @@ export const MUTATIONS: readonly Mutation[] = [
     firstSeed: 18,
   },
   {
-    name: "appends of commits take effect in the order of their answers",
+    name: "some appended commits never reach the coordinator's memory",
     file: "kafka/coordinators/group/group-offsets.ts",
     find: "if (appendedOffset !== undefined && appendedOffset > entry.appendedOffset)",
     replace: "if (appendedOffset !== undefined && committed.offset % 7 !== 0)",
@@ -404,7 +404,7 @@ export const MUTATIONS: readonly Mutation[] = [
     by: "nodes",
   },
   {
-    name: "a static member that was replaced goes on",
+    name: "a replaced static member is not fenced",
     file: "kafka/coordinators/group/context.ts",
     find: "return ErrorCode.FENCED_INSTANCE_ID;",
     replace: "return ErrorCode.NONE;",
@@ -512,14 +512,14 @@ export const MUTATIONS: readonly Mutation[] = [
     by: "ensemble",
   },
   {
-    name: "the leader counts what its own disk does not have",
+    name: "the leader counts its own acknowledgement before its fsync",
     file: LEADER,
     find: "if (this.#durable < zxid)",
     replace: "if (false)",
-    by: { file: "zookeeper-incidents", title: "a leader does not count itself for what its own disk does not have" },
+    by: { file: "zookeeper-incidents", title: "a leader does not count its own" },
   },
   {
-    name: "a follower acknowledges what its disk does not have",
+    name: "a follower acknowledges a proposal before its fsync",
     file: LEARNER,
     find: 'this.#effects.push({ kind: "append", transaction });',
     replace:
@@ -541,7 +541,7 @@ export const MUTATIONS: readonly Mutation[] = [
     by: "ensemble",
   },
   {
-    name: "a member believes its page cache after a failed sync",
+    name: "a member trusts its page cache after a failed sync",
     file: "zookeeper/store/maintenance.ts",
     find: "await replaceFile(disk, directory, tailFile, [logHeader(), entries]);",
     replace: "return await file.sync();",
@@ -549,11 +549,11 @@ export const MUTATIONS: readonly Mutation[] = [
     firstSeed: 10,
   },
   {
-    name: "a client is answered with what its session has asked another member for",
+    name: "a client gets the response to a request that it sent to another member",
     file: "zookeeper/server/pipeline.ts",
     find: "&& header.zxid > head.connection.attachedAtZxid",
     replace: "",
-    by: { file: "ensemble-scenarios", title: "a client that has changed members, and counts anew there" },
+    by: { file: "ensemble-scenarios", title: "a client that reuses an xid" },
   },
   {
     name: "a follower accepts the epoch of a leader that was replaced",
@@ -562,18 +562,18 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: "if (false)",
     by: {
       file: "zookeeper-incidents",
-      title: "a member that has accepted a later epoch does not follow a leader of an earlier one",
+      title: "a member refuses a leader whose epoch",
     },
   },
   {
-    name: "a leader does not hear of a longer history than its own",
+    name: "a leader ignores a follower whose history is ahead of its own",
     file: LEADER,
     find: "if (currentEpoch > own.currentEpoch || (currentEpoch === own.currentEpoch && lastZxid > own.lastZxid))",
     replace: "if (false)",
-    by: { file: "zookeeper-incidents", title: "a leader that meets a longer history than its own" },
+    by: { file: "zookeeper-incidents", title: "a leader does not truncate a follower" },
   },
   {
-    name: "a member does not cut what its leader does not have",
+    name: "a learner ignores TRUNC",
     file: LEARNER,
     find: 'this.#effects.push({ kind: "truncate", zxid });',
     replace: "this.#busy = false;",
@@ -581,13 +581,13 @@ export const MUTATIONS: readonly Mutation[] = [
     firstSeed: 3,
   },
   {
-    name: "a leader says nothing while it reads its log for a learner",
+    name: "a leader sends nothing while it reads its log for a learner",
     file: "zookeeper/quorum/zab/synchronizer.ts",
     find: "(gatheredBytes > 0 && clock.monotonicMs() - flushedMs >= FLUSH_MS)",
     replace: "false",
     by: {
       file: "ensemble-scenarios",
-      title: "a member that was away for long is brought up to date from many small log files",
+      title: "a member that was down for a long time catches up",
     },
   },
   {
@@ -598,7 +598,7 @@ export const MUTATIONS: readonly Mutation[] = [
     by: "ensemble",
   },
   {
-    name: "a leader without a quorum goes on",
+    name: "a leader without a quorum does not step down",
     file: LEADER,
     find: "if (this.#halfTicks % 2 === 0 && !this.#isQuorum(this.#present()))",
     replace: "if (false)",
@@ -621,21 +621,21 @@ export const MUTATIONS: readonly Mutation[] = [
     by: "ensemble",
   },
   {
-    name: "a multi with an error applies what came before it",
+    name: "a failed multi applies the operations before the error",
     file: "zookeeper/tree/apply.ts",
     find: "if (failed < 0)",
     replace: "if (failed < 0 || at < failed)",
     by: "ensemble",
   },
   {
-    name: "a deletion does not tell those who watch",
+    name: "a deletion triggers no data watches",
     file: "zookeeper/tree/watches.ts",
     find: "const notified = this.data.fire(path);",
     replace: "const notified = undefined;",
     by: "ensemble",
   },
   {
-    name: "who was away does not hear what changed meanwhile",
+    name: "setWatches does not deliver missed data changes",
     file: "zookeeper/tree/read.ts",
     find: "else if (tree.stats.mzxid(node.row) > relativeZxid)",
     replace: "else if (false)",
@@ -677,25 +677,25 @@ export const MUTATIONS: readonly Mutation[] = [
     by: { file: "reassignment-scenarios", title: "a replica that is removed while" },
   },
   {
-    name: "a watch fires again and again",
+    name: "a one-time watch fires repeatedly",
     file: "zookeeper/tree/watches.ts",
     find: "if ((modes & WatchMode.once) !== 0)",
     replace: "if (false)",
     by: "ensemble",
   },
   {
-    name: "a session that was declared dead goes on",
+    name: "an expiring session's requests are accepted",
     file: "zookeeper/server/session-tracker.ts",
     find: "if (session === undefined || session.closing) return ErrorCode.sessionExpired;",
     replace: "if (session === undefined) return ErrorCode.sessionExpired;",
-    by: { file: "zookeeper-incidents", title: "what a session asks for after it was declared dead" },
+    by: { file: "zookeeper-incidents", title: "a request is rejected if it" },
   },
   {
     name: "a session that moved may be used by both members",
     file: "zookeeper/server/session-tracker.ts",
     find: "return session.owner === owner ? ErrorCode.ok : ErrorCode.sessionMoved;",
     replace: "return ErrorCode.ok;",
-    by: { file: "zookeeper-incidents", title: "what a client asked of a member that it has left" },
+    by: { file: "zookeeper-incidents", title: "a delayed request is not applied" },
   },
   {
     name: "sessions expire early",
@@ -719,7 +719,7 @@ export const MUTATIONS: readonly Mutation[] = [
     by: "operators",
   },
   {
-    name: "a restored ZooKeeper hands out leader epochs again",
+    name: "leader epochs are reused after ZooKeeper is restored",
     file: "kafka/broker/lifecycle/generations.ts",
     find: "raiseLeaderEpochs([...logs.logs], LEADER_EPOCH_MARGIN)",
     replace: "raiseLeaderEpochs([], LEADER_EPOCH_MARGIN)",

@@ -13,7 +13,7 @@ import { drawPlan, type Fault } from "./trouble.ts";
 import { draw as drawMembers, type Draw as MembersDraw } from "./zookeeper/draw.ts";
 import * as member from "./zookeeper/faults.ts";
 
-/** Of the faults of members those that brokers have no like of. */
+/** The member faults that have no equivalent among the broker faults. */
 export const MEMBER_KINDS = ["storm", "absence", "fork", "hop", "burst"] as const satisfies readonly member.FaultKind[];
 type MemberKind = (typeof MEMBER_KINDS)[number];
 
@@ -31,13 +31,13 @@ export function faultsOf<Kind extends FaultKind>(
   );
 }
 
-/** What a seed stands for where nodes are whole. */
+/** Everything that a seed determines in the `nodes` world. */
 export interface NodesDraw {
   readonly shape: ClusterShape;
   readonly world: Omit<WorldOptions, "seed">;
-  /** Brokers sync what they append before they acknowledge it, and so nodes may lose power. */
+  /** Whether brokers fsync before they acknowledge, which allows power failures. */
   readonly synced: boolean;
-  /** The node that is lost for good before the first faults, and replaced by one with an empty disk. */
+  /** The node that is replaced by one with an empty disk before the first faults. */
   readonly lost: number | undefined;
   readonly records: RecordsDraw;
   readonly groups: GroupsDraw;
@@ -45,14 +45,14 @@ export interface NodesDraw {
   readonly znodes: Pick<MembersDraw, "clients" | "ballast" | "tickMs" | "syncLimit" | "world">;
 }
 
-/** Each takes longer, with what comes after it. */
+/** A lower bound on the length of a round, including its convergence. */
 const ROUND_MS_MIN = 10_000;
 
 export function drawNodes(seed: string): NodesDraw {
   const [records, groups, members] = [drawRecords(seed), drawGroups(seed), drawMembers(seed)];
   const draws = new Prng(seed).fork("nodes");
   const brokers = draws.pick([3, 3, 4, 5]);
-  // All works go on at once. One of them is busy, and the others go on beside it, so that more seeds can be run.
+  // All workloads run at once, but only one is busy, which keeps a seed cheap.
   const busy = draws.pick(["records", "groups", "znodes", "topics"] as const);
   const clients = members.clients
     .slice(0, 3)
@@ -65,14 +65,14 @@ export function drawNodes(seed: string): NodesDraw {
   };
   const crews = busy === "groups" ? groups.crews.slice(0, 2) : [draws.pick(groups.crews)];
   const transactions = drawTransactions(seed);
-  // A replica that is away for longer than tombstones stay also misses the markers of the offsets that copiers commit.
+  // A replica that is down for longer than delete.retention.ms would also miss the markers of the copiers' offsets.
   const tombstonesStay = transactions.copiers > 0;
   return {
     shape: {
       ...groups.shape,
       whole: true,
       secured: new Prng(seed).fork("security").chance(1, 4),
-      // The sizes of what is written enter the hash, which must not depend on a compressor's version.
+      // No compression: write sizes enter the hash, which must not depend on a compressor's version.
       brokerSettings: [
         ...groups.shape.brokerSettings.filter((line) => !line.startsWith("offsets.topic.compression.codec=")),
         ...transactions.brokerSettings,
@@ -104,7 +104,7 @@ export function drawNodes(seed: string): NodesDraw {
   };
 }
 
-/** What goes wrong in each round of faults, from its beginning on; as many as may come to pass in so much time. */
+/** The fault plan of each round, timed from the round's start, for as many rounds as could fit into `minutes`. */
 export function drawRounds(seed: string, minutes: number): readonly (readonly NodesFault[])[] {
   const root = new Prng(seed);
   const { synced, world, shape } = drawNodes(seed);

@@ -6,11 +6,11 @@ const SEEDS = Array.from({ length: 6 }, (_, i) => String(i + 1));
 const outcomes: Outcome[] = [];
 
 test.each(SEEDS)(
-  "seed %s: whole nodes with clients of both kinds keep every promise and come together",
+  "seed %s: combined nodes with Kafka and ZooKeeper clients keep every guarantee and converge",
   async (seed) => {
     const outcome = await runNodes(seed);
     if (seed === SEEDS[0]) expect(await runNodes(seed), "a second run").toEqual(outcome);
-    // A run that harms nothing, or in which nothing is done, proves nothing.
+    // A run without faults or without load proves nothing.
     expect(Object.values(outcome.faults).reduce((sum, count) => sum + count, 0)).toBeGreaterThanOrEqual(2);
     expect(outcome.records.acknowledged).toBeGreaterThan(100);
     expect(outcome.groups.commits).toBeGreaterThan(20);
@@ -22,7 +22,7 @@ test.each(SEEDS)(
   },
 );
 
-test("rounds of faults and convergence follow each other for as long as is asked", async () => {
+test("rounds of faults and convergence repeat for the requested time", async () => {
   const outcome = await runNodes("7", { minutes: 0.7 });
   expect(outcome.rounds).toBeGreaterThan(1);
   expect(outcome.endedMs).toBeGreaterThan(42_000);

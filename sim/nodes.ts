@@ -36,16 +36,16 @@ import type { SyncBegin } from "./zookeeper/quorum-tap.ts";
 import { ZnodesWork, type ZnodesOutcome } from "./zookeeper/znodes-work.ts";
 
 /**
- * Whole nodes, each a ZooKeeper member and a broker in one process on one machine, on the simulated host, with clients
- * of both kinds: producers, readers, groups of consumers, transactions, reassignments, and clients of the ensemble. Rounds of faults,
- * each followed by healing and convergence; in the end everything that anybody saw is held against what is on the
- * disks. What brokers say to members is judged by the same rules as what other clients of the ensemble say.
+ * The `nodes` world: each machine runs a ZooKeeper member and a broker in one process, under all workloads at once:
+ * producers, readers, consumer groups, transactions, reassignments and ZooKeeper clients. Each round of faults is
+ * followed by healing and convergence. At the end, everything that clients observed is checked against the disks. The
+ * brokers' own ZooKeeper sessions are checked like those of any other client.
  */
 
 export interface Outcome {
   readonly hash: string;
   readonly events: number;
-  /** The world's time. */
+  /** Simulated time. */
   readonly endedMs: number;
   readonly nodes: number;
   readonly rounds: number;
@@ -55,13 +55,13 @@ export interface Outcome {
   readonly transactions: TransactionsOutcome;
   readonly moves: { readonly completed: number; readonly cancelled: number };
   readonly znodes: ZnodesOutcome;
-  /** Records acknowledged and read, offset commits, and calls of the ensemble's clients. */
+  /** Records acknowledged and read, offset commits, and ZooKeeper client requests. */
   readonly operationsPerSecond: number;
 }
 
-/** Work goes on so long before the first fault, and between a convergence and the next. */
+/** How long the workloads run undisturbed before each round of faults. */
 const CALM_MS = 1500;
-/** No run is shorter. */
+/** The minimum simulated length of a run. */
 const RUN_MS_MIN = 20_000;
 
 export function runNodes(seed: string, options: RunOptions<FaultKind> = {}): Promise<Outcome> {
@@ -157,8 +157,8 @@ class Run {
   }
 
   /**
-   * As whoever runs a cluster does it: the new machine comes when the others have gone on without the old one. Faults may
-   * find it with nothing yet. No cluster survives the loss of a last in-sync replica: that one comes back with its disk.
+   * Replaces a machine as an operator would, once the cluster has failed over. Later faults may hit it while it is
+   * still empty. The last in-sync replica of a partition keeps its disk, since no cluster survives that loss.
    */
   async #replace(id: number): Promise<void> {
     const { world, cluster, convergence } = this.#stage;
@@ -175,7 +175,7 @@ class Run {
     cluster.restart(node);
   }
 
-  /** Faults; then all heals, comes together, and goes on with its work. */
+  /** Injects one round of faults, heals them, and waits for convergence and client progress. */
   async #round(plan: readonly NodesFault[]): Promise<void> {
     const { world, cluster, convergence } = this.#stage;
     const storage = new StorageTrouble(this.#storageScene());
@@ -202,7 +202,9 @@ class Run {
     brokers.heal();
     for (const [kind, count] of [...brokers.happened, ...members.happened, ...storage.happened])
       this.#happened.set(kind, (this.#happened.get(kind) ?? 0) + count);
-    await convergence.until("stops end", () => (cluster.stopping ? "a node that stops" : undefined));
+    await convergence.until("shutdowns complete", () =>
+      cluster.stopping ? "a node that is shutting down" : undefined,
+    );
     await this.#moves.rest();
     await this.#recover();
   }
@@ -246,7 +248,7 @@ class Run {
     };
   }
 
-  /** Brokers stop, cleanly, then what is on the disks is held against all that was seen. */
+  /** Stops the brokers cleanly, and checks their disks against everything that clients observed. */
   async #lastLook(rounds: number): Promise<Outcome> {
     const { world, convergence, judgeClient } = this.#stage;
     const [starts, znodes] = [convergence.starts(), convergence.znodes()];

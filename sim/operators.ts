@@ -18,8 +18,8 @@ import { Site } from "./operators/site.ts";
 import { partOf, type Fault } from "./trouble.ts";
 
 /**
- * What operators do to a cluster, one thing after another. After each, the cluster must recover and match the ledger.
- * These have a world of their own because they break the other worlds' checks by design: a restore turns back epochs.
+ * The `operators` world: a sequence of operator actions. After each, the cluster must recover and match the ledger. It
+ * is a separate world because a restore turns back epochs, which the other worlds' checks forbid.
  */
 
 /** Each draws its details, and returns them with the function that carries it out. */

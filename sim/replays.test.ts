@@ -4,15 +4,15 @@ import type { Fault } from "./trouble.ts";
 import { WORLDS } from "./worlds.ts";
 
 /**
- * Plans of faults as `npm run sim:shrink` prints them. They outlive a change of what seeds draw as faults, but not every
- * change of timing: a fault of the product gets a scenario by hand as well.
+ * Fault plans as `npm run sim:shrink` prints them. They survive changes to how seeds draw faults, but not every change
+ * of timing, so a bug in the product also gets a scripted scenario.
  */
 
 async function replay(world: string, seed: string, plan: readonly Fault[], minutes = 0): Promise<void> {
   await must(WORLDS.get(world), world).run(seed, { plan, minutes });
 }
 
-test("a session that sees the zero of an epoch, and then the transaction before it, has not gone back", async () => {
+test("a session's zxid has not regressed if it sees counter 0 of an epoch and then the preceding transaction", async () => {
   await replay("nodes", "23212", [
     {
       kind: "zookeeper",
@@ -92,7 +92,7 @@ test("an offset may expire on the last broker that stops", async () => {
   ]);
 });
 
-test("a group that waits for a dead member is not held against its log yet", async () => {
+test("a group that waits for a dead member is not yet compared with its log", async () => {
   await replay("nodes", "24016", [
     {
       kind: "reset",
@@ -174,7 +174,7 @@ test("a group that waits for a dead member is not held against its log yet", asy
   ]);
 });
 
-test("a session moves by a connect request whose answer nobody heard", async () => {
+test("a connect request moves its session even if the response is lost", async () => {
   await replay("nodes", "30994", [
     {
       kind: "pause",
@@ -214,7 +214,7 @@ test("a session moves by a connect request whose answer nobody heard", async () 
   ]);
 });
 
-test("segments that a cleaning was to replace are closed, though the disk fails in the midst of a stop", async () => {
+test("segments that the cleaner was replacing are closed when the disk fails during shutdown", async () => {
   await replay("nodes", "102277", [
     {
       kind: "badDisk",
@@ -233,6 +233,6 @@ test("segments that a cleaning was to replace are closed, though the disk fails 
   ]);
 });
 
-test("a server that goes as the last in-sync replica of a partition is not replaced by an empty one", async () => {
+test("a server that is a partition's last in-sync replica is not replaced by an empty one", async () => {
   await replay("nodes", "110668", []);
 });

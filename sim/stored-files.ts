@@ -2,13 +2,13 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { SimNode } from "../src/host/sim/node.ts";
 
-/** What one machine has on its disk, as a judge looks at it from outside: a simulated machine, or a directory of this one. */
+/** Read-only access to one machine's files for the checkers: a simulated disk, or a real directory. */
 export interface StoredFiles {
-  /** Of the machine. */
+  /** The machine's name. */
   readonly name: string;
-  /** Files and directories in a directory; nothing where it is not there. */
+  /** Empty if the directory does not exist. */
   list(path: string): readonly StoredName[];
-  /** Undefined where there is no such file. */
+  /** Undefined if the file does not exist. */
   read(path: string): Buffer | undefined;
 }
 
@@ -30,7 +30,7 @@ export function filesOfNode(node: SimNode): StoredFiles {
   };
 }
 
-/** Paths begin at `root`. */
+/** Paths are relative to `root`. */
 export function filesOfDirectory(name: string, root: string): StoredFiles {
   return {
     name,

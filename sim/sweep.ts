@@ -6,22 +6,22 @@ import { must } from "../src/lib/assert.ts";
 import { Hunter, Tally, type HuntOptions } from "./hunting.ts";
 import { WORLDS } from "./worlds.ts";
 
-/** What a process says of a seed that it was given. */
+/** A worker's result for one seed. */
 export interface Told {
   readonly failed: boolean;
-  /** Of all that it has run. */
+  /** Totals over all seeds that the worker has run. */
   readonly tally: Tally;
 }
 
 export interface Swept {
-  /** In the order in which they failed. */
+  /** In order of failure. */
   readonly failed: readonly string[];
   readonly tally: Tally;
 }
 
 /**
- * Runs seeds from `first` to `last`, in this process or in `jobs` others, each of which takes the next seed when it is
- * done with one. With `stop` nothing is begun any more once a seed has failed. Lines come as seeds end.
+ * Runs the seeds from `first` to `last`, in this process or in `jobs` child processes that each take the next free
+ * seed. With `stop`, no seed starts after one has failed. Lines are printed in order of completion.
  */
 export async function sweep(
   hunt: HuntOptions,

@@ -1,27 +1,27 @@
 import type { World } from "../src/host/sim/world.ts";
 import type { Prng } from "../src/lib/prng.ts";
 
-/** One thing that goes wrong, as data: a run can be repeated with any part of its plan. */
+/** One planned fault. Plans are plain data, so a run can be repeated with any subset. */
 export interface Fault<Kind extends string = string, Target extends string = string> {
   readonly kind: Kind;
-  /** Where there are several; 0 unless said. */
+  /** The round that it belongs to. Default: 0. */
   readonly round?: number;
-  /** From the beginning of its round of faults. */
+  /** Relative to the start of its round. */
   readonly atMs: number;
   readonly forMs: number;
   readonly target: Target;
-  /** For whatever else is to be chosen. */
+  /** Random numbers, drawn in advance, for the fault's other choices. */
   readonly dice: readonly number[];
 }
 
 export interface PlanOptions<Kind extends string, Target extends string> {
   readonly kinds: readonly Kind[];
-  /** How long each kind may last, in ms. */
+  /** The range of each kind's duration, in ms. */
   readonly lengths: Readonly<Record<Kind, readonly [least: number, most: number]>>;
   readonly targets: readonly Target[];
   readonly fromMs: number;
   readonly untilMs: number;
-  /** Between two faults, at most. */
+  /** The longest gap between two faults. */
   readonly pauseMsMax: number;
 }
 
@@ -46,11 +46,11 @@ export function drawPlan<Kind extends string, Target extends string>(
   return plan;
 }
 
-/** What of a plan comes to pass. */
+/** Selects the faults to inject. */
 export interface PlanPart<Kind extends string = string> {
-  /** Takes the place of what the seed draws. */
+  /** Replaces the plan that the seed draws. */
   readonly plan?: readonly Fault[];
-  /** By their places; all of them where undefined. */
+  /** Indexes into the plan. Default: all. */
   readonly only?: readonly number[] | undefined;
   readonly without?: readonly Kind[];
 }
@@ -64,14 +64,14 @@ export function partOf<F extends Fault>(
   );
 }
 
-/** All that begins is over by then. */
+/** The time by which every planned fault has ended. */
 export function planEndMs(plan: readonly Fault[]): number {
   return Math.max(0, ...plan.map(({ atMs, forMs }) => atMs + forMs + 1));
 }
 
-/** One round of faults: what they have begun ends with it, late steps of a fault included. */
+/** Schedules one round of faults. `end` cancels everything still pending, including the later steps of a fault. */
 export class Trouble {
-  /** How many came to pass, by kind. */
+  /** The number of faults that took effect, by kind. */
   readonly happened = new Map<string, number>();
   readonly #world: World;
   #over = false;
@@ -80,7 +80,7 @@ export class Trouble {
     this.#world = world;
   }
 
-  /** Puts every fault on the world's calendar; `strike` says whether it came to pass. */
+  /** `inject` returns whether the fault took effect. */
   schedule<F extends Fault>(plan: readonly F[], startMs: number, strike: (fault: F) => boolean): void {
     for (const fault of plan) {
       this.after(startMs + fault.atMs - this.#world.nowMs, () => {
@@ -89,12 +89,12 @@ export class Trouble {
     }
   }
 
-  /** For a fault that learns only later whether it came to pass. */
+  /** For a fault that takes effect later than it is scheduled. */
   count(kind: string): void {
     this.happened.set(kind, (this.happened.get(kind) ?? 0) + 1);
   }
 
-  /** Not at all, once all is healed. */
+  /** Schedules an action, which is skipped if the round has ended. */
   readonly after = (ms: number, act: () => void): void => {
     this.#world.after(ms, () => {
       if (!this.#over) act();

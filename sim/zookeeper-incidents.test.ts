@@ -22,13 +22,13 @@ import {
 } from "../src/zookeeper/quorum/zab/packets.ts";
 import { EnsembleScenario } from "./zookeeper/scenario.ts";
 
-/** Published incidents of Apache's members, each named with what it was reported as; docs/simulation.md has the list. */
+/** Published incidents of Apache ZooKeeper, each with its ticket. docs/simulation.md lists them. */
 
 const SLOW: [number, number] = [3000, 3000];
 const NEW = Buffer.from("new");
 const LIMITS = juteLimits(0xfffff, 0xfffff);
 
-/** The leader has a transaction on its disk that nobody else has, and is cut off. */
+/** Isolates the leader, and has it log a proposal that no other member receives. */
 async function alone(s: EnsembleScenario): Promise<void> {
   const [leader, one, other] = s.roles;
   const client = s.client([leader]);
@@ -43,8 +43,11 @@ async function alone(s: EnsembleScenario): Promise<void> {
 }
 
 for (const written of [true, false]) {
-  /** ZOOKEEPER-1154: what the next leader does not have must go from the log of whoever comes back, also where it has begun nothing new. */
-  test(`a proposal that a leader had alone is gone when it comes back to another leader that has ${written ? "written since" : "written nothing yet"}`, async () => {
+  /**
+   * ZOOKEEPER-1154: an isolated leader logs a proposal, the others elect a new leader, and the old one rejoins. The
+   * proposal must be truncated, even if the new epoch has no transactions yet.
+   */
+  test(`a proposal that only the old leader logged is discarded when it rejoins a leader that has ${written ? "written since" : "written nothing yet"}`, async () => {
     await EnsembleScenario.play(async (s) => {
       const [leader, one, other] = s.roles;
       await alone(s);
@@ -61,18 +64,19 @@ for (const written of [true, false]) {
       } else await s.world.run({ forMs: 500 });
       s.syncs.length = 0;
       s.world.net.heal();
-      await s.until("it is brought to the new history", () =>
-        s.syncs.some(({ learner }) => learner === s.idOf(leader)),
-      );
-      // Cut, or replaced whole where the next leader's memory does not go back so far.
+      await s.until("it is synchronized", () => s.syncs.some(({ learner }) => learner === s.idOf(leader)));
+      // TRUNC, or SNAP if the new leader's commit log does not go back far enough.
       expect(s.syncs.filter(({ learner, kind }) => learner === s.idOf(leader) && kind === "diff")).toEqual([]);
       expect(await s.finish()).toBe(written ? "new" : "first");
     });
   });
 }
 
-/** ZOOKEEPER-335: what was proposed and logged, and is in the history of the next leader, belongs to everybody's. */
-test("a proposal that a leader had alone is everybody's when it comes back as one of the next quorum", async () => {
+/**
+ * ZOOKEEPER-335: an isolated leader logs a proposal, all members crash, and the old leader is elected again. The
+ * proposal is now committed, and must reach every member.
+ */
+test("a proposal that only the old leader logged is committed when it is part of the next quorum", async () => {
   await EnsembleScenario.play(async (s) => {
     const [leader, one, other] = s.roles;
     await alone(s);
@@ -89,8 +93,11 @@ test("a proposal that a leader had alone is everybody's when it comes back as on
   });
 });
 
-/** ZOOKEEPER-417: a request that comes late, by way of the member that the client has left, must not be carried out. */
-test("what a client asked of a member that it has left is not done any more once its session has moved to another", async () => {
+/**
+ * ZOOKEEPER-417: a write is delayed between a follower and the leader, while its session moves to another member and
+ * writes again. The late write must not be applied.
+ */
+test("a delayed request is not applied after its session has moved to another member", async () => {
   await EnsembleScenario.play(async (s) => {
     const [leader, left, joined] = s.roles;
     const before = s.client([left]);
@@ -101,7 +108,7 @@ test("what a client asked of a member that it has left is not done any more once
     await s.world.settle(before.abandon());
     const after = s.client([joined], { session });
     expect((await s.connected(after)).id).toBe(session.id);
-    // A client counts its requests on from one member to the next: the second one has another number.
+    // Xids continue across connections, so the write below must not have the delayed write's xid.
     expect((await s.world.settle(after.getData("/value"))).ok).toBe(true);
     expect((await s.world.settle(after.setData("/value", NEW))).ok).toBe(true);
     await s.world.run({ forMs: 3000 });
@@ -110,15 +117,18 @@ test("what a client asked of a member that it has left is not done any more once
   });
 });
 
-/** ZOOKEEPER-1208: a create that is proposed behind the end of its session makes an ephemeral node that nobody removes. */
-test("what a session asks for after it was declared dead, and before its end is committed, is not done", async () => {
+/**
+ * ZOOKEEPER-1208: a create reaches the leader while the session's expiry is proposed but uncommitted. If it were
+ * accepted, its ephemeral node would never be removed.
+ */
+test("a request is rejected if it arrives between its session's expiry and the commit of that expiry", async () => {
   await EnsembleScenario.play(async (s) => {
     const [leader, near, other] = s.roles;
     const client = s.client([near], { sessionTimeoutMs: 1000 });
     let expired = 0;
     client.listen({ expired: () => (expired += 1) });
     const { id } = await s.connected(client);
-    // The leader hears nothing of the session for longer than its timeout, and nobody acknowledges its end before that has passed.
+    // The clogged link outlasts the session timeout, and slow disks delay the expiry's commit until it clears.
     for (const member of [leader, other]) member.disk.options.syncMs = SLOW;
     s.world.net.clog(near, leader, 1800);
     const made = client.create("/mine", null, { flags: CreateFlag.ephemeral });
@@ -131,8 +141,8 @@ test("what a session asks for after it was declared dead, and before its end is 
   });
 });
 
-/** Zab: a quorum's disks have it. The leader is one of them once its own has it, and not before. */
-test("a leader does not count itself for what its own disk does not have: one follower of two is no quorum", async () => {
+/** The leader's fsync is slow and one follower is cut off. The write must wait for the leader's own fsync. */
+test("a leader does not count its own acknowledgement before its fsync", async () => {
   await EnsembleScenario.play(async (s) => {
     const [leader, one, other] = s.roles;
     const client = s.client([leader]);
@@ -151,7 +161,7 @@ test("a leader does not count itself for what its own disk does not have: one fo
   });
 });
 
-/** In a member's place: it says what the script says. */
+/** A scripted election peer that stands in for a member. */
 function elector(
   host: Host,
   node: SimNode,
@@ -176,7 +186,7 @@ function elector(
   return connections;
 }
 
-/** What comes on a quorum connection. */
+/** Decodes the packets of a quorum connection. */
 function converse<P extends LeaderPacket | LearnerPacket>(
   connection: Connection,
   packets: PacketStream<P>,
@@ -192,7 +202,7 @@ function converse<P extends LeaderPacket | LearnerPacket>(
   });
 }
 
-/** Two members end, and processes begin in their places that hold to no rule. */
+/** Kills members and starts empty processes on their nodes, for scripted peers to use. */
 function replaced(s: EnsembleScenario, ids: readonly number[]): void {
   for (const member of ids.map((id) => s.member(id))) {
     member.kill();
@@ -200,8 +210,11 @@ function replaced(s: EnsembleScenario, ids: readonly number[]): void {
   }
 }
 
-/** Zab's discovery: who has promised a quorum a later epoch must not acknowledge what an earlier leader proposes. Learner.registerWithLeader refuses it. */
-test("a member that has accepted a later epoch does not follow a leader of an earlier one, whoever votes for that, and asks it ever more seldom", async () => {
+/**
+ * A scripted leader offers epoch 9, and then epoch 7. Having accepted 9, the member must not acknowledge 7 (Zab's
+ * discovery phase; Learner.registerWithLeader).
+ */
+test("a member refuses a leader whose epoch is below its accepted epoch, and backs off between attempts", async () => {
   await EnsembleScenario.play(async (s) => {
     replaced(s, [2, 3]);
     const accepted: number[] = [];
@@ -239,7 +252,7 @@ test("a member that has accepted a later epoch does not follow a leader of an ea
     expect(refused).toBeGreaterThanOrEqual(2);
     await s.world.run({ forMs: 10_000 });
     expect(accepted.length).toBeLessThan(25);
-    // The two others alone would begin an epoch below the one that it has promised.
+    // Without member 1, the other two would start an epoch below the one that it has accepted.
     for (const id of [2, 3]) s.member(id).kill();
     s.restart(s.member(2));
     expect(await s.read("/value", [s.member(1)])).toBe("first");
@@ -247,8 +260,11 @@ test("a member that has accepted a later epoch does not follow a leader of an ea
   });
 });
 
-/** Zab's discovery: a leader lets nobody follow who has more than it has. Leader.waitForEpochAck. */
-test("a leader that meets a longer history than its own takes over nobody's follower: it does not cut what it does not know", async () => {
+/**
+ * A scripted follower reports a later epoch and zxid than the leader has. The leader must abort instead of
+ * synchronizing it (Zab's discovery phase; Leader.waitForEpochAck).
+ */
+test("a leader does not truncate a follower whose history is ahead of its own", async () => {
   await EnsembleScenario.play(async (s) => {
     replaced(s, [1, 2]);
     s.member(3).kill();

@@ -42,7 +42,7 @@ export async function checkEveryReplica(
   await convergence.within("every replica can be read", Promise.all(checks), () => "a replica");
 }
 
-/** What a read_committed consumer gets from one replica. `startOffset`: where its log started in the end. */
+/** What a read_committed consumer gets from one replica, and the replica's log start offset after the read. */
 export async function readReplica(
   { cluster, judgeClient }: Stage,
   broker: number,

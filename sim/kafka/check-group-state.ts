@@ -7,14 +7,20 @@ import { BATCH_HEADER_BYTES } from "../../src/kafka/records/batch.ts";
 import { Violation } from "../zookeeper/violation.ts";
 import { endOf, isOffsetsLog, type StoredLog } from "./stored-logs.ts";
 
-/** What a replica's bytes of a partition of the offsets topic say, one line for each group and offset, in order. */
+// Checks the logs of __consumer_offsets. Invariants:
+// 1. Every record can be decoded.
+// 2. All replicas of a partition replay to the same state, however differently they are compacted.
+// 3. A coordinator's state in memory equals the replay of its log.
+// 4. Compaction keeps each log close to the size of its live records.
+
+/** Replays a replica of an offsets partition into a sorted map, with one entry per group and per offset. */
 export function fold(log: StoredLog): ReadonlyMap<string, string> {
   const load = new GroupLoad();
   for (const { at, size } of log.batches) load.batch(log.bytes, at, size);
   if (load.problems > 0)
     throw new Violation(
-      "records of groups can be read",
-      `${log.broker} has ${load.problems} in ${log.name} that can't: ${load.firstProblem}`,
+      "group records can be decoded",
+      `${log.broker} has ${load.problems} undecodable records in ${log.name}: ${load.firstProblem}`,
     );
   return linesOf(load.finish());
 }
@@ -39,9 +45,8 @@ function describe({ generation, protocolType, protocolName, leaderId, members }:
 }
 
 /**
- * All replicas of each partition of the offsets topic say the same, however differently they are compacted. Where
- * tombstones go within seconds, a replica that was away meanwhile never hears of them, and keeps what they deleted: what
- * log.cleaner.delete.retention.ms is for. Nor does one that has stopped hear of what expires after it.
+ * Invariant 2. A replica may keep a deleted entry if it was down for longer than log.cleaner.delete.retention.ms and
+ * missed the tombstone, or if it stopped before the entry expired.
  */
 export function checkReplicas(
   replicas: readonly ReadonlyMap<string, StoredLog>[],
@@ -58,7 +63,7 @@ export function checkReplicas(
     for (const other of others)
       compare(
         `${first.broker}'s and ${other.broker}'s ${name}`,
-        "replicas say the same of groups",
+        "replicas agree on group state",
         model,
         fold(other),
         isExcused,
@@ -66,7 +71,7 @@ export function checkReplicas(
   }
 }
 
-/** A log that is larger than what its live records and its last segments take; undefined: there is none. */
+/** Invariant 4. Describes a log that is much larger than its live records plus its last segments, if any. */
 export function uncompacted(
   replicas: readonly ReadonlyMap<string, StoredLog>[],
   segmentBytes: number,
@@ -75,15 +80,14 @@ export function uncompacted(
     if (!isOffsetsLog(log.name)) continue;
     const live = [...fold(log)].reduce((sum, [key, line]) => sum + BATCH_HEADER_BYTES + key.length + line.length, 0);
     if (log.bytes.length > 4 * live + 3 * segmentBytes)
-      return `${log.broker} has ${log.bytes.length} bytes of ${log.name}, of which about ${live} live`;
+      return `${log.broker} has ${log.bytes.length} bytes of ${log.name}, of which about ${live} are live`;
   }
   return undefined;
 }
 
 /**
- * What each broker knows of the groups that it coordinates is what its log says. A commit that its coordinator gave up
- * waiting for is unknown, not failed: the log may hold it, and memory learns of it with the next load only, as in
- * GroupMetadata.failPendingOffsetWrite.
+ * Invariant 3. A commit that timed out in the coordinator has an unknown outcome: it may be in the log, and reaches
+ * memory only with the next load, as with GroupMetadata.failPendingOffsetWrite.
  */
 export function checkCoordinators(
   brokers: readonly { readonly broker: Broker; readonly logs: ReadonlyMap<string, StoredLog> }[],
@@ -93,14 +97,14 @@ export function checkCoordinators(
   for (const { broker, logs } of brokers) {
     for (const partition of broker.groups.core.ownedPartitions) {
       const log = logs.get(partitionName(GROUP_METADATA_TOPIC, partition));
-      if (log === undefined) throw new Violation("a coordinator has a log", `nothing of partition ${partition}`);
+      if (log === undefined) throw new Violation("a coordinator has a log", `no log for partition ${partition}`);
       compare(
         `${log.broker}'s memory and log of ${log.name}`,
-        "a coordinator knows what its log says",
+        "a coordinator's state matches its log",
         linesOf(inMemory(broker, partition)),
         fold(log),
         (key, known, logged) => {
-          // The same number: clients send a commit again whose answer they have not heard.
+          // The numbers may be equal, because clients retry a commit that got no response.
           return (
             logged !== undefined &&
             numberOf(logged) >= (known === undefined ? -1 : numberOf(known)) &&
@@ -131,7 +135,7 @@ function inMemory(broker: Broker, partition: number): LoadedGroup[] {
   return loaded;
 }
 
-/** Of the commit that a line of offsets tells of; NaN: it tells of something else. */
+/** The commit number in an offset entry, or NaN for any other entry. */
 function numberOf(line: string): number {
   const { metadata } = line.startsWith("{") ? (JSON.parse(line) as { metadata: string }) : { metadata: "none" };
   return Number(metadata);

@@ -6,7 +6,7 @@ import type { CommitSeen, HeartbeatSeen, JoinSeen, Seen, SyncSeen } from "./grou
 const { NONE, MEMBER_ID_REQUIRED, FENCED_INSTANCE_ID, ILLEGAL_GENERATION } = ErrorCode;
 const ID = "-00000000-0000-4000-8000-000000000000";
 
-/** Each happens after the one before, unless it says otherwise. */
+/** Builds a history of sequential requests. A test overrides `ended` to make requests overlap. */
 class History {
   readonly seen: Seen[] = [];
   #place = 0;
@@ -91,7 +91,7 @@ function rule(tell: (history: History) => void, lasting = true): string | undefi
   }
 }
 
-/** Members a and b in generation 1; a leads. */
+/** Members a and b in generation 1, with a as the leader. */
 function twoMembers(h: History): void {
   h.join("a", 1, "a");
   h.join("b", 1, "a");
@@ -99,7 +99,7 @@ function twoMembers(h: History): void {
   h.sync("b", 1, ["t-1"]);
 }
 
-test("a history in which all is well holds", () => {
+test("a valid history passes", () => {
   expect(
     rule((h) => {
       twoMembers(h);
@@ -123,7 +123,7 @@ describe("a generation", () => {
     expect(rule(tell, false)).toBeUndefined();
   });
 
-  test("with two leaders, or two protocols, among those who have an assignment", () => {
+  test("whose assigned members see two leaders or two protocols", () => {
     const tell =
       (leader: string, protocol: string) =>
       (h: History): void => {
@@ -137,7 +137,7 @@ describe("a generation", () => {
     expect(rule(tell("a", "range"))).toBeUndefined();
   });
 
-  test("that was handed out and never came about may be another one the next time", () => {
+  test("that never completed may be reused with other members", () => {
     expect(
       rule((h) => {
         h.join("z", 1, "z");
@@ -147,7 +147,7 @@ describe("a generation", () => {
     ).toBeUndefined();
   });
 
-  test("that was handed out before to the same members, and could not be kept", () => {
+  test("that was started before for the same member, but not stored", () => {
     expect(
       rule((h) => {
         h.join("b", 1, "b");
@@ -156,17 +156,17 @@ describe("a generation", () => {
     ).toBeUndefined();
   });
 
-  test("in which a member has what its leader did not give it", () => {
+  test("in which a member has partitions that the leader did not assign to it", () => {
     expect(
       rule((h) => {
         h.sync("a", 1, ["t-0"], { a: ["t-0"], b: ["t-1"] });
         h.sync("b", 1, ["t-1", "t-2"]);
       }),
-    ).toBe("members own what their leader has handed out");
-    expect(rule((h) => h.sync("b", 1, ["t-1"]))).toBe("members own what their leader has handed out");
+    ).toBe("members own what the leader assigned");
+    expect(rule((h) => h.sync("b", 1, ["t-1"]))).toBe("members own what the leader assigned");
   });
 
-  test("in which a static member comes back under another id has one owner, and one leader", () => {
+  test("in which a static member rejoins under a new id has one owner and one leader", () => {
     expect(
       rule((h) => {
         const [one, two] = [`i${ID}`, `i${ID.replace("-0", "-1")}`];
@@ -183,7 +183,7 @@ describe("a generation", () => {
       h.sync("a", 5, [], { a: [] });
       h.sync("b", 4, [], { b: [] });
     };
-    expect(rule(tell)).toBe("generations rise");
+    expect(rule(tell)).toBe("generations increase");
     expect(rule(tell, false)).toBeUndefined();
     expect(
       rule((h) => {
@@ -191,7 +191,7 @@ describe("a generation", () => {
         h.sync("a", 5, [], { a: [] });
         h.sync("b", 4, []);
       }),
-      "its first attempt may have been heard",
+      "its first attempt may have succeeded",
     ).toBeUndefined();
   });
 });
@@ -207,7 +207,7 @@ describe("an earlier generation", () => {
     ).toBe("a commit of an earlier generation is refused");
   });
 
-  test("commits while the later one is on its way", () => {
+  test("commits concurrently with the later one's SyncGroup", () => {
     expect(
       rule((h) => {
         twoMembers(h);
@@ -218,7 +218,7 @@ describe("an earlier generation", () => {
     ).toBeUndefined();
   });
 
-  test("is greeted by its coordinator; one of before may still do so", () => {
+  test("has a heartbeat accepted, which only a stale coordinator may do", () => {
     const tell =
       (owned: boolean) =>
       (h: History): void => {
@@ -226,13 +226,13 @@ describe("an earlier generation", () => {
         h.sync("b", 2, [], { b: [] });
         h.heartbeat("a", 1, NONE, { owned });
       };
-    expect(rule(tell(true))).toBe("a member of an earlier generation is told to join");
+    expect(rule(tell(true))).toBe("a member of an earlier generation is told to rejoin");
     expect(rule(tell(false))).toBeUndefined();
   });
 });
 
 describe("ids", () => {
-  test("MEMBER_ID_REQUIRED to a static member, to an old client, to one that has an id, or without one", () => {
+  test("MEMBER_ID_REQUIRED is invalid for a static member, an old client or a member with an id, and must carry an id", () => {
     const required = { code: MEMBER_ID_REQUIRED };
     const told = (more: Partial<JoinSeen>) => rule((h) => h.join("a", -1, "", { ...required, ...more }));
     expect(told({})).toBeUndefined();
@@ -242,10 +242,12 @@ describe("ids", () => {
       { memberId: "a" },
       { given: { memberId: "", generation: -1, leader: "", protocol: "" } },
     ])
-      expect(told(wrong), `told to ${JSON.stringify(wrong)}`).toBe("who is told to come back with an id");
+      expect(told(wrong), `told to ${JSON.stringify(wrong)}`).toBe(
+        "MEMBER_ID_REQUIRED goes only to new dynamic members",
+      );
   });
 
-  test("a static member that was replaced and is taken for what it was", () => {
+  test("a replaced static member must be fenced", () => {
     const instance = { instanceId: "i" };
     const tell =
       (after: (h: History) => void) =>
@@ -260,13 +262,15 @@ describe("ids", () => {
     const rule2 = (after: (h: History) => void) => rule(tell(after), false);
     expect(rule2((h) => h.heartbeat("one", 1, FENCED_INSTANCE_ID, instance))).toBeUndefined();
     expect(rule2((h) => h.heartbeat("two", 1, NONE, instance))).toBeUndefined();
-    expect(rule2((h) => h.heartbeat("one", 1, NONE, instance))).toBe("who was replaced is fenced");
-    expect(rule2((h) => h.commit("one", 1, [NONE], instance))).toBe("who was replaced is fenced");
-    expect(rule2((h) => h.join("one", 2, "one", { ...instance, memberId: "one" }))).toBe("who was replaced is fenced");
+    expect(rule2((h) => h.heartbeat("one", 1, NONE, instance))).toBe("a replaced static member is fenced");
+    expect(rule2((h) => h.commit("one", 1, [NONE], instance))).toBe("a replaced static member is fenced");
+    expect(rule2((h) => h.join("one", 2, "one", { ...instance, memberId: "one" }))).toBe(
+      "a replaced static member is fenced",
+    );
     expect(rule2((h) => h.heartbeat("one", 1, NONE, { ...instance, owned: false }))).toBeUndefined();
   });
 
-  test("a replacement that never had its assignment may be forgotten", () => {
+  test("a replacement that never got its assignment may be forgotten", () => {
     expect(
       rule((h) => {
         h.join("one", 1, "one", { instanceId: "i" });

@@ -2,16 +2,21 @@ import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
 import { Violation } from "../zookeeper/violation.ts";
 import type { JoinSeen, Seen, SyncSeen } from "./group-history.ts";
 
+// Checks the responses that group members received. Invariants:
+// 1. MEMBER_ID_REQUIRED goes only to a dynamic member without an id that uses JoinGroup v4 or later.
+// 2. In a generation, all members see the same protocol and leader, each owns what the leader assigned to it, and no
+//    partition has two owners.
+// 3. Generations increase over time.
+// 4. Once any member has completed a later generation, commits and heartbeats of earlier ones are rejected.
+// 5. Once a static member has its assignment under a new member id, the previous id is fenced.
+
 const { NONE, MEMBER_ID_REQUIRED } = ErrorCode;
 /** A dash and a UUID. */
 const SUFFIX_LENGTH = 37;
-/** From here on a dynamic member is given an id before it joins. */
+/** The first JoinGroup version in which a dynamic member gets its id before it joins (KIP-394). */
 const KNOWN_IDS_FROM = 4;
 
-/**
- * Holds what members were told against what a group is. Generations of groups that are deleted begin anew, so that
- * only what `lasting` names is judged by their order.
- */
+/** A deleted group restarts its generations, so invariants 2 to 4 apply only to groups for which `lasting` is true. */
 export function checkGroups(seen: readonly Seen[], lasting: (group: string) => boolean): void {
   const groups = new Map<string, Seen[]>();
   for (const one of seen) {
@@ -29,16 +34,16 @@ export function checkGroups(seen: readonly Seen[], lasting: (group: string) => b
   }
 }
 
-/** MEMBER_ID_REQUIRED comes to those only who have no id yet, and know what to do with it. */
+/** Invariant 1. */
 function checkIds(group: string, all: readonly Seen[]): void {
   for (const one of all) {
     if (one.kind !== "join" || one.code !== MEMBER_ID_REQUIRED) continue;
     if (one.version < KNOWN_IDS_FROM || one.instanceId !== null || one.memberId !== "" || one.given?.memberId === "")
-      throw new Violation("who is told to come back with an id", `${group}: ${JSON.stringify(one)}`);
+      throw new Violation("MEMBER_ID_REQUIRED goes only to new dynamic members", `${group}: ${JSON.stringify(one)}`);
   }
 }
 
-/** Within a generation all members see the same protocol and leader, and own what its leader has handed out, each partition once. */
+/** Invariant 2. */
 function checkGenerations(group: string, all: readonly Seen[]): void {
   const syncs = all.filter((one): one is SyncSeen => one.kind === "sync");
   const joined = all
@@ -47,14 +52,14 @@ function checkGenerations(group: string, all: readonly Seen[]): void {
   const instances = new Set(
     all.flatMap((one) => ("instanceId" in one && one.instanceId !== null ? [one.instanceId] : [])),
   );
-  /** A static member by its instance, whatever id it has by then. */
+  /** Identifies a static member by its instance id, since its member id can change. */
   const owner = (memberId: string): string =>
     instances.has(memberId.slice(0, -SUFFIX_LENGTH)) ? memberId.slice(0, -SUFFIX_LENGTH) : memberId;
   for (const [generation, taken] of byGeneration(syncs.filter(({ code }) => code === NONE))) {
     const say = (rule: string, what: unknown): never => {
       throw new Violation(rule, `${group} in generation ${generation}: ${JSON.stringify(what)}`);
     };
-    // The same number may have been handed out before, by a coordinator that could not keep it.
+    // An earlier coordinator may have used the same generation without storing it, so take the latest join.
     const joins = taken.flatMap(
       (sync) =>
         joined.findLast(
@@ -87,14 +92,14 @@ function checkGenerations(group: string, all: readonly Seen[]): void {
       taken.every(({ memberId, assigned = [] }) => (shared.get(owner(memberId)) ?? "") === assigned.join()),
     );
     if (!fits)
-      say("members own what their leader has handed out", {
+      say("members own what the leader assigned", {
         handedOut: handedOut.map((shared) => [...shared]),
         taken: taken.map(({ memberId, assigned }) => [memberId, assigned]),
       });
   }
 }
 
-/** A later generation is not there before an earlier one. */
+/** Invariant 3. */
 function checkOrder(group: string, all: readonly Seen[]): void {
   const syncs = all.filter(
     (one): one is SyncSeen => one.kind === "sync" && (one.code === NONE || one.code === undefined),
@@ -110,11 +115,14 @@ function checkOrder(group: string, all: readonly Seen[]): void {
   for (const [index, { generation, begun }] of first.entries()) {
     const early = first.slice(index + 1).find((later) => later.ended < begun);
     if (early !== undefined)
-      throw new Violation("generations rise", `${group}: generation ${generation} begins after ${early.generation}`);
+      throw new Violation(
+        "generations increase",
+        `${group}: generation ${generation} begins after ${early.generation}`,
+      );
   }
 }
 
-/** Once a later generation is known to somebody, nothing is committed in an earlier one, and its coordinator does not greet its members. */
+/** Invariant 4. */
 function checkFencing(group: string, all: readonly Seen[]): void {
   const known = all
     .filter((one): one is SyncSeen => one.kind === "sync" && one.code === NONE)
@@ -130,15 +138,15 @@ function checkFencing(group: string, all: readonly Seen[]): void {
       );
     if (one.kind === "heartbeat" && one.owned && one.code === NONE)
       throw new Violation(
-        "a member of an earlier generation is told to join",
+        "a member of an earlier generation is told to rejoin",
         `${group} in generation ${later.generation}: ${JSON.stringify(one)}`,
       );
   }
 }
 
-/** Once a static member has its assignment under a new id, its coordinator takes nothing from the one before. */
+/** Invariant 5. */
 function checkInstances(group: string, all: readonly Seen[]): void {
-  /** Who was given an id when; what is asked for later than that comes later. */
+  /** The join that issued each member id, which orders the ids. */
   const given = new Map<string, JoinSeen>();
   for (const one of all) {
     if (
@@ -166,7 +174,7 @@ function checkInstances(group: string, all: readonly Seen[]): void {
     );
     if (next !== undefined)
       throw new Violation(
-        "who was replaced is fenced",
+        "a replaced static member is fenced",
         `${group}: ${one.memberId} was replaced by ${next.memberId}, and then ${JSON.stringify(one)}`,
       );
   }

@@ -6,14 +6,17 @@ import { Violation } from "../zookeeper/violation.ts";
 import { LOG_DIRECTORY } from "./cluster-world.ts";
 import { partitionDirectories, segmentsIn } from "./stored-logs.ts";
 
-const RULE = "indexes tell of their segments";
+// Checks the index files of a broker that has stopped cleanly. Invariants:
+// 1. Every segment has an offset index and a time index.
+// 2. Their entries are in order, and each one could be rebuilt from a batch of the segment.
+// 3. A time index ends with its segment's largest timestamp.
+//
+// Indexes are sparse, so any subset of the batches may have entries.
+
+const RULE = "indexes match their segments";
 const OFFSET_ENTRY_BYTES = 8;
 const TIME_ENTRY_BYTES = 12;
 
-/**
- * Of a broker that has stopped cleanly: each entry of each index is one that could be built anew from the batches, and
- * a time index ends with its segment's greatest timestamp. Which batches have entries is left open.
- */
 export function checkIndexes(files: StoredFiles): void {
   for (const name of partitionDirectories(files).filter((one) => !one.endsWith("-delete"))) {
     for (const baseOffset of segmentsIn(files, name)) {
@@ -35,7 +38,7 @@ export function checkIndexes(files: StoredFiles): void {
   }
 }
 
-/** As hex, in their order. */
+/** Every entry that the indexes could hold, as hex, in order. */
 function possibleEntries(
   log: Buffer,
   baseOffset: number,
@@ -68,7 +71,7 @@ function complaintOf(
   for (let at = 0; at < index.length; at += entryBytes) {
     const entry = index.toString("hex", at, at + entryBytes);
     passed = possible.indexOf(entry, passed + 1);
-    if (passed < 0) return `has ${entry} at byte ${at}, which tells of no batch behind the entry before it`;
+    if (passed < 0) return `has ${entry} at byte ${at}, which matches no batch after the previous entry`;
   }
   return last === undefined || possible[passed] === last ? undefined : `does not end with ${last}`;
 }

@@ -12,7 +12,7 @@ import { segmentsIn } from "./stored-logs.ts";
  * Invariants, checked throughout a run:
  * 1. Each acknowledged record is in a valid batch on some broker's disk, whether that broker is up or not. Any file of
  *    the partition counts: a segment, one that was set aside, or the bytes that a repair cut out.
- * 2. The last copy leaves only on an order (see `RecordSource`), or when a fault removes it inside `destroying`.
+ * 2. The last copy is removed only on request (see `RecordSource`), or by a fault inside `destroying`.
  */
 
 /** A record without a copy never comes back, so the interval only decides how soon the loss is reported. */
@@ -43,14 +43,14 @@ export class LastCopies {
       const [first, ...more] = this.#withoutCopy(source);
       if (first === undefined) continue;
       throw new Violation(
-        "the last copy of a record stays",
+        "the last copy of a record survives",
         `${first.id}, acknowledged at offset ${first.offset} of ${partitionName(source.topic, source.partition)}, ` +
           `and ${more.length} more left the disks between ${sinceMs} and ${this.#checkedMs} ms`,
       );
     }
   }
 
-  /** Runs a fault that changes disks. The records whose last copy it removes are not the brokers' loss. */
+  /** Runs a fault that changes disks. Records whose last copy it removes are not counted as lost by the brokers. */
   destroying(fault: () => void): void {
     this.check();
     fault();

@@ -38,7 +38,7 @@ class History {
     return one;
   }
 
-  /** Undefined: nothing is committed. */
+  /** Undefined means that no offset is committed. */
   fetch(
     number: number | undefined,
     more: Partial<OffsetsSeen> = {},
@@ -72,7 +72,7 @@ function rule(tell: (history: History) => void, rules = STRICT): string | undefi
   }
 }
 
-test("a commit that was never answered may come late, over later ones; one that was answered may not", () => {
+test("an unanswered commit may take effect after later ones, but an answered one may not", () => {
   const late = (answer: number | "none"): string | undefined =>
     rule((h) => {
       h.commit(1, answer);
@@ -83,10 +83,10 @@ test("a commit that was never answered may come late, over later ones; one that 
       h.fetch(3);
     });
   expect(late("none")).toBeUndefined();
-  expect(late(ErrorCode.COORDINATOR_NOT_AVAILABLE)).toBe("what is committed stays");
+  expect(late(ErrorCode.COORDINATOR_NOT_AVAILABLE)).toBe("committed offsets survive");
 });
 
-test("what was acknowledged is there, or a later one, even one that nobody heard of", () => {
+test("a fetch returns the acknowledged commit or a later one, even an unacknowledged one", () => {
   expect(
     rule((h) => {
       h.fetch(undefined);
@@ -99,7 +99,7 @@ test("what was acknowledged is there, or a later one, even one that nobody heard
   ).toBeUndefined();
 });
 
-test("an older one, or none, is a loss", () => {
+test("fetching an older offset, or none, is a loss", () => {
   for (const found of [1, undefined]) {
     expect(
       rule((h) => {
@@ -107,11 +107,11 @@ test("an older one, or none, is a loss", () => {
         h.commit(2);
         h.fetch(found);
       }),
-    ).toBe("what is committed stays");
+    ).toBe("committed offsets survive");
   }
 });
 
-test("what was shown once stays as long as the coordinator's epoch, though it was never acknowledged", () => {
+test("an unacknowledged commit that was fetched once must stay for the coordinator's epoch", () => {
   const tell =
     (owned: boolean, epoch: number) =>
     (h: History): void => {
@@ -119,18 +119,18 @@ test("what was shown once stays as long as the coordinator's epoch, though it wa
       h.fetch(1, { owned });
       h.fetch(undefined, { epoch });
     };
-  expect(rule(tell(true, 1))).toBe("what is committed stays");
+  expect(rule(tell(true, 1))).toBe("committed offsets survive");
   expect(rule(tell(true, 2))).toBeUndefined();
   expect(rule(tell(false, 1))).toBeUndefined();
 });
 
-test("what was acknowledged stays under every coordinator", () => {
+test("an acknowledged commit survives a change of coordinator", () => {
   expect(
     rule((h) => {
       h.commit(1);
       h.fetch(undefined, { epoch: 2 });
     }),
-  ).toBe("what is committed stays");
+  ).toBe("committed offsets survive");
 });
 
 test("a fetch that was sent before the acknowledgement may miss it", () => {
@@ -143,22 +143,22 @@ test("a fetch that was sent before the acknowledgement may miss it", () => {
   ).toBeUndefined();
 });
 
-test("what a broker says that coordinates no more is counted, not judged; but nobody may invent an offset", () => {
+test("a stale coordinator may return an old offset, but not one that was never committed", () => {
   const history = new History();
   history.commit(1);
   history.fetch(undefined, { owned: false });
   history.fetch(1);
   expect(checkOffsets(history.seen, STRICT)).toEqual({ judged: 1, outdated: 1 });
-  expect(rule((h) => h.fetch(7, { owned: false }))).toBe("only what was committed is there");
+  expect(rule((h) => h.fetch(7, { owned: false }))).toBe("only committed offsets are fetched");
   expect(
     rule((h) => {
       h.commit(1);
       h.fetch(1, {}, 999);
     }),
-  ).toBe("only what was committed is there");
+  ).toBe("only committed offsets are fetched");
 });
 
-test("what was deleted may be gone: by name, with the whole group, or perhaps, where no answer came", () => {
+test("an offset may be missing after OffsetDelete, DeleteGroups, or a deletion with an unknown outcome", () => {
   for (const [names, code] of [
     [["t-0"], NONE],
     [null, NONE],
@@ -182,11 +182,11 @@ test("what was deleted may be gone: by name, with the whole group, or perhaps, w
         h.delete(names, code);
         h.fetch(undefined);
       }),
-    ).toBe("what is committed stays");
+    ).toBe("committed offsets survive");
   }
 });
 
-test("what is committed after a deletion stays", () => {
+test("a commit after a deletion must survive", () => {
   expect(
     rule((h) => {
       h.commit(1);
@@ -194,10 +194,10 @@ test("what is committed after a deletion stays", () => {
       h.commit(2);
       h.fetch(undefined);
     }),
-  ).toBe("what is committed stays");
+  ).toBe("committed offsets survive");
 });
 
-test("offsets that may expire, or whose topic may go, may be none, but not older ones", () => {
+test("an offset that may expire or whose topic may be deleted can be missing, but not older", () => {
   for (const rules of [
     { ...STRICT, mayExpire: () => true },
     { ...STRICT, mayGo: () => true },
@@ -210,6 +210,6 @@ test("offsets that may expire, or whose topic may go, may be none, but not older
         h.fetch(found);
       };
     expect(rule(tell(undefined), rules)).toBeUndefined();
-    expect(rule(tell(1), rules)).toBe("what is committed stays");
+    expect(rule(tell(1), rules)).toBe("committed offsets survive");
   }
 });

@@ -3,38 +3,42 @@ import type { Long } from "../../src/lib/long.ts";
 import { Violation } from "../zookeeper/violation.ts";
 import type { DeletionSeen, NumberedOffset, OffsetsSeen, Seen } from "./group-history.ts";
 
+// Checks OffsetFetch responses against the commits that were sent. Invariants:
+// 1. A fetched offset is one that some client committed.
+// 2. It is no older than any commit that was acknowledged before the fetch was sent, unless that was deleted.
+// 3. It is no older than an offset that the coordinator returned earlier in the same epoch.
+//
+// Invariant 3 is limited to one epoch because a new coordinator loads its whole log, as in Apache Kafka, and the next
+// election may truncate the unreplicated tail. An unanswered commit is exempt from 2 and 3: it may arrive late, after a
+// network partition heals.
+
 export interface OffsetRules {
-  /** Offsets of the group may go by themselves, having been committed for a time. */
+  /** Whether the group commits with a retention time, so that its offsets may expire. */
   readonly mayExpire: (group: string) => boolean;
-  /** The partition's topic may be deleted, and its offsets with it. */
+  /** Whether the partition's topic may be deleted, along with its offsets. */
   readonly mayGo: (name: string) => boolean;
 }
 
 interface Floor {
   readonly number: number;
-  /** From where on it holds. */
+  /** The position in the history from which this lower bound applies. */
   readonly since: number;
-  /** When it was sent: what is deleted after that may be this one. */
+  /** When the request was sent. A deletion that ends later may have removed the commit. */
   readonly begun: number;
-  /** Of what was shown and may never have been acknowledged: the coordinator's epoch, for which alone it holds. */
+  /** Set if the bound comes from a fetch instead of an acknowledgement: it then holds only in this epoch. */
   readonly epoch?: number | undefined;
 }
 
-/** What is known of one partition in one group. */
+/** The commits of one partition in one group. */
 interface Known {
-  /** By number, what was sent. */
+  /** Offsets by commit number. */
   readonly sent: Map<number, Long>;
-  /** Numbers of what was never answered: such a request may still arrive, at whoever coordinates by then. */
+  /** Commits that got no response, and may still reach the current coordinator. */
   readonly unanswered: Set<number>;
   readonly floors: Floor[];
 }
 
-/**
- * Holds what OffsetFetch gave against what was committed: nothing that nobody sent, and nothing older than what was
- * acknowledged before it was asked for, or shown by the coordinator of the same epoch. A new coordinator, as Apache's,
- * loads and shows all that its log has; what is not committed there may be lost with the next election. A commit that was
- * never answered may take effect late, as what waits behind a partition of the network arrives when that is healed. Answers of brokers that coordinate the group no more are counted, not judged.
- */
+/** Responses of stale coordinators are checked against invariant 1 only, and counted as `outdated`. */
 export function checkOffsets(
   seen: readonly Seen[],
   { mayExpire, mayGo }: OffsetRules,
@@ -83,10 +87,10 @@ export function checkOffsets(
       const excused = found.offset < 0 && (mayExpire(fetch.group) || mayGo(found.name));
       if (lost !== undefined && !excused)
         throw new Violation(
-          "what is committed stays",
+          "committed offsets survive",
           `${fetch.group} has ${found.name} at ${found.offset} by commit ${found.number}, where ${lost.number} was known at ${lost.since}: ${JSON.stringify({ ...fetch, found: undefined })}`,
         );
-      // Whoever asks the same one after this sees no older one.
+      // Invariant 3.
       if (found.offset >= 0)
         known.floors.push({ number: found.number, since: fetch.ended, begun: fetch.begun, epoch: fetch.epoch });
     }
@@ -99,12 +103,12 @@ function checkSent({ group }: OffsetsSeen, { name, offset, number }: NumberedOff
   const was = sent.get(number);
   if (was !== offset)
     throw new Violation(
-      "only what was committed is there",
-      `${group} has ${name} at ${offset} by commit ${number}, which ${was === undefined ? "nobody sent" : `was ${was}`}`,
+      "only committed offsets are fetched",
+      `${group} has ${name} at ${offset} by commit ${number}, which ${was === undefined ? "was never sent" : `was ${was}`}`,
     );
 }
 
-/** The latest that the answer is older than, if there is one that nobody has deleted. */
+/** A lower bound that the fetched offset violates and that no deletion explains, if any. */
 function floorOf(
   { floors, unanswered }: Known,
   fetch: OffsetsSeen,

@@ -2,7 +2,14 @@ import { Violation } from "../zookeeper/violation.ts";
 import { IdempotentProducer, type PlainProducer } from "./producers.ts";
 import type { PartitionReader } from "./reader.ts";
 
-/** What there is of one partition in the end, by offset, from its start on. */
+// Checks each partition's final log against its producers and its reader. Invariants:
+// 1. Offsets have no gaps, and every record was written by some producer.
+// 2. No record is duplicated, and each producer's records are in order.
+// 3. Every record acknowledged with acks=all is present, at the acknowledged offset.
+// 4. A record acknowledged with acks=1 is at its offset, or was lost with the tail of its leader epoch.
+// 5. The reader reached the end of the log, and every record that it read is still at the same offset.
+
+/** A partition's records at the end of a run, by offset. */
 export interface FinalLog {
   readonly topic: string;
   readonly partition: number;
@@ -10,17 +17,17 @@ export interface FinalLog {
   readonly startOffset: number;
   readonly endOffset: number;
   readonly records: ReadonlyMap<number, string>;
-  /** By leader epoch: the offset behind what has stayed of it; Infinity for one that has not ended. */
+  /** The end offset of each leader epoch in this log. Infinity for the current epoch. */
   readonly epochEnds: ReadonlyMap<number, number>;
 }
 
 export interface Promises {
-  /** Records that were acknowledged may be missing: another than the in-sync replicas has led, or segments have gone. */
+  /** Acknowledged records may be missing because of an unclean election, or because of retention. */
   readonly unclean: boolean;
   readonly retained: boolean;
 }
 
-/** Holds a log against those who wrote it: what was acknowledged is there, once and in its order, and nothing that nobody wrote. */
+/** Invariants 1 to 4. */
 export function checkWritten(
   log: FinalLog,
   producers: readonly (IdempotentProducer | PlainProducer)[],
@@ -29,7 +36,7 @@ export function checkWritten(
   for (let offset = log.startOffset; offset < log.endOffset; offset++) {
     if (!log.records.has(offset))
       throw new Violation(
-        "no offset is left out",
+        "no offset is skipped",
         `${log.name} holds ${log.startOffset} to ${log.endOffset}, and nothing at ${offset}`,
       );
   }
@@ -46,16 +53,19 @@ export function checkWritten(
     const [producer = "", index = ""] = value.split(":");
     const indexes = written.get(producer);
     if (indexes === undefined)
-      throw new Violation("nothing comes from nowhere", `${log.name} holds ${value} at ${offset}`);
+      throw new Violation("only written records are stored", `${log.name} holds ${value} at ${offset}`);
     if (places.has(value) && !repeated.has(value))
-      throw new Violation("nothing is doubled", `${log.name} holds ${value} at ${places.get(value)} and ${offset}`);
+      throw new Violation(
+        "no record is duplicated",
+        `${log.name} holds ${value} at ${places.get(value)} and ${offset}`,
+      );
     places.set(value, offset);
     indexes.push(Number(index));
   }
   for (const producer of producers) {
     const { name } = producer.options;
     const indexes = written.get(name) ?? [];
-    // Without sequence numbers, what nobody waits for any more may overtake, or be overtaken.
+    // Without idempotence, a request that timed out may be appended out of order.
     const counts = (index: number): boolean =>
       producer instanceof IdempotentProducer ? !producer.repeated.has(index) : producer.acknowledged.has(index);
     const once = indexes.filter((index) => counts(index));
@@ -70,27 +80,27 @@ export function checkWritten(
   }
 }
 
-/** What was acknowledged with acks=1 stands where it was told, or has gone with the end of its leader's epoch. */
+/** Invariant 4. */
 function checkLosses(log: FinalLog, producer: PlainProducer, places: ReadonlyMap<string, number>): void {
   for (const [index, told] of producer.acknowledged) {
     const value = `${producer.options.name}:${index}`;
     const place = places.get(value);
     if (place !== undefined && place !== told)
       throw new Violation(
-        "an acknowledgement tells the offset",
+        "records are at their acknowledged offsets",
         `${value} was acknowledged at ${told}, and ${log.name} holds it at ${place}`,
       );
     const epoch = producer.epochs.get(index);
     if (place !== undefined || epoch === undefined || told < log.startOffset || told >= (log.epochEnds.get(epoch) ?? 0))
       continue;
     throw new Violation(
-      "acks=1 loses only the end of an epoch",
-      `${value} was acknowledged at ${told} in leader epoch ${epoch}, which goes on behind it, and ${log.name} does not hold it`,
+      "acks=1 loses only the tail of an epoch",
+      `${value} was acknowledged at ${told} in leader epoch ${epoch}, which continues past that offset, and ${log.name} does not hold it`,
     );
   }
 }
 
-/** Everything that an idempotent producer has made was acknowledged before the end. */
+/** Invariant 3. An idempotent producer retries until every record is acknowledged. */
 function checkComplete(
   log: FinalLog,
   producer: IdempotentProducer,
@@ -101,7 +111,7 @@ function checkComplete(
   const { name } = producer.options;
   if (producer.acknowledged.size !== producer.created)
     throw new Violation(
-      "everything is acknowledged in the end",
+      "every record is eventually acknowledged",
       `${producer.created - producer.acknowledged.size} records of ${name} are not`,
     );
   const first = retained ? (indexes[0] ?? producer.created) : 0;
@@ -109,19 +119,19 @@ function checkComplete(
     const place = places.get(`${name}:${index}`);
     if (place === undefined)
       throw new Violation(
-        "what is acknowledged stays",
+        "acknowledged records survive",
         `${name}:${index} was acknowledged at offset ${producer.acknowledged.get(index)}, and ${log.name} does not hold it`,
       );
     const told = producer.acknowledged.get(index) ?? -1;
     if (told >= 0 && told !== place && !producer.repeated.has(index))
       throw new Violation(
-        "an acknowledgement tells the offset",
+        "records are at their acknowledged offsets",
         `${name}:${index} was acknowledged at ${told}, and ${log.name} holds it at ${place}`,
       );
   }
 }
 
-/** Holds what was read against what there is: a part of it from the start on, or all. */
+/** Invariant 5. */
 export function checkRead(log: FinalLog, reader: PartitionReader, { mayGo }: { readonly mayGo: boolean }): void {
   if (reader.position !== log.endOffset)
     throw new Violation(
@@ -134,8 +144,8 @@ export function checkRead(log: FinalLog, reader: PartitionReader, { mayGo }: { r
     const now = log.records.get(offset);
     if (now !== value)
       throw new Violation(
-        "what was read stays",
-        `${log.name} showed ${value} at ${offset}, and holds ${now ?? "nothing"} there`,
+        "records that were read survive",
+        `${log.name} served ${value} at ${offset}, and holds ${now ?? "nothing"} there`,
       );
   }
 }

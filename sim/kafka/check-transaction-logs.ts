@@ -8,6 +8,11 @@ import { Violation } from "../zookeeper/violation.ts";
 import type { ClusterWorld } from "./cluster-world.ts";
 import { exchangeUnderWay, storedLogs } from "./stored-logs.ts";
 
+// Checks the transactional workload's logs on each replica's disk. Invariants:
+// 1. Every batch can be read.
+// 2. Compaction eventually removes aborted and superseded records.
+// 3. All replicas of __transaction_state hold the same last state for each transactional id.
+
 export interface ReplicaRecords {
   readonly broker: string;
   /** The data records in its files. */
@@ -25,7 +30,7 @@ export function replicasOf(cluster: ClusterWorld, { topic, partition }: TopicPar
     const { broker, bytes } = must(storedLogs(filesOfNode(cluster.node(id)), (one) => one === name).get(name), name);
     const read = (aborted: FetchedBytes["aborted"]): readonly ConsumedRecord[] => {
       const { records, problem } = readFetched({ topic, partition, bytes, from: 0, aborted });
-      if (problem !== undefined) throw new Violation("logs are whole", `${name} of ${broker}: ${problem}`);
+      if (problem !== undefined) throw new Violation("logs are intact", `${name} of ${broker}: ${problem}`);
       return records;
     };
     return [{ broker, all: read(undefined), committed: read(log.abortedTransactions(0, log.endOffset)) }];
@@ -44,7 +49,7 @@ export function garbageIn(cluster: ClusterWorld, at: TopicPartition, endOffset: 
   return undefined;
 }
 
-/** All replicas of the transaction log hold the same last state of each ID, however differently they are compacted. */
+/** Invariant 3, however differently the replicas are compacted. */
 export function checkCoordinatorLogs(cluster: ClusterWorld): void {
   const hosted = cluster.brokerIds.flatMap((id) => cluster.running(id)?.partitions ?? []);
   const partitions = hosted.filter(({ topic, isLeader }) => topic === TRANSACTION_STATE_TOPIC && isLeader);

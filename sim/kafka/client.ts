@@ -12,16 +12,16 @@ import { BROKER_PORT } from "./cluster-world.ts";
 export interface ClientOptions {
   readonly host: Host;
   readonly name: string;
-  /** Names of their nodes, broker 1 first. */
+  /** Host names, in order of broker id. */
   readonly brokers: readonly string[];
   readonly draws: Prng;
   readonly timeoutMs: number;
   readonly security?: ClientSecurity;
 }
 
-/** What a client has been told of a partition. */
+/** A client's cached metadata for one partition. */
 export interface KnownPartition {
-  /** -1: none. */
+  /** -1 if there is no leader. */
   readonly leader: number;
   readonly leaderEpoch: number;
   readonly replicas: readonly number[];
@@ -31,13 +31,13 @@ export interface KnownPartition {
 export type ClusterMetadata = Decoded<typeof metadata.response>;
 
 /**
- * A client of the whole cluster: learns from any broker who leads what, never goes back to an earlier leader epoch, and
- * keeps a connection to each broker that it talks to.
+ * A minimal cluster client. It gets metadata from any broker, ignores metadata with an older leader epoch, and keeps
+ * one connection per broker.
  */
 export class ClusterClient {
   readonly host: Host;
   readonly draws: Prng;
-  /** As the last broker said that was asked; -1: none. */
+  /** From the latest Metadata response. -1 if there is no controller. */
   controllerId = -1;
   readonly #options: ClientOptions;
   readonly #partitions = new Map<string, KnownPartition>();
@@ -53,7 +53,7 @@ export class ClusterClient {
     return this.#partitions.get(partitionName(topic, partition));
   }
 
-  /** It will be another one when it is seen again. */
+  /** Drops a deleted topic's metadata, since a recreated topic restarts its leader epochs. */
   forget(topic: string): void {
     for (const name of this.#partitions.keys()) if (name.startsWith(`${topic}-`)) this.#partitions.delete(name);
   }
@@ -62,7 +62,7 @@ export class ClusterClient {
     return 1 + this.draws.below(this.#options.brokers.length);
   }
 
-  /** Rejects with an operational error where the broker can't be reached or does not answer in time. */
+  /** Rejects with an operational error if the broker is unreachable or the request times out. */
   async send<A extends Api>(
     broker: number,
     api: A,
@@ -74,7 +74,7 @@ export class ClusterClient {
     return connection.send(api, version, request, timeoutMs);
   }
 
-  /** Null: all topics. Rejects as `send` does. */
+  /** Null requests all topics. Rejects as `send` does. */
   async describe(broker: number, topics: readonly string[] | null): Promise<ClusterMetadata> {
     const answer = await this.send(broker, metadata, 9, {
       topics: topics?.map((name) => ({ name })) ?? null,
@@ -86,7 +86,7 @@ export class ClusterClient {
     return answer;
   }
 
-  /** Asks a drawn broker. Where it does not answer, everything stays as it was known. */
+  /** Requests metadata from a random broker. On failure the cache is unchanged. */
   async refresh(topic: string): Promise<void> {
     const answer = await orUndefined(this.describe(this.anyBroker(), [topic]));
     for (const { partitionIndex, leaderId, leaderEpoch, replicaNodes, isrNodes } of answer?.topics[0]?.partitions ??
@@ -115,7 +115,7 @@ export class ClusterClient {
     if (open !== undefined) {
       const connection = await orUndefined(open);
       if (connection?.closed === false) return connection;
-      // Somebody else may have opened the next one meanwhile.
+      // Another caller may have reconnected in the meantime.
       const other = this.#connections.get(broker);
       if (other !== undefined && other !== open) return other;
     }
@@ -134,7 +134,7 @@ export class ClusterClient {
   }
 }
 
-/** Undefined for an operational failure. */
+/** Resolves to undefined on an operational error. */
 export async function orUndefined<T>(promise: Promise<T>): Promise<T | undefined> {
   try {
     return await promise;

@@ -21,24 +21,24 @@ import { Violation } from "../zookeeper/violation.ts";
 import { SECURED_SETTINGS } from "./security.ts";
 
 export interface ClusterShape {
-  /** ZooKeeper members; one alone is no ensemble. */
+  /** The number of ZooKeeper members. A single one runs standalone. */
   readonly members: number;
-  /** Those of them that are an ensemble in the beginning; all where undefined. The others are off. */
+  /** The size of the initial ensemble, by default all members. The others start switched off. */
   readonly founders?: number;
   readonly brokers: number;
-  /** A member and a broker on each machine, in one process: there are as many members as brokers. */
+  /** Whether each machine runs a member and a broker in one process. `members` must then equal `brokers`. */
   readonly whole?: boolean;
   readonly clients: number;
   /** Brokers use SASL and the ACL authorizer. */
   readonly secured?: boolean;
-  /** A period of the scrubber that is short enough for a run. Undefined: the default. */
+  /** A scrubber period that fits into a run. Undefined keeps the default. */
   readonly scrubPeriodMs?: number | undefined;
-  /** In ZooKeeper: empty, or begins with a slash. */
+  /** The ZooKeeper chroot: empty, or a path that starts with a slash. */
   readonly chroot: string;
   /** Lines of zoo.cfg and of server.properties. */
   readonly memberSettings: readonly string[];
   readonly brokerSettings: readonly string[];
-  /** By broker, from the first on; undefined: none. */
+  /** In order of broker id. Undefined for no rack. */
   readonly racks?: readonly (string | undefined)[];
 }
 
@@ -53,50 +53,56 @@ export type DiskFailure = "fullDisk" | "readOnlyDisk" | "badDisk" | "deadDisk" |
 
 export const BROKER_PORT = 9092;
 export const LOG_DIRECTORY = "/kafka-logs";
-/** By broker: memory that is given back at once, soon or hardly ever. */
+/** Tail cache sizes, one per broker in rotation, so that entries are evicted at once, soon or rarely. */
 const TAILS_BYTES_MAX = [1000, 30_000, 1_000_000];
-/** By seed: brokers keep all their files open, or close and reopen them often. */
+/** File cache sizes, one per seed. With a small cache, brokers close and reopen files often. */
 const FILE_DESCRIPTORS_MAX = [undefined, undefined, 8, 32];
 const MEMBER_DATA = "/zookeeper";
 const QUORUM_PORT = 2888;
-/** A stop is over by then, whatever is wrong with the others. */
+/** A shutdown must complete in this time, whatever the state of the other nodes. */
 const STOP_MS_MAX = 90_000;
 const SUPERVISOR_MS = 300;
 
-/** ZooKeeper members, brokers and clients of one world, each on its own node, and the lives that they lead. */
+/**
+ * The members, brokers and clients of one world, and their processes. A "life" is one process on a node.
+ *
+ * Invariants:
+ * 1. A controlled shutdown completes in time.
+ * 2. It leaves no file, listener or outgoing connection open.
+ */
 export class ClusterWorld {
   readonly world: World;
   readonly shape: ClusterShape;
   readonly members: readonly SimNode[];
-  /** Broker 1 is the first. */
+  /** In order of broker id, starting at 1. */
   readonly brokers: readonly SimNode[];
   readonly clients: readonly SimNode[];
   readonly histories: Histories;
-  /** Hears each line that a broker logs, debug ones left out. */
+  /** Called for each broker log line above debug level. */
   onLine: (line: HeardLine) => void = () => undefined;
-  /** Hears of each member that a leader begins to bring to its own history. */
+  /** Called when a leader starts to synchronize a learner. */
   onSync: (begin: SyncBegin) => void = () => undefined;
-  /** The member that told others of an epoch last. */
+  /** The member that last announced an epoch. */
   quorumLeader: SimNode | undefined;
-  /** How many members, from the first on, zoo.cfg names: whoever starts reads it anew. */
+  /** The number of members in zoo.cfg. A member reads it when it starts. */
   ensembleSize: number;
-  /** By the name of a partition that may be moving: the brokers that keep their replica however the move ends. */
+  /** For each partition that may be under reassignment: the brokers that keep their replica however it ends. */
   readonly steady = new Map<string, readonly number[]>();
   /** The names of partitions in which a bit was flipped or files were removed. */
   readonly rotted = new Set<string>();
-  /** One for each flip that the brokers must find: it says where the flip is, until it is repaired. */
+  /** One per flipped bit that the brokers must find. Each describes the flip's location until it is repaired. */
   readonly flips: (() => string | undefined)[] = [];
   readonly #memberInvariants: MemberInvariants;
   readonly #tap: ClientTap | undefined;
-  /** Of the last life in which it came to serve. */
+  /** Each node's most recently started member. */
   readonly #memberOf = new Map<SimNode, QuorumMember | StandaloneMember>();
   readonly #running = new Map<SimNode, { readonly life: number; readonly broker: Broker }>();
-  /** Those whose disks have failed, and in which life. */
+  /** Nodes with an injected disk failure, and the life in which it began. */
   readonly #sick = new Map<SimNode, number>();
-  /** Those that were told to stop, and whether they shall start again then. */
+  /** Nodes that are shutting down, and whether to restart them afterwards. */
   readonly #stopping = new Map<SimNode, { readonly life: number; startsAgain: boolean }>();
 
-  /** `tap` listens to what brokers say to members. */
+  /** `tap` records the brokers' ZooKeeper traffic. */
   constructor(world: World, shape: ClusterShape, tap?: ClientTap) {
     this.world = world;
     this.shape = shape;
@@ -128,7 +134,7 @@ export class ClusterWorld {
     this.#memberInvariants.forget();
   }
 
-  /** Those of members and of brokers. */
+  /** The nodes that run a member or a broker. */
   get machines(): readonly SimNode[] {
     return [...new Set([...this.members, ...this.brokers])];
   }
@@ -141,7 +147,7 @@ export class ClusterWorld {
     return must(this.brokers[brokerId - 1], "broker of that id");
   }
 
-  /** The broker, where its present life has come so far that it serves. */
+  /** The broker, if its current process has finished starting. */
   running(brokerId: number): Broker | undefined {
     const broker = this.#brokerOn(this.node(brokerId));
     return broker?.brokerId === brokerId ? broker : undefined;
@@ -152,7 +158,7 @@ export class ClusterWorld {
     return node.up && running?.life === node.lives ? running.broker : undefined;
   }
 
-  /** Begins the next life of a member or broker; of one that is stopping, when it has. */
+  /** Starts a node that is down. A node that is shutting down is restarted once it has exited. */
   restart(node: SimNode): void {
     const stopping = this.#stopping.get(node);
     if (node.up && stopping?.life === node.lives) stopping.startsAgain = true;
@@ -173,12 +179,12 @@ export class ClusterWorld {
     if (this.brokers.includes(node)) this.#startBroker(node, brokerId);
   }
 
-  /** As SIGTERM to a broker: its process ends once it has stopped. One that has not come to serve yet ends at once. */
+  /** Simulates SIGTERM: the process exits after a controlled shutdown, or at once if the broker is still starting. */
   terminate(brokerId: number): void {
     const node = this.node(brokerId);
     const broker = this.#brokerOn(node);
     const life = node.lives;
-    // A process that stands still hears no signal.
+    // A paused process handles no signals.
     if (!node.up || node.paused || this.#stopping.get(node)?.life === life) return;
     if (broker === undefined) {
       node.kill();
@@ -189,17 +195,17 @@ export class ClusterWorld {
     this.#stopAll(node, broker).catch((error: unknown) => host.fail(toError(error)));
   }
 
-  /** The broker, then the member beside it, then the process. */
+  /** Stops the broker, then the member in the same process, then the process. */
   async #stopAll(node: SimNode, broker: Broker): Promise<void> {
     const life = node.lives;
     await this.#stop(node, broker);
     await this.#memberOf.get(node)?.close();
-    // The process may end meanwhile.
+    // The process may have been killed in the meantime.
     if (node.up && node.lives === life)
       this.#exit(node, () => this.#stopping.get(node)?.startsAgain === true && this.restart(node));
   }
 
-  /** All brokers stop at the same time; members that share their processes go on. */
+  /** Stops all brokers at once. Members in the same processes keep running. */
   async stopBrokers(withinMs: number): Promise<void> {
     if (this.shape.whole !== true) {
       for (const id of this.brokerIds) this.terminate(id);
@@ -211,36 +217,37 @@ export class ClusterWorld {
     this.#running.clear();
   }
 
-  /** Rejects, or never settles, where the process ends meanwhile. */
+  /** Rejects, or never settles, if the process is killed in the meantime. */
   async #stop(node: SimNode, broker: Broker): Promise<void> {
     const life = node.lives;
     const isOver = (): boolean => !node.up || node.lives !== life;
     const limit = this.world.after(STOP_MS_MAX, () => {
-      if (!isOver()) throw new Violation("a stop ends", `${node.name} still stops after ${STOP_MS_MAX} ms`);
+      if (!isOver())
+        throw new Violation("shutdown completes", `${node.name} is still stopping after ${STOP_MS_MAX} ms`);
     });
     await broker.stop();
     limit.cancel();
     const files = node.resources.files.filter((path) => path.startsWith(LOG_DIRECTORY));
     if (!isOver() && files.length > 0)
-      throw new Violation("a stop leaves nothing open", `${node.name} has the files [${files.join()}]`);
+      throw new Violation("shutdown leaks nothing", `${node.name} has the files [${files.join()}]`);
   }
 
-  /** The process ends by itself, and has cleaned up before. */
+  /** A voluntary exit, before which the process must have released its resources. */
   #exit(node: SimNode, afterwards: () => void): void {
     const life = node.lives;
     const { files, listeners } = node.resources;
-    // Connections of clients have been ended, and go when those answer, or with the process.
+    // Client connections are exempt: they stay half closed until the peer closes or the process exits.
     const left = [...this.world.net.ends].filter(
       ({ machine, localPort }) => machine.name === node.name && localPort !== BROKER_PORT,
     );
-    // A member in the same process goes with it.
+    // A member in the same process may still hold resources.
     if (!this.members.includes(node) && files.length + listeners + left.length > 0) {
       throw new Violation(
-        "a stop leaves nothing open",
+        "shutdown leaks nothing",
         `${node.name} has the files [${files.join()}], ${listeners} listeners and connections to [${left.map(({ peerMachine, remotePort }) => `${peerMachine.name}:${remotePort}`).join()}]`,
       );
     }
-    // In a turn of the world's own: the node must not end in its own midst.
+    // Use a separate event, since a node cannot be killed during its own.
     this.world.after(0, () => {
       if (!node.up || node.lives !== life) return;
       node.kill();
@@ -248,13 +255,13 @@ export class ClusterWorld {
     });
   }
 
-  /** As Apache's, a broker that loses its session before it serves exits; a supervisor starts it again. */
+  /** As in Apache Kafka, a broker exits if it loses its session during startup. A supervisor then restarts it. */
   #startFailed(node: SimNode, error: unknown): void {
     if (errorCode(error) !== "ERR_ZOOKEEPER_SESSION") throw error;
     this.#exit(node, () => this.world.after(SUPERVISOR_MS, () => this.restart(node)));
   }
 
-  /** The disk fails, in one of the ways that a node can't go on with: it stops, by design, and is started again when that is over. */
+  /** Injects a disk failure that is fatal by design. `repairDisk` ends it and restarts the node. */
   sicken(node: SimNode, how: DiskFailure, dice: number): void {
     const { disk } = node;
     this.#sick.set(node, node.lives);
@@ -269,8 +276,8 @@ export class ClusterWorld {
   }
 
   /**
-   * After a failed sync the machine goes off before its next process begins, whoever starts it: what stands in a page
-   * cache then may never reach the disk, and a process can't know.
+   * After a failed sync, cuts the power before the next process starts. The page cache may hold data that will never
+   * reach the disk, which a process cannot detect.
    */
   #forgetUnsynced(node: SimNode): void {
     if (node.disk.options.syncErrorsPerMillion > 0) node.powerLoss();
@@ -288,7 +295,7 @@ export class ClusterWorld {
     this.restart(node);
   }
 
-  /** Nothing that failed in an earlier life comes to light any more. */
+  /** Repairs the disk, and restarts a process that ran during the failure, so that no delayed error surfaces. */
   renew(node: SimNode): void {
     this.mend(node);
     if (!node.up || this.#sick.get(node) !== node.lives) return;
@@ -296,7 +303,7 @@ export class ClusterWorld {
     this.restart(node);
   }
 
-  /** Whether the node may stop like this: its disk has failed it in this life. */
+  /** Whether a node's failure is expected, because a disk failure was injected. */
   isSick({ node: name, life, reason }: NodeFailure): boolean {
     const node = this.machines.find((machine) => machine.name === name);
     return node !== undefined && life >= (this.#sick.get(node) ?? Infinity) && isDiskError(reason);
@@ -335,7 +342,7 @@ export class ClusterWorld {
         },
       },
     );
-    // A life that ends while it starts never settles; one that can't start says so by failing.
+    // The promise never settles if the process is killed during startup.
     const started = shape.members === 1 ? StandaloneMember.start(host, config) : QuorumMember.start(tapped, config);
     const keep = (member: QuorumMember | StandaloneMember): void => {
       this.#memberOf.set(node, member);
@@ -381,7 +388,7 @@ export class ClusterWorld {
   }
 }
 
-/** As members and brokers say it of the disk that all of theirs is on. */
+/** The errors with which members and brokers exit when their only disk fails. */
 function isDiskError(error: unknown): boolean {
   const code = errorCode(error);
   if (code === "EIO" || code === "ENOSPC" || code === "EROFS" || code === "ERR_NO_LOG_DIRECTORY") return true;

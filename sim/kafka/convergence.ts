@@ -20,7 +20,15 @@ import {
 } from "./stored-logs.ts";
 import { readZnodes, type ZnodeHistory } from "./znode-history.ts";
 
-/** All that has to be over once nothing is wrong any more is over by then. */
+// Waits for a healed cluster to converge, and checks the result. Invariants:
+// 1. All brokers agree on the controller, and every partition has a leader and a full ISR.
+// 2. Every flipped bit that the scrubber should find is repaired.
+// 3. Once writes stop, every replica has the leader's log end offset and high watermark.
+// 4. Deleted topics leave nothing behind in metadata, in ZooKeeper or on disk.
+// 5. Replicas of a partition that is not compacted are byte-identical.
+// 6. A controlled shutdown leaves the clean shutdown file and valid indexes.
+
+/** The time limit for each convergence step. */
 const CONVERGE_MS_MAX = 120_000;
 
 export interface RunningBroker {
@@ -31,12 +39,11 @@ export interface RunningBroker {
 export interface ConvergenceOptions {
   readonly cluster: ClusterWorld;
   readonly client: ClusterClient;
-  /** Those that stay; of any other nothing is to be left. */
+  /** The topics that must exist. Nothing may remain of any other. */
   readonly topics: readonly string[];
   readonly mayBeUnclean: (topic: string) => boolean;
 }
 
-/** How a cluster in which nothing is wrong any more comes together, and what it looks like then. */
 export class Convergence {
   readonly #options: ConvergenceOptions;
 
@@ -44,7 +51,7 @@ export class Convergence {
     this.#options = options;
   }
 
-  /** Those that serve. */
+  /** The brokers that have finished starting. */
   get running(): RunningBroker[] {
     const { cluster } = this.#options;
     return cluster.brokerIds.flatMap((id) => {
@@ -53,7 +60,7 @@ export class Convergence {
     });
   }
 
-  /** Waits, where it has to say in the end what it waited for. */
+  /** Waits for `promise`. A timeout is a violation of `rule`, described by `waitsFor`. */
   async within(
     rule: string,
     promise: Promise<unknown>,
@@ -69,27 +76,27 @@ export class Convergence {
     }
   }
 
-  /** Waits until what `complaint` says is undefined. */
+  /** Waits until `problem` returns undefined. */
   async until(rule: string, complaint: () => string | undefined, withinMs = CONVERGE_MS_MAX): Promise<void> {
     const { client } = this.#options;
     const wait = async (): Promise<void> => {
       while (complaint() !== undefined) await client.pause(50);
     };
-    await this.within(rule, wait(), () => complaint() ?? "it came too late", withinMs);
+    await this.within(rule, wait(), () => complaint() ?? "the condition was met too late", withinMs);
   }
 
-  /** All flipped bits are repaired, and every broker says the same: all replicas are in sync, the preferred ones lead. */
+  /** Invariants 1 and 2. With `preferred`, the preferred replicas must also be the leaders. */
   async agreed({ preferred }: { readonly preferred: boolean }): Promise<void> {
     const { cluster } = this.#options;
     for (const flip of cluster.flips.splice(0)) await this.until("the scrubber finds damage", flip);
-    await this.#allSay("the cluster comes together", cluster.brokerIds, (answer, id) =>
+    await this.#allSay("the cluster converges", cluster.brokerIds, (answer, id) =>
       complaintOf(answer, id, cluster.brokers.length, preferred),
     );
   }
 
   /**
-   * Of a broker that is down nothing is expected any more: its session is over, and every partition is led by another,
-   * without it in the ISR. False: but for those of which it is the last in-sync replica.
+   * Waits until a stopped broker's session has expired and every partition has a leader and an ISR without it. Returns
+   * false if some partition cannot, because the broker is its last in-sync replica.
    */
   async goesOnWithout(broker: number): Promise<boolean> {
     const { cluster, topics } = this.#options;
@@ -101,7 +108,7 @@ export class Convergence {
           .filter(({ isrNodes }) => isrNodes.join() === String(broker))
           .map(({ partitionIndex }) => partitionName(name ?? "", partitionIndex)),
       );
-      // A topic that is being deleted waits for the lost one to come back, and has no leaders.
+      // Skip topics that are being deleted: they wait for the stopped broker, and have no leaders.
       const partitions = this.running.flatMap((one) => one.partitions).filter(({ topic }) => topics.includes(topic));
       const without = new Set(
         partitions
@@ -113,14 +120,14 @@ export class Convergence {
         .find((name) => !without.has(name) && !waitForIt.includes(name));
     };
     await this.#allSay(
-      "the cluster goes on without a broker that is lost",
+      "the cluster fails over from a lost broker",
       cluster.brokerIds.filter((id) => id !== broker),
       complain,
     );
     return waitForIt.length === 0;
   }
 
-  /** Waits until these brokers answer, name one controller, and `complain` has nothing to say of what each says of `topics` (null: of all). */
+  /** Polls Metadata for `topics` (null for all) until the brokers agree on the controller and no problem remains. */
   async #allSay(
     rule: string,
     ids: readonly number[],
@@ -128,14 +135,14 @@ export class Convergence {
     topics: readonly string[] | null = this.#options.topics,
   ): Promise<void> {
     const { client } = this.#options;
-    let waitsFor = "an answer";
+    let waitsFor = "a response";
     const wait = async (): Promise<void> => {
       for (;;) {
         const answers = await Promise.all(
           ids.map(async (id) => ({ id, answer: await orUndefined(client.describe(id, topics)) })),
         );
         const complaints = answers.map(({ id, answer }) =>
-          answer === undefined ? `broker ${id} does not answer` : complain(answer, id),
+          answer === undefined ? `broker ${id} does not respond` : complain(answer, id),
         );
         const controllers = new Set(answers.map(({ answer }) => answer?.controllerId));
         const complaint =
@@ -149,22 +156,22 @@ export class Convergence {
     await this.within(rule, wait(), () => waitsFor);
   }
 
-  /** Nobody writes any more: all replicas have everything and know it, and of topics that are gone nothing is left. */
+  /** Invariants 3 and 4. Call after all writers have stopped. */
   async quiet(): Promise<void> {
     const { cluster, topics } = this.#options;
     const ghostOf = (answer: ClusterMetadata, id: number): string | undefined => {
       const ghost = answer.topics.find(({ name }) => !topics.includes(name ?? ""));
-      return ghost && `broker ${id} still tells of ${ghost.name}`;
+      return ghost && `broker ${id} still lists ${ghost.name}`;
     };
-    await this.#allSay("what is deleted is told of no more", cluster.brokerIds, ghostOf, null);
-    await this.until("followers hear all, and what is deleted goes", () => this.#unrest());
+    await this.#allSay("deleted topics leave the metadata", cluster.brokerIds, ghostOf, null);
+    await this.until("followers catch up and deleted logs are removed", () => this.#unrest());
   }
 
   leaderOf(topic: string, partition: number): Partition {
     for (const { partitions } of this.running) {
       for (const one of partitions) if (one.topic === topic && one.partition === partition && one.isLeader) return one;
     }
-    throw new Violation("one leader", `nobody leads ${partitionName(topic, partition)}`);
+    throw new Violation("one leader", `${partitionName(topic, partition)} has no leader`);
   }
 
   #unrest(): string | undefined {
@@ -184,12 +191,12 @@ export class Convergence {
       const passing = partitionDirectories(files).find((name) => !partitions.some(({ log }) => log.name === name));
       if (passing !== undefined) return `broker ${id} still has the directory ${passing}`;
       const exchanged = exchangeUnderWay(files);
-      if (exchanged !== undefined) return `broker ${id} exchanges segments of ${exchanged}`;
+      if (exchanged !== undefined) return `broker ${id} is swapping segments of ${exchanged}`;
     }
     return undefined;
   }
 
-  /** All that ZooKeeper was ever told of the topics, checked. */
+  /** Replays and checks the topics' whole history in ZooKeeper. */
   znodes(): ZnodeHistory {
     const { cluster, topics, mayBeUnclean } = this.#options;
     const znodes = readZnodes(must(cluster.histories.all().get(1), "history"), {
@@ -197,11 +204,12 @@ export class Convergence {
       mayBeUnclean,
     });
     for (const topic of znodes.topics.keys())
-      if (!topics.includes(topic)) throw new Violation("what is deleted goes", `ZooKeeper still has ${topic}`);
+      if (!topics.includes(topic))
+        throw new Violation("deleted topics leave ZooKeeper", `ZooKeeper still has ${topic}`);
     return znodes;
   }
 
-  /** Where each replica's log starts, by broker and partition. */
+  /** Log start offsets, by broker and partition. */
   starts(): ReadonlyMap<string, number> {
     return new Map(
       this.running.flatMap(({ id, partitions }) =>
@@ -212,7 +220,7 @@ export class Convergence {
     );
   }
 
-  /** Holds all replicas' bytes against each other, but those of compacted topics; what each partition holds, as its leader has it. */
+  /** Invariant 5. Returns each partition's records as its leader has them. */
   checkLogs(znodes: ZnodeHistory, starts: ReadonlyMap<string, number>): FinalLog[] {
     const { cluster } = this.#options;
     const stored = cluster.brokers.map((node) => storedLogs(filesOfNode(node)));
@@ -226,7 +234,7 @@ export class Convergence {
           throw new Violation("every partition gets a leader", `ZooKeeper has no state of ${name}`);
         const { leader, leaderEpoch } = state;
         const logOf = (id: number) => must(stored[id - 1]?.get(name), `${name} on broker ${id}`);
-        // Retention begins 30 s after a broker's start: it may come between the look at the start and the look at the disk.
+        // Retention starts 30 s after a broker does, and may have run since `starts` was read.
         const startOf = (id: number): number =>
           Math.max(must(starts.get(`${id} ${name}`), `start of ${name} on broker ${id}`), logOf(id).baseOffset);
         checkEqual([leader, ...replicas.filter((id) => id !== leader)].map((id) => [logOf(id), startOf(id)]));
@@ -248,19 +256,19 @@ export class Convergence {
     return finals;
   }
 
-  /** All brokers stop at the same time, and leave the marks of a clean stop and indexes that are true. */
+  /** Invariant 6. Stops all brokers at once. */
   async stopAll(): Promise<void> {
     const { cluster } = this.#options;
     await cluster.stopBrokers(CONVERGE_MS_MAX);
     for (const node of cluster.brokers) {
       if (node.disk.peek(`${LOG_DIRECTORY}/${CLEAN_SHUTDOWN_FILE}`) === undefined)
-        throw new Violation("a stop is clean", `${node.name} has no ${CLEAN_SHUTDOWN_FILE}`);
+        throw new Violation("shutdown is clean", `${node.name} has no ${CLEAN_SHUTDOWN_FILE}`);
       checkIndexes(filesOfNode(node));
     }
   }
 }
 
-/** What is not as it is to be in the end. */
+/** Describes how a Metadata response differs from a converged cluster's, if it does. */
 export function complaintOf(
   { topics, brokers }: ClusterMetadata,
   id: number,
@@ -269,7 +277,7 @@ export function complaintOf(
 ): string | undefined {
   if (brokers.length !== count) return `broker ${id} knows ${brokers.length} brokers`;
   for (const { name, errorCode: error, partitions } of topics) {
-    if (error !== 0) return `broker ${id} says ${error} of ${name}`;
+    if (error !== 0) return `broker ${id} returns error ${error} for ${name}`;
     for (const { partitionIndex, leaderId, replicaNodes, isrNodes } of partitions) {
       if (leaderId < 0 || (preferred && leaderId !== replicaNodes[0]))
         return `broker ${id} says that ${leaderId} leads ${name}-${partitionIndex} on ${replicaNodes.join()}`;

@@ -4,14 +4,14 @@ import type { ClusterShape } from "./cluster-world.ts";
 import { drawPlan } from "../trouble.ts";
 import { FAULT_KINDS, LENGTHS, SYNCED_KINDS, TARGETS, type FaultKind, type BrokerFault } from "./faults.ts";
 
-/** What a seed stands for: how many take part, how they are configured, who writes what, what goes wrong. */
+/** Everything that a seed determines: cluster size, configuration, workload and faults. */
 export interface Draw {
   readonly shape: ClusterShape;
   readonly world: Omit<WorldOptions, "seed">;
-  /** Of the topic `loose`: whether a replica that is not in sync may lead, and whether old segments go. */
+  /** For the topic `loose`: whether unclean leader election is enabled, and whether retention deletes segments. */
   readonly unclean: boolean;
   readonly retained: boolean;
-  /** Brokers sync what they append before they acknowledge it, and lose power too. */
+  /** Whether brokers fsync before they acknowledge, which allows power failures. */
   readonly synced: boolean;
   readonly producers: {
     readonly window: number;

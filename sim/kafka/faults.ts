@@ -6,7 +6,7 @@ import { BROKER_PORT, type ClusterWorld } from "./cluster-world.ts";
 import { DAMAGE_FOUND } from "./marks.ts";
 import { choosePartition, rotBatch } from "./rot.ts";
 
-/** Which brokers a fault falls on; drawn numbers choose among them when its time comes. */
+/** Which brokers a fault hits. The fault's `dice` choose among them when it is injected. */
 export type Target = "any" | "controller" | "leader" | "coordinator" | "two" | "all";
 
 export const FAULT_KINDS = [
@@ -36,14 +36,14 @@ export const FAULT_KINDS = [
 ] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
 
-/** Those that need brokers that sync before they acknowledge. */
+/** Faults that are safe only if brokers fsync before they acknowledge. */
 export const SYNCED_KINDS: ReadonlySet<string> = new Set<FaultKind>(["power", "failedSync"]);
 
 export type BrokerFault = Fault<FaultKind, Target>;
 
 /**
- * How long each kind may last, in ms. Where brokers do not sync before they acknowledge, `power` is for members only: a
- * broker that comes back without what it has acknowledged, before anybody has missed it, may lead, and Kafka loses that.
+ * The range of each kind's duration, in ms. Unless brokers fsync before they acknowledge, only members lose power: in
+ * Kafka, a broker that loses acknowledged records and returns before it leaves the ISR may become the leader.
  */
 export const LENGTHS: Readonly<Record<FaultKind, readonly [number, number]>> = {
   kill: [1, 10_000],
@@ -104,29 +104,29 @@ export const TARGETS: readonly Target[] = [
 
 export interface Scene {
   readonly cluster: ClusterWorld;
-  /** As clients know them. */
+  /** According to the clients' metadata. */
   readonly controller: () => number | undefined;
   readonly leader: () => number | undefined;
-  /** Of some group, where there are groups. */
+  /** A group coordinator, in worlds that have groups. */
   readonly coordinator?: () => number | undefined;
-  /** At what else than usual a broker may be killed. */
+  /** Log messages at which a broker may be killed, in addition to AMBUSHES. */
   readonly ambushes?: readonly string[];
   /** The topics that are never deleted. Bits may rot in all their partitions. */
   readonly topics: readonly string[];
   /** Whether brokers may lose power. */
   readonly synced: boolean;
-  /** Hears of the next broker that logs this. */
+  /** Registers a callback for the next broker that logs this message. */
   readonly onLine: (message: string, hear: (broker: SimNode) => void) => void;
 }
 
-/** What is usual where nothing is slow. */
+/** Latencies to restore after a fault. */
 interface Usual {
   readonly netMs: Range;
   readonly diskMs: Range;
   readonly syncMs: Range;
 }
 
-/** Faults that fall on brokers, on members for them, and on the links between. */
+/** Injects faults into brokers, their ZooKeeper members and the links between them. */
 export class BrokerTrouble extends Trouble {
   readonly #scene: Scene;
   readonly #usual: Usual;
@@ -145,7 +145,7 @@ export class BrokerTrouble extends Trouble {
     this.schedule(plan, startMs, (fault) => this.#strike(fault));
   }
 
-  /** What is slow, cut, clogged, paused or down works again; what was still to come does not. */
+  /** Ends all active faults and cancels those that are still scheduled. */
   heal(): void {
     this.end();
     const { world, members, brokers, clients } = this.#scene.cluster;
@@ -172,7 +172,7 @@ export class BrokerTrouble extends Trouble {
     const victims = choose(scene, fault);
     const victim = must(victims[0], "victim");
     const others = brokers.filter((node) => !victims.includes(node));
-    // A member that shares its machine with a broker is as good as its disk.
+    // Cutting a member's power also cuts that of a broker on the same machine.
     const mayLosePower = (node: SimNode): boolean => scene.synced || !brokers.includes(node);
     const heal = (): void => after(fault.forMs, () => world.net.heal());
     switch (fault.kind) {
@@ -204,7 +204,7 @@ export class BrokerTrouble extends Trouble {
       case "ambush": {
         const ambushes = [...AMBUSHES, ...(scene.ambushes ?? [])];
         scene.onLine(must(ambushes[die(0, ambushes.length)], "ambush"), (node) => {
-          // Often within the next few requests, sometimes a good deal later.
+          // Usually within the next few requests, sometimes much later.
           after(die(1, die(2, 3) === 0 ? 100_000 : 5000) / 1000, () => {
             if (scene.synced && die(2, 2) === 0) node.powerLoss();
             else node.kill();
@@ -235,7 +235,7 @@ export class BrokerTrouble extends Trouble {
         }
         return true;
       case "isolate": {
-        // From the other brokers alone, so that ZooKeeper misses nobody.
+        // Only from the other brokers, so that every ZooKeeper session stays alive.
         const [from, to] = die(0, 2) === 0 ? [victims, others] : [others, victims];
         world.net.partition(from, to, { oneWay: die(1, 2) === 0 });
         heal();
@@ -247,14 +247,14 @@ export class BrokerTrouble extends Trouble {
         return true;
       case "reject":
         world.net.reject(die(0, 2) === 0 ? others : others.slice(0, 1), victim, BROKER_PORT);
-        // Its answer to a probe may come too late, so that it is taken for dead while it serves clients.
+        // Sometimes delay its reply to the probe, so that it is declared dead while it still serves clients.
         if (die(1, 2) === 0) for (const member of members) world.net.clog(victim, member, die(2, 1500));
         heal();
         return others.length > 0;
       case "zookeeper": {
         const [from, to] = die(0, 2) === 0 ? [victims, members] : [members, victims];
         world.net.partition(from, to, { oneWay: die(1, 3) === 0 });
-        // The other brokers and clients are lost too, perhaps.
+        // Sometimes cut it off from the other brokers and the clients too.
         if (die(2, 3) === 0) world.net.partition(victims, [...others, ...clients]);
         heal();
         return true;
@@ -302,8 +302,8 @@ export class BrokerTrouble extends Trouble {
       case "rot": {
         const { synced } = scene;
         const target = choosePartition(cluster, scene.topics, Math.floor(die(3, 1_000_000) / brokers.length));
-        // Nobody crashes, or the victims, or all brokers, of which the victims return first.
-        const crashing = must([[], victims, victims, brokers][die(2, 4)], "who crashes");
+        // No broker crashes, or the victims do, or all do and the victims restart first.
+        const crashing = must([[], victims, victims, brokers][die(2, 4)], "crashing brokers");
         const before = this.#restorers.length;
         for (const [index, node] of victims.entries()) {
           const crashes =

@@ -4,17 +4,17 @@ import { draw, FAULTS_FROM_MS, type Draw } from "./draw.ts";
 import { LENGTHS, type Target } from "./faults.ts";
 import type { CrewOptions } from "./group-workload.ts";
 
-/** What a seed stands for where groups are looked at. */
+/** Everything that a seed determines in the `groups` world. */
 export interface GroupDraw extends Pick<Draw, "shape" | "world" | "synced" | "kinds" | "plan" | "producers"> {
   /** Partitions of the offsets topic. */
   readonly offsetsPartitions: number;
   readonly segmentBytes: number;
   readonly crews: readonly Omit<CrewOptions, "lasting">[];
-  /** One whose group is deleted now and then. */
+  /** A group that is deleted from time to time. */
   readonly passingCrew: Omit<CrewOptions, "lasting">;
   readonly visitorPauseMsMax: number;
   readonly retentionMs: number;
-  /** A replica that is away for a while never hears of what was deleted meanwhile. */
+  /** Tombstones are removed so soon that a replica that is down can miss them. */
   readonly tombstonesGoSoon: boolean;
 }
 

@@ -15,22 +15,22 @@ import { offsetFetch } from "../../src/kafka/protocol/messages/offset-fetch.ts";
 import { syncGroup } from "../../src/kafka/protocol/messages/sync-group.ts";
 import type { Long } from "../../src/lib/long.ts";
 
-/** One question to a coordinator, and what became of it. Places count the beginnings and ends of all, in their order. */
+/** One request to a coordinator, and its outcome. `begun` and `ended` are positions in one global order. */
 interface Asked {
   readonly group: string;
   readonly version: number;
   readonly broker: number;
   readonly begun: number;
-  /** Infinity: no answer came. */
+  /** Infinity if there was no response. */
   ended: number;
   /**
-   * The broker coordinated the group from the beginning to the end, in one epoch, and knew what its log says; what others
-   * say may be out of date, and who still loads answers every heartbeat with NONE (GroupCoordinator.handleHeartbeat).
+   * Whether the broker was the fully loaded coordinator, in one epoch, for the whole request. Other brokers may be
+   * stale, and a loading coordinator answers every heartbeat with NONE (GroupCoordinator.handleHeartbeat).
    */
   owned: boolean;
-  /** That epoch. */
+  /** The coordinator's epoch at the time of the response. */
   epoch: number | undefined;
-  /** The worst error; undefined: no answer came. */
+  /** The first error in the response, or NONE. Undefined if there was no response. */
   code: number | undefined;
 }
 
@@ -49,7 +49,7 @@ export interface JoinSeen extends AskedByMember {
 export interface SyncSeen extends AskedByMember {
   readonly kind: "sync";
   readonly generation: number;
-  /** What a leader hands out: names of partitions by member id. */
+  /** The group leader's assignment: partition names by member id. */
   readonly shared: ReadonlyMap<string, readonly string[]> | undefined;
   assigned: readonly string[] | undefined;
 }
@@ -63,7 +63,7 @@ export interface LeaveSeen extends Asked {
   readonly kind: "leave";
 }
 
-/** Commits of a partition are numbered in the order in which they are sent; the number is the metadata. */
+/** A partition's commits are numbered in the order of sending. The number travels as the commit's metadata. */
 export interface NumberedOffset {
   readonly name: string;
   readonly offset: Long;
@@ -85,27 +85,27 @@ export interface OffsetsSeen extends Asked {
 
 export interface DeletionSeen extends Asked {
   readonly kind: "deletion";
-  /** Null: all of the group's. */
+  /** Null for all of the group's offsets. */
   readonly names: readonly string[] | null;
 }
 
 export type Seen = JoinSeen | SyncSeen | HeartbeatSeen | LeaveSeen | CommitSeen | OffsetsSeen | DeletionSeen;
 
-/** Who coordinates a group. */
+/** A group's coordinator. */
 export interface Owner {
   readonly broker: number;
-  /** Of its partition's leaders. */
+  /** The leader epoch of the group's offsets partition. */
   readonly epoch: number;
-  /** It has read all that its log says. */
+  /** Whether it has finished loading that partition. */
   readonly loaded: boolean;
 }
 
 type OwnerOf = (group: string) => Owner | undefined;
 
-/** What all clients together asked of coordinators and were answered, in the order in which it happened. */
+/** The requests of all clients to group coordinators, with their responses, in order. */
 export class GroupHistory {
   readonly seen: Seen[] = [];
-  /** Answers by API and error code. */
+  /** Response counts by API and error code. */
   readonly answers = new Map<string, number>();
   readonly #ownerOf: OwnerOf;
   #place = 0;
@@ -114,7 +114,7 @@ export class GroupHistory {
     this.#ownerOf = ownerOf;
   }
 
-  /** What is to be told of the answer; undefined where nobody wants to know. */
+  /** Records a request, and returns the callback for its response. Undefined for APIs that are not recorded. */
   begin(api: Api, version: number, request: unknown, broker: number): ((response: unknown) => void) | undefined {
     const [seen, answered] = this.#describe(api, version, request, broker) ?? [];
     if (seen === undefined || answered === undefined) return undefined;
@@ -133,7 +133,7 @@ export class GroupHistory {
     };
   }
 
-  /** Whether nobody was told that this commit of a group and partition, by their names, was stored. */
+  /** Whether this commit was sent at least once without being acknowledged. */
   isUnknown(groupAndPartition: string, number: number): boolean {
     return this.seen.some(
       (one) =>
@@ -147,7 +147,7 @@ export class GroupHistory {
     );
   }
 
-  /** The question, and what reads the answer into it and gives the worst error code. */
+  /** The history entry for a request, and a function that fills in the response and returns its error code. */
   #describe(
     api: Api,
     version: number,
@@ -332,7 +332,7 @@ export class GroupHistory {
   }
 }
 
-/** A client whose questions to coordinators are written down. */
+/** A client that records its requests to coordinators. */
 export class TappedClient extends KafkaClient {
   readonly #history: GroupHistory;
 

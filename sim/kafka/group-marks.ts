@@ -1,6 +1,6 @@
 import type { HeardLine } from "./cluster-world.ts";
 
-/** Log messages of branches in coordinators, which a set of seeds must reach between them. */
+/** Log messages of coordinator branches that a set of seeds must cover. */
 export const GROUP_MESSAGES = [
   "Rebalancing group",
   "Group started a new generation",
@@ -23,7 +23,7 @@ export const GROUP_MESSAGES = [
   "Completing interrupted segment swap",
 ] as const;
 
-/** The messages, and the marks that depend on a message's fields. */
+/** The messages, and the coverage points that depend on a message's fields. */
 export const GROUP_MARKS = [
   ...GROUP_MESSAGES,
   "load with members",
@@ -41,7 +41,7 @@ export class GroupMarks {
     if (message === "Unloaded groups" && Number(fields["waiting"]) > 0) this.#count("unload with waiting members");
   }
 
-  /** The marks that were reached. */
+  /** The points that were reached, with their counts. */
   get seen(): Readonly<Record<string, number>> {
     return Object.fromEntries([...this.#counts].filter(([, count]) => count > 0));
   }

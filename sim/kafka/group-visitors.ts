@@ -10,7 +10,7 @@ import { offsetCommit } from "../../src/kafka/protocol/messages/offset-commit.ts
 import { Violation } from "../zookeeper/violation.ts";
 import { Ledger, passing } from "./group-workload.ts";
 
-/** Who asks the coordinator without being a member: each does the next thing after a pause, until it is told to rest. */
+/** A client that uses coordinators without joining a group. It repeats `act` with random pauses until stopped. */
 abstract class Visitor {
   readonly client: KafkaClient;
   protected readonly draws: Prng;
@@ -45,7 +45,7 @@ abstract class Visitor {
   }
 }
 
-/** Commits for a group that has no members, and looks at what there is now and then. */
+/** Commits and fetches offsets for a group without members. */
 export class SimpleCommitter extends Visitor {
   commits = 0;
   readonly #ledger: Ledger;
@@ -53,7 +53,7 @@ export class SimpleCommitter extends Visitor {
   readonly #retentionMs: number | undefined;
   #offset = 0;
 
-  /** `retentionMs`: as old clients could ask for. */
+  /** `retentionMs` is sent in OffsetCommit v2 to v4, as old clients do. */
   constructor(
     client: KafkaClient,
     draws: Prng,
@@ -115,7 +115,7 @@ export class SimpleCommitter extends Visitor {
 }
 
 const STATES = new Set(["Empty", "PreparingRebalance", "CompletingRebalance", "Stable"]);
-/** What an administrator may be refused with while things move. */
+/** The codes that an admin request may get during faults and rebalances. */
 const MOVING = new Set<number>([
   ErrorCode.NONE,
   ErrorCode.NON_EMPTY_GROUP,
@@ -127,7 +127,7 @@ const MOVING = new Set<number>([
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
 ]);
 
-/** Lists and describes, and deletes groups and offsets that may go. */
+/** Lists and describes groups, and deletes the groups and offsets that may be deleted. */
 export class GroupVisitor extends Visitor {
   deleted = 0;
   readonly #admin: GroupAdmin;
@@ -135,7 +135,7 @@ export class GroupVisitor extends Visitor {
   readonly #mayGo: readonly string[];
   readonly #offsetsThatMayGo: readonly TopicPartition[];
 
-  /** `mayGo`: groups that may be deleted, and those of which single offsets may. */
+  /** `mayGo` names the groups that may be deleted, or have single offsets deleted. */
   constructor(
     client: KafkaClient,
     draws: Prng,

@@ -15,15 +15,19 @@ import { RecordCursor } from "../../src/kafka/records/record-cursor.ts";
 import { Violation } from "../zookeeper/violation.ts";
 import { identityOf } from "./producers.ts";
 
-/** What the members of one group have read, together, and which commits they have numbered. */
+/**
+ * The records that one group has read, and its commit numbers. Invariants:
+ * 1. Every read of an offset returns the same value.
+ * 2. A new owner of a partition starts at an offset below which the group has read everything.
+ */
 export class Ledger {
   readonly group: string;
-  /** By partition's name: what each offset held. */
+  /** Values by partition name and offset. */
   readonly read = new Map<string, Map<number, string>>();
   readonly #numbers = new Map<string, number>();
   readonly #lasting: (topic: string) => boolean;
 
-  /** `lasting`: topics that stay, so that an offset stands for one record. */
+  /** `lasting` is true for topics that are never deleted, in which an offset identifies one record. */
   constructor(group: string, lasting: (topic: string) => boolean) {
     this.group = group;
     this.#lasting = lasting;
@@ -49,7 +53,7 @@ export class Ledger {
     values.set(offset, value);
   }
 
-  /** Where a member begins: everything before was read by the group. */
+  /** Invariant 2. */
   checkStart({ topic, partition }: TopicPartition, committed: number): void {
     if (!this.#lasting(topic)) return;
     const values = this.read.get(partitionName(topic, partition));
@@ -57,7 +61,7 @@ export class Ledger {
       if (values?.has(offset) !== true)
         throw new Violation(
           "nothing is skipped between two generations",
-          `${this.group} goes on at ${committed} of ${partitionName(topic, partition)}, and nobody has read ${offset}`,
+          `${this.group} resumes at ${committed} of ${partitionName(topic, partition)}, but no member has read ${offset}`,
         );
     }
   }
@@ -79,16 +83,16 @@ const RETRY_MS = 80;
 const TEND_MS = 200;
 const FETCH_BYTES = 20_000;
 
-/** One process of one consumer: joins, reads what it owns, commits, until it leaves or its process ends. */
+/** One consumer process. It joins, reads its partitions and commits, until it leaves or dies. */
 export class Consumer {
   readonly options: ConsumerOptions;
   readonly client: KafkaClient;
-  /** As long as it owns it. */
+  /** Undefined during a rebalance. */
   assignment: Assignment | undefined;
-  /** Another process took its place. */
+  /** Another process with the same instance id has replaced it. */
   fenced = false;
   commits = 0;
-  /** Commits no more, but goes on. */
+  /** Stops committing, but keeps reading and sending heartbeats. */
   quiet = false;
   readonly #member: GroupMember;
   readonly #draws: Prng;
@@ -121,7 +125,7 @@ export class Consumer {
     this.#ended.catch((error: unknown) => this.client.host.fail(error as Error));
   }
 
-  /** As a poll that takes too long: no heartbeat, no read, no commit. */
+  /** Simulates a slow poll loop: no heartbeats, reads or commits. */
   standStill(ms: number): void {
     this.#stillUntilMs = this.client.host.clock.monotonicMs() + ms;
   }
@@ -130,7 +134,7 @@ export class Consumer {
     this.#stillUntilMs = 0;
   }
 
-  /** It has not noticed yet that it has to join again. */
+  /** Whether it is about to rejoin, so that `assignment` may be stale. */
   get rejoins(): boolean {
     return this.#rejoins;
   }
@@ -140,7 +144,7 @@ export class Consumer {
     this.#rejoins = true;
   }
 
-  /** Says goodbye, where it is no static member. */
+  /** Shuts down cleanly. A dynamic member sends LeaveGroup. */
   async leave(): Promise<void> {
     this.#leaves = true;
     await this.#ended;
@@ -148,7 +152,7 @@ export class Consumer {
     await this.client.close();
   }
 
-  /** As its process ends without a word. */
+  /** Simulates a crash: no LeaveGroup is sent. */
   async die(): Promise<void> {
     await this.client.close();
     await this.#ended;
@@ -164,13 +168,13 @@ export class Consumer {
         const code = errorCode(error) ?? "EIO";
         if (code === "ECONNABORTED") return;
         if (code === "FENCED_INSTANCE_ID") this.fenced = true;
-        // Its process may end meanwhile.
+        // The client may be closed during the pause.
         else if ((await this.client.pause(RETRY_MS).catch(errorCode)) === "ECONNABORTED") return;
       }
     }
   }
 
-  /** From joining until it has to join again. */
+  /** One generation: from joining until the next rebalance. */
   async #life(): Promise<void> {
     this.#rejoins = false;
     this.assignment = undefined;
@@ -178,7 +182,7 @@ export class Consumer {
     const positions = await this.#begin(assignment);
     this.assignment = assignment;
     const beating = this.#beat(assignment);
-    // What it rejects with is told below, once reading has ended.
+    // A rejection is rethrown below, after reading has ended.
     beating.catch(() => undefined);
     try {
       await this.#work(assignment, positions);
@@ -227,7 +231,7 @@ export class Consumer {
       }
       await this.client.pause(ROUND_MS);
     }
-    // Many a client does so before it gives up what it owns.
+    // Many clients commit before their partitions are revoked.
     if (!this.quiet && this.#draws.chance(1, 2)) await this.#commit([...positions]);
   }
 
@@ -239,7 +243,7 @@ export class Consumer {
     return this.client.host.clock.monotonicMs() < this.#stillUntilMs;
   }
 
-  /** The position after what it got. */
+  /** Returns the next position. */
   async #read(at: TopicPartition, position: number): Promise<number> {
     const { topic, partition } = at;
     const asked = (_version: number, currentLeaderEpoch: number) => ({
@@ -265,7 +269,7 @@ export class Consumer {
       ),
     );
     const told = answer?.response.responses[0]?.partitions[0];
-    // The topic is another one by now.
+    // The topic was deleted and recreated.
     if (told?.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) return 0;
     return told?.errorCode === ErrorCode.NONE ? this.#take(at, position, Buffer.concat(told.records ?? [])) : position;
   }
@@ -283,7 +287,7 @@ export class Consumer {
         if (offset < position) continue;
         if (offset !== position)
           throw new Violation(
-            "no offset is left out",
+            "no offset is skipped",
             `${this.options.ledger.group} got ${offset} of ${partitionName(at.topic, at.partition)} where ${position} comes next`,
           );
         this.options.ledger.note(at, offset, identityOf(must(this.#cursor.value(), "value")));
@@ -313,11 +317,11 @@ export class Consumer {
   }
 }
 
-/** Fetch names topics by their ids from the next version on. */
+/** The last Fetch version that identifies topics by name. */
 const LAST_BY_NAME = 12;
 const REJOIN: ReadonlySet<string> = new Set(["ILLEGAL_GENERATION", "UNKNOWN_MEMBER_ID", "REBALANCE_IN_PROGRESS"]);
 
-/** Undefined for a failure that may be over the next time. */
+/** Resolves to undefined on a retriable error. */
 export async function passing<T>(client: KafkaClient, promise: Promise<T>): Promise<T | undefined> {
   try {
     return await promise;
@@ -331,28 +335,28 @@ export interface CrewOptions {
   readonly group: string;
   readonly members: number;
   readonly topics: readonly string[];
-  /** Topics that a member may subscribe to beside them, now and then. */
+  /** Extra topics that members subscribe to from time to time. */
   readonly alsoTopics: readonly string[];
-  /** Members are static, by their places. */
+  /** Whether members are static, with one instance id per slot. */
   readonly isStatic: boolean;
   readonly sessionTimeoutMs: number;
   readonly rebalanceTimeoutMs: number;
   readonly commitEveryMs: number;
-  /** Between two incidents. */
+  /** The longest time between two membership incidents. */
   readonly incidentMsMax: number;
   readonly lasting: (topic: string) => boolean;
 }
 
-/** The processes of one group: they come and go, until they are told to be calm. */
+/** The consumers of one group. They leave, crash, stall and resubscribe at random until `calm` is called. */
 export class Crew {
   readonly options: CrewOptions;
   readonly ledger: Ledger;
   readonly #host: Host;
   readonly #draws: Prng;
   readonly #open: () => KafkaClient;
-  /** By place; undefined where nobody is for a while. */
+  /** By slot. Undefined while a slot is vacant. */
   readonly #places: (Consumer | undefined)[];
-  /** Processes beside those: of the same instance as one of them. */
+  /** Extra processes that duplicate a static member's instance id. */
   readonly #rivals: Consumer[] = [];
   #isCalm = false;
   #isOver = false;
@@ -373,7 +377,7 @@ export class Crew {
     return this.#places.flatMap((consumer) => consumer ?? []);
   }
 
-  /** Of static members, by their places. */
+  /** By slot. Empty for a dynamic group. */
   get instanceIds(): readonly string[] {
     return this.options.isStatic ? [...this.#places.keys()].map((place) => `${this.options.group}-i${place}`) : [];
   }
@@ -388,7 +392,7 @@ export class Crew {
     this.#running.catch((error: unknown) => this.#host.fail(error as Error));
   }
 
-  /** Nobody comes or goes any more, and everybody is there. */
+  /** Ends the incidents and fills every slot. */
   async calm(): Promise<void> {
     this.#isCalm = true;
     await this.#running;
@@ -402,7 +406,7 @@ export class Crew {
     this.#running.catch((error: unknown) => this.#host.fail(error as Error));
   }
 
-  /** Who was fenced by another that is gone by now may hear of it late. */
+  /** Replaces fenced consumers, which may learn of the fencing only after their duplicate has gone. */
   async #tend(): Promise<void> {
     while (!this.#isOver) {
       for (const [place, consumer] of this.#places.entries()) {

@@ -31,9 +31,9 @@ export interface GroupsOutcome {
   readonly commits: number;
   readonly read: number;
   readonly groupsDeleted: number;
-  /** Partitions in answers to OffsetFetch that were held against commits, and those of brokers that coordinated no more. */
+  /** Partitions in OffsetFetch responses: those that were checked, and those from stale coordinators. */
   readonly offsets: { readonly judged: number; readonly outdated: number };
-  /** Coordinators' partitions that were held against their logs. */
+  /** Offsets partitions whose state in memory was compared with their log. */
   readonly comparisons: number;
   /** By API and error code. */
   readonly answers: Readonly<Record<string, number>>;
@@ -44,7 +44,7 @@ const TIMEOUT_MS = 2500;
 const RETRY_MS = 100;
 const SHARED_PARTITIONS = 3;
 const PASSING_PARTITIONS = 2;
-/** A group that is let alone is stable after so long. */
+/** The time that an undisturbed group has to stabilize. */
 const STABLE_MS_MAX = 30_000;
 
 const SIMPLE = "simple";
@@ -63,7 +63,14 @@ export const GROUP_AMBUSHES: readonly string[] = [
   "Compacted log",
 ];
 
-/** Groups of consumers that come and go, commit and are looked at, on a topic of their own that producers write. */
+/**
+ * The consumer group workload, on its own topic. Besides the invariants of check-groups.ts, check-offsets.ts and
+ * check-group-state.ts, these must hold after healing:
+ * 1. Every group stabilizes in time, and then stays in its generation.
+ * 2. Every group reads each acknowledged record at its acknowledged offset.
+ * 3. Each group is listed once, by its coordinator, and ListGroups agrees with DescribeGroups.
+ * 4. A group whose members have all left becomes empty.
+ */
 export class GroupsWork {
   readonly #stage: Stage;
   readonly #draw: GroupsDraw;
@@ -73,7 +80,7 @@ export class GroupsWork {
   readonly #committers: SimpleCommitter[];
   readonly #visitor: GroupVisitor;
   readonly #producers: IdempotentProducer[] = [];
-  /** The latest epoch in which a partition of the offsets topic was led. */
+  /** The highest leader epoch seen for each offsets partition. */
   readonly #epochs = new Map<number, number>();
   #clients = 0;
   #churning = true;
@@ -135,7 +142,7 @@ export class GroupsWork {
     await world.settle(client.close());
   }
 
-  /** A group that is empty and has no offset goes by itself, and counts its generations anew when it comes again. */
+  /** Commits a first offset. Otherwise the group would be deleted when empty, and its generations would restart. */
   async #found(client: TappedClient, group: string, ledger: Ledger): Promise<void> {
     const offset = {
       topic: SHARED_TOPIC,
@@ -150,7 +157,7 @@ export class GroupsWork {
     }
   }
 
-  /** Coordinates a group whose commits are simple; a group with members. */
+  /** Fault targets: `leader` coordinates the group without members, and `coordinator` a group with members. */
   get leader(): number | undefined {
     return this.#ownerOf(SIMPLE)?.broker;
   }
@@ -176,7 +183,7 @@ export class GroupsWork {
     this.#churned.catch((error: unknown) => this.#stage.judge.host.fail(error as Error));
   }
 
-  /** Nobody comes or goes any more, once what is under way is over. */
+  /** Ends member and topic churn, once the current operations complete. */
   windDown(): void {
     this.#churning = false;
     const calm = Promise.all(this.#crews.map((crew) => crew.calm())).then(() =>
@@ -189,14 +196,14 @@ export class GroupsWork {
     ]);
   }
 
-  /** After `windDown`: groups become stable, stay so, and read everything. `meanwhile` runs while they stay so. */
+  /** Invariants 1 to 4. Call after `windDown`. `meanwhile` runs while groups are watched for spurious rebalances. */
   async comeTogether(meanwhile?: () => Promise<void>): Promise<void> {
     const { convergence } = this.#stage;
     const lasting = this.#crews.slice(0, -1);
     await convergence.within(
-      "who comes and goes comes to rest",
+      "member and topic churn stops",
       must(this.#woundDown, "winding down"),
-      () => "a crew, a visitor or the passing topic",
+      () => "a group, a standalone client or the topic churn",
     );
     await convergence.within(
       "topics can be deleted",
@@ -210,11 +217,11 @@ export class GroupsWork {
     );
     const generations = lasting.map((crew) => crew.consumers.map(({ assignment }) => assignment?.generation).join());
     await convergence.within(
-      "producers come to rest",
+      "producers stop",
       Promise.all(this.#producers.map((one) => one.rest())),
       () => "a producer",
     );
-    // Whatever timer was forgotten has fired by then.
+    // Wait long enough for any leaked timer to fire.
     const timeouts = lasting.flatMap(({ options }) => [options.sessionTimeoutMs, options.rebalanceTimeoutMs]);
     const untilMs = this.#stage.world.nowMs + Math.max(...timeouts) + RETRY_MS;
     await meanwhile?.();
@@ -223,23 +230,23 @@ export class GroupsWork {
       const now = crew.consumers.map(({ assignment }) => assignment?.generation).join();
       if (now !== generations[index])
         throw new Violation(
-          "a group that is let alone stays as it is",
+          "an undisturbed group does not rebalance",
           `${crew.options.group} went from ${generations[index]} to ${now}`,
         );
     }
     await convergence.until("each group reads everything", () =>
       lasting.map((crew) => this.#unread(crew)).find((one) => one !== undefined),
     );
-    // Its log learns who has left only when the rebalance is over, which waits for those that died.
+    // Departures reach the log only when the rebalance completes, and that waits for crashed members.
     const { group } = this.#draw.passingCrew;
-    await convergence.until("a group that all have left becomes empty", () =>
+    await convergence.until("an abandoned group becomes empty", () =>
       ["Empty", "Dead"].includes(this.#describe(group)?.state ?? "") ? undefined : group,
     );
     for (const crew of lasting) crew.silence();
     await this.#agree(lasting);
   }
 
-  /** What coordinators know is what their logs say, once nothing is written any more; then all leave. */
+  /** Once writes have stopped, compares coordinators with their logs. Then all members leave. */
   async leave(): Promise<void> {
     const { convergence, cluster } = this.#stage;
     const { brokers, brokerIds } = cluster;
@@ -261,14 +268,14 @@ export class GroupsWork {
       ),
     );
     await convergence.within(
-      "groups can be left",
+      "members can leave their groups",
       Promise.all(this.#crews.slice(0, -1).map((crew) => crew.leave())),
       () => "a group",
     );
     await this.#clear();
   }
 
-  /** Once all brokers have stopped. */
+  /** Call after all brokers have stopped. */
   check(): GroupsOutcome {
     const { world, cluster } = this.#stage;
     checkReplicas(
@@ -300,7 +307,7 @@ export class GroupsWork {
     };
   }
 
-  /** Makes and deletes the topic that only some subscribe to; and so learns who the controller is. */
+  /** Repeatedly creates and deletes the extra topic, which also keeps the client's idea of the controller current. */
   async #churn(): Promise<void> {
     const client = this.#stage.judgeClient;
     const isOver = (): boolean => !this.#churning;
@@ -312,7 +319,7 @@ export class GroupsWork {
     }
   }
 
-  /** Why the group is not stable, as its members and its coordinator see it. */
+  /** Why the group is not stable yet, according to its members and its coordinator. */
   #unrest({ options: { group, members }, consumers }: Crew): string | undefined {
     if (consumers.length !== members) return `${group} has ${consumers.length} of ${members} processes`;
     const generations = new Set(consumers.map(({ assignment }) => assignment?.generation));
@@ -329,7 +336,7 @@ export class GroupsWork {
       : `${group} is ${described?.state} with ${described?.members.length} of ${members} members`;
   }
 
-  /** As its coordinator has it. */
+  /** The coordinator's view of the group. */
   #describe(group: string) {
     const owner = this.#ownerOf(group);
     return owner && this.#stage.cluster.running(owner.broker)?.groups.describe(group);
@@ -345,7 +352,7 @@ export class GroupsWork {
         if (value === undefined) return `${ledger.group} has not read ${options.name}:${index} at ${offset} of ${name}`;
         if (value !== `${options.name}:${index}`)
           throw new Violation(
-            "a group reads what was written",
+            "a group reads the acknowledged records",
             `${ledger.group} read ${value} at ${offset} of ${name}, where ${options.name}:${index} was acknowledged`,
           );
       }
@@ -353,7 +360,7 @@ export class GroupsWork {
     return undefined;
   }
 
-  /** Every broker lists its own groups, as they are described; members' own commits are what is committed. */
+  /** Invariant 3. Also fetches each group's final offsets, for `checkOffsets`. */
   async #agree(crews: readonly Crew[]): Promise<void> {
     const client = this.#tapped(this.#stage.judge);
     const admin = new GroupAdmin(client);
@@ -363,7 +370,7 @@ export class GroupsWork {
       const same = must(described[index], groupId);
       if (same.groupState !== state || same.protocolType !== protocolType)
         throw new Violation(
-          "what is listed is described",
+          "ListGroups agrees with DescribeGroups",
           `${groupId} is listed as ${state} ${protocolType}, and described as ${same.groupState} ${same.protocolType}`,
         );
       const owner = this.#ownerOf(groupId)?.broker;
@@ -378,13 +385,15 @@ export class GroupsWork {
     for (const { options } of crews)
       if (!names.includes(options.group))
         throw new Violation("every group is listed", `${options.group} is not among ${names.join()}`);
-    // The history does not know the copiers' commits.
+    // The copiers' commits are not in the history.
     for (const group of [...names.filter((name) => name !== COPIERS_GROUP), SIMPLE, BRIEF])
       await this.#stage.world.settle(fetchOffsets(client, group, null));
     await this.#stage.world.settle(client.close());
   }
 
-  /** Static members say nothing when they go, and offsets expire when they like: nothing may be appended while brokers stop. */
+  /**
+   * Removes static members, which send no LeaveGroup, and expiring offsets, so that nothing is appended at shutdown.
+   */
   async #clear(): Promise<void> {
     const client = this.#tapped(this.#stage.judge);
     const admin = new GroupAdmin(client);
@@ -423,7 +432,7 @@ export class GroupsWork {
     return groupPartition(group, this.#draw.offsetsPartitions);
   }
 
-  /** Who leads the group's partition in the latest epoch that there ever was; its own word counts only as long as nobody has a later one. */
+  /** The leader of the group's offsets partition, unless a higher leader epoch than its own has been seen. */
   #ownerOf(group: string): Owner | undefined {
     const wanted = this.#partitionOf(group);
     let owner: Owner | undefined;

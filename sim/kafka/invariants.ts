@@ -4,33 +4,40 @@ import type { Partition } from "../../src/kafka/replication/partition.ts";
 import { Violation } from "../zookeeper/violation.ts";
 import type { ClusterWorld } from "./cluster-world.ts";
 
+// Checked across the running brokers after every event, for each partition that it changed. Invariants:
+// 1. On every replica, log start offset <= high watermark <= log end offset.
+// 2. Each leader epoch has at most one leader, and the leader is in its ISR.
+// 3. A leader's high watermark never decreases, and never exceeds what it has written.
+// 4. Every in-sync replica has written the log up to the leader's high watermark.
+// 5. Every in-sync replica has all that any earlier leader committed.
+
 export interface InvariantsOptions {
-  /** Topics that are not deleted and made again, so that an epoch stands for one leader. */
+  /** Topics that are never recreated, so that a leader epoch identifies one leader. */
   readonly lasting: (topic: string) => boolean;
-  /** Those of them of which nothing is ever lost that a leader has counted as committed. */
+  /** Those of them that may never lose a committed record. */
   readonly keeps: (topic: string) => boolean;
-  /** Replicas may lose with their power what they have acknowledged. */
+  /** Whether replicas may lose acknowledged records in a power failure. */
   readonly unsynced?: boolean;
 }
 
-/** What is remembered of a partition, across brokers and their lives. */
+/** What is remembered about a partition across brokers and restarts. */
 interface Past {
   readonly name: string;
   readonly keeps: boolean;
   replicas: readonly Replica[];
-  /** Who led, by epoch, and the high watermark then. */
+  /** Each epoch's leader, and its latest high watermark. */
   readonly leaders: Map<number, { readonly replica: Replica; highWatermark: number }>;
-  /** The greatest high watermark that any leader ever had, and the last epoch in which there was one. */
+  /** The highest high watermark of any leader so far, and the latest epoch that had a leader. */
   committed: number;
   committedEpoch: number;
 }
 
-/** A partition in one life of a broker, as it was after that broker's last event. */
+/** One broker process's replica, as of that broker's last event. */
 class Replica {
   readonly id: number;
   readonly broker: Broker;
   readonly partition: Partition;
-  /** Undefined where the topic does not last. */
+  /** Undefined for a topic that may be recreated. */
   readonly past: Past | undefined;
   isLeader = false;
   leaderEpoch = -1;
@@ -47,7 +54,7 @@ class Replica {
     this.past = past;
   }
 
-  /** Whether anything has changed. */
+  /** Returns whether anything changed. */
   refresh(): boolean {
     const { isLeader, leaderEpoch, log } = this.partition;
     const { startOffset, highWatermark, writtenOffset, endOffset } = log;
@@ -72,11 +79,10 @@ class Replica {
   }
 }
 
-/** What must hold across the brokers that serve, checked after every event for each partition that it has changed. */
 export class Invariants {
-  /** How often anything was compared. */
+  /** The number of comparisons between a leader and an in-sync replica. */
   comparisons = 0;
-  /** How often a follower had bytes that were not written yet. */
+  /** How often a follower was seen with appended bytes that were not written yet. */
   asynchronousAppends = 0;
   readonly #cluster: ClusterWorld;
   readonly #options: InvariantsOptions;
@@ -104,7 +110,7 @@ export class Invariants {
     });
   }
 
-  /** The broker's replicas take the place of those that it had before. */
+  /** Replaces the tracked replicas of a broker with its current ones. */
   #enlist(id: number, broker: Broker, before: readonly Replica[]): Replica[] {
     const replicas = broker.partitions.map(
       (partition) =>
@@ -143,7 +149,7 @@ export class Invariants {
     for (const replica of running)
       if (replica.isLeader && replica.leaderEpoch > (leader?.leaderEpoch ?? -1)) leader = replica;
     if (leader === undefined || this.#options.unsynced === true) return;
-    // Who does not know yet that it leads no more has nothing to say.
+    // Ignore a deposed leader that has not learned of the newer epoch.
     if (past.keeps && leader.leaderEpoch >= past.committedEpoch) {
       past.committed = Math.max(past.committed, leader.highWatermark);
       past.committedEpoch = leader.leaderEpoch;
@@ -164,35 +170,35 @@ function checkOffsets({ name }: Past, { id, startOffset, highWatermark, writtenO
   );
 }
 
-/** One leader an epoch; its high watermark never falls while it leads, and it counts itself in. */
+/** Invariants 2 and 3. */
 function checkLeader({ name, leaders }: Past, replica: Replica): void {
   const { id, leaderEpoch, inSync, highWatermark, writtenOffset } = replica;
   const known = leaders.get(leaderEpoch);
   if (known !== undefined && known.replica.id !== id)
     throw new Violation(
-      "one leader an epoch",
+      "one leader per epoch",
       `brokers ${known.replica.id} and ${id} led ${name} in epoch ${leaderEpoch}`,
     );
   if (known?.replica === replica && known.highWatermark > highWatermark) {
     throw new Violation(
-      "a leader's high watermark only rises",
+      "a leader's high watermark never decreases",
       `broker ${id} had ${known.highWatermark} for ${name} in epoch ${leaderEpoch}, and now ${highWatermark}`,
     );
   }
   if (!inSync.includes(id))
     throw new Violation(
-      "a leader is in sync",
+      "the leader is in the ISR",
       `broker ${id} leads ${name} in epoch ${leaderEpoch} with the ISR ${inSync.join()}`,
     );
   if (highWatermark > writtenOffset)
     throw new Violation(
-      "a leader counts what is written",
+      "a leader commits only what it has written",
       `broker ${id} has ${writtenOffset} of ${name} written and the high watermark ${highWatermark}`,
     );
   leaders.set(leaderEpoch, { replica, highWatermark });
 }
 
-/** Who is in sync has written what its leader has committed, and has what any leader before has. */
+/** Invariants 4 and 5. */
 function checkInSync(
   { name, committed, committedEpoch }: Past,
   leader: Replica,
@@ -200,13 +206,13 @@ function checkInSync(
 ): void {
   if (writtenOffset < leader.highWatermark) {
     throw new Violation(
-      "what is committed is on all in sync",
+      "committed records are on every in-sync replica",
       `broker ${leader.id} has the high watermark ${leader.highWatermark} of ${name} in epoch ${leaderEpoch} and the ISR ${leader.inSync.join()}, and broker ${id} has ${writtenOffset}`,
     );
   }
   if (leaderEpoch >= committedEpoch && endOffset < committed) {
     throw new Violation(
-      "who is in sync has all that was ever committed",
+      "in-sync replicas have what earlier leaders committed",
       `broker ${id} has ${name} up to ${endOffset} in epoch ${leaderEpoch}, led by ${leader.id}, and ${committed} was committed`,
     );
   }

@@ -8,7 +8,7 @@ const SEGMENT_BYTES = 100_000;
 /** A broker queues a write of more than 64 KiB, and the next large batch does not fit in the same segment. */
 const BURST_BYTES = [70_000, 200, 200, 35_000, 70_000, 200, 200, 35_000];
 
-/** A producer on a compacted topic. Two records of three have a key of their own, and the third leaves gaps. */
+/** A producer on a compacted topic. Two records in three have a unique key. The third is overwritten, leaving gaps. */
 export class KeyedWork {
   readonly #stage: Stage;
   readonly #producer: IdempotentProducer;
@@ -48,12 +48,12 @@ export class KeyedWork {
 
   /** Makes the log roll several times while writes are queued. */
   burst(): void {
-    // In the client's own turn, so that what follows counts as its work.
+    // Run in an event of the client's node, so that the resulting work is attributed to it.
     this.#stage.clientNode(0).host.timers.after(0, () => this.#producer.burst(BURST_BYTES));
   }
 
   rest(): Promise<void> {
-    return this.#stage.convergence.within("clients come to rest", this.#producer.rest(), () => "the keyed producer");
+    return this.#stage.convergence.within("clients stop", this.#producer.rest(), () => "the keyed producer");
   }
 }
 

@@ -20,7 +20,7 @@ import { TransactionHistory } from "./transaction-history.ts";
 import { record } from "./transaction-workload.ts";
 
 /**
- * Mishaps of several steps, each on a healed cluster whose clients keep working. No topic may be created meanwhile,
+ * Multi-step faults, each injected into a healed cluster while clients keep working. No topic may be created meanwhile,
  * since it could be assigned to a broker id that never returns.
  */
 
@@ -31,7 +31,7 @@ export type MaintenanceFault = Fault<MaintenanceKind, "any">;
 const NEW_ID = 101;
 const TRANSACTION_TIMEOUT_MS = 60_000;
 
-/** Returns whether the fault came to pass. Brokers may still be starting. */
+/** Returns whether the fault was injected. Brokers may still be starting. */
 export function maintain({ stage, burst }: StorageScene, { kind, dice }: MaintenanceFault): Promise<boolean> {
   const draws = new Prng(String(dice[0]));
   switch (kind) {
@@ -79,17 +79,17 @@ async function startUnderNewId(stage: Stage, draws: Prng): Promise<boolean> {
   const unwatch = acknowledged.watchProducer(producer);
   producer.start();
   await convergence.until("records are acknowledged", () => (producer.acknowledged.size > 10 ? undefined : at.topic));
-  await convergence.within("clients come to rest", producer.rest(), () => at.topic);
+  await convergence.within("clients stop", producer.rest(), () => at.topic);
 
   await stop(stage, id);
   const meta = `${LOG_DIRECTORY}/${META_PROPERTIES_FILE}`;
   const { files } = node.disk;
   files.rename(meta, `/${META_PROPERTIES_FILE}`);
-  // It may take the logs that it set aside for lost when it returns.
+  // When it returns, it may report the logs that it set aside as lost.
   node.disk.isHarmed = true;
   stage.note(`${node.name} starts as broker ${NEW_ID}`);
   cluster.restartAs(node, NEW_ID);
-  // Usually for longer than it waits for a leader to vouch for the partition.
+  // Usually longer than the broker waits for a leader to confirm the partition.
   await world.run({ forMs: draws.chance(1, 3) ? draws.between(2000, 7000) : 16_000 });
   await stop(stage, id);
   if (draws.chance(1, 2)) files.rename(`/${META_PROPERTIES_FILE}`, meta);
@@ -202,7 +202,7 @@ function flipMarker(node: SimNode, name: string, index: number, byte: number): v
 
 async function stop({ cluster, convergence }: Stage, ...ids: readonly number[]): Promise<void> {
   for (const id of ids) cluster.terminate(id);
-  await convergence.until("a stop ends", () => ids.map((id) => cluster.node(id)).find(({ up }) => up)?.name);
+  await convergence.until("shutdown completes", () => ids.map((id) => cluster.node(id)).find(({ up }) => up)?.name);
 }
 
 async function createTopic(

@@ -11,7 +11,7 @@ export const DAMAGE_REPORTS: readonly string[] = [
   "Corrected the header of a batch; no records were lost",
 ];
 
-/** Log messages of rare branches, which a set of seeds must reach between them. */
+/** Log messages of rare branches that a set of seeds must cover. */
 export const MARKS = [
   "Truncated follower log",
   "Requesting the end offset of an older leader epoch",
@@ -46,7 +46,7 @@ export class Marks {
     if (count !== undefined) this.counts.set(message, count + 1);
   }
 
-  /** The marks that were reached. */
+  /** The messages that were logged, with their counts. */
   get seen(): Readonly<Record<string, number>> {
     return Object.fromEntries([...this.counts].filter(([, count]) => count > 0));
   }

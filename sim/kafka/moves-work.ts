@@ -28,7 +28,7 @@ interface Move {
   readonly second: readonly number[] | null | undefined;
 }
 
-/** Moves partitions of all lasting topics, changes their replication factors, and cancels or redirects some moves. */
+/** Reassigns partitions of all permanent topics, changes replication factors, and cancels or redirects some moves. */
 export class MovesWork {
   readonly #stage: Stage;
   readonly #client: ClusterClient;
@@ -86,7 +86,7 @@ export class MovesWork {
     const client = this.#client;
     const { draws } = client;
     const { cluster } = this.#stage;
-    // Faults aim at a leader of the first topic.
+    // Faults target a leader of the first topic.
     const topic = draws.pick(draws.chance(1, 4) ? this.#topics.slice(0, 1) : this.#topics);
     const described = await orUndefined(client.describe(client.controllerId, [topic]));
     const partitions = described?.topics[0]?.partitions ?? [];
@@ -125,7 +125,7 @@ export class MovesWork {
     );
     for (const { errorCode, errorMessage } of answer?.responses.flatMap(({ partitions }) => partitions) ?? []) {
       if (!EXPECTED.has(errorCode))
-        throw new Violation("reassignments", `a request is answered with ${errorCode}: ${errorMessage}`);
+        throw new Violation("reassignments", `a request failed with ${errorCode}: ${errorMessage}`);
     }
   }
 

@@ -10,17 +10,17 @@ export interface ProducerOptions {
   readonly name: string;
   readonly topic: string;
   readonly partition: number;
-  /** Batches under way at a time. */
+  /** The most batches in flight. */
   readonly window: number;
   readonly pauseMsMax: number;
   readonly valueBytesMax: number;
-  /** Of a record's value now and then; 0: never. */
+  /** The size of an occasional large value, or 0 for none. */
   readonly largeBytes: number;
   /** Without it, records have no key. */
   readonly keyOf?: (index: number) => string;
 }
 
-/** What a broker may answer where nothing is wrong with the batch. */
+/** Retriable errors, which a valid batch may get. */
 const TRANSIENT = new Set<number>([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.LEADER_NOT_AVAILABLE,
@@ -31,16 +31,16 @@ const TRANSIENT = new Set<number>([
 ]);
 
 const RETRY_MS = 60;
-/** An answer that comes so often in a row is no accident. */
+/** After this many consecutive OUT_OF_ORDER_SEQUENCE_NUMBER errors, retrying will not help. */
 const OUT_OF_ORDER_TIMES_MAX = 8;
 const PRODUCE_TIMEOUT_MS = 1500;
 
-/** What a record says: who wrote it, the how manieth of its records it is; what follows is there to fill. */
+/** A record's value: the producer's name and the record's index, padded to `length`. */
 export function valueOf(producer: string, index: number, length = 0): Buffer {
   return Buffer.from(`${producer}:${index} `.padEnd(length, "."));
 }
 
-/** The same without the filling. */
+/** A value without its padding. */
 export function identityOf(value: Buffer): string {
   const text = value.toString("latin1", 0, 64);
   return text.slice(0, text.indexOf(" "));
@@ -51,14 +51,14 @@ interface Batch {
   readonly records: readonly RecordToWrite[];
 }
 
-/** Both kinds of producer: each writes numbered records to one partition. */
+/** A producer that writes numbered records to one partition. */
 abstract class PartitionProducer {
   readonly options: ProducerOptions;
-  /** Records made so far: 0, 1, 2, … */
+  /** The number of records created, which is also the next index. */
   created = 0;
-  /** By record: the offset that was told, -1 where an answer told none. */
+  /** Acknowledged offsets by record index. -1 if the response had no offset. */
   readonly acknowledged = new Map<number, number>();
-  /** What brokers answered, by error code; undefined stands for no answer. */
+  /** Response counts by error code. Undefined stands for no response. */
   readonly answers = new Map<number | undefined, number>();
   /** The longest time between two acknowledgements. */
   longestGapMs = 0;
@@ -78,11 +78,11 @@ abstract class PartitionProducer {
 
   start(): void {
     this.#running = this.run();
-    // What goes wrong in a client is found where it happens.
+    // Fail the run as soon as the client throws.
     this.#running.catch((error: unknown) => this.client.host.fail(error as Error));
   }
 
-  /** Makes no more records; fulfilled when there is nothing left to be acknowledged. */
+  /** Stops creating records, and resolves when none is outstanding. */
   async rest(): Promise<void> {
     this.over = true;
     await this.#running;
@@ -123,7 +123,7 @@ abstract class PartitionProducer {
     return { first, records };
   }
 
-  /** The leader's id, once it is known anew where it was in doubt. */
+  /** The leader's id. Metadata is refreshed first if the last request failed. */
   protected async leader(): Promise<number | undefined> {
     const { topic, partition } = this.options;
     if (this.#stale) await this.client.refresh(topic);
@@ -132,7 +132,7 @@ abstract class PartitionProducer {
     return leader < 0 ? undefined : leader;
   }
 
-  /** What became of a batch; undefined where nobody knows. */
+  /** Sends a batch once. Undefined if the outcome is unknown. */
   protected async attempt(
     leader: number,
     batch: Buffer,
@@ -150,7 +150,7 @@ abstract class PartitionProducer {
       const answer = await this.client.send(leader, produce, 8, request);
       const told = answer.responses[0]?.partitionResponses[0];
       if (told === undefined)
-        throw new Violation("produce", `broker ${leader} answers nothing for ${topic}-${partition}`);
+        throw new Violation("produce", `broker ${leader} returned no result for ${topic}-${partition}`);
       outcome = { error: told.errorCode, offset: told.baseOffset };
     } catch (error) {
       if (!isOperational(error)) throw error;
@@ -169,23 +169,23 @@ abstract class PartitionProducer {
   }
 
   protected refuse(error: number, batch: Batch): never {
-    throw new Violation("produce", `${this.options.name}'s batch at ${batch.first} is answered with ${error}`);
+    throw new Violation("produce", `${this.options.name}'s batch at ${batch.first} failed with error ${error}`);
   }
 }
 
 /**
- * Acks=all and a sequence number for each record, as Apache's producer with enable.idempotence: up to `window` batches
- * follow each other; after a failure those that were not acknowledged go again, one at a time and in their order.
+ * Uses acks=all and sequence numbers, like Apache's producer with enable.idempotence. Up to `window` batches are in
+ * flight. After a failure, unacknowledged batches are retried one at a time, in order.
  *
- * A broker that recovers from a snapshot knows the last batch of each producer only, and takes a repetition of an
- * earlier one for a gap. Then, again as Apache's, the producer goes on under another id, and may repeat itself.
+ * A broker that recovers from a producer snapshot knows only each producer's last batch, and rejects a retry of an
+ * earlier one as out of order. Like Apache's, the producer then takes a new id, which may duplicate records.
  */
 export class IdempotentProducer extends PartitionProducer {
-  /** Records that may be there twice. */
+  /** Records that may be duplicated. */
   readonly repeated = new Set<number>();
   readonly #pending: Batch[] = [];
   #producerId = -1;
-  /** The record that has sequence number 0, and whether any was acknowledged under this id. */
+  /** The index of the record with sequence number 0, and whether this producer id has had an acknowledgement. */
   #firstOfId = 0;
   #isKnown = false;
   #outOfOrder = 0;
@@ -213,7 +213,7 @@ export class IdempotentProducer extends PartitionProducer {
     return this.#producerId >= 0;
   }
 
-  /** Until something fails. */
+  /** Pipelines batches until one fails. */
   async #stream(leader: number): Promise<void> {
     const { draws } = this.client;
     const { window, pauseMsMax } = this.options;
@@ -227,7 +227,7 @@ export class IdempotentProducer extends PartitionProducer {
       this.#pending.push(batch);
       const sent = send(batch).finally(() => flying.delete(sent));
       flying.add(sent);
-      // A leader without a trace of this producer takes any sequence number for the first.
+      // Send the first batch alone: a leader with no state for this producer accepts any sequence number.
       if (flying.size >= (this.#isKnown ? window : 1)) await Promise.race(flying);
       if (this.bursting.length === 0 && draws.chance(1, 2)) await this.think(draws.below(pauseMsMax * 1000 + 1) / 1000);
     }
@@ -260,8 +260,8 @@ export class IdempotentProducer extends PartitionProducer {
     if (this.#outOfOrder > OUT_OF_ORDER_TIMES_MAX && oldest !== undefined) {
       if (this.options.window === 1)
         throw new Violation(
-          "what is acknowledged stays",
-          `${this.options.name}:${oldest.first} comes next, and is out of order`,
+          "acknowledged records survive",
+          `${this.options.name}:${oldest.first} is the next record, but was rejected as out of order`,
         );
       for (const batch of this.#pending)
         for (const index of batch.records.keys()) this.repeated.add(batch.first + index);
@@ -274,13 +274,13 @@ export class IdempotentProducer extends PartitionProducer {
   }
 }
 
-/** Acks=1, and nothing is ever sent twice. */
+/** Uses acks=1 and never retries. */
 export class PlainProducer extends PartitionProducer {
-  /** By record: the leader epoch in which it was acknowledged, where that is certain. */
+  /** The leader epoch in which each record was acknowledged, where it is certain. */
   readonly epochs = new Map<number, number>();
   readonly #epochOf: (broker: number) => number | undefined;
 
-  /** `epochOf`: in which epoch a broker has the partition at this moment, for who can look into brokers. */
+  /** `epochOf` returns a broker's current leader epoch for the partition. Only the simulation can provide it. */
   constructor(
     client: ClusterClient,
     options: ProducerOptions,

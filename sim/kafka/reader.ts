@@ -11,9 +11,9 @@ import { identityOf } from "./producers.ts";
 export interface ReaderOptions {
   readonly topic: string;
   readonly partition: number;
-  /** Records may go at the log's start, so that what comes next may lie further on. */
+  /** Whether retention may delete records ahead of the reader. */
   readonly retained: boolean;
-  /** Records that were read may be gone, and others in their place. */
+  /** Whether records that were read may be truncated and replaced. */
   readonly mayGo: boolean;
   readonly maxWaitMs: number;
   readonly maxBytes: number;
@@ -23,7 +23,7 @@ const LATEST = -1;
 const EARLIEST = -2;
 const RETRY_MS = 80;
 
-/** Errors after which a reader asks who leads, and reads on. */
+/** Errors after which the reader refreshes its metadata and retries. */
 const TRANSIENT = new Set<number>([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.LEADER_NOT_AVAILABLE,
@@ -34,15 +34,17 @@ const TRANSIENT = new Set<number>([
 ]);
 
 /**
- * Reads one partition from its start, each record once, mostly from the leader and now and then from another replica.
- * What was readable once stays so, at its offset, and no offset is left out.
+ * Reads one partition from the start, mostly from the leader and sometimes from a follower. Invariants:
+ * 1. Every batch has a valid checksum, and every record is below the high watermark.
+ * 2. No offset is skipped.
+ * 3. A record that was read stays readable, with the same value at the same offset.
  */
 export class PartitionReader {
   readonly options: ReaderOptions;
-  /** What each offset held, by offset. */
+  /** Values by offset. */
   readonly seen = new Map<number, string>();
   position = 0;
-  /** Answers of replicas that did not lead. */
+  /** The number of successful fetches from followers. */
   fromFollowers = 0;
   readonly #client: ClusterClient;
   readonly #cursor = new RecordCursor();
@@ -85,7 +87,7 @@ export class PartitionReader {
     }
   }
 
-  /** False where it has to ask who leads. */
+  /** Returns false if metadata must be refreshed. */
   async #read(known: KnownPartition): Promise<boolean> {
     const { topic, partition, maxWaitMs, maxBytes } = this.options;
     const broker = this.#client.draws.chance(1, 6) ? this.#client.draws.pick(known.replicas) : known.leader;
@@ -110,12 +112,12 @@ export class PartitionReader {
     });
     const told = answer.responses[0]?.partitions[0];
     if (told === undefined)
-      throw new Violation("fetch", `broker ${broker} answers ${answer.errorCode}, and nothing for ${this.#name}`);
+      throw new Violation("fetch", `broker ${broker} returned ${answer.errorCode} and no result for ${this.#name}`);
     const { errorCode: error, records, highWatermark } = told;
     if (error === ErrorCode.OFFSET_OUT_OF_RANGE) return broker !== known.leader || this.#outOfRange(known);
     if (TRANSIENT.has(error)) return broker !== known.leader;
     if (error !== ErrorCode.NONE)
-      throw new Violation("fetch", `broker ${broker} answers ${error} for ${this.#name} at ${this.position}`);
+      throw new Violation("fetch", `broker ${broker} returned error ${error} for ${this.#name} at ${this.position}`);
     if (broker !== known.leader) this.fromFollowers += 1;
     this.#take(Buffer.concat(records ?? []), highWatermark, broker);
     return true;
@@ -136,13 +138,13 @@ export class PartitionReader {
         if (offset < from) continue;
         if (offset >= highWatermark)
           throw new Violation(
-            "only what is committed is read",
-            `broker ${broker} showed offset ${offset} of ${this.#name}, and the high watermark ${highWatermark}`,
+            "only committed records are read",
+            `broker ${broker} served offset ${offset} of ${this.#name} with high watermark ${highWatermark}`,
           );
         if (offset !== this.position && !this.options.mayGo)
           throw new Violation(
-            "no offset is left out",
-            `broker ${broker} showed ${offset} of ${this.#name} where ${this.position} comes next`,
+            "no offset is skipped",
+            `broker ${broker} served ${offset} of ${this.#name} where ${this.position} comes next`,
           );
         this.#put(
           offset,
@@ -161,12 +163,12 @@ export class PartitionReader {
     if (before !== undefined && before !== value && !this.options.mayGo)
       throw new Violation(
         "an offset has one value",
-        `broker ${broker} showed ${value} at ${offset} of ${this.#name}, where ${before} was before`,
+        `broker ${broker} served ${value} at ${offset} of ${this.#name}, where ${before} was before`,
       );
     this.seen.set(offset, value);
   }
 
-  /** The leader, in the epoch that it was asked in, does not have what comes next. */
+  /** Handles OFFSET_OUT_OF_RANGE from the leader of the requested epoch. */
   async #outOfRange({ leader, leaderEpoch }: KnownPartition): Promise<boolean> {
     const { retained, mayGo } = this.options;
     const [earliest, latest] = await Promise.all([
@@ -176,15 +178,15 @@ export class PartitionReader {
     if (earliest === undefined || latest === undefined) return false;
     if (retained && this.position < earliest) this.position = earliest;
     else if (mayGo && this.position > latest) this.position = latest;
-    // Between the two questions a record may have come.
+    // A position within the range is fine: records may have arrived since the fetch.
     else if (!mayGo && this.position > latest) {
       throw new Violation(
-        "what was read stays",
+        "records that were read survive",
         `broker ${leader}, leader in epoch ${leaderEpoch}, has nothing at ${this.position} of ${this.#name}, but ${earliest} to ${latest}`,
       );
     } else if (!retained && this.position < earliest) {
       throw new Violation(
-        "what was read stays",
+        "records that were read survive",
         `broker ${leader}, leader in epoch ${leaderEpoch}, has ${this.#name} from ${earliest} on only`,
       );
     }

@@ -14,7 +14,7 @@ export interface RecordsDraw extends Pick<
   Draw,
   "unclean" | "retained" | "synced" | "producers" | "readers" | "churnPauseMsMax"
 > {
-  /** What differs for producers of other partitions than the first, at whose leader faults aim. */
+  /** Overrides for the producers of all partitions but the first, whose leader the faults target. */
   readonly background?: Partial<Draw["producers"]>;
 }
 
@@ -25,9 +25,9 @@ export interface RecordsOutcome {
   readonly topicsMade: number;
   readonly topicsDeleted: number;
   readonly partitionsAdded: number;
-  /** Answers to producers by error code. */
+  /** Produce response counts by error code. */
   readonly answers: Readonly<Record<string, number>>;
-  /** How often brokers logged what only rare branches log. */
+  /** How often brokers logged each message of a rare branch. */
   readonly marks: Readonly<Record<string, number>>;
 }
 
@@ -37,12 +37,18 @@ const LOOSE = "loose";
 export const RECORD_TOPICS: readonly string[] = [SAFE, LOOSE];
 const REPLICAS_MAX = 3;
 
-/** Whether records that consumers have read may be gone with a leader that was never in sync. */
+/** Whether an unclean leader election may lose records that consumers have read. */
 export function mayBeUnclean(draw: Pick<Draw, "unclean">, topic: string): boolean {
   return topic === LOOSE && draw.unclean;
 }
 
-/** Producers of both kinds and readers on every partition of two topics, and topics that come and go. */
+/**
+ * The record workload: idempotent and plain producers and readers on two topics, plus topic churn. Besides the
+ * invariants of check-records.ts and reader.ts:
+ * 1. No leader sends a corrupt batch to a follower.
+ * 2. No replica truncates below its high watermark, unless unclean elections or power failures are possible.
+ * 3. Partitions that were added survive.
+ */
 export class RecordsWork {
   readonly #stage: Stage;
   readonly #draw: RecordsDraw;
@@ -125,12 +131,12 @@ export class RecordsWork {
     stage.keepKnowing(SAFE);
   }
 
-  /** Of the first partition, as clients know it. */
+  /** The leader of the first partition, according to the clients' metadata. */
   get leader(): number | undefined {
     return known(this.#stage.judgeClient.partition(SAFE, 0)?.leader);
   }
 
-  /** Everybody who writes is heard. */
+  /** Waits until every producer gets a new acknowledgement. */
   async progress(): Promise<void> {
     const before = this.#producers.map((producer) => producer.acknowledged.size);
     await this.#stage.convergence.until("records are acknowledged", () => {
@@ -141,20 +147,20 @@ export class RecordsWork {
 
   /** No more topics or partitions are created. */
   endChurn(): Promise<void> {
-    return this.#stage.convergence.within("clients come to rest", this.#churn.rest(), () => "topic changes");
+    return this.#stage.convergence.within("clients stop", this.#churn.rest(), () => "topic changes");
   }
 
-  /** All come to rest, and everything is read. */
+  /** Stops the producers and the topic churn, and waits until everything is read. */
   async rest(): Promise<void> {
     const { convergence, judgeClient } = this.#stage;
     await convergence.within(
-      "clients come to rest",
+      "clients stop",
       Promise.all([...this.#producers, this.#churn].map((one) => one.rest())),
       () => "a producer",
     );
     for (const name of this.#churn.names)
       await convergence.within("topics can be deleted", removeTopic(judgeClient, name), () => name);
-    // The latest partition may be younger than the last agreement.
+    // A partition may have been added since the last convergence.
     await convergence.agreed({ preferred: true });
     await convergence.until("everything can be read", () => {
       const late = this.#readers.find(
@@ -163,21 +169,18 @@ export class RecordsWork {
       return late && `${partitionName(late.options.topic, late.options.partition)} is read up to ${late.position}`;
     });
     await convergence.within(
-      "readers come to rest",
+      "readers stop",
       Promise.all(this.#readers.map((reader) => reader.rest())),
       () => "a reader",
     );
   }
 
-  /** Holds what there is in the end against those who wrote and read. */
+  /** Checks the final logs against the producers and the readers. */
   check(finals: readonly FinalLog[]): void {
     const { unclean, retained } = this.#draw;
     const added = finals.filter(({ topic, partition }) => topic === SAFE && partition >= SAFE_PARTITIONS);
     if (added.length < this.#churn.grown)
-      throw new Violation(
-        "partitions that were added stay",
-        `${SAFE} has gained ${added.length} of ${this.#churn.grown}`,
-      );
+      throw new Violation("added partitions survive", `${SAFE} has gained ${added.length} of ${this.#churn.grown}`);
     for (const final of finals.filter(({ topic }) => RECORD_TOPICS.includes(topic))) {
       const promises = { unclean: final.topic !== SAFE && unclean, retained: final.topic !== SAFE && retained };
       const here = (options: { readonly topic: string; readonly partition: number }): boolean =>
@@ -231,13 +234,13 @@ export class RecordsWork {
     )
       return;
     this.#stage.fail(
-      new Violation("what is committed stays", `broker ${line.broker} truncates ${JSON.stringify(line.fields)}`),
+      new Violation("committed records survive", `broker ${line.broker} truncates ${JSON.stringify(line.fields)}`),
     );
   }
 
   /**
-   * Whether records that consumers have read may be gone: after an unclean election, or where a leader loses its power
-   * before it has synced what all others have. What was acknowledged stays in the second case.
+   * Whether records that consumers have read may be lost: in an unclean election, or when a leader loses power before
+   * it syncs records that its followers have. In the second case, acknowledged records still survive.
    */
   #mayGo(topic: string): boolean {
     return this.#draw.synced || (this.#draw.unclean && topic.startsWith(LOOSE));

@@ -55,8 +55,8 @@ export interface Placement {
 }
 
 /**
- * The partitions that may lose files on this broker: lasting ones with clean elections that are neither moving nor
- * harmed already. Call while the broker runs.
+ * The partitions that may lose files on this broker: those of permanent topics without unclean elections that are
+ * neither moving nor damaged already. Call while the broker runs.
  */
 export function removablePartitions(
   { cluster, convergence, topics, mayBeUnclean }: Stage,

@@ -12,13 +12,13 @@ const BASE_OFFSET_BYTES = 8;
 const LEADER_EPOCH_AT = 12;
 const LEADER_EPOCH_BYTES = 4;
 const RECORDS_AT = 61;
-/** So many batches at the end of a log may still be read. */
+/** The number of batches at the end of a log that clients may still read. */
 const RECENT_BATCHES = 10;
 
 export interface RotOptions extends TopicPartition {
   /** Brokers may lose power, so only a flushed copy is safe. */
   readonly synced: boolean;
-  /** The broker is killed in the same moment. */
+  /** Whether the broker is killed at the same moment. */
   readonly crashes: boolean;
   readonly dice: readonly [batch: number, byte: number];
 }
@@ -31,7 +31,7 @@ interface StoredBatch {
   readonly lastOffset: number;
 }
 
-/** Any partition of the topics. A third of the time it is the first, at whose leader other faults aim. */
+/** Any partition of the topics. A third of the time it is the first, whose leader other faults target. */
 export function choosePartition(cluster: ClusterWorld, topics: readonly string[], die: number): TopicPartition {
   const hosted = cluster.brokerIds
     .flatMap((id) => cluster.running(id)?.partitions ?? [])

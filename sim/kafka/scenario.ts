@@ -13,15 +13,15 @@ import { makeTopic, type TopicToMake } from "./topic-churn.ts";
 
 export interface ScenarioOptions {
   readonly members?: number;
-  /** Lines of server.properties, beside and after the usual ones. */
+  /** Lines of server.properties, which override the defaults below. */
   readonly settings?: readonly string[];
-  /** Topics on which a replica that is not in sync may come to lead. */
+  /** Topics that allow unclean leader election. */
   readonly unclean?: readonly string[];
-  /** Brokers lose their power without having synced what they acknowledged. */
+  /** Whether brokers lose power with acknowledged records unsynced. */
   readonly unsynced?: boolean;
-  /** Topics that go, and come again under the same name. */
+  /** Topics that are deleted and recreated under the same name. */
   readonly remade?: readonly string[];
-  /** Topics that are there in the end. */
+  /** Topics that must exist at the end. */
   readonly topics: readonly string[];
   readonly seed?: string;
   readonly print?: (line: string) => void;
@@ -44,7 +44,7 @@ const USUAL = [
   "auto.create.topics.enable=false",
 ];
 
-/** Three brokers, a member or more, and a client on a node of its own: everything is whole in the beginning, and again in the end. */
+/** The harness for scripted Kafka scenarios: three brokers, one or more members and a client node. */
 export class Scenario {
   readonly world: World;
   readonly cluster: ClusterWorld;
@@ -88,7 +88,7 @@ export class Scenario {
     });
   }
 
-  /** Brokers serve when `script` begins. In the end all is healed and started, comes together, is compared byte by byte, and stops. */
+  /** All brokers are serving when `script` starts. Most scripts end with `finish`. */
   static play(options: ScenarioOptions, script: (scenario: Scenario) => Promise<void>): Promise<void> {
     return withTripwires(async () => {
       const scenario = new Scenario(options);
@@ -99,7 +99,7 @@ export class Scenario {
     });
   }
 
-  /** Another client, on the node of the first. */
+  /** Another client on the same node. */
   newClient(): ClusterClient {
     this.#clients += 1;
     return new ClusterClient({
@@ -111,19 +111,19 @@ export class Scenario {
     });
   }
 
-  /** The controller's id, as soon as anybody knows it. */
+  /** The controller's id. Waits until there is one. */
   async controller(): Promise<number> {
     while (this.client.controllerId < 0) await this.world.settle(this.client.describe(1, []));
     return this.client.controllerId;
   }
 
-  /** Two brokers beside this one. */
+  /** The other two brokers. */
   others(broker: number): readonly [number, number] {
     const [one, two] = this.cluster.brokerIds.filter((id) => id !== broker);
     return [must(one, "another broker"), must(two, "a third broker")];
   }
 
-  /** One partition on all brokers, broker 1 first, unless said otherwise. */
+  /** Creates a topic, by default with one partition on brokers 1, 2 and 3. */
   async topic(name: string, topic: Partial<Omit<TopicToMake, "name">> = {}): Promise<void> {
     const {
       partitions = 1,
@@ -134,13 +134,13 @@ export class Scenario {
     await this.world.settle(
       makeTopic(this.client, { name, partitions, replicas, assignments, ...(settings && { settings }) }),
     );
-    await this.convergence.until("a topic is made", () =>
+    await this.convergence.until("a topic is created", () =>
       this.replica(1, name)?.leaderEpoch === -1 ? name : undefined,
     );
     await this.run(500);
   }
 
-  /** Writes a batch a value to a broker, whether it leads or not. The last error code; undefined where no answer came. */
+  /** Sends each value as one batch to the broker, leader or not. Returns the last error code, if it responded. */
   async write(
     broker: number,
     topic: string,
@@ -150,7 +150,7 @@ export class Scenario {
     return this.world.settle(this.writing(broker, topic, values, options));
   }
 
-  /** The same, without letting time pass. */
+  /** Like `write`, but does not advance simulated time. */
   async writing(
     broker: number,
     topic: string,
@@ -194,7 +194,7 @@ export class Scenario {
     return undefined;
   }
 
-  /** Among brokers that run and think that they lead: who has the latest epoch. */
+  /** Of the running brokers that consider themselves the leader, the one with the highest epoch. */
   leader(topic: string, partition = 0): number | undefined {
     const leaders = this.cluster.brokerIds.filter((id) => this.replica(id, topic, partition)?.isLeader === true);
     return leaders.toSorted(
@@ -203,13 +203,13 @@ export class Scenario {
     )[0];
   }
 
-  /** As the leader has it. */
+  /** The leader's view of the ISR. */
   isr(topic: string, partition = 0): readonly number[] {
     const leader = this.leader(topic, partition);
     return leader === undefined ? [] : (this.replica(leader, topic, partition)?.inSync ?? []).toSorted((a, b) => a - b);
   }
 
-  /** Lines with this message. */
+  /** The log lines so far with this message. */
   heard(message: string, broker?: number): readonly HeardLine[] {
     return this.#heard.filter((line) => line.message === message && (broker === undefined || line.broker === broker));
   }
@@ -230,7 +230,7 @@ export class Scenario {
     this.cluster.restart(this.cluster.node(broker));
   }
 
-  /** Resolves once the broker has stopped; it is down then. */
+  /** Performs a controlled shutdown and waits for the process to exit. */
   async stop(broker: number): Promise<void> {
     this.cluster.terminate(broker);
     await this.until(`broker ${broker} stops`, () => !this.cluster.node(broker).up, 60_000);
@@ -243,7 +243,10 @@ export class Scenario {
     this.world.net.partition([node], [...members, ...brokers.filter((one) => one !== node)]);
   }
 
-  /** All works again; the values of each partition, by name, as its leader has them, which is what all replicas have. */
+  /**
+   * Heals all faults, waits for convergence, compares the replicas byte by byte, and stops the brokers. Returns each
+   * partition's values by partition name.
+   */
   async finish(): Promise<ReadonlyMap<string, readonly string[]>> {
     const { cluster, convergence } = this;
     this.world.net.heal();

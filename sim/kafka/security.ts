@@ -3,8 +3,8 @@ import type { ClientSecurity } from "../../src/kafka/client/security.ts";
 import { plainLogin } from "../../src/kafka/security/sasl/plain.ts";
 
 /**
- * A secured cluster: every connection logs in, and logs in again every few seconds. Nobody is a super user, so every
- * request passes through the authorizer.
+ * A secured cluster: every connection authenticates, and re-authenticates every few seconds. There are no super users,
+ * so every request passes through the authorizer.
  */
 export const SECURED_SETTINGS = [
   "security.inter.broker.protocol=SASL_PLAINTEXT",

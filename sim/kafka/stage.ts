@@ -18,20 +18,26 @@ export interface StageOptions {
   readonly seed: string;
   readonly world: Omit<WorldOptions, "seed">;
   readonly shape: ClusterShape;
-  /** Topics that are there in the end, and never go meanwhile. */
+  /** Permanent topics: never deleted during the run. */
   readonly topics: readonly string[];
   readonly mayBeUnclean: (topic: string) => boolean;
   /** Whether brokers may lose power. */
   readonly synced: boolean;
   readonly print?: ((line: string) => void) | undefined;
   readonly onEvent?: WorldOptions["onEvent"];
-  /** Listens to what brokers say to members. */
+  /** Records the brokers' ZooKeeper traffic. */
   readonly tap?: ((world: World) => ClientTap) | undefined;
 }
 
 const TIMEOUT_MS = 4000;
 
-/** A cluster, a judge beside it, and all that is looked at while works of clients go on. */
+/**
+ * What all workloads of a seeded run share: the cluster, a checker node with its client, and the checkers.
+ *
+ * Invariants:
+ * 1. A broker reports damage only if a fault has harmed its disk.
+ * 2. No broker reports a restore from backup, since these worlds perform none.
+ */
 export class Stage {
   readonly world: World;
   readonly cluster: ClusterWorld;
@@ -42,11 +48,11 @@ export class Stage {
   readonly acknowledged = new Acknowledged();
   readonly lastCopies: LastCopies;
   readonly tap: ClientTap | undefined;
-  /** Those who hear each line that a broker logs. */
+  /** Called for each line that a broker logs. */
   readonly hearers: ((line: HeardLine) => void)[] = [];
   readonly topics: readonly string[];
   readonly mayBeUnclean: (topic: string) => boolean;
-  /** Of a broker's disk that is not slowed down. */
+  /** The normal latency of a broker's disk. */
   readonly diskLatencyMs: Range;
   readonly #print: StageOptions["print"];
   readonly #synced: boolean;
@@ -98,7 +104,7 @@ export class Stage {
     return must(clients[index % clients.length], "client");
   }
 
-  /** Where faults fall, as far as works do not say more. */
+  /** Builds the fault injector's view of the cluster, with the targets that the workloads supply. */
   scene(more: Pick<Scene, "leader" | "coordinator" | "ambushes">): Scene {
     return {
       ...more,
@@ -110,19 +116,19 @@ export class Stage {
     };
   }
 
-  /** Who waits for a line waits no longer. */
+  /** Cancels the kills that are still waiting for a log line. */
   endAmbushes(): void {
     this.#ambushes = [];
   }
 
-  /** Fails the run in an event of its own: thrown where it is found, it would be the broker's. */
+  /** Fails the run in a separate event. Thrown directly, the error would count as the broker's own. */
   fail(violation: Error): void {
     this.world.after(0, () => {
       throw violation;
     });
   }
 
-  /** Says in the printed log what a fault has done. */
+  /** Adds a fault's effect to the printed log. */
   note(text: string): void {
     this.#print?.(`${this.world.nowMs.toFixed(3)} FAULT ${text}`);
   }
@@ -131,7 +137,7 @@ export class Stage {
     this.#looking = false;
   }
 
-  /** So that faults find the controller and a leader. */
+  /** Keeps refreshing the topic's metadata, so that faults can target the controller and a leader. */
   keepKnowing(topic: string): void {
     const ask = async (): Promise<void> => {
       while (this.#looking) {
@@ -148,14 +154,14 @@ export class Stage {
         new Violation("damage has a cause", `broker ${line.broker}: ${line.message} ${JSON.stringify(line.fields)}`),
       );
     if (line.message.includes("was restored from an older copy"))
-      this.fail(new Violation("only a restore is taken for one", `broker ${line.broker}: ${line.message}`));
+      this.fail(new Violation("no restore is reported without one", `broker ${line.broker}: ${line.message}`));
     for (const hear of this.hearers) hear(line);
     const ambush = this.#ambushes.findIndex(({ message }) => message === line.message);
     if (ambush >= 0) for (const { hear } of this.#ambushes.splice(ambush, 1)) hear(this.cluster.node(line.broker));
   }
 }
 
-/** Undefined where nobody is known. */
+/** Maps the protocol's -1 to undefined. */
 export function known(id: number | undefined): number | undefined {
   return id === undefined || id < 0 ? undefined : id;
 }

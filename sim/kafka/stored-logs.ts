@@ -23,7 +23,13 @@ import { Violation } from "../zookeeper/violation.ts";
 import { LOG_DIRECTORY } from "./cluster-world.ts";
 import { identityOf } from "./producers.ts";
 
-/** A batch by its place in a log's bytes. */
+// Reads partition logs from a broker's disk and compares replicas. Invariants:
+// 1. A log holds only whole batches with valid checksums.
+// 2. Offsets increase, without gaps unless the log is compacted, and leader epochs never decrease.
+// 3. Replicas are byte-identical from the highest of their start offsets.
+// 4. Each leader epoch checkpoint matches its log's batches and the other replicas' checkpoints.
+
+/** A batch and its position in the log's bytes. */
 interface StoredBatch {
   readonly firstOffset: number;
   readonly lastOffset: number;
@@ -32,19 +38,19 @@ interface StoredBatch {
   readonly size: number;
 }
 
-/** What a broker's disk holds of one partition. */
+/** One partition as stored on a broker's disk. */
 export interface StoredLog {
   readonly name: string;
   readonly broker: string;
   /** Of the first segment. */
   readonly baseOffset: number;
-  /** All segments, one after the other. */
+  /** All segments, concatenated. */
   readonly bytes: Buffer;
   readonly batches: readonly StoredBatch[];
   readonly epochs: readonly LeaderEpochStart[];
 }
 
-/** Directories of partitions by name, `…-delete` among them. */
+/** The names of partition directories, including those that end in `-delete`. */
 export function partitionDirectories(files: StoredFiles): string[] {
   return files
     .list(LOG_DIRECTORY)
@@ -59,7 +65,7 @@ export const KEYED_TOPIC = "keyed";
 /** Holds the bytes that a broker has set aside. */
 const SET_ASIDE_DIRECTORY = "@set-aside-0";
 
-/** Each replica compacts such a log by itself, at times of its own. */
+/** Each replica compacts such a log independently, so their bytes differ. */
 export function isCompacted(name: string): boolean {
   return [GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC, COMPACTED_TOPIC, KEYED_TOPIC].some((topic) =>
     name.startsWith(`${topic}-`),
@@ -70,7 +76,7 @@ export function isOffsetsLog(name: string): boolean {
   return name.startsWith(`${GROUP_METADATA_TOPIC}-`);
 }
 
-/** A partition in which cleaned segments are about to take the place of others, so that its files alone do not tell what it holds. */
+/** Names a partition in which the cleaner is swapping segments, so that its .log files may be incomplete. */
 export function exchangeUnderWay(files: StoredFiles): string | undefined {
   return partitionDirectories(files).find(
     (name) => isCompacted(name) && files.list(`${LOG_DIRECTORY}/${name}`).some((file) => file.name.endsWith(".swap")),
@@ -90,7 +96,7 @@ export function storedLogs(
   return logs;
 }
 
-/** The base offsets of the segments in a partition's directory, rising. */
+/** The base offsets of a partition's segments, in ascending order. */
 export function segmentsIn(files: StoredFiles, name: string): number[] {
   const found = files.list(`${LOG_DIRECTORY}/${name}`).flatMap((file) => parseSegmentFile(file.name) ?? []);
   return found
@@ -122,13 +128,13 @@ function readLog(files: StoredFiles, name: string): StoredLog {
     };
     const before = batches.at(-1);
     if (!isBatchChecksumValid(bytes, at, size))
-      throw new Violation("logs are whole", `${files.name} has a damaged batch at ${batch.firstOffset} of ${name}`);
+      throw new Violation("logs are intact", `${files.name} has a damaged batch at ${batch.firstOffset} of ${name}`);
     const follows =
       before === undefined ||
       (isCompacted(name) ? batch.firstOffset > before.lastOffset : batch.firstOffset === before.lastOffset + 1);
     if (!follows || batch.leaderEpoch < (before?.leaderEpoch ?? -1)) {
       throw new Violation(
-        "logs are whole",
+        "logs are intact",
         `${files.name} has ${name} at ${batch.firstOffset} in epoch ${batch.leaderEpoch} after ${before?.lastOffset} in epoch ${before?.leaderEpoch}`,
       );
     }
@@ -136,8 +142,8 @@ function readLog(files: StoredFiles, name: string): StoredLog {
   }
   if (at !== bytes.length)
     throw new Violation(
-      "logs are whole",
-      `${files.name} has ${bytes.length - at} bytes behind the last batch of ${name}`,
+      "logs are intact",
+      `${files.name} has ${bytes.length - at} bytes after the last batch of ${name}`,
     );
   const epochs = parseLeaderEpochs(files.read(`${path}/${LEADER_EPOCH_FILE}`)?.toString() ?? "", path);
   return { name, broker: files.name, baseOffset: segments[0] ?? 0, bytes, batches, epochs };
@@ -148,7 +154,7 @@ export function endOf(log: StoredLog): number {
   return last === undefined ? 0 : last.lastOffset + 1;
 }
 
-/** By leader epoch: the offset behind its last record. */
+/** The end offset of each leader epoch. */
 export function epochEndsOf(log: StoredLog): Map<number, number> {
   return new Map(log.batches.map(({ leaderEpoch, lastOffset }) => [leaderEpoch, lastOffset + 1]));
 }
@@ -169,7 +175,7 @@ export function recordsOf(log: StoredLog): Map<number, string> {
   return records;
 }
 
-/** Replicas hold the same bytes from the greatest of their starts on, and know the same epochs of those. */
+/** Invariants 3 and 4. */
 export function checkEqual(logs: readonly (readonly [log: StoredLog, startOffset: number])[]): void {
   const [first, ...others] = logs;
   if (first === undefined) return;
@@ -187,7 +193,7 @@ export function checkEqual(logs: readonly (readonly [log: StoredLog, startOffset
     const [known, others2] = [epochsFrom(model, from), epochsFrom(log, from)];
     if (known !== others2)
       throw new Violation(
-        "replicas know the same epochs",
+        "replicas have the same leader epochs",
         `${log.name} from ${from} on: ${model.broker} has ${known}; ${log.broker} has ${others2}`,
       );
   }
@@ -206,7 +212,7 @@ function describe(log: StoredLog, from: number): string {
   return `${log.broker} has ${runs.length > 12 ? `… ${runs.slice(-12).join(" ")}` : runs.join(" ")}`;
 }
 
-/** Those in which something was written. */
+/** The checkpoint's epochs that have records. */
 function epochsFrom(log: StoredLog, from: number): string {
   const written = log.epochs.filter(({ startOffset }) => startOffset < endOf(log));
   return written
@@ -215,7 +221,7 @@ function epochsFrom(log: StoredLog, from: number): string {
     .join(" ");
 }
 
-/** The file says what the batches say. */
+/** The leader epoch checkpoint must match the batches. */
 function checkEpochs(log: StoredLog, from: number): void {
   let epoch = -1;
   const fromBatches: string[] = [];
@@ -227,7 +233,7 @@ function checkEpochs(log: StoredLog, from: number): void {
   const known = epochsFrom(log, from);
   if (known !== fromBatches.join(" "))
     throw new Violation(
-      "epochs are those of the batches",
+      "the leader epoch checkpoint matches the batches",
       `${log.broker} has ${log.name} in ${fromBatches.join(" ")}, and its file says ${known}`,
     );
 }

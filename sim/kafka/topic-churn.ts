@@ -14,7 +14,7 @@ export interface TopicToMake {
   readonly name: string;
   readonly partitions: number;
   readonly replicas: number;
-  /** By partition, the preferred leader first; without it the controller chooses. */
+  /** Replicas by partition, the preferred leader first. If absent, the controller assigns them. */
   readonly assignments?: readonly (readonly number[])[] | undefined;
   readonly settings?: Readonly<Record<string, string>>;
 }
@@ -22,7 +22,7 @@ export interface TopicToMake {
 const RETRY_MS = 100;
 const ADMIN_TIMEOUT_MS = 3000;
 
-/** What a controller may answer where it is busy, or new, or too few brokers live. */
+/** Errors from a controller that is busy or has changed, or when too few brokers are alive. */
 const TRANSIENT = new Set<number>([
   ErrorCode.NOT_CONTROLLER,
   ErrorCode.REQUEST_TIMED_OUT,
@@ -36,10 +36,10 @@ const GROWN_OR_GONE = new Set<number>([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.INVALID_TOPIC_EXCEPTION,
 ]);
-/** Partitions that the lasting topic gains in a run. */
+/** The most partitions that are added to the permanent topic in a run. */
 const GROWTH_MAX = 2;
 
-/** Asks whoever is the controller, until the topic is there. */
+/** Retries CreateTopics until the topic exists. Returns false if `isOver` ends the retries first. */
 export async function makeTopic(
   client: ClusterClient,
   topic: TopicToMake,
@@ -64,7 +64,7 @@ export async function makeTopic(
   });
 }
 
-/** The same, until it is gone, as far as the controller knows. */
+/** Retries DeleteTopics until the controller has accepted it, or no longer knows the topic. */
 export async function removeTopic(
   client: ClusterClient,
   name: string,
@@ -83,7 +83,7 @@ export async function removeTopic(
   });
 }
 
-/** The same, until it has so many partitions, or is found to be gone. */
+/** Retries CreatePartitions until the topic has `count` partitions or no longer exists. */
 export async function growTopic(
   client: ClusterClient,
   name: string,
@@ -102,7 +102,7 @@ export async function growTopic(
 }
 
 function check(what: string, code: number): "again" {
-  if (!TRANSIENT.has(code)) throw new Violation("topics", `${what} is answered with ${code}`);
+  if (!TRANSIENT.has(code)) throw new Violation("topics", `${what} failed with error ${code}`);
   return "again";
 }
 
@@ -123,12 +123,12 @@ async function untilDone(
   return false;
 }
 
-/** Makes topics, writes a little to them, grows and deletes them again, under few names; and grows one that lasts. */
+/** Creates, writes to, grows and deletes topics under a few reused names. Also grows one permanent topic. */
 export class TopicChurn {
   readonly names: readonly string[] = ["passing-a", "passing-b"];
   made = 0;
   deleted = 0;
-  /** Partitions that the lasting topic was said to have gained. */
+  /** The acknowledged number of partitions added to the permanent topic. */
   grown = 0;
   readonly #lasting: TopicToMake;
   readonly #client: ClusterClient;
@@ -152,7 +152,7 @@ export class TopicChurn {
     this.#running.catch((error: unknown) => this.#client.host.fail(error as Error));
   }
 
-  /** Fulfilled when nothing is under way; topics may be left. */
+  /** Resolves when no request is in flight. Topics may remain. */
   async rest(): Promise<void> {
     this.#over = true;
     await this.#running;
@@ -184,7 +184,7 @@ export class TopicChurn {
     }
   }
 
-  /** What becomes of it does not matter: another topic may be meant already. */
+  /** The outcome is ignored, since the metadata may be that of an earlier topic with this name. */
   async #write({ name, partitions }: TopicToMake): Promise<void> {
     await this.#client.refresh(name);
     for (let partition = 0; partition < partitions; partition++) {

@@ -37,7 +37,14 @@ export interface Written extends Write {
 /** What `checkPartition` needs of a record that was read. */
 export type Read = Pick<ConsumedRecord, "offset" | "headers">;
 
-/** What producers wrote and were told, and the checks of what consumers read against it. */
+/**
+ * Records the producers' transactions, and checks what read_committed consumers get. Invariants:
+ * 1. Only records that were written are read, and none of an open or aborted transaction.
+ * 2. No committed record is lost or duplicated.
+ * 3. A transaction is all or nothing, even if its producer never learned the outcome.
+ * 4. Compaction keeps the last committed value of each key.
+ * 5. Each source record is copied exactly once, and consumer offsets commit with their transaction.
+ */
 export class TransactionHistory {
   readonly transactions: Transaction[] = [];
   readonly #written = new Map<string, Written>();

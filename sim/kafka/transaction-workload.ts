@@ -56,7 +56,7 @@ export interface WorkerOptions {
   readonly nextFaultInMs: () => number;
   /** One transaction in this many has an incident. */
   readonly incidentOneIn: number;
-  /** Hears of each incident and each error code. */
+  /** Counts each incident and each error code. */
   readonly count: (what: string) => void;
 }
 

@@ -47,7 +47,12 @@ const TOPIC_RESOURCE = 2;
 const SET = 0;
 const FILLER_PAUSE_MS = 400;
 
-/** Transactional writers, a consume-transform-produce loop and a read_committed reader, with one compacted topic. */
+/**
+ * The transaction workload: transactional writers, a consume-transform-produce loop and a read_committed reader, with
+ * one compacted topic. Besides the invariants of transaction-history.ts and check-transaction-logs.ts:
+ * 1. A fenced producer cannot commit.
+ * 2. After healing, transactions commit again, open ones end, and every replica's last stable offset advances.
+ */
 export class TransactionsWork {
   readonly #stage: Stage;
   readonly #draw: TransactionsDraw;
@@ -249,7 +254,7 @@ export class TransactionsWork {
     await convergence.until("open transactions end", () => this.#unstable() ?? this.#unread());
     this.#history.uncopied(LEDGER, [COPIES]);
     // The group workload compares coordinators with their logs, so this group must not change any more.
-    await convergence.until("a group that all have left becomes empty", () =>
+    await convergence.until("an abandoned group becomes empty", () =>
       cluster.brokerIds.some((id) => cluster.running(id)?.groups.describe(COPIERS_GROUP).state === "Empty")
         ? undefined
         : COPIERS_GROUP,

@@ -14,30 +14,36 @@ import { OpCode } from "../../src/zookeeper/protocol/op-codes.ts";
 import type { Transaction, TxnBody } from "../../src/zookeeper/protocol/transactions.ts";
 import { Violation } from "../zookeeper/violation.ts";
 
-/** What the members' transaction logs say that the cluster has done. */
+// Replays the ZooKeeper transaction log and checks every change to the cluster's state. Invariants:
+// 1. The controller epoch increases by one, and no stale controller writes a partition state.
+// 2. The ISR is a non-empty subset of the replicas, and contains the leader.
+// 3. Leader epochs never decrease, and each new leader gets a new epoch.
+// 4. A leader is elected from the ISR, unless the topic allows unclean elections.
+// 5. A partition keeps its original replicas until its reassignment completes with all target replicas in sync.
+
+/** The cluster's history according to ZooKeeper's transaction log. */
 export interface ZnodeHistory {
   readonly elections: number;
   readonly uncleanElections: number;
   readonly shrinks: number;
   readonly expansions: number;
-  /** Controllers that there were. */
+  /** The number of controller elections. */
   readonly controllers: number;
   readonly topicsMade: number;
   readonly movesCompleted: number;
   /** Reassignments that lost a new replica to a cancellation or another target. */
   readonly movesCancelled: number;
-  /** In the end, by topic: the replicas of each partition. */
+  /** The final replicas of each partition, by topic. */
   readonly topics: ReadonlyMap<string, ReadonlyMap<number, readonly number[]>>;
-  /** In the end, by partition's name. */
+  /** The final state of each partition, by name. */
   readonly states: ReadonlyMap<string, LeaderAndIsr>;
-  /** Whether an unclean election ever fell on the partition. */
+  /** The partitions that had an unclean election. */
   readonly unclean: ReadonlySet<string>;
 }
 
 const STATE = /^\/brokers\/topics\/([^/]+)\/partitions\/(\d+)\/state$/;
 const TOPIC = /^\/brokers\/topics\/([^/]+)$/;
 
-/** Reads every change of leadership there ever was, and holds each against the one before. */
 export function readZnodes(
   transactions: readonly Transaction[],
   options: { readonly chroot: string; readonly mayBeUnclean: (topic: string) => boolean },
@@ -130,8 +136,8 @@ class Reading implements ZnodeHistory {
     const isr = this.states.get(name)?.isr ?? [];
     const violation = (rule: string): Violation =>
       new Violation(rule, `${name} goes from ${JSON.stringify(before)} to ${JSON.stringify(next)}, ISR ${isr.join()}`);
-    if (next === undefined) throw violation("a partition stays");
-    if (isr.some((id) => !next.replicas.includes(id))) throw violation("the ISR is a part of the replicas");
+    if (next === undefined) throw violation("partitions are never removed");
+    if (isr.some((id) => !next.replicas.includes(id))) throw violation("the ISR is a subset of the replicas");
     if (sameMembers(originReplicas(before), originReplicas(next))) {
       if (before.adding.some((id) => !next.replicas.includes(id))) this.movesCancelled += 1;
       return;
@@ -146,7 +152,7 @@ class Reading implements ZnodeHistory {
   #epoch({ kind, data }: Change): void {
     const epoch = Number(data?.toString());
     if (kind !== "delete" && epoch !== this.#controllerEpoch + 1 && !(kind === "create" && epoch <= 1))
-      throw new Violation("controller epochs count up", `${epoch} comes after ${this.#controllerEpoch}`);
+      throw new Violation("controller epochs increase by one", `${epoch} comes after ${this.#controllerEpoch}`);
     this.#controllerEpoch = epoch;
     this.controllers = epoch;
   }
@@ -169,15 +175,15 @@ class Reading implements ZnodeHistory {
       new Set(next.isr).size !== next.isr.length ||
       next.isr.some((id) => !replicas.includes(id))
     )
-      say("the ISR is a part of the replicas");
-    if (next.leader !== -1 && !next.isr.includes(next.leader)) say("a leader is in sync");
+      say("the ISR is a subset of the replicas");
+    if (next.leader !== -1 && !next.isr.includes(next.leader)) say("the leader is in the ISR");
     if (next.controllerEpoch > this.#controllerEpoch) say("only a controller writes states");
     if (before === undefined) return;
-    if (next.zkVersion <= before.zkVersion) say("versions rise");
-    if (next.controllerEpoch < before.controllerEpoch) say("an earlier controller writes nothing");
-    if (next.leaderEpoch < before.leaderEpoch) say("leader epochs never go back");
+    if (next.zkVersion <= before.zkVersion) say("znode versions increase");
+    if (next.controllerEpoch < before.controllerEpoch) say("a stale controller writes nothing");
+    if (next.leaderEpoch < before.leaderEpoch) say("leader epochs never decrease");
     if (next.leader !== before.leader && next.leaderEpoch === before.leaderEpoch)
-      say("a leader has an epoch of its own");
+      say("each new leader has a new epoch");
     const [gained, lost] = [
       next.isr.filter((id) => !before.isr.includes(id)),
       before.isr.filter((id) => !next.isr.includes(id)),
@@ -189,7 +195,7 @@ class Reading implements ZnodeHistory {
     }
     if (next.leader !== before.leader) this.elections += 1;
     if (gained.length === 0) return;
-    if (!this.#mayBeUnclean(topic)) say("who is elected was in sync");
+    if (!this.#mayBeUnclean(topic)) say("leaders are elected from the ISR");
     this.uncleanElections += 1;
     this.unclean.add(name);
   }

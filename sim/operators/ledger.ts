@@ -28,7 +28,12 @@ export interface ReadRecord {
 
 const ID = /<record \d+>/g;
 
-/** Every record that was sent, and the checks of what is served and stored against them. */
+/**
+ * Every record that was sent, and the checks against what is served and stored. Invariants:
+ * 1. No aborted or deleted record is served.
+ * 2. Every acknowledged record is served at its offset, unless the log starts later.
+ * 3. A record that the cluster may stop serving is still on some disk.
+ */
 export class Ledger {
   readonly #entries = new Map<string, Entry>();
 

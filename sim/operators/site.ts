@@ -223,7 +223,7 @@ export class Site {
       await this.#checkConsumer(leader);
     }
     const loss = this.heard.find(({ message }) => message.startsWith("Records are lost"));
-    if (loss !== undefined) throw new Violation("only a loss is reported as one", JSON.stringify(loss));
+    if (loss !== undefined) throw new Violation("no loss is reported without one", JSON.stringify(loss));
     ledger.checkKept(cluster.brokers.map(filesOfNode), LOG_DIRECTORY);
   }
 

@@ -12,7 +12,16 @@ import { follows } from "./history.ts";
 import { Model, type Origin } from "./model.ts";
 import { Violation } from "./violation.ts";
 
-/** What a request had to come to: its transaction and its answer. */
+// Checks what clients observed against the committed transaction history. Invariants:
+// 1. Zxids have no gaps within an epoch.
+// 2. Each transaction comes from one client request, and no request is applied twice.
+// 3. A session's writes are applied in the order in which it sent them, and only while it is open.
+// 4. Each transaction and its response are what the reference model computes from the preceding transactions.
+// 5. Every acknowledged write, and every zxid in a response, is in the history.
+// 6. A write is ordered after every zxid that any client had seen before it was sent.
+// 7. A read returns the tree as of the zxid in its response.
+
+/** The transaction and response that the model predicts for a request. */
 interface Expected {
   readonly body: TxnBody;
   readonly err: number;
@@ -28,22 +37,19 @@ const WRITES: ReadonlySet<number> = new Set([
   OpCode.multi,
   OpCode.closeSession,
 ]);
-/** The leader's word that the session may not speak, or not through this member: it changes nothing. */
+/** The leader rejected the request because its session expired or moved. The tree is unchanged. */
 const SESSION_ERRORS: ReadonlySet<number> = new Set([ErrorCode.sessionExpired, ErrorCode.sessionMoved]);
 
 export interface HistoryObserver {
-  /** The model is what it was at the reply's zxid. */
+  /** Called with the model as of the reply's zxid. */
   reply(reply: Reply, model: Model): void;
-  /** The model has just taken this transaction. */
+  /** Called after the model has applied the transaction. */
   transaction(zxid: Zxid, model: Model): void;
 }
 
 /**
- * Holds what clients saw against one order of transactions: each is the request of a session that sent it, once, in
- * the order in which the session sent them, and did what it should have done right after those before it; each
- * answered write is among them; and each read is what the tree was at the zxid in its answer.
- * With `strangers` there are sessions that nobody has listened to: what they did is taken as it is.
- * Returns the model as the last transaction leaves it.
+ * Returns the model after the last transaction. With `untappedSessions`, the transactions of sessions that have no
+ * transcript are applied without being matched to a request.
  */
 export function checkHistory(
   history: readonly Transaction[],
@@ -70,10 +76,10 @@ export function checkHistory(
   }
   const last = history.at(-1)?.header.zxid ?? 0;
   for (const reply of replies.slice(next)) {
-    // A leader begins with the zero of its epoch.
+    // A new leader reports its epoch with counter 0, which is no transaction.
     if (reply.zxid > last && counterOf(reply.zxid) !== 0)
       throw new Violation(
-        "committed is kept",
+        "committed transactions survive",
         `${describe(reply.call)} was answered at zxid 0x${toHex(reply.zxid)}, and the history ends at 0x${toHex(last)}`,
       );
     checker.read(reply, observer);
@@ -87,7 +93,8 @@ function checkNumbers(history: readonly Transaction[]): void {
   let last = 0 as Zxid;
   for (const { header } of history) {
     const { zxid } = header;
-    if (!follows(last, zxid)) throw new Violation("no gaps", `transaction 0x${toHex(zxid)} follows 0x${toHex(last)}`);
+    if (!follows(last, zxid))
+      throw new Violation("no zxid gaps", `transaction 0x${toHex(zxid)} follows 0x${toHex(last)}`);
     last = zxid;
   }
 }
@@ -115,7 +122,7 @@ class HistoryCheck {
       const { session } = transcript;
       const calls = this.#calls.get(session) ?? new Map<number, Call>();
       this.#calls.set(session, calls);
-      // A connect request moves its session, whether or not the client waits for the answer.
+      // A connect request moves its session even if the client never gets the response.
       const claimed = session === NO_SESSION ? transcript.asked : session;
       this.#connections.set(claimed, (this.#connections.get(claimed) ?? 0) + 1);
       for (const call of transcript.calls) if (WRITES.has(call.type)) calls.set(call.xid, call);
@@ -136,12 +143,12 @@ class HistoryCheck {
     const call = this.#calls.get(session)?.get(cxid);
     if (call === undefined)
       throw new Violation(
-        "only what was asked",
+        "every transaction was requested",
         `transaction 0x${toHex(zxid)} of session 0x${toHex(session)} has xid ${cxid}, and the session sent no such write`,
       );
     if (this.#done.has(call))
       throw new Violation(
-        "once",
+        "a request is applied once",
         `${describe(call)} is transaction 0x${toHex(must(this.#done.get(call), "first").zxid)} and 0x${toHex(zxid)}`,
       );
     const refused = this.#refused(call, zxid, body);
@@ -157,13 +164,13 @@ class HistoryCheck {
     const wanted = encodeTransaction({ clientId: session, cxid, zxid, time: wallMs }, expected.body);
     if (!wanted.payload.equals(payload))
       throw new Violation(
-        "order of effects",
+        "transactions match the model",
         `${describe(call)} became transaction 0x${toHex(zxid)} ${JSON.stringify(body)}, expected ${JSON.stringify(expected.body)}`,
       );
     this.#done.set(call, { zxid, expected });
   }
 
-  /** What members do by themselves. */
+  /** Applies a transaction that a server generates: a session's creation or expiry. */
   #applyOwn(origin: Origin, body: TxnBody): void {
     const id = `0x${toHex(origin.session)}`;
     switch (body.type) {
@@ -177,13 +184,13 @@ class HistoryCheck {
         return;
       default:
         throw new Violation(
-          "only what was asked",
+          "every transaction was requested",
           `transaction 0x${toHex(origin.zxid)} of session ${id} has no xid: ${JSON.stringify(body)}`,
         );
     }
   }
 
-  /** A transaction whose request nobody has seen. */
+  /** Applies a transaction whose request was not recorded. */
   #applyStrange(origin: Origin, body: TxnBody): void {
     switch (body.type) {
       case OpCode.error:
@@ -204,14 +211,14 @@ class HistoryCheck {
         const step = this.model.step(origin, operationOf(body));
         if (typeof step === "number")
           throw new Violation(
-            "order of effects",
+            "transactions match the model",
             `transaction 0x${toHex(origin.zxid)} ${JSON.stringify(body)} can't follow those before it: ${step}`,
           );
       }
     }
   }
 
-  /** The leader may refuse a session that is closing, or speaks through another member by now. */
+  /** The leader may reject a request whose session is closing or has moved to another member. */
   #refused(call: Call, zxid: Zxid, body: TxnBody): Expected | undefined {
     const { session } = call.transcript;
     const state = this.model.sessions.get(session);
@@ -292,7 +299,7 @@ class HistoryCheck {
     }
   }
 
-  /** The answer of a write is the one that its transaction had to have. */
+  /** Checks a write's response (invariants 4 and 5). */
   answered(reply: Reply): void {
     const { call, err, body, zxid } = reply;
     if (!WRITES.has(call.type)) return;
@@ -300,24 +307,24 @@ class HistoryCheck {
     if (done === undefined) {
       if (SESSION_ERRORS.has(err)) return;
       throw new Violation(
-        "acknowledged is kept",
+        "acknowledged writes survive",
         `${describe(call)} was answered with ${err} at zxid 0x${toHex(zxid)}, and is not in the history`,
       );
     }
     const { expected } = done;
     if (err !== expected.err || !body.equals(expected.reply))
       throw new Violation(
-        "answers",
+        "responses match the model",
         `${describe(call)}, transaction 0x${toHex(done.zxid)}, was answered with ${err} ${show(call, body)}, expected ${expected.err} ${show(call, expected.reply)}`,
       );
     if (zxid < done.zxid)
       throw new Violation(
-        "answers",
+        "responses match the model",
         `${describe(call)}, transaction 0x${toHex(done.zxid)}, was answered at zxid 0x${toHex(zxid)}`,
       );
   }
 
-  /** What somebody had seen before a write was asked for comes before that write. */
+  /** Invariant 6. */
   inRealTime(transcripts: readonly Transcript[]): void {
     const calls = transcripts.flatMap((transcript) => transcript.calls).filter((call) => this.#done.has(call));
     const replies = transcripts.flatMap((transcript) => transcript.heard).filter((heard) => heard.kind === "reply");
@@ -331,13 +338,13 @@ class HistoryCheck {
       const { zxid } = must(this.#done.get(item), "transaction");
       if (newest !== undefined && zxid <= newest.zxid)
         throw new Violation(
-          "real time",
+          "real-time order",
           `${describe(item)} became transaction 0x${toHex(zxid)}, after ${describe(newest.call)} had been answered at 0x${toHex(newest.zxid)}`,
         );
     }
   }
 
-  /** The answer of a read is the tree of its zxid. */
+  /** Invariant 7. */
   read(reply: Reply, observer: HistoryObserver): void {
     const { call, err, body } = reply;
     observer.reply(reply, this.model);
@@ -346,7 +353,7 @@ class HistoryCheck {
     const got = call.type === OpCode.getChildren2 && err === 0 ? sortChildren(body) : body;
     if (err === expected.err && got.equals(expected.reply)) return;
     throw new Violation(
-      "reads",
+      "reads match the model",
       `${describe(call)} was answered at zxid 0x${toHex(reply.zxid)} with ${err} ${show(call, got)}, expected ${expected.err} ${show(call, expected.reply)}`,
     );
   }
@@ -374,7 +381,7 @@ class HistoryCheck {
   }
 }
 
-/** What a client may have asked for that came to this. */
+/** A request that would have produced this transaction. */
 function operationOf(body: TxnBody): MultiOp {
   switch (body.type) {
     case OpCode.create:
@@ -410,7 +417,7 @@ function sortChildren(body: Buffer): Buffer {
     : records.getChildren2Response.encode({ children: response.children.toSorted(), stat: response.stat });
 }
 
-/** A body as people read it. */
+/** Formats a response body for a violation message. */
 function show({ type }: Call, body: Buffer): string {
   if (body.length === 0) return "without a body";
   const schemas: Readonly<Record<number, { decode(bytes: Buffer): unknown }>> = {

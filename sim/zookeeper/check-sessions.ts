@@ -6,7 +6,14 @@ import { describe } from "./check-history.ts";
 import type { Model } from "./model.ts";
 import { Violation } from "./violation.ts";
 
-/** What a client is promised of its session, whatever member it speaks to. */
+// Checks the guarantees that a session has across members. Invariants:
+// 1. The history opens every session that a client was given, and closes every one that was reported as expired.
+// 2. A client that reconnects keeps its session id.
+// 3. The zxids in a session's responses never decrease.
+// 4. A closed session gets no more responses.
+// 5. After a sync, a client sees everything that any client had seen before the sync was sent.
+
+/** Invariants 1 to 4. */
 export function checkSessions(transcripts: readonly Transcript[], model: Model, history: readonly Transaction[]): void {
   const bySession = new Map<SessionId, Transcript[]>();
   for (const transcript of transcripts) {
@@ -51,10 +58,10 @@ function checkSession(
       const { zxid, call } = heard;
       if (zxid < seen)
         throw new Violation(
-          "no way back",
+          "a session's zxid never decreases",
           `${describe(call)} was answered at zxid 0x${toHex(zxid)}, after its session had seen 0x${toHex(seen)}`,
         );
-      // The zero of an epoch, which a snapshot may carry, names the same tree as the last transaction before it.
+      // A snapshot may carry a zxid with counter 0, which denotes the same tree as the preceding transaction.
       seen = counterOf(zxid) > 0 ? zxid : (history.findLast(({ header }) => header.zxid < zxid)?.header.zxid ?? seen);
       if (state.closed !== undefined && zxid >= state.closed && call.type !== OpCode.closeSession) {
         throw new Violation(
@@ -67,9 +74,8 @@ function checkSession(
 }
 
 /**
- * After a sync a client sees all that anybody had seen before it asked. A leader that was replaced and does not know
- * it yet may still answer: it has all of its own epoch. It must have stepped down after `staleMsMax`; where that is
- * undefined nobody can tell when.
+ * Invariant 5. A deposed leader may still answer a sync with the state of its own epoch, but only for `staleMsMax`.
+ * Undefined means that the run's faults allow no such bound.
  */
 export function checkSyncs(transcripts: readonly Transcript[], staleMsMax: number | undefined): number {
   const replies = transcripts.flatMap((transcript) => transcript.heard).filter((heard) => heard.kind === "reply");
@@ -89,7 +95,7 @@ export function checkSyncs(transcripts: readonly Transcript[], staleMsMax: numbe
 
 interface Seen {
   readonly byEpoch: Map<number, Reply>;
-  /** Each with a higher zxid than those before it, in the order of time. */
+  /** Replies in time order, each with a higher zxid than the previous one. */
   readonly all: Reply[];
 }
 

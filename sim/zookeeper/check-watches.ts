@@ -9,23 +9,26 @@ import type { Model, Trigger } from "./model.ts";
 import type { Registration } from "./workload.ts";
 import { Violation } from "./violation.ts";
 
-/** What a setWatches had to tell at once, and what it left to be watched. */
+// Checks the watch events of each connection. Invariants:
+// 1. A watch fires once, for the first change after the response that set it.
+// 2. Its event arrives before any response that could show the change, and later responses do show it.
+// 3. No event arrives without a watch.
+// 4. After a reconnect, setWatches delivers the events that the client missed.
+// 5. At the end, no live session still waits for a change that has happened.
+
+/** The events that a setWatches must deliver immediately, and the watches that it re-registers. */
 interface Restored {
   readonly events: readonly Event[];
   readonly data: readonly string[];
   readonly child: readonly string[];
 }
 
-/**
- * Watches as each connection had them. Whoever watches hears of the first change after the answer that set the
- * watch, once, before any answer that can show the change, and of nothing else; whoever comes back hears with its
- * setWatches what it has missed.
- */
+/** Invariants 1 to 4. */
 export class WatchCheck {
   readonly #restored = new Map<Reply, Restored>();
   events = 0;
 
-  /** To be called with the tree of the reply's zxid. */
+  /** Call with the model as of the reply's zxid. */
   reply(reply: Reply, model: Model): void {
     if (reply.call.type !== OpCode.setWatches) return;
     const lists = must(setWatches.decode(reply.call.body), "setWatches");
@@ -50,7 +53,7 @@ export class WatchCheck {
     this.#restored.set(reply, restored);
   }
 
-  /** After every reply was observed; `model` is the last. */
+  /** Call after all replies, with the final model. */
   check(transcripts: readonly Transcript[], model: Model): void {
     for (const transcript of transcripts) this.#checkConnection(transcript, model);
   }
@@ -75,7 +78,7 @@ export class WatchCheck {
       }
       this.#armBy(item, armed);
     }
-    // The connection ended before the answer that would tell the catching up of a setWatches from the rest.
+    // Without the setWatches response, its catch-up events cannot be told apart from ordinary ones.
     const asked = transcript.calls.filter((call) => call.type === OpCode.setWatches && call.reply === undefined);
     if (asked.length === 0) for (const event of heard) armed.fire(event);
   }
@@ -89,12 +92,12 @@ export class WatchCheck {
   }
 }
 
-/** The watches of one connection, each with the change that will fire it. */
+/** The watches of one connection, each with the change that will trigger it. */
 class Armed {
   readonly #transcript: Transcript;
   readonly #model: Model;
   readonly #watches = { data: new Map<string, Trigger | undefined>(), child: new Map<string, Trigger | undefined>() };
-  /** The latest change that the connection has heard of. */
+  /** The zxid of the latest event delivered on this connection. */
   #heardOf = 0 as Zxid;
 
   constructor(transcript: Transcript, model: Model) {
@@ -123,11 +126,11 @@ class Armed {
       this.#watches[kind].delete(path);
     }
     if (trigger === undefined)
-      throw new Violation("watches", `${this.#who()} heard ${nameOf(event)}, which it did not wait for`);
+      throw new Violation("watches", `${this.#who()} received ${nameOf(event)} without a matching watch`);
     if (trigger.zxid > this.#heardOf) this.#heardOf = trigger.zxid;
   }
 
-  /** An answer may show all up to its zxid, and not less than what events have told. */
+  /** Invariant 2. */
   pass({ zxid, call }: Reply): void {
     if (zxid < this.#heardOf)
       throw new Violation(
@@ -145,7 +148,7 @@ class Armed {
     }
   }
 
-  /** Takes those out that a setWatches had to tell. */
+  /** Returns the received events without those that the setWatches had to deliver. Throws if one is missing. */
   without(heard: readonly Event[], told: readonly Event[], reply: Reply): Event[] {
     const rest = [...heard];
     for (const event of told) {
@@ -167,8 +170,8 @@ class Armed {
 }
 
 /**
- * Whoever waits still, with a session that lives, waits for something that has not happened. `model` is the present.
- * A znode that came and went while the client was away goes unnoticed, as it always has.
+ * Invariant 5, against the current model. As in ZooKeeper, an exists watch misses a znode that is created and deleted
+ * while the client is disconnected.
  */
 export function checkRegistrations(registrations: readonly Registration[], model: Model): void {
   for (const { client, session, kind, path, zxid, fired } of registrations) {
@@ -177,7 +180,7 @@ export function checkRegistrations(registrations: readonly Registration[], model
     if (trigger === undefined || (kind === "exist" && !model.has(path))) continue;
     throw new Violation(
       "watches",
-      `${client} has not heard of event ${trigger.type} of 0x${toHex(trigger.zxid)} on ${path}, which it waits for since 0x${toHex(zxid)}`,
+      `${client} has not received event ${trigger.type} of 0x${toHex(trigger.zxid)} on ${path}, which it has watched since 0x${toHex(zxid)}`,
     );
   }
 }

@@ -10,8 +10,8 @@ import { TappedConnection, type Listener } from "./tapped-connection.ts";
 import { Violation } from "./violation.ts";
 
 /**
- * What clients and members said to each other, as it stood on the wire. `at` numbers everything that all clients
- * have seen, in the order in which it happened; `atMs` is the world's time.
+ * A request as recorded on the wire. `at` is a sequence number across the requests and replies of all clients, and
+ * `atMs` is simulated time.
  */
 export interface Call {
   readonly at: number;
@@ -39,30 +39,30 @@ export interface Event {
   readonly path: string;
 }
 
-/** One connection that was accepted or refused by a member. */
+/** The traffic of one client connection. */
 export interface Transcript {
   readonly client: string;
   readonly server: string;
-  /** Of the connect request. */
+  /** The sequence number of the connect request. */
   readonly openedAt: number;
   readonly openedMs: number;
-  /** The session that the client came with. */
+  /** The session id in the connect request. */
   readonly asked: SessionId;
-  /** The highest zxid that the client has shown. */
+  /** From the connect request. */
   readonly lastZxidSeen: Zxid;
-  /** NO_SESSION until it was accepted. */
+  /** NO_SESSION until the member accepts the connection. */
   session: SessionId;
   timeoutMs: number;
-  /** Told that its session is no more. */
+  /** The member reported the session as expired. */
   expired: boolean;
   readonly calls: Call[];
-  /** What came from the member, in order. */
+  /** In order of arrival. */
   readonly heard: (Reply | Event)[];
 }
 
 export const CLIENT_PORT = 2181;
 
-/** Listens in on the connections of all clients. */
+/** Records the ZooKeeper traffic of all clients. */
 export class ClientTap {
   readonly transcripts: Transcript[] = [];
   readonly #seen = new Map<string, Zxid>();
@@ -73,7 +73,7 @@ export class ClientTap {
     this.#world = world;
   }
 
-  /** The host of a client, whose connections to members are written down. */
+  /** Returns a host whose connections to members are recorded. */
   wrap(host: Host, client: string): Host {
     const { net } = host;
     return {
@@ -90,7 +90,7 @@ export class ClientTap {
     };
   }
 
-  /** The highest zxid that this client has been shown. */
+  /** The highest zxid in any response to this client. */
   seenBy(client: string): Zxid {
     return this.#seen.get(client) ?? ZXID_ZERO;
   }
@@ -99,7 +99,7 @@ export class ClientTap {
     if (zxid > this.seenBy(client)) this.#seen.set(client, zxid);
   }
 
-  /** On the last connection of each client. */
+  /** The unanswered requests on each client's last connection. */
   unanswered(): Call[] {
     const last = new Map(this.transcripts.map((transcript) => [transcript.client, transcript]));
     return [...last.values()].flatMap((transcript) => transcript.calls.filter((call) => call.reply === undefined));
@@ -114,7 +114,7 @@ export class ClientTap {
   }
 }
 
-/** Makes a transcript of one connection's bytes. */
+/** Decodes one connection's bytes into a transcript. */
 class Recorder implements Listener {
   readonly #tap: ClientTap;
   readonly #client: string;
@@ -169,7 +169,7 @@ class Recorder implements Listener {
   }
 
   received(bytes: Buffer): void {
-    const transcript = must(this.#transcript, "a transcript before an answer");
+    const transcript = must(this.#transcript, "a transcript before a response");
     const readable = this.#received.push(bytes, (frame) => this.#frame(transcript, frame));
     if (!readable)
       throw new Violation(
@@ -205,10 +205,7 @@ class Recorder implements Listener {
     }
     const call = this.#take(header.xid);
     if (call === undefined)
-      throw new Violation(
-        "fifo",
-        `${this.#server} answered ${this.#client}'s request ${header.xid}, which is not the next one that it owes`,
-      );
+      throw new Violation("fifo", `${this.#server} answered ${this.#client}'s request ${header.xid}, out of order`);
     const reply: Reply = {
       kind: "reply",
       at: this.#tap.next(),
@@ -223,7 +220,7 @@ class Recorder implements Listener {
     transcript.heard.push(reply);
   }
 
-  /** Answers come in the order of the requests; pings travel by themselves. */
+  /** Responses arrive in request order, except that pings are ordered separately. */
   #take(xid: number): Call | undefined {
     const index = this.#open.findIndex((call) => (call.type === OpCode.ping) === (xid === Xid.ping));
     const call = this.#open[index];

@@ -3,7 +3,7 @@ import { Prng } from "../../src/lib/prng.ts";
 import { drawPlan } from "../trouble.ts";
 import { FAULT_KINDS, LENGTHS, TARGETS, type FaultKind, type MemberFault } from "./faults.ts";
 
-/** What a seed stands for: how many take part, how they are configured, what goes wrong. */
+/** Everything that a seed determines: members, clients, configuration and faults. */
 export interface Draw {
   readonly voters: number;
   readonly observers: number;
@@ -12,7 +12,7 @@ export interface Draw {
   /** Lines of zoo.cfg that all members share. */
   readonly settings: readonly string[];
   readonly separateLogs: boolean;
-  /** Large znodes. */
+  /** The number of large znodes. */
   readonly ballast: number;
   readonly clients: readonly {
     readonly sessionTimeoutMs: number;
@@ -20,7 +20,7 @@ export interface Draw {
     readonly pauseMsMax: number;
   }[];
   readonly world: Omit<WorldOptions, "seed">;
-  /** How the run ends, before the last look at everything. */
+  /** How members are restarted before the final checks. */
   readonly lastStart: "none" | "kill" | "power";
   readonly kinds: readonly FaultKind[];
   readonly plan: readonly MemberFault[];
@@ -112,7 +112,7 @@ export function draw(seed: string): Draw {
   };
 }
 
-/** How long a leader may go on as one after it was replaced; undefined where clocks and processes do not go on as they should. */
+/** How long a deposed leader may keep acting as leader. Undefined if pauses, delays or clock drift allow no bound. */
 export function staleMsMax(
   { tickMs, syncLimit, world }: Pick<Draw, "tickMs" | "syncLimit" | "world">,
   plan: readonly { readonly kind: string }[],

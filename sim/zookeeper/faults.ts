@@ -5,7 +5,7 @@ import { assertNever, must } from "../../src/lib/assert.ts";
 import { Trouble, type Fault } from "../trouble.ts";
 import type { SyncBegin } from "./quorum-tap.ts";
 
-/** Which members a fault falls on; drawn numbers choose among them when its time comes. */
+/** Which members a fault hits. The fault's `dice` choose among them when it is injected. */
 export type Target = "any" | "leader" | "majority" | "all";
 
 export const FAULT_KINDS = [
@@ -32,7 +32,7 @@ export type FaultKind = (typeof FAULT_KINDS)[number];
 
 export type MemberFault = Fault<FaultKind, Target>;
 
-/** How long each kind may last, in ms. */
+/** The range of each kind's duration, in ms. */
 export const LENGTHS: Readonly<Record<FaultKind, readonly [number, number]>> = {
   kill: [1, 3000],
   power: [1, 3000],
@@ -60,27 +60,27 @@ export interface Scene {
   readonly world: World;
   readonly members: readonly SimNode[];
   readonly clients: readonly SimNode[];
-  /** The member that told others of an epoch last. */
+  /** The member that last announced an epoch. */
   readonly leader: () => SimNode | undefined;
-  /** The machine goes off; what else of it may not lose its power is killed. */
+  /** Cuts the node's power, or only kills it if it hosts a broker that must not lose unsynced data. */
   readonly powerLoss: (node: SimNode) => void;
-  /** For machines that hold more than a member: it is down, and what its page cache shows after a failed sync may never reach the disk. */
+  /** For a stopped node that also hosts a broker: drops page cache contents that a failed sync left unwritten. */
   readonly forgetUnsynced?: (node: SimNode) => void;
-  /** Begins the next life of a node that is down. */
+  /** Starts a new process on a node that is down. */
   readonly restart: (node: SimNode) => void;
-  /** Hears of the next synchronization. */
+  /** Registers a callback for the next learner synchronization. */
   readonly onSync: (hear: (begin: SyncBegin) => void) => void;
   readonly memberOf: (id: number) => SimNode;
   readonly burst: (dice: number, count: number) => void;
 }
 
-/** What is usual where nothing is slow. */
+/** Latencies to restore after a fault. */
 interface Usual {
   readonly latencyMs: Range;
   readonly syncMs: Range;
 }
 
-/** Faults that fall on members, on clients, and on the links between. */
+/** Injects faults into members, clients and the links between them. */
 export class MemberTrouble extends Trouble {
   readonly #scene: Scene;
   readonly #usual: Usual;
@@ -98,7 +98,7 @@ export class MemberTrouble extends Trouble {
     this.schedule(plan, startMs, (fault) => this.#strike(fault, startMs + fault.atMs + fault.forMs));
   }
 
-  /** What is slow, sick, cut, clogged, paused or down works again; what was still to come does not. */
+  /** Ends all active faults and cancels those that are still scheduled. */
   heal(): void {
     this.end();
     const { world, members, clients, restart } = this.#scene;
@@ -131,7 +131,7 @@ export class MemberTrouble extends Trouble {
     switch (fault.kind) {
       case "kill":
       case "power":
-        // So that something is under way when it happens.
+        // Put requests in flight before the crash.
         scene.burst(die(0, 100), die(1, 40));
         after(die(2, 40_000) / 1000, () => {
           for (const [index, node] of victims.entries()) {
@@ -173,7 +173,7 @@ export class MemberTrouble extends Trouble {
       case "oneWay": {
         const oneWay = fault.kind === "oneWay";
         const from = oneWay && die(0, 2) === 0 ? others : victims;
-        // Clients go with either side, or reach both.
+        // Some clients are cut off from the first side too; the others reach both sides.
         const along = clients.filter((_, index) => die(index % 6, 3) === 0);
         world.net.partition(from, [...(from === victims ? others : victims), ...along], { oneWay });
         if (victims.length === members.length) for (const node of members) world.net.isolate(node);
@@ -181,7 +181,7 @@ export class MemberTrouble extends Trouble {
         return true;
       }
       case "fork": {
-        // Clients go on with a leader that is alone, then with nobody: it comes back before anything else has happened.
+        // Clients write to an isolated leader, and are then cut off, so it rejoins before the new epoch has any write.
         const alone = leader() ?? victim;
         const rest = members.filter((node) => node !== alone);
         world.net.partition([alone, ...clients], rest);
@@ -216,7 +216,7 @@ export class MemberTrouble extends Trouble {
         }
       }
       case "hop": {
-        // Clients come to a member that hears late of what they have seen, or leave one of which others hear late.
+        // Clients move to a member that lags behind what they have seen, or away from one whose requests are delayed.
         const comes = die(0, 2) === 0;
         for (const other of members)
           if (other !== victim) world.net.clog(comes ? other : victim, comes ? victim : other, fault.forMs);
@@ -247,7 +247,7 @@ export class MemberTrouble extends Trouble {
         }
         return true;
       case "sickDisk":
-        // The member stops with the first sync or write that fails.
+        // The member exits on the first failed sync or write.
         victim.disk.options.syncErrorsPerMillion = 20_000;
         victim.disk.options.writeErrorsPerMillion = 5000;
         after(fault.forMs, () => {

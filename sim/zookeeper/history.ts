@@ -4,7 +4,7 @@ import { decodeTransaction, type Transaction } from "../../src/zookeeper/protoco
 import type { StoredFiles } from "../stored-files.ts";
 import { Violation } from "./violation.ts";
 
-/** Where a member keeps its log and its snapshots. */
+/** Where a member stores its transaction logs and snapshots. */
 export interface MemberDisk {
   readonly id: number;
   readonly files: StoredFiles;
@@ -12,7 +12,7 @@ export interface MemberDisk {
   readonly snapshots: string;
 }
 
-/** What a learner got from a leader instead of single transactions: all that was the leader's up to `zxid`. */
+/** The history that a learner received as a snapshot: the leader's transactions up to `zxid`. */
 interface Inheritance {
   readonly zxid: Zxid;
   readonly history: readonly Zxid[];
@@ -22,15 +22,16 @@ const LOG_HEADER_BYTES = 16;
 const ENTRY_HEAD_BYTES = 12;
 
 /**
- * Every member's history, as its disk tells it: the transactions in its logs; before those what came with a leader's
- * snapshot, which is the leader's own history of that moment; and what its own snapshots hold that its log had not
- * written yet. Nothing purges in these runs, so that the logs go back to the beginning.
+ * Reconstructs each member's history from its disk: the leader's history up to the last snapshot transfer, the
+ * transactions in its logs, and those that only its own snapshots hold. These runs never purge, so logs are complete.
+ *
+ * Invariant: a zxid identifies the same transaction on every member, at all times.
  */
 export class Histories {
   readonly #members: readonly MemberDisk[];
-  /** Every transaction ever seen in a log. */
+  /** Every transaction seen in any log so far. */
   readonly #known = new Map<Zxid, Transaction>();
-  /** Log files as they were when last read, by member and path. */
+  /** The last contents of each log file, by member and path. */
   readonly #read = new Map<string, { readonly bytes: Buffer; readonly zxids: readonly Zxid[] }>();
   readonly #inherited = new Map<number, Inheritance[]>();
 
@@ -44,7 +45,7 @@ export class Histories {
     this.#inherited.clear();
   }
 
-  /** A leader begins to send its snapshot to a learner. */
+  /** Call when a leader starts to send its snapshot to a learner. */
   snapshotSent(leader: number, learner: number, zxid: Zxid): void {
     const list = this.#inherited.get(learner) ?? [];
     this.#inherited.set(learner, list);
@@ -52,8 +53,8 @@ export class Histories {
   }
 
   /**
-   * Where nobody heard what leaders sent: a snapshot whose last transaction the member has not logged is a leader's. Those
-   * of an epoch's beginning are left out: nobody logs that.
+   * Infers snapshot transfers when quorum traffic was not recorded: a snapshot whose last transaction the member has
+   * not logged came from a leader. Snapshots at counter 0 are skipped, since no log has that zxid.
    */
   snapshotsOnDisk(): void {
     const logged = this.#members.map((member) => ({ member, zxids: new Set(this.#readLogs(member)) }));
@@ -76,13 +77,13 @@ export class Histories {
     );
   }
 
-  /** By member, once all logs are read: what one lacks, others know. */
+  /** Reads all logs first, because one member's gaps are filled from the others' logs. */
   #zxids(): Map<number, Zxid[]> {
     const logged = this.#members.map((member) => [member, this.#readLogs(member)] as const);
     return new Map(logged.map(([member, zxids]) => [member.id, this.#whole(member, zxids)]));
   }
 
-  /** With what the member has besides its logs. */
+  /** Adds the transactions that the member has only in snapshots. */
   #whole(member: MemberDisk, logged: readonly Zxid[]): Zxid[] {
     const inheritance = this.#inherited.get(member.id)?.findLast(({ zxid }) => isComplete(member, zxid));
     if (inheritance === undefined) return this.#withSnapshots(member, logged);
@@ -94,7 +95,7 @@ export class Histories {
     ]);
   }
 
-  /** A member may apply what a quorum has committed, and take a snapshot with it, before its own log has it; the end of an epoch, too. */
+  /** A member may apply and snapshot a committed transaction before logging it, also at the end of an epoch. */
   #withSnapshots(member: MemberDisk, zxids: readonly Zxid[]): Zxid[] {
     const whole: Zxid[] = [];
     for (const next of [...zxids, undefined]) {
@@ -111,7 +112,7 @@ export class Histories {
     return whole;
   }
 
-  /** What was committed in the epoch of `upTo`: whoever has that has taken all before it. */
+  /** The known transactions in (`after`, `upTo`] of the epoch of `upTo`. A member that has `upTo` has them all. */
   #between(after: Zxid, upTo: Zxid): Zxid[] {
     const missing = [...this.#known.keys()].filter(
       (zxid) => zxid > after && zxid <= upTo && epochOf(zxid) === epochOf(upTo),
@@ -146,8 +147,8 @@ export class Histories {
     if (known === undefined) this.#known.set(zxid, { ...transaction, payload: Buffer.from(transaction.payload) });
     else if (!known.payload.equals(transaction.payload))
       throw new Violation(
-        "one proposal a zxid",
-        `${member.files.name} has another transaction 0x${toHex(zxid)} than others have, or had`,
+        "one proposal per zxid",
+        `${member.files.name} has a transaction 0x${toHex(zxid)} that differs from one logged earlier under that zxid`,
       );
   }
 }
@@ -156,7 +157,7 @@ export function follows(last: Zxid, next: Zxid): boolean {
   return next === last + 1 || (epochOf(next) > epochOf(last) && counterOf(next) === 1);
 }
 
-/** Ascending. */
+/** The zxids in the file names, in ascending order. */
 function numbersIn(files: StoredFiles, path: string, kind: "log" | "snapshot"): Zxid[] {
   return files
     .list(path)
@@ -166,7 +167,7 @@ function numbersIn(files: StoredFiles, path: string, kind: "log" | "snapshot"): 
     .toSorted((a, b) => a - b);
 }
 
-/** Up to the first entry that is not whole. */
+/** Stops at the first torn or corrupt entry. */
 function readLog(bytes: Buffer): Transaction[] {
   const transactions: Transaction[] = [];
   for (let at = LOG_HEADER_BYTES; at + ENTRY_HEAD_BYTES < bytes.length;) {
@@ -195,7 +196,7 @@ function isComplete(member: MemberDisk, zxid: Zxid): boolean {
   );
 }
 
-/** So many bytes add up to less than 2^32 in either sum. */
+/** The most bytes that can be summed before either sum could exceed 2^32. */
 const ADLER_BYTES_MAX = 5552;
 
 /** RFC 1950. */

@@ -3,38 +3,43 @@ import { counterOf, epochOf, toHex, ZXID_ZERO, type Zxid } from "../../src/zooke
 import type { QuorumMember, MemberStatus } from "../../src/zookeeper/server/quorum-member.ts";
 import { Violation } from "./violation.ts";
 
-/** What is remembered of a member across its lives. */
+// Checked across all ZooKeeper members after every event. Invariants:
+// 1. A member's accepted and current epochs never decrease, even across restarts.
+// 2. A member never serves an older state than it has served before.
+// 3. Each epoch has at most one leader.
+// 4. Every transaction that a leader commits is on the disks of a quorum of voters.
+
+/** What is remembered about a member across restarts. */
 interface Past {
   readonly name: string;
   readonly disk: number;
   life: number;
   member: QuorumMember;
   last: MemberStatus | undefined;
-  /** The last transaction that it has served clients with. */
+  /** The highest zxid that it has served to clients. */
   served: Zxid;
 }
 
-/** What must hold across the members of an ensemble, checked after every event. */
 export class MemberInvariants {
   readonly #quorum: number;
   readonly #pasts = new Map<SimNode, Past>();
   /** By epoch. */
   readonly #leaders = new Map<number, string>();
-  /** By epoch and voter: the last transaction of that epoch that has reached its disk. */
+  /** By epoch and voter: the last transaction of that epoch on the voter's disk. */
   readonly #durable = new Map<number, Map<string, Zxid>>();
 
-  /** `voters`: the fewest that the ensemble ever has. */
+  /** `voters` is the smallest size that the ensemble has during the run. */
   constructor(voters: number) {
     this.#quorum = Math.floor(voters / 2) + 1;
   }
 
-  /** Forgets what is known by epoch. What is known of one member goes with its disk. */
+  /** Clears the per-epoch state. A member's own state is cleared when its disk is replaced. */
   forget(): void {
     this.#leaders.clear();
     this.#durable.clear();
   }
 
-  /** The member of the node's present life. */
+  /** Call for each new process of a member. */
   watch(node: SimNode, member: QuorumMember, isVoter = true): void {
     const known = this.#pasts.get(node);
     if (known?.disk === node.disks) {
@@ -71,20 +76,20 @@ export class MemberInvariants {
     past.last = now;
     if (last !== undefined && (acceptedEpoch < last.acceptedEpoch || currentEpoch < last.currentEpoch)) {
       throw new Violation(
-        "epochs never go back",
+        "epochs never decrease",
         `${name} had accepted ${last.acceptedEpoch} and was in ${last.currentEpoch}, and now has accepted ${acceptedEpoch} and is in ${currentEpoch}`,
       );
     }
     if (isVoter) this.#noteDurable(name, durable);
     if (mode === undefined) {
-      // Between terms the tree has what the disk has, that of earlier lives too.
+      // While the member is not serving, its tree holds what is on disk, including what earlier processes wrote.
       if (isVoter) this.#noteDurable(name, applied);
       return;
     }
     if (applied < past.served)
       throw new Violation(
-        "what is committed never goes back",
-        `${name} has served with 0x${toHex(past.served)}, and now does with 0x${toHex(applied)}`,
+        "commits never regress",
+        `${name} has served zxid 0x${toHex(past.served)}, and now serves 0x${toHex(applied)}`,
       );
     if (counterOf(applied) > 0) past.served = applied;
     if (mode === "leader") this.#checkLeader(name, now);
@@ -98,13 +103,13 @@ export class MemberInvariants {
   #checkLeader(name: string, { currentEpoch, applied }: MemberStatus): void {
     const leader = this.#leaders.get(currentEpoch) ?? name;
     if (leader !== name)
-      throw new Violation("one leader an epoch", `${leader} and ${name} led the ensemble in epoch ${currentEpoch}`);
+      throw new Violation("one leader per epoch", `${leader} and ${name} led the ensemble in epoch ${currentEpoch}`);
     this.#leaders.set(currentEpoch, name);
     if (epochOf(applied) !== currentEpoch || counterOf(applied) === 0) return;
     const holders = [...(this.#durable.get(currentEpoch)?.values() ?? [])].filter((zxid) => zxid >= applied).length;
     if (holders < this.#quorum)
       throw new Violation(
-        "what is committed is on a quorum",
+        "every commit is on a quorum",
         `${name} has committed 0x${toHex(applied)}, which ${holders} voters have on their disks`,
       );
   }

@@ -6,7 +6,7 @@ import { CreateFlag, EventType, OpCode } from "../../src/zookeeper/protocol/op-c
 import type { AclEntry, Stat } from "../../src/zookeeper/protocol/records.ts";
 import type { SubTxnType, TxnBody } from "../../src/zookeeper/protocol/transactions.ts";
 
-/** A change that watches wait for. */
+/** A change that triggers watches. */
 export interface Trigger {
   readonly zxid: Zxid;
   readonly type: EventType;
@@ -17,13 +17,13 @@ interface Node {
   acl: readonly AclEntry[];
   readonly czxid: Zxid;
   readonly ctime: number;
-  /** 0 or the session of an ephemeral. */
+  /** The owning session of an ephemeral, otherwise 0. */
   readonly owner: bigint;
   mzxid: Zxid;
   mtime: number;
   pzxid: Zxid;
   version: number;
-  /** Counts creations below. */
+  /** The number of children ever created. */
   creations: number;
   aversion: number;
   readonly children: Set<string>;
@@ -35,22 +35,22 @@ export interface Origin {
   readonly wallMs: number;
 }
 
-/** What a single operation comes to: the transaction that stands for it and its result. */
+/** The outcome of one operation: its transaction and result, or an error. */
 export type Step = { readonly txn: TxnBody<SubTxnType>; readonly result: MultiResult } | ErrorCode;
 
 /**
- * ZooKeeper without members, disks and connections: znodes, sessions and their ephemerals, one operation after the
- * other. Written from the documentation of the operations alone, to be held against what an ensemble does; it knows
- * the operations that the workload uses, with open ACLs, and nothing of /zookeeper but that it is there.
+ * A sequential reference model of ZooKeeper: znodes, sessions and ephemerals. It is written from ZooKeeper's
+ * documentation, independently of the product. It covers the workload's operations with open ACLs, and knows of
+ * /zookeeper only that it exists.
  */
 export class Model {
   readonly sessions = new Map<SessionId, { readonly timeoutMs: number; closed: Zxid | undefined }>();
-  /** In the order in which they came to be, by path. */
+  /** By path, in zxid order. */
   readonly dataTriggers = new Map<string, Trigger[]>();
   readonly childTriggers = new Map<string, Trigger[]>();
   readonly #nodes = new Map<string, Node>();
   readonly #owned = new Map<SessionId, Set<string>>();
-  /** What takes back the changes since the last multi began. */
+  /** The undo log of the current multi. */
   #undo: (() => unknown)[] = [];
 
   constructor() {
@@ -112,7 +112,7 @@ export class Model {
     for (const path of this.#owned.get(session) ?? []) this.#remove(path, zxid);
   }
 
-  /** All or nothing. */
+  /** Atomic: a failed operation rolls back the earlier ones. */
   multi(
     origin: Origin,
     operations: readonly MultiOp[],

@@ -7,9 +7,9 @@ import { TappedConnection, type Listener } from "./tapped-connection.ts";
 
 export type SyncKind = "diff" | "trunc" | "snap";
 
-/** A leader has begun to bring a learner to its own history. */
+/** A leader has started to synchronize a learner. */
 export interface SyncBegin {
-  /** Numbers in server.N lines. */
+  /** Server ids, as in the server.N lines. */
   readonly leader: number;
   readonly learner: number;
   readonly kind: SyncKind;
@@ -17,7 +17,7 @@ export interface SyncBegin {
 }
 
 export interface QuorumEvents {
-  /** Somebody with enough followers to draw an epoch has told one of them. */
+  /** A leader has sent its new epoch to a learner (LEADERINFO). */
   epoch(leader: number, epoch: number): void;
   sync(begin: SyncBegin): void;
 }
@@ -28,7 +28,7 @@ const SYNC_KINDS: Readonly<Record<number, SyncKind>> = {
   [PacketType.snap]: "snap",
 };
 
-/** The host of a member, whose conversations with learners are listened to until it is clear how each is synchronized. */
+/** Returns a host that decodes each learner connection up to its DIFF, TRUNC or SNAP packet. */
 export function tapQuorum(
   host: Host,
   member: { readonly id: number; readonly quorumPort: number },
@@ -77,7 +77,7 @@ class Conversation implements Listener {
       const kind = SYNC_KINDS[packet.type];
       if (packet.type === PacketType.leaderInfo) this.#events.epoch(this.#leader, epochOf(packet.zxid));
       if (kind === undefined) continue;
-      // What follows need not be packets.
+      // Stop decoding: a raw snapshot may follow.
       this.#over = true;
       this.#events.sync({ leader: this.#leader, learner: this.#learner ?? -1, kind, zxid: packet.zxid });
       return;
@@ -85,7 +85,7 @@ class Conversation implements Listener {
   }
 }
 
-/** Cuts a stream without lengths into packets. */
+/** Splits a quorum stream, which has no length prefixes, into packets. */
 class Packets {
   #rest = Buffer.alloc(0);
 

@@ -8,10 +8,10 @@ import { CLIENT_PORT } from "./client-tap.ts";
 import type { SyncBegin } from "./quorum-tap.ts";
 import { Violation } from "./violation.ts";
 
-/** Ticks of 500 ms: who is silent for 2 s is given up, and 10 s may pass until a quorum has come together. */
+/** With 500 ms ticks, a silent peer is dropped after 2 s, and a quorum has 10 s to form. */
 const SETTINGS = ["tickTime=500", "initLimit=20", "syncLimit=4", "maxClientCnxns=0", "minSessionTimeout=1000"];
 
-/** Three members and clients on a node of their own: everything is whole in the beginning, and again in the end. */
+/** The harness for scripted ZooKeeper scenarios: three members and a client node, healthy at the start and the end. */
 export class EnsembleScenario {
   readonly world: World;
   readonly syncs: SyncBegin[] = [];
@@ -31,7 +31,10 @@ export class EnsembleScenario {
     this.#cluster.onSync = (begin) => this.syncs.push(begin);
   }
 
-  /** Every member serves when `script` begins, and /value is "first". `settings`: lines of zoo.cfg; members beyond three are off until `grow`. */
+  /**
+   * When `script` starts, every member is serving and /value is "first". `settings` are lines of zoo.cfg. Members
+   * beyond the third stay off until `grow`.
+   */
   static play(
     script: (scenario: EnsembleScenario) => Promise<void>,
     {
@@ -50,12 +53,11 @@ export class EnsembleScenario {
     });
   }
 
-  /** Those of the ensemble. */
+  /** The members that are currently configured in the ensemble. */
   get #members(): readonly SimNode[] {
     return this.#cluster.members.slice(0, this.#cluster.ensembleSize);
   }
 
-  /** The member that leads, and the two others. */
   get roles(): readonly [leader: SimNode, one: SimNode, other: SimNode] {
     const leader = must(this.#cluster.quorumLeader, "leader");
     const [one, other] = this.#members.filter((member) => member !== leader);
@@ -70,7 +72,7 @@ export class EnsembleScenario {
     return this.#cluster.members.indexOf(member) + 1;
   }
 
-  /** Connects to any of these members; to all where none is named. */
+  /** A client of the given members, by default all. */
   client(
     members: readonly SimNode[] = this.#members,
     options: { readonly sessionTimeoutMs?: number; readonly session?: Session } = {},
@@ -91,16 +93,16 @@ export class EnsembleScenario {
     return must(client.session, "session");
   }
 
-  /** How many transactions a member's disk has. */
+  /** The number of transactions on a member's disk. */
   logged(member: SimNode): number {
     return must(this.#cluster.histories.all().get(this.idOf(member)), "history").length;
   }
 
-  /** Not looked at before every event: what is looked for takes long. */
+  /** Polls every 20 ms instead of after every event, because conditions read whole disks. */
   async until(what: string, holds: () => boolean, withinMs = 30_000): Promise<void> {
     const endMs = this.world.nowMs + withinMs;
     while (!holds()) {
-      if (this.world.nowMs > endMs) throw new Violation("in time", what);
+      if (this.world.nowMs > endMs) throw new Violation("timeout", what);
       await this.world.run({ forMs: 20 });
     }
   }
@@ -109,7 +111,10 @@ export class EnsembleScenario {
     this.#cluster.restart(member);
   }
 
-  /** The first members, so many, are the ensemble. The new one joins it as it is, then the others read their new zoo.cfg, one after the other, the leader last. */
+  /**
+   * Grows the ensemble to `count` members. The new member starts first, then the others restart one by one with the new
+   * zoo.cfg, the leader last.
+   */
   async grow(count: number): Promise<void> {
     const leader = this.#cluster.quorumLeader;
     const old = this.#members.filter((member) => member !== leader);
@@ -131,7 +136,7 @@ export class EnsembleScenario {
     return read.ok ? String(read.value.data) : undefined;
   }
 
-  /** All works again, and all members have one history; /value, as each of them has it. */
+  /** Heals all faults, checks that all members have the same history, and returns their common /value. */
   async finish(): Promise<string | undefined> {
     const { histories } = this.#cluster;
     const members = this.#members;

@@ -1,6 +1,6 @@
 import type { Connection, ConnectionHandlers } from "../../src/host/net.ts";
 
-/** Hears the bytes of a connection before they go their way. */
+/** Observes a connection's bytes before they are passed on. */
 export interface Listener {
   sent(bytes: Buffer): void;
   received(bytes: Buffer): void;

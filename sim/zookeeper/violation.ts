@@ -1,4 +1,4 @@
-/** What the ensemble has promised and not kept. `rule` names the promise, for those who count. */
+/** A broken invariant. `rule` names it, so that tests and sweeps can group failures. */
 export class Violation extends Error {
   override readonly name = "Violation";
   readonly rule: string;

@@ -5,13 +5,13 @@ import { checkOp, createOp, deleteOp, OPEN_ACL, setDataOp } from "../../src/zook
 import { CreateFlag, ErrorCode, type MultiOp } from "../../src/zookeeper/client/vocabulary.ts";
 import type { SessionId, Zxid } from "../../src/zookeeper/protocol/ids.ts";
 
-/** A watch that a client waits on, with what it knew when it set it. */
+/** A watch that a client has set. */
 export interface Registration {
   readonly client: string;
   readonly session: SessionId;
   readonly kind: "data" | "exist" | "child";
   readonly path: string;
-  /** What the client had seen by then. */
+  /** The highest zxid that the client had seen when it set the watch. */
   readonly zxid: Zxid;
   fired: boolean;
 }
@@ -19,15 +19,15 @@ export interface Registration {
 export interface WorkloadOptions {
   readonly connect: string;
   readonly sessionTimeoutMs: number;
-  /** Requests under way at a time. */
+  /** The number of concurrent request loops. */
   readonly depth: number;
-  /** Between two requests of one of them, at most. */
+  /** The longest pause between two requests of one loop. */
   readonly pauseMsMax: number;
-  /** How many large znodes there are, so that a snapshot takes a while. */
+  /** The number of large znodes, which make snapshots slow. */
   readonly ballast: number;
-  /** Something was written: others may want to look. */
+  /** Called after a successful write, so that another client can read at once. */
   readonly written: () => void;
-  /** The highest zxid that this client has been shown. */
+  /** The highest zxid in any response to this client. */
   readonly seen: () => Zxid;
 }
 
@@ -39,13 +39,13 @@ const ROOTS = ["/registers", "/tree", "/queue", "/owned", ...REGISTERS];
 
 type Action = (worker: Worker) => Promise<unknown>;
 
-/** A client that does what comes to its mind: every kind of request, many at a time, on a few znodes that all share. */
+/** A client that sends random requests of every kind, concurrently, to a few shared znodes. */
 export class Worker {
   readonly client: ZooKeeperClient;
   readonly registrations: Registration[] = [];
   readonly name: string;
   readonly draws: Prng;
-  /** Sessions that have expired under it. */
+  /** The number of its sessions that have expired. */
   expired = 0;
   readonly #host: Host;
   readonly #options: WorkloadOptions;
@@ -68,13 +68,13 @@ export class Worker {
     this.#lanes = Promise.all(Array.from({ length: this.#options.depth }, () => this.#lane()));
   }
 
-  /** No request begins any more; fulfilled when those under way are answered. */
+  /** Stops sending, and resolves when the requests in flight have completed. */
   async rest(): Promise<void> {
     this.#over = true;
     await this.#lanes;
   }
 
-  /** Writes without waiting, so that others fall behind. */
+  /** Sends many writes at once, so that slow members fall behind. */
   async burst(count: number): Promise<void> {
     await Promise.all(
       Array.from({ length: count }, (): Promise<Outcome<unknown>> => {
@@ -97,7 +97,7 @@ export class Worker {
     this.#options.written();
   }
 
-  /** What has been written must be seen, wherever this client is connected. */
+  /** A sync and a read, which must see all completed writes on any member. */
   async look(): Promise<void> {
     if (this.#over) return;
     const path = this.draws.pick(REGISTERS);
@@ -111,7 +111,7 @@ export class Worker {
     return Buffer.from(text.padEnd(this.draws.chance(1, 20) ? this.draws.between(500, 3000) : text.length, "."));
   }
 
-  /** What is known of its version, or what others may have made of it, or anything. */
+  /** The expected version for a conditional write: the last known one, the next one, or -1 for any. */
   version(path: string): number {
     const known = this.#versions.get(path);
     if (known === undefined || this.draws.chance(1, 6)) return -1;
@@ -123,7 +123,7 @@ export class Worker {
     else this.#versions.set(path, version);
   }
 
-  /** One time out of three. */
+  /** Returns a watcher for one call in three. */
   watcher(
     kind: Registration["kind"],
     path: string,
@@ -177,7 +177,7 @@ const getData: Action = async (worker) => {
 
 const exists: Action = async (worker) => {
   const path = worker.draws.pick(BRANCHES);
-  // Before the answer nobody knows which of the two it will be.
+  // The response decides whether this becomes a data watch or an exists watch. `existsNot` tracks the latter.
   const here = worker.watcher("data", path);
   const outcome = await worker.client.exists(path, here.watcher);
   if (outcome.ok) here.set();

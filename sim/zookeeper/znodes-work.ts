@@ -18,13 +18,13 @@ import { Violation } from "./violation.ts";
 import { Worker } from "./workload.ts";
 
 export interface ZnodesOutcome {
-  /** In which something was committed. */
+  /** Epochs with at least one commit. */
   readonly epochs: number;
   readonly transactions: number;
   readonly acknowledged: number;
   readonly reads: number;
   readonly syncs: number;
-  /** Calls of this work's clients that were answered without an error: none of brokers or of the judge. */
+  /** Successful requests of this workload's clients, excluding those of brokers and of the checker. */
   readonly operations: number;
   readonly watchEvents: number;
   readonly sessionsOpened: number;
@@ -35,10 +35,10 @@ export interface ZnodesOptions {
   readonly world: World;
   readonly tap: ClientTap;
   readonly histories: Histories;
-  /** In the order of their numbers in server.N lines, from 1 on. */
+  /** In order of server id, starting at 1. */
   readonly members: readonly { readonly node: SimNode; readonly isVoter: boolean }[];
   readonly judge: SimNode;
-  /** The longest session timeout of clients that are not this work's. */
+  /** The longest session timeout of any client outside this workload. */
   readonly othersSessionMs?: number;
   readonly draw: Pick<Draw, "clients" | "ballast" | "tickMs">;
 }
@@ -46,7 +46,12 @@ export interface ZnodesOptions {
 const CLIENT_NAME = "zclient";
 const CONVERGE_MS_MAX = 60_000;
 
-/** Clients of an ensemble that do all that clients do, and the judgement on what they saw. */
+/**
+ * The ZooKeeper workload and its final checks. Besides the invariants of the check-*.ts files:
+ * 1. After healing, there is one leader and every member accepts a write in time.
+ * 2. Without faults, live clients keep their sessions and dead clients' sessions expire.
+ * 3. All members end with the same history and the same tree, also after a restart.
+ */
 export class ZnodesWork {
   readonly clients: readonly SimNode[];
   readonly #options: ZnodesOptions;
@@ -67,13 +72,13 @@ export class ZnodesWork {
     for (const node of this.clients) this.#startClient(node);
   }
 
-  /** Begins a client's next life. */
+  /** Starts a new process on a client node. */
   restart(node: SimNode): void {
     node.start();
     this.#startClient(node);
   }
 
-  /** Writes without waiting. */
+  /** Has one client send many writes at once. */
   burst(dice: number, count: number): void {
     const node = must(this.clients[dice % this.clients.length], "client");
     if (node.up) void this.#workers.get(node)?.burst(count);
@@ -95,27 +100,24 @@ export class ZnodesWork {
     worker.start();
   }
 
-  /** A client looks at once at what another has just written. */
+  /** Has another client read immediately after a write. */
   #look(writer: SimNode): void {
     const others = this.clients.filter((node) => node !== writer && node.up && !node.paused);
     if (others.length > 0) void this.#workers.get(this.#looks.pick(others))?.look();
   }
 
-  /** What is told of a time that passed while somebody waited for members. */
+  /** Turns a timeout into a liveness violation that lists the unanswered requests. */
   async alive<T>(promise: Promise<T>): Promise<T> {
     try {
       return await promise;
     } catch (error) {
       if (errorCode(error) !== "ETIMEDOUT") throw error;
       const waiting = this.#options.tap.unanswered().map((call) => `  ${describe(call)}`);
-      throw new Violation(
-        "liveness",
-        `these were sent last, and not answered:\n${waiting.join("\n")}\n${toError(error).message}`,
-      );
+      throw new Violation("liveness", `requests without a response:\n${waiting.join("\n")}\n${toError(error).message}`);
     }
   }
 
-  /** Every member serves, one of them leads, and each takes a write. */
+  /** Invariant 1. */
   async converge(): Promise<void> {
     const { world, members, judge } = this.#options;
     const visitors = members.map(({ node }) => this.#visitor(node));
@@ -141,7 +143,7 @@ export class ZnodesWork {
     return visitor;
   }
 
-  /** Nothing breaks: sessions live that are used, and those end that are not. `meanwhile` is what else is to be done while that takes its time. */
+  /** Invariant 2. Kills one client and waits out the session timeouts, running `meanwhile` during the wait. */
   async calm(meanwhile?: () => Promise<void>): Promise<void> {
     const { world, draw } = this.#options;
     await world.run({ untilMs: this.#convergedMs + 2000 });
@@ -154,7 +156,7 @@ export class ZnodesWork {
     must(left, "client").kill();
     this.#workers.delete(must(left, "client"));
     await world.settle(Promise.all(kept.map((node) => this.#worker(node).rest())));
-    // Sessions whose clients went away during the faults have the longest timeout to go, and a tick; the others ping.
+    // Abandoned sessions expire within the longest timeout plus a tick. Live clients keep pinging.
     const untilMs =
       Math.max(
         world.nowMs + Math.max(...draw.clients.map(({ sessionTimeoutMs }) => sessionTimeoutMs)),
@@ -165,10 +167,7 @@ export class ZnodesWork {
     await world.run({ untilMs });
     for (const { worker, session, expired } of before) {
       if (worker.expired !== expired || worker.client.session?.id !== session)
-        throw new Violation(
-          "sessions",
-          `${worker.name} lost its session 0x${toHex(session ?? 0n)} while nothing was wrong`,
-        );
+        throw new Violation("sessions", `${worker.name} lost its session 0x${toHex(session ?? 0n)} without any fault`);
     }
   }
 
@@ -176,7 +175,7 @@ export class ZnodesWork {
     return must(this.#workers.get(node), `worker of ${node.name}`);
   }
 
-  /** All clients leave, `restart` is done, and all that was seen is held against what there is now. */
+  /** Closes all clients, calls `restart`, and checks everything that was observed against the final state. */
   async lastLook({
     restart,
     staleMsMax,
@@ -242,7 +241,7 @@ export class ZnodesWork {
     };
   }
 
-  /** Every member's, once nothing is under way any more. */
+  /** Waits until all members have the same history, and returns it. */
   async #agreedHistory(): Promise<readonly Transaction[]> {
     for (let round = 0; ; round++) {
       await this.#options.world.run({ forMs: 1000 });
@@ -267,7 +266,7 @@ export class ZnodesWork {
   }
 }
 
-/** What the word srvr says of a member. */
+/** The member's mode according to `srvr`. */
 async function modeOf(host: Host, member: string): Promise<string> {
   const connection = await host.net.connect({ host: member, port: CLIENT_PORT, timeoutMs: 5000 });
   return new Promise((resolve) => {
@@ -280,7 +279,7 @@ async function modeOf(host: Host, member: string): Promise<string> {
   });
 }
 
-/** The whole tree as one member shows it; the visitor leaves then. */
+/** Dumps the whole tree as one member serves it, and closes the client. */
 async function dump(visitor: ZooKeeperClient): Promise<string> {
   while (!(await visitor.sync("/")).ok);
   const lines: string[] = [];
