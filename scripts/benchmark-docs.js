@@ -34,7 +34,7 @@ function barsOf(results) {
     const [, title, unit, , peer = "", ratio] = line.split("|").map((cell) => cell.trim());
     if (!/^\d+\.\d+\.\d+:/.test(peer)) return [];
     const value = Number.parseFloat(ratio);
-    return { title: peer.includes("†") ? `${title} †` : title, value: /\/s$/.test(unit) ? value : 1 / value };
+    return { title: peer.includes("†") ? `${title} †` : title, value: unit.endsWith("/s") ? value : 1 / value };
   });
 }
 

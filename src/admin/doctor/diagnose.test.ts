@@ -217,6 +217,11 @@ test.each<[string, string, Change]>([
   ],
   ["warning disk-space", "retention", (s) => (s.broker.directories[0]!.space!.freeBytes = 5 * GIB)],
   ["problem disk-space", "retention", (s) => (s.broker.directories[0]!.space!.freeBytes = 1000)],
+  [
+    "warning records-set-aside",
+    "odradek set-aside list --log-dir",
+    (s) => (s.broker.directories[0]!.setAside = [{ topic: "t", partition: 0, sizeBytes: 1000 }]),
+  ],
   ["warning open-file-limit", "kafka.service.d", (s) => (s.broker.units![0]!.openFileLimit = 4096)],
   ["warning open-file-limit", "limits.conf", (s) => (s.broker.units = undefined)],
   ["problem unit-not-enabled", "systemctl enable kafka.service", (s) => (s.broker.units![0]!.fileState = "disabled")],
