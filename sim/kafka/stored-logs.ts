@@ -1,3 +1,4 @@
+import { isSetAsideDirectory } from "../../src/kafka/log/set-aside/entry.ts";
 import { must } from "../../src/lib/assert.ts";
 import { parseLeaderEpochs } from "../../src/kafka/log/files/checkpoint.ts";
 import type { LeaderEpochStart } from "../../src/kafka/log/files/leader-epochs.ts";
@@ -54,7 +55,7 @@ export interface StoredLog {
 export function partitionDirectories(files: StoredFiles): string[] {
   return files
     .list(LOG_DIRECTORY)
-    .filter(({ name, isDirectory }) => isDirectory && name !== SET_ASIDE_DIRECTORY)
+    .filter(({ name, isDirectory }) => isDirectory && !isSetAsideDirectory(name))
     .map(({ name }) => name);
 }
 
@@ -62,8 +63,6 @@ export function partitionDirectories(files: StoredFiles): string[] {
 export const COMPACTED_TOPIC = "table";
 /** Compacted in most seeds. */
 export const KEYED_TOPIC = "keyed";
-/** Holds the bytes that a broker has set aside. */
-const SET_ASIDE_DIRECTORY = "@set-aside-0";
 
 /** Each replica compacts such a log independently, so their bytes differ. */
 export function isCompacted(name: string): boolean {

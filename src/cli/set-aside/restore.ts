@@ -6,7 +6,7 @@ import { LOCK_FILE, TOPIC_IDENTITY_FILE, partitionName } from "../../kafka/log/f
 import { ProducerState } from "../../kafka/log/producers/producer-state.ts";
 import { SegmentFiles } from "../../kafka/log/recovery/segment-files.ts";
 import { scanBatches } from "../../kafka/log/segments/scan.ts";
-import { SET_ASIDE_DIRECTORY, isWholeLog, readEntry, type SetAsideEntry } from "../../kafka/log/set-aside/entry.ts";
+import { isSetAsideDirectory, isWholeLog, readEntry, type SetAsideEntry } from "../../kafka/log/set-aside/entry.ts";
 import {
   batchIsControl,
   batchIsTransactional,
@@ -23,7 +23,7 @@ const WINDOW_BYTES = 1024 * 1024;
 
 /** Throws ERR_USAGE unless `path` is an entry. */
 export async function entryAt(disk: Disk, path: string): Promise<SetAsideEntry> {
-  const isInPlace = basename(dirname(path)) === SET_ASIDE_DIRECTORY && (await disk.stat(path))?.kind === "directory";
+  const isInPlace = isSetAsideDirectory(basename(dirname(path))) && (await disk.stat(path))?.kind === "directory";
   const entry = isInPlace ? await readEntry(disk, path) : undefined;
   if (entry !== undefined) return entry;
   throw new UsageError(

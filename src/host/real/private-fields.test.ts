@@ -75,7 +75,9 @@ test("kBuffer, kBufferCb, kBufferGen and _handle.useUserBuffer: TLS decrypts int
 test("_writev: a large buffer reaches the TLS handle in a write of its own", async () => {
   const { client, server } = await tlsPair();
   const sender = connectionOf(client);
-  const { _handle: handle } = (sender as SocketConnection).socket as Socket & { _handle: any };
+  const { _handle: handle } = (sender as SocketConnection).socket as Socket & {
+    _handle: { writev: (...args: never[]) => unknown };
+  };
   const writev = handle.writev.bind(handle);
   const writes: number[][] = [];
   handle.writev = (request: unknown, chunks: Buffer[], ...rest: unknown[]) => {

@@ -183,7 +183,7 @@ function checkZooKeeper(reading: Reading, properties: Properties): void {
       "this file is for KRaft mode, but this broker uses ZooKeeper: set zookeeper.connect and broker.id, and remove " +
         "process.roles, node.id, the controller.* keys and the controller's listener",
     );
-  if (connect !== undefined && /\/.*,/.test(connect.value))
+  if (connect !== undefined && /^[^/]*\/.*,/.test(connect.value))
     reading.warn(
       connect,
       "all that follows the first / is one chroot path, so the hosts after it are not used: write the chroot once, " +

@@ -62,6 +62,7 @@ export function parseEndpoints(
 export function splitList(text: string): string[] {
   return text
     .trim()
-    .split(/\s*,\s*/)
+    .split(",")
+    .map((item) => item.trim())
     .filter((item) => item !== "");
 }

@@ -2,7 +2,7 @@ import { splitSuperUsers } from "./keys/authorizer.ts";
 
 /** Principals are compared as text, so each of these is a valid one that no client has. */
 const SLIPS: readonly (readonly [RegExp, string])[] = [
-  [/[,\s]\s*User:/i, "is one principal: separate principals with semicolons, not with commas or spaces"],
+  [/[,\s]User:/i, "is one principal: separate principals with semicolons, not with commas or spaces"],
   [/^User:[^=]*,[^=]*$/, "is one principal: write User:NAME for each name, and separate them with semicolons"],
   [/^(?!User:)[^"'‘“[]/, "matches nobody: a principal starts with exactly User:"],
   [/^\[/, "matches nobody: remove the brackets, and separate principals with semicolons"],

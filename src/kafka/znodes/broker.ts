@@ -5,7 +5,6 @@ import { paths } from "./paths.ts";
 
 /** A security protocol's id on the wire is its index in this list. */
 export const securityProtocols = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"] as const;
-export type SecurityProtocol = (typeof securityProtocols)[number];
 
 export interface VersionRange {
   readonly min: number;

@@ -165,7 +165,7 @@ export function double<D extends number | null | Required>(fallback: D, facts: R
 
 /** The finite forms of java.lang.Double.parseDouble, such as 5e-1, .5f and 0x1p-1; NaN for anything else. */
 function parseDouble(text: string): number {
-  if (/^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?[df]?$/i.test(text)) return Number.parseFloat(text);
+  if (/^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?[df]?$/i.test(text)) return Number.parseFloat(text);
   const [, sign = "", whole = "", fraction = "", exponent] =
     /^([+-]?)0x([\da-f]*)(?:\.([\da-f]*))?p([+-]?\d+)[df]?$/i.exec(text) ?? [];
   return Number.parseInt(sign + whole + fraction, 16) * 2 ** (Number(exponent) - 4 * fraction.length);
@@ -231,7 +231,7 @@ export function list<D extends readonly string[] | null | Required>(
 ): Defaulted<readonly string[], D> {
   const { check } = facts;
   const parse = (value: string): Setting<readonly string[]> | undefined => {
-    const items = value === "" ? [] : value.split(/\s*,\s*/);
+    const items = value === "" ? [] : value.split(",").map((item) => item.trim());
     return check === undefined || check.test(items) ? { value: items, text: items.join(",") } : undefined;
   };
   return configKey<readonly string[], D>(
@@ -251,7 +251,7 @@ export function listOf<const O extends string, D extends readonly NoInfer<O>[] |
   facts: KeyOptions,
 ): Defaulted<readonly O[], D> {
   const parse = (value: string): Setting<readonly O[]> | undefined => {
-    const items = value === "" ? [] : value.split(/\s*,\s*/);
+    const items = value === "" ? [] : value.split(",").map((item) => item.trim());
     const known = items.flatMap((item) => options.find((option) => option === item) ?? []);
     return known.length === items.length ? { value: known, text: known.join(",") } : undefined;
   };

@@ -139,7 +139,13 @@ export function readEnsemble(properties: Properties): EnsembleReading {
       else members.push(member);
     } else if (kind === "group") {
       if (/^\+?[0-9]{1,15}(:\+?[0-9]{1,15})*:*$/.test(value))
-        grouped.set(id, value.replace(/:+$/, "").split(":").map(Number));
+        grouped.set(
+          id,
+          value
+            .replace(/(?<!:):+$/, "")
+            .split(":")
+            .map(Number),
+        );
       else fault("expected server ids separated by colons");
     } else if (/^\+?[0-9]{1,9}$/.test(value)) {
       weights.set(id, Number(value));

@@ -2,7 +2,16 @@ import { Readable } from "node:stream";
 import { z } from "zod";
 import { download, route, stream } from "../../server/route.ts";
 import { CSV_HEADER, csvLines, DETAIL, jsonLines, PREVIEW, recordView } from "../../views/record-formats.ts";
-import { allRecords, browseRecords, PRODUCE_BYTES_MAX, produceRecord, readRecord, tailRecords, type RecordQuery, type RecordSelection } from "../../views/records.ts";
+import {
+  allRecords,
+  browseRecords,
+  PRODUCE_BYTES_MAX,
+  produceRecord,
+  readRecord,
+  tailRecords,
+  type RecordQuery,
+  type RecordSelection,
+} from "../../views/records.ts";
 import { offset, partitionNumber, PARTITIONS_MAX, topicName } from "./schemas.ts";
 
 const selection = z.object({

@@ -175,7 +175,10 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     brokerId,
     build: BUILD.build,
     listeners: listeners.bound
-      .map(({ endpoint, server }) => `${endpoint.listenerName}://${formatAddress({ host: endpoint.host, port: server.port })}`)
+      .map(
+        ({ endpoint, server }) =>
+          `${endpoint.listenerName}://${formatAddress({ host: endpoint.host, port: server.port })}`,
+      )
       .join(", "),
     clusterId,
     // Scripts and test fixtures wait for Apache's words.

@@ -4,7 +4,7 @@ import type { LogDirectory } from "../files/log-directory.ts";
 import { interruptedMove } from "../files/move-marker.ts";
 import { parsePartitionDirectory, partitionName } from "../files/names.ts";
 import type { PartitionLog } from "../log.ts";
-import { SET_ASIDE_DIRECTORY } from "../set-aside/entry.ts";
+import { isSetAsideDirectory } from "../set-aside/entry.ts";
 import type { FutureLogs } from "./future-logs.ts";
 import { LoadPacer } from "./load-pacer.ts";
 import type { LogStore } from "./log-store.ts";
@@ -51,8 +51,8 @@ class DirectoryLoader {
     const checkpoints = await directory.readCheckpoints(host.log);
     const entries = await host.disk.readDirectory(directory.path);
     const all = entries.filter((entry) => entry.kind === "directory").map((entry) => entry.name);
-    const names = all.filter((name) => name !== SET_ASIDE_DIRECTORY);
-    if (names.length < all.length) await this.#store.setAside.load(directory.path);
+    const names = all.filter((name) => !isSetAsideDirectory(name));
+    for (const name of all.filter(isSetAsideDirectory)) await this.#store.setAside.load(`${directory.path}/${name}`);
     if (names.length > 0)
       host.log.info(clean ? "Loading logs after a clean shutdown" : "Recovering logs after an unclean shutdown", {
         directory: directory.path,

@@ -53,11 +53,11 @@ async function check(fixture, from) {
 
 test.each(POLICIES)("a kill at any moment of queued rolls leaves a prefix of a %s log", async (policy) => {
   const lengths = new Set();
-  for (let events = 0, done = false; !done; events++) {
+  for (let events = 0; !lengths.has(7); events++) {
     const fixture = new LogFixture({ segmentBytes: 250_000, cleanupPolicy: [policy] });
     for (let count = 0; count < 7; count++) fixture.append({ bytes: 100_000 });
     let left = events;
-    await fixture.world.run({ until: () => (done = fixture.written.length === 7) || left-- === 0, withinMs: 1000 });
+    await fixture.world.run({ until: () => fixture.written.length === 7 || left-- === 0, withinMs: 1000 });
     fixture.node.kill();
     fixture.node.start();
     expect(await reopen(fixture, { clean: false, recoveryPoint: 0 })).toBeUndefined();

@@ -190,7 +190,7 @@ class LogLoader {
     const snapshots = new SnapshotFiles(
       this.#context.disk,
       this.#directory,
-      found.filter((file) => file.kind === "snapshot").map((file) => file.offset),
+      found.filter(({ kind }) => kind === "snapshot").map(({ offset }) => offset),
     );
     const rebuild = { segments, snapshots, epochs, startOffset: checkpointedStart };
     const recoveryPoint = damage?.recoverFrom ?? this.#options.recoveryPoint;

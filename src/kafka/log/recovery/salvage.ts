@@ -86,7 +86,11 @@ async function lostMarkers(
     if (!isOneBatch || end - start < BATCH_HEADER_BYTES) return undefined;
     const bytes = Buffer.alloc(Math.min(end - start, MARKER_BYTES));
     const file = await disk.open(segment.path, "read");
-    await file.read(bytes, start).finally(() => file.close());
+    try {
+      await file.read(bytes, start);
+    } finally {
+      await file.close();
+    }
     const found = end - start === MARKER_BYTES ? identifyBatch(bytes) : "data";
     if (found === undefined) return undefined;
     if (found !== "data") markers.push(found);

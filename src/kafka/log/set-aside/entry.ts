@@ -1,14 +1,16 @@
 import type { Disk } from "../../../host/disk.ts";
 import { replaceTextFile } from "../../../host/durable-file.ts";
 import { errorCode } from "../../../lib/error.ts";
+import { javaAbs, javaHash } from "../../../lib/java-hash.ts";
 import { readTextFile } from "../files/checkpoint.ts";
 import { parseSegmentFile, partitionName } from "../files/names.ts";
 
 /**
- * Holds a log directory's records that are no longer served, in `ID/note.json` and `ID/TOPIC-PARTITION/`. Apache Kafka
- * refuses any directory that is not named like a partition's, and loads this one as an empty log that no topic can have.
+ * `@set-aside-N` holds a log directory's records that are no longer served, in `ID/note.json` and `ID/TOPIC-PARTITION/`.
+ * Apache Kafka refuses any directory that is not named like a partition's, and loads this one as an empty log that no
+ * topic can have. It also refuses the same name in two log directories, so N is a hash of the log directory's path.
  */
-export const SET_ASIDE_DIRECTORY = "@set-aside-0";
+const PREFIX = "@set-aside-";
 const NOTE_FILE = "note.json";
 
 export const SET_ASIDE_REASONS = {
@@ -39,6 +41,10 @@ export interface SetAsideEntry extends SetAsideNote {
   readonly sizeBytes: number;
 }
 
+export function isSetAsideDirectory(name: string): boolean {
+  return name.startsWith(PREFIX);
+}
+
 /** False for the end of a log that was truncated. */
 export function isWholeLog({ reason }: SetAsideNote): boolean {
   return reason !== "truncated" && reason !== "uncommitted";
@@ -51,7 +57,7 @@ export function needsOperator({ reason }: SetAsideNote): boolean {
 
 /** Durably creates an entry without records, and returns its path. */
 export async function createEntry(disk: Disk, logDirectory: string, id: string, note: SetAsideNote): Promise<string> {
-  const parent = `${logDirectory}/${SET_ASIDE_DIRECTORY}`;
+  const parent = `${logDirectory}/${PREFIX}${javaAbs(javaHash(logDirectory))}`;
   const path = `${parent}/${id}`;
   await disk.makeDirectory(path);
   await replaceTextFile(disk, path, NOTE_FILE, `${JSON.stringify({ version: 1, ...note })}\n`);
@@ -72,9 +78,13 @@ export async function readEntry(disk: Disk, path: string): Promise<SetAsideEntry
 }
 
 /** The paths that may be entries, oldest first. */
-export async function entryPaths(disk: Disk, logDirectory: string): Promise<string[]> {
-  const parent = `${logDirectory}/${SET_ASIDE_DIRECTORY}`;
-  return (await namesIn(disk, parent, "directory")).toSorted().map((name) => `${parent}/${name}`);
+async function entryPaths(disk: Disk, logDirectory: string): Promise<string[]> {
+  const paths: string[] = [];
+  // A log directory that has been moved has more than one.
+  for (const parent of (await namesIn(disk, logDirectory, "directory")).filter(isSetAsideDirectory))
+    for (const name of (await namesIn(disk, `${logDirectory}/${parent}`, "directory")).toSorted())
+      paths.push(`${logDirectory}/${parent}/${name}`);
+  return paths;
 }
 
 /** The entries that have records, oldest first. */

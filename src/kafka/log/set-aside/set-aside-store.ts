@@ -4,7 +4,6 @@ import { partitionName } from "../files/names.ts";
 import {
   SET_ASIDE_REASONS,
   createEntry,
-  entryPaths,
   isWholeLog,
   needsOperator,
   readEntry,
@@ -42,14 +41,19 @@ export class SetAsideStore {
     return [...this.#entries.values()].filter((entry) => isWholeLog(entry) && isOwn(entry)).toReversed();
   }
 
-  async load(logDirectory: string): Promise<void> {
+  /** `parent`: a directory of entries. It is removed if it has none. */
+  async load(parent: string): Promise<void> {
     const { disk } = this.#host;
-    for (const path of await entryPaths(disk, logDirectory)) {
-      const entry = await readEntry(disk, path);
+    let kept = 0;
+    for (const { name, kind } of (await disk.readDirectory(parent)).toSorted((a, b) => (a.name < b.name ? -1 : 1))) {
+      if (kind !== "directory") continue;
+      const entry = await readEntry(disk, `${parent}/${name}`);
       // A crash came before the records were moved, or after they were moved back.
-      if (entry?.sizeBytes === 0) await disk.removeDirectory(path);
-      else if (entry !== undefined) this.#entries.set(path, entry);
+      if (entry?.sizeBytes === 0) await disk.removeDirectory(entry.path);
+      else kept++;
+      if (entry !== undefined && entry.sizeBytes > 0) this.#entries.set(entry.path, entry);
     }
+    if (kept === 0) await disk.removeDirectory(parent);
     this.#report();
   }
 
@@ -92,10 +96,8 @@ export class SetAsideStore {
   async refresh(logDirectory: string): Promise<void> {
     const { disk, clock } = this.#host;
     const own = [...this.#entries.values()].filter(({ path }) => path.startsWith(`${logDirectory}/`));
-    if (own.length === 0) return;
-    const present = new Set(await entryPaths(disk, logDirectory));
     for (const entry of own) {
-      if (!present.has(entry.path)) this.#entries.delete(entry.path);
+      if ((await disk.stat(entry.path)) === undefined) this.#entries.delete(entry.path);
       else if (!needsOperator(entry) && clock.wallMs() - entry.setAsideMs > UNCOMMITTED_KEPT_MS)
         await this.remove(entry);
     }

@@ -4,7 +4,7 @@ import { defaultLogConfig } from "../log-config.ts";
 import { LogManager } from "../manager/log-manager.ts";
 import { logManagerDefaults } from "../manager/options.ts";
 import { offsetsIn, testBatch } from "../testing.ts";
-import { listEntries } from "./entry.ts";
+import { createEntry, listEntries } from "./entry.ts";
 
 const IDENTITY = { cluster: "1@1", topic: "5@2" };
 const ALL = Array.from({ length: 10 }, (_, offset) => offset);
@@ -58,7 +58,8 @@ test.each([
   ["a truncation", ({ log }) => log.truncateTo(4, { setsAside: true })],
   ["setting a log aside", ({ logs }) => logs.assignments.setAside("t-0", "unknown")],
 ])("a kill at any disk operation of %s loses no record", async (_, change) => {
-  for (let fatal = 0, done = false; !done; fatal++) {
+  for (let fatal = 0; ; fatal++) {
+    let done = false;
     const made = await machine(fatal);
     const { node, world, open, offsetsAt, entries } = made;
     let left = fatal;
@@ -74,6 +75,7 @@ test.each([
     const log = (await open()).get("t", 0);
     const directories = [...(log ? [log] : []), ...(await entries())].map(({ directory }) => directory);
     expect([fatal, new Set(directories.flatMap(offsetsAt))]).toEqual([fatal, new Set(ALL)]);
+    if (done) break;
   }
 });
 
@@ -87,6 +89,27 @@ test("a log comes back after a restart only for its own topic", async () => {
   await settle(again.assignments.restore("t", 0, IDENTITY));
   expect(again.get("t", 0)).toMatchObject({ endOffset: 10, highWatermark: 7 });
   expect([again.setAside, await entries()]).toEqual([[], []]);
+});
+
+test("no two log directories use the same name for entries, which Apache Kafka would refuse", async () => {
+  const { node, settle, logs, open } = await machine();
+  const note = {
+    topic: "t",
+    partition: 0,
+    reason: "unknown",
+    startOffset: 0,
+    endOffset: 0,
+    highWatermark: 0,
+    setAsideMs: 0,
+  };
+  const [one, other] = await settle(
+    Promise.all(["/d", "/e"].map((path) => createEntry(node.host.disk, path, "id", note))),
+  );
+  expect(one).toMatch(/^\/d\/@set-aside-\d+\/id$/);
+  expect(one.split("/")[2]).not.toBe(other.split("/")[2]);
+  await settle(logs.close());
+  await open();
+  expect(node.host.disk.readDirectorySync("/d").filter(({ name }) => name.startsWith("@"))).toEqual([]);
 });
 
 test("uncommitted records expire after a day, and committed ones do not", async () => {

@@ -45,7 +45,11 @@ export async function clientTlsOf(
     if (key === "ssl.endpoint.identification.algorithm" && value === "none") return "";
     return key === "ssl.ca.location" && value === "probe" ? undefined : value;
   };
-  const list = (key: string): string[] => (text(key) ?? "").split(/\s*[,:]\s*/).filter((item) => item !== "");
+  const list = (key: string): string[] =>
+    (text(key) ?? "")
+      .split(/[,:]/)
+      .map((item) => item.trim())
+      .filter((item) => item !== "");
   const secret = (key: string): Secret | undefined => (properties.has(key) ? new Secret(text(key) ?? "") : undefined);
   for (const key of clientTlsKeys) {
     const value = text(key);

@@ -20,7 +20,10 @@ export const checkedSslKeys: readonly string[] = [...Object.keys(SUPPORTED), "ss
 /** Why a broker or a client can't honour this value of one of `checkedSslKeys`; undefined if it can. */
 export function unsupportedSslValue(key: string, text: string): string | undefined {
   if (key === "ssl.enabled.protocols") {
-    const names = text.split(/\s*,\s*/).filter((name) => name !== "");
+    const names = text
+      .split(",")
+      .map((item) => item.trim())
+      .filter((name) => name !== "");
     const isUsable = names.length === 0 || names.includes("TLSv1.2") || names.includes("TLSv1.3");
     return isUsable && names.every((name) => PROTOCOLS.includes(name))
       ? undefined

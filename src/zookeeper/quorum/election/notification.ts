@@ -145,5 +145,5 @@ function identified(stream: Buffer, at: number, rest: { address: Address | undef
 }
 
 function isWildcard(host: string): boolean {
-  return host === "0.0.0.0" || /^[0:]*:[0:]*$/.test(host);
+  return host === "0.0.0.0" || /^0*:[0:]*$/.test(host);
 }

@@ -72,6 +72,7 @@ export const useBrokersText = messages({
     name: "Name",
     value: "Value",
     source: "Source",
+    // oxlint-disable-next-line typescript/no-unnecessary-type-assertion -- the type of these texts is inferred from here
     sources: {
       DYNAMIC_BROKER_CONFIG: "This broker",
       DYNAMIC_DEFAULT_BROKER_CONFIG: "All brokers",

@@ -50,6 +50,7 @@ export const useOverviewText = messages({
     severities: { problem: "Problem", warning: "Warning" },
     startAbove: "Start the node in the picture above.",
     /** By code. The doctor's own message is in English, and needs no title there. */
+    // oxlint-disable-next-line typescript/no-unnecessary-type-assertion -- the type of these texts is inferred from here
     findingTitles: {} as Readonly<Record<string, string>>,
     timeline: "Timeline",
     noEvents: "Nothing has happened yet",
