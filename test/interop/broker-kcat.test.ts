@@ -7,7 +7,9 @@ import { startOdradekBroker, type OdradekBroker } from "../support/odradek-broke
 import { eventually, run, type Finished } from "../support/processes.ts";
 import { reportSkipped } from "../support/skipped.ts";
 
-/** One broker of ours on Apache's own ZooKeeper; its judges are kcat (librdkafka) and Apache's kafka-dump-log 2.7.1. */
+/**
+ * One of our brokers on Apache ZooKeeper, checked with kcat (librdkafka) and Apache's kafka-dump-log 2.7.1.
+ */
 
 const hasKcat = await run("kcat", ["-V"]).then(
   () => true,
@@ -44,7 +46,7 @@ describe.runIf(able)("one broker on Apache ZooKeeper", () => {
   const consume = (topic: string, ...args: readonly string[]): Promise<string> =>
     kcat(["-C", "-t", topic, "-e", "-q", ...args]);
 
-  test("kcat lists the broker, and the topic that producing to it has made", async () => {
+  test('kcat lists the broker and an auto-created topic', async () => {
     expect(await kcat(["-L"])).toContain(`broker 1 at ${broker.bootstrap} (controller)`);
     await kcat(["-P", "-t", "listed"], lines("x", 1));
     expect(await kcat(["-L", "-t", "listed"])).toMatch(
@@ -52,14 +54,14 @@ describe.runIf(able)("one broker on Apache ZooKeeper", () => {
     );
   });
 
-  test("what was produced is consumed, in order, with every codec and every acks", async () => {
+  test('records are consumed in order, with every codec and acks setting', async () => {
     let produced = "";
     for (const acks of ["0", "1", "all"]) {
       for (const codec of ["none", "gzip", "snappy", "lz4", "zstd"]) {
         const batch = lines(`${acks}-${codec}-`, 200);
         await kcat(["-P", "-t", "all", "-z", codec, "-X", `acks=${acks}`], batch);
         produced += batch;
-        // Nobody answers acks=0: the next producer must not overtake it.
+        // acks=0 has no response, so wait for the batch before the next producer starts.
         await eventually("the batch is there", async () => (await consume("all")).length === produced.length);
       }
     }
@@ -73,10 +75,10 @@ describe.runIf(able)("one broker on Apache ZooKeeper", () => {
     expect(await kcat(["-Q", "-t", "keyed:0:-2"])).toBe("keyed [0] offset 0\n");
   });
 
-  test("a consumer at the end waits, and gets what is produced then", async () => {
+  test('a consumer at the log end receives new records', async () => {
     await kcat(["-P", "-t", "tail"], "before\n");
     const waiting = kcat(["-C", "-t", "tail", "-o", "end", "-c", "1", "-q", "-X", "fetch.wait.max.ms=20000"]);
-    // The consumer may still be finding the end: records are produced until it has one.
+    // The consumer may still be looking up the log end, so keep producing until it receives a record.
     let finished = false;
     void waiting.finally(() => (finished = true));
     await eventually("the consumer got a record", async () => {
@@ -93,7 +95,7 @@ describe.runIf(able)("one broker on Apache ZooKeeper", () => {
     expect(consumed).toBe(Array.from({ length: 100 }, (_, i) => `${i} ${record.length}\n`).join(""));
   });
 
-  test("after a clean stop and after kill -9 everything that was acknowledged is there, and the broker registers at once", async () => {
+  test('acknowledged records survive a clean stop and kill -9, and the broker re-registers immediately', async () => {
     await kcat(["-P", "-t", "kept", "-X", "acks=all"], lines("one-", 500));
     expect(await broker.stop("SIGTERM")).toBe(0);
     await broker.start();
@@ -114,7 +116,7 @@ describe.runIf(able)("one broker on Apache ZooKeeper", () => {
     expect(await kcat(["-L"])).toContain("broker 1 at");
   });
 
-  test("the znodes are Kafka's own", async () => {
+  test("the znodes match Apache Kafka's", async () => {
     const get = async (path: string): Promise<string> => (await zkCli(zookeeper.port, "get", `/kafka${path}`)).stdout;
     expect(await get("/brokers/ids/1")).toContain(`"endpoints":["PLAINTEXT://${broker.bootstrap}"]`);
     expect(await get("/brokers/topics/kept")).toContain('"partitions":{"0":[1]}');
@@ -124,7 +126,7 @@ describe.runIf(able)("one broker on Apache ZooKeeper", () => {
     expect(await get("/controller")).toContain('"brokerid":1');
   });
 
-  test("kafka-dump-log 2.7.1 reads logs, indexes and snapshots without a complaint", async (context) => {
+  test('kafka-dump-log 2.7.1 reads logs, indexes and snapshots without errors', async (context) => {
     const classPath = await apacheKafkaClassPath("2.7.1");
     if (classPath === undefined) return context.skip();
     expect(await broker.stop("SIGTERM")).toBe(0);

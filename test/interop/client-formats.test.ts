@@ -10,8 +10,8 @@ import { eventually } from "../support/processes.ts";
 import { startCluster } from "../support/odradek-cluster.ts";
 
 /**
- * Clients of the days of formats 0 and 1, and newer ones that speak as to brokers of those days, on three brokers of
- * ours. With MATRIX_CLUSTER=apache the same is told of Apache Kafka 2.7.1.
+ * Clients that use message formats 0 and 1, either because they are old or by configuration, against three
+ * of our brokers. MATRIX_CLUSTER=apache runs the same tests against Apache Kafka 2.7.1.
  */
 
 const KIND = (process.env["MATRIX_CLUSTER"] ?? "odradek") as BrokerKind;
@@ -20,7 +20,7 @@ const classPath = await apacheKafkaClassPath("2.7.1");
 
 const WITHOUT_LZ4: readonly Codec[] = ["none", "gzip", "snappy"];
 const ALL: readonly Codec[] = ["none", "gzip", "snappy", "lz4"];
-/** The version of the broker that a client takes us for, and the codecs that were known then. */
+/** The broker version that the client assumes, and the codecs of that version. */
 const KCAT: readonly (readonly [string, readonly Codec[]])[] = [
   ["0.8.2.2", ALL],
   ["0.9.0.1", ALL],
@@ -78,7 +78,7 @@ describe.runIf(hasKcat)("old formats on a cluster", () => {
   }
 
   test.runIf(classPath !== undefined)(
-    "a Java consumer of 2.7.1 reads all that they wrote, and nothing but format 2 is stored",
+    'a Java 2.7.1 consumer reads all their records, and only format 2 is stored',
     { timeout: 120_000 },
     async () => {
       const broker = cluster.broker(1);

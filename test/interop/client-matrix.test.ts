@@ -17,8 +17,8 @@ import { eventually } from "../support/processes.ts";
 import { startCluster } from "../support/odradek-cluster.ts";
 
 /**
- * The world's clients on a cluster that `npm start` has brought up. With MATRIX_CLUSTER=apache the same is told of Apache
- * Kafka 2.7.1, which is how the story itself is tested.
+ * Third-party clients against a cluster started by `npm start`. MATRIX_CLUSTER=apache runs the same tests
+ * against Apache Kafka 2.7.1, to validate the tests themselves.
  */
 
 const KIND = (process.env["MATRIX_CLUSTER"] ?? "odradek") as BrokerKind;
@@ -82,8 +82,8 @@ describe.runIf(candidates.length > 0)("on a cluster", () => {
   for (const { name, of, ...options } of candidates)
     judgeClient(name, () => ({ cluster, client: of(cluster.bootstrap) }), options);
 
-  test.runIf(candidates.length > 1)("one group of them all has one owner for each partition", async () => {
-    // The scripts' consumers are Java's.
+  test.runIf(candidates.length > 1)('a group that mixes all clients has one owner for each partition', async () => {
+    // The scripts use the Java consumer, which is already included.
     const clients = candidates.filter(({ name }) => !name.startsWith("Kafka's")).map(({ of }) => of(cluster.bootstrap));
     const story = new GroupUnderTest(cluster, { name: "mixed", partitions: clients.length });
     try {
@@ -99,7 +99,7 @@ describe.runIf(candidates.length > 0)("on a cluster", () => {
   });
 
   test.runIf(reference !== undefined && newest !== undefined)(
-    "kafka-consumer-groups.sh of both Javas sees the same of all groups",
+    'kafka-consumer-groups.sh of both Java releases describes all groups identically',
     async () => {
       const described = async (tools: JavaTools | undefined): Promise<string[]> =>
         ((await tools?.describeGroups(cluster.bootstrap)) ?? []).map((line) => JSON.stringify(line)).toSorted();
@@ -110,7 +110,7 @@ describe.runIf(candidates.length > 0)("on a cluster", () => {
   );
 
   test(
-    "kafka-consumer-groups.sh of both Javas lists, resets, deletes offsets and groups",
+    'kafka-consumer-groups.sh of both Java releases lists groups, resets offsets, and deletes offsets and groups',
     { timeout: 120_000 },
     async () => {
       await Promise.all([reference, newest].filter((tools) => tools !== undefined).map((tools) => administer(tools)));
@@ -153,8 +153,8 @@ describe.runIf(candidates.length > 0)("on a cluster", () => {
   }
 });
 
-test.runIf(candidates.length > 0)("groups outlive the broker that coordinates them", { timeout: 180_000 }, async () => {
-  // One whose brokers stay down when they are killed.
+test.runIf(candidates.length > 0)('groups survive the loss of their coordinator', { timeout: 180_000 }, async () => {
+  // This needs a cluster that does not restart killed brokers.
   const cluster = await apacheOrOurs();
   try {
     await judgeFailover(

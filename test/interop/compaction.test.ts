@@ -17,7 +17,7 @@ const connectClassPath = await mavenClassPath("kafka-connect-2.7.1", [
   "org.apache.kafka:connect-file:2.7.1",
 ]);
 
-/** Topics are compacted by default, and soon. */
+/** Topics are compacted by default, with short delays. */
 const SETTINGS = {
   "min.insync.replicas": 1,
   "group.initial.rebalance.delay.ms": 0,
@@ -149,7 +149,7 @@ describe.runIf(classPath !== "" && connectClassPath !== undefined)("compacted to
     expect(readFileSync(sink, "utf8")).toBe(readFileSync(source, "utf8"));
   });
 
-  test("Apache's DumpLogSegments and broker read what ours has compacted, and its cleaner goes on", SLOW, async () => {
+  test("Apache's DumpLogSegments and broker read a log that we compacted, and its cleaner continues", SLOW, async () => {
     const topic = "table";
     await createTopic(topic, { "segment.bytes": "4096" });
     /** `offset key value` of each record. */

@@ -11,9 +11,9 @@ import { eventually, run } from "../support/processes.ts";
 import { reportSkipped } from "../support/skipped.ts";
 
 /**
- * All brokers of a cluster stop, and Apache Kafka 2.7.1's start in their place on the same directories and the same
- * ZooKeeper, and the other way round. Each lot finds what was there, adds a partition with kafka-topics.sh and writes;
- * topic ids, which ours alone show, stay as they were.
+ * Stops all brokers and starts Apache Kafka 2.7.1 on the same directories and ZooKeeper, and vice versa.
+ * Each implementation must find the existing data, add a partition with kafka-topics.sh, and accept writes.
+ * Topic ids, which only our brokers expose, must not change.
  */
 
 const [GROWN, RENEWED, GROUP] = ["grown", "renewed", "readers"] as const;
@@ -29,11 +29,11 @@ if (!able)
     "exchanged directories with added partitions: they need kcat, Apache Kafka 2.7.1 and the tools of the newest",
   );
 
-/** What Apache's, or ours, says of a directory that is not as the other should have left it. */
+/** Log lines with which either implementation reports a problem in the other's directory. */
 const COMPLAINT =
   /(?:WARN|ERROR|FATAL) kafka\.(?:log|server\.checkpoints)\.|corrupt|[Rr]ebuilding|[Rr]ecovering (?:unflushed|logs)|no clean shutdown|Log directory failed|Truncating log at a gap|Emptying log that ends below/;
 
-/** JVMs that start. */
+/** Allows for JVM start-up. */
 const SLOW = { timeout: 120_000 };
 
 const ORDERS: readonly (readonly BrokerKind[])[] = [
@@ -46,10 +46,13 @@ describe.runIf(able).each(ORDERS.map((kinds) => ({ kinds, order: kinds.join(", t
   ({ kinds }) => {
     let cluster: KafkaCluster;
     let client: KafkaClient;
-    /** By partition, what is in it. */
+    /** The records of each partition. */
     const written: string[][] = [[], []];
     const committed = new Map<number, number>();
-    /** The ids that a name has had, the present one last, and whether it is the same topic as when it was noted. */
+    /**
+     * The ids that each topic name has had, newest last, and whether the topic is still the one that was
+     * recorded.
+     */
     const ids = new Map<string, string[]>();
     let renewed = false;
 
@@ -69,7 +72,10 @@ describe.runIf(able).each(ORDERS.map((kinds) => ({ kinds, order: kinds.join(", t
       await cluster?.close();
     });
 
-    /** Again and again: a broker that is asked may not know all brokers yet, or still know a topic of this name. */
+    /**
+     * Retries, because a broker may not know all brokers yet, or may still know a deleted topic of this
+     * name.
+     */
     async function create(name: string, partitions: number): Promise<void> {
       await eventually(
         `topic ${name} is made`,
@@ -89,7 +95,7 @@ describe.runIf(able).each(ORDERS.map((kinds) => ({ kinds, order: kinds.join(", t
       );
     }
 
-    /** To every partition. */
+    /** Writes to every partition. */
     async function write(phase: string): Promise<void> {
       for (const [partition, records] of written.entries()) {
         const added = Array.from({ length: BATCH }, (_, n) => `${phase} ${partition} ${n}`);
@@ -142,7 +148,7 @@ describe.runIf(able).each(ORDERS.map((kinds) => ({ kinds, order: kinds.join(", t
       ).toEqual(committed);
     }
 
-    /** As every broker shows it. */
+    /** The topic id, on which all brokers must agree. */
     async function idOf(topic: string): Promise<string> {
       const told = await Promise.all(
         cluster.brokers.map(async ({ bootstrap }) => {
@@ -180,7 +186,7 @@ describe.runIf(able).each(ORDERS.map((kinds) => ({ kinds, order: kinds.join(", t
     }
 
     test.each(kinds.map((kind, phase) => ({ kind, phase })))(
-      "$phase: $kind finds what was there, with the ids that it had, and goes on",
+      '$phase: $kind finds the existing records and topic ids, and accepts changes',
       SLOW,
       async ({ kind, phase }) => {
         if (phase > 0) {
@@ -205,7 +211,7 @@ describe.runIf(able).each(ORDERS.map((kinds) => ({ kinds, order: kinds.join(", t
         }
         await write(`${phase}-${kind}`);
         await expectKept();
-        // Noted, or unchanged by what has been added.
+        // Records the ids, or checks that the additions did not change them.
         if (kind === "odradek") await expectIds();
         await renew();
         if (kind === "odradek") await expectIds();

@@ -6,8 +6,8 @@ import { mavenClassPath } from "../support/apache-kafka.ts";
 import { run } from "../support/processes.ts";
 
 /**
- * What is declared in src/kafka/protocol against the message definitions of Kafka 3.8.0 (2.7.1 for what only brokers
- * say to each other): names, order, types, versions, nullability, tags and defaults of every field.
+ * Compares src/kafka/protocol with the message definitions of Kafka 3.8.0 (2.7.1 for inter-broker APIs):
+ * the name, order, type, versions, nullability, tag and default of every field.
  */
 
 interface SpecField {
@@ -48,7 +48,7 @@ const client = await load("3.8.0");
 const broker = await load("2.7.1");
 const found = client.length > 0 && broker.length > 0;
 
-/** One line a field, indented by depth: what a reader of a failing comparison wants to see. */
+/** One line per field, indented by depth, so that a failure gives a readable diff. */
 function declaredLines(fields: Fields, indent = ""): string[] {
   return Object.entries(fields).flatMap(([name, field]) => {
     const inner = structOf(field.type);

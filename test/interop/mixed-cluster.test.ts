@@ -6,9 +6,10 @@ import { hasConfluentKafka, ProducerHistory } from "../support/producer-history.
 import { reportSkipped } from "../support/skipped.ts";
 
 /**
- * Two brokers of ours and one of Apache Kafka 2.7.1 in one cluster, each replicating from, leading and controlling the
- * others, while an idempotent producer (librdkafka) works throughout. The tests are one story, in this order. With
- * MIXED_CLUSTER=apache,apache,apache it is told of Apache's alone, which is how the story itself is tested.
+ * A cluster of two of our brokers and one of Apache Kafka 2.7.1. Each acts as follower, leader and
+ * controller while an idempotent producer (librdkafka) keeps writing. The tests share the cluster and run
+ * in order. MIXED_CLUSTER=apache,apache,apache runs them on Apache's brokers only, to validate the tests
+ * themselves.
  */
 
 const KINDS = (process.env["MIXED_CLUSTER"] ?? "odradek,odradek,apache").split(",") as BrokerKind[];
@@ -24,18 +25,18 @@ const able = hasKcat && hasConfluentKafka && classPath !== "";
 if (!able)
   reportSkipped("our brokers in one cluster with Apache's: it needs kcat, confluent-kafka and Apache Kafka 2.7.1");
 
-/** Faults that take sessions of 6 s and JVMs that start. */
+/** Allows for 6 s session timeouts and JVM start-up. */
 const SLOW = { timeout: 240_000 };
 
 describe.runIf(able)("two brokers of ours and one of Apache's", () => {
   let cluster: KafkaCluster;
-  /** One after the other; each ends before the next begins. */
+  /** Only one producer runs at a time. */
   const producers: ProducerHistory[] = [];
   const deleted: string[] = [];
 
   beforeAll(async () => {
     cluster = await KafkaCluster.plan(KINDS, classPath);
-    // The first becomes the controller.
+    // The first to start becomes the controller.
     await cluster.broker(1).start();
     await Promise.all([cluster.broker(2).start(), cluster.broker(3).start()]);
   }, 120_000);
@@ -49,7 +50,7 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
     return producers.at(-1)?.more(count) ?? Promise.resolve();
   }
 
-  /** Another producer goes on. */
+  /** Replaces the current producer with a new one. */
   async function produce(requestsInFlight: number): Promise<void> {
     await producers.at(-1)?.finish();
     producers.push(
@@ -64,7 +65,10 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
     await more(50);
   }
 
-  /** Starts brokers that were killed or stopped: ours at once on its own files, else when ZooKeeper has forgotten the last process. */
+  /**
+   * Restarts stopped or killed brokers. Ours restarts immediately on its own files; otherwise the old
+   * registration must expire first.
+   */
   async function restart(ids: readonly number[], kind?: BrokerKind): Promise<void> {
     const start = async (id: number): Promise<void> => {
       const broker = cluster.broker(id);
@@ -77,18 +81,18 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
     await more(30);
   }
 
-  /** The others must be able to go on without it. */
+  /** The remaining brokers must keep accepting writes. */
   async function kill(id: number): Promise<void> {
     await cluster.broker(id).kill();
     await more(30);
   }
 
-  /** SIGTERM: it hands over what it leads, and nobody is without a leader meanwhile. */
+  /** Controlled shutdown: the broker transfers its leaderships, and no partition is leaderless meanwhile. */
   async function stop(id: number): Promise<void> {
     const broker = cluster.broker(id);
     const stopped = broker.stop();
     const leaderless = await cluster.leaderlessWhile(cluster.others(id)[0] as ClusterBroker, TOPIC, stopped);
-    // A JVM says which signal it was.
+    // A JVM's exit code reflects the signal.
     expect(await stopped).toBe(broker.kind === "apache" ? 143 : 0);
     expect(broker.output).toMatch(/controlled shutdown succeeded/i);
     expect(leaderless).toEqual([]);
@@ -99,7 +103,10 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
     return cluster.broker(await eventually("a controller", () => cluster.controller())).kind;
   }
 
-  /** A topic with records that kcat and kafka-console-producer.sh wrote; deleted, it is marked so everywhere. */
+  /**
+   * Creates a topic, writes to it with kcat and kafka-console-producer.sh, deletes it, and checks that
+   * every broker marks it for deletion.
+   */
   async function createAndDelete(topic: string): Promise<void> {
     await cluster.createTopic(topic, 3);
     await cluster.inSync(topic);
@@ -123,7 +130,7 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
     deleted.push(topic);
   }
 
-  /** Whom kafka-leader-election.sh's ZooKeeper mode asks. */
+  /** Triggers a preferred leader election through ZooKeeper, as kafka-leader-election.sh does in that mode. */
   async function electPreferred(): Promise<void> {
     const partitions = Array.from({ length: PARTITIONS }, (_, partition) => ({ topic: TOPIC, partition }));
     await cluster.createNode("/admin/preferred_replica_election", JSON.stringify({ version: 1, partitions }));
@@ -131,7 +138,10 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
     await cluster.preferred(TOPIC);
   }
 
-  /** What was acknowledged stands in every partition once and in order, for kcat and, of one partition, for kafka-console-consumer.sh. */
+  /**
+   * Checks that acknowledged records are stored once and in order: all partitions with kcat, and one with
+   * kafka-console-consumer.sh.
+   */
   async function expectHistory(): Promise<void> {
     expect(producers.flatMap(({ failures }) => failures.slice(0, 3))).toEqual([]);
     const numbers = (text: string): string[] =>
@@ -180,7 +190,7 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
     for (const other of others) expect(other).toEqual(first);
   }
 
-  test("a topic that kafka-topics.sh makes is in sync on all three, and each leads a third of it", SLOW, async () => {
+  test('a topic created by kafka-topics.sh is in sync on all three brokers, and each leads a third of it', SLOW, async () => {
     expect(await cluster.controller()).toBe(1);
     const created = await cluster.tool("kafka.admin.TopicCommand", [
       "--create",
@@ -199,20 +209,20 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
   });
 
   describe("ours is the controller", () => {
-    test.each([2, 3])("broker %i is killed, the others go on, it comes back into sync", SLOW, async (id) => {
+    test.each([2, 3])('broker %i is killed, writes continue, and it rejoins the ISR', SLOW, async (id) => {
       expect(await controllerKind()).toBe(KINDS[0]);
       await kill(id);
       await restart([id]);
     });
 
-    test("broker 2 is stopped and hands over, and nobody is without a leader", SLOW, async () => {
+    test('a controlled shutdown of broker 2 leaves no partition without a leader', SLOW, async () => {
       expect(await controllerKind()).toBe(KINDS[0]);
       await stop(2);
       await restart([2]);
     });
 
     test(
-      "preferred replicas lead again, as /admin/preferred_replica_election asks; a topic comes and goes",
+      '/admin/preferred_replica_election restores the preferred leaders; a topic is created and deleted',
       SLOW,
       async () => {
         expect(await controllerKind()).toBe(KINDS[0]);
@@ -223,8 +233,9 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
   });
 
   describe("Apache's is the controller", () => {
-    test("both of ours are killed, the controller among them, and come back", SLOW, async () => {
-      // With more in flight, librdkafka can't go on after a request that was refused for want of replicas and a later one that was not.
+    test('both of our brokers, including the controller, are killed and restarted', SLOW, async () => {
+      // With more requests in flight, librdkafka fails fatally if one is rejected for too few replicas and
+      // a later one succeeds.
       await produce(1);
       await Promise.all([cluster.broker(1).kill(), cluster.broker(2).kill()]);
       await eventually("broker 3 is the controller", async () => (await cluster.controller()) === 3);
@@ -235,20 +246,20 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
       await produce(5);
     });
 
-    test.each([1, 2])("broker %i is killed, the others go on, it comes back into sync", SLOW, async (id) => {
+    test.each([1, 2])('broker %i is killed, writes continue, and it rejoins the ISR', SLOW, async (id) => {
       expect(await controllerKind()).toBe("apache");
       await kill(id);
       await restart([id]);
     });
 
-    test.each([1, 2])("broker %i is stopped and hands over, and nobody is without a leader", SLOW, async (id) => {
+    test.each([1, 2])('a controlled shutdown of broker %i leaves no partition without a leader', SLOW, async (id) => {
       expect(await controllerKind()).toBe("apache");
       await stop(id);
       await restart([id]);
     });
 
     test(
-      "preferred replicas lead again, as /admin/preferred_replica_election asks; a topic comes and goes",
+      '/admin/preferred_replica_election restores the preferred leaders; a topic is created and deleted',
       SLOW,
       async () => {
         expect(await controllerKind()).toBe("apache");
@@ -257,7 +268,7 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
       },
     );
 
-    test("it is killed itself: one of ours takes over, and it comes back into sync", SLOW, async () => {
+    test('the controller is killed, one of our brokers takes over, and it rejoins the ISR', SLOW, async () => {
       expect(await controllerKind()).toBe("apache");
       await kill(3);
       await restart([3]);
@@ -265,31 +276,31 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
     });
   });
 
-  describe("each on the other's files, and all replicas catch up", () => {
-    test("Apache's is stopped, under our controller, and goes on as ours", SLOW, async () => {
+  describe("each implementation starts on the other's files, and all replicas catch up", () => {
+    test("Apache's broker is stopped under our controller and restarted as ours", SLOW, async () => {
       expect(await controllerKind()).toBe(KINDS[0]);
       await stop(3);
       await restart([3], KINDS[0]);
     });
 
-    test("ours is killed and goes on as Apache's", SLOW, async () => {
+    test("our broker is killed and restarted as Apache's", SLOW, async () => {
       await kill(2);
       await restart([2], "apache");
     });
 
-    test("ours is stopped and goes on as Apache's", SLOW, async () => {
+    test("our broker is stopped and restarted as Apache's", SLOW, async () => {
       await stop(3);
       await restart([3], "apache");
     });
 
-    test("Apache's is killed and goes on as ours", SLOW, async () => {
+    test("Apache's broker is killed and restarted as ours", SLOW, async () => {
       await kill(2);
       await restart([2], KINDS[1]);
     });
   });
 
   test(
-    "the controller is stopped: another takes over, and nobody is without a leader; preferred replicas lead again by themselves",
+    'stopping the controller leaves no partition without a leader, and preferred leaders return automatically',
     SLOW,
     async () => {
       const id = (await cluster.controller()) ?? 0;
@@ -301,7 +312,7 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
   );
 
   test(
-    "everything that was acknowledged is there once and in order, all replicas' logs are equal, and nothing is left of deleted topics",
+    'acknowledged records are stored once and in order, replicas are identical, and deleted topics leave no files',
     SLOW,
     async () => {
       await producers.at(-1)?.finish();
@@ -309,7 +320,7 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
       await expectEqualLogs();
       const left = (): string[] =>
         cluster.brokers.flatMap((broker) => deleted.flatMap((topic) => broker.directories(topic)));
-      // Apache's looks for the first time 30 s after its start.
+      // Apache's broker first checks for files to delete 30 s after it starts.
       await eventually("the files of deleted topics are gone", () => left().length === 0, 60_000);
     },
   );

@@ -7,10 +7,10 @@ import { reportSkipped } from "../support/skipped.ts";
 import { ZooKeeperEnsemble, type MemberKind } from "../support/zookeeper-ensemble.ts";
 
 /**
- * Two brokers of ours and one of Apache Kafka 2.7.1, on an ensemble of two members of ours and one of Apache ZooKeeper
- * 3.5.9. Every broker, the ensemble's leader and the controller are killed while an idempotent producer, a plain one and
- * a group work: first under a controller of ours, then under Apache's. The tests are one story, in this order. With
- * MIXED_CLUSTER=apache,apache,apache it is told of Apache's brokers alone.
+ * Two of our brokers and one of Apache Kafka 2.7.1, on an ensemble of two of our members and one of Apache
+ * ZooKeeper 3.5.9. Every broker, the ZooKeeper leader and the controller are killed while FaultWorkload
+ * runs: first under our controller, then under Apache's. The tests share the cluster and run in order.
+ * MIXED_CLUSTER=apache,apache,apache runs them on Apache's brokers only.
  */
 
 const KINDS = (process.env["MIXED_CLUSTER"] ?? "odradek,odradek,apache").split(",") as BrokerKind[];
@@ -23,10 +23,10 @@ if (!able)
     "the faults of our brokers in one cluster with Apache's: it needs kcat, confluent-kafka and Apache Kafka 2.7.1",
   );
 
-/** Faults that take sessions of 6 s and JVMs that start. */
+/** Allows for 6 s session timeouts and JVM start-up. */
 const SLOW = { timeout: 240_000 };
 
-describe.runIf(able)("under the death of every process of a mixed cluster", () => {
+describe.runIf(able)('killing each process of a mixed cluster', () => {
   let ensemble: ZooKeeperEnsemble;
   let cluster: KafkaCluster;
   let workload: FaultWorkload;
@@ -49,7 +49,10 @@ describe.runIf(able)("under the death of every process of a mixed cluster", () =
     await cluster?.close();
   });
 
-  /** The others go on without it, or, `atOnce`, it is back before its session is over; Apache's can't be. */
+  /**
+   * Kills a broker and checks that the others continue. With `atOnce` it restarts before its session
+   * expires, which Apache's broker cannot do.
+   */
   async function kill(id: number, { atOnce }: { readonly atOnce: boolean }): Promise<void> {
     const broker = cluster.broker(id);
     await broker.kill();
@@ -74,11 +77,11 @@ describe.runIf(able)("under the death of every process of a mixed cluster", () =
       await workload.more(30);
     }, SLOW.timeout);
 
-    test("each other broker is killed, and work goes on", SLOW, async () => {
+    test('clients make progress after each other broker is killed', SLOW, async () => {
       for (const { id } of cluster.others(controller)) await kill(id, { atOnce });
     });
 
-    test("the leader of the ensemble is killed, and work goes on", SLOW, async () => {
+    test('clients make progress after the ZooKeeper leader is killed', SLOW, async () => {
       const leader = await ensemble.leader();
       await leader.kill();
       await workload.more(30);
@@ -86,7 +89,7 @@ describe.runIf(able)("under the death of every process of a mixed cluster", () =
       await workload.more(30);
     });
 
-    test("the controller is killed, and work goes on", SLOW, async () => {
+    test('clients make progress after the controller is killed', SLOW, async () => {
       expect(await cluster.controller()).toBe(controller);
       expect(cluster.broker(controller).kind).toBe(kind);
       await kill(controller, { atOnce });
@@ -94,7 +97,7 @@ describe.runIf(able)("under the death of every process of a mixed cluster", () =
   });
 
   test(
-    "no acknowledged record is lost, none is doubled for the idempotent producer, order is kept, and the group has seen all and never gone back",
+    'no acknowledged record is lost or reordered, idempotent writes have no duplicates, and the group consumes everything without rewinding',
     SLOW,
     async () => {
       await workload.expectKept();

@@ -22,9 +22,9 @@ import { eventually } from "../support/processes.ts";
 import { reportSkipped } from "../support/skipped.ts";
 
 /**
- * Groups of three clients in a cluster of two brokers of ours and one of Apache Kafka 2.7.1: their coordinator moves
- * from ours to Apache's and back, each loading what the other has written. With MIXED_CLUSTER=apache,apache,apache it
- * is told of Apache's alone.
+ * Consumer groups of three clients on two of our brokers and one of Apache Kafka 2.7.1. The coordinator
+ * moves from ours to Apache's and back, and each loads what the other wrote.
+ * MIXED_CLUSTER=apache,apache,apache runs the tests on Apache's brokers only.
  */
 
 const KINDS = (process.env["MIXED_CLUSTER"] ?? "odradek,odradek,apache").split(",") as BrokerKind[];
@@ -35,7 +35,7 @@ const SETTINGS = {
   "offsets.topic.num.partitions": OFFSETS_PARTITIONS,
   "auto.leader.rebalance.enable": false,
 };
-/** The second of ours, and Apache's. */
+/** Our second broker, and Apache's. */
 const [OURS, THEIRS] = [2, 3];
 
 const classPath = (await apacheKafkaClassPath("2.7.1")) ?? "";
@@ -56,7 +56,7 @@ describe.runIf(able)("groups on two brokers of ours and one of Apache's", () => 
   beforeAll(async () => {
     cluster = await KafkaCluster.plan(KINDS, classPath, { settings: SETTINGS });
     observer = new Observer(cluster);
-    // The first becomes the controller, and stays it.
+    // The first to start becomes the controller, and remains so.
     await cluster.broker(1).start();
     await Promise.all([cluster.broker(OURS).start(), cluster.broker(THEIRS).start()]);
     await observer.coordinator("first");
@@ -68,7 +68,7 @@ describe.runIf(able)("groups on two brokers of ours and one of Apache's", () => 
     await cluster?.close();
   });
 
-  /** A name of a group whose coordinator is the first of these, and the next one when that is gone. */
+  /** Finds a group name whose coordinator is `first`, and fails over to the other given broker. */
   async function nameOf(prefix: string, first: number, next: number): Promise<string> {
     const layout = await cluster.layout(cluster.broker(1), OFFSETS_TOPIC);
     const partition = layout.findIndex(({ replicas }) => replicas[0] === first && replicas[1] === next);
@@ -79,7 +79,7 @@ describe.runIf(able)("groups on two brokers of ours and one of Apache's", () => 
     }
   }
 
-  test("gather on ours", SLOW, async () => {
+  test('form with our broker as coordinator', SLOW, async () => {
     for (const client of [
       javaClient(tools as JavaTools, cluster.bootstrap),
       confluentKafka(cluster.bootstrap),
@@ -96,7 +96,7 @@ describe.runIf(able)("groups on two brokers of ours and one of Apache's", () => 
     ["SIGKILL", THEIRS, OURS],
     ["SIGTERM", OURS, THEIRS],
     ["SIGTERM", THEIRS, OURS],
-  ] as const)("%s: broker %i gives them to broker %i, and they go on", SLOW, async (signal, from, to) => {
+  ] as const)('%s: the coordinator moves from broker %i to broker %i, and the groups continue', SLOW, async (signal, from, to) => {
     for (const { story } of groups) expect(await observer.coordinator(story.group)).toBe(cluster.broker(from));
     await outlive(groups, () => cluster.broker(from).stop(signal));
     for (const { story } of groups) expect(await observer.coordinator(story.group)).toBe(cluster.broker(to));
@@ -106,7 +106,7 @@ describe.runIf(able)("groups on two brokers of ours and one of Apache's", () => 
   });
 
   test.each([OURS, THEIRS])(
-    "our own client is a member of a group of broker %i's, and sees the groups of all",
+    'our client joins a group that broker %i coordinates, and lists the groups of all brokers',
     SLOW,
     async (coordinator) => {
       const group = `${await nameOf("own", coordinator, coordinator === OURS ? THEIRS : OURS)}-group`;
@@ -147,7 +147,7 @@ describe.runIf(able)("groups on two brokers of ours and one of Apache's", () => 
     },
   );
 
-  test("kafka-consumer-groups.sh sees all offsets where the topics end", SLOW, async () => {
+  test('kafka-consumer-groups.sh shows all offsets at the log end', SLOW, async () => {
     const described = (await tools?.describeGroups(cluster.bootstrap)) ?? [];
     const ours = described.filter(({ group }) => groups.some(({ story }) => story.group === group));
     expect(ours).toHaveLength(groups.length * 3);
@@ -155,11 +155,11 @@ describe.runIf(able)("groups on two brokers of ours and one of Apache's", () => 
   });
 
   test(
-    "all replicas of the offsets topic tell of the same groups and offsets, as Apache's decoder reads them",
+    "Apache's decoder finds the same groups and offsets in all replicas of the offsets topic",
     SLOW,
     async () => {
       for (const { story } of groups) await story.close();
-      // The controller last, so that each has somebody to hand over to.
+      // Stop the controller last, so that the others can shut down in a controlled way.
       for (const id of [THEIRS, OURS, 1]) await cluster.broker(id).stop();
       const [first, ...others] = await Promise.all(
         cluster.brokers.map((broker) => storedGroups(classPath, broker, OFFSETS_PARTITIONS)),

@@ -11,7 +11,10 @@ import { fetchAll } from "../support/fetched-records.ts";
 import { KafkaCluster, type BrokerKind, type ClusterBroker } from "../support/kafka-cluster.ts";
 import { reportSkipped } from "../support/skipped.ts";
 
-/** What a broker of ours and Apache Kafka 2.7.1 make of each other's directories: groups and offsets, cleaned logs, and topics in formats 0 and 1. */
+/**
+ * Our broker and Apache Kafka 2.7.1 read each other's directories: groups and offsets, compacted logs, and
+ * topics in message formats 0 and 1.
+ */
 
 const classPath = (await apacheKafkaClassPath("2.7.1")) ?? "";
 const tools = await JavaTools.of("reference");
@@ -27,16 +30,16 @@ const SETTINGS = {
   "group.initial.rebalance.delay.ms": 0,
   "offsets.topic.num.partitions": OFFSETS_PARTITIONS,
   "offsets.topic.replication.factor": 1,
-  // Rolled and cleaned within a test.
+  // Small, so that segments roll and are compacted during a test.
   "offsets.topic.segment.bytes": 16_384,
   "log.cleaner.backoff.ms": 500,
   "log.cleaner.min.cleanable.ratio": 0.01,
 };
 
-/** JVMs that start, and sessions of 6 s. */
+/** Allows for JVM start-up and 6 s session timeouts. */
 const SLOW = { timeout: 120_000 };
 
-/** Another one goes on with a broker's directory. */
+/** Restarts the broker as another implementation on the same directory. */
 async function exchange(
   cluster: KafkaCluster,
   broker: ClusterBroker,
@@ -49,7 +52,7 @@ async function exchange(
   await broker.start();
 }
 
-describe.runIf(able)("groups on a directory that ours and Apache's take turns on", () => {
+describe.runIf(able)("groups on a directory that our broker and Apache's use in turn", () => {
   let cluster: KafkaCluster;
   let broker: ClusterBroker;
   let dynamic: GroupUnderTest;
@@ -70,12 +73,12 @@ describe.runIf(able)("groups on a directory that ours and Apache's take turns on
     await cluster?.close();
   });
 
-  /** All that kafka-consumer-groups.sh shows of offsets. */
+  /** The offsets that kafka-consumer-groups.sh shows. */
   async function described(): Promise<string[]> {
     return ((await tools?.describeGroups(cluster.bootstrap)) ?? []).map((line) => JSON.stringify(line)).toSorted();
   }
 
-  /** Both groups are shared, and have seen and committed whatever was sent. */
+  /** Waits until both groups have their assignments, and have consumed and committed every record. */
   async function settle(): Promise<void> {
     for (const story of [dynamic, fixed]) {
       await story.shared();
@@ -83,7 +86,7 @@ describe.runIf(able)("groups on a directory that ours and Apache's take turns on
     }
   }
 
-  /** The members that were there before go on. */
+  /** Checks that the existing members keep consuming. */
   async function goOn(): Promise<void> {
     const client = confluentKafka(cluster.bootstrap);
     for (const story of [dynamic, fixed]) {
@@ -93,12 +96,13 @@ describe.runIf(able)("groups on a directory that ours and Apache's take turns on
     await settle();
   }
 
-  test("Apache's decoder reads what ours has stored of groups", SLOW, async () => {
+  test("Apache's decoder reads the group records that our broker wrote", SLOW, async () => {
     const client = confluentKafka(cluster.bootstrap);
     for (const story of [dynamic, fixed]) await cluster.createTopic(story.topic, story.partitions);
     for (const instanceId of ["one", "two"]) {
       dynamic.join(client);
-      // librdkafka takes a static member that comes back after an outage of its coordinator for a second one (its commit from before is fenced).
+      // librdkafka treats a static member that returns after a coordinator outage as a duplicate, because
+      // its earlier commit is fenced.
       fixed.join(javaClient(tools as JavaTools, cluster.bootstrap), { instanceId });
     }
     for (const story of [dynamic, fixed]) {
@@ -142,7 +146,7 @@ describe.runIf(able)("groups on a directory that ours and Apache's take turns on
     ["apache", "SIGKILL"],
     ["odradek", "SIGKILL"],
   ] as const)(
-    "%s goes on after a %s with all groups and offsets, and their members go on",
+    '%s loads all groups and offsets after a %s, and their members continue',
     SLOW,
     async (kind, signal) => {
       const before = await described();
@@ -153,9 +157,9 @@ describe.runIf(able)("groups on a directory that ours and Apache's take turns on
     },
   );
 
-  test("what one has cleaned the other goes on to clean, and the offsets are the same", SLOW, async () => {
+  test("each implementation continues the other's compaction, and the offsets are unchanged", SLOW, async () => {
     for (const story of [dynamic, fixed]) await story.close();
-    /** Commits until the cleaner has got further with the group's partition. */
+    /** Commits offsets until the cleaner's checkpoint advances in the group's partition. */
     const cleaned = async (): Promise<void> => {
       const before = Math.max(0, ...cleanedOffsets(broker).values());
       for (let round = 1; Math.max(0, ...cleanedOffsets(broker).values()) <= before; round++) {
@@ -191,7 +195,7 @@ describe.runIf(able)("groups on a directory that ours and Apache's take turns on
   });
 });
 
-describe.runIf(able)("topics in formats 0 and 1, written by Apache's", () => {
+describe.runIf(able)("topics that Apache's broker wrote in formats 0 and 1", () => {
   const BATCH = 100;
   const CODECS = ["none", "gzip", "snappy", "lz4"] as const;
   const TOPICS = [
@@ -227,7 +231,7 @@ describe.runIf(able)("topics in formats 0 and 1, written by Apache's", () => {
     return magics;
   }
 
-  test("are read on ours by Fetch 0 to 12, from anywhere, and by kcat and kafka-python", SLOW, async () => {
+  test('are readable on our broker with Fetch 0 to 12 from any offset, and with kcat and kafka-python', SLOW, async () => {
     const client = kcat(broker.bootstrap);
     for (const { topic, version } of TOPICS) {
       await cluster.tool("kafka.admin.TopicCommand", [
@@ -266,7 +270,7 @@ describe.runIf(able)("topics in formats 0 and 1, written by Apache's", () => {
     }
   });
 
-  test("get format 2 behind them from ours, and Apache's reads both, as it did before", SLOW, async () => {
+  test("get format 2 appended by our broker, and Apache's then reads old and new records", SLOW, async () => {
     for (const { topic } of TOPICS) {
       await kcat(broker.bootstrap).produce(topic, later, "none");
       for (const version of [0, 3, 12]) await expectFetched(topic, version, 0, [...messages, ...later]);

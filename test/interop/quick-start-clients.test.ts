@@ -45,7 +45,7 @@ describe("the quick start's clients", () => {
   });
 
   test.each(releases)(
-    "Apache's scripts of $release.version, told the brokers by Java's properties too",
+    "Apache's scripts of $release.version, also with the brokers given in a properties file",
     { timeout: 180_000 },
     async (tools) => {
       const { version, topicCommand, consoleProducer, consoleConsumer, consumerGroupCommand, readerProperty } =
@@ -58,7 +58,7 @@ describe("the quick start's clients", () => {
         "kafka-console-consumer": consoleConsumer,
         "kafka-consumer-groups": consumerGroupCommand,
       };
-      // As Apache's own, with the class path of this machine.
+      // Equivalent to Apache's scripts, with this machine's class path.
       for (const [name, mainClass] of Object.entries(scripts))
         writeFileSync(
           join(directory, "bin", `${name}.sh`),
@@ -71,7 +71,7 @@ describe("the quick start's clients", () => {
         .replaceAll("--group scripts", `--group scripts-${version}`);
       const { code, stdout, stderr } = await shell(lines, directory);
       expect({ code, stderr }).toMatchObject({ code: 0 });
-      // Apache's prompts, whoever types.
+      // Apache's producer prints prompts even without a terminal.
       expect(stdout.replaceAll(">", "")).toMatch(
         new RegExp(`^hello$[^]*\\nscripts-${version} +${topic} +\\d +1 +1 +0 `, "m"),
       );

@@ -103,7 +103,7 @@ describe.runIf(classPath !== undefined)("quotas beside Apache Kafka 2.7.1", () =
     );
     const appendedMs = [...consumed.matchAll(/^LogAppendTime:(\d+)/gm)].map((match) => Number(match[1]));
     expect(appendedMs).toHaveLength(500);
-    // 500 kB at 100 kB/s and at 64 kB/s, less what is saved up and what the last request overdraws.
+    // 500 kB at 100 kB/s and at 64 kB/s, minus the initial burst and the last request's overshoot.
     expect(Math.max(...appendedMs) - Math.min(...appendedMs)).toBeGreaterThan(3000);
     expect(host.clock.monotonicMs() - startMs).toBeGreaterThan(5000);
   });

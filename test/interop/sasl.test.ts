@@ -17,7 +17,7 @@ import { eventually, freePort, run, ServerProcess, temporaryDirectory } from "..
 import { hasConfluentKafka } from "../support/producer-history.ts";
 import { startOurZooKeeper } from "../support/zookeeper-member.ts";
 
-/** One broker of ours and one of Apache's, which use SCRAM between them, and other people's clients. */
+/** Third-party clients against our broker and Apache's, which use SCRAM between them. */
 
 const [serverClassPath, clientClassPath] = [
   await apacheKafkaClassPath("2.7.1"),
@@ -233,13 +233,13 @@ describe.runIf(serverClassPath !== undefined && clientClassPath !== undefined &&
     ]);
   });
 
-  test("so does confluent-kafka", async () => {
+  test('confluent-kafka logs in and is refused as by Apache', async () => {
     const input = logins.map((login) => JSON.stringify({ ...librdkafka(login), token: login.token })).join("\n");
     const { stdout, stderr } = await run("/usr/bin/python3", [join(ROOT, "test/support/sasl/logins.py")], { input });
     expect(stdout.trim().split("\n"), `Python: ${stderr}`).toEqual(outcomesOf(logins));
   });
 
-  test("so does kcat, which makes its own unsigned tokens", async () => {
+  test('kcat logs in, with its own unsigned tokens, and is refused as by Apache', async () => {
     const kcat = async (config) => {
       const options = Object.entries(config).flatMap((pair) => ["-X", pair.join("=")]);
       const { code, stderr } = await run("kcat", [...options, "-P", "-t", "logins"], { input: "kcat\n" });
@@ -255,7 +255,7 @@ describe.runIf(serverClassPath !== undefined && clientClassPath !== undefined &&
     ]);
   });
 
-  test("so does kafkajs", async () => {
+  test('kafkajs logs in and is refused as by Apache', async () => {
     const outcomes = logins.map(async (login) => {
       const producer = kafkajs(login).producer({ retry: { retries: 0 }, createPartitioner: () => () => 0 });
       try {
@@ -268,14 +268,14 @@ describe.runIf(serverClassPath !== undefined && clientClassPath !== undefined &&
         await producer.disconnect();
       }
     });
-    // It takes the refusal of a token for a success, and fails at its next request.
+    // kafkajs treats a rejected token as a success, and fails at its next request.
     const expected = logins.map((login) =>
       login.outcome === INVALID.OAUTHBEARER ? { ...login, outcome: "SASL state" } : login,
     );
     expect(await Promise.all(outcomes)).toEqual(outcomesOf(expected));
   });
 
-  test("a user made by either kind of controller holds on both brokers", async () => {
+  test('a user created under either controller can log in to both brokers', async () => {
     const host = realHost({ logLevel: "silent" });
     const holdsEverywhere = async (user, password) => {
       for (const mechanism of ["SCRAM-SHA-256", "SCRAM-SHA-512"]) {

@@ -13,9 +13,9 @@ import { run, temporaryDirectory, type Finished } from "../support/processes.ts"
 import { reportSkipped } from "../support/skipped.ts";
 
 /**
- * kafka-topics.sh, kafka-configs.sh and kafka-consumer-groups.sh beside Apache Kafka 2.7.1's own classes, on a cluster
- * of ours: the same stdout and the same exit code. What only asks is asked by both; what changes something is done by
- * each to a thing of its own, whose names are equally long.
+ * Compares our kafka-topics.sh, kafka-configs.sh and kafka-consumer-groups.sh with Apache Kafka 2.7.1's on
+ * our cluster: stdout and exit code must match. Both tools run the same read-only commands. For commands
+ * that change state, each tool has its own resource, with names of equal length.
  */
 
 const classPath = (await apacheKafkaClassPath("2.7.1")) ?? "";
@@ -30,7 +30,7 @@ const TOOLS = {
 type Tool = keyof typeof TOOLS;
 type Whose = "apache" | "ours";
 
-/** Some JVMs that start, one after the other. */
+/** Allows for several JVM starts in sequence. */
 const SLOW = { timeout: 300_000 };
 const NAMES: Readonly<Record<Whose, string>> = { apache: "theirs", ours: "mine12" };
 
@@ -122,7 +122,7 @@ describe.runIf(classPath !== "")("administration scripts", () => {
       : run("java", [...jvm(classPath, className), ...all], { timeoutMs: 90_000 });
   }
 
-  /** As printed, or with the lines sorted, where Apache's come in the order of a hash map of Scala's. */
+  /** Use "sorted" where Apache prints lines in the order of a Scala hash map. */
   type Order = "as printed" | "sorted";
   const shown = ({ code, stdout }: Finished, order: Order): unknown => ({
     code,
@@ -191,7 +191,7 @@ describe.runIf(classPath !== "")("administration scripts", () => {
     if (apache.code !== 0) expect(ours.stderr).not.toBe("");
   });
 
-  /** Each of the lines by each of the tools, with a thing of its own for NAME. */
+  /** Runs each command line with both tools, replacing NAME with each tool's own resource. */
   async function story(
     lines: readonly (readonly [Tool, string])[],
   ): Promise<Readonly<Record<Whose, readonly unknown[]>>> {
@@ -205,7 +205,7 @@ describe.runIf(classPath !== "")("administration scripts", () => {
     return told;
   }
 
-  test("a topic's life: made, there already, changed, deleted", SLOW, async () => {
+  test('a topic is created, created again, altered and deleted', SLOW, async () => {
     const { apache, ours } = await story([
       ["topics", "--create --topic NAME --replica-assignment 1:2,2:3 --config retention.ms=5000"],
       ["topics", "--create --topic NAME --if-not-exists"],
@@ -221,11 +221,11 @@ describe.runIf(classPath !== "")("administration scripts", () => {
       ["configs", "--describe --topic NAME"],
       ["topics", "--delete --topic NAME.*"],
     ]);
-    // Whoever refuses, the words are the broker's.
+    // Both tools print the broker's error message.
     expect(ours).toEqual(apache);
   });
 
-  test("--zookeeper: what is made and listed is the same", SLOW, async () => {
+  test('--zookeeper creates and lists the same topics', SLOW, async () => {
     const through = ["--zookeeper", cluster.zookeeper];
     for (const whose of ["apache", "ours"] as const) {
       const name = `through-${NAMES[whose]}`;
@@ -271,7 +271,7 @@ describe.runIf(classPath !== "")("administration scripts", () => {
     ).toContain("retention.ms=1000");
   });
 
-  test("a group's life: its offsets set, taken from a file, deleted, and then itself", SLOW, async () => {
+  test("a group's offsets are reset, loaded from a file and deleted, then the group is deleted", SLOW, async () => {
     const groups = new GroupAdmin(client);
     for (const name of Object.values(NAMES))
       await groups.resetOffsets(name, [{ topic: "plain", partition: 0, offset: 0 }]);
@@ -285,7 +285,7 @@ describe.runIf(classPath !== "")("administration scripts", () => {
     expect(ours).toEqual(apache);
   });
 
-  test("settings of a broker and of all", SLOW, async () => {
+  test('per-broker and cluster-wide configs', SLOW, async () => {
     const lines: readonly (readonly [Tool, string])[] = [
       ["configs", "--alter --broker 2 --add-config log.cleaner.backoff.ms=20000"],
       ["configs", "--alter --entity-type brokers --entity-default --add-config log.cleaner.backoff.ms=16000"],
@@ -297,7 +297,7 @@ describe.runIf(classPath !== "")("administration scripts", () => {
     expect(ours).toEqual(apache);
   });
 
-  test("a time that can't be read: the same code, in words of our own", SLOW, async () => {
+  test('an invalid timestamp gives the same exit code, with our own message', SLOW, async () => {
     const args = ["--reset-offsets", "--group", "empty", "--topic", "plain:0", "--to-datetime", "2026-11-22T12:00:00"];
     const [apache, ours] = await Promise.all([tool("apache", "groups", args), tool("ours", "groups", args)]);
     expect(ours.code).toBe(apache.code);
@@ -305,7 +305,7 @@ describe.runIf(classPath !== "")("administration scripts", () => {
       expect(stdout).toMatch(/^\nError: Executing consumer group command failed due to /);
   });
 
-  test("no broker to be reached: groups end with 0, the others with 1", SLOW, async () => {
+  test('without a reachable broker, the groups tool exits with 0 and the others with 1', SLOW, async () => {
     const [apache, ours] = await Promise.all(
       (["apache", "ours"] as const).map((whose) =>
         tool(whose, "groups", ["--list", "--timeout", "2000"], "127.0.0.1:9"),

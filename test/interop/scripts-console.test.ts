@@ -7,7 +7,10 @@ import type { KafkaCluster } from "../support/kafka-cluster.ts";
 import { run, type Finished } from "../support/processes.ts";
 import { reportSkipped } from "../support/skipped.ts";
 
-/** kafka-console-producer.sh and kafka-console-consumer.sh beside Apache Kafka 2.7.1's own classes, on a cluster of ours: the same records, bytes, offsets and exit codes. */
+/**
+ * Compares our kafka-console-producer.sh and kafka-console-consumer.sh with Apache Kafka 2.7.1's on our
+ * cluster: records, bytes, offsets and exit codes must match.
+ */
 
 const classPath = (await apacheKafkaClassPath("2.7.1")) ?? "";
 if (classPath === "") reportSkipped("the console scripts beside Apache's: they need Apache Kafka 2.7.1");
@@ -19,9 +22,9 @@ const TOOLS = {
 } as const;
 type Whose = "apache" | "ours";
 
-/** JVMs that start, one after the other. */
+/** Allows for several JVM starts in sequence. */
 const SLOW = { timeout: 240_000 };
-/** Ends as soon as they have come: waiting for nothing more would cost its whole time. */
+/** Exit after this many records, instead of waiting for the timeout. */
 const until = (records: number): string[] => ["--max-messages", String(records), "--timeout-ms", "30000"];
 const END_OF_PARTITION = ["--timeout-ms", "4000"];
 
@@ -71,7 +74,7 @@ describe.runIf(classPath !== "")("console scripts", () => {
     return name;
   }
 
-  /** Apache's prompt goes to stdout, always. */
+  /** Apache always prints its prompt to stdout. */
   const sent = (finished: Finished): Finished => ({ ...finished, stdout: finished.stdout.replaceAll(">", "") });
   const lines = (text: string): string[] => text.split("\n").toSorted();
 
@@ -85,7 +88,7 @@ describe.runIf(classPath !== "")("console scripts", () => {
     ["zstd", ["-compression-codec", "zstd"], "a\nb\n", 2],
     ["acks 0", ["--request-required-acks", "0"], "a\nb\n", 2],
     ["sync", ["--sync", "--request-required-acks", "all"], "a\nb\n", 2],
-  ])("what either producer writes is the same: %s", SLOW, async (_what, options, input, records) => {
+  ])('both producers write the same records: %s', SLOW, async (_what, options, input, records) => {
     const found: string[][] = [];
     for (const whose of ["apache", "ours"] as const) {
       const name = await topic(1);
@@ -93,7 +96,7 @@ describe.runIf(classPath !== "")("console scripts", () => {
         code: 0,
         stdout: "",
       });
-      // The last of them is what a second producer writes: a record too many would take its place.
+      // A second producer writes the last record, so an extra record would show up in its place.
       expect((await tool("ours", "producer", ["--topic", name], "end\n")).code).toBe(0);
       const { stdout } = await tool("apache", "consumer", [
         "--topic",
@@ -111,7 +114,7 @@ describe.runIf(classPath !== "")("console scripts", () => {
     expect(found[0]?.length).toBeGreaterThan(2);
   });
 
-  test("a key goes to the same partition, whoever writes it", SLOW, async () => {
+  test('both producers send a key to the same partition', SLOW, async () => {
     const name = await topic(5);
     const keys = Array.from({ length: 50 }, (_, index) => `${"k".repeat(index % 7)}${index}é:v\n`).join("");
     const options = ["--topic", name, "--property", "parse.key=true", "--property", "key.separator=:"];
@@ -132,7 +135,7 @@ describe.runIf(classPath !== "")("console scripts", () => {
     expect(new Set(printed).size).toBe(50);
   });
 
-  describe("what either consumer prints", () => {
+  describe('both consumers print the same output', () => {
     let name: string;
 
     beforeAll(async () => {
@@ -210,13 +213,13 @@ describe.runIf(classPath !== "")("console scripts", () => {
     ])("%s", SLOW, async (what, options) => {
       const args = [...(what === "names that match" ? [] : ["--topic", name]), ...options];
       const [apache, ours] = [await tool("apache", "consumer", args), await tool("ours", "consumer", args)];
-      // Of several topics, which records come first is nobody's promise.
+      // The order of records across topics is not defined.
       if (what === "names that match") expect(lines(ours.stdout)).toHaveLength(lines(apache.stdout).length);
       else expect(ours.stdout).toBe(apache.stdout);
       expect(ours.code).toBe(apache.code);
     });
 
-    test("a group that one began goes on with the other, from what was printed", SLOW, async () => {
+    test('each consumer resumes a group after the last record that the other printed', SLOW, async () => {
       for (const [first, second] of [
         ["apache", "ours"],
         ["ours", "apache"],

@@ -68,7 +68,7 @@ describe.runIf(classPath !== undefined)(
       ];
       ensemble = await ZooKeeperEnsemble.plan(["odradek", "apache-3.5.9", "odradek"], {
         serverCnxnFactory: "org.apache.zookeeper.server.NettyServerCnxnFactory",
-        // Lets the test look at the znodes as a stranger.
+        // Lets the test read the znodes without authenticating.
         "client.portUnification": "true",
         "authProvider.1": "org.apache.zookeeper.server.auth.X509AuthenticationProvider",
         "ssl.keyStore.location": keyStore,
@@ -121,7 +121,7 @@ describe.runIf(classPath !== undefined)(
     });
 
     test.each(["apache", "odradek"])(
-      "a user made under the controller %s writes to both brokers, and sees only its topic",
+      'a user created under the controller %s writes to both brokers, and sees only its topic',
       async (kind) => {
         if (kind === "odradek") {
           await cluster.broker(APACHE).stop();
@@ -161,7 +161,7 @@ describe.runIf(classPath !== undefined)(
       },
     );
 
-    test("a stranger can neither change what either broker wrote to ZooKeeper, nor read a credential", async () => {
+    test("an unauthenticated client can neither change either broker's znodes nor read a credential", async () => {
       await withClient(cluster.zookeeper, async (client) => {
         for (const name of ["apache", "odradek"]) {
           const paths = [

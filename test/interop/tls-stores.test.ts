@@ -99,7 +99,7 @@ describe("a store opens with its password, and with no other", () => {
       "rm store; keytool -genseckey -keyalg AES -keysize 128 -keypass hunter2 -storetype JCEKS -keystore store",
       /secret keys/,
     ],
-  ])("%s does not get the password blamed", async (commands, message) => {
+  ])('%s is not reported as a wrong password', async (commands, message) => {
     await shop.run(commands);
     await expect(identityOf("hunter2")).rejects.toThrow(message);
   });

@@ -127,7 +127,7 @@ describe.runIf(classPath !== "")("transactions", { timeout: 180_000 }, () => {
     }
   });
 
-  test("those that are open when our broker is swapped for Apache's end correctly", () =>
+  test("open transactions end correctly when our broker is swapped for Apache's", () =>
     swapDuringTransactions("apache", "SIGTERM"));
 
   test("commit, abort and fence on a mixed cluster, where ours coordinates them and Apache's the group", async () => {
@@ -138,10 +138,10 @@ describe.runIf(classPath !== "")("transactions", { timeout: 180_000 }, () => {
     await commitAbortAndFence("mixed-theirs", SWAPPED, OURS);
   });
 
-  test("those that are open when Apache's broker is swapped for ours end correctly", () =>
+  test("open transactions end correctly when Apache's broker is swapped for ours", () =>
     swapDuringTransactions("odradek", "SIGTERM"));
 
-  test("those that are open when our broker is killed and Apache's recovers its directory end correctly", () =>
+  test("open transactions end correctly when our broker is killed and Apache's recovers its directory", () =>
     swapDuringTransactions("apache", "SIGKILL"));
 
   test("commit, abort and fence on a mixed cluster whose controller is Apache's", async () => {
@@ -149,6 +149,6 @@ describe.runIf(classPath !== "")("transactions", { timeout: 180_000 }, () => {
     await commitAbortAndFence("their-controller", 1, OURS);
   });
 
-  test("those that are open when Apache's broker is killed and ours recovers its directory end correctly", () =>
+  test("open transactions end correctly when Apache's broker is killed and ours recovers its directory", () =>
     swapDuringTransactions("odradek", "SIGKILL"));
 });

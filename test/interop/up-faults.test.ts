@@ -6,8 +6,8 @@ import { eventually, type ServerProcess } from "../support/processes.ts";
 import { reportSkipped } from "../support/skipped.ts";
 
 /**
- * Every node of a cluster that `odradek up` runs is killed in turn, then the ensemble's leader, then the controller, while
- * an idempotent producer, a plain one and a group work. The tests are one story, in this order.
+ * Kills each node of an `odradek up` cluster in turn, then the ZooKeeper leader, then the controller, while
+ * FaultWorkload runs. The tests share the cluster and run in order.
  */
 
 const NODES = [1, 2, 3];
@@ -22,12 +22,12 @@ interface Status {
   }[];
 }
 
-/** Faults that take sessions of 6 s, each. */
+/** Allows for a 6 s session timeout per fault. */
 const SLOW = { timeout: 240_000 };
 
 if (!hasFaultClients) reportSkipped("the faults of a cluster of odradek up: it needs kcat and confluent-kafka");
 
-describe.runIf(hasFaultClients)("under the death of every node", () => {
+describe.runIf(hasFaultClients)('killing each node', () => {
   let place: Place;
   let running: { readonly process: ServerProcess; readonly ready: Ready };
   let workload: FaultWorkload;
@@ -47,7 +47,7 @@ describe.runIf(hasFaultClients)("under the death of every node", () => {
   const status = async (): Promise<Status> =>
     JSON.parse((await odradek(["status", "--json", "--dir", place.directory])).stdout) as Status;
 
-  /** `up` starts it again; the story goes on when everything is in sync. */
+  /** Kills a node, then waits until `up` has restarted it and all replicas are in sync. */
   async function kill(node: Status["nodes"][number] | undefined): Promise<void> {
     process.kill(node?.pid ?? 0, "SIGKILL");
     await workload.more(30);
@@ -58,21 +58,21 @@ describe.runIf(hasFaultClients)("under the death of every node", () => {
     await workload.more(30);
   }
 
-  test("each node is killed, and work goes on", SLOW, async () => {
+  test('clients make progress after each node is killed', SLOW, async () => {
     await workload.more(50);
     for (const id of NODES) await kill((await status()).nodes.find((node) => node.id === id));
   });
 
-  test("the leader of the ensemble is killed, and work goes on", SLOW, async () => {
+  test('clients make progress after the ZooKeeper leader is killed', SLOW, async () => {
     await kill((await status()).nodes.find(({ member }) => member === "leader"));
   });
 
-  test("the controller is killed, and work goes on", SLOW, async () => {
+  test('clients make progress after the controller is killed', SLOW, async () => {
     await kill((await status()).nodes.find(({ controller }) => controller));
   });
 
   test(
-    "no acknowledged record is lost, none is doubled for the idempotent producer, order is kept, and the group has seen all and never gone back",
+    'no acknowledged record is lost or reordered, idempotent writes have no duplicates, and the group consumes everything without rewinding',
     SLOW,
     async () => {
       await workload.expectKept();

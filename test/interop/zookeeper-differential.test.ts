@@ -20,8 +20,8 @@ import { startOurZooKeeper } from "../support/zookeeper-member.ts";
 import { Wire } from "../support/zookeeper-wire.ts";
 
 /**
- * The same bytes to our member and to Apache's server: what comes back is compared byte by byte, but for times and
- * the session's id. Kafka 2.7.1 brings ZooKeeper 3.5.9 along.
+ * Sends the same bytes to our member and to Apache's server, and compares the responses byte for byte,
+ * except for timestamps and the session id. ZooKeeper 3.5.9 comes from Kafka 2.7.1's class path.
  */
 
 const OPEN = [{ perms: 31, id: { scheme: "world", id: "anyone" } }];
@@ -70,7 +70,7 @@ const in1 = (type: typeof OpCode.create, text: string, flags: CreateFlag = Creat
 });
 const nullString = Buffer.from("ffffffff", "hex");
 
-/** Each on a session of its own; what is asked in a turn goes out together. */
+/** Each scenario has its own session. The requests of one step are sent together. */
 const SCENES: Readonly<Record<string, readonly Ask[]>> = {
   creates: [
     [OpCode.create, create("/a")],
@@ -284,7 +284,7 @@ const SCENES: Readonly<Record<string, readonly Ask[]>> = {
   "SASL where there is none": [[OpCode.sasl, records.saslToken.encode({ token: Buffer.alloc(0) })]],
 };
 
-/** Since 3.6 and 3.7. */
+/** Requests added in 3.6 and 3.7. */
 const NEWER_SCENES: Readonly<Record<string, readonly Ask[]>> = {
   "what 3.6 and 3.7 added": [
     [OpCode.create, create("/new")],
@@ -356,7 +356,10 @@ async function play(port: number, scenes: Readonly<Record<string, readonly Ask[]
   return transcripts;
 }
 
-/** Times of today and the session's id stand for themselves; ours holds a time, so it is looked for first. */
+/**
+ * Masks current timestamps and the session id. Our session ids contain a timestamp, so the id is masked
+ * first.
+ */
 function masked(body: Buffer, session: bigint): string {
   const id = Buffer.alloc(8);
   id.writeBigInt64BE(session);
@@ -380,7 +383,7 @@ function maskTimes(bytes: Buffer): string {
   return text;
 }
 
-/** The same with an ensemble of ours and one of Apache's, at a member of this role. */
+/** Compares a member in this role of our ensemble with one of Apache's. */
 async function compareRole(role: "leader" | "follower" | "observer"): Promise<void> {
   const transcripts = await Promise.all(
     (["apache-3.5.9", "odradek"] as const).map(async (kind) => {
@@ -413,7 +416,7 @@ async function compare(
   }
 }
 
-/** Each word's answer while one client is there, with an ephemeral node and a watch. */
+/** The response to each four-letter word while one client holds an ephemeral znode and a watch. */
 async function words(port: number): Promise<Record<string, string[]>> {
   const wire = await Wire.open(host.net, "127.0.0.1", port);
   wire.connect();
@@ -452,12 +455,12 @@ if (!hasDebianZooKeeper)
     "the comparison with Apache ZooKeeper 3.8.0: no /usr/share/java/zookeeper.jar (apt-get install zookeeper)",
   );
 
-describe("our member answers byte for byte", () => {
-  test.runIf(classPath359 !== undefined)("as Apache ZooKeeper 3.5.9", { timeout: 120_000 }, () =>
+describe("our member's responses match", () => {
+  test.runIf(classPath359 !== undefined)('Apache ZooKeeper 3.5.9', { timeout: 120_000 }, () =>
     compare({ classPath: classPath359 ?? "" }, SCENES),
   );
   test.runIf(classPath359 !== undefined)(
-    "as Apache ZooKeeper 3.5.9 to four-letter words, but for numbers and the counts of file descriptors",
+    'Apache ZooKeeper 3.5.9 for four-letter words, except for numbers and file descriptor counts',
     async () => {
       const [theirs, ours] = [await startApacheZooKeeper({ classPath: classPath359 ?? "" }), await startOurZooKeeper()];
       try {
@@ -469,11 +472,11 @@ describe("our member answers byte for byte", () => {
     },
   );
   test.runIf(classPath359 !== undefined).each(["leader", "follower", "observer"] as const)(
-    "as Apache ZooKeeper 3.5.9 in an ensemble, there as a %s",
+    'Apache ZooKeeper 3.5.9 as a %s of an ensemble',
     { timeout: 120_000 },
     (role) => compareRole(role),
   );
-  test.runIf(hasDebianZooKeeper)("as Apache ZooKeeper 3.8.0, what newer clients ask", { timeout: 120_000 }, () =>
+  test.runIf(hasDebianZooKeeper)('Apache ZooKeeper 3.8.0 for the requests of newer clients', { timeout: 120_000 }, () =>
     compare({}, { ...SCENES, ...NEWER_SCENES }),
   );
 });

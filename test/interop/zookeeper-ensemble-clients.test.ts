@@ -21,12 +21,12 @@ describe("three members of ours", () => {
   afterAll(() => ensemble?.close());
 
   test.runIf(hasKazoo)(
-    "give kazoo, with its recipes, what it wants, each client at whichever member it finds",
+    'pass the tests of kazoo and its recipes, with clients on any member',
     { timeout: 120_000 },
     () => runKazoo(ensemble.connect()),
   );
 
-  test.runIf(hasDebianZooKeeper)("give zkCli at a follower what a member alone gives it", async () => {
+  test.runIf(hasDebianZooKeeper)('give zkCli the same results on a follower as on a standalone server', async () => {
     const leader = await ensemble.leader();
     const [follower] = ensemble.members.filter((member) => member !== leader);
     await converseWithZkCli(ensemble.connect(follower?.id ?? 0));

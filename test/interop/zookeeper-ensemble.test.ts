@@ -13,7 +13,7 @@ import { classPathOf, type EnsembleMember, type MemberKind, ZooKeeperEnsemble } 
 
 /** Ensembles of our members and Apache's, each kind leading and following the other. */
 
-/** Under which these tests keep their ephemeral nodes. */
+/** The parent of the tests' ephemeral znodes. */
 const SESSIONS = "/sessions";
 const IDLE_SESSION_MS = 2000;
 const APACHE = "apache-3.5.9";
@@ -22,13 +22,16 @@ const OURS = "odradek";
 
 interface Composition {
   readonly name: string;
-  /** Members 1 to 3 vote, a fourth observes. 3 and 2 get to lead. */
+  /** Members 1 to 3 vote, and a fourth is an observer. Members 3 and 2 take turns as leader. */
   readonly kinds: readonly MemberKind[];
-  /** Why a learner needs a snapshot: it has lost its disk, or was away for more than its leader keeps at hand. */
+  /** Why a learner needs a snapshot: it lost its disk, or missed more transactions than the leader retains. */
   readonly absence: "wiped" | "long";
-  /** What a leader's unfinished business meets when it comes back: an ensemble that has written nothing since, or one that has. */
+  /** Whether the ensemble commits new writes before an old leader returns with uncommitted proposals. */
   readonly meanwhile: "nothing" | "writes";
-  /** "brief": only what differs from version to version, proposals and who goes on; "long": also what takes half a minute. */
+  /**
+   * "brief" runs only the tests that depend on the version (proposals and failover). "long" adds those that
+   * take half a minute.
+   */
   readonly length: "brief" | "usual" | "long";
 }
 
@@ -55,7 +58,7 @@ const COMPOSITIONS: readonly Composition[] = [
     length: "brief",
   },
 ];
-/** Shows that nothing is asked for that Apache's don't do among themselves. */
+/** The control: shows that an ensemble of only Apache's members passes the same tests. */
 const CONTROL: Composition = {
   name: "Apache's 3.5.9 alone",
   kinds: [APACHE, APACHE, APACHE, APACHE],
@@ -69,17 +72,18 @@ async function isAble({ kinds }: Composition): Promise<boolean> {
   return !classPaths.includes(undefined);
 }
 
-/** A node without the bytes of its data, which are compared here and not shown. */
+/** Checks a znode's data and returns the rest, so that failures do not print the bytes. */
 async function seen(client: ZooKeeperClient, path: string): Promise<unknown> {
   const { data, stat } = await valueOf(client.getData(path));
   return { stat, data: data === null ? null : createHash("md5").update(data).digest("hex") };
 }
 
-/** A line of a tree without what members may differ in. */
+/** Removes from a line of a tree dump the fields in which members may differ. */
 function comparable(line: string): string {
-  // Each member writes this node's time of change by itself.
+  // Each member sets this znode's mtime itself.
   if (line.startsWith('{"path":"/zookeeper/config"')) return line.replace(/"mtime":\d+/, '"mtime":-');
-  // Where a session ends while 3.5.9 writes a snapshot, the parents of its nodes may lose that (ZOOKEEPER-3145).
+  // If a session ends while 3.5.9 writes a snapshot, the parents of its znodes may miss the update
+  // (ZOOKEEPER-3145).
   const ownNode = line.startsWith('{"path":"/t') && !line.includes(`${SESSIONS}"`);
   return ownNode ? line : line.replace(/"pzxid":\d+/, '"pzxid":-');
 }
@@ -96,7 +100,7 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
   const fresh = (): string => `/t${(names += 1)}`;
 
   beforeAll(async () => {
-    // Snapshots and logs of some hundred transactions, so that a long absence needs a snapshot.
+    // Snapshot every few hundred transactions, so that a long absence requires a SNAP sync.
     ensemble = await ZooKeeperEnsemble.plan(kinds, { snapCount: 200 });
     await ensemble.start(2, 3);
     await ensemble.start();
@@ -106,7 +110,7 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
 
   const only = (member: EnsembleMember): string => ensemble.connect(member.id);
 
-  /** A client for each running member, at that member alone. */
+  /** Connects one client to each running member, and to that member only. */
   async function withAll<T>(
     use: (clients: readonly ZooKeeperClient[]) => Promise<T>,
     options: Parameters<typeof connectClient>[1] = {},
@@ -131,7 +135,10 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
     return trees[0] ?? [];
   }
 
-  /** A client at the first of two members that knows the second too: a session's id tells where it began. */
+  /**
+   * Connects to `first`, with `second` as the fallback. The session id shows which member created the
+   * session.
+   */
   async function connectTo(first: EnsembleMember, second: EnsembleMember): Promise<ZooKeeperClient> {
     for (;;) {
       const client = await connectClient(ensemble.connect(first.id, second.id));
@@ -141,8 +148,8 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
   }
 
   /**
-   * What clients were told is done is done, whatever befalls the members meanwhile: their creates are there at every
-   * member, each once, and all trees are the same. Nor does any session end.
+   * Checks that despite the faults every acknowledged create exists once on every member, all trees are
+   * identical, and no session expires.
    */
   async function expectNothingLost(
     disturb: (load: Load) => Promise<void>,
@@ -175,7 +182,7 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
   }
 
   test.runIf(length === "long" && kinds.includes(OURS))(
-    "the four-letter words are answered as by Apache's in the same role, but for numbers and the counts of file descriptors",
+    "four-letter words match Apache's in the same role, except for numbers and file descriptor counts",
     async () => {
       const answers: Record<string, Record<string, Record<string, string[]>>> = {};
       for (const leading of [3, 2]) {
@@ -215,7 +222,7 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
   );
 
   test.runIf(hasKazoo && !brief)(
-    "kazoo, with its recipes, gets what it wants, each client at whichever member it finds",
+    'kazoo and its recipes work, with clients on any member',
     async () => {
       await ensemble.start();
       await runKazoo(ensemble.connect());
@@ -223,10 +230,10 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
     },
   );
 
-  // These two win over what is left when their predecessor ends, and are of both kinds.
+  // Members 2 and 3 win the election when their predecessor stops, and cover both implementations.
   describe.each([2, 3])("while member %i leads", (leading) => {
     let leader: EnsembleMember;
-    /** Of the other kind, where there is one. */
+    /** A member of the other implementation, if there is one. */
     let learner: EnsembleMember;
     let third: EnsembleMember;
 
@@ -238,7 +245,7 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
       third = followers.find((member) => member !== learner) ?? leader;
     });
 
-    test("what is written through any member is read at every one after a sync, and watches fire everywhere", async () => {
+    test('a write through any member is visible on all after a sync, and watches fire on all', async () => {
       const root = fresh();
       await withAll(
         async (clients) => {
@@ -265,7 +272,7 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
             });
             expect(await client.setData(path, null, 0)).toEqual({ ok: false, code: ErrorCode.badVersion });
             expect((await valueOf(client.getData(path))).data?.equals(bytes)).toBe(true);
-            // One after the other through all members: the numbers run on.
+            // Sequence numbers keep increasing, whichever member receives the create.
             expect(await client.create(`${root}/order/n-`, null, { flags: CreateFlag.persistentSequential })).toEqual({
               ok: true,
               value: `${root}/order/n-000000000${index}`,
@@ -323,14 +330,14 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
           expect(fired.toSorted()).toEqual(
             clients.flatMap((_, index) => [`${index} 1 ${root}/0`, `${index} 4 ${root}`]),
           );
-          // Others may not write what belongs to a user of one connection.
+          // A znode owned by one connection's user cannot be written from other connections.
           expect(await first.setData(`${root}/1/mine`, null)).toEqual({ ok: false, code: ErrorCode.noAuth });
         },
         { digest: { user: "user0", password: "secret" } },
       );
     });
 
-    test("a session goes on at a member of the other kind when its own is killed, with its ephemeral nodes and watches; the killed one comes back by DIFF", async () => {
+    test('a session keeps its ephemeral znodes and watches when it fails over to the other implementation; the killed member rejoins by DIFF', async () => {
       const root = fresh();
       const moving = await connectTo(learner, third.kind === learner.kind ? leader : third);
       const events: string[] = [];
@@ -354,7 +361,7 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
         expect(moving.session?.id).toBe(before);
         expect(events.splice(0).toSorted()).toEqual(["1 /created", "2 /deleted", "3 /data", "4 /children"]);
 
-        // They are spent, and new ones work; the one that nothing has fired has moved along.
+        // Fired watches are gone and new ones work. The watch that never fired has moved with the session.
         await valueOf(moving.getChildren(root, watch));
         await valueOf(other.setData(`${root}/data`, Buffer.from("2")));
         await valueOf(other.setData(`${root}/untouched`, Buffer.from("2")));
@@ -375,7 +382,7 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
     });
 
     test.skipIf(brief)(
-      "sessions that are left expire at every member, those that only ping live on at every member",
+      'abandoned sessions expire on every member, and sessions that only ping stay alive',
       async () => {
         const root = fresh();
         await withAll(async (watchers) => {
@@ -441,7 +448,7 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
       await expectEqualTrees();
     });
 
-    test.runIf(absence === "long")("a learner that has missed much gets a snapshot", async () => {
+    test.runIf(absence === "long")('a learner that is far behind gets a snapshot', async () => {
       const path = fresh();
       await learner.kill();
       await withClient(only(leader), async (client) => {
@@ -473,11 +480,11 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
       },
     );
 
-    test("when the leader is killed under load the others go on, and nothing that was acknowledged is lost", async () => {
+    test('killing the leader under load loses no acknowledged write', async () => {
       await expectNothingLost(async (load) => {
         await leader.kill();
         await load.more(50);
-        // A learner of 3.8.0 may lose transactions that come while it is brought up to date (ZOOKEEPER-4785).
+        // A 3.8.0 learner may lose transactions that arrive while it synchronizes (ZOOKEEPER-4785).
         if (kinds.includes(NEWER_APACHE)) return;
         await ensemble.start();
       });
@@ -485,7 +492,7 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
   });
 
   test.skipIf(brief).each([2, 3])(
-    "when member %i freezes as the leader, under load, the others go on, and it follows them as soon as it moves again",
+    'when leader %i is paused under load the others continue, and it rejoins as a follower',
     async (leading) => {
       await ensemble.ledBy(leading);
       const leader = ensemble.member(leading);
@@ -504,7 +511,7 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
   );
 
   test.skipIf(brief).each([2, 3])(
-    `what member %i alone has logged as the leader when it dies is undone when it comes back after ${meanwhile}`,
+    `a proposal that only leader %i logged is discarded when it rejoins after ${meanwhile}`,
     async (leading) => {
       await ensemble.ledBy(leading);
       const leader = ensemble.member(leading);
@@ -518,7 +525,7 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
       const unanswered = Array.from({ length: 5 }, (_, n) => client.create(`${marker}-${n}`, Buffer.from("x")));
       await ensemble.eventually("the leader has logged them", () => leader.logs(`${marker}-4`));
       await leader.kill();
-      // While they are stopped, so that they never read what waits in their sockets.
+      // Kill them while they are paused, so that they never read the proposal from their sockets.
       for (const member of others) await member.kill();
       await client.abandon();
       expect(await Promise.all(unanswered)).toEqual(
@@ -538,7 +545,7 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
   );
 
   test.runIf(length === "long")(
-    "every member in its turn changes hands on its own directory under load, there and back, and nothing is lost",
+    "swapping each member's implementation and back, on the same directory and under load, loses nothing",
     { timeout: 120_000 },
     async () => {
       await ensemble.start();

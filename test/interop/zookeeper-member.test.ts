@@ -20,7 +20,7 @@ import type { StandaloneServer } from "../support/zookeeper-client-suite.ts";
 import { converseWithZkCli } from "../support/zkcli.ts";
 import { startOurZooKeeper, type OurZooKeeper } from "../support/zookeeper-member.ts";
 
-/** Kafka 2.7.1 brings ZooKeeper 3.5.9 along. */
+/** Kafka 2.7.1 includes ZooKeeper 3.5.9. */
 const classPath359 = await apacheKafkaClassPath("2.7.1");
 if (!hasDebianZooKeeper)
   reportSkipped(
@@ -34,7 +34,7 @@ describe.runIf(hasKazoo)("kazoo, with its recipes", () => {
       ? [["Apache's server, which shows that the script asks for no more", () => startApacheZooKeeper()] as const]
       : []),
   ] as const)(
-    "gets what it wants from %s",
+    'works against %s',
     { timeout: 120_000 },
     async (_name, startServer: () => Promise<StandaloneServer>) => {
       const server = await startServer();
@@ -56,7 +56,7 @@ describe.runIf(hasDebianZooKeeper)("zkCli on our member", () => {
 
   afterAll(() => server.stop());
 
-  test("creates, reads, lists, changes ACLs, deletes, and is told what it may not", () =>
+  test('creates, reads, lists, changes ACLs, deletes, and reports denied operations', () =>
     converseWithZkCli(`127.0.0.1:${server.port}`));
 });
 
@@ -64,7 +64,7 @@ const JUDGES = [
   ...(hasDebianZooKeeper
     ? [{ version: "3.8.0", classPath: debianZooKeeperClassPath, logTool: ["persistence.TxnLogToolkit", "-d"] as const }]
     : []),
-  // Its TxnLogToolkit stumbles over null data.
+  // 3.5.9's TxnLogToolkit fails on null data.
   ...(classPath359 === undefined
     ? []
     : [{ version: "3.5.9", classPath: classPath359, logTool: ["LogFormatter"] as const }]),
@@ -98,7 +98,10 @@ describe.each(JUDGES)("a data directory, with Apache ZooKeeper $version,", ({ cl
     }
   }
 
-  /** Nodes of every kind, some changed and deleted since; returns the living session that owns the ephemeral one. */
+  /**
+   * Creates znodes of every kind, then changes and deletes some. Returns the open session that owns the
+   * ephemeral one.
+   */
   async function fill(client: ZooKeeperClient, root: string): Promise<Session | undefined> {
     await client.create(root, Buffer.from("root"));
     await client.create(`${root}/null`, null);
@@ -171,7 +174,7 @@ describe.each(JUDGES)("a data directory, with Apache ZooKeeper $version,", ({ cl
   });
 
   test(
-    "goes from our member to Apache's server and back with everything in it, living sessions too",
+    "moves from our member to Apache's server and back with all znodes and open sessions",
     { timeout: 60_000 },
     async () => {
       const directory = temporaryDirectory();
@@ -209,7 +212,7 @@ describe.each(JUDGES)("a data directory, with Apache ZooKeeper $version,", ({ cl
           value: { acl: [{ perms: 31, id: { scheme: "digest", id: digestOf("ada:secret") } }] },
         });
         expect(await client.getACL("/ours/empty")).toMatchObject({ ok: true, value: { acl: OPEN_ACL } });
-        // The session ends here: its ephemeral nodes of both times go.
+        // Closing the session deletes the ephemeral znodes that it created under both servers.
         await client.close();
       });
       await withClient(again, undefined, async (client) => {

@@ -10,8 +10,8 @@ import { startCluster } from "../support/odradek-cluster.ts";
 import { eventually } from "../support/processes.ts";
 
 /**
- * Offsets that a client of the days of Kafka 0.8.1 keeps in ZooKeeper through our brokers; kazoo is who looks there.
- * With MATRIX_CLUSTER=apache the same is told of Apache Kafka 2.7.1.
+ * A Kafka 0.8.1 client stores its offsets in ZooKeeper through our brokers, and kazoo checks the znodes.
+ * MATRIX_CLUSTER=apache runs the same tests against Apache Kafka 2.7.1.
  */
 
 const KIND = (process.env["MATRIX_CLUSTER"] ?? "odradek") as BrokerKind;
@@ -34,7 +34,7 @@ describe.runIf(hasKafkaPython && hasKazoo)("a consumer of 0.8.1", () => {
 
   afterAll(() => cluster?.close());
 
-  /** It is told of one broker alone: version 0 has no coordinator, so any broker serves it. */
+  /** The client is given one broker. Version 0 has no coordinator, so any broker serves it. */
   function client(brokerId: number): ClientUnderTest {
     return scriptedClient({
       name: "kafka-python to 0.8.1",
@@ -54,7 +54,7 @@ describe.runIf(hasKafkaPython && hasKazoo)("a consumer of 0.8.1", () => {
     sent += count;
   }
 
-  /** What it sees until it has seen so many; it commits when it stops. */
+  /** Consumes `count` records and returns them. The consumer commits when it stops. */
   async function consume(brokerId: number, count: number): Promise<readonly Seen[]> {
     const consumer: Consumer = client(brokerId).consumer(TOPIC, GROUP);
     try {
@@ -79,7 +79,7 @@ describe.runIf(hasKafkaPython && hasKazoo)("a consumer of 0.8.1", () => {
       expect(await kazooGet(cluster.zookeeper, znode(partition))).toBe(String(end));
   });
 
-  test("goes on behind them at another broker, which knows them too", async () => {
+  test('resumes from those offsets on another broker', async () => {
     expect(await client(2).committed?.(GROUP, TOPIC)).toEqual(await ends());
     await produce(30);
     const seen = await consume(3, 30);
@@ -88,7 +88,7 @@ describe.runIf(hasKafkaPython && hasKazoo)("a consumer of 0.8.1", () => {
     );
   });
 
-  test("goes on from where a znode is set to", async () => {
+  test('resumes from an offset written directly to the znode', async () => {
     const end = (await ends()).get(0) ?? 0;
     await kazooSet(cluster.zookeeper, znode(0), "5");
     const seen = await consume(2, end - 5);
@@ -98,7 +98,7 @@ describe.runIf(hasKafkaPython && hasKazoo)("a consumer of 0.8.1", () => {
     expect(await kazooGet(cluster.zookeeper, znode(0))).toBe(String(end));
   });
 
-  test("finds nothing for a group that never committed, and the offsets topic was not needed for any of it", async () => {
+  test('finds no offset for a group that never committed, and never needs the offsets topic', async () => {
     expect(await client(1).committed?.("of-nobody", TOPIC)).toEqual(new Map());
     expect(await cluster.exists("/brokers/topics/__consumer_offsets")).toBe(false);
   });

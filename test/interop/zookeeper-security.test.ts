@@ -75,7 +75,7 @@ describe.skipIf(classPath === undefined)("a mixed ensemble with TLS and SASL bet
   });
 
   test.each([2, 3])(
-    "led by member %d, an ACL that is made on one kind of member holds on the other",
+    'led by member %d, an ACL set on one implementation is enforced by the other',
     async (leader) => {
       await ensemble.ledBy(leader);
       for (const [user, from, to] of [

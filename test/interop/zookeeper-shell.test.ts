@@ -6,7 +6,7 @@ import { jvm } from "../support/jvm.ts";
 import { packageRoot } from "../support/package-root.ts";
 import { run, type Finished } from "../support/processes.ts";
 
-/** zookeeper-shell.sh and the class behind Kafka 2.7.1's, each in turn on one server of Apache ZooKeeper 3.5.9. */
+/** Compares our zookeeper-shell.sh with Kafka 2.7.1's, on one Apache ZooKeeper 3.5.9 server. */
 
 const classPath = await apacheKafkaClassPath("2.7.1");
 const env = { TZ: "Asia/Shanghai" };

@@ -14,12 +14,17 @@ import { drawFaults, Trouble } from "./trouble.ts";
 import { ZnodesWork } from "./znodes.ts";
 
 /**
- * Three servers, each in a network namespace of its own, with a member and a broker each as processes of their own, are
- * killed, stopped, paused and cut off from each other, round by round, while the simulation's clients and other people's
- * work on them; and what all of them saw is held against what is on the disks in the end. One story, in this order.
+ * Fault injection on real processes. Three servers, each in its own network namespace, run a ZooKeeper
+ * member and a broker. In every round they are killed, stopped, paused and partitioned while the
+ * simulation's clients and third-party clients use them. The tests share one cluster and run in order.
  *
- * NEMESIS_SEED=N draws the same faults again (their effects hang on the machine's time too), NEMESIS_ROUNDS=N more of them;
- * with NEMESIS_KEEP=1 the servers' files stay, what they said among them.
+ * Invariants:
+ * 1. After each round the cluster converges and every client makes progress.
+ * 2. No client in this process detects a violation while it runs.
+ * 3. The invariants of records.ts, znodes.ts and ../support/fault-workload.ts hold at the end.
+ *
+ * NEMESIS_SEED=N repeats a fault schedule (its effects still depend on timing). NEMESIS_ROUNDS=N sets the
+ * number of rounds. NEMESIS_KEEP=1 keeps the servers' data and logs.
  */
 const SEED = Number(process.env["NEMESIS_SEED"] ?? randomInt(1, 1_000_000));
 const ROUNDS = Number(process.env["NEMESIS_ROUNDS"] ?? 5);
@@ -34,7 +39,7 @@ if (!hasFaultClients) reportSkipped("other clients in the nemesis: they need kca
 describe.runIf(lacking === undefined)(`three servers under faults, NEMESIS_SEED=${SEED}`, () => {
   const draws = new Prng(SEED);
   const failures: Error[] = [];
-  // What a client of this process finds wrong is the test's, not the process's end.
+  // A violation that a client detects fails the test instead of ending the process.
   const host: Host = { ...realHost({ logLevel: "silent" }), fail: (reason) => void failures.push(reason) };
   let cluster: ServerCluster;
   let records: RecordsWork;
@@ -66,7 +71,7 @@ describe.runIf(lacking === undefined)(`three servers under faults, NEMESIS_SEED=
   }
 
   test(
-    `${ROUNDS} rounds of faults: after each the cluster comes together, and everybody's work goes on`,
+    `the cluster converges and all clients make progress after each of ${ROUNDS} rounds of faults`,
     { timeout: ROUNDS * 180_000 },
     async () => {
       const trouble = new Trouble(cluster, { controller: () => records.controller, leader: () => records.leader });
@@ -84,7 +89,7 @@ describe.runIf(lacking === undefined)(`three servers under faults, NEMESIS_SEED=
   );
 
   test(
-    "nothing that was acknowledged to other people's clients is lost, nothing is doubled for the idempotent producer, and the group has seen all",
+    'third-party clients lose no acknowledged record, idempotent writes have no duplicates, and the group consumes everything',
     { timeout: 240_000 },
     async ({ skip }) => {
       if (others === undefined) return skip();
@@ -94,7 +99,7 @@ describe.runIf(lacking === undefined)(`three servers under faults, NEMESIS_SEED=
   );
 
   test(
-    "replicas are equal; what was acknowledged is there, once and in order; what was read stays",
+    'replicas are identical, and hold the acknowledged and the consumed records in order',
     { timeout: 240_000 },
     async () => {
       await records.rest();
@@ -105,7 +110,7 @@ describe.runIf(lacking === undefined)(`three servers under faults, NEMESIS_SEED=
   );
 
   test(
-    "members have one history, and every answer, event and session of every client follows from it",
+    'ZooKeeper members share one history, which explains every response, watch event and session',
     { timeout: 240_000 },
     async () => {
       await Promise.all(cluster.servers.map((server) => cluster.stop(server, "member")));

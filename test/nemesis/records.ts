@@ -13,16 +13,26 @@ import { makeTopic } from "../../sim/kafka/topic-churn.ts";
 import { eventually } from "../support/processes.ts";
 import type { ServerCluster } from "./server-cluster.ts";
 
-/** Acks=all on a topic that wants two in sync, acks=1 on one that wants one. */
+/** SAFE is written with acks=all and min.insync.replicas=2, LOOSE with acks=1 and min.insync.replicas=1. */
 const [SAFE, LOOSE] = ["nemesis-safe", "nemesis-loose"] as const;
 const PARTITIONS: Readonly<Record<string, number>> = { [SAFE]: 3, [LOOSE]: 2 };
 const REPLICAS = 3;
 const PACE = { window: 4, pauseMsMax: 20, valueBytesMax: 800, largeBytes: 60_000 } as const;
 const TIMEOUT_MS = 4000;
-/** Sessions of 4 s, lags of 3 s, elections, and a rebalance of leaders each 5 s. */
+/** Allows for a 4 s session timeout, a 3 s replica lag limit, elections, and a leader rebalance every 5 s. */
 const TOGETHER_MS_MAX = 60_000;
 
-/** The simulation's producers and readers, and its judgement, on real processes. */
+/**
+ * Runs the simulation's producers, consumers and checkers against real brokers.
+ *
+ * Invariants:
+ * 1. After the faults heal, all brokers agree on the controller, every ISR is full, and preferred replicas
+ *    lead.
+ * 2. Every index matches its log segment.
+ * 3. All replicas of a partition are identical.
+ * 4. The final log agrees with the producer's acknowledgements (`checkWritten`).
+ * 5. The final log agrees with the records that the consumer received (`checkRead`).
+ */
 export class RecordsWork {
   readonly #cluster: ServerCluster;
   readonly #host: Host;
@@ -87,7 +97,7 @@ export class RecordsWork {
     return this.#readers.reduce((sum, reader) => sum + reader.seen.size, 0);
   }
 
-  /** As a client has heard last. */
+  /** From the most recent metadata. */
   get controller(): number | undefined {
     return this.#judge.controllerId < 0 ? undefined : this.#judge.controllerId;
   }
@@ -97,12 +107,12 @@ export class RecordsWork {
     return leader < 0 ? undefined : leader;
   }
 
-  /** Asks who is what, so that faults find them. */
+  /** Refreshes the metadata, so that faults can target the current controller and leader. */
   async look(): Promise<void> {
     await this.#judge.refresh(SAFE);
   }
 
-  /** Every broker says the same: all replicas are in sync, preferred ones lead, and every producer goes on. */
+  /** Waits until invariant 1 holds and every producer makes progress. */
   async together(): Promise<void> {
     let complaint: string | undefined = "no answer";
     const agreed = async (): Promise<boolean> => {
@@ -126,7 +136,7 @@ export class RecordsWork {
     );
   }
 
-  /** Everything is acknowledged and read. */
+  /** Stops the clients once every record is acknowledged and consumed. */
   async rest(): Promise<void> {
     await Promise.all(this.#producers.map((producer) => producer.rest()));
     const wanted = (reader: PartitionReader): number =>
@@ -146,7 +156,10 @@ export class RecordsWork {
     await this.#judge.close();
   }
 
-  /** What was never acknowledged may stand behind the rest: it is read too. */
+  /**
+   * Unacknowledged records may follow the last acknowledged one, so wait until the consumers stop
+   * advancing.
+   */
   async #together(): Promise<void> {
     const ends = (): string => this.#readers.map(({ position }) => position).join();
     let [before, since] = [ends(), performance.now()];
@@ -157,7 +170,7 @@ export class RecordsWork {
     });
   }
 
-  /** Once all brokers have stopped: replicas are equal, and hold what was told to those who wrote and read. */
+  /** Checks invariants 2 to 5. All brokers must be stopped. */
   check(): void {
     for (const server of this.#cluster.servers) checkIndexes(this.#cluster.files(server));
     const stored = this.#cluster.servers.map((server) => storedLogs(this.#cluster.files(server)));

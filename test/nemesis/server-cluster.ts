@@ -14,17 +14,20 @@ const SCRIPTS: Readonly<Record<Half, string>> = {
   member: "zookeeper-server-start.sh",
   broker: "kafka-server-start.sh",
 };
-/** Below a server's directory. */
+/** Relative to a server's directory. */
 const FILES: Readonly<Record<Half, string>> = {
   member: "config/zookeeper.properties",
   broker: "config/server.properties",
 };
 const MEMBER_DATA = "/zookeeper";
 
-/** Where a member's log and its snapshots lie, below its server's directory. */
+/** A member's transaction logs and snapshots, relative to its server's directory. */
 export const MEMBER_FILES = `${MEMBER_DATA}/version-2`;
 
-/** A learner gets all it lacks as transactions, never as a snapshot: every member's log tells its whole history. */
+/**
+ * Learners catch up by transactions rather than by snapshot, so that every member's log holds its whole
+ * history.
+ */
 const MEMBER_SETTINGS = {
   snapshotSizeFactor: 0,
   tickTime: 500,
@@ -34,7 +37,7 @@ const MEMBER_SETTINGS = {
   "autopurge.purgeInterval": 0,
   "4lw.commands.whitelist": "*",
 };
-/** Times are short so that a round of faults goes through every transition. */
+/** Short timeouts, so that one round of faults triggers every state transition. */
 const BROKER_SETTINGS = {
   "zookeeper.session.timeout.ms": 4000,
   "replica.lag.time.max.ms": 3000,
@@ -52,7 +55,10 @@ const BROKER_SETTINGS = {
   "leader.imbalance.check.interval.seconds": 5,
 };
 
-/** Servers as the guide sets them up, each with a ZooKeeper member and a broker as processes of their own, started by Kafka's scripts. */
+/**
+ * Servers set up as in the guide. Each runs a ZooKeeper member and a broker as separate processes, started
+ * by Kafka's scripts.
+ */
 export class ServerCluster {
   readonly network: ServerNetwork;
   readonly #directory = temporaryDirectory();
@@ -70,7 +76,7 @@ export class ServerCluster {
     return cluster;
   }
 
-  /** By number, from 1 on: broker.id and the content of myid. */
+  /** Server numbers, starting at 1. Each is also the broker.id and the myid. */
   get servers(): readonly number[] {
     return this.network.addresses.map((_, index) => index + 1);
   }
@@ -105,13 +111,13 @@ export class ServerCluster {
     );
   }
 
-  /** SIGKILL, to one that is paused too. */
+  /** Sends SIGKILL, even if the process is paused. */
   async kill(server: number, half: Half): Promise<void> {
     this.#paused.delete(`${server} ${half}`);
     await this.#processes.get(`${server} ${half}`)?.stop("SIGKILL");
   }
 
-  /** SIGTERM, and its end. */
+  /** Sends SIGTERM and waits for the exit. */
   async stop(server: number, half: Half): Promise<void> {
     this.resume(server, half);
     await this.#processes.get(`${server} ${half}`)?.stop();
@@ -128,7 +134,7 @@ export class ServerCluster {
     if (this.#paused.delete(`${server} ${half}`)) this.#processes.get(`${server} ${half}`)?.child.kill("SIGCONT");
   }
 
-  /** Everything runs and everybody reaches everybody. */
+  /** Resumes or restarts every process and removes all network partitions. */
   async heal(): Promise<void> {
     await this.network.heal();
     for (const server of this.servers) {
@@ -139,14 +145,14 @@ export class ServerCluster {
     }
   }
 
-  /** The last lines of every process, for a failure's message. */
+  /** The last log lines of every process, for failure messages. */
   lastWords(lines: number): string {
     return [...this.#processes]
       .map(([name, { output }]) => `--- ${name}\n${output.split("\n").slice(-lines).join("\n")}`)
       .join("\n");
   }
 
-  /** `keeps`: everything but the files goes. */
+  /** Removes the cluster. With `keeps`, its files stay. */
   async remove({ keeps = false } = {}): Promise<void> {
     for (const server of this.servers) for (const half of HALVES) await this.kill(server, half);
     await this.network.remove();

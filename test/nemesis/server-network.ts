@@ -2,12 +2,12 @@ import { randomInt } from "node:crypto";
 import process from "node:process";
 import { run } from "../support/processes.ts";
 
-/** Of an address on the bridge, where servers begin. */
+/** The last octet of the first server's address. */
 const FIRST_SERVER = 11;
 
 /**
- * Servers on one machine: each a network namespace with an address of its own, joined by a bridge on which this process
- * has one too. Wants Linux, root and ip(8).
+ * Simulates servers on one machine. Each is a network namespace with its own address, on a bridge that this
+ * process can also reach. Requires Linux, root and ip(8).
  */
 export class ServerNetwork {
   readonly addresses: readonly string[];
@@ -21,7 +21,7 @@ export class ServerNetwork {
     this.addresses = Array.from({ length: servers }, (_, index) => `${this.#net}.${FIRST_SERVER + index}`);
   }
 
-  /** Why there can be none here; undefined where there can. */
+  /** Returns the reason why this machine cannot create the network, or undefined if it can. */
   static async lacks(): Promise<string | undefined> {
     if (process.platform !== "linux") return "network namespaces are Linux's";
     if (process.getuid?.() !== 0) return "it wants to be root, for network namespaces";
@@ -41,12 +41,12 @@ export class ServerNetwork {
     return network;
   }
 
-  /** What goes before a command, so that it runs on that server. The process is the command's own. */
+  /** The command prefix that runs a command on this server, without a wrapper process. */
   on(server: number): readonly [string, string] {
     return ["nsenter", `--net=/run/netns/${this.#namespace(server)}`];
   }
 
-  /** Nothing goes to this server or comes from it, until `heal`. Nobody is told. */
+  /** Silently drops all traffic to and from this server until `heal`. */
   async cutOff(server: number): Promise<void> {
     await this.#once(
       `cut ${server}`,
@@ -55,7 +55,7 @@ export class ServerNetwork {
     );
   }
 
-  /** What `from` sends to `to` is lost; with both ways parted nothing passes between them. */
+  /** Drops the packets that `from` sends to `to`, in that direction only. */
   async part(from: number, to: number): Promise<void> {
     const route = ["blackhole", `${this.addresses[to - 1]}/32`];
     const at = ["-n", this.#namespace(from), "route"];
@@ -98,7 +98,7 @@ export class ServerNetwork {
     return `${this.#id}-${server}`;
   }
 
-  /** Interfaces have names of 15 characters at most. */
+  /** Interface names are limited to 15 characters. */
   #link(server: number): string {
     return `${this.#id}v${server}`;
   }

@@ -5,7 +5,9 @@ import { HALVES, type Half, type ServerCluster } from "./server-cluster.ts";
 export const FAULT_KINDS = ["kill", "bounce", "pause", "stop", "cutOff", "part", "partOneWay"] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
 
-/** How long each may last, in ms: from a moment to well beyond every session and lag. */
+/**
+ * The range of each fault's duration in ms, from brief to well beyond the session and replica lag timeouts.
+ */
 const LENGTHS: Readonly<Record<FaultKind, readonly [number, number]>> = {
   kill: [500, 8000],
   bounce: [1, 1],
@@ -24,7 +26,7 @@ export interface Fault {
   readonly atMs: number;
   readonly forMs: number;
   readonly who: (typeof WHO)[number];
-  /** Chooses among servers. */
+  /** A random number that selects the server. */
   readonly dice: number;
   readonly halves: readonly Half[];
 }
@@ -52,7 +54,7 @@ export interface Known {
   readonly leader: () => number | undefined;
 }
 
-/** Does a round's faults at their times; they may overlap, and what one takes away another may give back. */
+/** Injects a round's faults on schedule. Faults may overlap, so the end of one may undo another early. */
 export class Trouble {
   readonly happened = new Map<FaultKind, number>();
   readonly #cluster: ServerCluster;
@@ -63,7 +65,7 @@ export class Trouble {
     this.#known = known;
   }
 
-  /** Until the last has ended and everything is healed. */
+  /** Resolves when the last fault has ended and the cluster is healed. */
   async run(faults: readonly Fault[]): Promise<void> {
     await Promise.all(faults.map((fault) => this.#one(fault)));
     await this.#cluster.heal();
@@ -92,7 +94,7 @@ export class Trouble {
         await each((half) => this.#cluster.resume(server, half));
         return;
       case "stop":
-        // A broker alone: a member that goes first would make it wait.
+        // Only the broker: stopping its ZooKeeper member first would delay its shutdown.
         await this.#cluster.stop(server, "broker");
         await sleep(forMs);
         this.#cluster.start(server, "broker");

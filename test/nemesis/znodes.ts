@@ -21,7 +21,16 @@ export interface ZnodesOutcome {
   readonly watchEvents: number;
 }
 
-/** The simulation's clients of an ensemble, and its judgement, on real processes. Brokers use the same ensemble: what they do is taken as it is. */
+/**
+ * Runs the simulation's ZooKeeper clients and checkers against real members. The brokers use the same
+ * ensemble; their transactions are accepted unchecked.
+ *
+ * Invariants:
+ * 1. Every member's history is a prefix of the longest one.
+ * 2. Every response is consistent with that history (`checkHistory`).
+ * 3. So is every watch event (`WatchCheck`).
+ * 4. Sessions and syncs keep ZooKeeper's guarantees (`checkSessions`, `checkSyncs`).
+ */
 export class ZnodesWork {
   readonly #cluster: ServerCluster;
   readonly #tap = new ClientTap({
@@ -55,7 +64,7 @@ export class ZnodesWork {
     return this.#tap.transcripts.reduce((sum, { heard }) => sum + heard.length, 0);
   }
 
-  /** Every client is answered. */
+  /** Waits until every client receives responses again. */
   async together(): Promise<void> {
     const heardBy = ({ name }: Worker): number =>
       this.#tap.transcripts.filter(({ client }) => client === name).reduce((sum, { heard }) => sum + heard.length, 0);
@@ -70,7 +79,7 @@ export class ZnodesWork {
     await Promise.all(this.#workers.map((worker) => worker.client.close()));
   }
 
-  /** Once all members have stopped, one perhaps before the last transaction: one history, and everything that anybody saw follows from it. */
+  /** Checks the invariants. All members must be stopped; one may have missed the last transactions. */
   check(): ZnodesOutcome {
     const members = this.#cluster.servers.map((id) => ({
       id,
@@ -79,7 +88,8 @@ export class ZnodesWork {
       snapshots: MEMBER_FILES,
     }));
     const disks = new Histories(members);
-    // A member whose proposal nobody else has gets a snapshot from the next epoch's leader; the proposal stays in its log.
+    // A member with a proposal that no other member has gets a snapshot from the next leader, but keeps the
+    // proposal in its log.
     disks.snapshotsOnDisk();
     const histories = [...disks.all()];
     const history = longest(histories.map(([, each]) => each));

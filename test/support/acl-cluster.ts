@@ -80,7 +80,7 @@ export class AclCluster extends SimulatedBrokers {
     const host = this.clientNode.address;
     await this.world.settle(this.admin.remove([{ host }]));
     await this.world.settle(this.admin.add(grants.map((grant) => aclOf(grant, ANONYMOUS_USER, host))));
-    // The other brokers hear of the change through ZooKeeper.
+    // The other brokers learn of the change through ZooKeeper.
     if (this.ids.length > 1) await this.world.run({ forMs: 500 });
   }
 }

@@ -2,7 +2,7 @@ import type { AdminIo } from "../../src/cli/connection/admin-session.ts";
 import { commandIo } from "../../src/cli/io/command-io.ts";
 import type { Host } from "../../src/host/host.ts";
 
-/** What a command has printed, as bytes would have come. */
+/** Captures a command's output. */
 export class PrintedIo implements AdminIo {
   readonly host: Host;
   stdout = "";

@@ -5,20 +5,20 @@ import { jvm } from "./jvm.ts";
 import { run, type Finished } from "./processes.ts";
 import { reportSkipped } from "./skipped.ts";
 
-/** group:artifact:version, as Maven names what it has. */
+/** Maven coordinates: group:artifact:version. */
 export type Artifact = `${string}:${string}:${string}`;
 
-/** What the tools print to say why they do nothing goes to stderr; nothing else does. */
+/** Sends the tools' error logs, and nothing else, to stderr. */
 const LOGGING: Artifact = "org.slf4j:slf4j-simple:1.7.30";
 
-/** The class path of Apache Kafka's server and the tools of its core. Undefined where this machine can't have it. */
+/** The class path of Apache Kafka's server and core tools. Undefined if this machine cannot fetch them. */
 export function apacheKafkaClassPath(version: string): Promise<string | undefined> {
   return mavenClassPath(`kafka-${version}`, [`org.apache.kafka:kafka_2.13:${version}`]);
 }
 
 /**
- * The class path of these artifacts and all that they need, fetched from Maven Central at first use and kept under
- * `name`. Without Java or Maven it warns and returns undefined; in CI it throws.
+ * The class path of these artifacts and their dependencies, fetched from Maven Central at first use and
+ * cached under `name`. Without Java or Maven it warns and returns undefined; in CI it throws.
  */
 export async function mavenClassPath(name: string, artifacts: readonly Artifact[]): Promise<string | undefined> {
   const directory = join(CACHE, name);
@@ -53,7 +53,7 @@ ${dependencies.join("")}  </dependencies>
 `;
 }
 
-/** kafka-dump-log.sh's own class. */
+/** Runs Apache's DumpLogSegments, the class behind kafka-dump-log.sh. */
 export function dumpLog(classPath: string, ...args: readonly string[]): Promise<Finished> {
   return run("java", [...jvm(classPath, "kafka.tools.DumpLogSegments", ["-Xmx256m"]), ...args]);
 }

@@ -31,11 +31,14 @@ export interface ApacheZooKeeper {
 
 export interface ApacheOptions {
   readonly dataDir?: string;
-  /** Of another version than Debian's. */
+  /** Selects a version other than Debian's. */
   readonly classPath?: string;
 }
 
-/** One standalone server on a free port. `stop` deletes its data (not a directory that it was given), `kill` keeps it for `start`. */
+/**
+ * Starts a standalone server on a free port. `stop` deletes its data unless the caller supplied the
+ * directory; `kill` keeps the data for `start`.
+ */
 export async function startApacheZooKeeper(options: ApacheOptions = {}): Promise<ApacheZooKeeper> {
   const directory = temporaryDirectory();
   const port = await freePort();
@@ -75,7 +78,10 @@ export async function startApacheZooKeeper(options: ApacheOptions = {}): Promise
   };
 }
 
-/** What a server answers to a four-letter word; empty where nobody answers, as a server of Apache's in the midst of its start may not. */
+/**
+ * Returns the response to a four-letter word, or "" if there is none, as may happen while Apache's server
+ * starts.
+ */
 export function fourLetterWord(port: number, word: string): Promise<string> {
   return new Promise((resolve) => {
     let answer = "";
@@ -87,11 +93,14 @@ export function fourLetterWord(port: number, word: string): Promise<string> {
   });
 }
 
-/** The same everywhere, where other lines' numbers are a matter of the moment or the machine. */
+/** Lines that must match exactly. The numbers in other lines depend on timing or on the machine. */
 const EXACT =
   /^(zk_)?(znode_count|watch_count|Node count|tickTime|m\w*Session|m\w*Cnxns|initLimit|syncLimit|electionAlg|peerType|server\.|version=|followers|synced_followers|pending_syncs)/;
 
-/** The answer's lines, those of connections first, without what differs between two servers that say the same. */
+/**
+ * Normalizes a four-letter word's response so that two servers can be compared. Connection lines come
+ * first.
+ */
 export function comparableAnswer(answer: string): string[] {
   const text = answer
     .replaceAll(/-odradek-[^,]*|-[0-9a-f]{40}/g, "-<build>")
@@ -104,8 +113,9 @@ export function comparableAnswer(answer: string): string[] {
         ? line
         : line.replaceAll(/0x[0-9a-f]+|\d+/g, "#").replace(/=\/.*\/version/, "=<directory>/version"),
     );
-  // Into how many buckets sessions and connections fall is a matter of the moment, and connections stand in no order.
-  // Apache's queue of idle connections has no lock: one that is touched as it ends stands there until its time.
+  // The number of session and connection buckets depends on timing, and connections are unordered. Apache's
+  // queue of idle connections has no lock, so a connection touched while it closes stays there until it
+  // expires.
   const settled = lines.filter(
     (line, index) => !line.includes("expire at <date>") && !(line.startsWith("\tip: ") && lines.indexOf(line) < index),
   );
@@ -113,7 +123,7 @@ export function comparableAnswer(answer: string): string[] {
   return [...settled.filter(isConnection).toSorted(), ...settled.filter((line) => !isConnection(line))];
 }
 
-/** One of the classes that print files: what it printed. */
+/** Runs one of Apache's classes that dump data files, and returns its output. */
 export async function printedBy(
   classPath: string,
   tool: "LogFormatter" | "persistence.TxnLogToolkit" | "SnapshotFormatter",
@@ -123,7 +133,7 @@ export async function printedBy(
   return stdout === "" ? stderr : stdout;
 }
 
-/** zkCli.sh's own class, one command. */
+/** Runs one command with the class behind zkCli.sh. */
 export function zkCli(port: number, ...command: readonly string[]): ReturnType<typeof run> {
   return run("java", [
     ...jvm(debianZooKeeperClassPath, "org.apache.zookeeper.ZooKeeperMain"),

@@ -1,10 +1,13 @@
 import * as fc from "fast-check";
 import { covers, type Field, type Fields, type Type } from "../../src/codec/model.ts";
 
-/** A seed of its own for each test, always the same: fast-check prints it, with the path to the smallest failing value. */
+/** A fixed seed. On failure fast-check prints it with the path to the smallest failing value. */
 export const SEED = 20_261_122;
 
-/** Values of a declaration in one version; fields that the version lacks are absent from the comparison by having their default. */
+/**
+ * Generates values of a message declaration for one version. Fields that the version lacks keep their
+ * defaults.
+ */
 export function arbitraryStruct(fields: Fields, version: number): fc.Arbitrary<Record<string, unknown>> {
   const present = Object.entries(fields).filter(([, field]) => covers(field.versions, version));
   return fc.record(
@@ -59,7 +62,7 @@ function arbitraryValue(field: Field, type: Type, version: number): fc.Arbitrary
   }
 }
 
-/** Bytes that are none of ours, the given ones with some of them changed, cut off or added, or with a length that lies. */
+/** Generates random bytes, or valid bytes that are mutated, truncated, extended or given a wrong length. */
 export function hostileBytes(valid: fc.Arbitrary<Buffer>): fc.Arbitrary<Buffer> {
   const change = fc.record({ at: fc.nat(), byte: fc.oneof(fc.constantFrom(0, 1, 0x7f, 0x80, 0xff), fc.nat(255)) });
   const length = fc.record({
@@ -88,11 +91,14 @@ export function hostileBytes(valid: fc.Arbitrary<Buffer>): fc.Arbitrary<Buffer> 
   );
 }
 
-/** What decoding a few hundred bytes may allocate and take at most, many times over. */
+/** Generous limits on the memory and time needed to decode a few hundred bytes. */
 const HEAP_BYTES_MAX = 16 * 1024 * 1024;
 const TIME_MS_MAX = 5000;
 
-/** Runs a decoder, which must end soon and set nothing aside that the input only announces. */
+/**
+ * Runs a decoder and checks that it finishes quickly and does not allocate what a length field merely
+ * claims.
+ */
 export function frugally<T>(decode: () => T): T {
   const [before, start] = [process.memoryUsage().arrayBuffers, performance.now()];
   const result = decode();

@@ -10,9 +10,9 @@ import { buildBatch, type BatchOptions } from "../../src/kafka/records/build.ts"
 import { errorCode } from "../../src/lib/error.ts";
 
 /**
- * What every API answers a client without ACLs, and with each ACL that it needs. The same rows run against our broker
- * and against Apache Kafka 2.7.1. They expect one broker with id 1, the topics t and u, and the group g with offsets
- * in both.
+ * The response of every API to a client without ACLs, and with each ACL that the API needs. The same rows
+ * run against our broker and Apache Kafka 2.7.1. They expect one broker with id 1, the topics t and u, and
+ * the group g with offsets in both.
  */
 export interface Row {
   readonly title: string;
@@ -45,7 +45,10 @@ export function aclOf(text: string, principal: string, host: string): Acl {
 const LABELS = ["name", "topic", "topicName", "groupId", "resourceName", "transactionalId", "logDir"];
 const DETAILS = ["configs", "brokers", "members", "acls", "matchingAcls"];
 
-/** A response's errors and what it names, sorted: "t, u TOPIC_AUTHORIZATION_FAILED". "OK" if it has neither. */
+/**
+ * A response's resource names and errors, sorted: "t, u TOPIC_AUTHORIZATION_FAILED". "OK" if it has
+ * neither.
+ */
 export function outcomeOf(response: unknown): string {
   const found = (value: unknown, outer: string): string[] => {
     if (Array.isArray(value)) return value.flatMap((item) => found(item, outer));
@@ -65,7 +68,7 @@ export function outcomeOf(response: unknown): string {
 
 export interface TableTarget {
   readonly admin: AclAdmin;
-  /** The client that the rows are about, and how the broker knows it. */
+  /** The client under test, and its identity on the broker. */
   readonly connection: Pick<BrokerConnection, "send">;
   readonly principal: string;
   readonly host: string;

@@ -13,9 +13,9 @@ export interface PartitionLayout {
   readonly isr: readonly number[];
 }
 
-/** A broker of this machine. */
+/** A broker on this machine. */
 export interface BrokerAt {
-  /** Its log, if that is at hand. */
+  /** Its log output, if available. */
   readonly output?: string;
   readonly id: number;
   readonly port: number;
@@ -26,7 +26,7 @@ export interface BrokerAt {
 
 const host = realHost({ logLevel: "silent" });
 
-/** Brokers as the wire shows them, whoever started them. */
+/** Observes a cluster through the Kafka protocol only, regardless of how it was started. */
 export class BrokersView<B extends BrokerAt = BrokerAt> {
   readonly brokers: readonly B[];
 
@@ -44,7 +44,7 @@ export class BrokersView<B extends BrokerAt = BrokerAt> {
     return found;
   }
 
-  /** The running brokers, without this one. */
+  /** The running brokers, except `id`. */
   others(id?: number): B[] {
     return this.brokers.filter((broker) => broker.running && broker.id !== id);
   }
@@ -59,7 +59,7 @@ export class BrokersView<B extends BrokerAt = BrokerAt> {
     });
   }
 
-  /** Who a broker says is the controller. */
+  /** The controller's id according to a broker's metadata. */
   async controller(): Promise<number | undefined> {
     const [asked] = this.others();
     if (asked === undefined) return undefined;
@@ -67,7 +67,7 @@ export class BrokersView<B extends BrokerAt = BrokerAt> {
     return controllerId < 0 ? undefined : controllerId;
   }
 
-  /** As one broker was told by the controller. */
+  /** The cluster metadata of one broker. */
   async #cluster(asked: BrokerAt): Promise<Decoded<typeof metadata.response>> {
     const connection = await this.connect(asked);
     try {
@@ -82,7 +82,7 @@ export class BrokersView<B extends BrokerAt = BrokerAt> {
     }
   }
 
-  /** A topic's partitions as one broker's Metadata shows them; none where it does not know the topic. */
+  /** A topic's partitions in one broker's Metadata response. Empty if the broker does not know the topic. */
   async layout(asked: BrokerAt, topic: string): Promise<PartitionLayout[]> {
     const connection = await this.connect(asked);
     try {
@@ -104,7 +104,10 @@ export class BrokersView<B extends BrokerAt = BrokerAt> {
     }
   }
 
-  /** Until it holds in the Metadata of all brokers that run. Followers come back over sessions, elections and a JVM that warms up: 60 s. */
+  /**
+   * Waits until `holds` is true for the metadata of every running broker. The 60 s limit allows for session
+   * timeouts, elections and JVM warm-up.
+   */
   async until(what: string, topic: string, holds: (layout: readonly PartitionLayout[]) => boolean): Promise<void> {
     let last = "";
     const everywhere = async (): Promise<boolean> => {
@@ -120,7 +123,7 @@ export class BrokersView<B extends BrokerAt = BrokerAt> {
     });
   }
 
-  /** Resolves with the controller when it has heard of every broker: each serves a moment before that. */
+  /** Resolves with the controller once it knows every broker. A broker starts serving slightly earlier. */
   async allKnown(): Promise<B> {
     const controller = this.broker(await eventually("a controller", () => this.controller()));
     await eventually(
@@ -130,7 +133,7 @@ export class BrokersView<B extends BrokerAt = BrokerAt> {
     return controller;
   }
 
-  /** Replicated to all, asked of the controller. */
+  /** Asks the controller to create a topic with a replica on every broker. */
   async createTopic(name: string, partitions: number): Promise<void> {
     const connection = await this.connect(await this.allKnown());
     try {

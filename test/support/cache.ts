@@ -2,5 +2,8 @@ import { join } from "node:path";
 import process from "node:process";
 import { packageRoot } from "./package-root.ts";
 
-/** What tests fetch and make once. Outside the project's own tree where a clean checkout is to find what an earlier one had. */
+/**
+ * Caches downloads and builds. Set it to a directory outside the project to share it between clean
+ * checkouts.
+ */
 export const CACHE = process.env["ODRADEK_TEST_CACHE"] ?? join(packageRoot, ".cache");

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { packageRoot } from "./package-root.ts";
 import { run } from "./processes.ts";
 
-/** Copies the working tree without what git ignores: a fresh clone, with the changes that are not yet committed. */
+/** Copies the working tree without the files that git ignores, like a fresh clone plus uncommitted changes. */
 export async function copyCheckout(to: string): Promise<void> {
   const listed = await run("git", ["ls-files", "-z", "--cached", "--others", "--exclude-standard"], {
     cwd: packageRoot,

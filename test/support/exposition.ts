@@ -3,7 +3,7 @@
 export interface ExposedFamily {
   readonly type: string;
   readonly help: string;
-  /** By name with labels, as they stand in the text. */
+  /** Keyed by name and labels, exactly as written. */
   readonly samples: Map<string, number>;
 }
 
@@ -16,7 +16,7 @@ const SUFFIXES: Readonly<Record<string, readonly string[]>> = {
   histogram: ["_bucket", "_sum", "_count"],
 };
 
-/** Throws where a line, a name or an order is not as the format wants it: each family once, HELP, TYPE, then its samples, none twice. */
+/** Throws on any format violation. Each family must appear once, as HELP, TYPE and then its unique samples. */
 export function parseExposition(text: string): Map<string, ExposedFamily> {
   const families = new Map<string, ExposedFamily>();
   if (!text.endsWith("\n")) throw new Error("the last line has no end");
@@ -50,7 +50,7 @@ export function parseExposition(text: string): Map<string, ExposedFamily> {
   return families;
 }
 
-/** Of any family, by name with labels. */
+/** Looks up a sample in any family, by name and labels. */
 export function sampleOf(families: ReadonlyMap<string, ExposedFamily>, sample: string): number | undefined {
   for (const { samples } of families.values()) if (samples.has(sample)) return samples.get(sample);
   return undefined;

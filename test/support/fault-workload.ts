@@ -16,23 +16,32 @@ const PARTITIONS = 3;
 const REPLICAS = 3;
 const [IDEMPOTENT, PLAIN, GROUP] = ["idempotent", "plain", "readers"] as const;
 const OFFSETS_TOPIC = "__consumer_offsets";
-/** Where all of a partition's replicas have to be for nothing to be lost with any one broker. */
+/** These topics must be fully in sync before a broker can be killed without data loss. */
 export const FAULT_TOPICS: readonly string[] = [IDEMPOTENT, PLAIN, OFFSETS_TOPIC];
 
-/** A group is behind its producers by a rebalance and what a coordinator takes to move. */
+/** The group may lag its producers by a rebalance plus a coordinator failover. */
 const GROUP_MS_MAX = 60_000;
 
 export const hasFaultClients = hasConfluentKafka && hasKcat;
 
 interface Stored {
   readonly offset: number;
-  /** `partition number`, with which a producer's value begins. */
+  /** The prefix of the record's value: `partition number`. */
   readonly record: string;
 }
 
 /**
- * What works on a cluster while its processes die: an idempotent producer and a plain one with acks=all, each on a topic
- * of its own, and a group of two that reads the idempotent one's; and the check of what they were told.
+ * The workload of the fault tests: an idempotent producer and a plain one, both with acks=all and each on
+ * its own topic, and a group of two consumers that reads the idempotent producer's topic.
+ *
+ * Invariants:
+ * 1. No delivery fails.
+ * 2. Every acknowledged record is stored at the offset given in its acknowledgement.
+ * 3. The idempotent producer's records are stored once each and in order. The plain producer's may be
+ *    duplicated, but their first copies are in order.
+ * 4. The group consumes every record, and never receives two different records for one offset.
+ * 5. The group's committed offsets reach the end of the log and never decrease.
+ * 6. All replicas are identical at the end (`expectIdenticalReplicas`).
  */
 export class FaultWorkload {
   readonly #bootstrap: string;
@@ -52,7 +61,7 @@ export class FaultWorkload {
     this.#committed = new CommittedOffsets(bootstrap, GROUP);
   }
 
-  /** Makes the topics, on all of three brokers. */
+  /** Creates the topics with replicas on all three brokers, and starts the clients. */
   static async begin(bootstrap: string): Promise<FaultWorkload> {
     const known = async (topics: readonly string[]): Promise<void> => {
       for (const address of bootstrap.split(","))
@@ -62,12 +71,16 @@ export class FaultWorkload {
     };
     await known([]);
     for (const topic of [IDEMPOTENT, PLAIN]) await confluentKafka(bootstrap).create?.(topic, PARTITIONS, REPLICAS);
-    // librdkafka's producer takes a broker at its word that has not heard of them yet.
+    // librdkafka's producer trusts a broker that says that the topics do not exist, so wait until all
+    // brokers know them.
     await known([IDEMPOTENT, PLAIN]);
     return new FaultWorkload(bootstrap);
   }
 
-  /** Resolves when each producer had so many more acknowledged in every partition than now, and the group has committed its part of them. */
+  /**
+   * Waits until each producer has `count` more acknowledgements in every partition, and the group has
+   * committed the new records of its topic.
+   */
   async more(count: number): Promise<void> {
     const { idempotent, plain } = this.#producers;
     const goals = idempotent.acknowledged.map(({ length }) => length + count);
@@ -84,7 +97,7 @@ export class FaultWorkload {
     });
   }
 
-  /** Ends the producers. What was acknowledged is there in order, once each for the idempotent one; the group has seen and committed all of it, and never went back. */
+  /** Stops the producers and checks invariants 1 to 5. */
   async expectKept(): Promise<void> {
     const { idempotent, plain } = this.#producers;
     await Promise.all([idempotent.finish(), plain.finish()]);
@@ -95,7 +108,7 @@ export class FaultWorkload {
       const once = await this.#stored(IDEMPOTENT, partition);
       expect(once.map(({ record }) => record)).toEqual(inOrder(idempotent, partition));
       expect(once.map(({ offset }) => offset)).toEqual(once.map((_, index) => index));
-      // What was sent twice stands twice, the second time perhaps behind what came between: the first times are in order.
+      // A retried record may appear again after later records, so only the first copies must be in order.
       const repeated = await this.#stored(PLAIN, partition);
       expect([...new Set(repeated.map(({ record }) => record))]).toEqual(inOrder(plain, partition));
 
@@ -125,7 +138,10 @@ export class FaultWorkload {
     expect(this.#committed.wentBack).toEqual([]);
   }
 
-  /** By partition, what stood at each offset; two members that saw something else there are a failure. */
+  /**
+   * The consumed records, by partition and offset. Throws if two different records were received for one
+   * offset.
+   */
   #seen(): Map<number, string>[] {
     const seen = Array.from({ length: PARTITIONS }, () => new Map<number, string>());
     for (const { partition, offset, value } of this.#members.flatMap(({ records }) => records)) {
@@ -163,7 +179,7 @@ export class FaultWorkload {
     }));
   }
 
-  /** The members leave, and nothing writes any more. */
+  /** Stops the consumers, so that nothing writes to the cluster any more. */
   async leave(): Promise<void> {
     await Promise.all(this.#members.map((member) => member.stop()));
     await this.#committed.stop();
@@ -179,9 +195,9 @@ export class FaultWorkload {
   }
 }
 
-/** Whether this broker tells of all brokers, and of a leader for every partition of the topics. */
+/** Whether this broker's metadata lists all brokers and a leader for every partition of the topics. */
 async function knows(address: string, topics: readonly string[]): Promise<boolean> {
-  // A client that has asked once knows the other brokers too.
+  // Use a new client: after its first request, a client may ask any broker.
   const client = ownClient(address);
   try {
     const told = await client.metadata(topics);
@@ -197,7 +213,7 @@ async function knows(address: string, topics: readonly string[]): Promise<boolea
   }
 }
 
-/** Every record is the one at the offset that its acknowledgement named. */
+/** Checks invariant 2. */
 function expectWhereTold({ offsets }: ProducerHistory, partition: number, stored: readonly Stored[]): void {
   const at = new Map(stored.map(({ offset, record }) => [offset, record]));
   const elsewhere = [...(offsets[partition] ?? [])].filter(([n, offset]) => at.get(offset) !== `${partition} ${n}`);
@@ -209,7 +225,7 @@ function recordOf(value: string): string {
   return value.split(" ", 2).join(" ");
 }
 
-/** What a group has committed of its only topic, asked again and again over the wire. */
+/** Polls a group's committed offsets for its only topic. */
 class CommittedOffsets {
   /** By partition. */
   readonly latest: number[] = Array.from({ length: PARTITIONS }, () => 0);
@@ -233,7 +249,7 @@ class CommittedOffsets {
           this.latest[partition] = Number(offset);
         }
       } catch (error) {
-        // The coordinator is away.
+        // The coordinator is unavailable.
         this.lastError = String(error);
       }
       await sleep(100);
@@ -247,7 +263,7 @@ class CommittedOffsets {
   }
 }
 
-/** By partition of the workload's topics and of the groups', the size and digest of each log directory's bytes. */
+/** The size and digest of every replica of the workload's topics and the offsets topic, by partition. */
 function replicas(logDirs: readonly string[]): Map<string, string[]> {
   const names = logDirs.flatMap((logDir) =>
     readdirSync(logDir).filter((name) => FAULT_TOPICS.includes(name.slice(0, name.lastIndexOf("-")))),
@@ -263,7 +279,7 @@ function replicas(logDirs: readonly string[]): Map<string, string[]> {
   );
 }
 
-/** All segments, one after the other: replicas may have rolled at other offsets. */
+/** Concatenates all segments, because replicas may have rolled at different offsets. */
 function logBytes(directory: string): Buffer {
   const segments = readdirSync(directory)
     .filter((name) => name.endsWith(".log"))
@@ -271,11 +287,14 @@ function logBytes(directory: string): Buffer {
   return Buffer.concat(segments.map((name) => readFileSync(join(directory, name))));
 }
 
-/** Once the workload has left: every partition's replicas hold the same bytes, and still do when `stop` has stopped all brokers. */
+/**
+ * Checks that all replicas are byte-identical, before and after `stop` stops the brokers. Call it after
+ * `leave`.
+ */
 export async function expectIdenticalReplicas(logDirs: readonly string[], stop: () => Promise<void>): Promise<void> {
   const differing = (): [string, string[]][] =>
     [...replicas(logDirs)].filter(([, digests]) => new Set(digests).size > 1);
-  // Followers may be behind by what nobody waited for.
+  // Followers may still lack writes that no client waited for.
   await eventually("all replicas are identical", () => differing().length === 0).catch(() =>
     expect(differing()).toEqual([]),
   );

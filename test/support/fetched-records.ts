@@ -11,7 +11,7 @@ export interface FetchedRecords {
 
 const BATCH_BYTES_MAX = 1_048_576;
 
-/** All of partition 0 from an offset to its end, by Fetch of this version; versions below 13 name topics. */
+/** Reads partition 0 from an offset to its end with this Fetch version. Versions below 13 use topic names. */
 export async function fetchAll(
   cluster: KafkaCluster,
   broker: ClusterBroker,
@@ -48,7 +48,7 @@ export async function fetchAll(
         magics.add(batchMagic(bytes, at));
         reader.open(bytes, at, size, BATCH_BYTES_MAX);
         while (reader.next()) {
-          // Batches are given whole; whoever asked for less leaves the rest.
+          // A fetch returns whole batches, so skip the records before the requested offset.
           if (reader.offset < next) continue;
           lines.push(`${reader.offset} ${reader.key()?.toString() ?? ""} ${reader.value()?.toString() ?? ""}`);
           next = reader.offset + 1;

@@ -9,7 +9,7 @@ export interface IdentityProvider {
   readonly url: string;
   /** The path of each request so far. */
   readonly requests: string[];
-  /** Answers for the next requests, in place of the usual ones. */
+  /** HTTP status codes that replace the next responses. */
   readonly failures: number[];
   sign(claims: JWTPayload): Promise<string>;
   /** Replaces the signing key, and withdraws the old one. */

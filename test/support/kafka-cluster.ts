@@ -10,7 +10,7 @@ import { jvm } from "./jvm.ts";
 import { eventually, freePort, run, ServerProcess, temporaryDirectory, type Finished } from "./processes.ts";
 import { connectClient } from "./zookeeper-clients.ts";
 
-/** Who runs on a broker's directory: ours from dist/, or Apache's. */
+/** The implementation that runs on a broker's directory: ours from dist/, or Apache's. */
 export type BrokerKind = "odradek" | "apache";
 
 interface BrokerPlace {
@@ -19,7 +19,7 @@ interface BrokerPlace {
   readonly port: number;
   readonly directory: string;
   readonly classPath: string;
-  /** Above those that all brokers of a test have. */
+  /** Overrides the settings that all test brokers share. */
   readonly settings: Settings;
 }
 
@@ -34,21 +34,22 @@ export interface SharedZooKeeper {
 
 export interface ClusterOptions {
   readonly settings?: Settings;
-  /** A standalone server of Apache's unless given. */
+  /** Defaults to a standalone Apache ZooKeeper server. */
   readonly zookeeper?: SharedZooKeeper;
 }
 
 const SCRIPT = resolve(import.meta.dirname, "../../bin/kafka-server-start.sh");
 
-/** A JVM takes 3 s to a serving broker, and many times that while other processes want its core. */
+/** Apache's broker starts in 3 s, but takes many times longer on a busy machine. */
 const JVM_START_MS_MAX = 60_000;
 
-/** Short, so that a cluster notices and mends within a test what takes it minutes by default. */
+/** Short timeouts, so that failure detection and recovery take seconds instead of minutes. */
 const SETTINGS = {
   "min.insync.replicas": 2,
   "zookeeper.session.timeout.ms": 6000,
-  // Longer than the session: the dead are the controller's to take out. A leader of Apache's that asks a controller that
-  // is dead itself may forget its next change when that answer comes (AlterIsrManager of 2.7.1), and stay alone for ever.
+  // Longer than the session timeout, so that the controller removes dead brokers from the ISR. If an Apache
+  // 2.7.1 leader sends AlterIsr to a dead controller, the late response can make it drop its next ISR
+  // change and stay alone in the ISR for ever (AlterIsrManager).
   "replica.lag.time.max.ms": 10_000,
   "leader.imbalance.check.interval.seconds": 10,
   "log.segment.bytes": 131_072,
@@ -57,7 +58,7 @@ const SETTINGS = {
   "auto.create.topics.enable": false,
 };
 
-/** One broker: a process that comes and goes, on a directory and a port that stay. */
+/** One broker. Its directory and port stay the same across restarts. */
 export class ClusterBroker implements BrokerAt {
   readonly id: number;
   readonly port: number;
@@ -108,17 +109,17 @@ export class ClusterBroker implements BrokerAt {
     return this.#process?.running === true;
   }
 
-  /** What its process has printed since its start. */
+  /** The output of the current process. */
   get output(): string {
     return this.#process?.output ?? "";
   }
 
-  /** The same of every process that it had. */
+  /** The output of all its processes so far. */
   get history(): string {
     return this.#said + this.output;
   }
 
-  /** Resolves when it serves. */
+  /** Resolves when the broker serves requests. */
   async start(): Promise<void> {
     this.#said += `${this.output}\n`;
     const started =
@@ -134,7 +135,7 @@ export class ClusterBroker implements BrokerAt {
     await eventually(`${this.name} serves`, serves, this.kind === "apache" ? JVM_START_MS_MAX : undefined);
   }
 
-  /** Resolves with the exit code; null after a signal that it does not handle. */
+  /** Resolves with the exit code, or null if a signal killed the process. */
   async stop(signal: NodeJS.Signals = "SIGTERM"): Promise<number | null> {
     return (await this.#process?.stop(signal)) ?? null;
   }
@@ -143,7 +144,7 @@ export class ClusterBroker implements BrokerAt {
     await this.stop("SIGKILL");
   }
 
-  /** It keeps its sockets and its session, and does nothing. */
+  /** Sends SIGSTOP. The broker's sockets and ZooKeeper session stay open. */
   pause(): void {
     this.#process?.child.kill("SIGSTOP");
   }
@@ -152,12 +153,12 @@ export class ClusterBroker implements BrokerAt {
     this.#process?.child.kill("SIGCONT");
   }
 
-  /** Another implementation on the same directory, from the next start on. */
+  /** Switches the implementation at the next start, keeping the directory. */
   become(kind: BrokerKind): void {
     this.#kind = kind;
   }
 
-  /** The segments' paths of a partition; none where it has no such directory. */
+  /** The paths of a partition's segments. Empty if the broker has no such partition. */
   segments(topic: string, partition: number): string[] {
     const directory = `${topic}-${partition}`;
     if (!readdirSync(this.logDir).includes(directory)) return [];
@@ -165,13 +166,13 @@ export class ClusterBroker implements BrokerAt {
     return names.toSorted().map((name) => join(this.logDir, directory, name));
   }
 
-  /** Of a topic's partitions; those marked as deleted are called `topic-0.<id>-delete`. */
+  /** A topic's partition directories. Those marked for deletion are named `topic-0.<id>-delete`. */
   directories(topic: string): string[] {
     return readdirSync(this.logDir).filter((name) => name.startsWith(`${topic}-`) || name.startsWith(`${topic}.`));
   }
 }
 
-/** Brokers on this machine, each a process of its own, and the ZooKeeper that they share. */
+/** Broker processes on this machine, and the ZooKeeper that they share. */
 export class KafkaCluster extends BrokersView<ClusterBroker> {
   readonly #classPath: string;
   readonly #zookeeper: SharedZooKeeper;
@@ -198,7 +199,10 @@ export class KafkaCluster extends BrokersView<ClusterBroker> {
     this.#directory = directory;
   }
 
-  /** Its ZooKeeper runs, none of its brokers does: 1, 2, … of these kinds. `classPath` is Apache Kafka's, which brings a ZooKeeper along; without either it may be empty. */
+  /**
+   * Starts ZooKeeper and configures brokers 1, 2, … of the given kinds, without starting them. `classPath`
+   * is Apache Kafka's, which includes ZooKeeper. It may be empty if no Apache server is used.
+   */
   static async plan(
     kinds: readonly BrokerKind[],
     classPath: string,
@@ -220,12 +224,12 @@ export class KafkaCluster extends BrokersView<ClusterBroker> {
     return new KafkaCluster({ brokers, classPath, zookeeper, client: await connectClient(connect), directory });
   }
 
-  /** `host:port,…/path` of its own root. */
+  /** The connect string, with the cluster's chroot: `host:port,…/path`. */
   get zookeeper(): string {
     return `${this.#zookeeper.connect}/kafka`;
   }
 
-  /** Who is in /controller. */
+  /** The broker id in the /controller znode. */
   override async controller(): Promise<number | undefined> {
     const found = await this.#client.getData("/controller");
     if (!found.ok) return undefined;
@@ -240,7 +244,9 @@ export class KafkaCluster extends BrokersView<ClusterBroker> {
     expect(await this.#client.create(path, Buffer.from(content))).toMatchObject({ ok: true });
   }
 
-  /** Makes a broker of this kind the controller, as whoever deletes /controller does: the others stand still meanwhile. */
+  /**
+   * Makes a broker of this kind the controller, by deleting /controller while the other brokers are paused.
+   */
   async controlledBy(kind: BrokerKind): Promise<void> {
     const current = await eventually("a controller", () => this.controller());
     if (this.broker(current).kind === kind) return;
@@ -254,7 +260,7 @@ export class KafkaCluster extends BrokersView<ClusterBroker> {
     }
   }
 
-  /** Apache refuses to start while the registration of its dead session stands. */
+  /** Waits until the broker's registration has expired. Apache's broker refuses to start before that. */
   async forgotten(id: number): Promise<void> {
     await eventually(
       `the registration of broker ${id} is gone`,
@@ -262,7 +268,10 @@ export class KafkaCluster extends BrokersView<ClusterBroker> {
     );
   }
 
-  /** What this broker's Metadata shows without a leader while `work` is under way, asked every 50 ms. */
+  /**
+   * Polls this broker's metadata every 50 ms during `work`, and returns the partitions seen without a
+   * leader.
+   */
   async leaderlessWhile(asked: ClusterBroker, topic: string, work: Promise<unknown>): Promise<string[]> {
     const leaderless: string[] = [];
     const over = work.then(() => true);
@@ -273,7 +282,7 @@ export class KafkaCluster extends BrokersView<ClusterBroker> {
     return leaderless;
   }
 
-  /** One of Apache's tools, told of a broker that runs. */
+  /** Runs one of Apache's tools against a running broker. */
   async tool(
     name: "kafka.admin.TopicCommand" | "kafka.tools.ConsoleConsumer" | "kafka.tools.ConsoleProducer",
     args: readonly string[],
@@ -286,7 +295,7 @@ export class KafkaCluster extends BrokersView<ClusterBroker> {
     });
   }
 
-  /** DumpLogSegments' lines of the batches of all of a broker's segments of a topic, but for where in a file they stand. */
+  /** DumpLogSegments' batch lines for all of a broker's segments of a topic, without file positions. */
   async batches(broker: ClusterBroker, topic: string, partitions: number): Promise<string[]> {
     const segments = Array.from({ length: partitions }, (_, partition) => broker.segments(topic, partition)).flat();
     const { code, stdout, stderr } = await dumpLog(this.#classPath, "--files", segments.join(","));

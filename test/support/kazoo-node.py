@@ -1,4 +1,4 @@
-"""One znode by kazoo: `kazoo-node.py <host:port,.../path> get <path>`, which prints its data, or `set <path> <data>`."""
+"""Reads or writes a znode with kazoo: `kazoo-node.py <host:port,.../path> get <path>` or `set <path> <data>`."""
 
 import sys
 

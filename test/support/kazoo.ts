@@ -4,7 +4,7 @@ import { expect } from "vitest";
 import { run } from "./processes.ts";
 import { reportSkipped } from "./skipped.ts";
 
-/** Debian's, whatever other Python is on the path. */
+/** Debian's Python, regardless of PATH. */
 const PYTHON = "/usr/bin/python3";
 const CHECKS = [
   "nodes",
@@ -25,14 +25,14 @@ const CHECKS = [
   "commands",
 ];
 
-/** Whose alone one of its nodes is. */
+/** The only user with access to one of the znodes that the script creates. */
 export const KAZOO_USER = { user: "ada", password: "secret" };
 
 export const hasKazoo = existsSync("/usr/lib/python3/dist-packages/kazoo");
 if (!hasKazoo)
   reportSkipped("what needs kazoo: no /usr/lib/python3/dist-packages/kazoo (apt-get install python3-kazoo)");
 
-/** kazoo's client and all its recipes, with servers at `host:port,…`; throws what kazoo has to say. */
+/** Tests kazoo's client and all its recipes against `host:port,…`. Throws with kazoo's error output. */
 export async function runKazoo(connect: string): Promise<void> {
   const finished = await run(PYTHON, [join(import.meta.dirname, "zookeeper-kazoo.py"), connect], {
     timeoutMs: 100_000,
@@ -41,12 +41,12 @@ export async function runKazoo(connect: string): Promise<void> {
   expect(finished.stdout.trim().split("\n")).toEqual(CHECKS.map((name) => `ok ${name}`));
 }
 
-/** The data of a znode as kazoo reads it. */
+/** Reads a znode with kazoo. */
 export async function kazooGet(connect: string, path: string): Promise<string> {
   return (await kazooNode(connect, "get", path)).trimEnd();
 }
 
-/** kazoo sets the data of a znode that is there. */
+/** Sets the data of an existing znode with kazoo. */
 export async function kazooSet(connect: string, path: string, data: string): Promise<void> {
   await kazooNode(connect, "set", path, data);
 }

@@ -18,14 +18,14 @@ export interface Ready {
   readonly pids: { readonly up: number; readonly nodes: Readonly<Record<string, number>> };
 }
 
-/** Where `odradek up` is told to put a cluster of three: a directory and fifteen ports that were free a moment ago. */
+/** A directory and fifteen free ports for a three-node `odradek up` cluster. */
 export interface Place {
   readonly directory: string;
   readonly flags: readonly string[];
   readonly kafkaPort: number;
-  /** Not among the flags: metrics are served where somebody asks for them. */
+  /** Not included in the flags, because metrics are optional. */
   readonly metricsPort: number;
-  /** After a stop in good order: nodes whose supervisor is killed end a moment later, and write until then. */
+  /** Call it after a clean stop: nodes whose supervisor was killed keep writing for a moment. */
   remove(): void;
 }
 
@@ -57,7 +57,7 @@ export async function freePlace(): Promise<Place> {
   }
 }
 
-/** On all addresses of this machine. */
+/** Whether the port is free on all addresses of this machine. */
 export async function isFree(port: number): Promise<boolean> {
   const server = createServer();
   const free = await new Promise<boolean>((done) => {
@@ -68,7 +68,7 @@ export async function isFree(port: number): Promise<boolean> {
   return free;
 }
 
-/** `odradek` with these arguments, to its end. */
+/** Runs `odradek` and waits for it to exit. */
 export function odradek(args: readonly string[]): Promise<Finished> {
   return run(ODRADEK, args, { timeoutMs: 60_000 });
 }
@@ -78,7 +78,10 @@ export interface Running {
   readonly ready: Ready;
 }
 
-/** `odradek up --json`, until it says that the cluster is ready; `through` is a command that starts it. */
+/**
+ * Starts `odradek up --json` and waits until the cluster is ready. `through` is an optional wrapper
+ * command.
+ */
 export function up(place: Place, through: readonly string[] = []): Promise<Running> {
   return untilReady([...through, ODRADEK, "up", "--json", ...place.flags]);
 }
@@ -97,7 +100,7 @@ async function untilReady([command = "", ...args]: readonly string[]): Promise<R
   return { process, ready };
 }
 
-/** Brokers of a cluster that `npm start` has brought up. */
+/** The brokers of a cluster started by `npm start`. */
 export class StartedCluster extends BrokersView {
   readonly #place: Place;
   readonly #running: Running;
@@ -122,14 +125,13 @@ export class StartedCluster extends BrokersView {
 
   async close(): Promise<void> {
     const { up: supervisor, nodes } = this.#running.ready.pids;
-    // The supervisor first, which would start them again; npm ends with it.
+    // Kill the supervisor first, or it would restart the nodes. npm exits with it.
     for (const pid of [supervisor, ...Object.values(nodes)]) if (isAlive(pid)) process.kill(pid, "SIGKILL");
     await this.#running.process.ended();
     this.#place.remove();
   }
 }
 
-/** Whether such a process is there. */
 export function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0);

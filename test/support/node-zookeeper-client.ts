@@ -1,6 +1,6 @@
 import { createRequire } from "node:module";
 
-/** What the tests use of the npm package, which has no types of its own. */
+/** The parts of node-zookeeper-client that the tests use. The package has no types. */
 export interface NodeZooKeeper {
   createClient(connect: string, options?: { readonly sessionTimeout: number }): NodeClient;
   readonly CreateMode: Readonly<Record<"EPHEMERAL" | "PERSISTENT_SEQUENTIAL" | "PERSISTENT", number>>;
@@ -52,7 +52,7 @@ export interface NodeClient {
 
 export const zookeeper = createRequire(import.meta.url)("node-zookeeper-client") as NodeZooKeeper;
 
-/** What a function with a callback gives. */
+/** Converts a callback-style call into a promise. */
 export function call<T>(run: (callback: Callback<T>) => void): Promise<T> {
   return new Promise((resolve, reject) => {
     run((error, value) => (error === null ? resolve(value) : reject(error)));

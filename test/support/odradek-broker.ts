@@ -8,20 +8,20 @@ export interface OdradekBroker {
   readonly port: number;
   readonly bootstrap: string;
   readonly logDir: string;
-  /** What the running process has printed. */
+  /** The output of the current process. */
   output(): string;
-  /** Of the process that runs. */
+  /** The id of the current process. */
   readonly pid: () => number | undefined;
-  /** Resolves when the process has ended, as `stop`. */
+  /** Waits for the process to exit, and resolves like `stop`. */
   ended(): Promise<number | null>;
   start(): Promise<void>;
-  /** Resolves with the exit code; null after a signal that it did not handle. */
+  /** Resolves with the exit code, or null if a signal killed the process. */
   stop(signal?: NodeJS.Signals): Promise<number | null>;
   /** Kills it and removes its data. */
   remove(): Promise<void>;
 }
 
-/** A broker of ours, from dist/, as kafka-server-start.sh starts it. */
+/** Starts our broker from dist/, as kafka-server-start.sh does. */
 export async function startOdradekBroker(options: {
   readonly brokerId: number;
   readonly zookeeper: string;

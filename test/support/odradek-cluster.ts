@@ -1,15 +1,19 @@
 import { KafkaCluster, type BrokerKind, type Settings } from "./kafka-cluster.ts";
 import { ZooKeeperEnsemble } from "./zookeeper-ensemble.ts";
 
-/** As a cluster for one machine is set up: groups start without waiting for more members, and outlive any one broker. */
+/**
+ * Settings for a local cluster: groups have no initial rebalance delay, and survive the loss of any one
+ * broker.
+ */
 export const GROUP_SETTINGS: Settings = {
   "group.initial.rebalance.delay.ms": 0,
   "offsets.topic.replication.factor": 3,
 };
 
 /**
- * Three brokers that serve, and that the controller knows. Ours run on three members of ours, all from dist/; Apache's on Apache's ZooKeeper, which is
- * how a story is tested before it judges ours. `classPath` is Apache Kafka's, which its tools need too.
+ * Starts three brokers and waits until the controller knows them. Our brokers run on three of our ZooKeeper
+ * members. Apache's run on Apache ZooKeeper, which serves to validate the tests themselves. `classPath` is
+ * Apache Kafka's, and is also needed for its tools.
  */
 export async function startCluster({
   kind = "odradek",

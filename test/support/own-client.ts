@@ -1,7 +1,7 @@
 import { realHost } from "../../src/host/real/host.ts";
 import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 
-/** Our own client, of any cluster: `bootstrap` is `host:port,…`. Close it. */
+/** Creates our own client for `host:port,…`. The caller closes it. */
 export function ownClient(bootstrap: string): KafkaClient {
   const endpoints = bootstrap.split(",").map((address) => {
     const colon = address.lastIndexOf(":");

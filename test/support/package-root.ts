@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 
-/** Of the package whose file this is, wherever in it, also when it has been built to dist/. */
+/** The root of this package, whether this file runs from source or from dist/. */
 export const packageRoot = ((): string => {
   let directory = import.meta.dirname;
   while (!existsSync(join(directory, "package.json"))) directory = dirname(directory);

@@ -5,29 +5,31 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-/** The environment for children: without the variable that costs Node 20 some 40 ms a start. */
+/**
+ * The environment for child processes, without the variable that adds about 40 ms to each start of Node 20.
+ */
 export function childEnvironment(extra: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
   const { NODE_EXTRA_CA_CERTS: _dropped, ...rest } = process.env;
   return { ...rest, ...extra };
 }
 
-/** Removing it bears with a process that was killed a moment ago and whose last file appears meanwhile (ENOTEMPTY). */
+/** `remove` retries on ENOTEMPTY, because a process that was just killed may still create a file. */
 export function temporaryDirectory(): { readonly path: string; remove(): void } {
   const path = mkdtempSync(join(tmpdir(), "odradek-test-"));
   return { path, remove: () => rmSync(path, { recursive: true, force: true, maxRetries: 10 }) };
 }
 
-/** Below those that systems give to outgoing connections, so that none of them takes the port while its server is down. */
+/** Below the ephemeral port range, so that no outgoing connection takes a port while its server is down. */
 const [PORT_MIN, PORT_MAX] = [10_000, 32_000];
 
-/** Of test files that run at the same time each has its own ports: what is free may belong to a server that is down. */
+/** Concurrent test files use separate port ranges, because a free port may belong to a stopped server. */
 const LANES = 4;
 const LANE = Number(process.env["VITEST_POOL_ID"] ?? 0) % LANES;
 
-/** Where many are asked for before the first is used. */
+/** Remembered because callers may reserve many ports before binding any. */
 const given = new Set<number>();
 
-/** A port that was free a moment ago, and that this process has not asked for before. */
+/** Returns a currently free port that this process has not returned before. */
 export async function freePort(): Promise<number> {
   for (;;) {
     const port = randomInt(PORT_MIN / LANES, PORT_MAX / LANES) * LANES + LANE;
@@ -50,7 +52,7 @@ export interface Finished {
   readonly stderr: string;
 }
 
-/** Runs a command to its end. `input` goes to its standard input. */
+/** Runs a command and waits for it to exit. `input` is written to its standard input. */
 export function run(
   command: string,
   args: readonly string[],
@@ -84,11 +86,11 @@ export function run(
 export interface ServerOptions {
   readonly cwd?: string;
   readonly env?: Readonly<Record<string, string>>;
-  /** Called with each whole line of either output. */
+  /** Called with each complete line of stdout and stderr. */
   readonly onLine?: (line: string) => void;
 }
 
-/** A server process with what it has printed. */
+/** A server process and its captured output. */
 export class ServerProcess {
   readonly child: ChildProcess;
   readonly #exited: Promise<number | null>;
@@ -121,19 +123,22 @@ export class ServerProcess {
     return this.child.exitCode === null && this.child.signalCode === null;
   }
 
-  /** Resolves with the exit code; null after a signal. */
+  /** Resolves with the exit code, or null if a signal killed the process. */
   ended(): Promise<number | null> {
     return this.#exited;
   }
 
-  /** The same, after it was sent a signal. */
+  /** Sends a signal, then waits like `ended`. */
   async stop(signal: NodeJS.Signals = "SIGTERM"): Promise<number | null> {
     if (this.running) this.child.kill(signal);
     return this.#exited;
   }
 }
 
-/** Waits until `condition` gives something, asking every 20 ms, for at most 30 s; whoever allows more says why. */
+/**
+ * Polls `condition` every 20 ms until it returns a value, for at most 30 s. Explain any longer timeout in a
+ * comment.
+ */
 export async function eventually<T>(
   what: string,
   condition: () => Promise<T | undefined | false> | T | undefined | false,

@@ -1,9 +1,14 @@
-"""A producer: `producer-history.py <host:port,...> <topic> <partitions> <pause in ms> <requests in flight> <idempotent|plain>`.
+"""A producer that reports the outcome of every record.
 
-Writes 0, 1, 2, ... to every partition until SIGTERM, then waits for what is under way. A line for each record as its
-delivery is reported, `ack <partition> <n> <offset>` or `failed <partition> <n> <error>`; `fatal <error>` where it can't go on. A plain one, and one with a
-single request in flight, has one record of a partition under way at a time: librdkafka sends later ones to a new leader
-while it still waits for a dead one, and after the OUT_OF_ORDER_SEQUENCE_NUMBER doubles what the dead one had stored.
+Usage: producer-history.py <host:port,...> <topic> <partitions> <pause in ms> <requests in flight>
+<idempotent|plain>
+
+Writes 0, 1, 2, ... to every partition until SIGTERM, then flushes. Prints `ack <partition> <n> <offset>` or
+`failed <partition> <n> <error>` for each delivery report, and `fatal <error>` if it cannot continue.
+
+A plain producer, or one limited to a single request in flight, sends one record per partition at a time.
+Otherwise librdkafka sends later records to a new leader while it still waits for the dead one, and after
+OUT_OF_ORDER_SEQUENCE_NUMBER it duplicates what the dead leader had stored.
 """
 
 import signal
@@ -32,9 +37,10 @@ producer = Producer({
     "acks": "all",
     "max.in.flight": int(IN_FLIGHT),
     "linger.ms": 5,
-    # Well below a segment.
+    # Well below the segment size.
     "batch.size": 32768,
-    # Longer than any fault lasts, and requests short of the time that a follower keeps its place in the ISR.
+    # The delivery timeout exceeds any fault. The request timeout is below the time for which a lagging
+    # follower stays in the ISR.
     "message.timeout.ms": 120000,
     "request.timeout.ms": 3000,
     "reconnect.backoff.max.ms": 500,

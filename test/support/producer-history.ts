@@ -4,17 +4,20 @@ import { join } from "node:path";
 import { childEnvironment, eventually } from "./processes.ts";
 import { reportSkipped } from "./skipped.ts";
 
-/** Debian's, whatever other Python is on the path. */
+/** Debian's Python, regardless of PATH. */
 const PYTHON = "/usr/bin/python3";
 
 export interface ProducerOptions {
   readonly bootstrap: string;
   readonly topic: string;
   readonly partitions: number;
-  /** Between one record to every partition and the next. */
+  /** The pause after each round of one record per partition. */
   readonly pauseMs: number;
   readonly requestsInFlight: number;
-  /** Otherwise a record whose answer was lost may stand in its partition twice, and the next of a partition waits for its answer. */
+  /**
+   * If false, a lost response may duplicate a record, and each partition has one record in flight at a
+   * time.
+   */
   readonly idempotent?: boolean;
 }
 
@@ -24,15 +27,18 @@ if (!hasConfluentKafka)
     "what needs confluent-kafka: no /usr/lib/python3/dist-packages/confluent_kafka (apt-get install python3-confluent-kafka)",
   );
 
-/** confluent-kafka's producer with acks=all, idempotent unless it is said to be plain, in a process of its own, and what it was told of its records: 0, 1, 2, … in every partition. */
+/**
+ * A confluent-kafka producer process (acks=all, idempotent by default) that writes 0, 1, 2, … to every
+ * partition, and its delivery reports.
+ */
 export class ProducerHistory {
   readonly #child: ChildProcess;
   readonly #exited: Promise<number | null>;
   /** By partition, the numbers in the order in which they were acknowledged. */
   readonly acknowledged: number[][];
-  /** By partition, where each number stands, as its acknowledgement said; without those of which it did not. */
+  /** By partition, the acknowledged offset of each number. Omits acknowledgements without an offset. */
   readonly offsets: Map<number, number>[];
-  /** Records whose delivery failed, and what the producer as a whole could not go on after. */
+  /** Failed deliveries and fatal producer errors. */
   readonly failures: string[] = [];
   #errors = "";
   #rest = "";
@@ -62,7 +68,10 @@ export class ProducerHistory {
     });
   }
 
-  /** Resolves when so many more have been acknowledged in every partition than now. A minute: sessions, elections and ISRs may have to change for it. */
+  /**
+   * Waits for `count` more acknowledgements in every partition. Allows a minute, for session timeouts,
+   * elections and ISR changes.
+   */
   async more(count: number): Promise<void> {
     const goals = this.acknowledged.map(({ length }) => length + count);
     const reached = (): boolean => {
@@ -79,7 +88,7 @@ export class ProducerHistory {
     );
   }
 
-  /** Ends it, once what is under way has been answered. */
+  /** Stops the producer once its in-flight records are acknowledged. */
   async finish(): Promise<void> {
     this.#child.kill("SIGTERM");
     const code = await this.#exited;

@@ -3,7 +3,7 @@ import { BrokerConnection } from "../../src/kafka/client/broker-connection.ts";
 import type { QuotaEntity, QuotaValues } from "../../src/kafka/protocol/quotas.ts";
 import { SimulatedBrokers } from "./simulated-brokers.ts";
 
-/** Simulated brokers whose quotas save up one second of allowance. */
+/** Simulated brokers whose quotas allow a burst of one second. */
 export class QuotaCluster extends SimulatedBrokers {
   readonly admin = this.client({ clientId: "admin" });
 

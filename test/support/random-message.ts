@@ -3,16 +3,16 @@ import type { Schema } from "../../src/codec/schema.ts";
 import { Prng } from "../../src/lib/prng.ts";
 import { must } from "../../src/lib/assert.ts";
 
-/** What asks for so many logs: thousands are a fair wish, and take their time. */
+/** Fields that hold a partition count. Thousands of partitions are valid, but slow to create. */
 const NUMBERS_OF_PARTITIONS = new Set(["numPartitions", "count"]);
 
-/** Draws messages that are well formed and make no sense: what a client that is broken, or bent on harm, may send. */
+/** Generates well-formed but nonsensical messages, as a buggy or malicious client might send. */
 export class MessageDraw {
   readonly #prng: Prng;
   readonly #texts: readonly string[];
   readonly #batches: readonly Buffer[];
 
-  /** `texts`: names that mean something where the messages go; `batches`: records that are as they should be. */
+  /** `texts` are names that exist on the server under test. `batches` are valid record batches. */
   constructor(seed: number, texts: readonly string[], batches: readonly Buffer[]) {
     this.#prng = new Prng(seed);
     this.#batches = batches;
@@ -27,7 +27,7 @@ export class MessageDraw {
     return this.#struct(schema.fields, version);
   }
 
-  /** The same bytes with some of them changed, cut off or added. */
+  /** Returns the bytes mutated, truncated or extended. */
   damage(bytes: Buffer): Buffer {
     const damaged = Buffer.from(bytes);
     switch (this.#prng.below(4)) {

@@ -15,14 +15,14 @@ type AnswerOf<A extends Api> = (
   context: RequestContext,
 ) => Input<A["response"]> | typeof closeConnection | Promise<Input<A["response"]>>;
 
-/** Brokers that say what a test tells them to say, and a client, each on a node of one simulated network. */
+/** Mock brokers with scripted responses, and a client, on one simulated network. */
 export class ScriptedCluster {
   readonly world = new World({ seed: 7, timerLateMsMax: 0, clockDriftPpmMax: 0 });
   readonly clientNode: SimNode;
   readonly brokers: readonly SimNode[];
-  /** Each request by its place: `broker: API version`. */
+  /** The requests received, as `broker: API version`. */
   readonly asked: string[] = [];
-  /** What the metadata says. */
+  /** The controller that Metadata responses report. */
   controllerId = 1;
   topics: Input<typeof metadata.response>["topics"] = [];
   readonly #answers = new Map<number, Map<number, AnswerOf<Api>>>();
@@ -39,14 +39,14 @@ export class ScriptedCluster {
     }));
   }
 
-  /** Every broker serves every declared API in all versions, where `serve` has not said less. */
+  /** Every broker supports all versions of every declared API, unless `serve` restricts them. */
   static async start(count: number): Promise<ScriptedCluster> {
     const cluster = new ScriptedCluster(count);
     for (const id of cluster.brokers.keys()) await cluster.world.settle(cluster.#listen(id + 1));
     return cluster;
   }
 
-  /** A broker that was killed comes back. */
+  /** Restarts a killed broker. */
   async restart(id: number): Promise<void> {
     this.node(id).start();
     await this.world.settle(this.#listen(id));
@@ -69,12 +69,12 @@ export class ScriptedCluster {
     });
   }
 
-  /** What all brokers serve of an API; first above last: nothing. */
+  /** Sets the versions of an API that all brokers support. `first` > `last` disables the API. */
   serve(api: Api, first: number, last: number): void {
     this.#served.set(api.key, { first, last });
   }
 
-  /** What one broker answers from now on. */
+  /** Sets one broker's handler for an API. */
   on<A extends Api>(id: number, api: A, answer: AnswerOf<A>): void {
     const answers = this.#answers.get(id) ?? new Map<number, AnswerOf<Api>>();
     this.#answers.set(id, answers);
@@ -85,7 +85,7 @@ export class ScriptedCluster {
     for (const index of this.brokers.keys()) this.on(index + 1, api, answer);
   }
 
-  /** Requests so far, without those that every connection begins with; and forgets them. */
+  /** Returns and clears the recorded requests, except those of the connection handshake. */
   takeAsked(): string[] {
     return this.asked.splice(0).filter((one) => !one.includes("ApiVersions") && !one.includes("Metadata"));
   }
@@ -124,7 +124,7 @@ export class ScriptedCluster {
   }
 }
 
-/** A topic of which each partition is led by the broker named in its place. */
+/** Topic metadata with the given leader for each partition. */
 export function topicLedBy(
   name: string,
   leaders: readonly number[],

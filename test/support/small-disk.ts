@@ -7,15 +7,18 @@ const MAY_MOUNT =
   process.platform === "linux" &&
   spawnSync("unshare", ["-rm", "mount", "-t", "tmpfs", "-o", "size=64k", "none", "/mnt"]).status === 0;
 
-/** Whether this machine lets a test have a disk of its own (user namespaces); says so loudly where it does not. */
+/** Whether this machine allows a private mount (user namespaces). Warns if it does not. */
 export function maySmallDisk(): boolean {
   if (!MAY_MOUNT) reportSkipped("what needs a disk of a few megabytes: unshare -rm can't mount a tmpfs here");
   return MAY_MOUNT;
 }
 
-/** A disk of a few megabytes that only processes begun with `command` see. It lasts until `remove`. */
+/**
+ * A file system of a few megabytes, visible only to processes started with `command`. It exists until
+ * `remove`.
+ */
 export class SmallDisk {
-  /** Where it is mounted, for those processes. */
+  /** The mount point, as those processes see it. */
   readonly path: string;
   readonly #directory: ReturnType<typeof temporaryDirectory>;
   readonly #holder: ServerProcess;
@@ -40,7 +43,7 @@ export class SmallDisk {
     return new SmallDisk(directory, path, holder);
   }
 
-  /** The command line that runs this one where the disk is. */
+  /** Wraps a command so that it runs in the disk's mount namespace. */
   command(command: string, args: readonly string[]): [string, string[]] {
     return [
       "nsenter",
@@ -53,7 +56,7 @@ export class SmallDisk {
     if (code !== 0) throw new Error(stderr);
   }
 
-  /** What lies on it, as this process may look at it. */
+  /** Lists a directory of the disk from this process. */
   names(path = ""): string[] {
     return readdirSync(`/proc/${this.#holder.child.pid}/root${this.path}${path}`);
   }

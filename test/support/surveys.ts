@@ -62,13 +62,13 @@ export function serverFacts(spec: ClusterSpec, address: string, node?: NodeSpec)
 }
 
 export interface Situation {
-  /** What runs. Its first node is the controller, and its second ZooKeeper's leader. */
+  /** The running cluster. Its first node is the controller, and its second is ZooKeeper's leader. */
   readonly running?: ClusterSpec;
   /** Addresses that do not respond at all. */
   readonly dead?: readonly string[];
   /** Replaces some facts, by address. */
   readonly facts?: Readonly<Record<string, Partial<ServerFacts>>>;
-  /** Of the only partition. */
+  /** The replicas of the only partition. */
   readonly replicas?: readonly number[];
 }
 

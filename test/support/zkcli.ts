@@ -29,7 +29,10 @@ const CONVERSATION: readonly (readonly [command: string, answer: string | RegExp
   ["quit", ""],
 ];
 
-/** Apache's command line of 3.8.0 in one session with servers at `host:port,…`, where there is no /cli yet. */
+/**
+ * Runs one session of Apache's zkCli 3.8.0 against `host:port,…` and checks its output. /cli must not exist
+ * yet.
+ */
 export async function converseWithZkCli(connect: string): Promise<void> {
   const commands = CONVERSATION.map(([command]) => `${command}\n`).join("");
   const { stdout, stderr } = await run(

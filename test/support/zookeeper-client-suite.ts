@@ -9,17 +9,17 @@ import { CreateFlag, EventType, OpCode } from "../../src/zookeeper/protocol/op-c
 import { eventually } from "./processes.ts";
 import { Wire } from "./zookeeper-wire.ts";
 
-/** A standalone server, Apache's or ours, that can go down and come back on the same port with the same data. */
+/** A standalone server, Apache's or ours, that can restart with the same port and data. */
 export interface StandaloneServer {
   readonly port: number;
-  /** Down, the data stays. */
+  /** Stops the server and keeps its data. */
   kill(): Promise<void>;
   start(): Promise<void>;
-  /** Down for good, the data goes. */
+  /** Stops the server and deletes its data. */
   stop(): Promise<void>;
 }
 
-/** What our client and a standalone server do together, whoever's server it is. */
+/** Tests our client against a standalone server of either implementation. */
 export function clientSuite(startServer: () => Promise<StandaloneServer>): void {
   const host = realHost({ logLevel: "silent" });
   let server: StandaloneServer;
@@ -46,7 +46,7 @@ export function clientSuite(startServer: () => Promise<StandaloneServer>): void 
     return client;
   }
 
-  test("nodes are made, read, written, listed and deleted; codes are values", async () => {
+  test('creates, reads, writes, lists and deletes znodes, and returns errors as codes', async () => {
     const client = await connect();
     expect(await client.create("/a", null)).toEqual({ ok: true, value: "/a" });
     expect(await client.create("/a", null)).toEqual({ ok: false, code: ErrorCode.nodeExists });
@@ -64,7 +64,7 @@ export function clientSuite(startServer: () => Promise<StandaloneServer>): void 
     expect(await client.getACL("/a")).toMatchObject({ ok: true, value: { acl: OPEN_ACL } });
   });
 
-  test("a multi is done as a whole or not at all, and tells which operation failed", async () => {
+  test('a multi is atomic, and reports which operation failed', async () => {
     const client = await connect();
     const done = await client.multi([
       createOp("/m", null),
@@ -106,7 +106,7 @@ export function clientSuite(startServer: () => Promise<StandaloneServer>): void 
     expect(events).toEqual(["exist 1", "data 3"]);
   });
 
-  test("an ephemeral node goes with its session: at once after close, never before", async () => {
+  test('an ephemeral znode is deleted when its session closes, and not before', async () => {
     const [client, other] = [await connect(), await connect()];
     await client.create("/e", null, { flags: CreateFlag.ephemeral });
     expect(await other.exists("/e")).toMatchObject({ ok: true, value: { ephemeralOwner: client.session?.id } });
@@ -115,7 +115,7 @@ export function clientSuite(startServer: () => Promise<StandaloneServer>): void 
     expect(await client.exists("/e")).toEqual({ ok: false, code: ErrorCode.connectionLoss });
   });
 
-  test("a session outlives its client: the next one goes on with its id and password", async () => {
+  test('a new client resumes a session with its id and password', async () => {
     const first = await connect();
     await first.create("/kept", null, { flags: CreateFlag.ephemeral });
     const { session } = first;
@@ -125,8 +125,8 @@ export function clientSuite(startServer: () => Promise<StandaloneServer>): void 
     expect(await second.exists("/kept")).toMatchObject({ ok: true, value: { ephemeralOwner: session?.id } });
   });
 
-  test("after the server was killed and came back: the same session, its watches, and the requests that waited", async () => {
-    // The server grants twenty ticks at most, and counts them anew from its start.
+  test('the session, its watches and pending requests survive a kill and restart of the server', async () => {
+    // The server caps the timeout at twenty ticks, and restarts it when the server starts.
     const client = await connect({ sessionTimeoutMs: 30_000 });
     const events: WatchEvent[] = [];
     await client.create("/r", null);
@@ -142,12 +142,13 @@ export function clientSuite(startServer: () => Promise<StandaloneServer>): void 
     expect(events).toEqual([{ type: EventType.nodeDataChanged, path: "/r" }]);
   });
 
-  test("an expired session is told, its requests end, and a new one begins", async () => {
+  test('reports an expired session, fails its requests, and opens a new session', async () => {
     const client = await connect();
     let expired = 0;
     client.listen({ expired: () => (expired += 1) });
     const before = client.session;
-    // Somebody else closes the session with the same id and password, and may lose it to its owner before that is done.
+    // A second client closes the session using its id and password. The owner may reconnect first, so
+    // retry.
     await eventually("a new session", async () => {
       if (expired > 0) return client.state === "connected";
       const thief = await Wire.open(host.net, "127.0.0.1", server.port);

@@ -22,7 +22,7 @@ export async function connectClient(
   return client;
 }
 
-/** A session for as long as `use` takes. */
+/** Opens a session for the duration of `use`. */
 export async function withClient<T>(
   connect: string,
   use: (client: ZooKeeperClient) => Promise<T>,
@@ -36,7 +36,7 @@ export async function withClient<T>(
   }
 }
 
-/** The value of an outcome that has to be one. */
+/** Unwraps an outcome that must be a success. */
 export async function valueOf<T>(outcome: Promise<Outcome<T>>): Promise<T> {
   const settled = await outcome;
   if (!settled.ok)
@@ -46,7 +46,7 @@ export async function valueOf<T>(outcome: Promise<Outcome<T>>): Promise<T> {
   return settled.value;
 }
 
-/** Everything that a client can see of a tree, a line for each node, depth first. */
+/** Dumps everything that a client can see of a tree, one line per znode, depth first. */
 export async function treeOf(client: ZooKeeperClient, path = "/"): Promise<string[]> {
   const [data, acl] = await Promise.all([client.getData(path), client.getACL(path)]);
   if (!data.ok || !acl.ok) throw new Error(`${path} can't be read`);
@@ -70,7 +70,10 @@ export async function treeOf(client: ZooKeeperClient, path = "/"): Promise<strin
   return [line, ...below.flat()];
 }
 
-/** The same after a sync, so with all that was committed before; for the eyes of `digest` too. */
+/**
+ * Like `treeOf`, but after a sync, so that it includes all committed writes. Authenticates with `digest` if
+ * given.
+ */
 export async function syncedTree(connect: string, digest?: ZooKeeperClientOptions["digest"]): Promise<string[]> {
   const read = async (client: ZooKeeperClient): Promise<string[]> => {
     await valueOf(client.sync("/"));
@@ -79,12 +82,12 @@ export async function syncedTree(connect: string, digest?: ZooKeeperClientOption
   return withClient(connect, read, { digest });
 }
 
-/** Between a lane's requests, so that the members have time for more than the load. */
+/** The pause between one worker's requests, so that the load does not saturate the members. */
 const THINK_MS = 25;
 
 /**
- * Clients that create nodes, several at once, and remember which were acknowledged: an answer that the node exists
- * counts, for a request that was under way when its connection broke is sent again.
+ * Concurrent clients that create znodes and record which were acknowledged. NodeExists counts as an
+ * acknowledgement, because requests in flight are retried after a connection loss.
  */
 export class Load {
   readonly #clients: readonly ZooKeeperClient[];
@@ -103,11 +106,11 @@ export class Load {
       Array.from({ length: lanesPerClient }, (_, lane) => this.#run(client, `${index}-${lane}`)),
     );
     this.#lanes = Promise.all(lanes);
-    // Told by `stop`, which awaits the very same.
+    // `stop` awaits the same promise and reports the error.
     this.#lanes.catch(() => undefined);
   }
 
-  /** Resolves when so many more have been acknowledged than now. */
+  /** Waits for `count` more acknowledgements. */
   async more(count: number): Promise<void> {
     const goal = this.acknowledged.length + count;
     await eventually(`${count} more acknowledged creates`, () => this.acknowledged.length >= goal);

@@ -6,12 +6,12 @@ import { jvm } from "./jvm.ts";
 import { eventually, freePort, ServerProcess, temporaryDirectory } from "./processes.ts";
 import { reportSkipped } from "./skipped.ts";
 
-/** Who runs on a member's directory: ours from dist/, or one of Apache's. */
+/** The implementation that runs on a member's directory: ours from dist/, or one of Apache's. */
 export type MemberKind = "odradek" | "apache-3.5.9" | "apache-3.8.0";
 
 export type MemberMode = "leader" | "follower" | "observer" | "standalone" | "not serving";
 
-/** How a learner came to its leader's state. */
+/** How a learner synchronized with its leader. */
 export type Synchronization = "DIFF" | "TRUNC" | "SNAP";
 
 interface MemberPlace {
@@ -32,7 +32,7 @@ const JAVA_OPTIONS = [
   `-Dorg.slf4j.simpleLogger.log.${LEADER_LOGGER}=debug`,
 ];
 
-/** A tick of half a second: a leader or follower that falls silent is given up after 2.5 s. */
+/** With a 500 ms tick, a silent leader or follower times out after 2.5 s. */
 const SETTINGS = {
   tickTime: 500,
   initLimit: 10,
@@ -43,17 +43,20 @@ const SETTINGS = {
   preAllocSize: 64,
 };
 
-/** The class path of a kind; undefined, after a loud line, where this machine can't have it. Ours needs none. */
+/**
+ * The class path of an implementation; ours needs none. Warns and returns undefined if it cannot be
+ * fetched.
+ */
 export async function classPathOf(kind: MemberKind): Promise<string | undefined> {
   if (kind === "odradek") return "";
-  // Kafka 2.7.1 brings ZooKeeper 3.5.9 along.
+  // Kafka 2.7.1 includes ZooKeeper 3.5.9.
   if (kind === "apache-3.5.9") return apacheKafkaClassPath("2.7.1");
   if (!hasDebianZooKeeper)
     reportSkipped("what needs Apache ZooKeeper 3.8.0: no /usr/share/java/zookeeper.jar (apt-get install zookeeper)");
   return hasDebianZooKeeper ? debianZooKeeperClassPath : undefined;
 }
 
-/** One member: a process that comes and goes, on a directory and ports that stay. */
+/** One member. Its directory and ports stay the same across restarts. */
 export class EnsembleMember {
   readonly id: number;
   readonly port: number;
@@ -79,7 +82,7 @@ export class EnsembleMember {
     return `member ${this.id} (${this.kind})`;
   }
 
-  /** Whether it is to run: from `start` on until it is killed or stopped. */
+  /** True from `start` until the member is killed or stopped. */
   get started(): boolean {
     return this.#process !== undefined;
   }
@@ -88,7 +91,7 @@ export class EnsembleMember {
     return this.#paused;
   }
 
-  /** What the process has printed since its start. */
+  /** The output of the current process. */
   get output(): string {
     return this.#process?.output ?? "";
   }
@@ -107,7 +110,7 @@ export class EnsembleMember {
     this.#paused = false;
   }
 
-  /** Resolves with the exit code; null after a signal that it does not handle. */
+  /** Resolves with the exit code, or null if a signal killed the process. */
   async stop(signal: NodeJS.Signals = "SIGTERM"): Promise<number | null> {
     const stopping = this.#process;
     this.#process = undefined;
@@ -118,7 +121,7 @@ export class EnsembleMember {
     await this.stop("SIGKILL");
   }
 
-  /** It keeps its sockets and does nothing. */
+  /** Sends SIGSTOP. The member's sockets stay open. */
   pause(): void {
     this.#process?.child.kill("SIGSTOP");
     this.#paused = true;
@@ -129,7 +132,10 @@ export class EnsembleMember {
     this.#paused = false;
   }
 
-  /** Apache's server does not start with one, which is what a kill may leave that comes between a log's making and its first bytes. */
+  /**
+   * A kill between a log file's creation and its first write leaves it empty, and Apache's server then
+   * fails to start.
+   */
   #removeEmptyLogs(): void {
     const directory = join(this.dataDir, "version-2");
     if (!existsSync(directory)) return;
@@ -137,7 +143,7 @@ export class EnsembleMember {
       if (name.startsWith("log.") && statSync(join(directory, name)).size === 0) rmSync(join(directory, name));
   }
 
-  /** Another implementation on the same directory, from the next start on. */
+  /** Switches the implementation at the next start, keeping the directory. */
   become(kind: MemberKind): void {
     this.#kind = kind;
   }
@@ -156,13 +162,13 @@ export class EnsembleMember {
     );
   }
 
-  /** As a new machine that has only got its number. */
+  /** Deletes all data except myid. */
   wipe(): void {
     rmSync(join(this.dataDir, "version-2"), { recursive: true });
   }
 }
 
-/** Members on this machine, each a process of its own. */
+/** ZooKeeper member processes on this machine. */
 export class ZooKeeperEnsemble {
   readonly members: readonly EnsembleMember[];
   readonly #directory: ReturnType<typeof temporaryDirectory>;
@@ -172,7 +178,10 @@ export class ZooKeeperEnsemble {
     this.#directory = directory;
   }
 
-  /** Members from 1 on, of which three vote and more observe. Makes their directories and files; nothing runs yet. */
+  /**
+   * Creates the directories and config files without starting anything. Members 1 to 3 vote; any others are
+   * observers.
+   */
   static async plan(
     kinds: readonly MemberKind[],
     settings: Readonly<Record<string, string | number>> = {},
@@ -226,7 +235,7 @@ export class ZooKeeperEnsemble {
     return this.members.filter((member) => member.started && !member.paused);
   }
 
-  /** Starts these members, or all that do not run, and waits until everyone who runs serves. */
+  /** Starts these members, or all stopped ones, and waits until every running member serves. */
   async start(...ids: readonly number[]): Promise<void> {
     for (const member of ids.length === 0 ? this.members : ids.map((id) => this.member(id)))
       if (!member.started) await member.start();
@@ -251,7 +260,7 @@ export class ZooKeeperEnsemble {
     });
   }
 
-  /** The one who leads, as soon as there is one. */
+  /** Waits for a leader and returns it. */
   leader(): Promise<EnsembleMember> {
     return this.eventually("a leader", async () => {
       const running = this.#running;
@@ -261,8 +270,8 @@ export class ZooKeeperEnsemble {
   }
 
   /**
-   * Moves the leadership, by killing leaders, to a voter that wins when it and another one have the same
-   * transactions: not to the one with the lowest id. Everyone runs afterwards.
+   * Kills leaders until this voter is elected, then restarts them. It cannot be the voter with the lowest
+   * id, which loses every tie.
    */
   async ledBy(id: number): Promise<void> {
     await this.start();
@@ -277,7 +286,8 @@ export class ZooKeeperEnsemble {
   }
 
   /**
-   * How a learner came to its leader's state since its last start. Apache's side tells, so one of the two is Apache's.
+   * How a learner synchronized since its last start. This is read from Apache's log, so the learner or the
+   * leader must be Apache's.
    */
   synchronization(learner: EnsembleMember, leader: EnsembleMember): Synchronization | undefined {
     const told = learner.kind === "odradek" ? toldByLeader(leader.output, learner.id) : learner.output;
@@ -292,7 +302,7 @@ export class ZooKeeperEnsemble {
     return last === undefined || last.at < 0 ? undefined : last.kind;
   }
 
-  /** As `eventually`, and where it fails with what the members printed last. */
+  /** Like `eventually`, but a failure includes the members' last log lines. */
   async eventually<T>(
     what: string,
     condition: () => Promise<T | undefined | false> | T | undefined | false,
@@ -308,14 +318,14 @@ export class ZooKeeperEnsemble {
     }
   }
 
-  /** Ends everything and removes the data. */
+  /** Stops all members and removes their data. */
   async close(): Promise<void> {
     await Promise.all(this.members.map((member) => member.kill()));
     this.#directory.remove();
   }
 }
 
-/** What the thread of a leader that serves this learner has printed since the learner's last coming. */
+/** The log lines of the leader's handler thread for this learner, since the learner last connected. */
 function toldByLeader(output: string, learner: number): string {
   const lines = output.split("\n");
   const from = lines.findLastIndex(

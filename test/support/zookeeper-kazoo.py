@@ -1,4 +1,6 @@
-"""kazoo against a ZooKeeper server or ensemble: `zookeeper-kazoo.py <host:port,...>`. Prints a line for each thing that holds; fails at the first that does not."""
+"""Tests kazoo against ZooKeeper: `zookeeper-kazoo.py <host:port,...>`. Prints a line for each passed check,
+and exits at the first failure.
+"""
 
 import sys
 import threading
@@ -20,7 +22,7 @@ def client(**options):
 
 
 def synced(zk):
-    """Whose member may be a moment behind another's."""
+    """This client's member may lag slightly behind another client's."""
     zk.sync("/")
     return zk
 

@@ -20,7 +20,7 @@ export function memberConfig(lines: Readonly<Record<string, string | number>>): 
   }).config;
 }
 
-/** A member of ours in this very process, on the real machine, in a temporary directory or the one given. */
+/** Starts our ZooKeeper member in this process on the real host, in the given directory or a temporary one. */
 export async function startOurZooKeeper(
   options: { readonly dataDir?: string; readonly settings?: Readonly<Record<string, string | number>> } = {},
 ): Promise<OurZooKeeper> {

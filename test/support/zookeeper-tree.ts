@@ -30,7 +30,10 @@ export interface Outcome {
   readonly applied: Applied;
 }
 
-/** A standalone member without network and disk: prepares, applies and answers in one call, or keeps a pipeline of `depth`. */
+/**
+ * A standalone member without network or disk. It prepares, applies and responds in one call, or pipelines
+ * `depth` requests.
+ */
 export class Member {
   readonly events: { watcher: WatcherId; type: EventType; path: string }[] = [];
   readonly exceeded: string[] = [];
@@ -178,7 +181,7 @@ export function multiBody(operations: readonly MultiOp[]): Buffer {
   return writer.finishBuffer();
 }
 
-/** All that clients and snapshots can tell of a tree. */
+/** All state of a tree that clients or snapshots can observe. */
 export function dump(tree: DataTree): unknown {
   const nodes: unknown[] = [];
   const visit = (path: string): void => {
@@ -211,7 +214,7 @@ export function newTree(): DataTree {
 
 export const SESSIONS = [1n, 2n, 3n].map((id) => sessionId(id << 40n));
 
-/** Draws writes and makes their transactions, as a leader does, from the tree that results. */
+/** Generates random writes and turns them into transactions, as a leader does. */
 export class Workload {
   readonly tree = newTree();
   readonly transactions: Transaction[] = [];
@@ -229,7 +232,7 @@ export class Workload {
     return this;
   }
 
-  /** As the tree was after the transaction. */
+  /** The tree as it was after this transaction. */
   at(last: Zxid): DataTree {
     const tree = newTree();
     for (const txn of this.transactions) if (txn.header.zxid <= last) applyTransaction(tree, txn);

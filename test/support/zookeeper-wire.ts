@@ -24,18 +24,18 @@ export interface ConnectOptions {
   readonly timeOut?: number;
   readonly sessionId?: SessionId;
   readonly passwd?: Buffer | null;
-  /** Undefined: as an old client, without the byte. */
+  /** Undefined omits the byte, as old clients do. */
   readonly readOnly?: boolean | undefined;
 }
 
-/** A ZooKeeper client that is nothing but a socket: it sends what it is told to and shows every byte that comes. */
+/** A raw ZooKeeper connection: it sends exactly what it is given and exposes every byte received. */
 export class Wire {
   readonly #connection: Connection;
   readonly #decoder = new FrameDecoder({ frameBytesMax: 0x3fff_ffff });
   readonly bytes: Buffer[] = [];
   readonly frames: Buffer[] = [];
   closed = false;
-  /** Why, where it was not a plain end. */
+  /** Set if the connection did not close cleanly. */
   error: Error | undefined;
 
   private constructor(connection: Connection) {
@@ -56,7 +56,7 @@ export class Wire {
     return new Wire(await net.connect({ host, port, timeoutMs: 5000 }));
   }
 
-  /** Bytes as they are. */
+  /** Sends bytes without framing. */
   raw(bytes: Buffer | string): void {
     this.#connection.write(Buffer.from(bytes));
   }
@@ -96,7 +96,7 @@ export class Wire {
     this.#connection.destroy();
   }
 
-  /** Everything that came, as text. */
+  /** All received bytes, as text. */
   get text(): string {
     return Buffer.concat(this.bytes).toString("latin1");
   }
@@ -111,7 +111,7 @@ export class Wire {
     return { ...response, frameBytes: frame.length, readOnly: reader.remaining > 0 ? reader.int8() : undefined };
   }
 
-  /** All but the answer to the ConnectRequest. */
+  /** All replies after the ConnectResponse. */
   get replies(): Reply[] {
     return this.frames.slice(1).map((frame) => {
       const reader = new Reader(frame);

@@ -7,62 +7,62 @@ export interface Message {
   readonly value: string;
 }
 
-/** A record as a consumer got it. */
+/** A record as a consumer received it. */
 export interface Seen {
   readonly partition: number;
   readonly offset: number;
-  /** Null where it has none, or the client does not tell. */
+  /** Null if the record has no key or the client does not report it. */
   readonly key: string | null;
   readonly value: string;
 }
 
 export interface MemberOptions {
-  /** Of a static member. */
+  /** The group.instance.id of a static member. */
   readonly instanceId?: string;
-  /** Keeps what it has while the group rebalances (KIP-429). */
+  /** Uses cooperative rebalancing (KIP-429). */
   readonly cooperative?: boolean;
-  /** Has no more than one commit under way (confluent-kafka's driver). */
+  /** Keeps at most one offset commit in flight (confluent-kafka's driver only). */
   readonly commitsOneByOne?: boolean;
 }
 
-/** What one of the world's clients can do, each call a process of its own; a call rejects with what the client had to say. */
+/** A third-party client. Each call runs in its own process, and rejects with the client's error output. */
 export interface ClientUnderTest {
   readonly name: string;
   readonly codecs: readonly Codec[];
-  /** Undefined: it can't. */
+  /** Undefined if the client cannot create topics. */
   readonly create?: (topic: string, partitions: number, replicas: number) => Promise<void>;
-  /** Resolves when all are acknowledged by all in-sync replicas. */
+  /** Produces with acks=all and resolves when every message is acknowledged. */
   produce(topic: string, messages: readonly Message[], codec: Codec): Promise<void>;
-  /** Joins a group from the beginning of the topic, with a session of 6 s, and commits what it has seen within a moment. */
+  /** Joins a group with a 6 s session timeout, reads from the start of the topic, and commits frequently. */
   consumer(topic: string, group: string, options?: MemberOptions): Consumer;
-  /** By partition; undefined: it can't. */
+  /** Committed offsets by partition. Undefined if the client cannot fetch them. */
   readonly committed?: (group: string, topic: string) => Promise<ReadonlyMap<number, number>>;
 }
 
-/** What a driver says, a JSON object a line. */
+/** An event that a driver prints, as one JSON object per line. */
 export type ConsumerEvent =
   | { readonly event: "assigned"; readonly partitions: readonly number[] }
-  /** Besides those that it has. */
+  /** Partitions added to the current assignment. */
   | { readonly event: "added"; readonly partitions: readonly number[] }
   | { readonly event: "revoked"; readonly partitions: readonly number[] }
   | { readonly event: "committed"; readonly offsets: Readonly<Record<string, number>> }
   | { readonly event: "error"; readonly message: string }
-  /** It has left its group, and only frees its resources. */
+  /** The consumer has left its group and is only releasing resources. */
   | { readonly event: "closed" }
   | ({ readonly event: "record" } & Seen);
 
-/** One member of a group: a process, and what it has told of itself. */
+/** One group member: a consumer process and the state that it has reported. */
 export class Consumer {
   readonly assigned = new Set<number>();
   readonly records: Seen[] = [];
   readonly errors: string[] = [];
-  /** The latest that it was told are stored, by partition; empty for a client that does not tell. */
+  /** The latest acknowledged commit of each partition. Empty if the client does not report commits. */
   readonly committed = new Map<number, number>();
-  /** How often it was given partitions, or none. */
+  /** The number of assignments received, including empty ones. */
   assignments = 0;
   readonly process: ServerProcess;
 
-  /** `start` begins the process with these options; `eventOf` understands its lines. */
+  /** `start` spawns the process with the given options; `eventOf` parses its output lines. */
   constructor(
     start: (options: ServerOptions) => ServerProcess,
     eventOf: (line: string) => ConsumerEvent | readonly ConsumerEvent[] | undefined,
@@ -70,7 +70,7 @@ export class Consumer {
     this.process = start({ onLine: (line) => [eventOf(line) ?? []].flat().forEach((event) => this.#hear(event)) });
   }
 
-  /** SIGTERM: it leaves its group. */
+  /** Sends SIGTERM, so that the consumer leaves its group. */
   async stop(): Promise<void> {
     void this.process.stop("SIGTERM");
     await eventually("a member that was told to stop has ended", () => !this.process.running);
@@ -110,7 +110,7 @@ export class Consumer {
 /** librdkafka logs this with debug=consumer. */
 const CLOSED = /^%7\|.*\|CLOSE\|.*: Consumer closed$/;
 
-/** The line of a driver of ours; undefined for whatever its client prints besides. */
+/** Parses a driver's event. Returns undefined for any other output of the client. */
 export function driverEvent(line: string): ConsumerEvent | undefined {
   if (CLOSED.test(line)) return { event: "closed" };
   return line.startsWith('{"event"') ? (JSON.parse(line) as ConsumerEvent) : undefined;

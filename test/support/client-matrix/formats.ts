@@ -3,19 +3,19 @@ import type { KafkaCluster } from "../kafka-cluster.ts";
 import type { ClientUnderTest, Codec, Message, Seen } from "./client.ts";
 import { slug } from "./judge.ts";
 
-/** What was really written: some can't choose. */
+/** A record as it was actually written. Some producers choose their own keys and values. */
 export interface Written {
   readonly key: string | null;
   readonly value: string;
 }
 
-/** A client, or the way of one, of the days before format 2. */
+/** A client that predates message format 2, or is configured to behave like one. */
 export interface OldClient {
   readonly name: string;
   readonly codecs: readonly Codec[];
-  /** To a topic of one partition; resolves when all are acknowledged, with what they were. */
+  /** Produces to a single-partition topic, and resolves with the records once all are acknowledged. */
   produce(topic: string, messages: readonly Message[], codec: Codec): Promise<readonly Written[]>;
-  /** So many records of partition 0 from an offset on, fetched in no more than so many bytes. */
+  /** Reads `count` records of partition 0 starting at `from`, in fetches of at most `fetchBytes`. */
   read(
     topic: string,
     options: { readonly from: number; readonly count: number; readonly fetchBytes?: number },
@@ -27,15 +27,15 @@ export interface FormatSubject {
   readonly client: OldClient;
   /** Reads and writes format 2. */
   readonly modern: ClientUnderTest & Pick<OldClient, "read">;
-  /** What `writeModern` has made. */
+  /** The topic that `writeModern` created. */
   readonly topic: string;
 }
 
-/** What a topic of `writeModern` holds of each codec, in one batch. */
+/** The number of records in each batch of `writeModern`. */
 const BATCH = 300;
 const MODERN_CODECS: readonly Codec[] = ["none", "gzip", "snappy", "lz4"];
 
-/** A topic of one partition with a large batch of every codec that old clients know, in this order. */
+/** Creates a single-partition topic with one large batch for each codec that old clients support. */
 export async function writeModern(cluster: KafkaCluster, modern: ClientUnderTest, topic: string): Promise<void> {
   await cluster.createTopic(topic, 1);
   await cluster.inSync(topic);
@@ -43,9 +43,13 @@ export async function writeModern(cluster: KafkaCluster, modern: ClientUnderTest
 }
 
 /**
- * An old client's records are read by a new one as they were written, a new one's by the old one, from anywhere in a
- * batch. `limited`: also with a limit that is smaller than a batch, which Apache's broker of 2.7.1 does not survive
- * with every client.
+ * Checks message format conversion for one old client.
+ *
+ * Invariants:
+ * 1. A modern client reads the old client's records unchanged, with every codec.
+ * 2. The old client reads a modern client's records unchanged, starting anywhere in a batch.
+ * 3. With `limited`, 2 also holds for a fetch size smaller than a batch. Apache Kafka 2.7.1 fails this with
+ *    some clients.
  */
 export function judgeFormats(name: string, subject: () => FormatSubject, options: { readonly limited: boolean }): void {
   describe(name, () => {
@@ -55,7 +59,7 @@ export function judgeFormats(name: string, subject: () => FormatSubject, options
       it = subject();
     });
 
-    test("what it produces with each of its codecs is read as it was written", async () => {
+    test('a modern client reads its records unchanged, with every codec', async () => {
       const judge = async (codec: Codec): Promise<void> => {
         const topic = `formats-${slug(name)}-${codec}`;
         await it.cluster.createTopic(topic, 1);
@@ -67,15 +71,15 @@ export function judgeFormats(name: string, subject: () => FormatSubject, options
       await Promise.all(it.client.codecs.map((codec) => judge(codec)));
     });
 
-    test("batches of every codec that a new client wrote are read from their beginning", async () => {
+    test("reads a modern client's batches of every codec from the start", async () => {
       await expectRead({ from: 0, count: BATCH * it.client.codecs.length });
     });
 
-    test("and from their midst", async () => {
+    test('reads from the middle of a batch', async () => {
       await Promise.all(it.client.codecs.map((_codec, index) => expectRead({ from: index * BATCH + 150, count: 10 })));
     });
 
-    test.runIf(options.limited)("and with a limit that is smaller than a batch", async () => {
+    test.runIf(options.limited)('reads with a fetch size smaller than a batch', async () => {
       await expectRead({ from: 0, count: BATCH * it.client.codecs.length, fetchBytes: 1000 });
     });
 

@@ -4,21 +4,21 @@ import { eventually } from "../processes.ts";
 import type { ClientUnderTest, Codec, Consumer, MemberOptions, Message } from "./client.ts";
 import { Observer } from "./observer.ts";
 
-/** A session, and the time that the members that are left need to hear of its end. */
+/** The session timeout. A takeover also needs time for the remaining members to rebalance. */
 const SESSION_MS = 6000;
 export const TAKEOVER_MS_MAX = SESSION_MS + 5000;
 
-/** Who leaves says so: the others must not wait for its session. */
+/** A member that sends LeaveGroup must be replaced before its session would have expired. */
 export const LEAVE_MS_MAX = SESSION_MS - 1000;
 
-/** One topic, all that was written to it, and one group that reads it. */
+/** One topic, the records produced to it, and one consumer group that reads it. */
 export class GroupUnderTest {
   readonly topic: string;
   readonly group: string;
   readonly partitions: number;
   readonly observer: Observer;
   readonly sent: Message[] = [];
-  /** Those that run. */
+  /** The running members. */
   readonly members: Consumer[] = [];
   readonly #everyone: Consumer[] = [];
   readonly #repeatable = new Set<string>();
@@ -37,7 +37,10 @@ export class GroupUnderTest {
     return member;
   }
 
-  /** So many records with keys of their own, spread over the partitions. `repeatable`: in times when neither produce nor commit may get an answer, so that they may be seen again. */
+  /**
+   * Produces records with unique keys across the partitions. `repeatable` allows them to be delivered
+   * twice, for periods when produce or commit responses may be lost.
+   */
   async produce(
     client: ClientUnderTest,
     count: number,
@@ -53,7 +56,7 @@ export class GroupUnderTest {
     await client.produce(this.topic, messages, codec);
   }
 
-  /** Until every partition has one owner among the members, and every member one or more. */
+  /** Waits until every partition has exactly one owner and every member owns at least one partition. */
   async shared(withinMs?: number): Promise<void> {
     const shared = (): boolean => {
       const owned = this.members.flatMap(({ assigned }) => [...assigned]);
@@ -66,7 +69,7 @@ export class GroupUnderTest {
     await this.#until(`${this.members.length} members share ${this.partitions} partitions`, shared, withinMs);
   }
 
-  /** Until everything that was sent has been seen; nothing may have been seen twice but what may be repeated. */
+  /** Waits until every record is consumed. Only `repeatable` records may be delivered twice. */
   async seenOnce(): Promise<void> {
     await this.#until("all records are seen", () => new Set(this.#seen()).size === this.sent.length);
     const once = (values: readonly string[]): string[] =>
@@ -74,10 +77,10 @@ export class GroupUnderTest {
     expect(once(this.#seen())).toEqual(once(this.sent.map(({ value }) => value)));
   }
 
-  /** Until everything is committed. */
+  /** Waits until the group has committed the end of every partition. */
   async committed(): Promise<ReadonlyMap<number, number>> {
     const ends = await this.observer.ends(this.topic, this.partitions);
-    // More where a producer that lost its leader has sent again.
+    // There may be more records if a producer retried after losing its leader.
     expect([...ends.values()].reduce((sum, end) => sum + end, 0)).toBeGreaterThanOrEqual(this.sent.length);
     let last: ReadonlyMap<number, number> = new Map();
     const all = async (): Promise<boolean> => {
@@ -90,19 +93,19 @@ export class GroupUnderTest {
     return last;
   }
 
-  /** kill -9 */
+  /** Sends SIGKILL. */
   async kill(member: Consumer): Promise<void> {
     this.#forget(member);
     await member.kill();
   }
 
-  /** It leaves. */
+  /** Stops a member cleanly, so that it leaves the group. */
   async stop(member: Consumer): Promise<void> {
     this.#forget(member);
     await member.stop();
   }
 
-  /** Ends all processes. */
+  /** Stops all consumer processes. */
   async close(): Promise<void> {
     await Promise.all(this.#everyone.map((member) => member.kill()));
   }

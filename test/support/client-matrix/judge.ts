@@ -1,3 +1,15 @@
+/**
+ * The checks that every third-party client must pass against a cluster.
+ *
+ * Invariants:
+ * 1. Every partition has exactly one owner in the group.
+ * 2. Every record is consumed once and committed, with every codec that the client supports.
+ * 3. A killed member's partitions are reassigned after its session timeout, and a leaving member's before it.
+ * 4. When the last member has left, the group is empty and its offsets equal the log end offsets.
+ * 5. A static member that restarts within its session timeout keeps its partitions, without a rebalance.
+ * 6. A cooperative member only loses partitions when another joins, and only gains them when another leaves.
+ * 7. After a coordinator failover, committed records are not redelivered and new ones are consumed and committed.
+ */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { BrokersView } from "../brokers-view.ts";
 import type { ClusterBroker, KafkaCluster } from "../kafka-cluster.ts";
@@ -15,9 +27,8 @@ const PARTITIONS = 3;
 const RECORDS = 100;
 
 /**
- * What every client has to see of a cluster, told in this order: its topic is made, three members share it, everything
- * that is produced with each of its codecs is seen once; a member is killed, another leaves, and nothing is lost or
- * seen again; what is committed is where the topic ends. `subject` is asked for when the tests run.
+ * Registers the tests of invariants 1 to 6 for one client. They share a group and run in order. `subject`
+ * is called when the tests run.
  */
 export function judgeClient(
   name: string,
@@ -38,18 +49,18 @@ export function judgeClient(
 
     test("three members share a topic's partitions", async () => {
       await createTopic(subject(), story.topic, PARTITIONS);
-      // Whoever begins alone would have to give partitions away again.
+      // Start all members at once, to avoid extra rebalances.
       for (let member = 0; member < 3; member++) story.join(client);
       await story.shared();
     });
 
-    test("records of every codec are seen once, and committed", async () => {
+    test('records of every codec are consumed once and committed', async () => {
       await Promise.all(client.codecs.map((codec) => story.produce(client, RECORDS, { codec })));
       await story.seenOnce();
       await story.committed();
     });
 
-    test("a member that is killed is missed when its session ends, and what it committed is not seen again", async () => {
+    test('a killed member is replaced after its session timeout, and its committed records are not redelivered', async () => {
       await story.kill(story.members[0] as Consumer);
       await story.produce(client, 30);
       await story.shared(TAKEOVER_MS_MAX);
@@ -57,7 +68,7 @@ export function judgeClient(
       await story.committed();
     });
 
-    test("a member that stops leaves, and its partitions are taken over without waiting for its session", async () => {
+    test('a member that stops cleanly is replaced before its session timeout', async () => {
       const [leaving] = story.members;
       await story.stop(leaving as Consumer);
       await story.shared(LEAVE_MS_MAX);
@@ -65,13 +76,13 @@ export function judgeClient(
       await story.seenOnce();
     });
 
-    test("when the last has left, the group is empty and its offsets are where the topic ends", async () => {
+    test('after the last member leaves, the group is empty and its offsets equal the log end offsets', async () => {
       const stored = await story.committed();
       await story.stop(story.members[0] as Consumer);
       await eventually("the group is empty", async () => (await story.observer.group(story.group)).state === "Empty");
       if (client.committed !== undefined)
         return expect(await client.committed(story.group, story.topic)).toEqual(stored);
-      // A client that can't tell what is stored goes on behind it.
+      // This client cannot fetch committed offsets, so check that a new member resumes from them.
       const returning = story.join(client);
       await story.produce(client, 30);
       await story.seenOnce();
@@ -80,7 +91,7 @@ export function judgeClient(
     });
 
     test.runIf(options.staticMembers === true)(
-      "a static member that stops and comes back within its session gets its partitions back, and the other notices nothing",
+      'a static member that restarts within its session timeout keeps its partitions without a rebalance',
       async () => {
         const stays = story.join(client, { instanceId: "stays" });
         const restarts = story.join(client, { instanceId: "restarts" });
@@ -97,7 +108,7 @@ export function judgeClient(
     );
 
     test.runIf(options.cooperativeMembers === true)(
-      "cooperative members keep what they have while others join and leave",
+      'cooperative members keep their partitions while others join and leave',
       async () => {
         const { cluster } = subject();
         const cooperative = new GroupUnderTest(cluster, { name: `${slug(name)}-cooperative`, partitions: 6 });
@@ -130,13 +141,13 @@ export function judgeClient(
   });
 }
 
-/** A group and the client that its members are of. */
+/** A group and the client that its members use. */
 export interface Judged {
   readonly client: ClientUnderTest;
   readonly story: GroupUnderTest;
 }
 
-/** Two members in each group, which have seen and committed the first records. */
+/** Starts two members in each group, and waits until they have consumed and committed some records. */
 export async function gather(cluster: BrokersView, groups: readonly Judged[]): Promise<void> {
   const begin = async ({ client, story }: Judged): Promise<void> => {
     await createTopic({ cluster, client }, story.topic, story.partitions);
@@ -149,7 +160,7 @@ export async function gather(cluster: BrokersView, groups: readonly Judged[]): P
   await Promise.all(groups.map((judged) => begin(judged)));
 }
 
-/** Groups outlive what `happens` to the broker that coordinates them: what they had committed is not seen again, what comes later is seen and committed. */
+/** Checks invariant 7 after `happens` has disrupted the groups' coordinator. */
 export async function outlive(groups: readonly Judged[], happens: () => Promise<unknown>): Promise<void> {
   await happens();
   const goOn = async ({ client, story }: Judged): Promise<void> => {
@@ -157,7 +168,7 @@ export async function outlive(groups: readonly Judged[], happens: () => Promise<
     await story.seenOnce();
     await story.shared();
     await story.committed();
-    // A member whose own session has ended meanwhile may join again only now.
+    // A member whose session expired during the fault may only rejoin now.
     await story.produce(client, 30, { repeatable: true });
     await story.seenOnce();
     await story.committed();
@@ -166,7 +177,10 @@ export async function outlive(groups: readonly Judged[], happens: () => Promise<
   await Promise.all(groups.map((judged) => goOn(judged)));
 }
 
-/** Groups of these clients, all of one coordinator, which is killed. It runs again afterwards. */
+/**
+ * Creates a group for each client on one coordinator, kills that broker, checks invariant 7, and restarts
+ * it.
+ */
 export async function judgeFailover(cluster: KafkaCluster, clients: readonly ClientUnderTest[]): Promise<void> {
   const groups: Judged[] = [];
   try {
@@ -183,7 +197,7 @@ export async function judgeFailover(cluster: KafkaCluster, clients: readonly Cli
   }
 }
 
-/** A group that this broker coordinates. */
+/** Finds a group name that this broker coordinates. */
 async function coordinatedBy(cluster: KafkaCluster, broker: ClusterBroker, name: string): Promise<GroupUnderTest> {
   for (let attempt = 0; attempt < 100; attempt++) {
     const story = new GroupUnderTest(cluster, { name: `${name}-${attempt}`, partitions: PARTITIONS });
@@ -192,14 +206,14 @@ async function coordinatedBy(cluster: KafkaCluster, broker: ClusterBroker, name:
   throw new Error(`no group of broker ${broker.id}'s`);
 }
 
-/** By the client itself where it can. */
+/** Creates the topic with the client under test, if that client can. */
 export async function createTopic({ cluster, client }: Subject, topic: string, partitions: number): Promise<void> {
   if (client.create === undefined) await cluster.createTopic(topic, partitions);
   else await client.create(topic, partitions, cluster.brokers.length);
   await cluster.inSync(topic);
 }
 
-/** For names of topics and groups. */
+/** Converts a name into a legal topic or group name. */
 export function slug(name: string): string {
   return name.toLowerCase().replaceAll(/[^a-z0-9.]+/g, "-");
 }

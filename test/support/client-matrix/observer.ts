@@ -8,10 +8,13 @@ import { offsetFetch } from "../../../src/kafka/protocol/messages/offset-fetch.t
 import type { BrokerAt, BrokersView } from "../brokers-view.ts";
 import { eventually } from "../processes.ts";
 
-/** While a topic or a coordinator is only just being made, or moves. */
+/** Errors returned while a topic or a coordinator is being created or moved. */
 const RETRIABLE = new Set([3, 5, 6, 14, 15, 16]);
 
-/** What the judge sees of groups and topics over the wire, with none of the clients that it judges, in versions that Apache Kafka 2.7.1 serves too. */
+/**
+ * Inspects groups and topics independently of the clients under test, with request versions that Apache
+ * Kafka 2.7.1 also supports.
+ */
 export class Observer<B extends BrokerAt = BrokerAt> {
   readonly #cluster: BrokersView<B>;
 
@@ -19,7 +22,7 @@ export class Observer<B extends BrokerAt = BrokerAt> {
     this.#cluster = cluster;
   }
 
-  /** The broker that coordinates this group; makes the offsets topic if it is the first to ask. */
+  /** Finds the group's coordinator. The first call creates the offsets topic. */
   async coordinator(group: string): Promise<B> {
     let last = "";
     const found = async (): Promise<B | undefined> => {
@@ -40,7 +43,7 @@ export class Observer<B extends BrokerAt = BrokerAt> {
     });
   }
 
-  /** By partition, without those that nothing is stored for. */
+  /** Committed offsets by partition. Partitions without one are omitted. */
   async committed(group: string, topic: string, partitions: number): Promise<Map<number, number>> {
     const request = { groupId: group, topics: [{ name: topic, partitionIndexes: range(partitions) }], groups: [] };
     const answer = await this.#retried(
@@ -59,7 +62,7 @@ export class Observer<B extends BrokerAt = BrokerAt> {
     );
   }
 
-  /** As a client without a group's membership does. */
+  /** Commits offsets without being a member of the group. */
   async commit(group: string, topic: string, offsets: ReadonlyMap<number, number>): Promise<void> {
     const partitions = [...offsets].map(([partitionIndex, committedOffset]) => ({
       partitionIndex,
@@ -91,7 +94,7 @@ export class Observer<B extends BrokerAt = BrokerAt> {
     return { state: groupState, members: members.map(({ clientId }) => clientId) };
   }
 
-  /** Where each partition ends for consumers. */
+  /** The high watermark of each partition. */
   async ends(topic: string, partitions: number): Promise<Map<number, number>> {
     const ends = new Map<number, number>();
     for (const partition of range(partitions)) {

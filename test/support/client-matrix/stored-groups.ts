@@ -6,7 +6,10 @@ import type { ClusterBroker } from "../kafka-cluster.ts";
 
 const TOPIC = "__consumer_offsets";
 
-/** What a broker's files say of groups, as DumpLogSegments with Apache's own decoder reads them: the last value of each key, such as `offset_commit::group=g,partition=t-0` → `offset=5`, without what was deleted. */
+/**
+ * Decodes a broker's offsets topic with Apache's DumpLogSegments. Returns the last value of each key that
+ * is not deleted, such as `offset_commit::group=g,partition=t-0` → `offset=5`.
+ */
 export async function storedGroups(
   classPath: string,
   broker: ClusterBroker,
@@ -14,7 +17,7 @@ export async function storedGroups(
 ): Promise<Map<string, string>> {
   const { code, stdout, stderr } = await dumped(classPath, broker, partitions);
   expect({ code, stderr }).toMatchObject({ code: 0 });
-  // Offsets are missing where a log has been cleaned.
+  // Compaction leaves gaps in the offsets.
   expect(stdout + stderr).not.toMatch(/Exception|Mismatch|isvalid: false/);
   const values = new Map<string, string>();
   for (const [, key = "", payload = ""] of stdout.matchAll(/ key: (\S+::.*?) payload: (.*)$/gm)) {
@@ -24,7 +27,7 @@ export async function storedGroups(
   return values;
 }
 
-/** What DumpLogSegments says of the segments; asked again where the broker's cleaner took one of them away meanwhile. */
+/** Runs DumpLogSegments on the segments, and retries if the log cleaner removed one meanwhile. */
 async function dumped(classPath: string, broker: ClusterBroker, partitions: number): ReturnType<typeof dumpLog> {
   for (;;) {
     const segments = Array.from({ length: partitions }, (_, partition) => broker.segments(TOPIC, partition)).flat();
@@ -33,7 +36,7 @@ async function dumped(classPath: string, broker: ClusterBroker, partitions: numb
   }
 }
 
-/** By partition of the offsets topic, how far its log has been cleaned. */
+/** The log cleaner's checkpoint for each partition of the offsets topic. */
 export function cleanedOffsets(broker: ClusterBroker): Map<number, number> {
   const path = join(broker.logDir, "cleaner-offset-checkpoint");
   if (!existsSync(path)) return new Map();

@@ -8,7 +8,7 @@ import { PYTHON } from "../client-matrix/drivers/python.ts";
 import { jvm } from "../jvm.ts";
 import { childEnvironment } from "../processes.ts";
 
-/** Of every topic that a driver writes or reads. */
+/** The partition count of every topic that a driver uses. */
 export const PARTITIONS = 3;
 
 /** A third-party client and the program that drives it. */

@@ -1,6 +1,9 @@
-"""confluent-kafka's part in the client matrix: `confluent.py <create|produce|consume|committed> <options as JSON>`.
+"""The client matrix's driver for confluent-kafka.
 
-`produce` reads a JSON object a line, {"key", "value"}; `consume` prints one for each of its events, until SIGTERM.
+Usage: confluent.py <create|produce|consume|committed> <options as JSON>
+
+`produce` reads one {"key", "value"} JSON object per line. `consume` prints one JSON object per event until
+SIGTERM.
 """
 
 import json
@@ -47,14 +50,15 @@ def consume():
         if error is None:
             tell("committed", offsets={p.partition: p.offset for p in partitions if p.offset >= 0})
 
-    # On its own it has many commits under way, and repeats those of a lost coordinator in no order: a later one may land first.
+    # By default it has many commits in flight, and retries them in any order after losing the coordinator,
+    # so an older offset can overwrite a newer one.
     one_by_one = OPTIONS.get("commitsOneByOne", False)
 
     def commit():
         try:
             consumer.commit(asynchronous=False)
         except KafkaException:
-            # Nothing is new, or the next one makes up for it.
+            # There was nothing to commit, or the next commit covers it.
             pass
 
     def revoked(_consumer, partitions):
@@ -78,7 +82,7 @@ def consume():
     )
     committed_at = time.monotonic()
     while not stopping:
-        # Before the next message: one that was not told of is not committed.
+        # Commit before polling again, so that an unreported message is never committed.
         if one_by_one and time.monotonic() - committed_at > COMMIT_S:
             commit()
             committed_at = time.monotonic()

@@ -4,7 +4,7 @@ import { jvm } from "../../jvm.ts";
 import { run, ServerProcess } from "../../processes.ts";
 import { Consumer, type ClientUnderTest, type ConsumerEvent, type Seen } from "../client.ts";
 
-/** Small and soon awake. */
+/** JVM options for a small heap and a fast start. */
 export const JVM = [
   "-Xmx128m",
   "-XX:TieredStopAtLevel=1",
@@ -14,10 +14,10 @@ export const JVM = [
 
 const CONFIG = join(import.meta.dirname, "java-consumer.properties");
 
-/** A JVM that starts beside others on two cores takes seconds. */
+/** On two busy cores a JVM takes seconds to start. */
 const TOOL_MS_MAX = 60_000;
 
-/** Where a release keeps its tools, and how they are told to read keys. */
+/** A release's tool classes, and the arguments that make them parse keys. */
 interface Release {
   readonly version: string;
   readonly artifacts: readonly `${string}:${string}:${string}`[];
@@ -55,7 +55,7 @@ const RELEASES = {
   },
 } as const satisfies Record<string, Release>;
 
-/** Apache's own clients and tools of a release, on this machine. */
+/** Apache's Java clients and tools of one release. */
 export class JavaTools {
   readonly release: Release;
   readonly classPath: string;
@@ -65,14 +65,14 @@ export class JavaTools {
     this.classPath = classPath;
   }
 
-  /** Undefined, after a loud line, where there is no Java or no Maven. */
+  /** Warns and returns undefined if Java or Maven is missing. */
   static async of(name: keyof typeof RELEASES): Promise<JavaTools | undefined> {
     const release = RELEASES[name];
     const classPath = await mavenClassPath(`kafka-tools-${release.version}`, release.artifacts);
     return classPath === undefined ? undefined : new JavaTools(release, classPath);
   }
 
-  /** What a class printed; rejects where it fails. */
+  /** Runs a main class and returns its output. Rejects if it fails. */
   async run(mainClass: string, args: readonly string[], input = ""): Promise<string> {
     const { code, stdout, stderr } = await run("java", [...jvm(this.classPath, mainClass, JVM), ...args], {
       timeoutMs: TOOL_MS_MAX,
@@ -83,12 +83,12 @@ export class JavaTools {
     return stdout;
   }
 
-  /** What kafka-consumer-groups.sh says. */
+  /** Returns the output of kafka-consumer-groups.sh. */
   consumerGroups(bootstrap: string, ...args: readonly string[]): Promise<string> {
     return this.run(this.release.consumerGroupCommand, ["--bootstrap-server", bootstrap, ...args]);
   }
 
-  /** Of one group or of all. */
+  /** Describes one group, or all groups. */
   async describeGroups(bootstrap: string, group?: string): Promise<DescribedOffset[]> {
     return describedOffsets(
       await this.consumerGroups(
@@ -122,7 +122,7 @@ function describedOffsets(output: string): DescribedOffset[] {
   }));
 }
 
-/** The Java client of a release under its console producer and its VerifiableConsumer. */
+/** A release's Java client, driven by its console producer and its VerifiableConsumer. */
 export function javaClient(tools: JavaTools, bootstrap: string): ClientUnderTest {
   const { version, consoleProducer, readerProperty, topicCommand } = tools.release;
   return {
@@ -187,7 +187,10 @@ export function javaClient(tools: JavaTools, bootstrap: string): ClientUnderTest
   };
 }
 
-/** org.apache.kafka.tools.VerifiableConsumer of any release: it commits behind every poll, and leaves at SIGTERM. */
+/**
+ * Runs org.apache.kafka.tools.VerifiableConsumer, which commits after every poll and leaves the group on
+ * SIGTERM.
+ */
 export function verifiableConsumer(
   classPath: string,
   args: readonly string[],
@@ -204,14 +207,17 @@ export function verifiableConsumer(
   );
 }
 
-/** Members log what they are given only at this level; 2.7.1 brings a log4j of its own. */
+/** Consumers log their assignments only at this level. 2.7.1 ships its own log4j. */
 const TELLING = [
   "-Dorg.slf4j.simpleLogger.log.org.apache.kafka.clients.consumer=info",
   `-Dlog4j.configuration=file:${join(import.meta.dirname, "java-log4j.properties")}`,
 ];
 const GROUP = ["session.timeout.ms=6000", "heartbeat.interval.ms=500", "auto.commit.interval.ms=200"];
 
-/** The same release under its scripts alone: kafka-topics.sh, kafka-console-producer.sh, kafka-console-consumer.sh, kafka-consumer-groups.sh. */
+/**
+ * A release driven only by its scripts: kafka-topics.sh, kafka-console-producer.sh,
+ * kafka-console-consumer.sh and kafka-consumer-groups.sh.
+ */
 export function javaScripts(tools: JavaTools, bootstrap: string): ClientUnderTest {
   const { version, consoleConsumer, formatterProperty, consumerProperty } = tools.release;
   const printed = ["print.partition=true", "print.offset=true", "print.key=true"].flatMap((property) => [
@@ -243,7 +249,7 @@ export function javaScripts(tools: JavaTools, bootstrap: string): ClientUnderTes
   };
 }
 
-/** `Partition:0\tOffset:7\tkey\tvalue`, or what the consumer logs of its partitions. */
+/** Parses a record (`Partition:0\tOffset:7\tkey\tvalue`) or a log line about the consumer's assignment. */
 function consoleEvent(line: string): ConsumerEvent | undefined {
   const [, partition, offset, key = null, value = ""] =
     /^Partition:(\d+)\tOffset:(\d+)\t([^\t]*)\t(.*)$/.exec(line) ?? [];

@@ -1,7 +1,10 @@
-"""kafka-python's part in the client matrix: `kafka-python.py <create|produce|consume|committed|read> <options as JSON>`.
+"""The client matrix's driver for kafka-python.
 
-`produce` reads a JSON object a line, {"key", "value"}; `consume` prints one for each of its events, until SIGTERM;
-`read` prints `count` records of partition 0 from offset `from` on. With "apiVersion" it speaks as to a broker of that age.
+Usage: kafka-python.py <create|produce|consume|committed|read> <options as JSON>
+
+`produce` reads one {"key", "value"} JSON object per line. `consume` prints one JSON object per event until
+SIGTERM. `read` prints `count` records of partition 0, starting at offset `from`. "apiVersion" sets the
+broker version that the client assumes.
 """
 
 import json
@@ -57,7 +60,7 @@ class Listener(ConsumerRebalanceListener):
 def consume():
     stopping = []
     signal.signal(signal.SIGTERM, lambda _signal, _frame: stopping.append(True))
-    # Before 0.10.1 the two are one and the same on the wire.
+    # Before 0.10.1 the session timeout is also the rebalance timeout.
     poll = {"max_poll_interval_ms": 6000} if VERSION is not None and VERSION < (0, 10, 1) else {}
     consumer = KafkaConsumer(
         **CLIENT, **poll, group_id=OPTIONS["group"], auto_offset_reset="earliest", auto_commit_interval_ms=200,

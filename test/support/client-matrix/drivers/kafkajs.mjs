@@ -1,6 +1,8 @@
-// kafkajs's part in the client matrix: `kafkajs.mjs <create|produce|consume|committed|administer> <options as JSON>`.
-// `produce` reads a JSON object a line, {"key", "value"}; `consume` prints one for each of its events, until SIGTERM;
-// `administer` sets a group's offsets, lists, describes and deletes it, and prints what it saw.
+// The client matrix's driver for kafkajs.
+// Usage: kafkajs.mjs <create|produce|consume|committed|administer> <options as JSON>
+// `produce` reads one {"key", "value"} JSON object per line. `consume` prints one JSON object per event
+// until SIGTERM. `administer` sets a group's offsets, lists, describes and deletes the group, and prints
+// the results.
 import { text } from "node:stream/consumers";
 import kafkajs from "kafkajs";
 import snappyCodec from "kafkajs-snappy";

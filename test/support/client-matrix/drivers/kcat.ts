@@ -15,7 +15,7 @@ const GROUP = [
   "auto.offset.reset=earliest",
 ];
 
-/** kcat, Debian's librdkafka as a command. It can neither make topics nor read a group's offsets. */
+/** kcat, the librdkafka command-line client. It cannot create topics or fetch a group's offsets. */
 export function kcat(bootstrap: string): ClientUnderTest {
   return {
     name: "kcat",

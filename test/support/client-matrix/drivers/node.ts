@@ -17,7 +17,7 @@ export function kafkaJs(bootstrap: string): ClientUnderTest {
   });
 }
 
-/** @platformatic/kafka wants a newer Node than this project: `node` is one. */
+/** @platformatic/kafka needs a newer Node than this project does; `node` is the path of one. */
 export function platformaticKafka(bootstrap: string, node: string): ClientUnderTest {
   return scriptedClient({
     name: "@platformatic/kafka",
@@ -27,7 +27,10 @@ export function platformaticKafka(bootstrap: string, node: string): ClientUnderT
   });
 }
 
-/** What the admin client of a script sees of a group that it gives offsets and deletes again. */
+/**
+ * Uses a driver's admin client to set a group's offsets and delete the group. Returns what the client
+ * observed.
+ */
 export async function administer(
   script: "kafkajs.mjs" | "platformatic.mjs",
   options: { readonly node: string; readonly bootstrap: string; readonly groupId: string; readonly topic: string },

@@ -11,7 +11,7 @@ import { kcatRecord } from "./kcat.ts";
 import { KAFKA_PYTHON, PYTHON } from "./python.ts";
 import { runScript, scriptedClient } from "./script.ts";
 
-/** kcat as it speaks to a broker of this version, or (undefined) to one that it asks. */
+/** kcat with a fixed broker version, or with ApiVersions negotiation if `brokerVersion` is undefined. */
 export function oldKcat(bootstrap: string, brokerVersion: string | undefined, codecs: readonly Codec[]): OldClient {
   const settings =
     brokerVersion === undefined
@@ -72,7 +72,7 @@ export function oldKcat(bootstrap: string, brokerVersion: string | undefined, co
   };
 }
 
-/** kafka-python as it speaks to a broker of this version. */
+/** kafka-python with a fixed broker version. */
 export function oldKafkaPython(bootstrap: string, apiVersion: readonly number[], codecs: readonly Codec[]): OldClient {
   const name = `kafka-python to ${apiVersion.join(".")}`;
   const client = scriptedClient({ name, command: [PYTHON, KAFKA_PYTHON], codecs, bootstrap, options: { apiVersion } });
@@ -94,7 +94,10 @@ export function oldKafkaPython(bootstrap: string, apiVersion: readonly number[],
   };
 }
 
-/** The Java client of a release, under its own VerifiableProducer, which writes 0, 1, 2, … and no keys, and VerifiableConsumer. Undefined, after a loud line, where it can't be had. */
+/**
+ * An old Java client, driven by its VerifiableProducer (values 0, 1, 2, … without keys) and
+ * VerifiableConsumer. Warns and returns undefined if the release cannot be fetched.
+ */
 export async function oldJava(
   version: string,
 ): Promise<{ readonly name: string; readonly of: (cluster: KafkaCluster) => OldClient } | undefined> {

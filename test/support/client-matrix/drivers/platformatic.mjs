@@ -1,6 +1,8 @@
-// @platformatic/kafka's part in the client matrix, on Node 24: `platformatic.mjs <create|produce|consume|committed|administer> <options as JSON>`.
-// `produce` reads a JSON object a line, {"key", "value"}; `consume` prints one for each of its events, until SIGTERM;
-// `administer` sets a group's offsets, lists, describes and deletes it, and prints what it saw.
+// The client matrix's driver for @platformatic/kafka. Requires Node 24.
+// Usage: platformatic.mjs <create|produce|consume|committed|administer> <options as JSON>
+// `produce` reads one {"key", "value"} JSON object per line. `consume` prints one JSON object per event
+// until SIGTERM. `administer` sets a group's offsets, lists, describes and deletes the group, and prints
+// the results.
 import { text } from "node:stream/consumers";
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
@@ -11,7 +13,7 @@ const { Admin, Consumer, ProduceAcks, Producer, stringDeserializers, stringSeria
 
 const [command, json] = process.argv.slice(2);
 const options = JSON.parse(json);
-// It must outlast a leader whose end is noticed after 6 s.
+// Retries must outlast the 6 s that it takes to detect a dead leader.
 const client = {
   clientId: "platformatic",
   bootstrapBrokers: options.bootstrap.split(","),
@@ -71,7 +73,7 @@ const commands = {
     });
     stream.on("autocommit", (error, offsets) => {
       if (error) tell("error", { message: String(error) });
-      // What it commits is the last offset that it has seen, and one more on the wire.
+      // This client takes the last consumed offset, and adds one when it commits.
       else
         tell("committed", {
           offsets: Object.fromEntries((offsets ?? []).map(({ partition, offset }) => [partition, Number(offset)])),

@@ -5,7 +5,7 @@ import { reportSkipped } from "../../skipped.ts";
 import type { ClientUnderTest } from "../client.ts";
 import { scriptedClient } from "./script.ts";
 
-/** Debian's, whatever other Python is on the path. */
+/** Debian's Python, regardless of PATH. */
 export const PYTHON = "/usr/bin/python3";
 export const KAFKA_PYTHON = join(import.meta.dirname, "kafka-python.py");
 const PACKAGES = "/usr/lib/python3/dist-packages";
@@ -19,7 +19,7 @@ if (!hasKafkaPython)
     `kafka-python: no ${missing.join(", ")} in ${PACKAGES} (apt-get install ${missing.map((name) => `python3-${name}`).join(" ")})`,
   );
 
-/** Debian's confluent-kafka, librdkafka under Python. */
+/** Debian's confluent-kafka, the Python binding of librdkafka. */
 export function confluentKafka(bootstrap: string): ClientUnderTest {
   return scriptedClient({
     name: "confluent-kafka",
@@ -29,7 +29,7 @@ export function confluentKafka(bootstrap: string): ClientUnderTest {
   });
 }
 
-/** Debian's kafka-python, which finds out what the broker can. */
+/** Debian's kafka-python, which detects the broker's version. */
 export function kafkaPython(bootstrap: string): ClientUnderTest {
   return scriptedClient({
     name: "kafka-python",

@@ -1,18 +1,18 @@
 import { run, ServerProcess } from "../../processes.ts";
 import { Consumer, driverEvent, type ClientUnderTest, type Codec } from "../client.ts";
 
-/** A client that is driven by a script of ours beside this file. */
+/** A client driven by one of the scripts in this directory. */
 export interface ScriptOptions {
   readonly name: string;
   /** The interpreter and the script. */
   readonly command: readonly [string, string];
   readonly codecs: readonly Codec[];
   readonly bootstrap: string;
-  /** Told to every call of the script. */
+  /** Passed to every run of the script. */
   readonly options?: Readonly<Record<string, unknown>>;
 }
 
-/** Partitions of every topic that the scripts are asked about. */
+/** The partition count of every topic that the scripts query. */
 const PARTITIONS = 3;
 
 export function scriptedClient({
@@ -46,7 +46,7 @@ export function scriptedClient({
   };
 }
 
-/** What a script printed; rejects with what it had to say where it fails. */
+/** Returns a script's output. Rejects with its error output if it fails. */
 export async function runScript(interpreter: string, args: readonly string[], input = ""): Promise<string> {
   const { code, stdout, stderr } = await run(interpreter, args, { input });
   if (code !== 0) throw new Error(`${args.slice(0, 2).join(" ")} ended with ${code}: ${stdout}${stderr}`);
