@@ -46,7 +46,7 @@ describe.runIf(able)("one broker on Apache ZooKeeper", () => {
   const consume = (topic: string, ...args: readonly string[]): Promise<string> =>
     kcat(["-C", "-t", topic, "-e", "-q", ...args]);
 
-  test('kcat lists the broker and an auto-created topic', async () => {
+  test("kcat lists the broker and an auto-created topic", async () => {
     expect(await kcat(["-L"])).toContain(`broker 1 at ${broker.bootstrap} (controller)`);
     await kcat(["-P", "-t", "listed"], lines("x", 1));
     expect(await kcat(["-L", "-t", "listed"])).toMatch(
@@ -54,7 +54,7 @@ describe.runIf(able)("one broker on Apache ZooKeeper", () => {
     );
   });
 
-  test('records are consumed in order, with every codec and acks setting', async () => {
+  test("records are consumed in order, with every codec and acks setting", async () => {
     let produced = "";
     for (const acks of ["0", "1", "all"]) {
       for (const codec of ["none", "gzip", "snappy", "lz4", "zstd"]) {
@@ -75,7 +75,7 @@ describe.runIf(able)("one broker on Apache ZooKeeper", () => {
     expect(await kcat(["-Q", "-t", "keyed:0:-2"])).toBe("keyed [0] offset 0\n");
   });
 
-  test('a consumer at the log end receives new records', async () => {
+  test("a consumer at the log end receives new records", async () => {
     await kcat(["-P", "-t", "tail"], "before\n");
     const waiting = kcat(["-C", "-t", "tail", "-o", "end", "-c", "1", "-q", "-X", "fetch.wait.max.ms=20000"]);
     // The consumer may still be looking up the log end, so keep producing until it receives a record.
@@ -95,7 +95,7 @@ describe.runIf(able)("one broker on Apache ZooKeeper", () => {
     expect(consumed).toBe(Array.from({ length: 100 }, (_, i) => `${i} ${record.length}\n`).join(""));
   });
 
-  test('acknowledged records survive a clean stop and kill -9, and the broker re-registers immediately', async () => {
+  test("acknowledged records survive a clean stop and kill -9, and the broker re-registers immediately", async () => {
     await kcat(["-P", "-t", "kept", "-X", "acks=all"], lines("one-", 500));
     expect(await broker.stop("SIGTERM")).toBe(0);
     await broker.start();
@@ -126,7 +126,7 @@ describe.runIf(able)("one broker on Apache ZooKeeper", () => {
     expect(await get("/controller")).toContain('"brokerid":1');
   });
 
-  test('kafka-dump-log 2.7.1 reads logs, indexes and snapshots without errors', async (context) => {
+  test("kafka-dump-log 2.7.1 reads logs, indexes and snapshots without errors", async (context) => {
     const classPath = await apacheKafkaClassPath("2.7.1");
     if (classPath === undefined) return context.skip();
     expect(await broker.stop("SIGTERM")).toBe(0);

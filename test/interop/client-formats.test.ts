@@ -4,7 +4,7 @@ import type { Codec } from "../support/client-matrix/client.ts";
 import { hasKcat, kcat } from "../support/client-matrix/drivers/kcat.ts";
 import { oldJava, oldKafkaPython, oldKcat } from "../support/client-matrix/drivers/old.ts";
 import { hasKafkaPython } from "../support/client-matrix/drivers/python.ts";
-import { judgeFormats, writeModern, type FormatSubject, type OldClient } from "../support/client-matrix/formats.ts";
+import { testFormats, writeModern, type FormatSubject, type OldClient } from "../support/client-matrix/formats.ts";
 import type { BrokerKind, KafkaCluster } from "../support/kafka-cluster.ts";
 import { eventually } from "../support/processes.ts";
 import { startCluster } from "../support/odradek-cluster.ts";
@@ -74,11 +74,11 @@ describe.runIf(hasKcat)("old formats on a cluster", () => {
       },
       topic: MODERN,
     });
-    judgeFormats(name, subject, { limited: KIND === "odradek" });
+    testFormats(name, subject, { limited: KIND === "odradek" });
   }
 
   test.runIf(classPath !== undefined)(
-    'a Java 2.7.1 consumer reads all their records, and only format 2 is stored',
+    "a Java 2.7.1 consumer reads all their records, and only format 2 is stored",
     { timeout: 120_000 },
     async () => {
       const broker = cluster.broker(1);

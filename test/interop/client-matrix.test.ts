@@ -10,7 +10,7 @@ import {
   kafkaPython,
 } from "../support/client-matrix/drivers/python.ts";
 import { GroupUnderTest } from "../support/client-matrix/group.ts";
-import { createTopic, judgeClient, judgeFailover } from "../support/client-matrix/judge.ts";
+import { createTopic, testClient, testFailover } from "../support/client-matrix/judge.ts";
 import type { BrokerKind, KafkaCluster } from "../support/kafka-cluster.ts";
 import { StartedCluster } from "../support/local-cluster.ts";
 import { eventually } from "../support/processes.ts";
@@ -80,26 +80,26 @@ describe.runIf(candidates.length > 0)("on a cluster", () => {
   afterAll(() => cluster?.close());
 
   for (const { name, of, ...options } of candidates)
-    judgeClient(name, () => ({ cluster, client: of(cluster.bootstrap) }), options);
+    testClient(name, () => ({ cluster, client: of(cluster.bootstrap) }), options);
 
-  test.runIf(candidates.length > 1)('a group that mixes all clients has one owner for each partition', async () => {
+  test.runIf(candidates.length > 1)("a group that mixes all clients has one owner for each partition", async () => {
     // The scripts use the Java consumer, which is already included.
     const clients = candidates.filter(({ name }) => !name.startsWith("Kafka's")).map(({ of }) => of(cluster.bootstrap));
-    const story = new GroupUnderTest(cluster, { name: "mixed", partitions: clients.length });
+    const tested = new GroupUnderTest(cluster, { name: "mixed", partitions: clients.length });
     try {
-      await createTopic({ cluster, client: clients[0] as ClientUnderTest }, story.topic, story.partitions);
-      for (const client of clients) story.join(client);
-      await story.shared();
-      for (const client of clients) await story.produce(client, 30);
-      await story.seenOnce();
-      await story.committed();
+      await createTopic({ cluster, client: clients[0] as ClientUnderTest }, tested.topic, tested.partitions);
+      for (const client of clients) tested.join(client);
+      await tested.shared();
+      for (const client of clients) await tested.produce(client, 30);
+      await tested.seenOnce();
+      await tested.committed();
     } finally {
-      await story.close();
+      await tested.close();
     }
   });
 
   test.runIf(reference !== undefined && newest !== undefined)(
-    'kafka-consumer-groups.sh of both Java releases describes all groups identically',
+    "kafka-consumer-groups.sh of both Java releases describes all groups identically",
     async () => {
       const described = async (tools: JavaTools | undefined): Promise<string[]> =>
         ((await tools?.describeGroups(cluster.bootstrap)) ?? []).map((line) => JSON.stringify(line)).toSorted();
@@ -110,7 +110,7 @@ describe.runIf(candidates.length > 0)("on a cluster", () => {
   );
 
   test(
-    'kafka-consumer-groups.sh of both Java releases lists groups, resets offsets, and deletes offsets and groups',
+    "kafka-consumer-groups.sh of both Java releases lists groups, resets offsets, and deletes offsets and groups",
     { timeout: 120_000 },
     async () => {
       await Promise.all([reference, newest].filter((tools) => tools !== undefined).map((tools) => administer(tools)));
@@ -119,24 +119,24 @@ describe.runIf(candidates.length > 0)("on a cluster", () => {
 
   async function administer(tools: JavaTools): Promise<void> {
     const name = `administered-by-${tools.release.version}`;
-    const story = new GroupUnderTest(cluster, { name, partitions: 3 });
-    const { topic, group, observer } = story;
+    const tested = new GroupUnderTest(cluster, { name, partitions: 3 });
+    const { topic, group, observer } = tested;
     const client = javaClient(tools, cluster.bootstrap);
     const groups = (...args: readonly string[]): Promise<string> => tools.consumerGroups(cluster.bootstrap, ...args);
     const stored = (): Promise<[number, number][]> =>
       observer.committed(group, topic, 3).then((offsets) => [...offsets]);
     try {
       await cluster.createTopic(topic, 3);
-      story.join(client);
-      await story.shared();
-      await story.produce(client, 60);
-      await story.committed();
+      tested.join(client);
+      await tested.shared();
+      await tested.produce(client, 60);
+      await tested.committed();
       expect(await groups("--list", "--state", "Stable")).toMatch(new RegExp(`^${group} +Stable`, "m"));
       expect(await groups("--describe", "--group", group, "--members", "--verbose")).toMatch(
         new RegExp(`^${group} +\\S+ +/\\S+ +java +3 +`, "m"),
       );
       expect(await groups("--delete", "--group", group)).toContain("GroupNotEmptyException");
-      await story.stop(story.members[0] as Consumer);
+      await tested.stop(tested.members[0] as Consumer);
       await eventually("the group is empty", async () => (await observer.group(group)).state === "Empty");
       await groups("--group", group, "--topic", `${topic}:0,1`, "--reset-offsets", "--to-offset", "1", "--execute");
       expect((await stored()).slice(0, 2)).toEqual([
@@ -148,16 +148,16 @@ describe.runIf(candidates.length > 0)("on a cluster", () => {
       expect(await groups("--delete", "--group", group)).toContain("successful");
       expect(await groups("--list")).not.toContain(group);
     } finally {
-      await story.close();
+      await tested.close();
     }
   }
 });
 
-test.runIf(candidates.length > 0)('groups survive the loss of their coordinator', { timeout: 180_000 }, async () => {
+test.runIf(candidates.length > 0)("groups survive the loss of their coordinator", { timeout: 180_000 }, async () => {
   // This needs a cluster that does not restart killed brokers.
   const cluster = await apacheOrOurs();
   try {
-    await judgeFailover(
+    await testFailover(
       cluster,
       candidates
         .filter(({ name }) => ["confluent-kafka", "kafka-python", "Java 2.7.1"].includes(name))

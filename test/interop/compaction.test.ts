@@ -149,54 +149,62 @@ describe.runIf(classPath !== "" && connectClassPath !== undefined)("compacted to
     expect(readFileSync(sink, "utf8")).toBe(readFileSync(source, "utf8"));
   });
 
-  test("Apache's DumpLogSegments and broker read a log that we compacted, and its cleaner continues", SLOW, async () => {
-    const topic = "table";
-    await createTopic(topic, { "segment.bytes": "4096" });
-    /** `offset key value` of each record. */
-    const written: string[] = [];
-    const write = async (): Promise<string[]> => {
-      const leader = await cluster.connect(broker);
-      for (let round = 0; round < 10; round++) {
-        for (const codec of ["none", "gzip", "snappy", "lz4", "zstd"] as const) {
-          const records = Array.from({ length: 10 }, (_, index) => {
-            const offset = written.length;
-            const key = index % 2 === 0 ? `shared-${offset % 14}` : `own-${offset}`;
-            const value = index === 9 ? null : `value-${offset}`;
-            written.push(`${offset} ${key} ${value ?? ""}`);
-            return { key: Buffer.from(key), value: value === null ? null : Buffer.from(value), timestamp: Date.now() };
-          });
-          expect(await produceBatch(leader, topic, records, codec)).toBe(0);
+  test(
+    "Apache's DumpLogSegments and broker read a log that we compacted, and its cleaner continues",
+    SLOW,
+    async () => {
+      const topic = "table";
+      await createTopic(topic, { "segment.bytes": "4096" });
+      /** `offset key value` of each record. */
+      const written: string[] = [];
+      const write = async (): Promise<string[]> => {
+        const leader = await cluster.connect(broker);
+        for (let round = 0; round < 10; round++) {
+          for (const codec of ["none", "gzip", "snappy", "lz4", "zstd"] as const) {
+            const records = Array.from({ length: 10 }, (_, index) => {
+              const offset = written.length;
+              const key = index % 2 === 0 ? `shared-${offset % 14}` : `own-${offset}`;
+              const value = index === 9 ? null : `value-${offset}`;
+              written.push(`${offset} ${key} ${value ?? ""}`);
+              return {
+                key: Buffer.from(key),
+                value: value === null ? null : Buffer.from(value),
+                timestamp: Date.now(),
+              };
+            });
+            expect(await produceBatch(leader, topic, records, codec)).toBe(0);
+          }
         }
-      }
-      leader.close();
-      const activeBase = Number(/(\d+)\.log$/.exec(broker.segments(topic, 0).at(-1) ?? "")?.[1]);
-      await eventually("the log is compacted", () => cleanedTo(topic) === activeBase);
-      const keys = written.slice(0, activeBase).map((line) => line.split(" ")[1]);
-      return written.filter((_, offset) => offset >= activeBase || keys.lastIndexOf(keys[offset]) === offset);
-    };
-    const read = async (): Promise<readonly string[]> =>
-      (await fetchAll(cluster, broker, { topic, version: 11, from: 0, to: written.length })).lines;
+        leader.close();
+        const activeBase = Number(/(\d+)\.log$/.exec(broker.segments(topic, 0).at(-1) ?? "")?.[1]);
+        await eventually("the log is compacted", () => cleanedTo(topic) === activeBase);
+        const keys = written.slice(0, activeBase).map((line) => line.split(" ")[1]);
+        return written.filter((_, offset) => offset >= activeBase || keys.lastIndexOf(keys[offset]) === offset);
+      };
+      const read = async (): Promise<readonly string[]> =>
+        (await fetchAll(cluster, broker, { topic, version: 11, from: 0, to: written.length })).lines;
 
-    const expected = await write();
-    expect(expected.length).toBeLessThan(0.7 * written.length);
-    expect(await read()).toEqual(expected);
-    await broker.stop();
+      const expected = await write();
+      expect(expected.length).toBeLessThan(0.7 * written.length);
+      expect(await read()).toEqual(expected);
+      await broker.stop();
 
-    const files = broker
-      .segments(topic, 0)
-      .flatMap((path) => ["log", "index", "timeindex"].map((kind) => path.replace(/log$/, kind)));
-    const { code, stdout, stderr } = await dumpLog(classPath, "--print-data-log", "--files", files.join(","));
-    expect(code).toBe(0);
-    expect(stdout + stderr).not.toMatch(/Exception|Mismatch|isvalid: false/);
-    const dumped = stdout.matchAll(/^\| offset: (\d+) .* key: (\S+)(?: payload: (\S+))?$/gm);
-    expect(Array.from(dumped, ([, offset, key, value = ""]) => `${offset} ${key} ${value}`)).toEqual(expected);
+      const files = broker
+        .segments(topic, 0)
+        .flatMap((path) => ["log", "index", "timeindex"].map((kind) => path.replace(/log$/, kind)));
+      const { code, stdout, stderr } = await dumpLog(classPath, "--print-data-log", "--files", files.join(","));
+      expect(code).toBe(0);
+      expect(stdout + stderr).not.toMatch(/Exception|Mismatch|isvalid: false/);
+      const dumped = stdout.matchAll(/^\| offset: (\d+) .* key: (\S+)(?: payload: (\S+))?$/gm);
+      expect(Array.from(dumped, ([, offset, key, value = ""]) => `${offset} ${key} ${value}`)).toEqual(expected);
 
-    broker.become("apache");
-    await broker.start();
-    await cluster.preferred(topic);
-    expect(await read()).toEqual(expected);
-    const more = await write();
-    expect(await read()).toEqual(more);
-    expect(broker.output).not.toMatch(/corrupt/i);
-  });
+      broker.become("apache");
+      await broker.start();
+      await cluster.preferred(topic);
+      expect(await read()).toEqual(expected);
+      const more = await write();
+      expect(await read()).toEqual(more);
+      expect(broker.output).not.toMatch(/corrupt/i);
+    },
+  );
 });

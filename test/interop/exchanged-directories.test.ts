@@ -186,7 +186,7 @@ describe.runIf(able).each(ORDERS.map((kinds) => ({ kinds, order: kinds.join(", t
     }
 
     test.each(kinds.map((kind, phase) => ({ kind, phase })))(
-      '$phase: $kind finds the existing records and topic ids, and accepts changes',
+      "$phase: $kind finds the existing records and topic ids, and accepts changes",
       SLOW,
       async ({ kind, phase }) => {
         if (phase > 0) {

@@ -190,39 +190,43 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
     for (const other of others) expect(other).toEqual(first);
   }
 
-  test('a topic created by kafka-topics.sh is in sync on all three brokers, and each leads a third of it', SLOW, async () => {
-    expect(await cluster.controller()).toBe(1);
-    const created = await cluster.tool("kafka.admin.TopicCommand", [
-      "--create",
-      "--topic",
-      TOPIC,
-      "--partitions",
-      String(PARTITIONS),
-      "--replication-factor",
-      "3",
-    ]);
-    expect(created.stdout).toContain(`Created topic ${TOPIC}.`);
-    await cluster.inSync(TOPIC);
-    const layout = await cluster.layout(cluster.broker(1), TOPIC);
-    expect(layout.map(({ leader }) => leader).toSorted((a, b) => a - b)).toEqual([1, 1, 2, 2, 3, 3]);
-    await produce(5);
-  });
+  test(
+    "a topic created by kafka-topics.sh is in sync on all three brokers, and each leads a third of it",
+    SLOW,
+    async () => {
+      expect(await cluster.controller()).toBe(1);
+      const created = await cluster.tool("kafka.admin.TopicCommand", [
+        "--create",
+        "--topic",
+        TOPIC,
+        "--partitions",
+        String(PARTITIONS),
+        "--replication-factor",
+        "3",
+      ]);
+      expect(created.stdout).toContain(`Created topic ${TOPIC}.`);
+      await cluster.inSync(TOPIC);
+      const layout = await cluster.layout(cluster.broker(1), TOPIC);
+      expect(layout.map(({ leader }) => leader).toSorted((a, b) => a - b)).toEqual([1, 1, 2, 2, 3, 3]);
+      await produce(5);
+    },
+  );
 
   describe("ours is the controller", () => {
-    test.each([2, 3])('broker %i is killed, writes continue, and it rejoins the ISR', SLOW, async (id) => {
+    test.each([2, 3])("broker %i is killed, writes continue, and it rejoins the ISR", SLOW, async (id) => {
       expect(await controllerKind()).toBe(KINDS[0]);
       await kill(id);
       await restart([id]);
     });
 
-    test('a controlled shutdown of broker 2 leaves no partition without a leader', SLOW, async () => {
+    test("a controlled shutdown of broker 2 leaves no partition without a leader", SLOW, async () => {
       expect(await controllerKind()).toBe(KINDS[0]);
       await stop(2);
       await restart([2]);
     });
 
     test(
-      '/admin/preferred_replica_election restores the preferred leaders; a topic is created and deleted',
+      "/admin/preferred_replica_election restores the preferred leaders; a topic is created and deleted",
       SLOW,
       async () => {
         expect(await controllerKind()).toBe(KINDS[0]);
@@ -233,7 +237,7 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
   });
 
   describe("Apache's is the controller", () => {
-    test('both of our brokers, including the controller, are killed and restarted', SLOW, async () => {
+    test("both of our brokers, including the controller, are killed and restarted", SLOW, async () => {
       // With more requests in flight, librdkafka fails fatally if one is rejected for too few replicas and
       // a later one succeeds.
       await produce(1);
@@ -246,20 +250,20 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
       await produce(5);
     });
 
-    test.each([1, 2])('broker %i is killed, writes continue, and it rejoins the ISR', SLOW, async (id) => {
+    test.each([1, 2])("broker %i is killed, writes continue, and it rejoins the ISR", SLOW, async (id) => {
       expect(await controllerKind()).toBe("apache");
       await kill(id);
       await restart([id]);
     });
 
-    test.each([1, 2])('a controlled shutdown of broker %i leaves no partition without a leader', SLOW, async (id) => {
+    test.each([1, 2])("a controlled shutdown of broker %i leaves no partition without a leader", SLOW, async (id) => {
       expect(await controllerKind()).toBe("apache");
       await stop(id);
       await restart([id]);
     });
 
     test(
-      '/admin/preferred_replica_election restores the preferred leaders; a topic is created and deleted',
+      "/admin/preferred_replica_election restores the preferred leaders; a topic is created and deleted",
       SLOW,
       async () => {
         expect(await controllerKind()).toBe("apache");
@@ -268,7 +272,7 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
       },
     );
 
-    test('the controller is killed, one of our brokers takes over, and it rejoins the ISR', SLOW, async () => {
+    test("the controller is killed, one of our brokers takes over, and it rejoins the ISR", SLOW, async () => {
       expect(await controllerKind()).toBe("apache");
       await kill(3);
       await restart([3]);
@@ -300,7 +304,7 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
   });
 
   test(
-    'stopping the controller leaves no partition without a leader, and preferred leaders return automatically',
+    "stopping the controller leaves no partition without a leader, and preferred leaders return automatically",
     SLOW,
     async () => {
       const id = (await cluster.controller()) ?? 0;
@@ -312,7 +316,7 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
   );
 
   test(
-    'acknowledged records are stored once and in order, replicas are identical, and deleted topics leave no files',
+    "acknowledged records are stored once and in order, replicas are identical, and deleted topics leave no files",
     SLOW,
     async () => {
       await producers.at(-1)?.finish();

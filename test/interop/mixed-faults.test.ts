@@ -26,7 +26,7 @@ if (!able)
 /** Allows for 6 s session timeouts and JVM start-up. */
 const SLOW = { timeout: 240_000 };
 
-describe.runIf(able)('killing each process of a mixed cluster', () => {
+describe.runIf(able)("killing each process of a mixed cluster", () => {
   let ensemble: ZooKeeperEnsemble;
   let cluster: KafkaCluster;
   let workload: FaultWorkload;
@@ -77,11 +77,11 @@ describe.runIf(able)('killing each process of a mixed cluster', () => {
       await workload.more(30);
     }, SLOW.timeout);
 
-    test('clients make progress after each other broker is killed', SLOW, async () => {
+    test("clients make progress after each other broker is killed", SLOW, async () => {
       for (const { id } of cluster.others(controller)) await kill(id, { atOnce });
     });
 
-    test('clients make progress after the ZooKeeper leader is killed', SLOW, async () => {
+    test("clients make progress after the ZooKeeper leader is killed", SLOW, async () => {
       const leader = await ensemble.leader();
       await leader.kill();
       await workload.more(30);
@@ -89,7 +89,7 @@ describe.runIf(able)('killing each process of a mixed cluster', () => {
       await workload.more(30);
     });
 
-    test('clients make progress after the controller is killed', SLOW, async () => {
+    test("clients make progress after the controller is killed", SLOW, async () => {
       expect(await cluster.controller()).toBe(controller);
       expect(cluster.broker(controller).kind).toBe(kind);
       await kill(controller, { atOnce });
@@ -97,10 +97,10 @@ describe.runIf(able)('killing each process of a mixed cluster', () => {
   });
 
   test(
-    'no acknowledged record is lost or reordered, idempotent writes have no duplicates, and the group consumes everything without rewinding',
+    "no acknowledged record is lost or reordered, idempotent writes have no duplicates, and the group consumes everything without rewinding",
     SLOW,
     async () => {
-      await workload.expectKept();
+      await workload.expectNothingLost();
     },
   );
 

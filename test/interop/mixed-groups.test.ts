@@ -13,7 +13,7 @@ import {
   kafkaPython,
 } from "../support/client-matrix/drivers/python.ts";
 import { GroupUnderTest } from "../support/client-matrix/group.ts";
-import { gather, outlive, slug, type Judged } from "../support/client-matrix/judge.ts";
+import { startGroups, expectGroupsSurvive, slug, type ClientGroup } from "../support/client-matrix/judge.ts";
 import { Observer } from "../support/client-matrix/observer.ts";
 import { storedGroups } from "../support/client-matrix/stored-groups.ts";
 import { KafkaCluster, type BrokerKind } from "../support/kafka-cluster.ts";
@@ -51,7 +51,7 @@ const SLOW = { timeout: 150_000 };
 describe.runIf(able)("groups on two brokers of ours and one of Apache's", () => {
   let cluster: KafkaCluster;
   let observer: Observer;
-  const groups: Judged[] = [];
+  const groups: ClientGroup[] = [];
 
   beforeAll(async () => {
     cluster = await KafkaCluster.plan(KINDS, classPath, { settings: SETTINGS });
@@ -64,7 +64,7 @@ describe.runIf(able)("groups on two brokers of ours and one of Apache's", () => 
   }, 120_000);
 
   afterAll(async () => {
-    await Promise.all(groups.map(({ story }) => story.close()));
+    await Promise.all(groups.map(({ tested }) => tested.close()));
     await cluster?.close();
   });
 
@@ -79,16 +79,16 @@ describe.runIf(able)("groups on two brokers of ours and one of Apache's", () => 
     }
   }
 
-  test('form with our broker as coordinator', SLOW, async () => {
+  test("form with our broker as coordinator", SLOW, async () => {
     for (const client of [
       javaClient(tools as JavaTools, cluster.bootstrap),
       confluentKafka(cluster.bootstrap),
       kafkaPython(cluster.bootstrap),
     ]) {
       const name = await nameOf(`mixed-${slug(client.name)}`, OURS, THEIRS);
-      groups.push({ client, story: new GroupUnderTest(cluster, { name, partitions: 3 }) });
+      groups.push({ client, tested: new GroupUnderTest(cluster, { name, partitions: 3 }) });
     }
-    await gather(cluster, groups);
+    await startGroups(cluster, groups);
   });
 
   test.each([
@@ -96,17 +96,21 @@ describe.runIf(able)("groups on two brokers of ours and one of Apache's", () => 
     ["SIGKILL", THEIRS, OURS],
     ["SIGTERM", OURS, THEIRS],
     ["SIGTERM", THEIRS, OURS],
-  ] as const)('%s: the coordinator moves from broker %i to broker %i, and the groups continue', SLOW, async (signal, from, to) => {
-    for (const { story } of groups) expect(await observer.coordinator(story.group)).toBe(cluster.broker(from));
-    await outlive(groups, () => cluster.broker(from).stop(signal));
-    for (const { story } of groups) expect(await observer.coordinator(story.group)).toBe(cluster.broker(to));
-    await cluster.forgotten(from);
-    await cluster.broker(from).start();
-    for (const topic of [OFFSETS_TOPIC, ...groups.map(({ story }) => story.topic)]) await cluster.inSync(topic);
-  });
+  ] as const)(
+    "%s: the coordinator moves from broker %i to broker %i, and the groups continue",
+    SLOW,
+    async (signal, from, to) => {
+      for (const { tested } of groups) expect(await observer.coordinator(tested.group)).toBe(cluster.broker(from));
+      await expectGroupsSurvive(groups, () => cluster.broker(from).stop(signal));
+      for (const { tested } of groups) expect(await observer.coordinator(tested.group)).toBe(cluster.broker(to));
+      await cluster.forgotten(from);
+      await cluster.broker(from).start();
+      for (const topic of [OFFSETS_TOPIC, ...groups.map(({ tested }) => tested.topic)]) await cluster.inSync(topic);
+    },
+  );
 
   test.each([OURS, THEIRS])(
-    'our client joins a group that broker %i coordinates, and lists the groups of all brokers',
+    "our client joins a group that broker %i coordinates, and lists the groups of all brokers",
     SLOW,
     async (coordinator) => {
       const group = `${await nameOf("own", coordinator, coordinator === OURS ? THEIRS : OURS)}-group`;
@@ -119,7 +123,7 @@ describe.runIf(able)("groups on two brokers of ours and one of Apache's", () => 
         requestTimeoutMs: 5000,
         random: { below: (bound) => Math.floor(Math.random() * bound) },
       });
-      const topic = groups[0]?.story.topic ?? "";
+      const topic = groups[0]?.tested.topic ?? "";
       try {
         const member = new GroupMember(client, {
           groupId: group,
@@ -133,7 +137,7 @@ describe.runIf(able)("groups on two brokers of ours and one of Apache's", () => 
         const admin = new GroupAdmin(client);
         expect(
           (await admin.list())
-            .filter(({ groupId }) => [group, ...groups.map(({ story }) => story.group)].includes(groupId))
+            .filter(({ groupId }) => [group, ...groups.map(({ tested }) => tested.group)].includes(groupId))
             .map(({ state }) => state),
         ).toEqual(Array.from({ length: groups.length + 1 }, () => "Stable"));
         expect(await observer.group(group)).toEqual({ state: "Stable", members: ["own"] });
@@ -147,25 +151,21 @@ describe.runIf(able)("groups on two brokers of ours and one of Apache's", () => 
     },
   );
 
-  test('kafka-consumer-groups.sh shows all offsets at the log end', SLOW, async () => {
+  test("kafka-consumer-groups.sh shows all offsets at the log end", SLOW, async () => {
     const described = (await tools?.describeGroups(cluster.bootstrap)) ?? [];
-    const ours = described.filter(({ group }) => groups.some(({ story }) => story.group === group));
+    const ours = described.filter(({ group }) => groups.some(({ tested }) => tested.group === group));
     expect(ours).toHaveLength(groups.length * 3);
     for (const line of ours) expect(line).toMatchObject({ lag: 0, current: line.end });
   });
 
-  test(
-    "Apache's decoder finds the same groups and offsets in all replicas of the offsets topic",
-    SLOW,
-    async () => {
-      for (const { story } of groups) await story.close();
-      // Stop the controller last, so that the others can shut down in a controlled way.
-      for (const id of [THEIRS, OURS, 1]) await cluster.broker(id).stop();
-      const [first, ...others] = await Promise.all(
-        cluster.brokers.map((broker) => storedGroups(classPath, broker, OFFSETS_PARTITIONS)),
-      );
-      expect(first?.size).toBeGreaterThanOrEqual(groups.length * 4);
-      for (const other of others) expect(other).toEqual(first);
-    },
-  );
+  test("Apache's decoder finds the same groups and offsets in all replicas of the offsets topic", SLOW, async () => {
+    for (const { tested } of groups) await tested.close();
+    // Stop the controller last, so that the others can shut down in a controlled way.
+    for (const id of [THEIRS, OURS, 1]) await cluster.broker(id).stop();
+    const [first, ...others] = await Promise.all(
+      cluster.brokers.map((broker) => storedGroups(classPath, broker, OFFSETS_PARTITIONS)),
+    );
+    expect(first?.size).toBeGreaterThanOrEqual(groups.length * 4);
+    for (const other of others) expect(other).toEqual(first);
+  });
 });

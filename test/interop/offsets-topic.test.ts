@@ -80,35 +80,35 @@ describe.runIf(able)("groups on a directory that our broker and Apache's use in 
 
   /** Waits until both groups have their assignments, and have consumed and committed every record. */
   async function settle(): Promise<void> {
-    for (const story of [dynamic, fixed]) {
-      await story.shared();
-      await story.committed();
+    for (const tested of [dynamic, fixed]) {
+      await tested.shared();
+      await tested.committed();
     }
   }
 
   /** Checks that the existing members keep consuming. */
   async function goOn(): Promise<void> {
     const client = confluentKafka(cluster.bootstrap);
-    for (const story of [dynamic, fixed]) {
-      await story.produce(client, 30, { repeatable: true });
-      await story.seenOnce();
+    for (const tested of [dynamic, fixed]) {
+      await tested.produce(client, 30, { repeatable: true });
+      await tested.seenOnce();
     }
     await settle();
   }
 
   test("Apache's decoder reads the group records that our broker wrote", SLOW, async () => {
     const client = confluentKafka(cluster.bootstrap);
-    for (const story of [dynamic, fixed]) await cluster.createTopic(story.topic, story.partitions);
+    for (const tested of [dynamic, fixed]) await cluster.createTopic(tested.topic, tested.partitions);
     for (const instanceId of ["one", "two"]) {
       dynamic.join(client);
       // librdkafka treats a static member that returns after a coordinator outage as a duplicate, because
       // its earlier commit is fenced.
       fixed.join(javaClient(tools as JavaTools, cluster.bootstrap), { instanceId });
     }
-    for (const story of [dynamic, fixed]) {
-      await story.shared();
-      await story.produce(client, 60);
-      await story.seenOnce();
+    for (const tested of [dynamic, fixed]) {
+      await tested.shared();
+      await tested.produce(client, 60);
+      await tested.seenOnce();
     }
     await settle();
     await dynamic.observer.commit(
@@ -145,20 +145,16 @@ describe.runIf(able)("groups on a directory that our broker and Apache's use in 
     ["odradek", "SIGTERM"],
     ["apache", "SIGKILL"],
     ["odradek", "SIGKILL"],
-  ] as const)(
-    '%s loads all groups and offsets after a %s, and their members continue',
-    SLOW,
-    async (kind, signal) => {
-      const before = await described();
-      expect(before).toHaveLength(8);
-      await exchange(cluster, broker, kind, signal);
-      expect(await described()).toEqual(before);
-      await goOn();
-    },
-  );
+  ] as const)("%s loads all groups and offsets after a %s, and their members continue", SLOW, async (kind, signal) => {
+    const before = await described();
+    expect(before).toHaveLength(8);
+    await exchange(cluster, broker, kind, signal);
+    expect(await described()).toEqual(before);
+    await goOn();
+  });
 
   test("each implementation continues the other's compaction, and the offsets are unchanged", SLOW, async () => {
-    for (const story of [dynamic, fixed]) await story.close();
+    for (const tested of [dynamic, fixed]) await tested.close();
     /** Commits offsets until the cleaner's checkpoint advances in the group's partition. */
     const cleaned = async (): Promise<void> => {
       const before = Math.max(0, ...cleanedOffsets(broker).values());
@@ -231,44 +227,48 @@ describe.runIf(able)("topics that Apache's broker wrote in formats 0 and 1", () 
     return magics;
   }
 
-  test('are readable on our broker with Fetch 0 to 12 from any offset, and with kcat and kafka-python', SLOW, async () => {
-    const client = kcat(broker.bootstrap);
-    for (const { topic, version } of TOPICS) {
-      await cluster.tool("kafka.admin.TopicCommand", [
-        "--create",
-        "--topic",
-        topic,
-        "--partitions",
-        "1",
-        "--replication-factor",
-        "1",
-        "--config",
-        `message.format.version=${version}`,
-      ]);
-      for (const codec of CODECS)
-        await client.produce(
+  test(
+    "are readable on our broker with Fetch 0 to 12 from any offset, and with kcat and kafka-python",
+    SLOW,
+    async () => {
+      const client = kcat(broker.bootstrap);
+      for (const { topic, version } of TOPICS) {
+        await cluster.tool("kafka.admin.TopicCommand", [
+          "--create",
+          "--topic",
           topic,
-          messages.filter(({ key }) => key.startsWith(codec)),
-          codec,
-        );
-    }
-    await exchange(cluster, broker, "odradek", "SIGTERM");
-    for (const [magic, { topic }] of TOPICS.entries()) {
-      for (let version = 0; version <= 12; version++) {
-        expect(await expectFetched(topic, version, 0, messages), `Fetch ${version}`).toEqual(
-          new Set([version < 2 ? 0 : magic]),
-        );
-        for (const from of [50, 150, 250, 350]) await expectFetched(topic, version, from, messages);
+          "--partitions",
+          "1",
+          "--replication-factor",
+          "1",
+          "--config",
+          `message.format.version=${version}`,
+        ]);
+        for (const codec of CODECS)
+          await client.produce(
+            topic,
+            messages.filter(({ key }) => key.startsWith(codec)),
+            codec,
+          );
       }
-      const expected = messages.map((message, offset) => ({ partition: 0, offset, ...message }));
-      expect(
-        await oldKafkaPython(broker.bootstrap, [0, 8, 2], CODECS).read(topic, { from: 0, count: messages.length }),
-      ).toEqual(expected);
-      expect(
-        await oldKafkaPython(broker.bootstrap, [1, 0], CODECS).read(topic, { from: 0, count: messages.length }),
-      ).toEqual(expected);
-    }
-  });
+      await exchange(cluster, broker, "odradek", "SIGTERM");
+      for (const [magic, { topic }] of TOPICS.entries()) {
+        for (let version = 0; version <= 12; version++) {
+          expect(await expectFetched(topic, version, 0, messages), `Fetch ${version}`).toEqual(
+            new Set([version < 2 ? 0 : magic]),
+          );
+          for (const from of [50, 150, 250, 350]) await expectFetched(topic, version, from, messages);
+        }
+        const expected = messages.map((message, offset) => ({ partition: 0, offset, ...message }));
+        expect(
+          await oldKafkaPython(broker.bootstrap, [0, 8, 2], CODECS).read(topic, { from: 0, count: messages.length }),
+        ).toEqual(expected);
+        expect(
+          await oldKafkaPython(broker.bootstrap, [1, 0], CODECS).read(topic, { from: 0, count: messages.length }),
+        ).toEqual(expected);
+      }
+    },
+  );
 
   test("get format 2 appended by our broker, and Apache's then reads old and new records", SLOW, async () => {
     for (const { topic } of TOPICS) {

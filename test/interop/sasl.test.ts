@@ -233,13 +233,13 @@ describe.runIf(serverClassPath !== undefined && clientClassPath !== undefined &&
     ]);
   });
 
-  test('confluent-kafka logs in and is refused as by Apache', async () => {
+  test("confluent-kafka logs in and is refused as by Apache", async () => {
     const input = logins.map((login) => JSON.stringify({ ...librdkafka(login), token: login.token })).join("\n");
     const { stdout, stderr } = await run("/usr/bin/python3", [join(ROOT, "test/support/sasl/logins.py")], { input });
     expect(stdout.trim().split("\n"), `Python: ${stderr}`).toEqual(outcomesOf(logins));
   });
 
-  test('kcat logs in, with its own unsigned tokens, and is refused as by Apache', async () => {
+  test("kcat logs in, with its own unsigned tokens, and is refused as by Apache", async () => {
     const kcat = async (config) => {
       const options = Object.entries(config).flatMap((pair) => ["-X", pair.join("=")]);
       const { code, stderr } = await run("kcat", [...options, "-P", "-t", "logins"], { input: "kcat\n" });
@@ -255,7 +255,7 @@ describe.runIf(serverClassPath !== undefined && clientClassPath !== undefined &&
     ]);
   });
 
-  test('kafkajs logs in and is refused as by Apache', async () => {
+  test("kafkajs logs in and is refused as by Apache", async () => {
     const outcomes = logins.map(async (login) => {
       const producer = kafkajs(login).producer({ retry: { retries: 0 }, createPartitioner: () => () => 0 });
       try {
@@ -275,7 +275,7 @@ describe.runIf(serverClassPath !== undefined && clientClassPath !== undefined &&
     expect(await Promise.all(outcomes)).toEqual(outcomesOf(expected));
   });
 
-  test('a user created under either controller can log in to both brokers', async () => {
+  test("a user created under either controller can log in to both brokers", async () => {
     const host = realHost({ logLevel: "silent" });
     const holdsEverywhere = async (user, password) => {
       for (const mechanism of ["SCRAM-SHA-256", "SCRAM-SHA-512"]) {

@@ -192,7 +192,7 @@ describe.runIf(classPath !== "")("administration scripts", () => {
   });
 
   /** Runs each command line with both tools, replacing NAME with each tool's own resource. */
-  async function story(
+  async function runWithBothTools(
     lines: readonly (readonly [Tool, string])[],
   ): Promise<Readonly<Record<Whose, readonly unknown[]>>> {
     const told: Record<Whose, unknown[]> = { apache: [], ours: [] };
@@ -205,8 +205,8 @@ describe.runIf(classPath !== "")("administration scripts", () => {
     return told;
   }
 
-  test('a topic is created, created again, altered and deleted', SLOW, async () => {
-    const { apache, ours } = await story([
+  test("a topic is created, created again, altered and deleted", SLOW, async () => {
+    const { apache, ours } = await runWithBothTools([
       ["topics", "--create --topic NAME --replica-assignment 1:2,2:3 --config retention.ms=5000"],
       ["topics", "--create --topic NAME --if-not-exists"],
       ["topics", "--create --topic NAME"],
@@ -225,7 +225,7 @@ describe.runIf(classPath !== "")("administration scripts", () => {
     expect(ours).toEqual(apache);
   });
 
-  test('--zookeeper creates and lists the same topics', SLOW, async () => {
+  test("--zookeeper creates and lists the same topics", SLOW, async () => {
     const through = ["--zookeeper", cluster.zookeeper];
     for (const whose of ["apache", "ours"] as const) {
       const name = `through-${NAMES[whose]}`;
@@ -275,7 +275,7 @@ describe.runIf(classPath !== "")("administration scripts", () => {
     const groups = new GroupAdmin(client);
     for (const name of Object.values(NAMES))
       await groups.resetOffsets(name, [{ topic: "plain", partition: 0, offset: 0 }]);
-    const { apache, ours } = await story([
+    const { apache, ours } = await runWithBothTools([
       ["groups", "--reset-offsets --group NAME --topic plain:0,1 --topic moved --to-latest --execute"],
       ["groups", "--describe --group NAME"],
       ["groups", "--delete-offsets --group NAME --topic plain:0 --topic moved"],
@@ -285,7 +285,7 @@ describe.runIf(classPath !== "")("administration scripts", () => {
     expect(ours).toEqual(apache);
   });
 
-  test('per-broker and cluster-wide configs', SLOW, async () => {
+  test("per-broker and cluster-wide configs", SLOW, async () => {
     const lines: readonly (readonly [Tool, string])[] = [
       ["configs", "--alter --broker 2 --add-config log.cleaner.backoff.ms=20000"],
       ["configs", "--alter --entity-type brokers --entity-default --add-config log.cleaner.backoff.ms=16000"],
@@ -293,11 +293,11 @@ describe.runIf(classPath !== "")("administration scripts", () => {
       ["configs", "--alter --broker 2 --delete-config log.cleaner.backoff.ms"],
       ["configs", "--alter --broker 2 --delete-config log.cleaner.backoff.ms"],
     ];
-    const { apache, ours } = await story(lines);
+    const { apache, ours } = await runWithBothTools(lines);
     expect(ours).toEqual(apache);
   });
 
-  test('an invalid timestamp gives the same exit code, with our own message', SLOW, async () => {
+  test("an invalid timestamp gives the same exit code, with our own message", SLOW, async () => {
     const args = ["--reset-offsets", "--group", "empty", "--topic", "plain:0", "--to-datetime", "2026-11-22T12:00:00"];
     const [apache, ours] = await Promise.all([tool("apache", "groups", args), tool("ours", "groups", args)]);
     expect(ours.code).toBe(apache.code);
@@ -305,7 +305,7 @@ describe.runIf(classPath !== "")("administration scripts", () => {
       expect(stdout).toMatch(/^\nError: Executing consumer group command failed due to /);
   });
 
-  test('without a reachable broker, the groups tool exits with 0 and the others with 1', SLOW, async () => {
+  test("without a reachable broker, the groups tool exits with 0 and the others with 1", SLOW, async () => {
     const [apache, ours] = await Promise.all(
       (["apache", "ours"] as const).map((whose) =>
         tool(whose, "groups", ["--list", "--timeout", "2000"], "127.0.0.1:9"),

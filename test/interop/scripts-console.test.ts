@@ -88,7 +88,7 @@ describe.runIf(classPath !== "")("console scripts", () => {
     ["zstd", ["-compression-codec", "zstd"], "a\nb\n", 2],
     ["acks 0", ["--request-required-acks", "0"], "a\nb\n", 2],
     ["sync", ["--sync", "--request-required-acks", "all"], "a\nb\n", 2],
-  ])('both producers write the same records: %s', SLOW, async (_what, options, input, records) => {
+  ])("both producers write the same records: %s", SLOW, async (_what, options, input, records) => {
     const found: string[][] = [];
     for (const whose of ["apache", "ours"] as const) {
       const name = await topic(1);
@@ -114,7 +114,7 @@ describe.runIf(classPath !== "")("console scripts", () => {
     expect(found[0]?.length).toBeGreaterThan(2);
   });
 
-  test('both producers send a key to the same partition', SLOW, async () => {
+  test("both producers send a key to the same partition", SLOW, async () => {
     const name = await topic(5);
     const keys = Array.from({ length: 50 }, (_, index) => `${"k".repeat(index % 7)}${index}é:v\n`).join("");
     const options = ["--topic", name, "--property", "parse.key=true", "--property", "key.separator=:"];
@@ -135,7 +135,7 @@ describe.runIf(classPath !== "")("console scripts", () => {
     expect(new Set(printed).size).toBe(50);
   });
 
-  describe('both consumers print the same output', () => {
+  describe("both consumers print the same output", () => {
     let name: string;
 
     beforeAll(async () => {
@@ -219,7 +219,7 @@ describe.runIf(classPath !== "")("console scripts", () => {
       expect(ours.code).toBe(apache.code);
     });
 
-    test('each consumer resumes a group after the last record that the other printed', SLOW, async () => {
+    test("each consumer resumes a group after the last record that the other printed", SLOW, async () => {
       for (const [first, second] of [
         ["apache", "ours"],
         ["ours", "apache"],

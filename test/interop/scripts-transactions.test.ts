@@ -65,7 +65,7 @@ describe.runIf(classPath !== undefined && toolsClassPath !== undefined)("the tra
     await cluster?.close();
   });
 
-  test('report that Apache Kafka 2.7.1 lacks the APIs, but can write a marker there', async () => {
+  test("report that Apache Kafka 2.7.1 lacks the APIs, but can write a marker there", async () => {
     const lines = ["list", "describe writer", "find-hanging", "abort writer --yes"];
     for (const result of await Promise.all([script("list"), ...lines.map((line) => odradek(`transactions ${line}`))]))
       expect(result).toMatchObject({ code: 1, stdout: "", stderr: expect.stringContaining("Kafka 2.7.1 lacks") });

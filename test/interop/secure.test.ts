@@ -9,7 +9,7 @@ import { eventually, run, ServerProcess } from "../support/processes.ts";
 const classPath = await apacheKafkaClassPath("2.7.1");
 
 test.runIf(classPath !== undefined)(
-  'third-party clients and servers use the files of up --secure unchanged',
+  "third-party clients and servers use the files of up --secure unchanged",
   async () => {
     const place = await freePlace();
     const { process: cluster, ready } = await up({

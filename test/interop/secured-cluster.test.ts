@@ -121,7 +121,7 @@ describe.runIf(classPath !== undefined)(
     });
 
     test.each(["apache", "odradek"])(
-      'a user created under the controller %s writes to both brokers, and sees only its topic',
+      "a user created under the controller %s writes to both brokers, and sees only its topic",
       async (kind) => {
         if (kind === "odradek") {
           await cluster.broker(APACHE).stop();

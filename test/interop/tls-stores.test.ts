@@ -14,15 +14,15 @@ import { Secret } from "../../src/lib/config/key.ts";
 import { derChildren, derElements } from "../../src/lib/der.ts";
 import { parseProperties } from "../../src/lib/properties.ts";
 import { temporaryDirectory } from "../support/processes.ts";
-import { Workshop } from "../support/tutorial-stores.ts";
+import { StoreFactory } from "../support/tutorial-stores.ts";
 
 const directory = temporaryDirectory();
-const shop = new Workshop(directory.path);
+const factory = new StoreFactory(directory.path);
 const host = realHost({ logLevel: "silent" });
 
-beforeAll(() => shop.run("for name in ca own mid; do openssl genrsa -out $name.rsa 2048; done"));
+beforeAll(() => factory.run("for name in ca own mid; do openssl genrsa -out $name.rsa 2048; done"));
 beforeEach(() =>
-  shop.run("rm -f *.jks *.p12 *.jceks; for name in ca own mid; do cp $name.rsa $name.key; done; ca; leaf"),
+  factory.run("rm -f *.jks *.p12 *.jceks; for name in ca own mid; do cp $name.rsa $name.key; done; ca; leaf"),
 );
 afterAll(() => directory.remove());
 
@@ -39,13 +39,13 @@ describe("a store opens with its password, and with no other", () => {
   const identityOf = (password: string, keyPassword?: string) =>
     loadIdentity(
       host.disk,
-      [{ setting: "s", path: shop.path("store"), password: new Secret(password) }],
+      [{ setting: "s", path: factory.path("store"), password: new Secret(password) }],
       keyPassword === undefined ? undefined : new Secret(keyPassword),
     );
   const expected = () => [
-    createPrivateKey(shop.read("own.key")).export({ type: "pkcs8", format: "pem" }),
-    shop.read("own.crt"),
-    shop.read("ca.pem"),
+    createPrivateKey(factory.read("own.key")).export({ type: "pkcs8", format: "pem" }),
+    factory.read("own.crt"),
+    factory.read("ca.pem"),
   ];
 
   test.each([
@@ -64,27 +64,27 @@ describe("a store opens with its password, and with no other", () => {
       converted(`-deststoretype ${type}`),
     ),
   ])("%s", async (commands) => {
-    await shop.run(commands);
+    await factory.run(commands);
     const { key, chain } = await identityOf("hunter2");
     expect([key.reveal(), ...chain]).toEqual(expected());
     await expect(identityOf("hunter3")).rejects.toThrow(/wrong (store|key) password/);
   });
 
   test("a JCEKS key with a password of its own", async () => {
-    await shop.run(converted("-deststoretype JCEKS -srcalias own -destkeypass another"));
+    await factory.run(converted("-deststoretype JCEKS -srcalias own -destkeypass another"));
     expect((await identityOf("hunter2", "another")).keyStore).toMatchObject({ format: "JCEKS", alias: "own" });
     await expect(identityOf("hunter2")).rejects.toThrow("the key has its own. Set ssl.key.password");
   });
 
   test("PKCS12 with a password that is empty or not ASCII, or with BER's indefinite length", async () => {
     for (const options of ["", "-legacy"]) {
-      await shop.run(pkcs12(options).replace("hunter2", ""));
+      await factory.run(pkcs12(options).replace("hunter2", ""));
       expect((await identityOf("")).chain).toHaveLength(2);
-      await shop.run(`export LC_ALL=C.UTF-8; ${pkcs12(options).replace("hunter2", "密码é")}`);
+      await factory.run(`export LC_ALL=C.UTF-8; ${pkcs12(options).replace("hunter2", "密码é")}`);
       expect((await identityOf("密码é")).chain).toHaveLength(2);
     }
-    const parts = derChildren(derElements(readFileSync(shop.path("store")))[0]).map(({ encoded }) => encoded);
-    shop.write("store", Buffer.concat([Buffer.of(0x30, 0x80), ...parts, Buffer.of(0, 0)]));
+    const parts = derChildren(derElements(readFileSync(factory.path("store")))[0]).map(({ encoded }) => encoded);
+    factory.write("store", Buffer.concat([Buffer.of(0x30, 0x80), ...parts, Buffer.of(0, 0)]));
     expect((await identityOf("密码é")).chain).toHaveLength(2);
   });
 
@@ -99,17 +99,17 @@ describe("a store opens with its password, and with no other", () => {
       "rm store; keytool -genseckey -keyalg AES -keysize 128 -keypass hunter2 -storetype JCEKS -keystore store",
       /secret keys/,
     ],
-  ])('%s is not reported as a wrong password', async (commands, message) => {
-    await shop.run(commands);
+  ])("%s is not reported as a wrong password", async (commands, message) => {
+    await factory.run(commands);
     await expect(identityOf("hunter2")).rejects.toThrow(message);
   });
 
   test("a trust store of each of keytool's types", async () => {
     for (const format of ["JKS", "JCEKS", "PKCS12"]) {
-      await shop.run(`rm -f store; keytool -importcert -noprompt -file ca.pem -keystore store -storetype ${format}`);
-      const source = { setting: "s", path: shop.path("store"), password: new Secret("hunter2") };
+      await factory.run(`rm -f store; keytool -importcert -noprompt -file ca.pem -keystore store -storetype ${format}`);
+      const source = { setting: "s", path: factory.path("store"), password: new Secret("hunter2") };
       expect(await loadTrusted(host.disk, source)).toMatchObject({
-        trusted: [shop.read("ca.pem")],
+        trusted: [factory.read("ca.pem")],
         trustStore: { format },
       });
     }
@@ -123,8 +123,8 @@ function configOf(...more: readonly string[]) {
     "listeners=SSL://localhost:9092",
     "security.inter.broker.protocol=SSL",
     "ssl.client.auth=required",
-    `ssl.keystore.location=${shop.path("own.pem")}`,
-    `ssl.truststore.location=${shop.path("trust.pem")}`,
+    `ssl.keystore.location=${factory.path("own.pem")}`,
+    `ssl.truststore.location=${factory.path("trust.pem")}`,
     ...more,
   ];
   return readBrokerConfig(parseProperties(lines.join("\n"), "f"), "f").config;
@@ -141,7 +141,7 @@ async function refusalOf(...more: readonly string[]): Promise<string | undefined
 
 /** Runs the first command that a message suggests. */
 async function follow(message: string): Promise<void> {
-  await shop.run(
+  await factory.run(
     /(?:ca\.key|\.pem|intermediate): ((?:openssl|keytool|cat) .*?)(?:, then |; for a root|$)/.exec(message)[1],
   );
 }
@@ -164,7 +164,7 @@ describe("a listener", () => {
     ["a trust store with only the intermediate", "middle /CN=mid $AUTHORITY; cp mid.pem trust.pem"],
     ["anyExtendedKeyUsage", "leaf extendedKeyUsage=anyExtendedKeyUsage"],
   ])("serves with %s", async (_name, commands) => {
-    await shop.run(commands);
+    await factory.run(commands);
     expect(await refusalOf()).toBeUndefined();
   });
 
@@ -194,9 +194,9 @@ describe("a listener", () => {
     ["sign trust.pem mid.key /CN=root '' $AUTHORITY", "has the name of its issuer, but another key", ""],
     ["sign trust.pem mid.key /CN=other '' $AUTHORITY", "its root authority CN=root is not in ssl.truststore", ""],
   ])("after %s it is refused: %s; doctor agrees, and the command fixes it", async (commands, cause, install) => {
-    await shop.run(commands);
+    await factory.run(commands);
     const refusal = await refusalOf();
-    expect(refusal).toContain(`ssl.keystore.location (${shop.path("own.pem")}): its `);
+    expect(refusal).toContain(`ssl.keystore.location (${factory.path("own.pem")}): its `);
     expect(refusal).toContain(cause);
     const broker = { security: await brokerSecurity(host, configOf()) };
     expect(checkSecurity({ nodes: [{ broker }] })).toContainEqual(
@@ -208,7 +208,7 @@ describe("a listener", () => {
       }),
     );
     await follow(refusal);
-    await shop.run(install);
+    await factory.run(install);
     expect(await refusalOf()).toBeUndefined();
   });
 
@@ -229,8 +229,8 @@ describe("a listener", () => {
       "own.jks",
     ],
   ])("with keytool's store it is refused: %s; the command fixes it", async (cause, commands, fixed) => {
-    await shop.run(commands);
-    const store = (name: string) => [`ssl.keystore.location=${shop.path(name)}`, "ssl.keystore.password=hunter2"];
+    await factory.run(commands);
+    const store = (name: string) => [`ssl.keystore.location=${factory.path(name)}`, "ssl.keystore.password=hunter2"];
     const refusal = await refusalOf(...store("own.jks"));
     expect(refusal).toContain(cause);
     await follow(refusal);
@@ -249,7 +249,7 @@ describe("a listener", () => {
     ["middle /CN=mid $AUTHORITY -sha1", ""],
     ["ca /CN=root $AUTHORITY -days -1; leaf", ""],
   ])("after %s it serves during a migration, with a warning %s", async (commands, setting) => {
-    await shop.run(commands);
+    await factory.run(commands);
     expect(await refusalOf(setting)).toContain(`${ALLOW_WEAK}=true`);
     expect(await refusalOf(setting, `${ALLOW_WEAK}=true`)).toBeUndefined();
     expect((await brokerSecurity(host, configOf(`${ALLOW_WEAK}=true`))).tlsProblems).toMatchObject([{ fails: false }]);
@@ -258,7 +258,10 @@ describe("a listener", () => {
 
 describe.each([false, true])("with weak certificates allowed: %s, a client's certificate is refused", (allowsWeak) => {
   const credentialsOf = async (keyStore: string) => {
-    const stores = { "ssl.keystore.location": shop.path(keyStore), "ssl.truststore.location": shop.path("trust.pem") };
+    const stores = {
+      "ssl.keystore.location": factory.path(keyStore),
+      "ssl.truststore.location": factory.path("trust.pem"),
+    };
     return (await clientTlsOf(host, new Map(Object.entries(stores)))).credentials;
   };
   /** The server's certificate is trusted as itself, so that each case is about the client's alone. */
@@ -276,7 +279,7 @@ describe.each([false, true])("with weak certificates allowed: %s, a client's cer
     ["", 'ca /CN=localhost "$AUTHORITY\\nnameConstraints=permitted;DNS:example.com"; leaf'],
     ["another key", "ca /CN=localhost; leaf; sign trust.pem mid.key /CN=localhost '' $AUTHORITY"],
   ])("%s, after %s", async (cause, commands) => {
-    await shop.run(`${commands}; ${SERVER}; cat server.crt >> trust.pem`);
+    await factory.run(`${commands}; ${SERVER}; cat server.crt >> trust.pem`);
     const server = { credentials: { ...(await credentialsOf("server.pem")), allowsWeak }, clientAuth: "required" };
     const refused = host.tls.selfTest(server, await credentialsOf("own.pem"));
     await expect(refused).rejects.toThrow(new RegExp(`its (authority's )?certificate .*${cause}`));
@@ -288,11 +291,11 @@ test.each([
   ["middle /CN=mid $AUTHORITY -md5", "CN=mid is signed with MD5"],
   ["openssl genrsa -out mid.key 768; middle /CN=mid $AUTHORITY", "a key of 768 bits"],
 ])("a migration does not allow a server's certificate after %s", async (commands, cause) => {
-  await shop.run(commands);
-  const pem = shop.read("own.pem");
+  await factory.run(commands);
+  const pem = factory.read("own.pem");
   const server = createServer({ key: pem, cert: pem, ciphers: "DEFAULT:@SECLEVEL=0" });
   await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve));
-  const properties = { "ssl.truststore.location": shop.path("trust.pem"), [ALLOW_WEAK]: "true" };
+  const properties = { "ssl.truststore.location": factory.path("trust.pem"), [ALLOW_WEAK]: "true" };
   const tls = await clientTlsOf(host, new Map(Object.entries(properties)));
   const plain = await host.net.connect({ host: "127.0.0.1", port: server.address().port, timeoutMs: 20_000 });
   const connecting = host.tls.connect(plain, { ...tls, serverName: "localhost", timeoutMs: 20_000 });

@@ -27,7 +27,7 @@ const SLOW = { timeout: 240_000 };
 
 if (!hasFaultClients) reportSkipped("the faults of a cluster of odradek up: it needs kcat and confluent-kafka");
 
-describe.runIf(hasFaultClients)('killing each node', () => {
+describe.runIf(hasFaultClients)("killing each node", () => {
   let place: Place;
   let running: { readonly process: ServerProcess; readonly ready: Ready };
   let workload: FaultWorkload;
@@ -58,24 +58,24 @@ describe.runIf(hasFaultClients)('killing each node', () => {
     await workload.more(30);
   }
 
-  test('clients make progress after each node is killed', SLOW, async () => {
+  test("clients make progress after each node is killed", SLOW, async () => {
     await workload.more(50);
     for (const id of NODES) await kill((await status()).nodes.find((node) => node.id === id));
   });
 
-  test('clients make progress after the ZooKeeper leader is killed', SLOW, async () => {
+  test("clients make progress after the ZooKeeper leader is killed", SLOW, async () => {
     await kill((await status()).nodes.find(({ member }) => member === "leader"));
   });
 
-  test('clients make progress after the controller is killed', SLOW, async () => {
+  test("clients make progress after the controller is killed", SLOW, async () => {
     await kill((await status()).nodes.find(({ controller }) => controller));
   });
 
   test(
-    'no acknowledged record is lost or reordered, idempotent writes have no duplicates, and the group consumes everything without rewinding',
+    "no acknowledged record is lost or reordered, idempotent writes have no duplicates, and the group consumes everything without rewinding",
     SLOW,
     async () => {
-      await workload.expectKept();
+      await workload.expectNothingLost();
     },
   );
 

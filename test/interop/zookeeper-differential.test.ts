@@ -8,7 +8,7 @@ import { CreateFlag, OpCode, WatcherType } from "../../src/zookeeper/protocol/op
 import * as records from "../../src/zookeeper/protocol/records.ts";
 import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
 import {
-  comparableAnswer,
+  normalizeResponse,
   fourLetterWord,
   hasDebianZooKeeper,
   startApacheZooKeeper,
@@ -443,7 +443,7 @@ async function words(port: number): Promise<Record<string, string[]>> {
     "none",
     "telnet",
   ]) {
-    answers[word] = comparableAnswer(await fourLetterWord(port, word));
+    answers[word] = normalizeResponse(await fourLetterWord(port, word));
   }
   wire.destroy();
   return answers;
@@ -456,11 +456,11 @@ if (!hasDebianZooKeeper)
   );
 
 describe("our member's responses match", () => {
-  test.runIf(classPath359 !== undefined)('Apache ZooKeeper 3.5.9', { timeout: 120_000 }, () =>
+  test.runIf(classPath359 !== undefined)("Apache ZooKeeper 3.5.9", { timeout: 120_000 }, () =>
     compare({ classPath: classPath359 ?? "" }, SCENES),
   );
   test.runIf(classPath359 !== undefined)(
-    'Apache ZooKeeper 3.5.9 for four-letter words, except for numbers and file descriptor counts',
+    "Apache ZooKeeper 3.5.9 for four-letter words, except for numbers and file descriptor counts",
     async () => {
       const [theirs, ours] = [await startApacheZooKeeper({ classPath: classPath359 ?? "" }), await startOurZooKeeper()];
       try {
@@ -472,11 +472,11 @@ describe("our member's responses match", () => {
     },
   );
   test.runIf(classPath359 !== undefined).each(["leader", "follower", "observer"] as const)(
-    'Apache ZooKeeper 3.5.9 as a %s of an ensemble',
+    "Apache ZooKeeper 3.5.9 as a %s of an ensemble",
     { timeout: 120_000 },
     (role) => compareRole(role),
   );
-  test.runIf(hasDebianZooKeeper)('Apache ZooKeeper 3.8.0 for the requests of newer clients', { timeout: 120_000 }, () =>
+  test.runIf(hasDebianZooKeeper)("Apache ZooKeeper 3.8.0 for the requests of newer clients", { timeout: 120_000 }, () =>
     compare({}, { ...SCENES, ...NEWER_SCENES }),
   );
 });

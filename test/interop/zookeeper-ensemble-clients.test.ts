@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, test } from "vitest";
 import { hasDebianZooKeeper } from "../support/apache-zookeeper.ts";
 import { hasKazoo, runKazoo } from "../support/kazoo.ts";
 import { reportSkipped } from "../support/skipped.ts";
-import { converseWithZkCli } from "../support/zkcli.ts";
+import { checkZkCliSession } from "../support/zkcli.ts";
 import { ZooKeeperEnsemble } from "../support/zookeeper-ensemble.ts";
 
 if (!hasDebianZooKeeper)
@@ -21,14 +21,14 @@ describe("three members of ours", () => {
   afterAll(() => ensemble?.close());
 
   test.runIf(hasKazoo)(
-    'pass the tests of kazoo and its recipes, with clients on any member',
+    "pass the tests of kazoo and its recipes, with clients on any member",
     { timeout: 120_000 },
     () => runKazoo(ensemble.connect()),
   );
 
-  test.runIf(hasDebianZooKeeper)('give zkCli the same results on a follower as on a standalone server', async () => {
+  test.runIf(hasDebianZooKeeper)("give zkCli the same results on a follower as on a standalone server", async () => {
     const leader = await ensemble.leader();
     const [follower] = ensemble.members.filter((member) => member !== leader);
-    await converseWithZkCli(ensemble.connect(follower?.id ?? 0));
+    await checkZkCliSession(ensemble.connect(follower?.id ?? 0));
   });
 });

@@ -6,7 +6,7 @@ import type { WatchEvent } from "../../src/zookeeper/client/watches.ts";
 import { ErrorCode } from "../../src/zookeeper/protocol/errors.ts";
 import { CreateFlag } from "../../src/zookeeper/protocol/op-codes.ts";
 import { digestOf } from "../../src/zookeeper/tree/acl.ts";
-import { comparableAnswer, fourLetterWord } from "../support/apache-zookeeper.ts";
+import { normalizeResponse, fourLetterWord } from "../support/apache-zookeeper.ts";
 import { hasKazoo, KAZOO_USER, runKazoo } from "../support/kazoo.ts";
 import { connectClient, Load, syncedTree, valueOf, withClient } from "../support/zookeeper-clients.ts";
 import { classPathOf, type EnsembleMember, type MemberKind, ZooKeeperEnsemble } from "../support/zookeeper-ensemble.ts";
@@ -210,7 +210,7 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
               "wchp",
               "mntr",
             ])
-              said[word] = comparableAnswer(await fourLetterWord(member.port, word));
+              said[word] = normalizeResponse(await fourLetterWord(member.port, word));
             const mode = await member.mode();
             answers[mode] = { ...answers[mode], [member.kind]: said };
           }
@@ -221,14 +221,11 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
     },
   );
 
-  test.runIf(hasKazoo && !brief)(
-    'kazoo and its recipes work, with clients on any member',
-    async () => {
-      await ensemble.start();
-      await runKazoo(ensemble.connect());
-      await expectEqualTrees();
-    },
-  );
+  test.runIf(hasKazoo && !brief)("kazoo and its recipes work, with clients on any member", async () => {
+    await ensemble.start();
+    await runKazoo(ensemble.connect());
+    await expectEqualTrees();
+  });
 
   // Members 2 and 3 win the election when their predecessor stops, and cover both implementations.
   describe.each([2, 3])("while member %i leads", (leading) => {
@@ -245,7 +242,7 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
       third = followers.find((member) => member !== learner) ?? leader;
     });
 
-    test('a write through any member is visible on all after a sync, and watches fire on all', async () => {
+    test("a write through any member is visible on all after a sync, and watches fire on all", async () => {
       const root = fresh();
       await withAll(
         async (clients) => {
@@ -337,7 +334,7 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
       );
     });
 
-    test('a session keeps its ephemeral znodes and watches when it fails over to the other implementation; the killed member rejoins by DIFF', async () => {
+    test("a session keeps its ephemeral znodes and watches when it fails over to the other implementation; the killed member rejoins by DIFF", async () => {
       const root = fresh();
       const moving = await connectTo(learner, third.kind === learner.kind ? leader : third);
       const events: string[] = [];
@@ -382,7 +379,7 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
     });
 
     test.skipIf(brief)(
-      'abandoned sessions expire on every member, and sessions that only ping stay alive',
+      "abandoned sessions expire on every member, and sessions that only ping stay alive",
       async () => {
         const root = fresh();
         await withAll(async (watchers) => {
@@ -448,7 +445,7 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
       await expectEqualTrees();
     });
 
-    test.runIf(absence === "long")('a learner that is far behind gets a snapshot', async () => {
+    test.runIf(absence === "long")("a learner that is far behind gets a snapshot", async () => {
       const path = fresh();
       await learner.kill();
       await withClient(only(leader), async (client) => {
@@ -480,7 +477,7 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
       },
     );
 
-    test('killing the leader under load loses no acknowledged write', async () => {
+    test("killing the leader under load loses no acknowledged write", async () => {
       await expectNothingLost(async (load) => {
         await leader.kill();
         await load.more(50);
@@ -492,7 +489,7 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
   });
 
   test.skipIf(brief).each([2, 3])(
-    'when leader %i is paused under load the others continue, and it rejoins as a follower',
+    "when leader %i is paused under load the others continue, and it rejoins as a follower",
     async (leading) => {
       await ensemble.ledBy(leading);
       const leader = ensemble.member(leading);

@@ -41,7 +41,7 @@ async function ensemble(): Promise<ZooKeeper> {
 test.runIf(classPath !== "").each([
   ["our member, through a restart of the member too", member],
   ["three members of ours, through kill -9 of their leader too", ensemble],
-] as const)('Apache Kafka 2.7.1 runs on %s', { timeout: 120_000 }, async (_name, startZooKeeper) => {
+] as const)("Apache Kafka 2.7.1 runs on %s", { timeout: 120_000 }, async (_name, startZooKeeper) => {
   const directory = temporaryDirectory();
   const zookeeper = await startZooKeeper();
   const port = await freePort();

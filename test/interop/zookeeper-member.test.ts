@@ -10,14 +10,14 @@ import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
 import {
   debianZooKeeperClassPath,
   hasDebianZooKeeper,
-  printedBy,
+  runDumpTool,
   startApacheZooKeeper,
 } from "../support/apache-zookeeper.ts";
 import { hasKazoo, runKazoo } from "../support/kazoo.ts";
 import { temporaryDirectory } from "../support/processes.ts";
 import { reportSkipped } from "../support/skipped.ts";
 import type { StandaloneServer } from "../support/zookeeper-client-suite.ts";
-import { converseWithZkCli } from "../support/zkcli.ts";
+import { checkZkCliSession } from "../support/zkcli.ts";
 import { startOurZooKeeper, type OurZooKeeper } from "../support/zookeeper-member.ts";
 
 /** Kafka 2.7.1 includes ZooKeeper 3.5.9. */
@@ -33,18 +33,14 @@ describe.runIf(hasKazoo)("kazoo, with its recipes", () => {
     ...(hasDebianZooKeeper
       ? [["Apache's server, which shows that the script asks for no more", () => startApacheZooKeeper()] as const]
       : []),
-  ] as const)(
-    'works against %s',
-    { timeout: 120_000 },
-    async (_name, startServer: () => Promise<StandaloneServer>) => {
-      const server = await startServer();
-      try {
-        await runKazoo(`127.0.0.1:${server.port}`);
-      } finally {
-        await server.stop();
-      }
-    },
-  );
+  ] as const)("works against %s", { timeout: 120_000 }, async (_name, startServer: () => Promise<StandaloneServer>) => {
+    const server = await startServer();
+    try {
+      await runKazoo(`127.0.0.1:${server.port}`);
+    } finally {
+      await server.stop();
+    }
+  });
 });
 
 describe.runIf(hasDebianZooKeeper)("zkCli on our member", () => {
@@ -56,8 +52,8 @@ describe.runIf(hasDebianZooKeeper)("zkCli on our member", () => {
 
   afterAll(() => server.stop());
 
-  test('creates, reads, lists, changes ACLs, deletes, and reports denied operations', () =>
-    converseWithZkCli(`127.0.0.1:${server.port}`));
+  test("creates, reads, lists, changes ACLs, deletes, and reports denied operations", () =>
+    checkZkCliSession(`127.0.0.1:${server.port}`));
 });
 
 const JUDGES = [
@@ -151,7 +147,7 @@ describe.each(JUDGES)("a data directory, with Apache ZooKeeper $version,", ({ cl
     const logs = files.filter((name) => name.startsWith("log."));
     expect(logs.length).toBeGreaterThan(1);
     const transactions = await Promise.all(
-      logs.map((name) => printedBy(classPath, logTool[0], ...logTool.slice(1), join(version2, name))),
+      logs.map((name) => runDumpTool(classPath, logTool[0], ...logTool.slice(1), join(version2, name))),
     );
     const text = transactions.join("");
     expect(text).not.toContain("CRC");
@@ -167,7 +163,7 @@ describe.each(JUDGES)("a data directory, with Apache ZooKeeper $version,", ({ cl
       expect(text).toMatch(shape);
     const snapshots = files.filter((name) => name.startsWith("snapshot."));
     for (const name of snapshots)
-      expect(await printedBy(classPath, "SnapshotFormatter", join(version2, name))).toContain(
+      expect(await runDumpTool(classPath, "SnapshotFormatter", join(version2, name))).toContain(
         "Session Details (sid, timeout, ephemeralCount):",
       );
     await server.stop();

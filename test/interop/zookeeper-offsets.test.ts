@@ -79,7 +79,7 @@ describe.runIf(hasKafkaPython && hasKazoo)("a consumer of 0.8.1", () => {
       expect(await kazooGet(cluster.zookeeper, znode(partition))).toBe(String(end));
   });
 
-  test('resumes from those offsets on another broker', async () => {
+  test("resumes from those offsets on another broker", async () => {
     expect(await client(2).committed?.(GROUP, TOPIC)).toEqual(await ends());
     await produce(30);
     const seen = await consume(3, 30);
@@ -88,7 +88,7 @@ describe.runIf(hasKafkaPython && hasKazoo)("a consumer of 0.8.1", () => {
     );
   });
 
-  test('resumes from an offset written directly to the znode', async () => {
+  test("resumes from an offset written directly to the znode", async () => {
     const end = (await ends()).get(0) ?? 0;
     await kazooSet(cluster.zookeeper, znode(0), "5");
     const seen = await consume(2, end - 5);
@@ -98,7 +98,7 @@ describe.runIf(hasKafkaPython && hasKazoo)("a consumer of 0.8.1", () => {
     expect(await kazooGet(cluster.zookeeper, znode(0))).toBe(String(end));
   });
 
-  test('finds no offset for a group that never committed, and never needs the offsets topic', async () => {
+  test("finds no offset for a group that never committed, and never needs the offsets topic", async () => {
     expect(await client(1).committed?.("of-nobody", TOPIC)).toEqual(new Map());
     expect(await cluster.exists("/brokers/topics/__consumer_offsets")).toBe(false);
   });

@@ -74,32 +74,29 @@ describe.skipIf(classPath === undefined)("a mixed ensemble with TLS and SASL bet
     directory.remove();
   });
 
-  test.each([2, 3])(
-    'led by member %d, an ACL set on one implementation is enforced by the other',
-    async (leader) => {
-      await ensemble.ledBy(leader);
-      for (const [user, from, to] of [
-        ["zoe", 1, 2],
-        ["li", 2, 1],
-      ]) {
-        const path = `/${user}-${leader}`;
-        await withClient(
-          ensemble.connect(from),
-          (client) => valueOf(client.create(path, null, { acl: CREATOR_ACL })),
-          secured(user),
-        );
-        const read = async (client) => (await client.sync(path)) && client.getACL(path);
-        const { value } = await withClient(ensemble.connect(to), read, secured(user));
-        expect(value.acl.map(({ id }) => `${id.scheme}:${id.id}`).toSorted()).toEqual([
-          `sasl:${user}`,
-          "x509:CN=client,O=Test",
-        ]);
-        const other = { security: { sasl: secured("ada").security.sasl } };
-        const refused = await withClient(ensemble.connect(to), (client) => client.getData(path), other);
-        expect(refused.code).toBe(ErrorCode.noAuth);
-      }
-    },
-  );
+  test.each([2, 3])("led by member %d, an ACL set on one implementation is enforced by the other", async (leader) => {
+    await ensemble.ledBy(leader);
+    for (const [user, from, to] of [
+      ["zoe", 1, 2],
+      ["li", 2, 1],
+    ]) {
+      const path = `/${user}-${leader}`;
+      await withClient(
+        ensemble.connect(from),
+        (client) => valueOf(client.create(path, null, { acl: CREATOR_ACL })),
+        secured(user),
+      );
+      const read = async (client) => (await client.sync(path)) && client.getACL(path);
+      const { value } = await withClient(ensemble.connect(to), read, secured(user));
+      expect(value.acl.map(({ id }) => `${id.scheme}:${id.id}`).toSorted()).toEqual([
+        `sasl:${user}`,
+        "x509:CN=client,O=Test",
+      ]);
+      const other = { security: { sasl: secured("ada").security.sasl } };
+      const refused = await withClient(ensemble.connect(to), (client) => client.getData(path), other);
+      expect(refused.code).toBe(ErrorCode.noAuth);
+    }
+  });
 
   test("Apache's shell and ours authenticate to each other's members, and a wrong password fails", async () => {
     const apache = (options, ...words) =>

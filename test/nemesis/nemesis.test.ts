@@ -7,11 +7,11 @@ import { realHost } from "../../src/host/real/host.ts";
 import { Prng } from "../../src/lib/prng.ts";
 import { FaultWorkload, hasFaultClients } from "../support/fault-workload.ts";
 import { reportSkipped } from "../support/skipped.ts";
-import { RecordsWork } from "./records.ts";
+import { RecordsWorkload } from "./records.ts";
 import { ServerCluster } from "./server-cluster.ts";
 import { ServerNetwork } from "./server-network.ts";
-import { drawFaults, Trouble } from "./trouble.ts";
-import { ZnodesWork } from "./znodes.ts";
+import { drawFaults, FaultInjector } from "./faults.ts";
+import { ZnodesWorkload } from "./znodes.ts";
 
 /**
  * Fault injection on real processes. Three servers, each in its own network namespace, run a ZooKeeper
@@ -28,44 +28,44 @@ import { ZnodesWork } from "./znodes.ts";
  */
 const SEED = Number(process.env["NEMESIS_SEED"] ?? randomInt(1, 1_000_000));
 const ROUNDS = Number(process.env["NEMESIS_ROUNDS"] ?? 5);
-const FAULTS_A_ROUND = 4;
+const FAULTS_PER_ROUND = 4;
 const ROUND_MS = 8000;
 const CALM_MS = 2000;
 
-const lacking = await ServerNetwork.lacks();
-if (lacking !== undefined) reportSkipped(`the nemesis of real processes: ${lacking}`);
+const unavailable = await ServerNetwork.unavailableReason();
+if (unavailable !== undefined) reportSkipped(`the nemesis of real processes: ${unavailable}`);
 if (!hasFaultClients) reportSkipped("other clients in the nemesis: they need kcat and confluent-kafka");
 
-describe.runIf(lacking === undefined)(`three servers under faults, NEMESIS_SEED=${SEED}`, () => {
+describe.runIf(unavailable === undefined)(`three servers under faults, NEMESIS_SEED=${SEED}`, () => {
   const draws = new Prng(SEED);
   const failures: Error[] = [];
   // A violation that a client detects fails the test instead of ending the process.
   const host: Host = { ...realHost({ logLevel: "silent" }), fail: (reason) => void failures.push(reason) };
   let cluster: ServerCluster;
-  let records: RecordsWork;
-  let znodes: ZnodesWork;
+  let records: RecordsWorkload;
+  let znodes: ZnodesWorkload;
   let others: FaultWorkload | undefined;
 
   beforeAll(async () => {
     cluster = await ServerCluster.start(3);
-    records = new RecordsWork(cluster, host, draws.fork("records"));
-    znodes = new ZnodesWork(cluster, host, draws.fork("znodes"));
+    records = new RecordsWorkload(cluster, host, draws.fork("records"));
+    znodes = new ZnodesWorkload(cluster, host, draws.fork("znodes"));
     await records.begin();
     znodes.begin();
     if (hasFaultClients) others = await FaultWorkload.begin(cluster.bootstrap);
-    await together();
+    await waitForRecovery();
   }, 120_000);
 
   afterAll(async () => {
     await others?.kill();
-    await cluster?.remove({ keeps: process.env["NEMESIS_KEEP"] !== undefined });
+    await cluster?.remove({ keepFiles: process.env["NEMESIS_KEEP"] !== undefined });
   }, 60_000);
 
-  async function together(): Promise<void> {
+  async function waitForRecovery(): Promise<void> {
     try {
-      await Promise.all([records.together(), znodes.together(), others?.more(20)]);
+      await Promise.all([records.waitForRecovery(), znodes.waitForRecovery(), others?.more(20)]);
     } catch (error) {
-      throw new Error(`${String(error)}\n${cluster.lastWords(15)}`, { cause: error });
+      throw new Error(`${String(error)}\n${cluster.recentOutput(15)}`, { cause: error });
     }
     expect(failures).toEqual([]);
   }
@@ -74,43 +74,46 @@ describe.runIf(lacking === undefined)(`three servers under faults, NEMESIS_SEED=
     `the cluster converges and all clients make progress after each of ${ROUNDS} rounds of faults`,
     { timeout: ROUNDS * 180_000 },
     async () => {
-      const trouble = new Trouble(cluster, { controller: () => records.controller, leader: () => records.leader });
+      const injector = new FaultInjector(cluster, {
+        controller: () => records.controller,
+        leader: () => records.leader,
+      });
       const faults = draws.fork("faults");
       for (let round = 0; round < ROUNDS; round++) {
-        await records.look();
+        await records.refreshMetadata();
         await sleep(CALM_MS);
-        await trouble.run(drawFaults(faults, { count: FAULTS_A_ROUND, withinMs: ROUND_MS }));
-        await together();
+        await injector.run(drawFaults(faults, { count: FAULTS_PER_ROUND, withinMs: ROUND_MS }));
+        await waitForRecovery();
       }
       console.log(
-        `seed ${SEED}: ${[...trouble.happened].map(([kind, count]) => `${kind} ${count}`).join(", ")}; ${records.acknowledged} records acknowledged, ${records.read} read, ${znodes.answers} answers of the ensemble`,
+        `seed ${SEED}: ${[...injector.counts].map(([kind, count]) => `${kind} ${count}`).join(", ")}; ${records.acknowledged} records acknowledged, ${records.read} read, ${znodes.answers} answers of the ensemble`,
       );
     },
   );
 
   test(
-    'third-party clients lose no acknowledged record, idempotent writes have no duplicates, and the group consumes everything',
+    "third-party clients lose no acknowledged record, idempotent writes have no duplicates, and the group consumes everything",
     { timeout: 240_000 },
     async ({ skip }) => {
       if (others === undefined) return skip();
-      await others.expectKept();
+      await others.expectNothingLost();
       await others.leave();
     },
   );
 
   test(
-    'replicas are identical, and hold the acknowledged and the consumed records in order',
+    "replicas are identical, and hold the acknowledged and the consumed records in order",
     { timeout: 240_000 },
     async () => {
-      await records.rest();
-      await znodes.rest();
+      await records.stop();
+      await znodes.stop();
       for (const server of cluster.servers) await cluster.stop(server, "broker");
       records.check();
     },
   );
 
   test(
-    'ZooKeeper members share one history, which explains every response, watch event and session',
+    "ZooKeeper members share one history, which explains every response, watch event and session",
     { timeout: 240_000 },
     async () => {
       await Promise.all(cluster.servers.map((server) => cluster.stop(server, "member")));

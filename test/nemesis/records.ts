@@ -20,7 +20,7 @@ const REPLICAS = 3;
 const PACE = { window: 4, pauseMsMax: 20, valueBytesMax: 800, largeBytes: 60_000 } as const;
 const TIMEOUT_MS = 4000;
 /** Allows for a 4 s session timeout, a 3 s replica lag limit, elections, and a leader rebalance every 5 s. */
-const TOGETHER_MS_MAX = 60_000;
+const CONVERGENCE_MS_MAX = 60_000;
 
 /**
  * Runs the simulation's producers, consumers and checkers against real brokers.
@@ -33,11 +33,11 @@ const TOGETHER_MS_MAX = 60_000;
  * 4. The final log agrees with the producer's acknowledgements (`checkWritten`).
  * 5. The final log agrees with the records that the consumer received (`checkRead`).
  */
-export class RecordsWork {
+export class RecordsWorkload {
   readonly #cluster: ServerCluster;
   readonly #host: Host;
   readonly #draws: Prng;
-  readonly #judge: ClusterClient;
+  readonly #observer: ClusterClient;
   readonly #producers: (IdempotentProducer | PlainProducer)[] = [];
   readonly #readers: PartitionReader[] = [];
 
@@ -45,12 +45,12 @@ export class RecordsWork {
     this.#cluster = cluster;
     this.#host = host;
     this.#draws = draws;
-    this.#judge = this.#client("judge");
+    this.#observer = this.#client("judge");
   }
 
   async begin(): Promise<void> {
     for (const [name, partitions] of Object.entries(PARTITIONS)) {
-      await makeTopic(this.#judge, {
+      await makeTopic(this.#observer, {
         name,
         partitions,
         replicas: REPLICAS,
@@ -99,24 +99,26 @@ export class RecordsWork {
 
   /** From the most recent metadata. */
   get controller(): number | undefined {
-    return this.#judge.controllerId < 0 ? undefined : this.#judge.controllerId;
+    return this.#observer.controllerId < 0 ? undefined : this.#observer.controllerId;
   }
 
   get leader(): number | undefined {
-    const leader = this.#judge.partition(SAFE, 0)?.leader ?? -1;
+    const leader = this.#observer.partition(SAFE, 0)?.leader ?? -1;
     return leader < 0 ? undefined : leader;
   }
 
   /** Refreshes the metadata, so that faults can target the current controller and leader. */
-  async look(): Promise<void> {
-    await this.#judge.refresh(SAFE);
+  async refreshMetadata(): Promise<void> {
+    await this.#observer.refresh(SAFE);
   }
 
   /** Waits until invariant 1 holds and every producer makes progress. */
-  async together(): Promise<void> {
+  async waitForRecovery(): Promise<void> {
     let complaint: string | undefined = "no answer";
     const agreed = async (): Promise<boolean> => {
-      const answers = await Promise.all(this.#cluster.servers.map((id) => orUndefined(this.#judge.describe(id, null))));
+      const answers = await Promise.all(
+        this.#cluster.servers.map((id) => orUndefined(this.#observer.describe(id, null))),
+      );
       const controllers = new Set(answers.map((answer) => answer?.controllerId));
       complaint = answers
         .map((answer, index) =>
@@ -127,17 +129,17 @@ export class RecordsWork {
         complaint = `the controller is ${[...controllers].join(" or ")}`;
       return complaint === undefined;
     };
-    await eventually("the cluster comes together", agreed, TOGETHER_MS_MAX).catch((error: unknown) => {
+    await eventually("the cluster converges", agreed, CONVERGENCE_MS_MAX).catch((error: unknown) => {
       throw new Error(`${String(error)}: ${complaint}`);
     });
     const before = this.#producers.map(({ acknowledged }) => acknowledged.size);
-    await eventually("every producer goes on", () =>
+    await eventually("every producer makes progress", () =>
       this.#producers.every(({ acknowledged }, index) => acknowledged.size >= (before[index] ?? 0) + 10),
     );
   }
 
   /** Stops the clients once every record is acknowledged and consumed. */
-  async rest(): Promise<void> {
+  async stop(): Promise<void> {
     await Promise.all(this.#producers.map((producer) => producer.rest()));
     const wanted = (reader: PartitionReader): number =>
       Math.max(
@@ -151,16 +153,16 @@ export class RecordsWork {
     await eventually("all that was acknowledged is read", () =>
       this.#readers.every((reader) => reader.position >= wanted(reader)),
     );
-    await this.#together();
+    await this.#waitForLogEnd();
     await Promise.all(this.#readers.map((reader) => reader.rest()));
-    await this.#judge.close();
+    await this.#observer.close();
   }
 
   /**
    * Unacknowledged records may follow the last acknowledged one, so wait until the consumers stop
    * advancing.
    */
-  async #together(): Promise<void> {
+  async #waitForLogEnd(): Promise<void> {
     const ends = (): string => this.#readers.map(({ position }) => position).join();
     let [before, since] = [ends(), performance.now()];
     await eventually("readers are at the end", () => {

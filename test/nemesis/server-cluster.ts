@@ -7,15 +7,15 @@ import { packageRoot } from "../support/package-root.ts";
 import { temporaryDirectory, ServerProcess } from "../support/processes.ts";
 import { ServerNetwork } from "./server-network.ts";
 
-export const HALVES = ["member", "broker"] as const;
-export type Half = (typeof HALVES)[number];
+export const ROLES = ["member", "broker"] as const;
+export type Role = (typeof ROLES)[number];
 
-const SCRIPTS: Readonly<Record<Half, string>> = {
+const SCRIPTS: Readonly<Record<Role, string>> = {
   member: "zookeeper-server-start.sh",
   broker: "kafka-server-start.sh",
 };
 /** Relative to a server's directory. */
-const FILES: Readonly<Record<Half, string>> = {
+const FILES: Readonly<Record<Role, string>> = {
   member: "config/zookeeper.properties",
   broker: "config/server.properties",
 };
@@ -72,7 +72,7 @@ export class ServerCluster {
 
   static async start(servers: number): Promise<ServerCluster> {
     const cluster = new ServerCluster(await ServerNetwork.create(servers));
-    for (const server of cluster.servers) for (const half of HALVES) cluster.start(server, half);
+    for (const server of cluster.servers) for (const role of ROLES) cluster.start(server, role);
     return cluster;
   }
 
@@ -93,70 +93,70 @@ export class ServerCluster {
     return filesOfDirectory(`server ${server}`, this.#root(server));
   }
 
-  isRunning(server: number, half: Half): boolean {
-    return this.#processes.get(`${server} ${half}`)?.running === true;
+  isRunning(server: number, role: Role): boolean {
+    return this.#processes.get(`${server} ${role}`)?.running === true;
   }
 
-  start(server: number, half: Half): void {
-    if (this.isRunning(server, half)) return;
+  start(server: number, role: Role): void {
+    if (this.isRunning(server, role)) return;
     const [command, ...args] = [
       ...this.network.on(server),
-      join(packageRoot, "bin", SCRIPTS[half]),
-      join(this.#root(server), FILES[half]),
+      join(packageRoot, "bin", SCRIPTS[role]),
+      join(this.#root(server), FILES[role]),
     ];
-    const said = createWriteStream(join(this.#root(server), `${half}.out`), { flags: "a" });
+    const said = createWriteStream(join(this.#root(server), `${role}.out`), { flags: "a" });
     this.#processes.set(
-      `${server} ${half}`,
+      `${server} ${role}`,
       new ServerProcess(command, args, { onLine: (line) => said.write(`${line}\n`) }),
     );
   }
 
   /** Sends SIGKILL, even if the process is paused. */
-  async kill(server: number, half: Half): Promise<void> {
-    this.#paused.delete(`${server} ${half}`);
-    await this.#processes.get(`${server} ${half}`)?.stop("SIGKILL");
+  async kill(server: number, role: Role): Promise<void> {
+    this.#paused.delete(`${server} ${role}`);
+    await this.#processes.get(`${server} ${role}`)?.stop("SIGKILL");
   }
 
   /** Sends SIGTERM and waits for the exit. */
-  async stop(server: number, half: Half): Promise<void> {
-    this.resume(server, half);
-    await this.#processes.get(`${server} ${half}`)?.stop();
+  async stop(server: number, role: Role): Promise<void> {
+    this.resume(server, role);
+    await this.#processes.get(`${server} ${role}`)?.stop();
   }
 
   /** SIGSTOP. */
-  pause(server: number, half: Half): void {
-    if (!this.isRunning(server, half)) return;
-    this.#paused.add(`${server} ${half}`);
-    this.#processes.get(`${server} ${half}`)?.child.kill("SIGSTOP");
+  pause(server: number, role: Role): void {
+    if (!this.isRunning(server, role)) return;
+    this.#paused.add(`${server} ${role}`);
+    this.#processes.get(`${server} ${role}`)?.child.kill("SIGSTOP");
   }
 
-  resume(server: number, half: Half): void {
-    if (this.#paused.delete(`${server} ${half}`)) this.#processes.get(`${server} ${half}`)?.child.kill("SIGCONT");
+  resume(server: number, role: Role): void {
+    if (this.#paused.delete(`${server} ${role}`)) this.#processes.get(`${server} ${role}`)?.child.kill("SIGCONT");
   }
 
   /** Resumes or restarts every process and removes all network partitions. */
   async heal(): Promise<void> {
     await this.network.heal();
     for (const server of this.servers) {
-      for (const half of HALVES) {
-        this.resume(server, half);
-        this.start(server, half);
+      for (const role of ROLES) {
+        this.resume(server, role);
+        this.start(server, role);
       }
     }
   }
 
   /** The last log lines of every process, for failure messages. */
-  lastWords(lines: number): string {
+  recentOutput(lines: number): string {
     return [...this.#processes]
       .map(([name, { output }]) => `--- ${name}\n${output.split("\n").slice(-lines).join("\n")}`)
       .join("\n");
   }
 
-  /** Removes the cluster. With `keeps`, its files stay. */
-  async remove({ keeps = false } = {}): Promise<void> {
-    for (const server of this.servers) for (const half of HALVES) await this.kill(server, half);
+  /** Removes the cluster. With `keepFiles`, its files stay. */
+  async remove({ keepFiles = false } = {}): Promise<void> {
+    for (const server of this.servers) for (const role of ROLES) await this.kill(server, role);
     await this.network.remove();
-    if (keeps) console.log(`the servers' files are left in ${this.#directory.path}`);
+    if (keepFiles) console.log(`the servers' files are left in ${this.#directory.path}`);
     else this.#directory.remove();
   }
 

@@ -22,7 +22,7 @@ export class ServerNetwork {
   }
 
   /** Returns the reason why this machine cannot create the network, or undefined if it can. */
-  static async lacks(): Promise<string | undefined> {
+  static async unavailableReason(): Promise<string | undefined> {
     if (process.platform !== "linux") return "network namespaces are Linux's";
     if (process.getuid?.() !== 0) return "it wants to be root, for network namespaces";
     const name = `odr-try-${process.pid}`;
@@ -47,7 +47,7 @@ export class ServerNetwork {
   }
 
   /** Silently drops all traffic to and from this server until `heal`. */
-  async cutOff(server: number): Promise<void> {
+  async isolate(server: number): Promise<void> {
     await this.#once(
       `cut ${server}`,
       ["link", "set", this.#link(server), "down"],
@@ -56,7 +56,7 @@ export class ServerNetwork {
   }
 
   /** Drops the packets that `from` sends to `to`, in that direction only. */
-  async part(from: number, to: number): Promise<void> {
+  async partition(from: number, to: number): Promise<void> {
     const route = ["blackhole", `${this.addresses[to - 1]}/32`];
     const at = ["-n", this.#namespace(from), "route"];
     await this.#once(`part ${from} ${to}`, [...at, "add", ...route], [...at, "del", ...route]);

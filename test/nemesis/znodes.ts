@@ -31,7 +31,7 @@ export interface ZnodesOutcome {
  * 3. So is every watch event (`WatchCheck`).
  * 4. Sessions and syncs keep ZooKeeper's guarantees (`checkSessions`, `checkSyncs`).
  */
-export class ZnodesWork {
+export class ZnodesWorkload {
   readonly #cluster: ServerCluster;
   readonly #tap = new ClientTap({
     get nowMs() {
@@ -65,7 +65,7 @@ export class ZnodesWork {
   }
 
   /** Waits until every client receives responses again. */
-  async together(): Promise<void> {
+  async waitForRecovery(): Promise<void> {
     const heardBy = ({ name }: Worker): number =>
       this.#tap.transcripts.filter(({ client }) => client === name).reduce((sum, { heard }) => sum + heard.length, 0);
     const before = this.#workers.map((worker) => heardBy(worker));
@@ -74,7 +74,7 @@ export class ZnodesWork {
     );
   }
 
-  async rest(): Promise<void> {
+  async stop(): Promise<void> {
     await Promise.all(this.#workers.map((worker) => worker.rest()));
     await Promise.all(this.#workers.map((worker) => worker.client.close()));
   }
@@ -88,7 +88,7 @@ export class ZnodesWork {
       snapshots: MEMBER_FILES,
     }));
     const disks = new Histories(members);
-    // A member with a proposal that no other member has gets a snapshot from the next leader, but keeps the
+    // A member with a proposal that no other member has gets a snapshot from the next leader, but keepFiles the
     // proposal in its log.
     disks.snapshotsOnDisk();
     const histories = [...disks.all()];

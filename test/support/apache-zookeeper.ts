@@ -101,7 +101,7 @@ const EXACT =
  * Normalizes a four-letter word's response so that two servers can be compared. Connection lines come
  * first.
  */
-export function comparableAnswer(answer: string): string[] {
+export function normalizeResponse(answer: string): string[] {
   const text = answer
     .replaceAll(/-odradek-[^,]*|-[0-9a-f]{40}/g, "-<build>")
     .replaceAll(/at \w{3} \w{3} [^:]*:[^:]*:\d\d \w+ \d+/g, "at <date>");
@@ -124,7 +124,7 @@ export function comparableAnswer(answer: string): string[] {
 }
 
 /** Runs one of Apache's classes that dump data files, and returns its output. */
-export async function printedBy(
+export async function runDumpTool(
   classPath: string,
   tool: "LogFormatter" | "persistence.TxnLogToolkit" | "SnapshotFormatter",
   ...args: readonly string[]

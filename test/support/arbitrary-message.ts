@@ -99,7 +99,7 @@ const TIME_MS_MAX = 5000;
  * Runs a decoder and checks that it finishes quickly and does not allocate what a length field merely
  * claims.
  */
-export function frugally<T>(decode: () => T): T {
+export function expectBoundedCost<T>(decode: () => T): T {
   const [before, start] = [process.memoryUsage().arrayBuffers, performance.now()];
   const result = decode();
   const [grown, elapsed] = [process.memoryUsage().arrayBuffers - before, performance.now() - start];

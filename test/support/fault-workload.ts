@@ -98,7 +98,7 @@ export class FaultWorkload {
   }
 
   /** Stops the producers and checks invariants 1 to 5. */
-  async expectKept(): Promise<void> {
+  async expectNothingLost(): Promise<void> {
     const { idempotent, plain } = this.#producers;
     await Promise.all([idempotent.finish(), plain.finish()]);
     expect([...idempotent.failures.slice(0, 3), ...plain.failures.slice(0, 3)]).toEqual([]);
@@ -112,8 +112,8 @@ export class FaultWorkload {
       const repeated = await this.#stored(PLAIN, partition);
       expect([...new Set(repeated.map(({ record }) => record))]).toEqual(inOrder(plain, partition));
 
-      expectWhereTold(idempotent, partition, once);
-      expectWhereTold(plain, partition, repeated);
+      expectAcknowledgedOffsets(idempotent, partition, once);
+      expectAcknowledgedOffsets(plain, partition, repeated);
 
       await this.#groupIsAt(Array.from({ length: partition + 1 }, (_, at) => (at === partition ? once.length : 0)));
       const untold = (): readonly Stored[] =>
@@ -214,7 +214,7 @@ async function knows(address: string, topics: readonly string[]): Promise<boolea
 }
 
 /** Checks invariant 2. */
-function expectWhereTold({ offsets }: ProducerHistory, partition: number, stored: readonly Stored[]): void {
+function expectAcknowledgedOffsets({ offsets }: ProducerHistory, partition: number, stored: readonly Stored[]): void {
   const at = new Map(stored.map(({ offset, record }) => [offset, record]));
   const elsewhere = [...(offsets[partition] ?? [])].filter(([n, offset]) => at.get(offset) !== `${partition} ${n}`);
   expect(offsets[partition]?.size).toBeGreaterThan(0);

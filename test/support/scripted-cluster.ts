@@ -86,7 +86,7 @@ export class ScriptedCluster {
   }
 
   /** Returns and clears the recorded requests, except those of the connection handshake. */
-  takeAsked(): string[] {
+  takeRequests(): string[] {
     return this.asked.splice(0).filter((one) => !one.includes("ApiVersions") && !one.includes("Metadata"));
   }
 

@@ -8,7 +8,7 @@ const MAY_MOUNT =
   spawnSync("unshare", ["-rm", "mount", "-t", "tmpfs", "-o", "size=64k", "none", "/mnt"]).status === 0;
 
 /** Whether this machine allows a private mount (user namespaces). Warns if it does not. */
-export function maySmallDisk(): boolean {
+export function canMountSmallDisk(): boolean {
   if (!MAY_MOUNT) reportSkipped("what needs a disk of a few megabytes: unshare -rm can't mount a tmpfs here");
   return MAY_MOUNT;
 }

@@ -4,7 +4,7 @@ import { expect } from "vitest";
 import { run } from "./processes.ts";
 
 /** Makes keys, certificates and stores with openssl and keytool, in a directory of its own. */
-export class Workshop {
+export class StoreFactory {
   readonly #directory: string;
 
   constructor(directory: string) {

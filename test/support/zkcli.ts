@@ -33,7 +33,7 @@ const CONVERSATION: readonly (readonly [command: string, answer: string | RegExp
  * Runs one session of Apache's zkCli 3.8.0 against `host:port,…` and checks its output. /cli must not exist
  * yet.
  */
-export async function converseWithZkCli(connect: string): Promise<void> {
+export async function checkZkCliSession(connect: string): Promise<void> {
   const commands = CONVERSATION.map(([command]) => `${command}\n`).join("");
   const { stdout, stderr } = await run(
     "java",

@@ -46,7 +46,7 @@ export function clientSuite(startServer: () => Promise<StandaloneServer>): void 
     return client;
   }
 
-  test('creates, reads, writes, lists and deletes znodes, and returns errors as codes', async () => {
+  test("creates, reads, writes, lists and deletes znodes, and returns errors as codes", async () => {
     const client = await connect();
     expect(await client.create("/a", null)).toEqual({ ok: true, value: "/a" });
     expect(await client.create("/a", null)).toEqual({ ok: false, code: ErrorCode.nodeExists });
@@ -64,7 +64,7 @@ export function clientSuite(startServer: () => Promise<StandaloneServer>): void 
     expect(await client.getACL("/a")).toMatchObject({ ok: true, value: { acl: OPEN_ACL } });
   });
 
-  test('a multi is atomic, and reports which operation failed', async () => {
+  test("a multi is atomic, and reports which operation failed", async () => {
     const client = await connect();
     const done = await client.multi([
       createOp("/m", null),
@@ -106,7 +106,7 @@ export function clientSuite(startServer: () => Promise<StandaloneServer>): void 
     expect(events).toEqual(["exist 1", "data 3"]);
   });
 
-  test('an ephemeral znode is deleted when its session closes, and not before', async () => {
+  test("an ephemeral znode is deleted when its session closes, and not before", async () => {
     const [client, other] = [await connect(), await connect()];
     await client.create("/e", null, { flags: CreateFlag.ephemeral });
     expect(await other.exists("/e")).toMatchObject({ ok: true, value: { ephemeralOwner: client.session?.id } });
@@ -115,7 +115,7 @@ export function clientSuite(startServer: () => Promise<StandaloneServer>): void 
     expect(await client.exists("/e")).toEqual({ ok: false, code: ErrorCode.connectionLoss });
   });
 
-  test('a new client resumes a session with its id and password', async () => {
+  test("a new client resumes a session with its id and password", async () => {
     const first = await connect();
     await first.create("/kept", null, { flags: CreateFlag.ephemeral });
     const { session } = first;
@@ -125,7 +125,7 @@ export function clientSuite(startServer: () => Promise<StandaloneServer>): void 
     expect(await second.exists("/kept")).toMatchObject({ ok: true, value: { ephemeralOwner: session?.id } });
   });
 
-  test('the session, its watches and pending requests survive a kill and restart of the server', async () => {
+  test("the session, its watches and pending requests survive a kill and restart of the server", async () => {
     // The server caps the timeout at twenty ticks, and restarts it when the server starts.
     const client = await connect({ sessionTimeoutMs: 30_000 });
     const events: WatchEvent[] = [];
@@ -142,7 +142,7 @@ export function clientSuite(startServer: () => Promise<StandaloneServer>): void 
     expect(events).toEqual([{ type: EventType.nodeDataChanged, path: "/r" }]);
   });
 
-  test('reports an expired session, fails its requests, and opens a new session', async () => {
+  test("reports an expired session, fails its requests, and opens a new session", async () => {
     const client = await connect();
     let expired = 0;
     client.listen({ expired: () => (expired += 1) });

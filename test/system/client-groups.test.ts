@@ -6,7 +6,7 @@ import {
   node24,
   platformaticKafka,
 } from "../support/client-matrix/drivers/node.ts";
-import { judgeClient, judgeFailover } from "../support/client-matrix/judge.ts";
+import { testClient, testFailover } from "../support/client-matrix/judge.ts";
 import { StartedCluster } from "../support/local-cluster.ts";
 import { startCluster } from "../support/odradek-cluster.ts";
 
@@ -24,10 +24,10 @@ describe("on a cluster", () => {
 
   afterAll(() => cluster?.close());
 
-  judgeClient("kafkajs", () => ({ cluster, client: kafkaJs(cluster.bootstrap) }));
+  testClient("kafkajs", () => ({ cluster, client: kafkaJs(cluster.bootstrap) }));
 
   describe.runIf(newerNode !== undefined)("on Node 24", () => {
-    judgeClient("@platformatic/kafka", () => ({
+    testClient("@platformatic/kafka", () => ({
       cluster,
       client: platformaticKafka(cluster.bootstrap, newerNode ?? ""),
     }));
@@ -53,7 +53,7 @@ test("groups outlive the broker that coordinates them", { timeout: 180_000 }, as
   // One whose brokers stay down when they are killed.
   const cluster = await startCluster();
   try {
-    await judgeFailover(cluster, [
+    await testFailover(cluster, [
       kafkaJs(cluster.bootstrap),
       ...(newerNode === undefined ? [] : [platformaticKafka(cluster.bootstrap, newerNode)]),
     ]);

@@ -4,7 +4,7 @@ import { Kafka, logLevel } from "kafkajs";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { call, connectNodeClient, zookeeper } from "../support/node-zookeeper-client.ts";
 import { eventually, freePort, ServerProcess, temporaryDirectory } from "../support/processes.ts";
-import { maySmallDisk, SmallDisk } from "../support/small-disk.ts";
+import { canMountSmallDisk, SmallDisk } from "../support/small-disk.ts";
 import { startOurZooKeeper } from "../support/zookeeper-member.ts";
 
 /** Servers on a disk that is really full, or may really not be written. */
@@ -44,7 +44,7 @@ async function serves(server: ServerProcess, line: string): Promise<void> {
   });
 }
 
-describe.skipIf(!maySmallDisk())("a full disk", () => {
+describe.skipIf(!canMountSmallDisk())("a full disk", () => {
   test("stops a broker in plain words, and what was acknowledged is there once it has room", async () => {
     const [small, member, port] = [await disk(40), await startOurZooKeeper(), await freePort()];
     onTestFinished(() => member.stop());
@@ -147,7 +147,7 @@ async function refusal(
   return [await server.ended(), server.output.trimEnd().split("\n").at(-1) ?? ""];
 }
 
-describe.skipIf(!maySmallDisk())("a directory that may not be written", () => {
+describe.skipIf(!canMountSmallDisk())("a directory that may not be written", () => {
   test("ends the start of a broker and of a member with one plain line and exit code 1", async () => {
     const [small, member] = [await disk(8), await startOurZooKeeper()];
     onTestFinished(() => member.stop());

@@ -69,6 +69,6 @@ test.runIf(hasFaultClients)(
     expect((await odradek(words("topics describe --internal"))).stdout).not.toContain("throttled");
     await cluster.broker(4).stop();
     await workload.more(5);
-    await workload.expectKept();
+    await workload.expectNothingLost();
   },
 );

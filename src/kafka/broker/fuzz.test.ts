@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { arbitraryStruct, frugally, hostileBytes, SEED } from "../../../test/support/arbitrary-message.ts";
+import { arbitraryStruct, expectBoundedCost, hostileBytes, SEED } from "../../../test/support/arbitrary-message.ts";
 import { interpretRead, interpretWrite } from "../../codec/interpret.ts";
 import { Reader } from "../../codec/reader.ts";
 import type { Fields } from "../../codec/model.ts";
@@ -60,7 +60,10 @@ describe.each(messages)("%s", (_name, schema) => {
       fc.assert(
         fc.property(bytes, (input) => {
           const [compiled, plain] = [new Reader(input), new Reader(input)];
-          const values = frugally(() => [schema.read(compiled, version), interpretRead(schema, version, plain)]);
+          const values = expectBoundedCost(() => [
+            schema.read(compiled, version),
+            interpretRead(schema, version, plain),
+          ]);
           expect(compiled.bad).toBe(plain.bad);
           expect(compiled.position).toBeLessThanOrEqual(input.length);
           if (!compiled.bad) expect(values[0]).toEqual(values[1]);
@@ -107,7 +110,7 @@ describe("records", () => {
     };
     fc.assert(
       fc.property(hostileBytes(fc.oneof(batch, message)), (input) => {
-        frugally(() => {
+        expectBoundedCost(() => {
           validateRecords(Buffer.from(input), rules, 1);
           checkReplicated(input);
           for (const version of [0, 3, 7, 11]) checkProduceFormat(input, version);
@@ -141,7 +144,7 @@ describe("log directory files and __consumer_offsets records", () => {
     );
     fc.assert(
       fc.property(any, any, fc.boolean(), (key, value, tombstone) => {
-        frugally(() => {
+        expectBoundedCost(() => {
           decodeRecord(key, tombstone ? null : value);
           decodeSnapshot(value);
           for (const parse of [parseOffsets, parseLeaderEpochs]) {
@@ -170,7 +173,7 @@ describe("the consumer protocol", () => {
     );
     fc.assert(
       fc.property(hostileBytes(fc.constantFrom(subscription, assignment)), (input) => {
-        frugally(() => [decodeSubscription(input), decodeAssignment(input), subscribedTopics(input)]);
+        expectBoundedCost(() => [decodeSubscription(input), decodeAssignment(input), subscribedTopics(input)]);
       }),
       { numRuns: 2000, seed: SEED },
     );

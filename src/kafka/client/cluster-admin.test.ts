@@ -78,9 +78,9 @@ test("reports no reassignments if unsupported or unauthorized, and follows a mov
     return refuse(ErrorCode.NOT_CONTROLLER);
   });
   cluster.on(2, listPartitionReassignments, () => refuse(0));
-  cluster.takeAsked();
+  cluster.takeRequests();
   await cluster.world.settle(admin.topics({ internal: false }));
-  expect([...new Set(cluster.takeAsked())]).toEqual([
+  expect([...new Set(cluster.takeRequests())]).toEqual([
     "1: ListPartitionReassignments 0",
     "2: ListPartitionReassignments 0",
   ]);
@@ -280,7 +280,7 @@ test("sends broker config requests to that broker and others to any, and names c
     },
     { name: "other", value: null, source: "UNKNOWN", readOnly: true, sensitive: false, synonyms: [] },
   ]);
-  expect(cluster.takeAsked().toSorted()).toEqual([
+  expect(cluster.takeRequests().toSorted()).toEqual([
     "1: DescribeConfigs 4",
     "2: DescribeConfigs 4",
     "3: DescribeConfigs 4",
@@ -315,7 +315,7 @@ test("sends broker config requests to that broker and others to any, and names c
     { name: "c", configOperation: 2, value: "x" },
     { name: "d", configOperation: 3, value: "y" },
   ];
-  expect([changed, cluster.takeAsked()]).toEqual([
+  expect([changed, cluster.takeRequests()]).toEqual([
     [[{ resourceType: 4, resourceName: "2", configs }], false],
     ["2: IncrementalAlterConfigs 1"],
   ]);
@@ -343,7 +343,7 @@ test("requests offsets once per leader, keeps query order, and returns error cod
     [1, 0, 11, 0],
     [0, 0, 1, 0],
   ]);
-  expect(cluster.takeAsked().toSorted()).toEqual(["1: ListOffsets 8", "2: ListOffsets 8"]);
+  expect(cluster.takeRequests().toSorted()).toEqual(["1: ListOffsets 8", "2: ListOffsets 8"]);
   expect((await cluster.world.settle(admin.offsets([at(1)], "earliest", { readCommitted: true })))[0]).toMatchObject({
     offset: 12,
     timestamp: 1,

@@ -71,7 +71,7 @@ test("describe and delete use each group's coordinator and preserve order", asyn
   expect(await cluster.world.settle(admin.delete(["g3", "g1"]))).toEqual([0, ErrorCode.NON_EMPTY_GROUP]);
   expect(
     cluster
-      .takeAsked()
+      .takeRequests()
       .filter((one) => !one.includes("Find"))
       .toSorted(),
   ).toEqual([

@@ -192,7 +192,7 @@ test("waits for a loading coordinator, and follows one that moves or fails", asy
     ],
   });
   await loading.cluster.world.settle(loading.member.join());
-  expect(loading.cluster.takeAsked().filter((one) => one.includes("FindCoordinator"))).toHaveLength(1);
+  expect(loading.cluster.takeRequests().filter((one) => one.includes("FindCoordinator"))).toHaveLength(1);
 
   const moved = await stage();
   moved.cluster.on(1, joinGroup, () => {
@@ -207,7 +207,7 @@ test("waits for a loading coordinator, and follows one that moves or fails", asy
     };
   });
   await moved.cluster.world.settle(moved.member.join());
-  expect(moved.cluster.takeAsked().filter((one) => one.includes("JoinGroup"))).toEqual([
+  expect(moved.cluster.takeRequests().filter((one) => one.includes("JoinGroup"))).toEqual([
     "1: JoinGroup 9",
     "2: JoinGroup 9",
   ]);
@@ -370,14 +370,14 @@ test("retries a commit with the next coordinator even if its first partition has
       })),
     };
   });
-  created.takeAsked();
+  created.takeRequests();
   await created.world.settle(
     member.commit([
       { topic: "t", partition: 0, offset: 7 },
       { topic: "t", partition: 1, offset: 8 },
     ]),
   );
-  expect(created.takeAsked()).toEqual(["1: OffsetCommit 9", "1: FindCoordinator 5", "1: OffsetCommit 9"]);
+  expect(created.takeRequests()).toEqual(["1: OffsetCommit 9", "1: FindCoordinator 5", "1: OffsetCommit 9"]);
 });
 
 test("reads committed offsets in both response formats, and rejects with error names", async () => {
@@ -434,7 +434,7 @@ test("leaves in both request formats; a static or never-joined member sends noth
   }
   const { cluster, member } = await stage({}, { instanceId: "i" });
   await cluster.world.settle(member.join());
-  cluster.takeAsked();
+  cluster.takeRequests();
   await cluster.world.settle(member.leave());
-  expect(cluster.takeAsked()).toEqual([]);
+  expect(cluster.takeRequests()).toEqual([]);
 });

@@ -90,11 +90,11 @@ test('"any" skips failed or silent brokers, and falls back to the bootstrap list
   await cluster.world.settle(client.metadata([]));
   cluster.node(2).kill();
   await cluster.world.settle(client.send("any", listGroups, listing));
-  expect(cluster.takeAsked()).toEqual(["1: ListGroups 5", "3: ListGroups 5"]);
+  expect(cluster.takeRequests()).toEqual(["1: ListGroups 5", "3: ListGroups 5"]);
   cluster.node(3).kill();
   cluster.on(1, listGroups, () => none);
   await cluster.world.settle(client.send("any", listGroups, listing));
-  expect(cluster.takeAsked()).toEqual(["1: ListGroups 5"]);
+  expect(cluster.takeRequests()).toEqual(["1: ListGroups 5"]);
   cluster.node(1).kill();
   expect(
     errorCode(await cluster.world.settle(client.send("any", listGroups, listing).catch((error: unknown) => error))),
@@ -132,9 +132,9 @@ test("looks up an unreachable broker again, since its address may have changed",
     ],
     topics: [],
   }));
-  cluster.takeAsked();
+  cluster.takeRequests();
   await cluster.world.settle(client.send(2, listGroups, listing));
-  expect(cluster.takeAsked()).toEqual(["3: ListGroups 5"]);
+  expect(cluster.takeRequests()).toEqual(["3: ListGroups 5"]);
 });
 
 test("caches the controller until it is forgotten", async () => {
@@ -148,7 +148,7 @@ test("caches the controller until it is forgotten", async () => {
   await cluster.world.settle(create());
   client.forgetController();
   await cluster.world.settle(create());
-  expect(cluster.takeAsked().map((one) => one[0])).toEqual(["2", "2", "3"]);
+  expect(cluster.takeRequests().map((one) => one[0])).toEqual(["2", "2", "3"]);
 });
 
 test("cached leader epochs never decrease, except for a recreated topic", async () => {
@@ -195,7 +195,7 @@ test("finds the leader again after each leader-moved error and after a broker fa
     scriptLeader(cluster, to, ErrorCode.NONE);
     cluster.topics = [topicLedBy("t", [to], index + 1)];
     expect(await cluster.world.settle(queryLeader(client))).toBe(ErrorCode.NONE);
-    expect(cluster.takeAsked()).toEqual([`${from}: ListOffsets 8`, `${to}: ListOffsets 8`]);
+    expect(cluster.takeRequests()).toEqual([`${from}: ListOffsets 8`, `${to}: ListOffsets 8`]);
   }
   cluster.node(1).kill();
   cluster.topics = [topicLedBy("t", [3], 9)];
@@ -231,7 +231,7 @@ test("returns a non-retriable error code immediately", async () => {
   cluster.topics = [topicLedBy("t", [1])];
   scriptLeader(cluster, 1, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
   expect(await cluster.world.settle(queryLeader(cluster.client()))).toBe(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
-  expect(cluster.takeAsked()).toHaveLength(1);
+  expect(cluster.takeRequests()).toHaveLength(1);
 });
 
 test("finds a coordinator in both request formats, and caches it until it has moved", async () => {
@@ -263,10 +263,10 @@ test("finds a coordinator in both request formats, and caches it until it has mo
       );
     await ask();
     await ask();
-    expect(cluster.takeAsked()).toEqual([`1: FindCoordinator ${last}`, "2: DeleteGroups 2", "2: DeleteGroups 2"]);
+    expect(cluster.takeRequests()).toEqual([`1: FindCoordinator ${last}`, "2: DeleteGroups 2", "2: DeleteGroups 2"]);
     coordinator = 3;
     await ask();
-    expect(cluster.takeAsked().map((one) => one.slice(0, 10))).toEqual([
+    expect(cluster.takeRequests().map((one) => one.slice(0, 10))).toEqual([
       "2: DeleteG",
       expect.stringMatching(/^.: FindCoo$/),
       "3: DeleteG",
@@ -297,7 +297,7 @@ test("retries a loading coordinator without forgetting it, and looks for a missi
       { retryTimeoutMs },
     );
   await cluster.world.settle(ask(cluster.client(), 1000));
-  expect(cluster.takeAsked().map((one) => one.split(" ")[1])).toEqual([
+  expect(cluster.takeRequests().map((one) => one.split(" ")[1])).toEqual([
     "FindCoordinator",
     "DeleteGroups",
     "DeleteGroups",
@@ -313,7 +313,7 @@ test("retries a loading coordinator without forgetting it, and looks for a missi
   expect(errorCode(await cluster.world.settle(ask(cluster.client(), 450).catch((error: unknown) => error)))).toBe(
     "COORDINATOR_NOT_AVAILABLE",
   );
-  expect(cluster.takeAsked().length).toBeGreaterThan(3);
+  expect(cluster.takeRequests().length).toBeGreaterThan(3);
 });
 
 test("a slow request blocks only its own channel", async () => {

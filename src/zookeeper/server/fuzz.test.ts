@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { arbitraryStruct, frugally, hostileBytes, SEED } from "../../../test/support/arbitrary-message.ts";
+import { arbitraryStruct, expectBoundedCost, hostileBytes, SEED } from "../../../test/support/arbitrary-message.ts";
 import { interpretRead, interpretWrite } from "../../codec/interpret.ts";
 import type { Fields } from "../../codec/model.ts";
 import { Reader } from "../../codec/reader.ts";
@@ -51,7 +51,7 @@ describe.each(schemas.map((schema): [string, Schema<Fields>] => [schema.name, sc
     fc.assert(
       fc.property(hostileBytes(value.map((drawn) => schema.encode(drawn))), (input) => {
         const [compiled, plain] = [new Reader(input), new Reader(input)];
-        const values = frugally(() => [schema.read(compiled), interpretRead(schema, 0, plain)]);
+        const values = expectBoundedCost(() => [schema.read(compiled), interpretRead(schema, 0, plain)]);
         expect([compiled.bad, compiled.position <= input.length]).toEqual([plain.bad, true]);
         if (!compiled.bad) expect(values[0]).toEqual(values[1]);
       }),
@@ -85,7 +85,7 @@ describe("client input", () => {
     ]);
     fc.assert(
       fc.property(hostileBytes(fc.constantFrom(connect, writer.finishBuffer())), (input) => {
-        frugally(() => [
+        expectBoundedCost(() => [
           decodeConnectRequest(input),
           decodeMulti(input),
           decodeMultiRead(input),
@@ -107,7 +107,7 @@ describe("peer input", () => {
     const greeting = encodeInitialMessage(3, { host: "localhost", port: 3888 });
     fc.assert(
       fc.property(hostileBytes(fc.constantFrom(notification, notification.subarray(4), greeting)), (input) => {
-        frugally(() => [decodeNotification(input), decodeInitialMessage(input)]);
+        expectBoundedCost(() => [decodeNotification(input), decodeInitialMessage(input)]);
       }),
       RUNS,
     );
@@ -158,7 +158,7 @@ describe("file input", () => {
     const listener = { watchEvent: () => undefined, quotaExceeded: () => undefined };
     fc.assert(
       fc.property(hostileBytes(fc.constant(txn.payload)), (input) => {
-        frugally(() => {
+        expectBoundedCost(() => {
           transactions.decodeTransaction(input);
           new TreeReader(new DataTree({ emulate353Ttl, extendedTypes }, listener), 1000).push(Buffer.from(input));
         });

@@ -51,7 +51,7 @@ export async function writeModern(cluster: KafkaCluster, modern: ClientUnderTest
  * 3. With `limited`, 2 also holds for a fetch size smaller than a batch. Apache Kafka 2.7.1 fails this with
  *    some clients.
  */
-export function judgeFormats(name: string, subject: () => FormatSubject, options: { readonly limited: boolean }): void {
+export function testFormats(name: string, subject: () => FormatSubject, options: { readonly limited: boolean }): void {
   describe(name, () => {
     let it: FormatSubject;
 
@@ -59,7 +59,7 @@ export function judgeFormats(name: string, subject: () => FormatSubject, options
       it = subject();
     });
 
-    test('a modern client reads its records unchanged, with every codec', async () => {
+    test("a modern client reads its records unchanged, with every codec", async () => {
       const judge = async (codec: Codec): Promise<void> => {
         const topic = `formats-${slug(name)}-${codec}`;
         await it.cluster.createTopic(topic, 1);
@@ -75,11 +75,11 @@ export function judgeFormats(name: string, subject: () => FormatSubject, options
       await expectRead({ from: 0, count: BATCH * it.client.codecs.length });
     });
 
-    test('reads from the middle of a batch', async () => {
+    test("reads from the middle of a batch", async () => {
       await Promise.all(it.client.codecs.map((_codec, index) => expectRead({ from: index * BATCH + 150, count: 10 })));
     });
 
-    test.runIf(options.limited)('reads with a fetch size smaller than a batch', async () => {
+    test.runIf(options.limited)("reads with a fetch size smaller than a batch", async () => {
       await expectRead({ from: 0, count: BATCH * it.client.codecs.length, fetchBytes: 1000 });
     });
 

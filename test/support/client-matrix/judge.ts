@@ -30,85 +30,85 @@ const RECORDS = 100;
  * Registers the tests of invariants 1 to 6 for one client. They share a group and run in order. `subject`
  * is called when the tests run.
  */
-export function judgeClient(
+export function testClient(
   name: string,
   subject: () => Subject,
   options: { readonly staticMembers?: boolean; readonly cooperativeMembers?: boolean } = {},
 ): void {
   describe(name, () => {
-    let story: GroupUnderTest;
+    let tested: GroupUnderTest;
     let client: ClientUnderTest;
 
     beforeAll(() => {
       const { cluster, client: judged } = subject();
       client = judged;
-      story = new GroupUnderTest(cluster, { name: slug(name), partitions: PARTITIONS });
+      tested = new GroupUnderTest(cluster, { name: slug(name), partitions: PARTITIONS });
     });
 
-    afterAll(() => story?.close());
+    afterAll(() => tested?.close());
 
     test("three members share a topic's partitions", async () => {
-      await createTopic(subject(), story.topic, PARTITIONS);
+      await createTopic(subject(), tested.topic, PARTITIONS);
       // Start all members at once, to avoid extra rebalances.
-      for (let member = 0; member < 3; member++) story.join(client);
-      await story.shared();
+      for (let member = 0; member < 3; member++) tested.join(client);
+      await tested.shared();
     });
 
-    test('records of every codec are consumed once and committed', async () => {
-      await Promise.all(client.codecs.map((codec) => story.produce(client, RECORDS, { codec })));
-      await story.seenOnce();
-      await story.committed();
+    test("records of every codec are consumed once and committed", async () => {
+      await Promise.all(client.codecs.map((codec) => tested.produce(client, RECORDS, { codec })));
+      await tested.seenOnce();
+      await tested.committed();
     });
 
-    test('a killed member is replaced after its session timeout, and its committed records are not redelivered', async () => {
-      await story.kill(story.members[0] as Consumer);
-      await story.produce(client, 30);
-      await story.shared(TAKEOVER_MS_MAX);
-      await story.seenOnce();
-      await story.committed();
+    test("a killed member is replaced after its session timeout, and its committed records are not redelivered", async () => {
+      await tested.kill(tested.members[0] as Consumer);
+      await tested.produce(client, 30);
+      await tested.shared(TAKEOVER_MS_MAX);
+      await tested.seenOnce();
+      await tested.committed();
     });
 
-    test('a member that stops cleanly is replaced before its session timeout', async () => {
-      const [leaving] = story.members;
-      await story.stop(leaving as Consumer);
-      await story.shared(LEAVE_MS_MAX);
-      await story.produce(client, 30);
-      await story.seenOnce();
+    test("a member that stops cleanly is replaced before its session timeout", async () => {
+      const [leaving] = tested.members;
+      await tested.stop(leaving as Consumer);
+      await tested.shared(LEAVE_MS_MAX);
+      await tested.produce(client, 30);
+      await tested.seenOnce();
     });
 
-    test('after the last member leaves, the group is empty and its offsets equal the log end offsets', async () => {
-      const stored = await story.committed();
-      await story.stop(story.members[0] as Consumer);
-      await eventually("the group is empty", async () => (await story.observer.group(story.group)).state === "Empty");
+    test("after the last member leaves, the group is empty and its offsets equal the log end offsets", async () => {
+      const stored = await tested.committed();
+      await tested.stop(tested.members[0] as Consumer);
+      await eventually("the group is empty", async () => (await tested.observer.group(tested.group)).state === "Empty");
       if (client.committed !== undefined)
-        return expect(await client.committed(story.group, story.topic)).toEqual(stored);
+        return expect(await client.committed(tested.group, tested.topic)).toEqual(stored);
       // This client cannot fetch committed offsets, so check that a new member resumes from them.
-      const returning = story.join(client);
-      await story.produce(client, 30);
-      await story.seenOnce();
-      await story.committed();
-      await story.stop(returning);
+      const returning = tested.join(client);
+      await tested.produce(client, 30);
+      await tested.seenOnce();
+      await tested.committed();
+      await tested.stop(returning);
     });
 
     test.runIf(options.staticMembers === true)(
-      'a static member that restarts within its session timeout keeps its partitions without a rebalance',
+      "a static member that restarts within its session timeout keeps its partitions without a rebalance",
       async () => {
-        const stays = story.join(client, { instanceId: "stays" });
-        const restarts = story.join(client, { instanceId: "restarts" });
-        await story.shared();
+        const stays = tested.join(client, { instanceId: "stays" });
+        const restarts = tested.join(client, { instanceId: "restarts" });
+        await tested.shared();
         const [before, assignments] = [[...restarts.assigned], stays.assignments];
-        await story.stop(restarts);
-        const again = story.join(client, { instanceId: "restarts" });
-        await story.shared();
-        await story.produce(client, 30);
-        await story.seenOnce();
+        await tested.stop(restarts);
+        const again = tested.join(client, { instanceId: "restarts" });
+        await tested.shared();
+        await tested.produce(client, 30);
+        await tested.seenOnce();
         expect([...again.assigned]).toEqual(before);
         expect(stays.assignments).toBe(assignments);
       },
     );
 
     test.runIf(options.cooperativeMembers === true)(
-      'cooperative members keep their partitions while others join and leave',
+      "cooperative members keep their partitions while others join and leave",
       async () => {
         const { cluster } = subject();
         const cooperative = new GroupUnderTest(cluster, { name: `${slug(name)}-cooperative`, partitions: 6 });
@@ -142,37 +142,40 @@ export function judgeClient(
 }
 
 /** A group and the client that its members use. */
-export interface Judged {
+export interface ClientGroup {
   readonly client: ClientUnderTest;
-  readonly story: GroupUnderTest;
+  readonly tested: GroupUnderTest;
 }
 
 /** Starts two members in each group, and waits until they have consumed and committed some records. */
-export async function gather(cluster: BrokersView, groups: readonly Judged[]): Promise<void> {
-  const begin = async ({ client, story }: Judged): Promise<void> => {
-    await createTopic({ cluster, client }, story.topic, story.partitions);
-    for (let member = 0; member < 2; member++) story.join(client);
-    await story.shared();
-    await story.produce(client, 30);
-    await story.seenOnce();
-    await story.committed();
+export async function startGroups(cluster: BrokersView, groups: readonly ClientGroup[]): Promise<void> {
+  const begin = async ({ client, tested }: ClientGroup): Promise<void> => {
+    await createTopic({ cluster, client }, tested.topic, tested.partitions);
+    for (let member = 0; member < 2; member++) tested.join(client);
+    await tested.shared();
+    await tested.produce(client, 30);
+    await tested.seenOnce();
+    await tested.committed();
   };
   await Promise.all(groups.map((judged) => begin(judged)));
 }
 
-/** Checks invariant 7 after `happens` has disrupted the groups' coordinator. */
-export async function outlive(groups: readonly Judged[], happens: () => Promise<unknown>): Promise<void> {
-  await happens();
-  const goOn = async ({ client, story }: Judged): Promise<void> => {
-    await story.produce(client, 30, { repeatable: true });
-    await story.seenOnce();
-    await story.shared();
-    await story.committed();
+/** Checks invariant 7 after `disrupt` has disrupted the groups' coordinator. */
+export async function expectGroupsSurvive(
+  groups: readonly ClientGroup[],
+  disrupt: () => Promise<unknown>,
+): Promise<void> {
+  await disrupt();
+  const goOn = async ({ client, tested }: ClientGroup): Promise<void> => {
+    await tested.produce(client, 30, { repeatable: true });
+    await tested.seenOnce();
+    await tested.shared();
+    await tested.committed();
     // A member whose session expired during the fault may only rejoin now.
-    await story.produce(client, 30, { repeatable: true });
-    await story.seenOnce();
-    await story.committed();
-    await eventually("the group is stable", async () => (await story.observer.group(story.group)).state === "Stable");
+    await tested.produce(client, 30, { repeatable: true });
+    await tested.seenOnce();
+    await tested.committed();
+    await eventually("the group is stable", async () => (await tested.observer.group(tested.group)).state === "Stable");
   };
   await Promise.all(groups.map((judged) => goOn(judged)));
 }
@@ -181,27 +184,27 @@ export async function outlive(groups: readonly Judged[], happens: () => Promise<
  * Creates a group for each client on one coordinator, kills that broker, checks invariant 7, and restarts
  * it.
  */
-export async function judgeFailover(cluster: KafkaCluster, clients: readonly ClientUnderTest[]): Promise<void> {
-  const groups: Judged[] = [];
+export async function testFailover(cluster: KafkaCluster, clients: readonly ClientUnderTest[]): Promise<void> {
+  const groups: ClientGroup[] = [];
   try {
     const coordinator = await new Observer(cluster).coordinator("failover");
     for (const client of clients)
-      groups.push({ client, story: await coordinatedBy(cluster, coordinator, `failover-${slug(client.name)}`) });
-    await gather(cluster, groups);
-    await outlive(groups, () => coordinator.kill());
+      groups.push({ client, tested: await coordinatedBy(cluster, coordinator, `failover-${slug(client.name)}`) });
+    await startGroups(cluster, groups);
+    await expectGroupsSurvive(groups, () => coordinator.kill());
     if (coordinator.kind === "apache") await cluster.forgotten(coordinator.id);
     await coordinator.start();
-    for (const { story } of groups) await cluster.inSync(story.topic);
+    for (const { tested } of groups) await cluster.inSync(tested.topic);
   } finally {
-    await Promise.all(groups.map(({ story }) => story.close()));
+    await Promise.all(groups.map(({ tested }) => tested.close()));
   }
 }
 
 /** Finds a group name that this broker coordinates. */
 async function coordinatedBy(cluster: KafkaCluster, broker: ClusterBroker, name: string): Promise<GroupUnderTest> {
   for (let attempt = 0; attempt < 100; attempt++) {
-    const story = new GroupUnderTest(cluster, { name: `${name}-${attempt}`, partitions: PARTITIONS });
-    if ((await story.observer.coordinator(story.group)).id === broker.id) return story;
+    const tested = new GroupUnderTest(cluster, { name: `${name}-${attempt}`, partitions: PARTITIONS });
+    if ((await tested.observer.coordinator(tested.group)).id === broker.id) return tested;
   }
   throw new Error(`no group of broker ${broker.id}'s`);
 }

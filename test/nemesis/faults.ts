@@ -1,34 +1,34 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Prng } from "../../src/lib/prng.ts";
-import { HALVES, type Half, type ServerCluster } from "./server-cluster.ts";
+import { ROLES, type Role, type ServerCluster } from "./server-cluster.ts";
 
-export const FAULT_KINDS = ["kill", "bounce", "pause", "stop", "cutOff", "part", "partOneWay"] as const;
+export const FAULT_KINDS = ["kill", "bounce", "pause", "stop", "isolate", "partition", "partitionOneWay"] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
 
 /**
  * The range of each fault's duration in ms, from brief to well beyond the session and replica lag timeouts.
  */
-const LENGTHS: Readonly<Record<FaultKind, readonly [number, number]>> = {
+const DURATIONS_MS: Readonly<Record<FaultKind, readonly [number, number]>> = {
   kill: [500, 8000],
   bounce: [1, 1],
   pause: [200, 8000],
   stop: [1, 3000],
-  cutOff: [500, 9000],
-  part: [500, 8000],
-  partOneWay: [500, 8000],
+  isolate: [500, 9000],
+  partition: [500, 8000],
+  partitionOneWay: [500, 8000],
 };
 
-const WHO = ["any", "any", "controller", "leader"] as const;
-const WHAT: readonly (readonly Half[])[] = [HALVES, HALVES, ["broker"], ["member"]];
+const TARGETS = ["any", "any", "controller", "leader"] as const;
+const ROLE_SETS: readonly (readonly Role[])[] = [ROLES, ROLES, ["broker"], ["member"]];
 
 export interface Fault {
   readonly kind: FaultKind;
   readonly atMs: number;
   readonly forMs: number;
-  readonly who: (typeof WHO)[number];
+  readonly who: (typeof TARGETS)[number];
   /** A random number that selects the server. */
-  readonly dice: number;
-  readonly halves: readonly Half[];
+  readonly serverChoice: number;
+  readonly roles: readonly Role[];
 }
 
 export function drawFaults(
@@ -37,32 +37,32 @@ export function drawFaults(
 ): Fault[] {
   return Array.from({ length: count }, (): Fault => {
     const kind = draws.pick(FAULT_KINDS);
-    const [least, most] = LENGTHS[kind];
+    const [least, most] = DURATIONS_MS[kind];
     return {
       kind,
       atMs: draws.below(withinMs),
       forMs: draws.between(least, most),
-      who: draws.pick(WHO),
-      dice: draws.below(1000),
-      halves: draws.pick(WHAT),
+      who: draws.pick(TARGETS),
+      serverChoice: draws.below(1000),
+      roles: draws.pick(ROLE_SETS),
     };
   }).toSorted((a, b) => a.atMs - b.atMs);
 }
 
-export interface Known {
+export interface Targets {
   readonly controller: () => number | undefined;
   readonly leader: () => number | undefined;
 }
 
 /** Injects a round's faults on schedule. Faults may overlap, so the end of one may undo another early. */
-export class Trouble {
-  readonly happened = new Map<FaultKind, number>();
+export class FaultInjector {
+  readonly counts = new Map<FaultKind, number>();
   readonly #cluster: ServerCluster;
-  readonly #known: Known;
+  readonly #targets: Targets;
 
-  constructor(cluster: ServerCluster, known: Known) {
+  constructor(cluster: ServerCluster, targets: Targets) {
     this.#cluster = cluster;
-    this.#known = known;
+    this.#targets = targets;
   }
 
   /** Resolves when the last fault has ended and the cluster is healed. */
@@ -71,27 +71,27 @@ export class Trouble {
     await this.#cluster.heal();
   }
 
-  async #one({ kind, atMs, forMs, who, dice, halves }: Fault): Promise<void> {
+  async #one({ kind, atMs, forMs, who, serverChoice, roles }: Fault): Promise<void> {
     await sleep(atMs);
     const { servers, network } = this.#cluster;
-    const any = 1 + (dice % servers.length);
-    const server = (who === "any" ? undefined : this.#known[who]()) ?? any;
+    const any = 1 + (serverChoice % servers.length);
+    const server = (who === "any" ? undefined : this.#targets[who]()) ?? any;
     const other = 1 + (server % servers.length);
-    const each = async (act: (half: Half) => unknown): Promise<void> => {
-      await Promise.all(halves.map((half) => act(half)));
+    const each = async (act: (role: Role) => unknown): Promise<void> => {
+      await Promise.all(roles.map((role) => act(role)));
     };
-    this.happened.set(kind, (this.happened.get(kind) ?? 0) + 1);
+    this.counts.set(kind, (this.counts.get(kind) ?? 0) + 1);
     switch (kind) {
       case "kill":
       case "bounce":
-        await each((half) => this.#cluster.kill(server, half));
+        await each((role) => this.#cluster.kill(server, role));
         await sleep(forMs);
-        await each((half) => this.#cluster.start(server, half));
+        await each((role) => this.#cluster.start(server, role));
         return;
       case "pause":
-        await each((half) => this.#cluster.pause(server, half));
+        await each((role) => this.#cluster.pause(server, role));
         await sleep(forMs);
-        await each((half) => this.#cluster.resume(server, half));
+        await each((role) => this.#cluster.resume(server, role));
         return;
       case "stop":
         // Only the broker: stopping its ZooKeeper member first would delay its shutdown.
@@ -99,19 +99,19 @@ export class Trouble {
         await sleep(forMs);
         this.#cluster.start(server, "broker");
         return;
-      case "cutOff":
-        await network.cutOff(server);
+      case "isolate":
+        await network.isolate(server);
         await sleep(forMs);
         await network.heal();
         return;
-      case "part":
-        await network.part(other, server);
-        await network.part(server, other);
+      case "partition":
+        await network.partition(other, server);
+        await network.partition(server, other);
         await sleep(forMs);
         await network.heal();
         return;
-      case "partOneWay":
-        await network.part(server, other);
+      case "partitionOneWay":
+        await network.partition(server, other);
         await sleep(forMs);
         await network.heal();
     }
