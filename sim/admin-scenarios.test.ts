@@ -63,11 +63,11 @@ test("added partitions get leaders and accept writes, and the next controller co
       );
     }
     // Kill the controller while it is creating the partitions.
-    const creations = s.heard("Creating partitions").length;
-    const asked = grow(controller, 5).catch(() => undefined);
-    await s.world.run({ until: () => s.heard("Creating partitions").length > creations, withinMs: 3000 });
+    const creations = s.logLines("Creating partitions").length;
+    const pending = grow(controller, 5).catch(() => undefined);
+    await s.world.run({ until: () => s.logLines("Creating partitions").length > creations, withinMs: 3000 });
     s.kill(controller);
-    await s.world.settle(asked);
+    await s.world.settle(pending);
     await s.run(6000);
     await s.world.settle(s.client.describe(other, []));
     expect(s.client.controllerId).not.toBe(controller);
@@ -186,14 +186,14 @@ test("an offline partition gets a leader by enabling unclean elections or by Ele
     expect(s.leader("u")).toBeUndefined();
     const elect = async (electionType: number, topic: string) => {
       await s.world.settle(s.client.describe(1, []));
-      const answer = await s.world.settle(
+      const response = await s.world.settle(
         s.client.send(s.client.controllerId, electLeaders, 2, {
           electionType,
           topicPartitions: [{ topic, partitions: [0] }],
           timeoutMs: 3000,
         }),
       );
-      return answer.replicaElectionResults[0]?.partitionResult[0]?.errorCode;
+      return response.replicaElectionResults[0]?.partitionResult[0]?.errorCode;
     };
     expect(await elect(1, "u")).toBe(NONE);
     await s.until("broker 3 leads u", () => s.leader("u") === 3);
@@ -208,10 +208,10 @@ test("an offline partition gets a leader by enabling unclean elections or by Ele
 });
 
 test("a broker that missed deletions before the controller died drops those topics, and gets a recreated one's new id and partitions", async () => {
-  await Scenario.play({ topics: ["kept", "remade"], remade: ["gone", "remade"] }, async (s) => {
+  await Scenario.play({ topics: ["kept", "remade"], recreated: ["gone", "remade"] }, async (s) => {
     const controller = await s.controller();
-    const [holder, deaf] = s.others(controller);
-    const toldBy = async (broker: number) => {
+    const [holder, unreachable] = s.others(controller);
+    const topicsKnownTo = async (broker: number) => {
       const { topics } = await s.world.settle(
         s.client.send(broker, metadata, 12, {
           topics: null,
@@ -224,17 +224,17 @@ test("a broker that missed deletions before the controller died drops those topi
     };
     await s.topic("kept", { assignments: [[controller]] });
     for (const topic of ["gone", "remade"]) await s.topic(topic, { assignments: [[holder], [holder]] });
-    const before = await toldBy(deaf);
-    s.world.net.partition([s.cluster.node(controller)], [s.cluster.node(deaf)]);
+    const before = await topicsKnownTo(unreachable);
+    s.world.net.partition([s.cluster.node(controller)], [s.cluster.node(unreachable)]);
     for (const topic of ["gone", "remade"]) await s.world.settle(removeTopic(s.client, topic));
-    await s.until("both are deleted", () => s.heard("Deleted topic").length === 2);
+    await s.until("both are deleted", () => s.logLines("Deleted topic").length === 2);
     await s.topic("remade", { assignments: [[holder]] });
-    expect(await toldBy(deaf)).toEqual(before);
+    expect(await topicsKnownTo(unreachable)).toEqual(before);
     s.kill(controller);
     await s.run(10_000);
-    const after = await toldBy(deaf);
+    const after = await topicsKnownTo(unreachable);
     expect([...after.keys()]).toEqual(["kept", "remade"]);
-    expect(after).toEqual(await toldBy(holder));
+    expect(after).toEqual(await topicsKnownTo(holder));
     expect(after.get("remade")?.topicId).not.toBe(before.get("remade")?.topicId);
     await s.finish();
   });

@@ -27,7 +27,7 @@ test("an isolated leader acknowledges no acks=all write, and truncates its unrep
     await s.until("the old leader follows", () => s.replica(1, "t")?.isLeader === false);
     expect(await s.write(1, "t", ["refused"])).toBe(NOT_LEADER_OR_FOLLOWER);
     expect((await s.finish()).get("t-0")).toEqual(["both1", "both2", "new1", "new2"]);
-    expect(s.heard("Truncated follower log", 1)).not.toEqual([]);
+    expect(s.logLines("Truncated follower log", 1)).not.toEqual([]);
   });
 });
 
@@ -75,7 +75,7 @@ test("logs that diverged over several epochs are truncated to their common prefi
     s.start(third);
     s.start(first);
     expect((await s.finish()).get("t-0")).toEqual(["all", "second", "second-again"]);
-    expect(s.heard("Requesting the end offset of an older leader epoch", third)).not.toEqual([]);
+    expect(s.logLines("Requesting the end offset of an older leader epoch", third)).not.toEqual([]);
   });
 });
 
@@ -153,7 +153,7 @@ test("a follower that was down while the leader's log start passed its log end r
     await s.until("old segments are gone", () => (s.replica(1, "t")?.log.startOffset ?? 0) > 10);
     s.start(3);
     await s.until("all are in sync", () => s.isr("t").join() === "1,2,3");
-    expect(s.heard("Fetch offset out of range", 3)).not.toEqual([]);
+    expect(s.logLines("Fetch offset out of range", 3)).not.toEqual([]);
     await s.finish();
   });
 });
@@ -176,7 +176,7 @@ test("a follower that truncates part of one fetch response serves the rest of it
     s.cluster.node(late).resume();
     await s.until("the late one has all", () => s.replica(late, "t")?.log.endOffset === 4);
     s.kill(first);
-    await s.until("it has truncated its log", () => s.heard("Truncated follower log", late).length > 0);
+    await s.until("it has truncated its log", () => s.logLines("Truncated follower log", late).length > 0);
     expect(await s.write(next, "t", ["new"])).toBe(NONE);
     s.kill(next);
     await s.until("the late one leads", () => s.leader("t") === late);
@@ -184,13 +184,13 @@ test("a follower that truncates part of one fetch response serves the rest of it
       topic: "t",
       partition: 0,
       retained: false,
-      mayGo: false,
+      mayBeTruncated: false,
       maxWaitMs: 100,
       maxBytes: 1_000_000,
     });
     reader.start();
     await s.until("all is read", () => reader.position === 4);
-    await s.world.settle(reader.rest());
+    await s.world.settle(reader.stop());
     expect([...reader.seen.values()]).toEqual(["all", "one", "two", "new"]);
     expect((await s.finish()).get("t-0")).toEqual(["all", "one", "two", "new"]);
   });
@@ -209,13 +209,13 @@ test("an ISR change whose response is lost in a controller crash is retried with
     await s.until("the follower is out", () => s.isr("t").length === 2);
     s.world.net.heal();
     await s.until("the follower is back", () => s.isr("t").length === 3);
-    const written = s.heard("Altered ISRs", controller).length;
+    const written = s.logLines("Altered ISRs", controller).length;
     await loseFollower("second");
     s.world.net.clog(s.cluster.node(controller), s.cluster.node(leader), 60_000);
-    await s.until("the controller has written the ISR", () => s.heard("Altered ISRs", controller).length > written);
+    await s.until("the controller has written the ISR", () => s.logLines("Altered ISRs", controller).length > written);
     expect(s.isr("t").length).toBe(3);
     s.kill(controller);
-    await s.until("the next controller", () => s.heard("Controller is ready").length > 1);
+    await s.until("the next controller", () => s.logLines("Controller is ready").length > 1);
     // The next controller may be the follower that the leader cannot reach.
     s.world.net.heal();
     await s.until("the leader has its response", () => !s.isr("t").includes(controller));
@@ -270,16 +270,16 @@ test("a rolling restart hands over leadership, and producers resume within a sec
       await s.until("all are in sync", () => producers.every((_, partition) => s.isr("t", partition).length === 3));
     }
     for (const producer of producers) {
-      await s.world.settle(producer.rest());
+      await s.world.settle(producer.stop());
       expect(producer.created).toBeGreaterThan(100);
       expect(
-        [...producer.answers.keys()].filter(
+        [...producer.responseCounts.keys()].filter(
           (code) => code !== undefined && code !== NONE && code !== NOT_LEADER_OR_FOLLOWER,
         ),
       ).toEqual([]);
       expect(producer.longestGapMs).toBeLessThan(1000);
     }
-    expect(s.heard("Controlled shutdown succeeded").length).toBe(3);
+    expect(s.logLines("Controlled shutdown succeeded").length).toBe(3);
     const logs = await s.finish();
     for (const [partition, { created }] of producers.entries())
       expect(logs.get(`t-${partition}`)).toEqual(
@@ -317,7 +317,7 @@ for (const part of ["leader", "follower", "controller"] as const) {
         await s.until("records are acknowledged again", () => producer.acknowledged.size > before + 20);
         await s.until("all are in sync", () => s.isr("t").length === 3);
       }
-      await s.world.settle(producer.rest());
+      await s.world.settle(producer.stop());
       expect((await s.finish()).get("t-0")).toEqual(
         Array.from({ length: producer.created }, (_, index) => `p:${index}`),
       );
@@ -346,7 +346,7 @@ test("a broker that lost power and its session recovers its records from the oth
       s.start(broker);
       await s.until("all are in sync", () => s.isr("t").length === 3);
     }
-    await s.world.settle(producer.rest());
+    await s.world.settle(producer.stop());
     expect((await s.finish()).get("t-0")).toEqual(Array.from({ length: producer.created }, (_, index) => `p:${index}`));
   });
 });
@@ -375,7 +375,7 @@ test("replacing every server in turn with an empty one of the same name and id l
         for (const node of server) s.cluster.restart(node);
         await s.until("all are in sync", () => s.isr("t").length === 3);
       }
-      await s.world.settle(producer.rest());
+      await s.world.settle(producer.stop());
       expect((await s.finish()).get("t-0")).toEqual(
         Array.from({ length: producer.created }, (_, index) => `p:${index}`),
       );
@@ -412,7 +412,7 @@ test("a controller that restarts undetected does not keep leading in the same ep
     node.disk.options.latencyMs = [0.02, 0.2];
     s.start(leader);
     await world.settle(written);
-    await s.until("it is the controller again", () => s.heard("Controller is ready", leader).length > 1);
+    await s.until("it is the controller again", () => s.logLines("Controller is ready", leader).length > 1);
     world.net.heal();
     await s.until("there is a leader", () => s.leader("t") !== undefined);
     expect(s.leader("t")).not.toBe(leader);
@@ -466,7 +466,7 @@ test("after all brokers die, two that restart elect a leader and accept writes w
     expect(await s.write(first, "t", ["before"])).toBe(NONE);
     for (const broker of [first, second, away]) s.kill(broker);
     s.start(first);
-    await s.until("one is the controller", () => s.heard("Controller is ready", first).length > 1);
+    await s.until("one is the controller", () => s.logLines("Controller is ready", first).length > 1);
     s.start(second);
     await s.until(
       "a live leader",
@@ -481,22 +481,22 @@ test("after all brokers die, two that restart elect a leader and accept writes w
 test("a flipped bit in the leader's closed segment is not replicated, and is repaired from an intact replica", async () => {
   await Scenario.play({ topics: ["t"], settings: ["log.segment.bytes=4096"] }, async (s) => {
     // Broker 3 has a small tail cache, so it must read from disk.
-    const [whole, late, rotten] = [1, 2, 3];
+    const [intact, late, corrupt] = [1, 2, 3];
     const values = Array.from({ length: 60 }, (_, index) => `value-${index}`);
-    await s.topic("t", { assignments: [[rotten, whole, late]] });
-    expect(await s.write(rotten, "t", values)).toBe(NONE);
+    await s.topic("t", { assignments: [[corrupt, intact, late]] });
+    expect(await s.write(corrupt, "t", values)).toBe(NONE);
     await s.until("all replicas have all records", () =>
-      [rotten, whole, late].every((broker) => s.replica(broker, "t")?.log.endOffset === values.length),
+      [corrupt, intact, late].every((broker) => s.replica(broker, "t")?.log.endOffset === values.length),
     );
     s.kill(late);
     await s.until("two are in sync", () => s.isr("t").length === 2);
     emptyReplica(s, late);
     // In its first record.
-    s.cluster.node(rotten).disk.corrupt(`${LOG_DIRECTORY}/t-0/00000000000000000000.log`, 70);
+    s.cluster.node(corrupt).disk.corrupt(`${LOG_DIRECTORY}/t-0/00000000000000000000.log`, 70);
     s.start(late);
-    await s.until("it is repaired", () => s.heard("Repaired a damaged replica", rotten).length > 0);
-    expect(s.leader("t")).toBe(whole);
-    expect(s.heard("Received corrupt records from the leader")).toEqual([]);
+    await s.until("it is repaired", () => s.logLines("Repaired a damaged replica", corrupt).length > 0);
+    expect(s.leader("t")).toBe(intact);
+    expect(s.logLines("Received corrupt records from the leader")).toEqual([]);
     await s.until("all are in sync", () => s.isr("t").length === 3);
     expect((await s.finish()).get("t-0")).toEqual(values);
   });

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { runCluster, type Outcome } from "./cluster.ts";
-import { MARKS } from "./kafka/marks.ts";
+import { COVERAGE_POINTS } from "./kafka/log-coverage.ts";
 
 const SEEDS = Array.from({ length: 20 }, (_, i) => String(i + 1));
 
@@ -36,13 +36,13 @@ test("the seeds differ, and together cover the rare branches", () => {
   expect(new Set(outcomes.map(({ hash }) => hash)).size).toBe(SEEDS.length);
   const sum = (what: (outcome: Outcome) => number): number =>
     outcomes.reduce((total, outcome) => total + what(outcome), 0);
-  const unseen = MARKS.filter((mark) => sum(({ marks }) => marks[mark] ?? 0) === 0);
-  expect(unseen.filter((mark) => !RARE.includes(mark))).toEqual([]);
+  const unseen = COVERAGE_POINTS.filter((point) => sum(({ coverage }) => coverage[point] ?? 0) === 0);
+  expect(unseen.filter((point) => !RARE.includes(point))).toEqual([]);
   // NOT_ENOUGH_REPLICAS, NOT_LEADER_OR_FOLLOWER, and no response.
-  for (const answer of ["19", "6", "none"])
+  for (const response of ["19", "6", "none"])
     expect(
-      sum(({ answers }) => answers[answer] ?? 0),
-      `response ${answer}`,
+      sum(({ responseCounts }) => responseCounts[response] ?? 0),
+      `response ${response}`,
     ).toBeGreaterThan(0);
   expect(sum(({ asynchronousAppends }) => asynchronousAppends)).toBeGreaterThan(0);
   expect(sum(({ readFromFollowers }) => readFromFollowers)).toBeGreaterThan(100);

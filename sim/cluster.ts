@@ -1,12 +1,12 @@
 import { withTripwires } from "../src/host/sim/tripwires.ts";
-import type { RunOptions } from "./hunting.ts";
+import type { RunOptions } from "./seed-runner.ts";
 import { checkEveryReplica } from "./kafka/check-every-replica.ts";
 import { draw, FAULTS_FROM_MS } from "./kafka/draw.ts";
-import { BrokerTrouble, type FaultKind } from "./kafka/faults.ts";
+import { BrokerFaultInjector, type FaultKind } from "./kafka/faults.ts";
 import { mayBeUnclean, RECORD_TOPICS, RecordsWork, type RecordsOutcome } from "./kafka/records-work.ts";
-import { Stage } from "./kafka/stage.ts";
+import { Harness } from "./kafka/harness.ts";
 import type { ZnodeHistory } from "./kafka/znode-history.ts";
-import { partOf, planEndMs } from "./trouble.ts";
+import { partOf, planEndMs } from "./fault-plan.ts";
 
 /**
  * The `cluster` world: three brokers on ZooKeeper, with clients that produce, consume, and create and delete topics.
@@ -33,7 +33,7 @@ export function runCluster(seed: string, options: RunOptions<FaultKind> = {}): P
 async function run(seed: string, options: RunOptions<FaultKind>): Promise<Outcome> {
   const drawn = draw(seed);
   const plan = partOf(drawn.plan, options);
-  const stage = new Stage({
+  const harness = new Harness({
     seed,
     ...drawn,
     topics: RECORD_TOPICS,
@@ -41,44 +41,44 @@ async function run(seed: string, options: RunOptions<FaultKind>): Promise<Outcom
     print: options.print,
     onEvent: options.onEvent,
   });
-  const { world, convergence, invariants } = stage;
-  const work = new RecordsWork(stage, drawn);
+  const { world, convergence, invariants } = harness;
+  const work = new RecordsWork(harness, drawn);
 
-  await work.makeTopics();
+  await work.createTopics();
   await world.run({ untilMs: Math.max(world.nowMs, FAULTS_FROM_MS - 1500) });
   work.start();
-  const trouble = new BrokerTrouble(stage.scene({ leader: () => work.leader }));
-  trouble.begin(plan);
+  const injector = new BrokerFaultInjector(harness.faultContext({ leader: () => work.leader }));
+  injector.begin(plan);
   await world.run({ untilMs: Math.max(world.nowMs, planEndMs(plan)) });
-  stage.endAmbushes();
-  trouble.heal();
+  harness.endAmbushes();
+  injector.heal();
   const healedMs = world.nowMs;
   await convergence.agreed({ preferred: true });
   const convergedWithinMs = world.nowMs - healedMs;
   await work.progress();
-  await work.rest();
+  await work.stop();
   await convergence.quiet();
-  await checkEveryReplica(stage);
+  await checkEveryReplica(harness);
 
   // Stop all brokers cleanly, and check their disks against everything that clients observed.
   const [starts, znodes] = [convergence.starts(), convergence.znodes()];
   work.check(convergence.checkLogs(znodes, starts));
-  stage.endLooking();
+  harness.stopMetadataRefresh();
   await convergence.stopAll();
-  stage.lastCopies.check();
+  harness.lastCopies.check();
   convergence.checkLogs(znodes, starts);
   // Also check the state changes that the shutdown caused.
   convergence.znodes();
-  const { elections, uncleanElections, shrinks, expansions, controllers, topicsMade } = znodes;
+  const { elections, uncleanElections, shrinks, expansions, controllers, topicsCreated } = znodes;
   return {
     hash: world.hash,
     events: world.events,
     endedMs: world.nowMs,
     convergedWithinMs,
-    faults: Object.fromEntries(trouble.happened),
+    faults: Object.fromEntries(injector.injected),
     ...work.outcome,
     comparisons: invariants.comparisons,
-    znodes: { elections, uncleanElections, shrinks, expansions, controllers, topicsMade },
+    znodes: { elections, uncleanElections, shrinks, expansions, controllers, topicsCreated },
     asynchronousAppends: invariants.asynchronousAppends,
   };
 }

@@ -9,13 +9,13 @@ import { must } from "../src/lib/assert.ts";
 import { renderMetrics } from "../src/lib/metrics.ts";
 import { Scenario } from "./kafka/scenario.ts";
 import { partitionDirectories } from "./kafka/stored-logs.ts";
-import { makeTopic } from "./kafka/topic-churn.ts";
+import { ensureTopic } from "./kafka/topic-churn.ts";
 import { filesOfNode } from "./stored-files.ts";
 
 const { NONE, LEADER_NOT_AVAILABLE, REQUEST_TIMED_OUT } = ErrorCode;
 
 function create(s: Scenario, name: string, replicas: readonly number[]): Promise<boolean> {
-  return s.world.settle(makeTopic(s.client, { name, partitions: 1, replicas: 1, assignments: [replicas] }));
+  return s.world.settle(ensureTopic(s.client, { name, partitions: 1, replicas: 1, assignments: [replicas] }));
 }
 
 async function deleteAll(s: Scenario, topicNames: readonly string[], timeoutMs: number): Promise<number[]> {
@@ -26,10 +26,10 @@ async function deleteAll(s: Scenario, topicNames: readonly string[], timeoutMs: 
 
 async function move(s: Scenario, name: string, replicas: readonly number[]): Promise<void> {
   const topics = [{ name, partitions: [{ partitionIndex: 0, replicas }] }];
-  const answer = await s.world.settle(
+  const response = await s.world.settle(
     s.client.send(await s.controller(), alterPartitionReassignments, 0, { timeoutMs: 3000, topics }),
   );
-  expect(answer.responses[0]?.partitions[0]?.errorCode).toBe(NONE);
+  expect(response.responses[0]?.partitions[0]?.errorCode).toBe(NONE);
 }
 
 function controlRequestsAt(s: Scenario, broker: number): number {
@@ -59,9 +59,9 @@ test("a leader whose restart the controller never saw does not continue, althoug
     await s.run(1500);
     s.kill(controller);
 
-    await s.until("a new controller is ready", () => s.heard("Controller is ready").length === 2);
+    await s.until("a new controller is ready", () => s.logLines("Controller is ready").length === 2);
     await s.until("the follower leads", () => s.leader("t") === follower, 2000);
-    expect(s.heard("Started a new leader epoch after an undetected replica restart")).toMatchObject([
+    expect(s.logLines("Started a new leader epoch after an undetected replica restart")).toMatchObject([
       { fields: { from: { leader, leaderEpoch: epoch, isr: [leader, follower] }, to: { leader: follower } } },
     ]);
     expect((await s.finish()).get("t-0")).toEqual(["first"]);
@@ -70,7 +70,7 @@ test("a leader whose restart the controller never saw does not continue, althoug
 
 test("a broker that was unreachable for long gets the current state, deletions included, in a few requests", async () => {
   const topics = ["kept", "returned", "remade", "added"];
-  await Scenario.play({ topics, remade: ["remade", "returned"] }, async (s) => {
+  await Scenario.play({ topics, recreated: ["remade", "returned"] }, async (s) => {
     const controller = await s.controller();
     const [away, other] = s.others(controller);
     for (const name of ["kept", "returned", "remade", "gone"]) {
@@ -114,7 +114,7 @@ test("a broker that was unreachable for long gets the current state, deletions i
 
 test("topics can be created again as soon as DeleteTopics has responded, also automatically through another broker", async () => {
   const topics = ["asked", "automatic"];
-  await Scenario.play({ topics, remade: topics, settings: ["auto.create.topics.enable=true"] }, async (s) => {
+  await Scenario.play({ topics, recreated: topics, settings: ["auto.create.topics.enable=true"] }, async (s) => {
     const controller = await s.controller();
     const [slow, other] = s.others(controller);
     s.cluster.node(slow).disk.options.latencyMs = [20, 50];
@@ -153,7 +153,7 @@ test("DeleteTopics times out while a registered broker is unresponsive, but does
     await s.stop(away);
     expect(await deleteAll(s, ["blocked"], 1000)).toEqual([NONE]);
     s.start(away);
-    await s.until("both are deleted", () => s.heard("Deleted topic").length === 2);
+    await s.until("both are deleted", () => s.logLines("Deleted topic").length === 2);
     await s.finish();
   });
 });
@@ -166,7 +166,7 @@ test("a deletion just after a move, or across the restart of a broker that has d
       [controller, slow],
       [controller, slow],
     ];
-    await s.world.settle(makeTopic(s.client, { name: "moved", partitions: 2, replicas: 2, assignments }));
+    await s.world.settle(ensureTopic(s.client, { name: "moved", partitions: 2, replicas: 2, assignments }));
     s.world.net.clog(s.cluster.node(controller), s.cluster.node(slow), 1000);
     await move(s, "moved", [controller]);
     expect(await deleteAll(s, ["moved"], 3000)).toEqual([NONE]);
@@ -177,8 +177,8 @@ test("a deletion just after a move, or across the restart of a broker that has d
     await s.run(500);
     await s.stop(other);
     for (const broker of [other, slow]) s.start(broker);
-    await s.until("both are deleted", () => s.heard("Deleted topic").length === 2);
+    await s.until("both are deleted", () => s.logLines("Deleted topic").length === 2);
     await s.finish();
-    expect(s.heard("Failed to change replica state")).toEqual([]);
+    expect(s.logLines("Failed to change replica state")).toEqual([]);
   });
 });

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { must } from "../src/lib/assert.ts";
 import { LOG_DIRECTORY } from "./kafka/cluster-world.ts";
-import { DAMAGE_FOUND } from "./kafka/marks.ts";
+import { DAMAGE_FOUND } from "./kafka/log-coverage.ts";
 import { Scenario } from "./kafka/scenario.ts";
 import { recordsOf, storedLogs } from "./kafka/stored-logs.ts";
 import { filesOfNode } from "./stored-files.ts";
@@ -44,11 +44,11 @@ test.each([
       await s.run(4000);
       expect(await s.write(1, "t", ["refused"], { acks: 1 })).toBe(NOT_LEADER_OR_FOLLOWER);
     }
-    expect(s.heard("Damaged replica is waiting", 1)).not.toEqual([]);
+    expect(s.logLines("Damaged replica is waiting", 1)).not.toEqual([]);
     expect((await s.finish()).get("t-0")).toEqual(VALUES);
     const names = filesOfNode(s.cluster.node(1)).list(DIRECTORY);
     expect(names.filter(({ name }) => name.includes("damage"))).toMatchObject([{ name: /\.damaged$/ }]);
-    expect(s.heard(LOST)).toEqual([]);
+    expect(s.logLines(LOST)).toEqual([]);
   });
 });
 
@@ -64,7 +64,7 @@ test("if every replica has lost the same batch, the partition goes on without it
     await crash(s, { 1: 2, 2: 2, 3: 2 });
     for (const id of [1, 2, 3]) s.start(id);
     await s.until("all are in sync", () => s.isr("t").length === 3);
-    expect(s.heard(LOST)).toMatchObject([{ fields: { offsets: "2-2" } }]);
+    expect(s.logLines(LOST)).toMatchObject([{ fields: { offsets: "2-2" } }]);
     expect(await s.write(must(s.leader("t"), "leader"), "t", ["next"])).toBe(NONE);
     for (const id of [1, 2, 3]) expect(s.replica(id, "t")?.log.endOffset).toBe(VALUES.length + 1);
   });
@@ -78,7 +78,7 @@ test("the only replica serves the records around the damage and reports what is 
     flip(s, 1, 0);
     s.start(1);
     await s.until("it leads", () => s.leader("t") === 1);
-    expect(s.heard(LOST)).toMatchObject([{ fields: { offsets: "0-0" } }]);
+    expect(s.logLines(LOST)).toMatchObject([{ fields: { offsets: "0-0" } }]);
     expect(valuesOn(s, 1)).toEqual(VALUES.slice(1));
   });
 });
@@ -104,7 +104,7 @@ test.each([
       expect(s.leader("t")).toBeUndefined();
     }
     expect((await s.finish()).get("t-0")).toEqual(VALUES);
-    expect(s.heard(LOST)).toEqual([]);
+    expect(s.logLines(LOST)).toEqual([]);
   });
 });
 
@@ -129,7 +129,7 @@ test("the last in-sync replica waits for the others until an operator accepts th
     await s.run(20_000);
     expect(s.leader("t")).toBeUndefined();
     const file = `${DIRECTORY}/accept-data-loss`;
-    expect(s.heard("Damaged replica is waiting")[0]?.fields["action"]).toContain(file);
+    expect(s.logLines("Damaged replica is waiting")[0]?.fields["action"]).toContain(file);
     s.cluster.node(1).host.disk.openSync(file, "write").closeSync();
     await s.until("it leads", () => s.leader("t") === 1);
     expect(valuesOn(s, 1)).toEqual(VALUES.slice(1));
@@ -151,6 +151,6 @@ test("a follower that is killed just after truncating flushed records does not r
     await s.world.run({ until: () => s.replica(1, "t")?.log.endOffset === 10, withinMs: 30_000 });
     s.kill(1);
     expect((await s.finish()).get("t-0")).toEqual(VALUES.slice(0, 10));
-    expect(s.heard(DAMAGE_FOUND)).toEqual([]);
+    expect(s.logLines(DAMAGE_FOUND)).toEqual([]);
   });
 });

@@ -6,12 +6,12 @@ import { errorCode, toError } from "../src/lib/error.ts";
 import { parseProperties } from "../src/lib/properties.ts";
 import { readMemberConfig } from "../src/zookeeper/config/member-config.ts";
 import { QuorumMember } from "../src/zookeeper/server/quorum-member.ts";
-import type { RunOptions } from "./hunting.ts";
+import type { RunOptions } from "./seed-runner.ts";
 import { filesOfNode } from "./stored-files.ts";
-import { partOf } from "./trouble.ts";
+import { partOf } from "./fault-plan.ts";
 import { CLIENT_PORT, ClientTap } from "./zookeeper/client-tap.ts";
 import { draw, FAULTS_UNTIL_MS, staleMsMax, type Draw } from "./zookeeper/draw.ts";
-import { MemberTrouble, type FaultKind, type MemberFault, type Scene } from "./zookeeper/faults.ts";
+import { MemberFaultInjector, type FaultKind, type MemberFault, type FaultContext } from "./zookeeper/faults.ts";
 import { Histories, type MemberDisk } from "./zookeeper/history.ts";
 import { MemberInvariants } from "./zookeeper/invariants.ts";
 import { tapQuorum, type SyncBegin, type SyncKind } from "./zookeeper/quorum-tap.ts";
@@ -66,7 +66,7 @@ class Run {
       ...drawn.world,
       onEvent,
       ...(print && { print }),
-      expected: ({ node, reason }) => this.#isSick(node, reason),
+      expected: ({ node, reason }) => this.#isExpectedDiskFailure(node, reason),
     });
     this.#members = Array.from({ length: drawn.voters + drawn.observers }, (_, index) => ({
       id: index + 1,
@@ -88,30 +88,30 @@ class Run {
       tap: new ClientTap(this.#world),
       histories: this.#histories,
       members: this.#members,
-      judge: this.#world.addNode("judge"),
+      checkerNode: this.#world.addNode("judge"),
       draw: drawn,
     });
   }
 
   all(): Promise<Outcome> {
-    return this.#work.alive(this.#all());
+    return this.#work.expectLiveness(this.#all());
   }
 
   async #all(): Promise<Outcome> {
     const world = this.#world;
     for (const member of this.#members) this.#startMember(member);
     this.#work.start();
-    const trouble = new MemberTrouble(this.#scene());
-    trouble.begin(this.#plan);
+    const injector = new MemberFaultInjector(this.#faultContext());
+    injector.begin(this.#plan);
     // By then even the longest fault that starts last has ended.
     await world.run({ untilMs: FAULTS_UNTIL_MS + 9000 });
-    trouble.heal();
+    injector.heal();
     this.#onSync.length = 0;
     const healedMs = world.nowMs;
     await this.#work.converge();
     const convergedWithinMs = world.nowMs - healedMs;
-    await this.#work.calm();
-    const seen = await this.#work.lastLook({
+    await this.#work.checkSessionExpiry();
+    const seen = await this.#work.finalChecks({
       restart: () => this.#restartAll(),
       staleMsMax: staleMsMax(this.#draw, this.#plan),
     });
@@ -120,14 +120,14 @@ class Run {
       hash: world.hash,
       events: world.events,
       endedMs: world.nowMs,
-      faults: Object.fromEntries(trouble.happened),
+      faults: Object.fromEntries(injector.injected),
       synchronizations: this.#synchronizations,
       convergedWithinMs,
     };
   }
 
   /** Whether a member's failure is expected, because its disk returned an injected I/O error. */
-  #isSick(name: string, reason: Error): boolean {
+  #isExpectedDiskFailure(name: string, reason: Error): boolean {
     const node = this.#members.find((member) => member.node.name === name)?.node;
     return (
       node !== undefined &&
@@ -146,7 +146,7 @@ class Run {
         sync: (begin) => {
           this.#synchronizations[begin.kind] += 1;
           if (begin.kind === "snap") this.#histories.snapshotSent(begin.leader, begin.learner, begin.zxid);
-          for (const hear of this.#onSync.splice(0)) hear(begin);
+          for (const listener of this.#onSync.splice(0)) listener(begin);
         },
       },
     );
@@ -171,7 +171,7 @@ class Run {
       .catch((error: unknown) => host.fail(toError(error)));
   }
 
-  #scene(): Scene {
+  #faultContext(): FaultContext {
     const member = (id: number): Member =>
       must(
         this.#members.find((one) => one.id === id),
@@ -184,7 +184,7 @@ class Run {
       leader: () => (this.#leader === undefined ? undefined : member(this.#leader).node),
       restart: (node) => this.#restart(node),
       powerLoss: (node) => node.powerLoss(),
-      onSync: (hear) => this.#onSync.push(hear),
+      onSync: (listener) => this.#onSync.push(listener),
       memberOf: (id) => member(id).node,
       burst: (dice, count) => this.#work.burst(dice, count),
     };

@@ -60,7 +60,7 @@ test.each(["broker", "controller"] as const)("a dead %s is replaced within a sec
     s.kill(leader);
     await expectNewLeader(s, leader, 1000);
     expect((await s.finish()).get("t-0")).toEqual(["before", "after"]);
-    expect(s.heard(REMOVED).map(({ fields }) => fields["broker"])).toEqual([leader]);
+    expect(s.logLines(REMOVED).map(({ fields }) => fields["broker"])).toEqual([leader]);
   });
 });
 
@@ -81,7 +81,7 @@ test("a live broker behind a rejecting firewall stays leader, and is replaced on
     await s.run(1500);
     s.world.net.heal();
     await s.run(15_000);
-    expect([s.heard(REMOVED), s.leader("t")]).toEqual([[], leader]);
+    expect([s.logLines(REMOVED), s.leader("t")]).toEqual([[], leader]);
     s.kill(leader);
     await expectNewLeader(s, leader, 1000);
     expect((await s.finish()).get("t-0")).toEqual(["before", "after"]);
@@ -100,11 +100,11 @@ test.each(["broker", "controller"] as const)(
       expect(await s.write(leader, "t", ["unacknowledged"])).not.toBe(NONE);
       await s.until(
         "it registers again",
-        () => s.heard("Broker registration was deleted from ZooKeeper; registering again", leader).length > 0,
+        () => s.logLines("Broker registration was deleted from ZooKeeper; registering again", leader).length > 0,
       );
       // It answers in time from now on, although the firewall still rejects.
       await s.run(15_000);
-      expect(s.heard(REMOVED)).toHaveLength(1);
+      expect(s.logLines(REMOVED)).toHaveLength(1);
       expect((await s.finish()).get("t-0")).toEqual(["before", "after"]);
     });
   },
@@ -116,7 +116,7 @@ test("a broker whose connections time out keeps its whole session", async () => 
     for (const other of s.others(leader)) s.world.net.resetConnections(s.cluster.node(other), s.cluster.node(leader));
     s.cutOff(leader);
     await expectNewLeader(s, leader, 15_000);
-    expect(s.heard(REMOVED)).toEqual([]);
+    expect(s.logLines(REMOVED)).toEqual([]);
     expect((await s.finish()).get("t-0")).toEqual(["before", "after"]);
   });
 });
@@ -132,7 +132,7 @@ test("a broker that does not take part, like Apache's, keeps its whole session",
     expect(await leaderOf(s, "broker")).toBe(leader);
     s.kill(leader);
     await expectNewLeader(s, leader, 15_000);
-    expect(s.heard(REMOVED)).toEqual([]);
+    expect(s.logLines(REMOVED)).toEqual([]);
     expect((await s.finish()).get("t-0")).toEqual(["before", "after"]);
   });
 });
@@ -152,7 +152,7 @@ test("a late removal spares the next controller", async () => {
   await Scenario.play(OPTIONS, async (s) => {
     const removal = await delayedRemoval(s, await leaderOf(s, "controller"));
     await s.world.settle(removal.zookeeper.run(sendOne(remove(paths.controller))));
-    await s.until("another is elected", () => s.heard("Elected as controller").length === 2, 3000);
+    await s.until("another is elected", () => s.logLines("Elected as controller").length === 2, 3000);
     expect(await removal.send()).toBe(ZkCode.BAD_VERSION);
     expect(await removal.statOf(paths.controller)).toBeDefined();
   });
@@ -166,8 +166,8 @@ async function stall(s: Scenario, brokers: readonly number[], ms: number): Promi
 }
 
 function expectUndisturbed(s: Scenario): void {
-  expect([s.heard(REMOVED), s.heard("ZooKeeper session expired")]).toEqual([[], []]);
-  expect(s.heard("Elected as controller")).toHaveLength(1);
+  expect([s.logLines(REMOVED), s.logLines("ZooKeeper session expired")]).toEqual([[], []]);
+  expect(s.logLines("Elected as controller")).toHaveLength(1);
 }
 
 test.each(["broker", "controller"] as const)(
@@ -182,7 +182,7 @@ test.each(["broker", "controller"] as const)(
       }
       await s.run(1000);
       expectUndisturbed(s);
-      expect([s.leader("t"), s.heard("Connected to ZooKeeper", leader).length]).toEqual([leader, 1]);
+      expect([s.leader("t"), s.logLines("Connected to ZooKeeper", leader).length]).toEqual([leader, 1]);
       expect((await s.finish()).get("t-0")).toEqual(["before"]);
     });
   },

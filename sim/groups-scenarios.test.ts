@@ -189,7 +189,7 @@ async function joinAt(
   memberId = "",
 ): Promise<{ readonly code: number | undefined; readonly memberId: string; readonly generation: number }> {
   const metadata = encodeSubscription({ topics: ["t"] }, 0);
-  const answer = await orUndefined(
+  const response = await orUndefined(
     g.s.client.send(
       broker,
       joinGroup,
@@ -205,7 +205,7 @@ async function joinAt(
       20_000,
     ),
   );
-  return { code: answer?.errorCode, memberId: answer?.memberId ?? "", generation: answer?.generationId ?? -1 };
+  return { code: response?.errorCode, memberId: response?.memberId ?? "", generation: response?.generationId ?? -1 };
 }
 
 async function syncAt(g: Groups, broker: number, memberId: string, generationId: number): Promise<number | undefined> {
@@ -323,7 +323,7 @@ test("after a coordinator is killed during a rebalance, members rejoin the next 
     const before = g.coordinator;
     consumers.push(g.consumer(ledger));
     await s.until("the group rebalances", () =>
-      s.heard("Rebalancing group", before).some(({ fields }) => fields["state"] === "Stable"),
+      s.logLines("Rebalancing group", before).some(({ fields }) => fields["state"] === "Stable"),
     );
     s.kill(before);
     await g.nextAfter(before);
@@ -343,7 +343,7 @@ test("if a static member restarts while its coordinator is isolated, the next co
     s.cutOff(before);
     const young = g.member({ instanceId: "i" });
     const joining = young.join();
-    await s.until("it is replaced", () => s.heard("Replaced static member", before).length > 0);
+    await s.until("it is replaced", () => s.logLines("Replaced static member", before).length > 0);
     await g.nextAfter(before);
     s.world.net.heal();
     // The replacement was not stored, so the old instance stays the member until the new one joins here.
@@ -372,7 +372,7 @@ test("a static member that missed a rebalance cannot commit in the previous gene
     expect(await g.committed()).toBe(1);
     expect(await g.settle(new GroupAdmin(g.client).removeMembers("g", ["still", "other"]))).toEqual([NONE, NONE]);
     await g.finish();
-    expect(s.heard("Fenced static member")).toEqual([]);
+    expect(s.logLines("Fenced static member")).toEqual([]);
   });
 });
 
@@ -410,7 +410,7 @@ test("a group above a lowered group.max.size rebalances when loaded, and rejects
     for (const id of s.cluster.brokerIds) s.start(id);
     await s.until(
       "a group is loaded",
-      () => s.heard("Loaded groups").some(({ fields }) => fields["members"] === 3),
+      () => s.logLines("Loaded groups").some(({ fields }) => fields["members"] === 3),
       60_000,
     );
     await s.until(
@@ -447,7 +447,7 @@ test("deleting a topic deletes its offsets, and a recreated topic starts without
     expect(await g.commit(7)).toEqual([NONE]);
     expect(await g.commit(8, "other")).toEqual([NONE]);
     await g.settle(removeTopic(s.client, "t"));
-    await s.until("offsets go", () => s.heard("Removed offsets of deleted partitions").length > 0);
+    await s.until("offsets go", () => s.logLines("Removed offsets of deleted partitions").length > 0);
     await s.until("no replica is left", () => s.cluster.brokerIds.every((id) => s.replica(id, "t") === undefined));
     await s.topic("t", { assignments });
     expect([await g.committed(), await g.committed("other")]).toEqual([-1, -1]);
@@ -469,7 +469,7 @@ test("committed offsets and group membership survive when all brokers are killed
     for (const id of s.cluster.brokerIds) s.start(id);
     await s.until(
       "the group is loaded",
-      () => s.heard("Loaded groups").some(({ fields }) => fields["members"] === 1),
+      () => s.logLines("Loaded groups").some(({ fields }) => fields["members"] === 1),
       60_000,
     );
     expect(await g.settle(member.heartbeat())).toBe("ok");
@@ -505,7 +505,9 @@ test("replicas of the offsets topic agree after compaction during repeated leade
         await s.until("all are in sync", () => s.isr(GROUP_METADATA_TOPIC).length === 3, 60_000);
       }
       await s.until("every replica is compacted", () =>
-        s.cluster.brokerIds.every((id) => s.heard("Compacted log", id).some(({ fields }) => fields["shrunk"] === true)),
+        s.cluster.brokerIds.every((id) =>
+          s.logLines("Compacted log", id).some(({ fields }) => fields["shrunk"] === true),
+        ),
       );
       expect(await g.committed("g0")).toBe(offset);
       await g.finish();
@@ -536,7 +538,7 @@ test("a broker that is killed during a cleaned segment's swap completes it on re
         const found = disk.files.find(directory);
         return found?.kind === "directory" && [...found.entries.keys()].some((name) => name.endsWith(".log.swap"));
       };
-      for (let offset = 1; s.heard("Completing interrupted segment swap", victim).length === 0;) {
+      for (let offset = 1; s.logLines("Completing interrupted segment swap", victim).length === 0;) {
         expect(offset).toBeLessThan(2000);
         const committing = (async () => {
           for (let times = 0; times < 40; times++)

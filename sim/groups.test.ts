@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { errorName } from "../src/kafka/protocol/error-codes.ts";
 import { runGroups, type Outcome } from "./groups.ts";
-import { GROUP_MARKS } from "./kafka/group-marks.ts";
+import { GROUP_COVERAGE_POINTS } from "./kafka/group-coverage.ts";
 
 const SEEDS = Array.from({ length: 20 }, (_, i) => String(i + 1));
 
@@ -25,7 +25,7 @@ test.each(SEEDS)(
     expect(Object.values(outcome.faults).reduce((sum, count) => sum + count, 0)).toBeGreaterThanOrEqual(2);
     expect(outcome.incidents).toBeGreaterThan(5);
     expect(outcome.commits).toBeGreaterThan(50);
-    expect(outcome.offsets.judged).toBeGreaterThan(20);
+    expect(outcome.offsets.checked).toBeGreaterThan(20);
     expect(outcome.comparisons).toBeGreaterThanOrEqual(1);
     outcomes.push(outcome);
   },
@@ -35,10 +35,12 @@ test("the seeds differ, and together cover the rare branches", () => {
   expect(new Set(outcomes.map(({ hash }) => hash)).size).toBe(SEEDS.length);
   const sum = (what: (outcome: Outcome) => number): number =>
     outcomes.reduce((total, outcome) => total + what(outcome), 0);
-  const unseen = GROUP_MARKS.filter((mark) => sum(({ marks }) => marks[mark] ?? 0) === 0);
-  expect(unseen.filter((mark) => !RARE.includes(mark))).toEqual([]);
+  const unseen = GROUP_COVERAGE_POINTS.filter((point) => sum(({ coverage }) => coverage[point] ?? 0) === 0);
+  expect(unseen.filter((point) => !RARE.includes(point))).toEqual([]);
   const codes = new Set(
-    outcomes.flatMap(({ answers }) => Object.keys(answers).map((answer) => Number(answer.split(" ")[1]))),
+    outcomes.flatMap(({ responseCounts }) =>
+      Object.keys(responseCounts).map((response) => Number(response.split(" ")[1])),
+    ),
   );
   // ILLEGAL_GENERATION is too rare here, and is covered by a scenario.
   for (const code of [15, 16, 25, 27, 68, 69, 79, 82, 86])

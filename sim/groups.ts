@@ -1,12 +1,12 @@
 import { withTripwires } from "../src/host/sim/tripwires.ts";
-import type { RunOptions } from "./hunting.ts";
+import type { RunOptions } from "./seed-runner.ts";
 import { checkEveryReplica } from "./kafka/check-every-replica.ts";
 import { FAULTS_FROM_MS } from "./kafka/draw.ts";
-import { BrokerTrouble, type FaultKind } from "./kafka/faults.ts";
+import { BrokerFaultInjector, type FaultKind } from "./kafka/faults.ts";
 import { drawGroups } from "./kafka/group-draw.ts";
 import { GROUP_AMBUSHES, GROUP_TOPICS, GroupsWork, type GroupsOutcome } from "./kafka/groups-work.ts";
-import { Stage } from "./kafka/stage.ts";
-import { partOf, planEndMs } from "./trouble.ts";
+import { Harness } from "./kafka/harness.ts";
+import { partOf, planEndMs } from "./fault-plan.ts";
 
 /**
  * The `groups` world: three brokers on ZooKeeper, with consumer groups whose members join, leave and commit while
@@ -28,7 +28,7 @@ export function runGroups(seed: string, options: RunOptions<FaultKind> = {}): Pr
 async function run(seed: string, options: RunOptions<FaultKind>): Promise<Outcome> {
   const drawn = drawGroups(seed);
   const plan = partOf(drawn.plan, options);
-  const stage = new Stage({
+  const harness = new Harness({
     seed,
     ...drawn,
     topics: GROUP_TOPICS,
@@ -36,39 +36,39 @@ async function run(seed: string, options: RunOptions<FaultKind>): Promise<Outcom
     print: options.print,
     onEvent: options.onEvent,
   });
-  const { world, convergence } = stage;
-  const work = new GroupsWork(stage, drawn);
+  const { world, convergence } = harness;
+  const work = new GroupsWork(harness, drawn);
 
   await work.prepare();
   work.start();
   await world.run({ untilMs: Math.max(world.nowMs, FAULTS_FROM_MS) });
-  const trouble = new BrokerTrouble(
-    stage.scene({ leader: () => work.leader, coordinator: () => work.coordinator, ambushes: GROUP_AMBUSHES }),
+  const injector = new BrokerFaultInjector(
+    harness.faultContext({ leader: () => work.leader, coordinator: () => work.coordinator, ambushes: GROUP_AMBUSHES }),
   );
-  trouble.begin(plan);
+  injector.begin(plan);
   await world.run({ untilMs: Math.max(world.nowMs, planEndMs(plan)) });
-  stage.endAmbushes();
-  trouble.heal();
+  harness.endAmbushes();
+  injector.heal();
   await convergence.agreed({ preferred: true });
   work.windDown();
-  await work.comeTogether();
+  await work.converge();
   await convergence.quiet();
   await work.leave();
   await convergence.quiet();
-  await checkEveryReplica(stage);
+  await checkEveryReplica(harness);
 
   const [starts, znodes] = [convergence.starts(), convergence.znodes()];
   convergence.checkLogs(znodes, starts);
-  stage.endLooking();
-  await world.settle(stage.judgeClient.close());
+  harness.stopMetadataRefresh();
+  await world.settle(harness.checkerClient.close());
   await convergence.stopAll();
-  stage.lastCopies.check();
+  harness.lastCopies.check();
   convergence.checkLogs(znodes, starts);
   return {
     ...work.check(),
     hash: world.hash,
     events: world.events,
     endedMs: world.nowMs,
-    faults: Object.fromEntries(trouble.happened),
+    faults: Object.fromEntries(injector.injected),
   };
 }

@@ -21,7 +21,7 @@ import { SimulatedBrokers } from "../test/support/simulated-brokers.ts";
 const REQUESTS = 4000;
 /** Brokers trust control requests (LeaderAndIsr, StopReplica, UpdateMetadata), so these are only sent truncated. */
 const FROM_CONTROLLERS = new Set([4, 5, 6]);
-const ANSWER_MS = 100;
+const RESPONSE_MS = 100;
 
 const batches = [Codec.none, Codec.gzip, Codec.snappy, Codec.lz4, Codec.zstd].map((codec) =>
   buildBatch(
@@ -84,23 +84,23 @@ test.each([1, 2, 3])("a broker survives hostile requests and keeps serving, seed
     }));
     await world.run({ until: settled(create), withinMs: 10_000 });
     const messages = new MessageDraw(seed, ["one", "two", "group", "member", "kafka1", "1"], batches);
-    let answers = 0;
+    let responses = 0;
     let closes = 0;
     for (let sent = 0; sent < REQUESTS;) {
       const connecting = clientNode.host.net.connect({ host: "kafka1", port: 9092, timeoutMs: 1000 });
       await world.run({ until: settled(connecting), withinMs: 2000 });
       const connection = await connecting;
-      connection.start({ data: () => answers++, close: () => closes++ });
+      connection.start({ data: () => responses++, close: () => closes++ });
       for (let burst = 0; burst < 20 && !connection.closed && sent < REQUESTS; burst++, sent++) {
         connection.write(draw(messages));
         await world.run({ forMs: messages.prng.chance(1, 4) ? 0 : 1 });
-        if (messages.prng.chance(1, 10)) await world.run({ forMs: ANSWER_MS });
+        if (messages.prng.chance(1, 10)) await world.run({ forMs: RESPONSE_MS });
       }
       if (connection.closed) continue;
       if (messages.prng.chance(1, 2)) connection.reset();
       else connection.end();
     }
-    expect(answers).toBeGreaterThan(REQUESTS / 10);
+    expect(responses).toBeGreaterThan(REQUESTS / 10);
     expect(closes).toBeGreaterThan(REQUESTS / 100);
     const after = client.send(1, apiVersions, () => ({ clientSoftwareName: "after", clientSoftwareVersion: "1" }));
     await world.run({ until: settled(after), withinMs: 10_000 });

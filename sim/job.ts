@@ -1,17 +1,17 @@
 import process from "node:process";
 import { must } from "../src/lib/assert.ts";
-import { Hunter, type HuntOptions } from "./hunting.ts";
-import type { Told } from "./sweep.ts";
+import { SeedRunner, type SweepOptions } from "./seed-runner.ts";
+import type { SeedResult } from "./sweep.ts";
 import { WORLDS } from "./worlds.ts";
 
 /** A sweep's worker process. It takes its options as an argument, receives seeds as messages, and replies to each. */
 
-const hunt = JSON.parse(must(process.argv[2], "the sweep's options")) as HuntOptions;
-const hunter = new Hunter(must(WORLDS.get(hunt.world), hunt.world), hunt);
+const sweepOptions = JSON.parse(must(process.argv[2], "the sweep's options")) as SweepOptions;
+const seedRunner = new SeedRunner(must(WORLDS.get(sweepOptions.world), sweepOptions.world), sweepOptions);
 
 process.on("message", (seed: string) => {
-  hunter.hunt(seed).then(
-    (failed) => process.send?.({ failed, tally: hunter.tally } satisfies Told),
+  seedRunner.runSeed(seed).then(
+    (failed) => process.send?.({ failed, tally: seedRunner.tally } satisfies SeedResult),
     (error: unknown) => {
       console.error(error);
       process.exit(1);

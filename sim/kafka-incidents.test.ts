@@ -12,23 +12,23 @@ import { CLIENT_PORT } from "./zookeeper/client-tap.ts";
 /** Published incidents of Apache Kafka, each with its ticket or KIP. docs/simulation.md lists them. */
 
 const { NONE } = ErrorCode;
-const PATIENT = "replica.lag.time.max.ms=60000";
+const LONG_LAG_LIMIT = "replica.lag.time.max.ms=60000";
 const PREFERRED = 0;
 
-let visitor: ZooKeeperClient | undefined;
+let zooKeeperClient: ZooKeeperClient | undefined;
 afterEach(() => {
-  visitor = undefined;
+  zooKeeperClient = undefined;
 });
 
 /** A ZooKeeper client for the script. */
 function zooKeeper(s: Scenario): ZooKeeperClient {
-  if (visitor !== undefined) return visitor;
-  visitor = new ZooKeeperClient(s.client.host, {
+  if (zooKeeperClient !== undefined) return zooKeeperClient;
+  zooKeeperClient = new ZooKeeperClient(s.client.host, {
     connect: `${member(s).name}:${CLIENT_PORT}`,
     sessionTimeoutMs: 10_000,
   });
-  visitor.start();
-  return visitor;
+  zooKeeperClient.start();
+  return zooKeeperClient;
 }
 
 function member(s: Scenario): Scenario["cluster"]["members"][number] {
@@ -36,7 +36,7 @@ function member(s: Scenario): Scenario["cluster"]["members"][number] {
 }
 
 /** Checks the condition before every event, to stop at an exact moment. */
-function moment(s: Scenario, holds: () => boolean): Promise<void> {
+function runUntil(s: Scenario, holds: () => boolean): Promise<void> {
   return s.world.run({ until: holds, withinMs: 30_000 });
 }
 
@@ -53,7 +53,7 @@ function end(s: Scenario, broker: number): number | undefined {
  * and the follower is elected before it fetches again. Truncating to its high watermark would lose the record.
  */
 test("a follower keeps committed records above its own high watermark across an epoch change, and has them when it leads", async () => {
-  await Scenario.play({ topics: ["t"], settings: [PATIENT] }, async (s) => {
+  await Scenario.play({ topics: ["t"], settings: [LONG_LAG_LIMIT] }, async (s) => {
     // The controller is the follower, so it learns of the new epoch while it is cut off from the leader.
     const follower = await s.controller();
     const [leader, third] = s.others(follower);
@@ -61,7 +61,7 @@ test("a follower keeps committed records above its own high watermark across an 
     expect(await s.write(leader, "t", ["first"])).toBe(NONE);
     await s.until("the follower has the high watermark", () => highWatermark(s, follower) === 1);
     const written = s.writing(leader, "t", ["second"]);
-    await moment(s, () => end(s, follower) === 2);
+    await runUntil(s, () => end(s, follower) === 2);
     s.world.net.partition([s.cluster.node(leader)], [s.cluster.node(follower)], { oneWay: true });
     expect(await s.world.settle(written)).toBe(NONE);
     expect(highWatermark(s, follower)).toBe(1);
@@ -80,7 +80,7 @@ test("a follower keeps committed records above its own high watermark across an 
  * has. If it could still fetch, it would append new records after the divergent one.
  */
 test("a follower that fetches in a stale epoch is fenced, and appends nothing after its divergent records", async () => {
-  await Scenario.play({ topics: ["t"], settings: [PATIENT] }, async (s) => {
+  await Scenario.play({ topics: ["t"], settings: [LONG_LAG_LIMIT] }, async (s) => {
     const { net } = s.world;
     const second = await s.controller();
     const [first, late] = s.others(second);
@@ -90,13 +90,14 @@ test("a follower that fetches in a stale epoch is fenced, and appends nothing af
     expect(await s.write(first, "t", ["dropped"], { acks: 1 })).toBe(NONE);
     await s.until("the late one has it", () => end(s, late) === 2);
     // From now on it is cut off from the controller and ZooKeeper, and reaches only the first leader.
-    const unheard = (): void => net.partition([s.cluster.node(late)], [...s.cluster.members, s.cluster.node(second)]);
-    unheard();
+    const isolateLate = (): void =>
+      net.partition([s.cluster.node(late)], [...s.cluster.members, s.cluster.node(second)]);
+    isolateLate();
     s.kill(first);
     await s.until("the second leads, alone", () => s.leader("t") === second && s.isr("t").join() === String(second));
     expect(await s.write(second, "t", ["kept"], { acks: 1 })).toBe(NONE);
     net.heal();
-    unheard();
+    isolateLate();
     s.start(first);
     await s.until("the first is in sync", () => s.isr("t").includes(first));
     s.kill(second);
@@ -105,7 +106,7 @@ test("a follower that fetches in a stale epoch is fenced, and appends nothing af
     expect(await s.write(first, "t", ["new"], { acks: 1 })).toBe(NONE);
     await s.run(3000);
     expect(end(s, late)).toBe(2);
-    expect(s.heard("Follower fenced by a newer leader epoch", late)).not.toEqual([]);
+    expect(s.logLines("Follower fenced by a newer leader epoch", late)).not.toEqual([]);
     expect((await s.finish()).get("t-0")).toEqual(["all", "kept", "new"]);
   });
 });
@@ -128,23 +129,23 @@ test("a follower joins the ISR only with all that the previous leader committed,
     const nodes = [s.cluster.node(leader), s.cluster.node(lagging)];
     net.partition(nodes, [member(s)]);
     await s.world.settle(zooKeeper(s).delete("/controller"));
-    await s.until("it is the controller", () => s.heard("Controller is ready", next).length > 0);
+    await s.until("it is the controller", () => s.logLines("Controller is ready", next).length > 0);
     net.heal();
     await s.run(1000);
     net.partition([s.cluster.node(leader)], [s.cluster.node(lagging)]);
     expect(await s.write(leader, "t", ["second"], { acks: 1 })).toBe(NONE);
-    const altered = s.heard("Altered ISRs", next).length;
-    await moment(s, () => s.heard("Altered ISRs", next).length > altered);
+    const altered = s.logLines("Altered ISRs", next).length;
+    await runUntil(s, () => s.logLines("Altered ISRs", next).length > altered);
     net.partition([s.cluster.node(leader)], [s.cluster.node(next)], { oneWay: true });
     await s.until("the second record is committed", () => highWatermark(s, leader) === 2);
     expect([end(s, next), highWatermark(s, next), end(s, lagging)]).toEqual([2, 1, 1]);
-    const expanded = s.heard("Expanding ISR", next).length;
+    const expanded = s.logLines("Expanding ISR", next).length;
     const elected = s.client.send(next, electLeaders, 2, {
       electionType: PREFERRED,
       topicPartitions: [{ topic: "t", partitions: [0] }],
       timeoutMs: 3000,
     });
-    await moment(s, () => s.heard("Expanding ISR", next).length > expanded);
+    await runUntil(s, () => s.logLines("Expanding ISR", next).length > expanded);
     expect(s.isr("t")).toEqual([next, leader]);
     expect(end(s, lagging)).toBe(2);
     await s.world.settle(elected);
@@ -156,32 +157,32 @@ test("a follower joins the ISR only with all that the previous leader committed,
  * Starts a topic's deletion while the controller cannot reach one replica, then calls `disable` on the controller. The
  * next controller completes the deletion and recreates the topic. Returns that controller's id.
  */
-async function remade(
+async function recreated(
   s: Scenario,
   controller: number,
   [leader, follower]: readonly [number, number],
-  strike: () => void,
+  disable: () => void,
 ): Promise<number> {
   await s.topic("t", { assignments: [[leader, follower]] });
   expect(await s.write(leader, "t", ["first-topic"])).toBe(NONE);
   s.world.net.partition([s.cluster.node(controller)], [s.cluster.node(follower)]);
   await s.world.settle(s.client.send(controller, deleteTopics, 5, { topics: [], topicNames: ["t"], timeoutMs: 500 }));
   await s.until("the reachable replica is deleted", () => s.replica(leader, "t") === undefined);
-  expect(s.heard("Deleted topic")).toEqual([]);
-  strike();
+  expect(s.logLines("Deleted topic")).toEqual([]);
+  disable();
   await s.until("another controller has deleted the topic", () =>
-    s.heard("Deleted topic").some(({ broker }) => broker !== controller),
+    s.logLines("Deleted topic").some(({ broker }) => broker !== controller),
   );
-  const next = must(s.heard("Controller is ready").at(-1), "controller").broker;
+  const next = must(s.logLines("Controller is ready").at(-1), "controller").broker;
   expect(next).not.toBe(controller);
   const assignments = [{ partitionIndex: 0, brokerIds: [leader, follower].map(toBrokerId) }];
-  const made = await s.world.settle(
+  const created = await s.world.settle(
     s.client.send(next, createTopics, 4, {
       topics: [{ name: "t", numPartitions: -1, replicationFactor: -1, assignments, configs: [] }],
       timeoutMs: 3000,
     }),
   );
-  expect(made.topics[0]?.errorCode).toBe(NONE);
+  expect(created.topics[0]?.errorCode).toBe(NONE);
   await s.until("it has a leader", () => s.replica(leader, "t")?.isLeader === true);
   // Produce requests fail with UNKNOWN_TOPIC_OR_PARTITION until the metadata arrives too.
   await s.run(500);
@@ -202,33 +203,33 @@ async function isUntouched(s: Scenario, broker: number, controller: number): Pro
  * next controller has recreated the topic.
  */
 test("a deposed controller's delayed requests are rejected, and a recreated topic survives", async () => {
-  await Scenario.play({ topics: ["t"], remade: ["t"] }, async (s) => {
+  await Scenario.play({ topics: ["t"], recreated: ["t"] }, async (s) => {
     const { net } = s.world;
     const zombie = await s.controller();
     const [leader, follower] = s.others(zombie);
     const cutOff = (): void => net.partition([s.cluster.node(zombie)], [s.cluster.node(leader), ...s.cluster.members]);
-    const next = await remade(s, zombie, [leader, follower], cutOff);
+    const next = await recreated(s, zombie, [leader, follower], cutOff);
     // The old controller reaches the follower again, and still does not know that it was replaced.
     net.heal();
     cutOff();
     await s.until(
       "the broker answers it",
-      () => s.heard("Broker is responding to the controller again", zombie).length > 0,
+      () => s.logLines("Broker is responding to the controller again", zombie).length > 0,
     );
     await s.run(3000);
-    expect(s.heard("Resigned as controller", zombie)).toEqual([]);
+    expect(s.logLines("Resigned as controller", zombie)).toEqual([]);
     await isUntouched(s, follower, next);
   });
 });
 
 test("a controller that was paused past its session timeout undoes none of its successor's work, and resigns", async () => {
-  await Scenario.play({ topics: ["t"], remade: ["t"] }, async (s) => {
+  await Scenario.play({ topics: ["t"], recreated: ["t"] }, async (s) => {
     const zombie = await s.controller();
     const [leader, follower] = s.others(zombie);
-    const next = await remade(s, zombie, [leader, follower], () => s.cluster.node(zombie).pause());
+    const next = await recreated(s, zombie, [leader, follower], () => s.cluster.node(zombie).pause());
     s.world.net.heal();
     s.cluster.node(zombie).resume();
-    await s.until("it resigns", () => s.heard("Resigned as controller", zombie).length > 0);
+    await s.until("it resigns", () => s.logLines("Resigned as controller", zombie).length > 0);
     await s.run(3000);
     await isUntouched(s, follower, next);
   });
@@ -252,14 +253,14 @@ test("a deposed controller changes nothing in ZooKeeper: its writes fail the /co
     await s.world.settle(zooKeeper(s).delete("/controller"));
     // The leader knows only the old controller, and asks it to remove the new one from the ISR.
     expect(await s.write(leader, "t", ["second"], { acks: 1 })).toBe(NONE);
-    await s.until("the next controller", () => s.heard("Controller is ready", next).length > 0);
-    await s.until("the leader requests an ISR shrink", () => s.heard("Shrinking ISR", leader).length > 0);
+    await s.until("the next controller", () => s.logLines("Controller is ready", next).length > 0);
+    await s.until("the leader requests an ISR shrink", () => s.logLines("Shrinking ISR", leader).length > 0);
     await s.run(200);
     expect(await state()).toEqual(before);
-    expect(s.heard("Resigned as controller", zombie)).toEqual([]);
+    expect(s.logLines("Resigned as controller", zombie)).toEqual([]);
     net.heal();
-    await s.until("it resigns", () => s.heard("Resigned as controller", zombie).length > 0);
-    expect(s.heard("Controller moved", zombie)).not.toEqual([]);
+    await s.until("it resigns", () => s.logLines("Resigned as controller", zombie).length > 0);
+    expect(s.logLines("Controller moved", zombie)).not.toEqual([]);
     expect((await s.finish()).get("t-0")).toEqual(["first", "second"]);
   });
 });
@@ -292,7 +293,7 @@ test("a deposed leader neither shrinks the ISR nor acknowledges writes, and beco
     expect(s.replica(stale, "t")?.isLeader).toBe(true);
     const late = s.writing(stale, "t", ["late"], { timeoutMs: 6000 });
     expect(await s.write(preferred, "t", ["kept"], { acks: 1 })).toBe(NONE);
-    await s.until("it wants to shrink the ISR", () => s.heard("Shrinking ISR", stale).length > 0);
+    await s.until("it wants to shrink the ISR", () => s.logLines("Shrinking ISR", stale).length > 0);
     expect(await s.world.settle(late)).not.toBe(NONE);
     expect(s.replica(stale, "t")?.inSync).toHaveLength(3);
     s.world.net.heal();

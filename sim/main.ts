@@ -1,6 +1,6 @@
 import process from "node:process";
 import { parseArgs } from "node:util";
-import type { Tally } from "./hunting.ts";
+import type { Tally } from "./seed-runner.ts";
 import { sweep } from "./sweep.ts";
 import { WORLDS } from "./worlds.ts";
 
@@ -56,7 +56,7 @@ async function main(): Promise<number> {
     return 2;
   }
   const { twice, shrink, stop, log, verbose } = values;
-  const hunt = {
+  const sweepOptions = {
     world: values.world,
     minutes,
     only: values.only?.split(",").filter(Boolean).map(Number),
@@ -66,7 +66,7 @@ async function main(): Promise<number> {
     log,
     verbose,
   };
-  const { failed, tally } = await sweep(hunt, {
+  const { failed, tally } = await sweep(sweepOptions, {
     first: BigInt(first),
     last: last === undefined ? BigInt(first) + BigInt(count) - 1n : BigInt(last),
     jobs,

@@ -28,8 +28,8 @@ test.each([
     for (const { name } of filesOfNode(node).list(DIRECTORY))
       if (pattern.test(name)) node.disk.files.directory(DIRECTORY).entries.delete(name);
     expect((await s.finish()).get("t-0")).toEqual(VALUES);
-    expect(s.heard("Records are lost: no replica has them. The partition goes on with the remaining records")).toEqual(
-      [],
-    );
+    expect(
+      s.logLines("Records are lost: no replica has them. The partition goes on with the remaining records"),
+    ).toEqual([]);
   });
 });

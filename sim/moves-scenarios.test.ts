@@ -24,8 +24,8 @@ const SELECTOR = "replica.selector.class=org.apache.kafka.common.replica.";
 /** Brokers with the log directories /a and /b, each in its own rack. Broker 1 is the controller. */
 class Cluster extends SimulatedBrokers {
   static async of(count: number, settings: readonly string[] = [], seed = 1): Promise<Cluster> {
-    const usual = ["log.dirs=/a,/b", "log.segment.delete.delay.ms=100", "log.index.size.max.bytes=4096"];
-    const cluster = new Cluster(count, { seed, settings: [...usual, ...settings] });
+    const baseline = ["log.dirs=/a,/b", "log.segment.delete.delay.ms=100", "log.index.size.max.bytes=4096"];
+    const cluster = new Cluster(count, { seed, settings: [...baseline, ...settings] });
     for (const id of cluster.ids) await cluster.start(id);
     await cluster.run(500);
     return cluster;

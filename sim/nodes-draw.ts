@@ -9,7 +9,7 @@ import { MAINTENANCE_KINDS, type MaintenanceFault, type MaintenanceKind } from "
 import type { RecordsDraw } from "./kafka/records-work.ts";
 import { STORAGE_KINDS, STORAGE_LENGTHS, type StorageFault } from "./kafka/storage-faults.ts";
 import { drawTransactions, type TransactionsDraw } from "./kafka/transaction-draw.ts";
-import { drawPlan, type Fault } from "./trouble.ts";
+import { drawPlan, type Fault } from "./fault-plan.ts";
 import { draw as drawMembers, type Draw as MembersDraw } from "./zookeeper/draw.ts";
 import * as member from "./zookeeper/faults.ts";
 
@@ -42,7 +42,7 @@ export interface NodesDraw {
   readonly records: RecordsDraw;
   readonly groups: GroupsDraw;
   readonly transactions: TransactionsDraw;
-  readonly znodes: Pick<MembersDraw, "clients" | "ballast" | "tickMs" | "syncLimit" | "world">;
+  readonly znodes: Pick<MembersDraw, "clients" | "largeZnodes" | "tickMs" | "syncLimit" | "world">;
 }
 
 /** A lower bound on the length of a round, including its convergence. */
@@ -63,14 +63,14 @@ export function drawNodes(seed: string): NodesDraw {
     pooledBytesMin: draws.pick([64, 4096, 4096, 4096]),
     disk: { ...records.world.disk, ...members.world.disk },
   };
-  const crews = busy === "groups" ? groups.crews.slice(0, 2) : [draws.pick(groups.crews)];
+  const consumerGroups = busy === "groups" ? groups.consumerGroups.slice(0, 2) : [draws.pick(groups.consumerGroups)];
   const transactions = drawTransactions(seed);
   // A replica that is down for longer than delete.retention.ms would also miss the markers of the copiers' offsets.
   const tombstonesStay = transactions.copiers > 0;
   return {
     shape: {
       ...groups.shape,
-      whole: true,
+      combined: true,
       secured: new Prng(seed).fork("security").chance(1, 4),
       // No compression: write sizes enter the hash, which must not depend on a compressor's version.
       brokerSettings: [
@@ -95,9 +95,9 @@ export function drawNodes(seed: string): NodesDraw {
     groups: {
       ...groups,
       producers: { ...groups.producers, pauseMsMax: busy === "groups" ? 1000 : 2500 },
-      crews: crews.map((crew) => ({ ...crew, members: draws.between(2, 3) })),
-      visitorPauseMsMax: busy === "groups" ? groups.visitorPauseMsMax : 1000,
-      tombstonesGoSoon: groups.tombstonesGoSoon && !tombstonesStay,
+      consumerGroups: consumerGroups.map((consumerGroup) => ({ ...consumerGroup, members: draws.between(2, 3) })),
+      standalonePauseMsMax: busy === "groups" ? groups.standalonePauseMsMax : 1000,
+      shortTombstoneRetention: groups.shortTombstoneRetention && !tombstonesStay,
     },
     transactions,
     znodes: { ...members, clients, world },

@@ -1,17 +1,17 @@
 import type { SimNode } from "../src/host/sim/node.ts";
 import { withTripwires } from "../src/host/sim/tripwires.ts";
 import { must } from "../src/lib/assert.ts";
-import type { RunOptions } from "./hunting.ts";
+import type { RunOptions } from "./seed-runner.ts";
 import { checkEveryReplica } from "./kafka/check-every-replica.ts";
 import { BROKER_SESSION_MS_MAX } from "./kafka/draw.ts";
-import { BrokerTrouble, FAULT_KINDS as BROKER_KINDS } from "./kafka/faults.ts";
+import { BrokerFaultInjector, FAULT_KINDS as BROKER_KINDS } from "./kafka/faults.ts";
 import { GROUP_AMBUSHES, GROUP_TOPICS, GroupsWork, type GroupsOutcome } from "./kafka/groups-work.ts";
 import { KeyedWork } from "./kafka/keyed-work.ts";
 import { maintain, MAINTENANCE_KINDS } from "./kafka/maintenance.ts";
 import { MOVE_AMBUSHES, MovesWork } from "./kafka/moves-work.ts";
 import { mayBeUnclean, RECORD_TOPICS, RecordsWork, type RecordsOutcome } from "./kafka/records-work.ts";
-import { Stage } from "./kafka/stage.ts";
-import { STORAGE_KINDS, StorageTrouble, type StorageScene } from "./kafka/storage-faults.ts";
+import { Harness } from "./kafka/harness.ts";
+import { STORAGE_KINDS, StorageFaultInjector, type StorageFaultContext } from "./kafka/storage-faults.ts";
 import { KEYED_TOPIC } from "./kafka/stored-logs.ts";
 import {
   TRANSACTION_AMBUSHES,
@@ -28,10 +28,10 @@ import {
   type NodesDraw,
   type NodesFault,
 } from "./nodes-draw.ts";
-import { partOf, planEndMs } from "./trouble.ts";
+import { partOf, planEndMs } from "./fault-plan.ts";
 import { ClientTap } from "./zookeeper/client-tap.ts";
 import { staleMsMax } from "./zookeeper/draw.ts";
-import { MemberTrouble, type Scene as MemberScene } from "./zookeeper/faults.ts";
+import { MemberFaultInjector, type FaultContext as MemberFaultContext } from "./zookeeper/faults.ts";
 import type { SyncBegin } from "./zookeeper/quorum-tap.ts";
 import { ZnodesWork, type ZnodesOutcome } from "./zookeeper/znodes-work.ts";
 
@@ -60,7 +60,7 @@ export interface Outcome {
 }
 
 /** How long the workloads run undisturbed before each round of faults. */
-const CALM_MS = 1500;
+const WARM_UP_MS = 1500;
 /** The minimum simulated length of a run. */
 const RUN_MS_MIN = 20_000;
 
@@ -72,7 +72,7 @@ class Run {
   readonly #draw: NodesDraw;
   readonly #rounds: readonly (readonly NodesFault[])[];
   readonly #minutes: number;
-  readonly #stage: Stage;
+  readonly #harness: Harness;
   readonly #records: RecordsWork;
   readonly #keyed: KeyedWork;
   readonly #groups: GroupsWork;
@@ -80,7 +80,7 @@ class Run {
   readonly #moves: MovesWork;
   readonly #znodes: ZnodesWork;
   readonly #onSync: ((begin: SyncBegin) => void)[] = [];
-  readonly #happened = new Map<string, number>();
+  readonly #injected = new Map<string, number>();
 
   constructor(seed: string, drawn: NodesDraw, options: RunOptions<FaultKind>) {
     this.#draw = drawn;
@@ -89,7 +89,7 @@ class Run {
     const plan = partOf(rounds.flat(), options);
     this.#rounds = rounds.map((_, index) => plan.filter(({ round = 0 }) => round === index));
     const topics = [...RECORD_TOPICS, ...GROUP_TOPICS, ...TRANSACTION_TOPICS, KEYED_TOPIC];
-    this.#stage = new Stage({
+    this.#harness = new Harness({
       seed,
       ...drawn,
       topics,
@@ -98,30 +98,30 @@ class Run {
       onEvent: options.onEvent,
       tap: (world) => new ClientTap(world),
     });
-    const { world, cluster, judge, tap } = this.#stage;
+    const { world, cluster, checkerNode, tap } = this.#harness;
     cluster.onSync = (begin) => {
-      for (const hear of this.#onSync.splice(0)) hear(begin);
+      for (const listener of this.#onSync.splice(0)) listener(begin);
     };
-    this.#records = new RecordsWork(this.#stage, drawn.records);
-    this.#keyed = new KeyedWork(this.#stage);
-    this.#groups = new GroupsWork(this.#stage, drawn.groups);
-    this.#transactions = new TransactionsWork(this.#stage, drawn.transactions);
-    this.#moves = new MovesWork(this.#stage, topics);
+    this.#records = new RecordsWork(this.#harness, drawn.records);
+    this.#keyed = new KeyedWork(this.#harness);
+    this.#groups = new GroupsWork(this.#harness, drawn.groups);
+    this.#transactions = new TransactionsWork(this.#harness, drawn.transactions);
+    this.#moves = new MovesWork(this.#harness, topics);
     this.#znodes = new ZnodesWork({
       world,
       tap: must(tap, "tap"),
       histories: cluster.histories,
       members: cluster.members.map((node) => ({ node, isVoter: true })),
-      judge,
+      checkerNode,
       othersSessionMs: BROKER_SESSION_MS_MAX,
       draw: drawn.znodes,
     });
   }
 
   async all(): Promise<Outcome> {
-    const { world, convergence } = this.#stage;
+    const { world, convergence } = this.#harness;
     this.#znodes.start();
-    await this.#records.makeTopics();
+    await this.#records.createTopics();
     await this.#groups.prepare();
     await this.#transactions.prepare();
     await this.#keyed.prepare();
@@ -140,18 +140,18 @@ class Run {
     this.#groups.windDown();
     await this.#maintain();
     this.#transactions.windDown();
-    await this.#keyed.rest();
-    await this.#records.rest();
-    await this.#znodes.alive(this.#znodes.calm(() => this.#endWorkloads()));
+    await this.#keyed.stop();
+    await this.#records.stop();
+    await this.#znodes.expectLiveness(this.#znodes.checkSessionExpiry(() => this.#endWorkloads()));
     await world.run({ untilMs: RUN_MS_MIN });
     await convergence.quiet();
-    await checkEveryReplica(this.#stage);
-    return this.#lastLook(rounds);
+    await checkEveryReplica(this.#harness);
+    return this.#finalChecks(rounds);
   }
 
   async #endWorkloads(): Promise<void> {
-    await this.#groups.comeTogether(() => this.#transactions.finish());
-    await this.#stage.convergence.quiet();
+    await this.#groups.converge(() => this.#transactions.finish());
+    await this.#harness.convergence.quiet();
     await this.#groups.leave();
     await this.#transactions.compact();
   }
@@ -161,15 +161,15 @@ class Run {
    * still empty. The last in-sync replica of a partition keeps its disk, since no cluster survives that loss.
    */
   async #replace(id: number): Promise<void> {
-    const { world, cluster, convergence } = this.#stage;
+    const { world, cluster, convergence } = this.#harness;
     await convergence.agreed({ preferred: false });
-    await world.run({ forMs: CALM_MS });
+    await world.run({ forMs: WARM_UP_MS });
     const node = cluster.node(id);
     world.net.isolate(node);
     node.kill();
-    if (await convergence.goesOnWithout(id)) {
+    if (await convergence.failsOver(id)) {
       node.replace();
-      this.#happened.set("replace", 1);
+      this.#injected.set("replace", 1);
     }
     world.net.heal();
     cluster.restart(node);
@@ -177,59 +177,59 @@ class Run {
 
   /** Injects one round of faults, heals them, and waits for convergence and client progress. */
   async #round(plan: readonly NodesFault[]): Promise<void> {
-    const { world, cluster, convergence } = this.#stage;
-    const storage = new StorageTrouble(this.#storageScene());
+    const { world, cluster, convergence } = this.#harness;
+    const storage = new StorageFaultInjector(this.#storageContext());
     // These need a working cluster, so they get a head start.
     storage.begin(faultsOf(plan, STORAGE_KINDS), world.nowMs);
-    await world.run({ forMs: CALM_MS });
+    await world.run({ forMs: WARM_UP_MS });
     const startMs = world.nowMs;
-    const brokers = new BrokerTrouble(
-      this.#stage.scene({
+    const brokers = new BrokerFaultInjector(
+      this.#harness.faultContext({
         leader: () => this.#records.leader,
         coordinator: () => this.#groups.coordinator,
         ambushes: [...GROUP_AMBUSHES, ...TRANSACTION_AMBUSHES, ...MOVE_AMBUSHES],
       }),
     );
-    const members = new MemberTrouble(this.#memberScene());
+    const members = new MemberFaultInjector(this.#memberContext());
     this.#transactions.expectFaults(plan.map(({ atMs }) => startMs + atMs));
     brokers.begin(faultsOf(plan, BROKER_KINDS), startMs);
     members.begin(faultsOf(plan, MEMBER_KINDS), startMs);
     await world.run({ untilMs: startMs + planEndMs(plan) });
-    this.#stage.endAmbushes();
+    this.#harness.endAmbushes();
     this.#onSync.length = 0;
     storage.end();
     members.heal();
     brokers.heal();
-    for (const [kind, count] of [...brokers.happened, ...members.happened, ...storage.happened])
-      this.#happened.set(kind, (this.#happened.get(kind) ?? 0) + count);
+    for (const [kind, count] of [...brokers.injected, ...members.injected, ...storage.injected])
+      this.#injected.set(kind, (this.#injected.get(kind) ?? 0) + count);
     await convergence.until("shutdowns complete", () =>
       cluster.stopping ? "a node that is shutting down" : undefined,
     );
-    await this.#moves.rest();
+    await this.#moves.stop();
     await this.#recover();
   }
 
   async #maintain(): Promise<void> {
     for (const fault of faultsOf(this.#rounds.flat(), MAINTENANCE_KINDS)) {
       await this.#records.endChurn();
-      if (await maintain(this.#storageScene(), fault)) this.#happened.set(fault.kind, 1);
+      if (await maintain(this.#storageContext(), fault)) this.#injected.set(fault.kind, 1);
       await this.#recover();
     }
   }
 
   async #recover(): Promise<void> {
-    await this.#stage.convergence.agreed({ preferred: true });
-    await this.#znodes.alive(this.#znodes.converge());
+    await this.#harness.convergence.agreed({ preferred: true });
+    await this.#znodes.expectLiveness(this.#znodes.converge());
     await this.#records.progress();
     await this.#transactions.progress();
   }
 
-  #storageScene(): StorageScene {
-    return { stage: this.#stage, synced: this.#draw.synced, burst: () => this.#keyed.burst() };
+  #storageContext(): StorageFaultContext {
+    return { harness: this.#harness, synced: this.#draw.synced, burst: () => this.#keyed.burst() };
   }
 
-  #memberScene(): MemberScene {
-    const { world, cluster } = this.#stage;
+  #memberContext(): MemberFaultContext {
+    const { world, cluster } = this.#harness;
     const powerLoss = (node: SimNode): void => {
       if (this.#draw.synced) node.powerLoss();
       else node.kill();
@@ -242,27 +242,27 @@ class Run {
       powerLoss,
       forgetUnsynced: powerLoss,
       restart: (node) => (cluster.machines.includes(node) ? cluster.restart(node) : this.#znodes.restart(node)),
-      onSync: (hear) => this.#onSync.push(hear),
+      onSync: (listener) => this.#onSync.push(listener),
       memberOf: (id) => cluster.node(id),
       burst: (dice, count) => this.#znodes.burst(dice, count),
     };
   }
 
   /** Stops the brokers cleanly, and checks their disks against everything that clients observed. */
-  async #lastLook(rounds: number): Promise<Outcome> {
-    const { world, convergence, judgeClient } = this.#stage;
+  async #finalChecks(rounds: number): Promise<Outcome> {
+    const { world, convergence, checkerClient } = this.#harness;
     const [starts, znodes] = [convergence.starts(), convergence.znodes()];
     this.#records.check(convergence.checkLogs(znodes, starts));
     this.#transactions.checkReplicas();
-    this.#stage.endLooking();
-    await world.settle(judgeClient.close());
+    this.#harness.stopMetadataRefresh();
+    await world.settle(checkerClient.close());
     await convergence.stopAll();
-    this.#stage.lastCopies.check();
+    this.#harness.lastCopies.check();
     convergence.checkLogs(znodes, starts);
     convergence.znodes();
     const groups = this.#groups.check();
-    const members = await this.#znodes.alive(
-      this.#znodes.lastLook({
+    const members = await this.#znodes.expectLiveness(
+      this.#znodes.finalChecks({
         restart: () => undefined,
         staleMsMax: staleMsMax(this.#draw.znodes, this.#rounds.flat()),
       }),
@@ -275,7 +275,7 @@ class Run {
       endedMs: world.nowMs,
       nodes: this.#draw.shape.brokers,
       rounds,
-      faults: Object.fromEntries(this.#happened),
+      faults: Object.fromEntries(this.#injected),
       records,
       groups,
       transactions: this.#transactions.outcome,

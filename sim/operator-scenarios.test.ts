@@ -105,8 +105,8 @@ test.each([
   }),
 );
 
-const warnedOf = ({ heard }: Site, start: string): number[] =>
-  heard.filter(({ message }) => message.startsWith(start)).map(({ broker }) => broker);
+const warnedOf = ({ logLines }: Site, start: string): number[] =>
+  logLines.filter(({ message }) => message.startsWith(start)).map(({ broker }) => broker);
 
 test.each(["stopped", "running"] as const)(
   "the last in-sync replica is restored from an older copy of the %s broker, and starts first: the others' records win",
@@ -153,5 +153,5 @@ test("brokers and ZooKeeper that are restored from the same backup repair nothin
     for (const { node, copy } of backup) restoreDisk(node, copy);
     for (const entry of site.ledger.entries.slice(older)) entry.fate = "hidden";
     await site.healAndCheck();
-    expect(site.heard.filter(({ message }) => message.includes("was restored"))).toEqual([]);
+    expect(site.logLines.filter(({ message }) => message.includes("was restored"))).toEqual([]);
   }));

@@ -1,7 +1,7 @@
 import { withTripwires } from "../src/host/sim/tripwires.ts";
 import { must } from "../src/lib/assert.ts";
 import { Prng } from "../src/lib/prng.ts";
-import type { RunOptions, RunResult } from "./hunting.ts";
+import type { RunOptions, RunResult } from "./seed-runner.ts";
 import { draw } from "./kafka/draw.ts";
 import { drawFailedDisk, failDisk } from "./operators/failed-disk.ts";
 import { drawRecreatedTopic, recreateTopic } from "./operators/recreated-topic.ts";
@@ -15,7 +15,7 @@ import {
 } from "./operators/restores.ts";
 import { drawRetention, retainBesideTransactions } from "./operators/retention.ts";
 import { Site } from "./operators/site.ts";
-import { partOf, type Fault } from "./trouble.ts";
+import { partOf, type Fault } from "./fault-plan.ts";
 
 /**
  * The `operators` world: a sequence of operator actions. After each, the cluster must recover and match the ledger. It

@@ -25,16 +25,16 @@ function send(s: Scenario, broker: number, replicas: readonly number[] | null) {
 }
 
 async function move(s: Scenario, broker: number, replicas: readonly number[] | null): Promise<number> {
-  const answer = await s.world.settle(send(s, broker, replicas));
-  return answer.responses[0]?.partitions[0]?.errorCode ?? answer.errorCode;
+  const response = await s.world.settle(send(s, broker, replicas));
+  return response.responses[0]?.partitions[0]?.errorCode ?? response.errorCode;
 }
 
 async function ongoing(s: Scenario, broker: number, partitionIndexes?: readonly number[]) {
   const topics = partitionIndexes === undefined ? null : [{ name: "t", partitionIndexes }];
-  const answer = await s.world.settle(
+  const response = await s.world.settle(
     s.client.send(broker, listPartitionReassignments, 0, { timeoutMs: 3000, topics }),
   );
-  return answer.errorCode === NONE ? answer.topics.flatMap(({ partitions }) => partitions) : answer.errorCode;
+  return response.errorCode === NONE ? response.topics.flatMap(({ partitions }) => partitions) : response.errorCode;
 }
 
 /** Waits until exactly these brokers have the log, all of them in sync. */
@@ -80,8 +80,8 @@ test("a partition moves only when its new replica is in sync, and accepts writes
     expect(await s.write(b, "t", ["after"])).toBe(NONE);
     expect(await move(s, c, [b, a, c])).toBe(NONE);
     await settledOn(s, [a, b, c]);
-    expect(s.heard("Logs of in-sync replicas are missing; repairing them from the other replicas")).toEqual([]);
-    expect(s.heard("Deleted a replica that was moved to another broker")).toEqual([]);
+    expect(s.logLines("Logs of in-sync replicas are missing; repairing them from the other replicas")).toEqual([]);
+    expect(s.logLines("Deleted a replica that was moved to another broker")).toEqual([]);
     expect((await s.finish()).get("t-0")).toEqual(["before", "during", "after"]);
   });
 });
@@ -113,7 +113,7 @@ test("a replica that is removed while its broker is down is deleted at the next 
     expect(await s.write(a, "t", ["kept"])).toBe(NONE);
     await s.stop(a);
     expect(await move(s, c, [b, c])).toBe(NONE);
-    await s.until("the move ends", () => s.heard("Completed partition reassignment").length > 0);
+    await s.until("the move ends", () => s.logLines("Completed partition reassignment").length > 0);
     expect(holders(s)).toContain(a);
     s.start(a);
     await settledOn(s, [b, c]);
@@ -129,7 +129,7 @@ test("the log of a topic that was moved and deleted while its broker was down is
     expect(await move(s, c, [b])).toBe(NONE);
     await s.world.settle(removeTopic(s.client, "t"));
     s.start(a);
-    await s.until("an error", () => s.heard("Set records aside; they are not served", a).length === 1);
+    await s.until("an error", () => s.logLines("Set records aside; they are not served", a).length === 1);
     expect(holders(s)).toEqual([]);
   }, []);
 });
@@ -140,15 +140,15 @@ test("a reassignment that waits for a dead broker is reported, and ends when the
     expect(await s.write(a, "t", ["kept"])).toBe(NONE);
     s.kill(b);
     expect(await move(s, c, [a, b])).toBe(NONE);
-    await s.until("a report", () => s.heard("Partition reassignment is waiting").length > 0);
-    expect(s.heard("Partition reassignment is waiting")[0]?.fields).toMatchObject({
+    await s.until("a report", () => s.logLines("Partition reassignment is waiting").length > 0);
+    expect(s.logLines("Partition reassignment is waiting")[0]?.fields).toMatchObject({
       reason: `broker ${b} is down`,
       partitions: ["t-0"],
     });
     s.start(b);
     await settledOn(s, [a, b]);
-    expect(s.heard("Partition reassignment is no longer waiting")).toHaveLength(1);
-    expect(s.heard("Logs of in-sync replicas are missing; repairing them from the other replicas")).toEqual([]);
+    expect(s.logLines("Partition reassignment is no longer waiting")).toHaveLength(1);
+    expect(s.logLines("Logs of in-sync replicas are missing; repairing them from the other replicas")).toEqual([]);
     expect((await s.finish()).get("t-0")).toEqual(["kept"]);
   });
 });
@@ -157,11 +157,11 @@ test("the next controller finishes a reassignment of which only the topic's znod
   await play(async (s, c, a, b) => {
     await s.topic("t", { assignments: [[a]] });
     expect(await s.write(a, "t", ["kept"])).toBe(NONE);
-    const asked = send(s, c, [b]).catch(() => undefined);
-    await s.world.run({ until: () => s.heard("Reassigning partition").length > 0, withinMs: 1000 });
+    const pending = send(s, c, [b]).catch(() => undefined);
+    await s.world.run({ until: () => s.logLines("Reassigning partition").length > 0, withinMs: 1000 });
     while (!isStored(s, b)) await s.run(0.5);
     s.kill(c);
-    await s.world.settle(asked);
+    await s.world.settle(pending);
     await settledOn(s, [b]);
     expect((await s.finish()).get("t-0")).toEqual(["kept"]);
   });

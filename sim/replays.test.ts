@@ -1,6 +1,6 @@
 import { test } from "vitest";
 import { must } from "../src/lib/assert.ts";
-import type { Fault } from "./trouble.ts";
+import type { Fault } from "./fault-plan.ts";
 import { WORLDS } from "./worlds.ts";
 
 /**

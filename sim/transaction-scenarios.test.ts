@@ -9,7 +9,7 @@ import { batchIsControl, batchRecordCount } from "../src/kafka/records/batch.ts"
 import { buildBatch } from "../src/kafka/records/build.ts";
 import { replicasOf } from "./kafka/check-transaction-logs.ts";
 import { Scenario } from "./kafka/scenario.ts";
-import { COMPACTED_TOPIC, exchangeUnderWay, storedLogs } from "./kafka/stored-logs.ts";
+import { COMPACTED_TOPIC, swapInProgress, storedLogs } from "./kafka/stored-logs.ts";
 import {
   committedConsumer,
   idempotentProducer,
@@ -87,7 +87,7 @@ class Clients {
       await this.#scenario.run(500);
     }
     const { brokers } = this.#scenario.cluster;
-    await this.#scenario.until("cleaning ends", () => brokers.every((node) => !exchangeUnderWay(filesOfNode(node))));
+    await this.#scenario.until("cleaning ends", () => brokers.every((node) => !swapInProgress(filesOfNode(node))));
   }
 
   /** What the files of each replica of the compacted topic hold, aborted records included. */

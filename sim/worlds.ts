@@ -1,7 +1,7 @@
 import { runCluster } from "./cluster.ts";
 import { runEnsemble } from "./ensemble.ts";
 import { runGroups } from "./groups.ts";
-import type { Quarry } from "./hunting.ts";
+import type { WorldDefinition } from "./seed-runner.ts";
 import { draw as drawCluster } from "./kafka/draw.ts";
 import * as broker from "./kafka/faults.ts";
 import { drawGroups } from "./kafka/group-draw.ts";
@@ -12,15 +12,18 @@ import { draw as drawEnsemble } from "./zookeeper/draw.ts";
 import * as member from "./zookeeper/faults.ts";
 
 /** What `npm run sim` can run, by name. */
-export const WORLDS: ReadonlyMap<string, Quarry> = new Map([
-  ["nodes", quarry({ kinds: FAULT_KINDS, run: runNodes, plan: (seed, minutes) => drawRounds(seed, minutes).flat() })],
-  ["cluster", quarry({ kinds: broker.FAULT_KINDS, run: runCluster, plan: (seed) => drawCluster(seed).plan })],
-  ["groups", quarry({ kinds: broker.FAULT_KINDS, run: runGroups, plan: (seed) => drawGroups(seed).plan })],
-  ["ensemble", quarry({ kinds: member.FAULT_KINDS, run: runEnsemble, plan: (seed) => drawEnsemble(seed).plan })],
-  ["operators", quarry({ kinds: OPERATION_KINDS, run: runOperators, plan: drawOperations })],
+export const WORLDS: ReadonlyMap<string, WorldDefinition> = new Map([
+  [
+    "nodes",
+    defineWorld({ kinds: FAULT_KINDS, run: runNodes, plan: (seed, minutes) => drawRounds(seed, minutes).flat() }),
+  ],
+  ["cluster", defineWorld({ kinds: broker.FAULT_KINDS, run: runCluster, plan: (seed) => drawCluster(seed).plan })],
+  ["groups", defineWorld({ kinds: broker.FAULT_KINDS, run: runGroups, plan: (seed) => drawGroups(seed).plan })],
+  ["ensemble", defineWorld({ kinds: member.FAULT_KINDS, run: runEnsemble, plan: (seed) => drawEnsemble(seed).plan })],
+  ["operators", defineWorld({ kinds: OPERATION_KINDS, run: runOperators, plan: drawOperations })],
 ]);
 
-function quarry<Kind extends string>(of: Quarry<Kind>): Quarry {
+function defineWorld<Kind extends string>(of: WorldDefinition<Kind>): WorldDefinition {
   return {
     ...of,
     run: (seed, { without, ...options }) =>

@@ -29,7 +29,7 @@ const NEW = Buffer.from("new");
 const LIMITS = juteLimits(0xfffff, 0xfffff);
 
 /** Isolates the leader, and has it log a proposal that no other member receives. */
-async function alone(s: EnsembleScenario): Promise<void> {
+async function logOnLeaderOnly(s: EnsembleScenario): Promise<void> {
   const [leader, one, other] = s.roles;
   const client = s.client([leader]);
   await s.connected(client);
@@ -50,7 +50,7 @@ for (const written of [true, false]) {
   test(`a proposal that only the old leader logged is discarded when it rejoins a leader that has ${written ? "written since" : "written nothing yet"}`, async () => {
     await EnsembleScenario.play(async (s) => {
       const [leader, one, other] = s.roles;
-      await alone(s);
+      await logOnLeaderOnly(s);
       await s.until("another leads", () => s.roles[0] !== leader);
       await s.until("it has a quorum", () =>
         s.syncs.some(
@@ -79,7 +79,7 @@ for (const written of [true, false]) {
 test("a proposal that only the old leader logged is committed when it is part of the next quorum", async () => {
   await EnsembleScenario.play(async (s) => {
     const [leader, one, other] = s.roles;
-    await alone(s);
+    await logOnLeaderOnly(s);
     for (const member of [leader, one, other]) member.kill();
     s.world.net.heal();
     s.restart(leader);
@@ -162,12 +162,12 @@ test("a leader does not count its own acknowledgement before its fsync", async (
 });
 
 /** A scripted election peer that stands in for a member. */
-function elector(
+function electionPeer(
   host: Host,
   node: SimNode,
   id: number,
   s: EnsembleScenario,
-  answer: (asked: Vote) => readonly [PeerState, Vote],
+  respond: (incoming: Vote) => readonly [PeerState, Vote],
 ): Connections {
   const connections: Connections = new Connections({
     host,
@@ -180,30 +180,30 @@ function elector(
     bindTries: 1,
     onMessage: (from, message) => {
       const { state, vote, config = "" } = must(decodeNotification(message), "notification");
-      if (state === "looking") connections.send(from, encodeNotification(...answer(vote), Buffer.from(config)));
+      if (state === "looking") connections.send(from, encodeNotification(...respond(vote), Buffer.from(config)));
     },
   });
   return connections;
 }
 
 /** Decodes the packets of a quorum connection. */
-function converse<P extends LeaderPacket | LearnerPacket>(
+function readPackets<P extends LeaderPacket | LearnerPacket>(
   connection: Connection,
   packets: PacketStream<P>,
-  heard: (packet: P) => void,
+  received: (packet: P) => void,
   closed: () => void = () => undefined,
 ): void {
   connection.start({
     data: (chunk) => {
       packets.push(Buffer.from(chunk));
-      for (let packet = packets.next(); packet !== undefined; packet = packets.next()) heard(packet);
+      for (let packet = packets.next(); packet !== undefined; packet = packets.next()) received(packet);
     },
     close: closed,
   });
 }
 
 /** Kills members and starts empty processes on their nodes, for scripted peers to use. */
-function replaced(s: EnsembleScenario, ids: readonly number[]): void {
+function replaceWithScripts(s: EnsembleScenario, ids: readonly number[]): void {
   for (const member of ids.map((id) => s.member(id))) {
     member.kill();
     member.start();
@@ -216,14 +216,14 @@ function replaced(s: EnsembleScenario, ids: readonly number[]): void {
  */
 test("a member refuses a leader whose epoch is below its accepted epoch, and backs off between attempts", async () => {
   await EnsembleScenario.play(async (s) => {
-    replaced(s, [2, 3]);
+    replaceWithScripts(s, [2, 3]);
     const accepted: number[] = [];
     const acknowledged: number[] = [];
     let refused = 0;
     await s.world.settle(
       s.member(3).host.net.listen({ host: undefined, port: 2888 }, (connection) => {
         const epoch = accepted.length === 0 ? 9 : 7;
-        converse(
+        readPackets(
           connection,
           PacketStream.ofLearner(LIMITS),
           (packet) => {
@@ -243,8 +243,10 @@ test("a member refuses a leader whose epoch is below its accepted epoch, and bac
       [2, "following"],
       [3, "leading"],
     ] as const) {
-      const vote = (asked: Vote): Vote => ({ ...asked, leader: 3, peerEpoch: 6, round: 1 });
-      await s.world.settle(elector(s.member(id).host, s.member(id), id, s, (asked) => [state, vote(asked)]).listen());
+      const vote = (incoming: Vote): Vote => ({ ...incoming, leader: 3, peerEpoch: 6, round: 1 });
+      await s.world.settle(
+        electionPeer(s.member(id).host, s.member(id), id, s, (incoming) => [state, vote(incoming)]).listen(),
+      );
     }
     await s.until("it has come back three times", () => accepted.length >= 4);
     expect(accepted.slice(1, 4)).toEqual([9, 9, 9]);
@@ -266,12 +268,14 @@ test("a member refuses a leader whose epoch is below its accepted epoch, and bac
  */
 test("a leader does not truncate a follower whose history is ahead of its own", async () => {
   await EnsembleScenario.play(async (s) => {
-    replaced(s, [1, 2]);
+    replaceWithScripts(s, [1, 2]);
     s.member(3).kill();
     s.restart(s.member(3));
     const { host } = s.member(1);
-    await s.world.settle(elector(host, s.member(1), 1, s, (asked) => ["looking", { ...asked, leader: 3 }]).listen());
-    const heard: string[] = [];
+    await s.world.settle(
+      electionPeer(host, s.member(1), 1, s, (incoming) => ["looking", { ...incoming, leader: 3 }]).listen(),
+    );
+    const received: string[] = [];
     const visit = async (): Promise<void> => {
       for (;;) {
         const connection = await host.net
@@ -281,17 +285,17 @@ test("a leader does not truncate a follower whose history is ahead of its own", 
           await new Promise<void>((resolve) => void host.timers.after(50, resolve));
           continue;
         }
-        const say = (packet: LearnerPacket): void => {
+        const send = (packet: LearnerPacket): void => {
           for (const chunk of encodeLearnerPacket(packet)) connection.write(chunk);
         };
-        say({ kind: "info", observer: false, acceptedEpoch: 7, serverId: 1, configVersion: 0 });
+        send({ kind: "info", observer: false, acceptedEpoch: 7, serverId: 1, configVersion: 0 });
         return new Promise((resolve) => {
-          converse(
+          readPackets(
             connection,
             PacketStream.ofLeader(LIMITS),
             (packet) => {
-              heard.push(packet.kind);
-              if (packet.kind === "leaderInfo") say({ kind: "ackEpoch", lastZxid: makeZxid(7, 5), currentEpoch: 7 });
+              received.push(packet.kind);
+              if (packet.kind === "leaderInfo") send({ kind: "ackEpoch", lastZxid: makeZxid(7, 5), currentEpoch: 7 });
               else connection.destroy();
             },
             resolve,
@@ -300,7 +304,7 @@ test("a leader does not truncate a follower whose history is ahead of its own", 
       }
     };
     await s.world.settle(visit());
-    expect(heard).toEqual(["leaderInfo"]);
+    expect(received).toEqual(["leaderInfo"]);
     for (const id of [1, 2]) s.member(id).kill();
     expect(await s.finish()).toBe("first");
   });

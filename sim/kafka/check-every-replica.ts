@@ -6,7 +6,7 @@ import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts
 import { Violation } from "../zookeeper/violation.ts";
 import { idOf, type RecordSource } from "./acknowledged.ts";
 import { orUndefined } from "./client.ts";
-import type { Stage } from "./stage.ts";
+import type { Harness } from "./harness.ts";
 
 /**
  * Invariants, checked once the cluster has healed and nobody writes:
@@ -19,12 +19,12 @@ const FETCH_BYTES = 1_000_000;
 const RETRY_MS = 100;
 
 export async function checkEveryReplica(
-  stage: Stage,
-  sources: Iterable<RecordSource> = stage.acknowledged.sources,
+  harness: Harness,
+  sources: Iterable<RecordSource> = harness.acknowledged.sources,
 ): Promise<void> {
-  const { acknowledged, convergence } = stage;
+  const { acknowledged, convergence } = harness;
   const check = async (source: RecordSource, broker: number): Promise<void> => {
-    const { records, startOffset } = await readReplica(stage, broker, source);
+    const { records, startOffset } = await readReplica(harness, broker, source);
     const served = new Set(records.map(idOf));
     const [first, ...more] = acknowledged
       .toServe(source)
@@ -44,7 +44,7 @@ export async function checkEveryReplica(
 
 /** What a read_committed consumer gets from one replica, and the replica's log start offset after the read. */
 export async function readReplica(
-  { cluster, judgeClient }: Stage,
+  { cluster, checkerClient }: Harness,
   broker: number,
   { topic, partition }: TopicPartition,
 ): Promise<{ readonly records: readonly ConsumedRecord[]; readonly startOffset: number }> {
@@ -56,7 +56,7 @@ export async function readReplica(
     const from = Math.max(next, log?.startOffset ?? 0);
     if (log !== undefined && from >= log.endOffset) return { records, startOffset: log.startOffset };
     const response = await orUndefined(
-      judgeClient.send(broker, fetch, 11, {
+      checkerClient.send(broker, fetch, 11, {
         isolationLevel: READ_COMMITTED,
         maxWaitMs: 0,
         minBytes: 1,
@@ -72,6 +72,6 @@ export async function readReplica(
       throw new Violation("fetch", `${partitionName(topic, partition)} from broker ${broker}: ${read.problem}`);
     records.push(...read.records);
     next = read.next;
-    if (next === from) await judgeClient.pause(RETRY_MS);
+    if (next === from) await checkerClient.pause(RETRY_MS);
   }
 }

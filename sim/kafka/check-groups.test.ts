@@ -1,39 +1,39 @@
 import { describe, expect, test } from "vitest";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
 import { checkGroups } from "./check-groups.ts";
-import type { CommitSeen, HeartbeatSeen, JoinSeen, Seen, SyncSeen } from "./group-history.ts";
+import type { CommitCall, HeartbeatCall, JoinCall, GroupCall, SyncCall } from "./group-history.ts";
 
 const { NONE, MEMBER_ID_REQUIRED, FENCED_INSTANCE_ID, ILLEGAL_GENERATION } = ErrorCode;
 const ID = "-00000000-0000-4000-8000-000000000000";
 
 /** Builds a history of sequential requests. A test overrides `ended` to make requests overlap. */
 class History {
-  readonly seen: Seen[] = [];
-  #place = 0;
+  readonly seen: GroupCall[] = [];
+  #position = 0;
 
-  #asked(code: number | undefined, owned = true) {
-    const begun = this.#place++;
+  #request(code: number | undefined, owned = true) {
+    const begun = this.#position++;
     return {
       group: "g",
       version: 9,
       broker: 1,
       begun,
-      ended: code === undefined ? Infinity : this.#place++,
+      ended: code === undefined ? Infinity : this.#position++,
       owned,
       epoch: 1,
       code,
     };
   }
 
-  #add<S extends Seen>(seen: S): S {
+  #add<S extends GroupCall>(seen: S): S {
     this.seen.push(seen);
     return seen;
   }
 
-  join(memberId: string, generation: number, leader: string, more: Partial<JoinSeen> = {}): JoinSeen {
+  join(memberId: string, generation: number, leader: string, more: Partial<JoinCall> = {}): JoinCall {
     return this.#add({
       kind: "join",
-      ...this.#asked(more.code ?? NONE),
+      ...this.#request(more.code ?? NONE),
       memberId: "",
       instanceId: null,
       given: { memberId, generation, leader, protocol: "range" },
@@ -46,12 +46,12 @@ class History {
     generation: number,
     assigned: readonly string[],
     shared?: Readonly<Record<string, readonly string[]>>,
-    more: Partial<SyncSeen> = {},
-  ): SyncSeen {
+    more: Partial<SyncCall> = {},
+  ): SyncCall {
     const code = "code" in more ? more.code : NONE;
     return this.#add({
       kind: "sync",
-      ...this.#asked(code),
+      ...this.#request(code),
       memberId,
       instanceId: null,
       generation,
@@ -62,10 +62,10 @@ class History {
     });
   }
 
-  commit(memberId: string, generation: number, codes: readonly number[], more: Partial<CommitSeen> = {}): CommitSeen {
+  commit(memberId: string, generation: number, codes: readonly number[], more: Partial<CommitCall> = {}): CommitCall {
     return this.#add({
       kind: "commit",
-      ...this.#asked(codes[0]),
+      ...this.#request(codes[0]),
       memberId,
       instanceId: null,
       generation,
@@ -75,16 +75,16 @@ class History {
     });
   }
 
-  heartbeat(memberId: string, generation: number, code: number, more: Partial<HeartbeatSeen> = {}): HeartbeatSeen {
-    return this.#add({ kind: "heartbeat", ...this.#asked(code), memberId, instanceId: null, generation, ...more });
+  heartbeat(memberId: string, generation: number, code: number, more: Partial<HeartbeatCall> = {}): HeartbeatCall {
+    return this.#add({ kind: "heartbeat", ...this.#request(code), memberId, instanceId: null, generation, ...more });
   }
 }
 
-function rule(tell: (history: History) => void, lasting = true): string | undefined {
+function rule(build: (history: History) => void, permanent = true): string | undefined {
   const history = new History();
-  tell(history);
+  build(history);
   try {
-    checkGroups(history.seen, () => lasting);
+    checkGroups(history.seen, () => permanent);
     return undefined;
   } catch (error) {
     return (error as { rule?: string }).rule;
@@ -115,16 +115,16 @@ test("a valid history passes", () => {
 
 describe("a generation", () => {
   test("with two owners of a partition", () => {
-    const tell = (h: History): void => {
+    const build = (h: History): void => {
       h.sync("a", 1, ["t-0"], { a: ["t-0"], b: ["t-0"] });
       h.sync("b", 1, ["t-0"]);
     };
-    expect(rule(tell)).toBe("a partition has one owner in a generation");
-    expect(rule(tell, false)).toBeUndefined();
+    expect(rule(build)).toBe("a partition has one owner in a generation");
+    expect(rule(build, false)).toBeUndefined();
   });
 
   test("whose assigned members see two leaders or two protocols", () => {
-    const tell =
+    const build =
       (leader: string, protocol: string) =>
       (h: History): void => {
         h.join("a", 1, "a");
@@ -132,9 +132,9 @@ describe("a generation", () => {
         h.sync("a", 1, [], { a: [], b: [] });
         h.sync("b", 1, []);
       };
-    expect(rule(tell("b", "range"))).toBe("members of a generation agree on its protocol and leader");
-    expect(rule(tell("a", "roundrobin"))).toBe("members of a generation agree on its protocol and leader");
-    expect(rule(tell("a", "range"))).toBeUndefined();
+    expect(rule(build("b", "range"))).toBe("members of a generation agree on its protocol and leader");
+    expect(rule(build("a", "roundrobin"))).toBe("members of a generation agree on its protocol and leader");
+    expect(rule(build("a", "range"))).toBeUndefined();
   });
 
   test("that never completed may be reused with other members", () => {
@@ -179,12 +179,12 @@ describe("a generation", () => {
   });
 
   test("that begins after a later one", () => {
-    const tell = (h: History): void => {
+    const build = (h: History): void => {
       h.sync("a", 5, [], { a: [] });
       h.sync("b", 4, [], { b: [] });
     };
-    expect(rule(tell)).toBe("generations increase");
-    expect(rule(tell, false)).toBeUndefined();
+    expect(rule(build)).toBe("generations increase");
+    expect(rule(build, false)).toBeUndefined();
     expect(
       rule((h) => {
         h.sync("b", 4, [], { b: [] }, { code: undefined });
@@ -219,37 +219,37 @@ describe("an earlier generation", () => {
   });
 
   test("has a heartbeat accepted, which only a stale coordinator may do", () => {
-    const tell =
+    const build =
       (owned: boolean) =>
       (h: History): void => {
         twoMembers(h);
         h.sync("b", 2, [], { b: [] });
         h.heartbeat("a", 1, NONE, { owned });
       };
-    expect(rule(tell(true))).toBe("a member of an earlier generation is told to rejoin");
-    expect(rule(tell(false))).toBeUndefined();
+    expect(rule(build(true))).toBe("a member of an earlier generation is told to rejoin");
+    expect(rule(build(false))).toBeUndefined();
   });
 });
 
 describe("ids", () => {
   test("MEMBER_ID_REQUIRED is invalid for a static member, an old client or a member with an id, and must carry an id", () => {
     const required = { code: MEMBER_ID_REQUIRED };
-    const told = (more: Partial<JoinSeen>) => rule((h) => h.join("a", -1, "", { ...required, ...more }));
-    expect(told({})).toBeUndefined();
+    const ruleFor = (more: Partial<JoinCall>) => rule((h) => h.join("a", -1, "", { ...required, ...more }));
+    expect(ruleFor({})).toBeUndefined();
     for (const wrong of [
       { instanceId: "i" },
       { version: 3 },
       { memberId: "a" },
       { given: { memberId: "", generation: -1, leader: "", protocol: "" } },
     ])
-      expect(told(wrong), `told to ${JSON.stringify(wrong)}`).toBe(
+      expect(ruleFor(wrong), `invalid for ${JSON.stringify(wrong)}`).toBe(
         "MEMBER_ID_REQUIRED goes only to new dynamic members",
       );
   });
 
   test("a replaced static member must be fenced", () => {
     const instance = { instanceId: "i" };
-    const tell =
+    const build =
       (after: (h: History) => void) =>
       (h: History): void => {
         h.join("one", 1, "one", instance);
@@ -259,7 +259,7 @@ describe("ids", () => {
         h.sync("two", 1, [], undefined, instance);
         after(h);
       };
-    const rule2 = (after: (h: History) => void) => rule(tell(after), false);
+    const rule2 = (after: (h: History) => void) => rule(build(after), false);
     expect(rule2((h) => h.heartbeat("one", 1, FENCED_INSTANCE_ID, instance))).toBeUndefined();
     expect(rule2((h) => h.heartbeat("two", 1, NONE, instance))).toBeUndefined();
     expect(rule2((h) => h.heartbeat("one", 1, NONE, instance))).toBe("a replaced static member is fenced");

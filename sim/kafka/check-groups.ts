@@ -1,6 +1,6 @@
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
 import { Violation } from "../zookeeper/violation.ts";
-import type { JoinSeen, Seen, SyncSeen } from "./group-history.ts";
+import type { JoinCall, GroupCall, SyncCall } from "./group-history.ts";
 
 // Checks the responses that group members received. Invariants:
 // 1. MEMBER_ID_REQUIRED goes only to a dynamic member without an id that uses JoinGroup v4 or later.
@@ -16,9 +16,9 @@ const SUFFIX_LENGTH = 37;
 /** The first JoinGroup version in which a dynamic member gets its id before it joins (KIP-394). */
 const KNOWN_IDS_FROM = 4;
 
-/** A deleted group restarts its generations, so invariants 2 to 4 apply only to groups for which `lasting` is true. */
-export function checkGroups(seen: readonly Seen[], lasting: (group: string) => boolean): void {
-  const groups = new Map<string, Seen[]>();
+/** A deleted group restarts its generations, so invariants 2 to 4 apply only to `permanent` groups. */
+export function checkGroups(seen: readonly GroupCall[], permanent: (group: string) => boolean): void {
+  const groups = new Map<string, GroupCall[]>();
   for (const one of seen) {
     const known = groups.get(one.group);
     if (known === undefined) groups.set(one.group, [one]);
@@ -27,7 +27,7 @@ export function checkGroups(seen: readonly Seen[], lasting: (group: string) => b
   for (const [group, all] of groups) {
     checkIds(group, all);
     checkInstances(group, all);
-    if (!lasting(group)) continue;
+    if (!permanent(group)) continue;
     checkGenerations(group, all);
     checkOrder(group, all);
     checkFencing(group, all);
@@ -35,7 +35,7 @@ export function checkGroups(seen: readonly Seen[], lasting: (group: string) => b
 }
 
 /** Invariant 1. */
-function checkIds(group: string, all: readonly Seen[]): void {
+function checkIds(group: string, all: readonly GroupCall[]): void {
   for (const one of all) {
     if (one.kind !== "join" || one.code !== MEMBER_ID_REQUIRED) continue;
     if (one.version < KNOWN_IDS_FROM || one.instanceId !== null || one.memberId !== "" || one.given?.memberId === "")
@@ -44,10 +44,10 @@ function checkIds(group: string, all: readonly Seen[]): void {
 }
 
 /** Invariant 2. */
-function checkGenerations(group: string, all: readonly Seen[]): void {
-  const syncs = all.filter((one): one is SyncSeen => one.kind === "sync");
+function checkGenerations(group: string, all: readonly GroupCall[]): void {
+  const syncs = all.filter((one): one is SyncCall => one.kind === "sync");
   const joined = all
-    .filter((one): one is JoinSeen => one.kind === "join" && one.code === NONE)
+    .filter((one): one is JoinCall => one.kind === "join" && one.code === NONE)
     .toSorted((a, b) => a.ended - b.ended);
   const instances = new Set(
     all.flatMap((one) => ("instanceId" in one && one.instanceId !== null ? [one.instanceId] : [])),
@@ -56,7 +56,7 @@ function checkGenerations(group: string, all: readonly Seen[]): void {
   const owner = (memberId: string): string =>
     instances.has(memberId.slice(0, -SUFFIX_LENGTH)) ? memberId.slice(0, -SUFFIX_LENGTH) : memberId;
   for (const [generation, taken] of byGeneration(syncs.filter(({ code }) => code === NONE))) {
-    const say = (rule: string, what: unknown): never => {
+    const fail = (rule: string, what: unknown): never => {
       throw new Violation(rule, `${group} in generation ${generation}: ${JSON.stringify(what)}`);
     };
     // An earlier coordinator may have used the same generation without storing it, so take the latest join.
@@ -67,13 +67,13 @@ function checkGenerations(group: string, all: readonly Seen[]): void {
             given?.memberId === sync.memberId && given.generation === generation && ended < sync.begun,
         ) ?? [],
     );
-    const told = new Set(joins.map(({ given }) => `${given?.protocol} of ${owner(given?.leader ?? "")}`));
-    if (told.size > 1)
-      say(
+    const views = new Set(joins.map(({ given }) => `${given?.protocol} of ${owner(given?.leader ?? "")}`));
+    if (views.size > 1)
+      fail(
         "members of a generation agree on its protocol and leader",
-        [...told].map((of) => [
+        [...views].map((of) => [
           of,
-          joins.filter(({ given }) => of === `${given?.protocol} of ${owner(given?.leader ?? "")}`).map(placeOf),
+          joins.filter(({ given }) => of === `${given?.protocol} of ${owner(given?.leader ?? "")}`).map(summaryOf),
         ]),
       );
     const owned = new Map<string, string>();
@@ -81,7 +81,7 @@ function checkGenerations(group: string, all: readonly Seen[]): void {
       for (const name of assigned) {
         const other = owned.get(name) ?? owner(memberId);
         if (other !== owner(memberId))
-          say("a partition has one owner in a generation", { name, owners: [other, owner(memberId)] });
+          fail("a partition has one owner in a generation", { name, owners: [other, owner(memberId)] });
         owned.set(name, other);
       }
     }
@@ -92,7 +92,7 @@ function checkGenerations(group: string, all: readonly Seen[]): void {
       taken.every(({ memberId, assigned = [] }) => (shared.get(owner(memberId)) ?? "") === assigned.join()),
     );
     if (!fits)
-      say("members own what the leader assigned", {
+      fail("members own what the leader assigned", {
         handedOut: handedOut.map((shared) => [...shared]),
         taken: taken.map(({ memberId, assigned }) => [memberId, assigned]),
       });
@@ -100,9 +100,9 @@ function checkGenerations(group: string, all: readonly Seen[]): void {
 }
 
 /** Invariant 3. */
-function checkOrder(group: string, all: readonly Seen[]): void {
+function checkOrder(group: string, all: readonly GroupCall[]): void {
   const syncs = all.filter(
-    (one): one is SyncSeen => one.kind === "sync" && (one.code === NONE || one.code === undefined),
+    (one): one is SyncCall => one.kind === "sync" && (one.code === NONE || one.code === undefined),
   );
   const first = [...byGeneration(syncs)]
     .filter(([, of]) => of.some(({ code }) => code === NONE))
@@ -123,9 +123,9 @@ function checkOrder(group: string, all: readonly Seen[]): void {
 }
 
 /** Invariant 4. */
-function checkFencing(group: string, all: readonly Seen[]): void {
+function checkFencing(group: string, all: readonly GroupCall[]): void {
   const known = all
-    .filter((one): one is SyncSeen => one.kind === "sync" && one.code === NONE)
+    .filter((one): one is SyncCall => one.kind === "sync" && one.code === NONE)
     .toSorted((a, b) => a.ended - b.ended);
   for (const one of all) {
     if ((one.kind !== "commit" && one.kind !== "heartbeat") || one.generation < 0) continue;
@@ -145,9 +145,9 @@ function checkFencing(group: string, all: readonly Seen[]): void {
 }
 
 /** Invariant 5. */
-function checkInstances(group: string, all: readonly Seen[]): void {
+function checkInstances(group: string, all: readonly GroupCall[]): void {
   /** The join that issued each member id, which orders the ids. */
-  const given = new Map<string, JoinSeen>();
+  const given = new Map<string, JoinCall>();
   for (const one of all) {
     if (
       one.kind === "join" &&
@@ -159,7 +159,7 @@ function checkInstances(group: string, all: readonly Seen[]): void {
       given.set(one.given.memberId, one);
   }
   const settled = all.filter(
-    (one): one is SyncSeen => one.kind === "sync" && one.code === NONE && one.instanceId !== null,
+    (one): one is SyncCall => one.kind === "sync" && one.code === NONE && one.instanceId !== null,
   );
   for (const one of all) {
     if (!("instanceId" in one) || one.instanceId === null || one.memberId === "" || !one.owned) continue;
@@ -180,12 +180,12 @@ function checkInstances(group: string, all: readonly Seen[]): void {
   }
 }
 
-function placeOf({ memberId, given, begun, ended, broker, owned, version }: JoinSeen): unknown {
-  return { asked: memberId, given: given?.memberId, begun, ended, broker, owned, version };
+function summaryOf({ memberId, given, begun, ended, broker, owned, version }: JoinCall): unknown {
+  return { requested: memberId, given: given?.memberId, begun, ended, broker, owned, version };
 }
 
-function byGeneration(syncs: readonly SyncSeen[]): Map<number, SyncSeen[]> {
-  const generations = new Map<number, SyncSeen[]>();
+function byGeneration(syncs: readonly SyncCall[]): Map<number, SyncCall[]> {
+  const generations = new Map<number, SyncCall[]>();
   for (const sync of syncs) {
     const known = generations.get(sync.generation);
     if (known === undefined) generations.set(sync.generation, [sync]);

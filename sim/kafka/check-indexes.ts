@@ -28,8 +28,8 @@ export function checkIndexes(files: StoredFiles): void {
         possible: readonly string[],
         last?: string,
       ): void => {
-        const complaint = complaintOf(files.read(pathOf(kind)), entryBytes, possible, last);
-        if (complaint !== undefined) throw new Violation(RULE, `${pathOf(kind)} of ${files.name} ${complaint}`);
+        const problem = indexProblem(files.read(pathOf(kind)), entryBytes, possible, last);
+        if (problem !== undefined) throw new Violation(RULE, `${pathOf(kind)} of ${files.name} ${problem}`);
       };
       const { offsets, times } = possibleEntries(must(files.read(pathOf("log")), "segment"), baseOffset);
       check("index", OFFSET_ENTRY_BYTES, offsets);
@@ -60,7 +60,7 @@ function possibleEntries(
   return { offsets, times };
 }
 
-function complaintOf(
+function indexProblem(
   index: Buffer | undefined,
   entryBytes: number,
   possible: readonly string[],

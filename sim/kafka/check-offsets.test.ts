@@ -1,38 +1,38 @@
 import { expect, test } from "vitest";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
 import { checkOffsets, type OffsetRules } from "./check-offsets.ts";
-import type { CommitSeen, DeletionSeen, OffsetsSeen, Seen } from "./group-history.ts";
+import type { CommitCall, DeletionCall, OffsetFetchCall, GroupCall } from "./group-history.ts";
 
 const { NONE } = ErrorCode;
-const STRICT: OffsetRules = { mayExpire: () => false, mayGo: () => false };
+const STRICT: OffsetRules = { mayExpire: () => false, mayBeDeleted: () => false };
 
 class History {
-  readonly seen: Seen[] = [];
-  #place = 0;
+  readonly seen: GroupCall[] = [];
+  #position = 0;
 
-  #asked(answer: number | "none") {
-    const begun = this.#place++;
+  #request(result: number | "none") {
+    const begun = this.#position++;
     return {
       group: "g",
       version: 9,
       broker: 1,
       begun,
-      ended: answer === "none" ? Infinity : this.#place++,
+      ended: result === "none" ? Infinity : this.#position++,
       owned: true,
       epoch: 1,
-      code: answer === "none" ? undefined : answer,
+      code: result === "none" ? undefined : result,
     };
   }
 
-  commit(number: number, answer: number | "none" = NONE, offset = number * 10): CommitSeen {
-    const one: CommitSeen = {
+  commit(number: number, result: number | "none" = NONE, offset = number * 10): CommitCall {
+    const one: CommitCall = {
       kind: "commit",
-      ...this.#asked(answer),
+      ...this.#request(result),
       memberId: "",
       instanceId: null,
       generation: -1,
       offsets: [{ name: "t-0", offset, number }],
-      codes: answer === "none" ? [] : [answer],
+      codes: result === "none" ? [] : [result],
     };
     this.seen.push(one);
     return one;
@@ -41,12 +41,12 @@ class History {
   /** Undefined means that no offset is committed. */
   fetch(
     number: number | undefined,
-    more: Partial<OffsetsSeen> = {},
+    more: Partial<OffsetFetchCall> = {},
     offset = number === undefined ? -1 : number * 10,
-  ): OffsetsSeen {
-    const one: OffsetsSeen = {
+  ): OffsetFetchCall {
+    const one: OffsetFetchCall = {
       kind: "offsets",
-      ...this.#asked(NONE),
+      ...this.#request(NONE),
       found: [{ name: "t-0", offset, number: number ?? -1 }],
       ...more,
     };
@@ -54,16 +54,16 @@ class History {
     return one;
   }
 
-  delete(names: readonly string[] | null, answer: number | "none" = NONE): DeletionSeen {
-    const one: DeletionSeen = { kind: "deletion", ...this.#asked(answer), names };
+  delete(names: readonly string[] | null, result: number | "none" = NONE): DeletionCall {
+    const one: DeletionCall = { kind: "deletion", ...this.#request(result), names };
     this.seen.push(one);
     return one;
   }
 }
 
-function rule(tell: (history: History) => void, rules = STRICT): string | undefined {
+function rule(build: (history: History) => void, rules = STRICT): string | undefined {
   const history = new History();
-  tell(history);
+  build(history);
   try {
     checkOffsets(history.seen, rules);
     return undefined;
@@ -73,9 +73,9 @@ function rule(tell: (history: History) => void, rules = STRICT): string | undefi
 }
 
 test("an unanswered commit may take effect after later ones, but an answered one may not", () => {
-  const late = (answer: number | "none"): string | undefined =>
+  const late = (result: number | "none"): string | undefined =>
     rule((h) => {
-      h.commit(1, answer);
+      h.commit(1, result);
       h.commit(2);
       h.fetch(2);
       h.fetch(1);
@@ -112,16 +112,16 @@ test("fetching an older offset, or none, is a loss", () => {
 });
 
 test("an unacknowledged commit that was fetched once must stay for the coordinator's epoch", () => {
-  const tell =
+  const build =
     (owned: boolean, epoch: number) =>
     (h: History): void => {
       h.commit(1, "none");
       h.fetch(1, { owned });
       h.fetch(undefined, { epoch });
     };
-  expect(rule(tell(true, 1))).toBe("committed offsets survive");
-  expect(rule(tell(true, 2))).toBeUndefined();
-  expect(rule(tell(false, 1))).toBeUndefined();
+  expect(rule(build(true, 1))).toBe("committed offsets survive");
+  expect(rule(build(true, 2))).toBeUndefined();
+  expect(rule(build(false, 1))).toBeUndefined();
 });
 
 test("an acknowledged commit survives a change of coordinator", () => {
@@ -148,7 +148,7 @@ test("a stale coordinator may return an old offset, but not one that was never c
   history.commit(1);
   history.fetch(undefined, { owned: false });
   history.fetch(1);
-  expect(checkOffsets(history.seen, STRICT)).toEqual({ judged: 1, outdated: 1 });
+  expect(checkOffsets(history.seen, STRICT)).toEqual({ checked: 1, outdated: 1 });
   expect(rule((h) => h.fetch(7, { owned: false }))).toBe("only committed offsets are fetched");
   expect(
     rule((h) => {
@@ -200,16 +200,16 @@ test("a commit after a deletion must survive", () => {
 test("an offset that may expire or whose topic may be deleted can be missing, but not older", () => {
   for (const rules of [
     { ...STRICT, mayExpire: () => true },
-    { ...STRICT, mayGo: () => true },
+    { ...STRICT, mayBeDeleted: () => true },
   ]) {
-    const tell =
+    const build =
       (found: number | undefined) =>
       (h: History): void => {
         h.commit(1);
         h.commit(2);
         h.fetch(found);
       };
-    expect(rule(tell(undefined), rules)).toBeUndefined();
-    expect(rule(tell(1), rules)).toBe("committed offsets survive");
+    expect(rule(build(undefined), rules)).toBeUndefined();
+    expect(rule(build(1), rules)).toBe("committed offsets survive");
   }
 });

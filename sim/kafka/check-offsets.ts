@@ -1,7 +1,7 @@
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
 import type { Long } from "../../src/lib/long.ts";
 import { Violation } from "../zookeeper/violation.ts";
-import type { DeletionSeen, NumberedOffset, OffsetsSeen, Seen } from "./group-history.ts";
+import type { DeletionCall, NumberedOffset, OffsetFetchCall, GroupCall } from "./group-history.ts";
 
 // Checks OffsetFetch responses against the commits that were sent. Invariants:
 // 1. A fetched offset is one that some client committed.
@@ -16,7 +16,7 @@ export interface OffsetRules {
   /** Whether the group commits with a retention time, so that its offsets may expire. */
   readonly mayExpire: (group: string) => boolean;
   /** Whether the partition's topic may be deleted, along with its offsets. */
-  readonly mayGo: (name: string) => boolean;
+  readonly mayBeDeleted: (name: string) => boolean;
 }
 
 interface Floor {
@@ -40,11 +40,11 @@ interface Known {
 
 /** Responses of stale coordinators are checked against invariant 1 only, and counted as `outdated`. */
 export function checkOffsets(
-  seen: readonly Seen[],
-  { mayExpire, mayGo }: OffsetRules,
-): { readonly judged: number; readonly outdated: number } {
+  seen: readonly GroupCall[],
+  { mayExpire, mayBeDeleted }: OffsetRules,
+): { readonly checked: number; readonly outdated: number } {
   const groups = new Map<string, Map<string, Known>>();
-  const deletions = new Map<string, DeletionSeen[]>();
+  const deletions = new Map<string, DeletionCall[]>();
   const knownOf = (group: string, name: string): Known => {
     const partitions = groups.get(group) ?? new Map<string, Known>();
     groups.set(group, partitions);
@@ -71,9 +71,9 @@ export function checkOffsets(
     }
   }
   const fetches = seen
-    .filter((one): one is OffsetsSeen => one.kind === "offsets" && one.code === ErrorCode.NONE)
+    .filter((one): one is OffsetFetchCall => one.kind === "offsets" && one.code === ErrorCode.NONE)
     .toSorted((a, b) => a.ended - b.ended);
-  const counts = { judged: 0, outdated: 0 };
+  const counts = { checked: 0, outdated: 0 };
   for (const fetch of fetches) {
     for (const found of fetch.found) {
       const known = knownOf(fetch.group, found.name);
@@ -82,9 +82,9 @@ export function checkOffsets(
         counts.outdated += 1;
         continue;
       }
-      counts.judged += 1;
+      counts.checked += 1;
       const lost = floorOf(known, fetch, found, deletions.get(fetch.group) ?? []);
-      const excused = found.offset < 0 && (mayExpire(fetch.group) || mayGo(found.name));
+      const excused = found.offset < 0 && (mayExpire(fetch.group) || mayBeDeleted(found.name));
       if (lost !== undefined && !excused)
         throw new Violation(
           "committed offsets survive",
@@ -98,7 +98,7 @@ export function checkOffsets(
   return counts;
 }
 
-function checkSent({ group }: OffsetsSeen, { name, offset, number }: NumberedOffset, { sent }: Known): void {
+function checkSent({ group }: OffsetFetchCall, { name, offset, number }: NumberedOffset, { sent }: Known): void {
   if (offset < 0) return;
   const was = sent.get(number);
   if (was !== offset)
@@ -111,9 +111,9 @@ function checkSent({ group }: OffsetsSeen, { name, offset, number }: NumberedOff
 /** A lower bound that the fetched offset violates and that no deletion explains, if any. */
 function floorOf(
   { floors, unanswered }: Known,
-  fetch: OffsetsSeen,
+  fetch: OffsetFetchCall,
   found: NumberedOffset,
-  deletions: readonly DeletionSeen[],
+  deletions: readonly DeletionCall[],
 ): Floor | undefined {
   if (found.offset >= 0 && unanswered.has(found.number)) return undefined;
   const number = found.offset < 0 ? -Infinity : found.number;

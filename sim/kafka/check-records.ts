@@ -21,7 +21,7 @@ export interface FinalLog {
   readonly epochEnds: ReadonlyMap<number, number>;
 }
 
-export interface Promises {
+export interface AllowedLosses {
   /** Acknowledged records may be missing because of an unclean election, or because of retention. */
   readonly unclean: boolean;
   readonly retained: boolean;
@@ -31,7 +31,7 @@ export interface Promises {
 export function checkWritten(
   log: FinalLog,
   producers: readonly (IdempotentProducer | PlainProducer)[],
-  { unclean, retained }: Promises,
+  { unclean, retained }: AllowedLosses,
 ): void {
   for (let offset = log.startOffset; offset < log.endOffset; offset++) {
     if (!log.records.has(offset))
@@ -41,7 +41,7 @@ export function checkWritten(
       );
   }
   const written = new Map<string, number[]>(producers.map(({ options }) => [options.name, []]));
-  const places = new Map<string, number>();
+  const offsets = new Map<string, number>();
   const repeated = new Set(
     producers.flatMap((producer) =>
       producer instanceof IdempotentProducer
@@ -54,12 +54,12 @@ export function checkWritten(
     const indexes = written.get(producer);
     if (indexes === undefined)
       throw new Violation("only written records are stored", `${log.name} holds ${value} at ${offset}`);
-    if (places.has(value) && !repeated.has(value))
+    if (offsets.has(value) && !repeated.has(value))
       throw new Violation(
         "no record is duplicated",
-        `${log.name} holds ${value} at ${places.get(value)} and ${offset}`,
+        `${log.name} holds ${value} at ${offsets.get(value)} and ${offset}`,
       );
-    places.set(value, offset);
+    offsets.set(value, offset);
     indexes.push(Number(index));
   }
   for (const producer of producers) {
@@ -75,27 +75,32 @@ export function checkWritten(
         "records keep their order",
         `${log.name} holds ${name}:${once[late]} after ${name}:${once[late - 1]}`,
       );
-    if (!(producer instanceof IdempotentProducer)) checkLosses(log, producer, places);
-    else if (!unclean) checkComplete(log, producer, indexes, places, retained);
+    if (!(producer instanceof IdempotentProducer)) checkLosses(log, producer, offsets);
+    else if (!unclean) checkComplete(log, producer, indexes, offsets, retained);
   }
 }
 
 /** Invariant 4. */
-function checkLosses(log: FinalLog, producer: PlainProducer, places: ReadonlyMap<string, number>): void {
-  for (const [index, told] of producer.acknowledged) {
+function checkLosses(log: FinalLog, producer: PlainProducer, offsets: ReadonlyMap<string, number>): void {
+  for (const [index, acknowledgedAt] of producer.acknowledged) {
     const value = `${producer.options.name}:${index}`;
-    const place = places.get(value);
-    if (place !== undefined && place !== told)
+    const storedAt = offsets.get(value);
+    if (storedAt !== undefined && storedAt !== acknowledgedAt)
       throw new Violation(
         "records are at their acknowledged offsets",
-        `${value} was acknowledged at ${told}, and ${log.name} holds it at ${place}`,
+        `${value} was acknowledged at ${acknowledgedAt}, and ${log.name} holds it at ${storedAt}`,
       );
     const epoch = producer.epochs.get(index);
-    if (place !== undefined || epoch === undefined || told < log.startOffset || told >= (log.epochEnds.get(epoch) ?? 0))
+    if (
+      storedAt !== undefined ||
+      epoch === undefined ||
+      acknowledgedAt < log.startOffset ||
+      acknowledgedAt >= (log.epochEnds.get(epoch) ?? 0)
+    )
       continue;
     throw new Violation(
       "acks=1 loses only the tail of an epoch",
-      `${value} was acknowledged at ${told} in leader epoch ${epoch}, which continues past that offset, and ${log.name} does not hold it`,
+      `${value} was acknowledged at ${acknowledgedAt} in leader epoch ${epoch}, which continues past that offset, and ${log.name} does not hold it`,
     );
   }
 }
@@ -105,7 +110,7 @@ function checkComplete(
   log: FinalLog,
   producer: IdempotentProducer,
   indexes: readonly number[],
-  places: ReadonlyMap<string, number>,
+  offsets: ReadonlyMap<string, number>,
   retained: boolean,
 ): void {
   const { name } = producer.options;
@@ -116,29 +121,33 @@ function checkComplete(
     );
   const first = retained ? (indexes[0] ?? producer.created) : 0;
   for (let index = first; index < producer.created; index++) {
-    const place = places.get(`${name}:${index}`);
-    if (place === undefined)
+    const storedAt = offsets.get(`${name}:${index}`);
+    if (storedAt === undefined)
       throw new Violation(
         "acknowledged records survive",
         `${name}:${index} was acknowledged at offset ${producer.acknowledged.get(index)}, and ${log.name} does not hold it`,
       );
-    const told = producer.acknowledged.get(index) ?? -1;
-    if (told >= 0 && told !== place && !producer.repeated.has(index))
+    const acknowledgedAt = producer.acknowledged.get(index) ?? -1;
+    if (acknowledgedAt >= 0 && acknowledgedAt !== storedAt && !producer.repeated.has(index))
       throw new Violation(
         "records are at their acknowledged offsets",
-        `${name}:${index} was acknowledged at ${told}, and ${log.name} holds it at ${place}`,
+        `${name}:${index} was acknowledged at ${acknowledgedAt}, and ${log.name} holds it at ${storedAt}`,
       );
   }
 }
 
 /** Invariant 5. */
-export function checkRead(log: FinalLog, reader: PartitionReader, { mayGo }: { readonly mayGo: boolean }): void {
+export function checkRead(
+  log: FinalLog,
+  reader: PartitionReader,
+  { mayBeTruncated }: { readonly mayBeTruncated: boolean },
+): void {
   if (reader.position !== log.endOffset)
     throw new Violation(
       "everything can be read",
       `${log.name} ends at ${log.endOffset}, and was read up to ${reader.position}`,
     );
-  if (mayGo) return;
+  if (mayBeTruncated) return;
   for (const [offset, value] of reader.seen) {
     if (offset < log.startOffset) continue;
     const now = log.records.get(offset);

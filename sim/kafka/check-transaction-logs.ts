@@ -6,7 +6,7 @@ import { TRANSACTION_STATE_TOPIC } from "../../src/kafka/protocol/internal-topic
 import { filesOfNode } from "../stored-files.ts";
 import { Violation } from "../zookeeper/violation.ts";
 import type { ClusterWorld } from "./cluster-world.ts";
-import { exchangeUnderWay, storedLogs } from "./stored-logs.ts";
+import { swapInProgress, storedLogs } from "./stored-logs.ts";
 
 // Checks the transactional workload's logs on each replica's disk. Invariants:
 // 1. Every batch can be read.
@@ -39,7 +39,7 @@ export function replicasOf(cluster: ClusterWorld, { topic, partition }: TopicPar
 
 /** Names a record below `endOffset` that compaction has yet to remove: one that is aborted or superseded there. */
 export function garbageIn(cluster: ClusterWorld, at: TopicPartition, endOffset: number): string | undefined {
-  if (cluster.brokers.some((node) => exchangeUnderWay(filesOfNode(node)) !== undefined)) return "a cleaning";
+  if (cluster.brokers.some((node) => swapInProgress(filesOfNode(node)) !== undefined)) return "a cleaning";
   for (const { broker, all, committed } of replicasOf(cluster, at)) {
     const isBelow = ({ offset }: ConsumedRecord): boolean => offset < endOffset;
     const last = new Map(committed.filter(isBelow).map(({ key, offset }) => [String(key), offset]));

@@ -76,20 +76,20 @@ export class ClusterClient {
 
   /** Null requests all topics. Rejects as `send` does. */
   async describe(broker: number, topics: readonly string[] | null): Promise<ClusterMetadata> {
-    const answer = await this.send(broker, metadata, 9, {
+    const response = await this.send(broker, metadata, 9, {
       topics: topics?.map((name) => ({ name })) ?? null,
       allowAutoTopicCreation: false,
       includeClusterAuthorizedOperations: false,
       includeTopicAuthorizedOperations: false,
     });
-    this.controllerId = answer.controllerId;
-    return answer;
+    this.controllerId = response.controllerId;
+    return response;
   }
 
   /** Requests metadata from a random broker. On failure the cache is unchanged. */
   async refresh(topic: string): Promise<void> {
-    const answer = await orUndefined(this.describe(this.anyBroker(), [topic]));
-    for (const { partitionIndex, leaderId, leaderEpoch, replicaNodes, isrNodes } of answer?.topics[0]?.partitions ??
+    const response = await orUndefined(this.describe(this.anyBroker(), [topic]));
+    for (const { partitionIndex, leaderId, leaderEpoch, replicaNodes, isrNodes } of response?.topics[0]?.partitions ??
       []) {
       const name = partitionName(topic, partitionIndex);
       const known = this.#partitions.get(name);

@@ -24,10 +24,10 @@ export interface ClusterShape {
   /** The number of ZooKeeper members. A single one runs standalone. */
   readonly members: number;
   /** The size of the initial ensemble, by default all members. The others start switched off. */
-  readonly founders?: number;
+  readonly initialMembers?: number;
   readonly brokers: number;
   /** Whether each machine runs a member and a broker in one process. `members` must then equal `brokers`. */
-  readonly whole?: boolean;
+  readonly combined?: boolean;
   readonly clients: number;
   /** Brokers use SASL and the ACL authorizer. */
   readonly secured?: boolean;
@@ -43,7 +43,7 @@ export interface ClusterShape {
 }
 
 /** One line that a broker has logged. */
-export interface HeardLine {
+export interface BrokerLogLine {
   readonly broker: number;
   readonly message: string;
   readonly fields: LogFields;
@@ -79,7 +79,7 @@ export class ClusterWorld {
   readonly clients: readonly SimNode[];
   readonly histories: Histories;
   /** Called for each broker log line above debug level. */
-  onLine: (line: HeardLine) => void = () => undefined;
+  onLine: (line: BrokerLogLine) => void = () => undefined;
   /** Called when a leader starts to synchronize a learner. */
   onSync: (begin: SyncBegin) => void = () => undefined;
   /** The member that last announced an epoch. */
@@ -87,9 +87,9 @@ export class ClusterWorld {
   /** The number of members in zoo.cfg. A member reads it when it starts. */
   ensembleSize: number;
   /** For each partition that may be under reassignment: the brokers that keep their replica however it ends. */
-  readonly steady = new Map<string, readonly number[]>();
+  readonly stableReplicas = new Map<string, readonly number[]>();
   /** The names of partitions in which a bit was flipped or files were removed. */
-  readonly rotted = new Set<string>();
+  readonly damagedPartitions = new Set<string>();
   /** One per flipped bit that the brokers must find. Each describes the flip's location until it is repaired. */
   readonly flips: (() => string | undefined)[] = [];
   readonly #memberInvariants: MemberInvariants;
@@ -98,7 +98,7 @@ export class ClusterWorld {
   readonly #memberOf = new Map<SimNode, QuorumMember | StandaloneMember>();
   readonly #running = new Map<SimNode, { readonly life: number; readonly broker: Broker }>();
   /** Nodes with an injected disk failure, and the life in which it began. */
-  readonly #sick = new Map<SimNode, number>();
+  readonly #diskFailures = new Map<SimNode, number>();
   /** Nodes that are shutting down, and whether to restart them afterwards. */
   readonly #stopping = new Map<SimNode, { readonly life: number; startsAgain: boolean }>();
 
@@ -107,11 +107,11 @@ export class ClusterWorld {
     this.world = world;
     this.shape = shape;
     this.#tap = tap;
-    this.ensembleSize = shape.founders ?? shape.members;
+    this.ensembleSize = shape.initialMembers ?? shape.members;
     this.#memberInvariants = new MemberInvariants(this.ensembleSize);
     const nodes = (prefix: string, count: number): SimNode[] =>
       Array.from({ length: count }, (_, index) => world.addNode(`${prefix}${index + 1}`));
-    const machines = shape.whole === true ? nodes("node", shape.brokers) : undefined;
+    const machines = shape.combined === true ? nodes("node", shape.brokers) : undefined;
     this.members = machines ?? nodes("z", shape.members);
     this.brokers = machines ?? nodes("kafka", shape.brokers);
     this.clients = nodes("client", shape.clients);
@@ -207,7 +207,7 @@ export class ClusterWorld {
 
   /** Stops all brokers at once. Members in the same processes keep running. */
   async stopBrokers(withinMs: number): Promise<void> {
-    if (this.shape.whole !== true) {
+    if (this.shape.combined !== true) {
       for (const id of this.brokerIds) this.terminate(id);
       await this.world.run({ until: () => this.brokers.every((node) => !node.up), withinMs });
       return;
@@ -262,9 +262,9 @@ export class ClusterWorld {
   }
 
   /** Injects a disk failure that is fatal by design. `repairDisk` ends it and restarts the node. */
-  sicken(node: SimNode, how: DiskFailure, dice: number): void {
+  injectDiskFailure(node: SimNode, how: DiskFailure, dice: number): void {
     const { disk } = node;
-    this.#sick.set(node, node.lives);
+    this.#diskFailures.set(node, node.lives);
     if (how === "fullDisk") disk.options.capacityBytes = disk.files.usedBytes + 200 * dice;
     else if (how === "failedSync") disk.options.syncErrorsPerMillion = 50_000;
     else if (how === "readOnlyDisk") disk.options.readOnly = true;
@@ -283,9 +283,9 @@ export class ClusterWorld {
     if (node.disk.options.syncErrorsPerMillion > 0) node.powerLoss();
   }
 
-  mend(node: SimNode): void {
+  repairDisk(node: SimNode): void {
     const { options } = node.disk;
-    if (!this.#sick.has(node)) return;
+    if (!this.#diskFailures.has(node)) return;
     if (!node.up) this.#forgetUnsynced(node);
     options.capacityBytes = Infinity;
     options.readOnly = false;
@@ -296,17 +296,17 @@ export class ClusterWorld {
   }
 
   /** Repairs the disk, and restarts a process that ran during the failure, so that no delayed error surfaces. */
-  renew(node: SimNode): void {
-    this.mend(node);
-    if (!node.up || this.#sick.get(node) !== node.lives) return;
+  recoverFromDiskFailure(node: SimNode): void {
+    this.repairDisk(node);
+    if (!node.up || this.#diskFailures.get(node) !== node.lives) return;
     node.kill();
     this.restart(node);
   }
 
   /** Whether a node's failure is expected, because a disk failure was injected. */
-  isSick({ node: name, life, reason }: NodeFailure): boolean {
+  isExpectedDiskFailure({ node: name, life, reason }: NodeFailure): boolean {
     const node = this.machines.find((machine) => machine.name === name);
-    return node !== undefined && life >= (this.#sick.get(node) ?? Infinity) && isDiskError(reason);
+    return node !== undefined && life >= (this.#diskFailures.get(node) ?? Infinity) && isDiskError(reason);
   }
 
   get stopping(): boolean {
@@ -369,13 +369,15 @@ export class ClusterWorld {
     ];
     const properties = parseProperties(lines.join("\n"), "server.properties");
     const { config } = readBrokerConfig(properties, "server.properties");
-    const log = overheard(host.log, (message, fields) => this.onLine({ broker: id, message, fields: fields ?? {} }));
+    const log = observedLogger(host.log, (message, fields) =>
+      this.onLine({ broker: id, message, fields: fields ?? {} }),
+    );
     const tapped = this.#tap?.wrap(host, `${node.name}/${life}`) ?? host;
     const descriptors = this.world.prng("descriptors").pick(FILE_DESCRIPTORS_MAX);
     const disk = descriptors === undefined ? tapped.disk : new FileCache(descriptors).over(tapped.disk);
-    const heard: Host = { ...tapped, disk, log };
+    const instrumented: Host = { ...tapped, disk, log };
     Broker.start({
-      host: heard,
+      host: instrumented,
       config,
       layers: { static: properties, clusterDefault: new Map(), perBroker: new Map() },
       tailBytesMax: TAILS_BYTES_MAX[id % TAILS_BYTES_MAX.length],
@@ -397,11 +399,11 @@ function isDiskError(error: unknown): boolean {
     : error instanceof Error && error.cause !== undefined && isDiskError(error.cause);
 }
 
-function overheard(log: Logger, hear: (message: string, fields: LogFields | undefined) => void): Logger {
+function observedLogger(log: Logger, listener: (message: string, fields: LogFields | undefined) => void): Logger {
   const at =
     (level: "info" | "warn" | "error") =>
     (message: string, fields?: LogFields): void => {
-      hear(message, fields);
+      listener(message, fields);
       log[level](message, fields);
     };
   return {
@@ -409,6 +411,6 @@ function overheard(log: Logger, hear: (message: string, fields: LogFields | unde
     info: at("info"),
     warn: at("warn"),
     error: at("error"),
-    child: (component) => overheard(log.child(component), hear),
+    child: (component) => observedLogger(log.child(component), listener),
   };
 }

@@ -12,7 +12,7 @@ import {
   checkEqual,
   endOf,
   epochEndsOf,
-  exchangeUnderWay,
+  swapInProgress,
   isCompacted,
   partitionDirectories,
   recordsOf,
@@ -77,20 +77,20 @@ export class Convergence {
   }
 
   /** Waits until `problem` returns undefined. */
-  async until(rule: string, complaint: () => string | undefined, withinMs = CONVERGE_MS_MAX): Promise<void> {
+  async until(rule: string, problem: () => string | undefined, withinMs = CONVERGE_MS_MAX): Promise<void> {
     const { client } = this.#options;
     const wait = async (): Promise<void> => {
-      while (complaint() !== undefined) await client.pause(50);
+      while (problem() !== undefined) await client.pause(50);
     };
-    await this.within(rule, wait(), () => complaint() ?? "the condition was met too late", withinMs);
+    await this.within(rule, wait(), () => problem() ?? "the condition was met too late", withinMs);
   }
 
   /** Invariants 1 and 2. With `preferred`, the preferred replicas must also be the leaders. */
   async agreed({ preferred }: { readonly preferred: boolean }): Promise<void> {
     const { cluster } = this.#options;
     for (const flip of cluster.flips.splice(0)) await this.until("the scrubber finds damage", flip);
-    await this.#allSay("the cluster converges", cluster.brokerIds, (answer, id) =>
-      complaintOf(answer, id, cluster.brokers.length, preferred),
+    await this.#untilMetadata("the cluster converges", cluster.brokerIds, (response, id) =>
+      metadataProblem(response, id, cluster.brokers.length, preferred),
     );
   }
 
@@ -98,12 +98,12 @@ export class Convergence {
    * Waits until a stopped broker's session has expired and every partition has a leader and an ISR without it. Returns
    * false if some partition cannot, because the broker is its last in-sync replica.
    */
-  async goesOnWithout(broker: number): Promise<boolean> {
+  async failsOver(broker: number): Promise<boolean> {
     const { cluster, topics } = this.#options;
     let waitForIt: readonly string[] = [];
-    const complain = (answer: ClusterMetadata, id: number): string | undefined => {
-      if (answer.brokers.some(({ nodeId }) => nodeId === broker)) return `broker ${id} still knows broker ${broker}`;
-      waitForIt = answer.topics.flatMap(({ name, partitions }) =>
+    const findProblem = (response: ClusterMetadata, id: number): string | undefined => {
+      if (response.brokers.some(({ nodeId }) => nodeId === broker)) return `broker ${id} still knows broker ${broker}`;
+      waitForIt = response.topics.flatMap(({ name, partitions }) =>
         partitions
           .filter(({ isrNodes }) => isrNodes.join() === String(broker))
           .map(({ partitionIndex }) => partitionName(name ?? "", partitionIndex)),
@@ -119,37 +119,37 @@ export class Convergence {
         .map(({ topic, partition }) => partitionName(topic, partition))
         .find((name) => !without.has(name) && !waitForIt.includes(name));
     };
-    await this.#allSay(
+    await this.#untilMetadata(
       "the cluster fails over from a lost broker",
       cluster.brokerIds.filter((id) => id !== broker),
-      complain,
+      findProblem,
     );
     return waitForIt.length === 0;
   }
 
   /** Polls Metadata for `topics` (null for all) until the brokers agree on the controller and no problem remains. */
-  async #allSay(
+  async #untilMetadata(
     rule: string,
     ids: readonly number[],
-    complain: (answer: ClusterMetadata, id: number) => string | undefined,
+    findProblem: (response: ClusterMetadata, id: number) => string | undefined,
     topics: readonly string[] | null = this.#options.topics,
   ): Promise<void> {
     const { client } = this.#options;
     let waitsFor = "a response";
     const wait = async (): Promise<void> => {
       for (;;) {
-        const answers = await Promise.all(
-          ids.map(async (id) => ({ id, answer: await orUndefined(client.describe(id, topics)) })),
+        const responses = await Promise.all(
+          ids.map(async (id) => ({ id, response: await orUndefined(client.describe(id, topics)) })),
         );
-        const complaints = answers.map(({ id, answer }) =>
-          answer === undefined ? `broker ${id} does not respond` : complain(answer, id),
+        const problems = responses.map(({ id, response }) =>
+          response === undefined ? `broker ${id} does not respond` : findProblem(response, id),
         );
-        const controllers = new Set(answers.map(({ answer }) => answer?.controllerId));
-        const complaint =
-          complaints.find((one) => one !== undefined) ??
+        const controllers = new Set(responses.map(({ response }) => response?.controllerId));
+        const problem =
+          problems.find((one) => one !== undefined) ??
           (controllers.size === 1 ? undefined : `the controller is ${[...controllers].join(" or ")}`);
-        if (complaint === undefined) return;
-        waitsFor = complaint;
+        if (problem === undefined) return;
+        waitsFor = problem;
         await client.pause(250);
       }
     };
@@ -159,12 +159,12 @@ export class Convergence {
   /** Invariants 3 and 4. Call after all writers have stopped. */
   async quiet(): Promise<void> {
     const { cluster, topics } = this.#options;
-    const ghostOf = (answer: ClusterMetadata, id: number): string | undefined => {
-      const ghost = answer.topics.find(({ name }) => !topics.includes(name ?? ""));
-      return ghost && `broker ${id} still lists ${ghost.name}`;
+    const deletedTopicIn = (response: ClusterMetadata, id: number): string | undefined => {
+      const deleted = response.topics.find(({ name }) => !topics.includes(name ?? ""));
+      return deleted && `broker ${id} still lists ${deleted.name}`;
     };
-    await this.#allSay("deleted topics leave the metadata", cluster.brokerIds, ghostOf, null);
-    await this.until("followers catch up and deleted logs are removed", () => this.#unrest());
+    await this.#untilMetadata("deleted topics leave the metadata", cluster.brokerIds, deletedTopicIn, null);
+    await this.until("followers catch up and deleted logs are removed", () => this.#divergence());
   }
 
   leaderOf(topic: string, partition: number): Partition {
@@ -174,7 +174,7 @@ export class Convergence {
     throw new Violation("one leader", `${partitionName(topic, partition)} has no leader`);
   }
 
-  #unrest(): string | undefined {
+  #divergence(): string | undefined {
     const { cluster, topics } = this.#options;
     for (const { id, partitions } of this.running) {
       for (const { topic, partition, log } of partitions) {
@@ -188,10 +188,10 @@ export class Convergence {
           return `broker ${id} has ${partitionName(topic, partition)} at ${ours}, and its leader at ${theirs}`;
       }
       const files = filesOfNode(cluster.node(id));
-      const passing = partitionDirectories(files).find((name) => !partitions.some(({ log }) => log.name === name));
-      if (passing !== undefined) return `broker ${id} still has the directory ${passing}`;
-      const exchanged = exchangeUnderWay(files);
-      if (exchanged !== undefined) return `broker ${id} is swapping segments of ${exchanged}`;
+      const stray = partitionDirectories(files).find((name) => !partitions.some(({ log }) => log.name === name));
+      if (stray !== undefined) return `broker ${id} still has the directory ${stray}`;
+      const swapping = swapInProgress(files);
+      if (swapping !== undefined) return `broker ${id} is swapping segments of ${swapping}`;
     }
     return undefined;
   }
@@ -269,7 +269,7 @@ export class Convergence {
 }
 
 /** Describes how a Metadata response differs from a converged cluster's, if it does. */
-export function complaintOf(
+export function metadataProblem(
   { topics, brokers }: ClusterMetadata,
   id: number,
   count: number,

@@ -1,7 +1,7 @@
 import type { WorldOptions } from "../../src/host/sim/options.ts";
 import { Prng } from "../../src/lib/prng.ts";
 import type { ClusterShape } from "./cluster-world.ts";
-import { drawPlan } from "../trouble.ts";
+import { drawPlan } from "../fault-plan.ts";
 import { FAULT_KINDS, LENGTHS, SYNCED_KINDS, TARGETS, type FaultKind, type BrokerFault } from "./faults.ts";
 
 /** Everything that a seed determines: cluster size, configuration, workload and faults. */
@@ -71,11 +71,11 @@ export function draw(seed: string): Draw {
   const machines = root.fork("machines");
   const unevenClocks = machines.chance(1, 3);
   const slowDisks = machines.chance(1, 4);
-  const trouble = root.fork("trouble");
-  const kinds = FAULT_KINDS.filter((kind) => trouble.chance(3, 5) || kind === "kill").filter(
+  const faultDraws = root.fork("trouble");
+  const kinds = FAULT_KINDS.filter((kind) => faultDraws.chance(3, 5) || kind === "kill").filter(
     (kind) => (unevenClocks || kind !== "clock") && (synced || !SYNCED_KINDS.has(kind)),
   );
-  const untilMs = trouble.pick([13_000, 17_000, 21_000]);
+  const untilMs = faultDraws.pick([13_000, 17_000, 21_000]);
   return {
     shape: {
       members: shape.pick([1, 1, 3]),
@@ -134,7 +134,7 @@ export function draw(seed: string): Draw {
       targets: TARGETS,
       fromMs: FAULTS_FROM_MS,
       untilMs,
-      pauseMsMax: trouble.pick([600, 1500, 4000]),
+      pauseMsMax: faultDraws.pick([600, 1500, 4000]),
     }),
   };
 }

@@ -1,9 +1,9 @@
 import type { SimNode } from "../../src/host/sim/node.ts";
 import type { Range } from "../../src/host/sim/options.ts";
 import { assertNever, must } from "../../src/lib/assert.ts";
-import { Trouble, type Fault } from "../trouble.ts";
+import { FaultInjector, type Fault } from "../fault-plan.ts";
 import { BROKER_PORT, type ClusterWorld } from "./cluster-world.ts";
-import { DAMAGE_FOUND } from "./marks.ts";
+import { DAMAGE_FOUND } from "./log-coverage.ts";
 import { choosePartition, rotBatch } from "./rot.ts";
 
 /** Which brokers a fault hits. The fault's `dice` choose among them when it is injected. */
@@ -102,7 +102,7 @@ export const TARGETS: readonly Target[] = [
   "all",
 ];
 
-export interface Scene {
+export interface FaultContext {
   readonly cluster: ClusterWorld;
   /** According to the clients' metadata. */
   readonly controller: () => number | undefined;
@@ -116,64 +116,64 @@ export interface Scene {
   /** Whether brokers may lose power. */
   readonly synced: boolean;
   /** Registers a callback for the next broker that logs this message. */
-  readonly onLine: (message: string, hear: (broker: SimNode) => void) => void;
+  readonly onLine: (message: string, listener: (broker: SimNode) => void) => void;
 }
 
 /** Latencies to restore after a fault. */
-interface Usual {
+interface Baseline {
   readonly netMs: Range;
   readonly diskMs: Range;
   readonly syncMs: Range;
 }
 
 /** Injects faults into brokers, their ZooKeeper members and the links between them. */
-export class BrokerTrouble extends Trouble {
-  readonly #scene: Scene;
-  readonly #usual: Usual;
+export class BrokerFaultInjector extends FaultInjector {
+  readonly #context: FaultContext;
+  readonly #baseline: Baseline;
   /** Each undoes a flipped bit that no broker has had reason to read. */
   readonly #restorers: (() => void)[] = [];
 
-  constructor(scene: Scene) {
-    super(scene.cluster.world);
-    const { world, brokers } = scene.cluster;
+  constructor(context: FaultContext) {
+    super(context.cluster.world);
+    const { world, brokers } = context.cluster;
     const { latencyMs, syncMs } = must(brokers[0], "broker").disk.options;
-    this.#scene = scene;
-    this.#usual = { netMs: world.net.options.latencyMs, diskMs: latencyMs, syncMs };
+    this.#context = context;
+    this.#baseline = { netMs: world.net.options.latencyMs, diskMs: latencyMs, syncMs };
   }
 
   begin(plan: readonly BrokerFault[], startMs = 0): void {
-    this.schedule(plan, startMs, (fault) => this.#strike(fault));
+    this.schedule(plan, startMs, (fault) => this.#inject(fault));
   }
 
   /** Ends all active faults and cancels those that are still scheduled. */
   heal(): void {
     this.end();
-    const { world, members, brokers, clients } = this.#scene.cluster;
+    const { world, members, brokers, clients } = this.#context.cluster;
     world.net.heal();
     world.net.options.resetsPerMillion = 0;
-    world.net.options.latencyMs = this.#usual.netMs;
+    world.net.options.latencyMs = this.#baseline.netMs;
     for (const { disk } of brokers) {
-      disk.options.latencyMs = this.#usual.diskMs;
-      disk.options.syncMs = this.#usual.syncMs;
+      disk.options.latencyMs = this.#baseline.diskMs;
+      disk.options.syncMs = this.#baseline.syncMs;
     }
     for (const node of [...members, ...brokers, ...clients]) node.resume();
     for (const restore of this.#restorers.splice(0)) restore();
-    for (const node of brokers) this.#scene.cluster.renew(node);
-    for (const node of [...members, ...brokers]) this.#scene.cluster.restart(node);
+    for (const node of brokers) this.#context.cluster.recoverFromDiskFailure(node);
+    for (const node of [...members, ...brokers]) this.#context.cluster.restart(node);
   }
 
-  #strike(fault: BrokerFault): boolean {
+  #inject(fault: BrokerFault): boolean {
     const { after } = this;
-    const scene = this.#scene;
-    const usual = this.#usual;
-    const { cluster } = scene;
+    const context = this.#context;
+    const baseline = this.#baseline;
+    const { cluster } = context;
     const { world, members, brokers, clients } = cluster;
     const die = (index: number, bound: number): number => must(fault.dice[index], "die") % bound;
-    const victims = choose(scene, fault);
+    const victims = choose(context, fault);
     const victim = must(victims[0], "victim");
     const others = brokers.filter((node) => !victims.includes(node));
     // Cutting a member's power also cuts that of a broker on the same machine.
-    const mayLosePower = (node: SimNode): boolean => scene.synced || !brokers.includes(node);
+    const mayLosePower = (node: SimNode): boolean => context.synced || !brokers.includes(node);
     const heal = (): void => after(fault.forMs, () => world.net.heal());
     switch (fault.kind) {
       case "kill":
@@ -202,11 +202,11 @@ export class BrokerTrouble extends Trouble {
         }
         return true;
       case "ambush": {
-        const ambushes = [...AMBUSHES, ...(scene.ambushes ?? [])];
-        scene.onLine(must(ambushes[die(0, ambushes.length)], "ambush"), (node) => {
+        const ambushes = [...AMBUSHES, ...(context.ambushes ?? [])];
+        context.onLine(must(ambushes[die(0, ambushes.length)], "ambush"), (node) => {
           // Usually within the next few requests, sometimes much later.
           after(die(1, die(2, 3) === 0 ? 100_000 : 5000) / 1000, () => {
-            if (scene.synced && die(2, 2) === 0) node.powerLoss();
+            if (context.synced && die(2, 2) === 0) node.powerLoss();
             else node.kill();
             after(fault.forMs, () => cluster.restart(node));
           });
@@ -286,8 +286,8 @@ export class BrokerTrouble extends Trouble {
           disk.options.latencyMs = [1, 5 + die(0, 100)];
           disk.options.syncMs = [5, 20 + die(0, 300)];
           after(fault.forMs, () => {
-            disk.options.latencyMs = usual.diskMs;
-            disk.options.syncMs = usual.syncMs;
+            disk.options.latencyMs = baseline.diskMs;
+            disk.options.syncMs = baseline.syncMs;
           });
         }
         return true;
@@ -295,13 +295,17 @@ export class BrokerTrouble extends Trouble {
       case "badDisk":
       case "failedSync":
         for (const node of victims) {
-          cluster.sicken(node, fault.kind === "badDisk" && die(1, 3) === 2 ? "readOnlyDisk" : fault.kind, die(0, 4));
-          after(fault.forMs, () => cluster.mend(node));
+          cluster.injectDiskFailure(
+            node,
+            fault.kind === "badDisk" && die(1, 3) === 2 ? "readOnlyDisk" : fault.kind,
+            die(0, 4),
+          );
+          after(fault.forMs, () => cluster.repairDisk(node));
         }
         return true;
       case "rot": {
-        const { synced } = scene;
-        const target = choosePartition(cluster, scene.topics, Math.floor(die(3, 1_000_000) / brokers.length));
+        const { synced } = context;
+        const target = choosePartition(cluster, context.topics, Math.floor(die(3, 1_000_000) / brokers.length));
         // No broker crashes, or the victims do, or all do and the victims restart first.
         const crashing = must([[], victims, victims, brokers][die(2, 4)], "crashing brokers");
         const before = this.#restorers.length;
@@ -320,7 +324,7 @@ export class BrokerTrouble extends Trouble {
       }
       case "slowNet":
         world.net.options.latencyMs = [1, 5 + die(0, 60)];
-        after(fault.forMs, () => (world.net.options.latencyMs = usual.netMs));
+        after(fault.forMs, () => (world.net.options.latencyMs = baseline.netMs));
         return true;
       case "clock":
         for (const node of victims) node.clock.step(die(0, 2) === 0 ? die(1, 120_000) : -die(1, 120_000));
@@ -331,7 +335,7 @@ export class BrokerTrouble extends Trouble {
   }
 }
 
-function choose({ cluster, controller, leader, coordinator }: Scene, { target, dice }: BrokerFault): SimNode[] {
+function choose({ cluster, controller, leader, coordinator }: FaultContext, { target, dice }: BrokerFault): SimNode[] {
   const { brokers } = cluster;
   const start = must(dice[3], "die");
   const rotated = brokers.map((_, index) => must(brokers[(start + index) % brokers.length], "broker"));

@@ -1,28 +1,28 @@
 import { Prng } from "../../src/lib/prng.ts";
-import { drawPlan } from "../trouble.ts";
+import { drawPlan } from "../fault-plan.ts";
 import { draw, FAULTS_FROM_MS, type Draw } from "./draw.ts";
 import { LENGTHS, type Target } from "./faults.ts";
-import type { CrewOptions } from "./group-workload.ts";
+import type { ConsumerGroupOptions } from "./group-workload.ts";
 
 /** Everything that a seed determines in the `groups` world. */
 export interface GroupDraw extends Pick<Draw, "shape" | "world" | "synced" | "kinds" | "plan" | "producers"> {
   /** Partitions of the offsets topic. */
   readonly offsetsPartitions: number;
   readonly segmentBytes: number;
-  readonly crews: readonly Omit<CrewOptions, "lasting">[];
+  readonly consumerGroups: readonly Omit<ConsumerGroupOptions, "permanent">[];
   /** A group that is deleted from time to time. */
-  readonly passingCrew: Omit<CrewOptions, "lasting">;
-  readonly visitorPauseMsMax: number;
+  readonly transientGroup: Omit<ConsumerGroupOptions, "permanent">;
+  readonly standalonePauseMsMax: number;
   readonly retentionMs: number;
   /** Tombstones are removed so soon that a replica that is down can miss them. */
-  readonly tombstonesGoSoon: boolean;
+  readonly shortTombstoneRetention: boolean;
 }
 
 /** Longer than any run. */
 export const TOMBSTONES_STAY_MS = 86_400_000;
 
 export const SHARED_TOPIC = "shared";
-export const PASSING_TOPIC = "passing";
+export const TRANSIENT_TOPIC = "passing";
 
 export const GROUP_TARGETS: readonly Target[] = [
   "any",
@@ -57,22 +57,22 @@ export function drawGroups(seed: string): GroupDraw {
     `log.cleaner.delete.retention.ms=${tombstoneMs}`,
     "log.cleaner.dedupe.buffer.size=2097152",
   ];
-  const crew = (group: string, isStatic: boolean): Omit<CrewOptions, "lasting"> => ({
+  const consumerGroup = (group: string, isStatic: boolean): Omit<ConsumerGroupOptions, "permanent"> => ({
     group,
     members: shape.between(2, 4),
     topics: [SHARED_TOPIC],
-    alsoTopics: [PASSING_TOPIC],
+    alsoTopics: [TRANSIENT_TOPIC],
     isStatic,
     sessionTimeoutMs: shape.pick([800, 1500, 3000]),
     rebalanceTimeoutMs: shape.pick([1000, 2000, 3000]),
     commitEveryMs: shape.pick([60, 200, 500]),
     incidentMsMax: shape.pick([500, 1500, 4000]),
   });
-  const crews = [crew("eager", false), crew("static", true)];
-  if (shape.chance(1, 3)) crews.push(crew("third", shape.chance(1, 2)));
+  const consumerGroups = [consumerGroup("eager", false), consumerGroup("static", true)];
+  if (shape.chance(1, 3)) consumerGroups.push(consumerGroup("third", shape.chance(1, 2)));
   const { kinds } = base;
-  const trouble = root.fork("groups' trouble");
-  const untilMs = trouble.pick([9000, 11_000, 13_000]);
+  const faultDraws = root.fork("groups' trouble");
+  const untilMs = faultDraws.pick([9000, 11_000, 13_000]);
   return {
     shape: { ...base.shape, clients: 3, brokerSettings: [...base.shape.brokerSettings, ...settings] },
     world: base.world,
@@ -84,15 +84,15 @@ export function drawGroups(seed: string): GroupDraw {
       lengths: LENGTHS,
       fromMs: FAULTS_FROM_MS,
       untilMs,
-      pauseMsMax: trouble.pick([800, 1300, 2000]),
+      pauseMsMax: faultDraws.pick([800, 1300, 2000]),
       targets: GROUP_TARGETS,
     }),
     offsetsPartitions,
     segmentBytes,
-    crews,
-    passingCrew: { ...crew("passing", false), members: 2, incidentMsMax: 1000 },
-    visitorPauseMsMax: shape.pick([150, 600]),
+    consumerGroups,
+    transientGroup: { ...consumerGroup("passing", false), members: 2, incidentMsMax: 1000 },
+    standalonePauseMsMax: shape.pick([150, 600]),
     retentionMs: shape.pick([300, 2000]),
-    tombstonesGoSoon: tombstoneMs < TOMBSTONES_STAY_MS,
+    shortTombstoneRetention: tombstoneMs < TOMBSTONES_STAY_MS,
   };
 }

@@ -16,7 +16,7 @@ import { syncGroup } from "../../src/kafka/protocol/messages/sync-group.ts";
 import type { Long } from "../../src/lib/long.ts";
 
 /** One request to a coordinator, and its outcome. `begun` and `ended` are positions in one global order. */
-interface Asked {
+interface RecordedRequest {
   readonly group: string;
   readonly version: number;
   readonly broker: number;
@@ -34,19 +34,19 @@ interface Asked {
   code: number | undefined;
 }
 
-interface AskedByMember extends Asked {
+interface MemberRequest extends RecordedRequest {
   readonly memberId: string;
   readonly instanceId: string | null;
 }
 
-export interface JoinSeen extends AskedByMember {
+export interface JoinCall extends MemberRequest {
   readonly kind: "join";
   given:
     | { readonly memberId: string; readonly generation: number; readonly protocol: string; readonly leader: string }
     | undefined;
 }
 
-export interface SyncSeen extends AskedByMember {
+export interface SyncCall extends MemberRequest {
   readonly kind: "sync";
   readonly generation: number;
   /** The group leader's assignment: partition names by member id. */
@@ -54,12 +54,12 @@ export interface SyncSeen extends AskedByMember {
   assigned: readonly string[] | undefined;
 }
 
-export interface HeartbeatSeen extends AskedByMember {
+export interface HeartbeatCall extends MemberRequest {
   readonly kind: "heartbeat";
   readonly generation: number;
 }
 
-export interface LeaveSeen extends Asked {
+export interface LeaveCall extends RecordedRequest {
   readonly kind: "leave";
 }
 
@@ -70,7 +70,7 @@ export interface NumberedOffset {
   readonly number: number;
 }
 
-export interface CommitSeen extends AskedByMember {
+export interface CommitCall extends MemberRequest {
   readonly kind: "commit";
   readonly generation: number;
   readonly offsets: readonly NumberedOffset[];
@@ -78,18 +78,18 @@ export interface CommitSeen extends AskedByMember {
   codes: readonly number[];
 }
 
-export interface OffsetsSeen extends Asked {
+export interface OffsetFetchCall extends RecordedRequest {
   readonly kind: "offsets";
   found: readonly NumberedOffset[];
 }
 
-export interface DeletionSeen extends Asked {
+export interface DeletionCall extends RecordedRequest {
   readonly kind: "deletion";
   /** Null for all of the group's offsets. */
   readonly names: readonly string[] | null;
 }
 
-export type Seen = JoinSeen | SyncSeen | HeartbeatSeen | LeaveSeen | CommitSeen | OffsetsSeen | DeletionSeen;
+export type GroupCall = JoinCall | SyncCall | HeartbeatCall | LeaveCall | CommitCall | OffsetFetchCall | DeletionCall;
 
 /** A group's coordinator. */
 export interface Owner {
@@ -104,11 +104,11 @@ type OwnerOf = (group: string) => Owner | undefined;
 
 /** The requests of all clients to group coordinators, with their responses, in order. */
 export class GroupHistory {
-  readonly seen: Seen[] = [];
+  readonly seen: GroupCall[] = [];
   /** Response counts by API and error code. */
-  readonly answers = new Map<string, number>();
+  readonly responseCounts = new Map<string, number>();
   readonly #ownerOf: OwnerOf;
-  #place = 0;
+  #position = 0;
 
   constructor(ownerOf: OwnerOf) {
     this.#ownerOf = ownerOf;
@@ -116,20 +116,20 @@ export class GroupHistory {
 
   /** Records a request, and returns the callback for its response. Undefined for APIs that are not recorded. */
   begin(api: Api, version: number, request: unknown, broker: number): ((response: unknown) => void) | undefined {
-    const [seen, answered] = this.#describe(api, version, request, broker) ?? [];
-    if (seen === undefined || answered === undefined) return undefined;
+    const [seen, onResponse] = this.#describe(api, version, request, broker) ?? [];
+    if (seen === undefined || onResponse === undefined) return undefined;
     const owner = this.#ownerOf(seen.group);
     this.seen.push(seen);
     return (response) => {
-      const code = answered(response);
+      const code = onResponse(response);
       const now = this.#ownerOf(seen.group);
       seen.code = code;
-      seen.ended = this.#place++;
+      seen.ended = this.#position++;
       seen.epoch = now?.epoch;
       seen.owned =
         owner?.loaded === true && now?.epoch === owner.epoch && owner.broker === broker && now.broker === broker;
       const name = `${seen.kind} ${code}`;
-      this.answers.set(name, (this.answers.get(name) ?? 0) + 1);
+      this.responseCounts.set(name, (this.responseCounts.get(name) ?? 0) + 1);
     };
   }
 
@@ -151,14 +151,14 @@ export class GroupHistory {
   #describe(
     api: Api,
     version: number,
-    asked: unknown,
+    sent: unknown,
     broker: number,
-  ): readonly [Seen, (answer: unknown) => number] | undefined {
-    const common = (group: string): Asked => ({
+  ): readonly [GroupCall, (body: unknown) => number] | undefined {
+    const common = (group: string): RecordedRequest => ({
       group,
       version,
       broker,
-      begun: this.#place++,
+      begun: this.#position++,
       ended: Infinity,
       owned: false,
       epoch: undefined,
@@ -166,8 +166,8 @@ export class GroupHistory {
     });
     switch (api.key) {
       case joinGroup.key: {
-        const { groupId, memberId, groupInstanceId } = asked as Input<typeof joinGroup.request>;
-        const seen: JoinSeen = {
+        const { groupId, memberId, groupInstanceId } = sent as Input<typeof joinGroup.request>;
+        const seen: JoinCall = {
           kind: "join",
           ...common(groupId),
           memberId,
@@ -176,14 +176,14 @@ export class GroupHistory {
         };
         return [
           seen,
-          (answer) => {
+          (body) => {
             const {
               errorCode,
               memberId: given,
               generationId: generation,
               protocolName,
               leader,
-            } = answer as Decoded<typeof joinGroup.response>;
+            } = body as Decoded<typeof joinGroup.response>;
             seen.given = { memberId: given, generation, protocol: protocolName ?? "", leader };
             return errorCode;
           },
@@ -196,12 +196,12 @@ export class GroupHistory {
           groupInstanceId,
           generationId: generation,
           assignments,
-        } = asked as Input<typeof syncGroup.request>;
+        } = sent as Input<typeof syncGroup.request>;
         const shared =
           assignments.length === 0
             ? undefined
             : new Map(assignments.map(({ memberId: to, assignment }) => [to, partitionsIn(assignment)]));
-        const seen: SyncSeen = {
+        const seen: SyncCall = {
           kind: "sync",
           ...common(groupId),
           memberId,
@@ -212,8 +212,8 @@ export class GroupHistory {
         };
         return [
           seen,
-          (answer) => {
-            const { errorCode, assignment } = answer as Decoded<typeof syncGroup.response>;
+          (body) => {
+            const { errorCode, assignment } = body as Decoded<typeof syncGroup.response>;
             seen.assigned = partitionsIn(assignment);
             return errorCode;
           },
@@ -225,19 +225,19 @@ export class GroupHistory {
           memberId,
           groupInstanceId,
           generationId: generation,
-        } = asked as Input<typeof heartbeat.request>;
+        } = sent as Input<typeof heartbeat.request>;
         return [
           { kind: "heartbeat", ...common(groupId), memberId, instanceId: groupInstanceId ?? null, generation },
-          (answer) => (answer as Decoded<typeof heartbeat.response>).errorCode,
+          (body) => (body as Decoded<typeof heartbeat.response>).errorCode,
         ];
       }
       case leaveGroup.key: {
-        const { groupId } = asked as Input<typeof leaveGroup.request>;
+        const { groupId } = sent as Input<typeof leaveGroup.request>;
         return [
           { kind: "leave", ...common(groupId) },
-          (answer) => {
-            const { errorCode, members } = answer as Decoded<typeof leaveGroup.response>;
-            return worst([errorCode, ...members.map((member) => member.errorCode)]);
+          (body) => {
+            const { errorCode, members } = body as Decoded<typeof leaveGroup.response>;
+            return firstError([errorCode, ...members.map((member) => member.errorCode)]);
           },
         ];
       }
@@ -248,7 +248,7 @@ export class GroupHistory {
           groupInstanceId = null,
           generationIdOrMemberEpoch: generation = -1,
           topics,
-        } = asked as Input<typeof offsetCommit.request>;
+        } = sent as Input<typeof offsetCommit.request>;
         const offsets = topics.flatMap(({ name, partitions }) =>
           partitions.map(({ partitionIndex, committedOffset: offset, committedMetadata }) => ({
             name: partitionName(name, partitionIndex),
@@ -256,7 +256,7 @@ export class GroupHistory {
             number: numberIn(committedMetadata),
           })),
         );
-        const seen: CommitSeen = {
+        const seen: CommitCall = {
           kind: "commit",
           ...common(groupId),
           memberId,
@@ -267,61 +267,61 @@ export class GroupHistory {
         };
         return [
           seen,
-          (answer) => {
-            const told = new Map(
-              (answer as Decoded<typeof offsetCommit.response>).topics.flatMap(({ name, partitions }) =>
+          (body) => {
+            const results = new Map(
+              (body as Decoded<typeof offsetCommit.response>).topics.flatMap(({ name, partitions }) =>
                 partitions.map(
                   ({ partitionIndex, errorCode }) => [partitionName(name, partitionIndex), errorCode] as const,
                 ),
               ),
             );
-            seen.codes = offsets.map(({ name }) => told.get(name) ?? ErrorCode.UNKNOWN_SERVER_ERROR);
-            return worst(seen.codes);
+            seen.codes = offsets.map(({ name }) => results.get(name) ?? ErrorCode.UNKNOWN_SERVER_ERROR);
+            return firstError(seen.codes);
           },
         ];
       }
       case offsetFetch.key: {
-        const { groupId, groups } = asked as Input<typeof offsetFetch.request>;
-        const seen: OffsetsSeen = { kind: "offsets", ...common(groups[0]?.groupId ?? groupId), found: [] };
+        const { groupId, groups } = sent as Input<typeof offsetFetch.request>;
+        const seen: OffsetFetchCall = { kind: "offsets", ...common(groups[0]?.groupId ?? groupId), found: [] };
         return [
           seen,
-          (answer) => {
-            const response = answer as Decoded<typeof offsetFetch.response>;
-            const told = response.groups[0] ?? response;
-            seen.found = told.topics.flatMap(({ name, partitions }) =>
+          (body) => {
+            const response = body as Decoded<typeof offsetFetch.response>;
+            const results = response.groups[0] ?? response;
+            seen.found = results.topics.flatMap(({ name, partitions }) =>
               partitions.map(({ partitionIndex, committedOffset: offset, metadata }) => ({
                 name: partitionName(name, partitionIndex),
                 offset,
                 number: numberIn(metadata),
               })),
             );
-            return worst([
-              told.errorCode,
-              ...told.topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode)),
+            return firstError([
+              results.errorCode,
+              ...results.topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode)),
             ]);
           },
         ];
       }
       case deleteGroups.key: {
-        const { groupsNames } = asked as Input<typeof deleteGroups.request>;
+        const { groupsNames } = sent as Input<typeof deleteGroups.request>;
         return [
           { kind: "deletion", ...common(groupsNames[0] ?? ""), names: null },
-          (answer) =>
-            worst((answer as Decoded<typeof deleteGroups.response>).results.map(({ errorCode }) => errorCode)),
+          (body) =>
+            firstError((body as Decoded<typeof deleteGroups.response>).results.map(({ errorCode }) => errorCode)),
         ];
       }
       case offsetDelete.key: {
-        const { groupId, topics } = asked as Input<typeof offsetDelete.request>;
+        const { groupId, topics } = sent as Input<typeof offsetDelete.request>;
         const names = topics.flatMap(({ name, partitions }) =>
           partitions.map(({ partitionIndex }) => partitionName(name, partitionIndex)),
         );
         return [
           { kind: "deletion", ...common(groupId), names },
-          (answer) => {
-            const { errorCode, topics: told } = answer as Decoded<typeof offsetDelete.response>;
-            return worst([
+          (body) => {
+            const { errorCode, topics: results } = body as Decoded<typeof offsetDelete.response>;
+            return firstError([
               errorCode,
-              ...told.flatMap(({ partitions }) => partitions.map((partition) => partition.errorCode)),
+              ...results.flatMap(({ partitions }) => partitions.map((partition) => partition.errorCode)),
             ]);
           },
         ];
@@ -348,15 +348,15 @@ export class TappedClient extends KafkaClient {
     options?: SendOptions,
   ): Promise<VersionedResponse<A>> {
     if (typeof to !== "number") return super.send(to, api, request, options);
-    let answered: ((response: unknown) => void) | undefined;
+    let onResponse: ((response: unknown) => void) | undefined;
     const tapped = (version: number): Input<A["request"]> => {
-      const asked = request(version);
-      answered = this.#history.begin(api, version, asked, to);
-      return asked;
+      const sent = request(version);
+      onResponse = this.#history.begin(api, version, sent, to);
+      return sent;
     };
-    const answer = await super.send(to, api, tapped, options);
-    answered?.(answer.response);
-    return answer;
+    const body = await super.send(to, api, tapped, options);
+    onResponse?.(body.response);
+    return body;
   }
 }
 
@@ -371,6 +371,6 @@ function numberIn(metadata: string | null): number {
   return metadata === null || metadata === "" ? -1 : Number(metadata);
 }
 
-function worst(codes: readonly number[]): number {
+function firstError(codes: readonly number[]): number {
   return codes.find((code) => code !== ErrorCode.NONE) ?? ErrorCode.NONE;
 }

@@ -25,12 +25,12 @@ export class Ledger {
   /** Values by partition name and offset. */
   readonly read = new Map<string, Map<number, string>>();
   readonly #numbers = new Map<string, number>();
-  readonly #lasting: (topic: string) => boolean;
+  readonly #permanent: (topic: string) => boolean;
 
-  /** `lasting` is true for topics that are never deleted, in which an offset identifies one record. */
-  constructor(group: string, lasting: (topic: string) => boolean) {
+  /** `permanent` is true for topics that are never deleted, in which an offset identifies one record. */
+  constructor(group: string, permanent: (topic: string) => boolean) {
     this.group = group;
-    this.#lasting = lasting;
+    this.#permanent = permanent;
   }
 
   nextNumber(name: string): number {
@@ -40,7 +40,7 @@ export class Ledger {
   }
 
   note({ topic, partition }: TopicPartition, offset: number, value: string): void {
-    if (!this.#lasting(topic)) return;
+    if (!this.#permanent(topic)) return;
     const name = partitionName(topic, partition);
     const values = this.read.get(name) ?? new Map<number, string>();
     this.read.set(name, values);
@@ -55,7 +55,7 @@ export class Ledger {
 
   /** Invariant 2. */
   checkStart({ topic, partition }: TopicPartition, committed: number): void {
-    if (!this.#lasting(topic)) return;
+    if (!this.#permanent(topic)) return;
     const values = this.read.get(partitionName(topic, partition));
     for (let offset = 0; offset < committed; offset++) {
       if (values?.has(offset) !== true)
@@ -80,7 +80,7 @@ export interface ConsumerOptions {
 
 const ROUND_MS = 100;
 const RETRY_MS = 80;
-const TEND_MS = 200;
+const REPLACE_FENCED_MS = 200;
 const FETCH_BYTES = 20_000;
 
 /** One consumer process. It joins, reads its partitions and commits, until it leaves or dies. */
@@ -93,11 +93,11 @@ export class Consumer {
   fenced = false;
   commits = 0;
   /** Stops committing, but keeps reading and sending heartbeats. */
-  quiet = false;
+  commitsStopped = false;
   readonly #member: GroupMember;
   readonly #draws: Prng;
   readonly #cursor = new RecordCursor();
-  #stillUntilMs = 0;
+  #stalledUntilMs = 0;
   #leaves = false;
   #rejoins = false;
   #ended: Promise<void> = Promise.resolve();
@@ -126,12 +126,12 @@ export class Consumer {
   }
 
   /** Simulates a slow poll loop: no heartbeats, reads or commits. */
-  standStill(ms: number): void {
-    this.#stillUntilMs = this.client.host.clock.monotonicMs() + ms;
+  stall(ms: number): void {
+    this.#stalledUntilMs = this.client.host.clock.monotonicMs() + ms;
   }
 
   wake(): void {
-    this.#stillUntilMs = 0;
+    this.#stalledUntilMs = 0;
   }
 
   /** Whether it is about to rejoin, so that `assignment` may be stale. */
@@ -148,7 +148,7 @@ export class Consumer {
   async leave(): Promise<void> {
     this.#leaves = true;
     await this.#ended;
-    await passing(this.client, this.#member.leave());
+    await ignoreRetriable(this.client, this.#member.leave());
     await this.client.close();
   }
 
@@ -161,7 +161,7 @@ export class Consumer {
   async #run(): Promise<void> {
     while (!this.#leaves && !this.fenced) {
       try {
-        await this.#life();
+        await this.#runGeneration();
       } catch (error) {
         this.assignment = undefined;
         if (!isOperational(error)) throw error;
@@ -175,22 +175,22 @@ export class Consumer {
   }
 
   /** One generation: from joining until the next rebalance. */
-  async #life(): Promise<void> {
+  async #runGeneration(): Promise<void> {
     this.#rejoins = false;
     this.assignment = undefined;
     const assignment = await this.#member.join();
     const positions = await this.#begin(assignment);
     this.assignment = assignment;
-    const beating = this.#beat(assignment);
+    const heartbeats = this.#heartbeatLoop(assignment);
     // A rejection is rethrown below, after reading has ended.
-    beating.catch(() => undefined);
+    heartbeats.catch(() => undefined);
     try {
       await this.#work(assignment, positions);
     } finally {
       this.#rejoins = true;
       this.assignment = undefined;
     }
-    await beating;
+    await heartbeats;
   }
 
   async #begin({ partitions }: Assignment): Promise<Map<string, { readonly at: TopicPartition; position: number }>> {
@@ -204,10 +204,10 @@ export class Consumer {
     );
   }
 
-  async #beat(assignment: Assignment): Promise<void> {
+  async #heartbeatLoop(assignment: Assignment): Promise<void> {
     const { sessionTimeoutMs, rebalanceTimeoutMs } = this.options;
     while (this.#isIn(assignment)) {
-      if (!this.#standsStill && (await this.#member.heartbeat()) === "rejoin") {
+      if (!this.#isStalled && (await this.#member.heartbeat()) === "rejoin") {
         this.#rejoins = true;
         return;
       }
@@ -222,9 +222,9 @@ export class Consumer {
     const { clock } = this.client.host;
     let commitMs = clock.monotonicMs() + this.options.commitEveryMs;
     while (this.#isIn(assignment)) {
-      if (!this.#standsStill) {
+      if (!this.#isStalled) {
         for (const owned of positions.values()) owned.position = await this.#read(owned.at, owned.position);
-        if (clock.monotonicMs() >= commitMs && !this.quiet) {
+        if (clock.monotonicMs() >= commitMs && !this.commitsStopped) {
           await this.#commit([...positions]);
           commitMs = clock.monotonicMs() + this.options.commitEveryMs;
         }
@@ -232,21 +232,21 @@ export class Consumer {
       await this.client.pause(ROUND_MS);
     }
     // Many clients commit before their partitions are revoked.
-    if (!this.quiet && this.#draws.chance(1, 2)) await this.#commit([...positions]);
+    if (!this.commitsStopped && this.#draws.chance(1, 2)) await this.#commit([...positions]);
   }
 
   #isIn(assignment: Assignment): boolean {
     return !this.#rejoins && !this.#leaves && this.#member.generation === assignment.generation;
   }
 
-  get #standsStill(): boolean {
-    return this.client.host.clock.monotonicMs() < this.#stillUntilMs;
+  get #isStalled(): boolean {
+    return this.client.host.clock.monotonicMs() < this.#stalledUntilMs;
   }
 
   /** Returns the next position. */
   async #read(at: TopicPartition, position: number): Promise<number> {
     const { topic, partition } = at;
-    const asked = (_version: number, currentLeaderEpoch: number) => ({
+    const request = (_version: number, currentLeaderEpoch: number) => ({
       maxWaitMs: 0,
       minBytes: 0,
       maxBytes: FETCH_BYTES,
@@ -258,20 +258,22 @@ export class Consumer {
       ],
       forgottenTopicsData: [],
     });
-    const answer = await passing(
+    const reply = await ignoreRetriable(
       this.client,
       this.client.sendToLeader(
         at,
         fetch,
-        asked,
+        request,
         ({ responses }) => responses[0]?.partitions[0]?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
         { versions: { last: LAST_BY_NAME }, timeoutMs: 600, retryTimeoutMs: 300 },
       ),
     );
-    const told = answer?.response.responses[0]?.partitions[0];
+    const result = reply?.response.responses[0]?.partitions[0];
     // The topic was deleted and recreated.
-    if (told?.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) return 0;
-    return told?.errorCode === ErrorCode.NONE ? this.#take(at, position, Buffer.concat(told.records ?? [])) : position;
+    if (result?.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) return 0;
+    return result?.errorCode === ErrorCode.NONE
+      ? this.#take(at, position, Buffer.concat(result.records ?? []))
+      : position;
   }
 
   #take(at: TopicPartition, from: number, bytes: Buffer): number {
@@ -322,7 +324,7 @@ const LAST_BY_NAME = 12;
 const REJOIN: ReadonlySet<string> = new Set(["ILLEGAL_GENERATION", "UNKNOWN_MEMBER_ID", "REBALANCE_IN_PROGRESS"]);
 
 /** Resolves to undefined on a retriable error. */
-export async function passing<T>(client: KafkaClient, promise: Promise<T>): Promise<T | undefined> {
+export async function ignoreRetriable<T>(client: KafkaClient, promise: Promise<T>): Promise<T | undefined> {
   try {
     return await promise;
   } catch (error) {
@@ -331,7 +333,7 @@ export async function passing<T>(client: KafkaClient, promise: Promise<T>): Prom
   }
 }
 
-export interface CrewOptions {
+export interface ConsumerGroupOptions {
   readonly group: string;
   readonly members: number;
   readonly topics: readonly string[];
@@ -344,42 +346,42 @@ export interface CrewOptions {
   readonly commitEveryMs: number;
   /** The longest time between two membership incidents. */
   readonly incidentMsMax: number;
-  readonly lasting: (topic: string) => boolean;
+  readonly permanent: (topic: string) => boolean;
 }
 
-/** The consumers of one group. They leave, crash, stall and resubscribe at random until `calm` is called. */
-export class Crew {
-  readonly options: CrewOptions;
+/** The consumers of one group. They leave, crash, stall and resubscribe at random until `endIncidents` is called. */
+export class ConsumerGroup {
+  readonly options: ConsumerGroupOptions;
   readonly ledger: Ledger;
   readonly #host: Host;
   readonly #draws: Prng;
   readonly #open: () => KafkaClient;
   /** By slot. Undefined while a slot is vacant. */
-  readonly #places: (Consumer | undefined)[];
+  readonly #slots: (Consumer | undefined)[];
   /** Extra processes that duplicate a static member's instance id. */
-  readonly #rivals: Consumer[] = [];
-  #isCalm = false;
+  readonly #duplicates: Consumer[] = [];
+  #incidentsEnded = false;
   #isOver = false;
   #running: Promise<void> = Promise.resolve();
   incidents = 0;
   #commits = 0;
 
-  constructor(host: Host, draws: Prng, open: () => KafkaClient, options: CrewOptions) {
+  constructor(host: Host, draws: Prng, open: () => KafkaClient, options: ConsumerGroupOptions) {
     this.options = options;
-    this.ledger = new Ledger(options.group, options.lasting);
+    this.ledger = new Ledger(options.group, options.permanent);
     this.#host = host;
     this.#draws = draws;
     this.#open = open;
-    this.#places = Array.from({ length: options.members }, () => undefined);
+    this.#slots = Array.from({ length: options.members }, () => undefined);
   }
 
   get consumers(): readonly Consumer[] {
-    return this.#places.flatMap((consumer) => consumer ?? []);
+    return this.#slots.flatMap((consumer) => consumer ?? []);
   }
 
   /** By slot. Empty for a dynamic group. */
   get instanceIds(): readonly string[] {
-    return this.options.isStatic ? [...this.#places.keys()].map((place) => `${this.options.group}-i${place}`) : [];
+    return this.options.isStatic ? [...this.#slots.keys()].map((slot) => `${this.options.group}-i${slot}`) : [];
   }
 
   get commits(): number {
@@ -387,39 +389,39 @@ export class Crew {
   }
 
   start(): void {
-    for (const place of this.#places.keys()) this.#fill(place);
-    this.#running = this.#live();
+    for (const slot of this.#slots.keys()) this.#fill(slot);
+    this.#running = this.#runIncidents();
     this.#running.catch((error: unknown) => this.#host.fail(error as Error));
   }
 
   /** Ends the incidents and fills every slot. */
-  async calm(): Promise<void> {
-    this.#isCalm = true;
+  async endIncidents(): Promise<void> {
+    this.#incidentsEnded = true;
     await this.#running;
-    for (const rival of this.#rivals.splice(0)) await rival.die();
-    for (const [place, consumer] of this.#places.entries()) {
-      if (consumer === undefined) this.#fill(place);
-      this.#places[place]?.wake();
-      this.#places[place]?.subscribe(this.options.topics);
+    for (const duplicate of this.#duplicates.splice(0)) await duplicate.die();
+    for (const [slot, consumer] of this.#slots.entries()) {
+      if (consumer === undefined) this.#fill(slot);
+      this.#slots[slot]?.wake();
+      this.#slots[slot]?.subscribe(this.options.topics);
     }
-    this.#running = this.#tend();
+    this.#running = this.#replaceFenced();
     this.#running.catch((error: unknown) => this.#host.fail(error as Error));
   }
 
   /** Replaces fenced consumers, which may learn of the fencing only after their duplicate has gone. */
-  async #tend(): Promise<void> {
+  async #replaceFenced(): Promise<void> {
     while (!this.#isOver) {
-      for (const [place, consumer] of this.#places.entries()) {
+      for (const [slot, consumer] of this.#slots.entries()) {
         if (consumer?.fenced !== true) continue;
-        await this.#end(place, (gone) => gone.die());
-        this.#fill(place);
+        await this.#end(slot, (gone) => gone.die());
+        this.#fill(slot);
       }
-      await this.#pause(TEND_MS);
+      await this.#pause(REPLACE_FENCED_MS);
     }
   }
 
-  silence(): void {
-    for (const consumer of this.consumers) consumer.quiet = true;
+  stopCommitting(): void {
+    for (const consumer of this.consumers) consumer.commitsStopped = true;
   }
 
   async leave(): Promise<void> {
@@ -428,11 +430,11 @@ export class Crew {
     await Promise.all(this.consumers.map((consumer) => consumer.leave()));
   }
 
-  #fill(place: number): void {
-    this.#places[place] = this.#make(place);
+  #fill(slot: number): void {
+    this.#slots[slot] = this.#startConsumer(slot);
   }
 
-  #make(place: number): Consumer {
+  #startConsumer(slot: number): Consumer {
     const draws = this.#draws;
     const { isStatic, topics, sessionTimeoutMs, rebalanceTimeoutMs, commitEveryMs } = this.options;
     const joinVersions = isStatic
@@ -441,7 +443,7 @@ export class Crew {
     const consumer = new Consumer(this.#open(), draws, {
       ledger: this.ledger,
       topics,
-      instanceId: this.instanceIds[place],
+      instanceId: this.instanceIds[slot],
       sessionTimeoutMs,
       rebalanceTimeoutMs,
       commitEveryMs,
@@ -452,45 +454,45 @@ export class Crew {
     return consumer;
   }
 
-  async #live(): Promise<void> {
+  async #runIncidents(): Promise<void> {
     const draws = this.#draws;
     const { incidentMsMax, alsoTopics, topics, sessionTimeoutMs } = this.options;
-    while (!this.#isCalm) {
+    while (!this.#incidentsEnded) {
       await this.#pause(draws.between(50, incidentMsMax));
-      const place = draws.below(this.#places.length);
-      const consumer = this.#places[place];
+      const slot = draws.below(this.#slots.length);
+      const consumer = this.#slots[slot];
       this.incidents += 1;
       if (consumer === undefined || consumer.fenced) {
-        await this.#end(place, (gone) => gone.die());
-        this.#fill(place);
+        await this.#end(slot, (gone) => gone.die());
+        this.#fill(slot);
         continue;
       }
       switch (draws.below(6)) {
         case 0:
-          await this.#end(place, (gone) => gone.leave());
+          await this.#end(slot, (gone) => gone.leave());
           break;
         case 1:
-          await this.#end(place, (gone) => gone.die());
+          await this.#end(slot, (gone) => gone.die());
           break;
         case 2:
-          await this.#end(place, (gone) => (draws.chance(1, 2) ? gone.die() : gone.leave()));
-          this.#fill(place);
+          await this.#end(slot, (gone) => (draws.chance(1, 2) ? gone.die() : gone.leave()));
+          this.#fill(slot);
           break;
         case 3:
-          consumer.standStill((sessionTimeoutMs * draws.between(2, 8)) / 4);
+          consumer.stall((sessionTimeoutMs * draws.between(2, 8)) / 4);
           break;
         case 4:
           consumer.subscribe(draws.chance(1, 2) ? [...topics, ...alsoTopics] : topics);
           break;
         default:
-          if (this.options.isStatic && this.#rivals.length < 2) this.#rivals.push(this.#make(place));
+          if (this.options.isStatic && this.#duplicates.length < 2) this.#duplicates.push(this.#startConsumer(slot));
       }
     }
   }
 
-  async #end(place: number, how: (consumer: Consumer) => Promise<void>): Promise<void> {
-    const consumer = this.#places[place];
-    this.#places[place] = undefined;
+  async #end(slot: number, how: (consumer: Consumer) => Promise<void>): Promise<void> {
+    const consumer = this.#slots[slot];
+    this.#slots[slot] = undefined;
     if (consumer === undefined) return;
     await how(consumer);
     this.#commits += consumer.commits;

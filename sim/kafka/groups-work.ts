@@ -12,16 +12,16 @@ import { checkGroups } from "./check-groups.ts";
 import { checkCoordinators, checkReplicas, uncompacted } from "./check-group-state.ts";
 import { checkOffsets } from "./check-offsets.ts";
 import { BROKER_PORT } from "./cluster-world.ts";
-import { PASSING_TOPIC, SHARED_TOPIC, type GroupDraw } from "./group-draw.ts";
+import { TRANSIENT_TOPIC, SHARED_TOPIC, type GroupDraw } from "./group-draw.ts";
 import { GroupHistory, TappedClient, type Owner } from "./group-history.ts";
-import { GroupMarks } from "./group-marks.ts";
-import { GroupVisitor, SimpleCommitter } from "./group-visitors.ts";
-import { Crew, passing, type Ledger } from "./group-workload.ts";
+import { GroupCoverage } from "./group-coverage.ts";
+import { GroupAdminClient, SimpleCommitter } from "./group-clients.ts";
+import { ConsumerGroup, ignoreRetriable, type Ledger } from "./group-workload.ts";
 import { IdempotentProducer } from "./producers.ts";
 import { clientSecurity } from "./security.ts";
-import type { Stage } from "./stage.ts";
+import type { Harness } from "./harness.ts";
 import { isOffsetsLog, storedLogs, type StoredLog } from "./stored-logs.ts";
-import { makeTopic, removeTopic } from "./topic-churn.ts";
+import { ensureTopic, removeTopic } from "./topic-churn.ts";
 import { COPIERS_GROUP } from "./transaction-workload.ts";
 
 export type GroupsDraw = Omit<GroupDraw, "shape" | "world" | "kinds" | "plan" | "synced">;
@@ -32,18 +32,18 @@ export interface GroupsOutcome {
   readonly read: number;
   readonly groupsDeleted: number;
   /** Partitions in OffsetFetch responses: those that were checked, and those from stale coordinators. */
-  readonly offsets: { readonly judged: number; readonly outdated: number };
+  readonly offsets: { readonly checked: number; readonly outdated: number };
   /** Offsets partitions whose state in memory was compared with their log. */
   readonly comparisons: number;
   /** By API and error code. */
-  readonly answers: Readonly<Record<string, number>>;
-  readonly marks: Readonly<Record<string, number>>;
+  readonly responseCounts: Readonly<Record<string, number>>;
+  readonly coverage: Readonly<Record<string, number>>;
 }
 
 const TIMEOUT_MS = 2500;
 const RETRY_MS = 100;
 const SHARED_PARTITIONS = 3;
-const PASSING_PARTITIONS = 2;
+const TRANSIENT_PARTITIONS = 2;
 /** The time that an undisturbed group has to stabilize. */
 const STABLE_MS_MAX = 30_000;
 
@@ -72,13 +72,13 @@ export const GROUP_AMBUSHES: readonly string[] = [
  * 4. A group whose members have all left becomes empty.
  */
 export class GroupsWork {
-  readonly #stage: Stage;
+  readonly #harness: Harness;
   readonly #draw: GroupsDraw;
   readonly #history: GroupHistory;
-  readonly #marks = new GroupMarks();
-  readonly #crews: Crew[];
+  readonly #coverage = new GroupCoverage();
+  readonly #consumerGroups: ConsumerGroup[];
   readonly #committers: SimpleCommitter[];
-  readonly #visitor: GroupVisitor;
+  readonly #adminClient: GroupAdminClient;
   readonly #producers: IdempotentProducer[] = [];
   /** The highest leader epoch seen for each offsets partition. */
   readonly #epochs = new Map<number, number>();
@@ -88,17 +88,17 @@ export class GroupsWork {
   #woundDown: Promise<unknown> | undefined;
   #comparisons = 0;
 
-  constructor(stage: Stage, drawn: GroupsDraw) {
-    this.#stage = stage;
+  constructor(harness: Harness, drawn: GroupsDraw) {
+    this.#harness = harness;
     this.#draw = drawn;
-    const { world } = stage;
-    stage.hearers.push((line) => this.#marks.hear(line));
+    const { world } = harness;
+    harness.logListeners.push((line) => this.#coverage.record(line));
     this.#history = new GroupHistory((group) => this.#ownerOf(group));
-    this.#crews = [...drawn.crews, drawn.passingCrew].map((options, index) => {
-      const node = stage.clientNode(index);
-      return new Crew(node.host, world.prng(`crew/${options.group}`), () => this.#tapped(node), {
+    this.#consumerGroups = [...drawn.consumerGroups, drawn.transientGroup].map((options, index) => {
+      const node = harness.clientNode(index);
+      return new ConsumerGroup(node.host, world.prng(`crew/${options.group}`), () => this.#tapped(node), {
         ...options,
-        lasting: (topic) => topic === SHARED_TOPIC,
+        permanent: (topic) => topic === SHARED_TOPIC,
       });
     });
     const committer = (group: string, retentionMs?: number): SimpleCommitter => {
@@ -106,44 +106,44 @@ export class GroupsWork {
         topic: SHARED_TOPIC,
         partition,
       }));
-      return new SimpleCommitter(this.#tapped(stage.clientNode(0)), world.prng(`committer/${group}`), {
+      return new SimpleCommitter(this.#tapped(harness.clientNode(0)), world.prng(`committer/${group}`), {
         group,
         partitions,
-        pauseMsMax: drawn.visitorPauseMsMax,
+        pauseMsMax: drawn.standalonePauseMsMax,
         retentionMs,
       });
     };
     this.#committers = [committer(SIMPLE), committer(BRIEF, drawn.retentionMs)];
-    const { group } = drawn.passingCrew;
-    this.#visitor = new GroupVisitor(this.#tapped(stage.clientNode(1)), world.prng("visitor"), {
-      groups: [...drawn.crews.map((crew) => crew.group), group, SIMPLE, "nobody's"],
-      mayGo: [group, BRIEF],
-      offsetsThatMayGo: [
+    const { group } = drawn.transientGroup;
+    this.#adminClient = new GroupAdminClient(this.#tapped(harness.clientNode(1)), world.prng("visitor"), {
+      groups: [...drawn.consumerGroups.map((consumerGroup) => consumerGroup.group), group, SIMPLE, "nobody's"],
+      mayBeDeleted: [group, BRIEF],
+      deletableOffsets: [
         { topic: SHARED_TOPIC, partition: 0 },
-        { topic: PASSING_TOPIC, partition: 0 },
+        { topic: TRANSIENT_TOPIC, partition: 0 },
       ],
-      pauseMsMax: drawn.visitorPauseMsMax * 2,
+      pauseMsMax: drawn.standalonePauseMsMax * 2,
     });
   }
 
   async prepare(): Promise<void> {
-    const { world, judge, judgeClient } = this.#stage;
+    const { world, checkerNode, checkerClient } = this.#harness;
     await world.settle(
-      makeTopic(judgeClient, {
+      ensureTopic(checkerClient, {
         name: SHARED_TOPIC,
         partitions: SHARED_PARTITIONS,
         replicas: 3,
         settings: { "min.insync.replicas": "2" },
       }),
     );
-    const client = this.#tapped(judge);
-    for (const { options, ledger } of this.#crews.slice(0, -1))
-      await world.settle(this.#found(client, options.group, ledger));
+    const client = this.#tapped(checkerNode);
+    for (const { options, ledger } of this.#consumerGroups.slice(0, -1))
+      await world.settle(this.#commitFirstOffset(client, options.group, ledger));
     await world.settle(client.close());
   }
 
   /** Commits a first offset. Otherwise the group would be deleted when empty, and its generations would restart. */
-  async #found(client: TappedClient, group: string, ledger: Ledger): Promise<void> {
+  async #commitFirstOffset(client: TappedClient, group: string, ledger: Ledger): Promise<void> {
     const offset = {
       topic: SHARED_TOPIC,
       partition: 0,
@@ -151,7 +151,10 @@ export class GroupsWork {
       metadata: String(ledger.nextNumber(partitionName(SHARED_TOPIC, 0))),
     };
     for (;;) {
-      const codes = await passing(client, commitOffsets(client, group, [offset], { memberId: "", generation: -1 }));
+      const codes = await ignoreRetriable(
+        client,
+        commitOffsets(client, group, [offset], { memberId: "", generation: -1 }),
+      );
       if (codes?.every((code) => code === ErrorCode.NONE) === true) return;
       await client.pause(RETRY_MS);
     }
@@ -163,43 +166,43 @@ export class GroupsWork {
   }
 
   get coordinator(): number | undefined {
-    return this.#ownerOf(must(this.#draw.crews[0], "crew").group)?.broker;
+    return this.#ownerOf(must(this.#draw.consumerGroups[0], "consumer group").group)?.broker;
   }
 
   start(): void {
     for (let partition = 0; partition < SHARED_PARTITIONS; partition++) {
-      const producer = new IdempotentProducer(this.#stage.client(this.#stage.clientNode(2)), {
+      const producer = new IdempotentProducer(this.#harness.client(this.#harness.clientNode(2)), {
         ...this.#draw.producers,
         name: `${partitionName(SHARED_TOPIC, partition)}/all`,
         topic: SHARED_TOPIC,
         partition,
       });
       this.#producers.push(producer);
-      this.#stage.acknowledged.watchProducer(producer);
+      this.#harness.acknowledged.watchProducer(producer);
       producer.start();
     }
-    for (const one of [...this.#crews, ...this.#committers, this.#visitor]) one.start();
+    for (const one of [...this.#consumerGroups, ...this.#committers, this.#adminClient]) one.start();
     this.#churned = this.#churn();
-    this.#churned.catch((error: unknown) => this.#stage.judge.host.fail(error as Error));
+    this.#churned.catch((error: unknown) => this.#harness.checkerNode.host.fail(error as Error));
   }
 
   /** Ends member and topic churn, once the current operations complete. */
   windDown(): void {
     this.#churning = false;
-    const calm = Promise.all(this.#crews.map((crew) => crew.calm())).then(() =>
-      must(this.#crews.at(-1), "passing crew").leave(),
+    const calm = Promise.all(this.#consumerGroups.map((consumerGroup) => consumerGroup.endIncidents())).then(() =>
+      must(this.#consumerGroups.at(-1), "transient group").leave(),
     );
     this.#woundDown = Promise.all([
       this.#churned,
       calm,
-      ...[...this.#committers, this.#visitor].map((one) => one.rest()),
+      ...[...this.#committers, this.#adminClient].map((one) => one.stop()),
     ]);
   }
 
   /** Invariants 1 to 4. Call after `windDown`. `meanwhile` runs while groups are watched for spurious rebalances. */
-  async comeTogether(meanwhile?: () => Promise<void>): Promise<void> {
-    const { convergence } = this.#stage;
-    const lasting = this.#crews.slice(0, -1);
+  async converge(meanwhile?: () => Promise<void>): Promise<void> {
+    const { convergence } = this.#harness;
+    const permanent = this.#consumerGroups.slice(0, -1);
     await convergence.within(
       "member and topic churn stops",
       must(this.#woundDown, "winding down"),
@@ -207,48 +210,50 @@ export class GroupsWork {
     );
     await convergence.within(
       "topics can be deleted",
-      removeTopic(this.#stage.judgeClient, PASSING_TOPIC),
-      () => PASSING_TOPIC,
+      removeTopic(this.#harness.checkerClient, TRANSIENT_TOPIC),
+      () => TRANSIENT_TOPIC,
     );
     await convergence.until(
       "groups become stable",
-      () => lasting.map((crew) => this.#unrest(crew)).find((one) => one !== undefined),
+      () => permanent.map((consumerGroup) => this.#instability(consumerGroup)).find((one) => one !== undefined),
       STABLE_MS_MAX,
     );
-    const generations = lasting.map((crew) => crew.consumers.map(({ assignment }) => assignment?.generation).join());
+    const generations = permanent.map((consumerGroup) =>
+      consumerGroup.consumers.map(({ assignment }) => assignment?.generation).join(),
+    );
     await convergence.within(
       "producers stop",
-      Promise.all(this.#producers.map((one) => one.rest())),
+      Promise.all(this.#producers.map((one) => one.stop())),
       () => "a producer",
     );
     // Wait long enough for any leaked timer to fire.
-    const timeouts = lasting.flatMap(({ options }) => [options.sessionTimeoutMs, options.rebalanceTimeoutMs]);
-    const untilMs = this.#stage.world.nowMs + Math.max(...timeouts) + RETRY_MS;
+    const timeouts = permanent.flatMap(({ options }) => [options.sessionTimeoutMs, options.rebalanceTimeoutMs]);
+    const untilMs = this.#harness.world.nowMs + Math.max(...timeouts) + RETRY_MS;
     await meanwhile?.();
-    await this.#stage.world.run({ untilMs });
-    for (const [index, crew] of lasting.entries()) {
-      const now = crew.consumers.map(({ assignment }) => assignment?.generation).join();
+    await this.#harness.world.run({ untilMs });
+    for (const [index, consumerGroup] of permanent.entries()) {
+      const now = consumerGroup.consumers.map(({ assignment }) => assignment?.generation).join();
       if (now !== generations[index])
         throw new Violation(
           "an undisturbed group does not rebalance",
-          `${crew.options.group} went from ${generations[index]} to ${now}`,
+          `${consumerGroup.options.group} went from ${generations[index]} to ${now}`,
         );
     }
     await convergence.until("each group reads everything", () =>
-      lasting.map((crew) => this.#unread(crew)).find((one) => one !== undefined),
+      permanent.map((consumerGroup) => this.#unread(consumerGroup)).find((one) => one !== undefined),
     );
     // Departures reach the log only when the rebalance completes, and that waits for crashed members.
-    const { group } = this.#draw.passingCrew;
+    const { group } = this.#draw.transientGroup;
     await convergence.until("an abandoned group becomes empty", () =>
       ["Empty", "Dead"].includes(this.#describe(group)?.state ?? "") ? undefined : group,
     );
-    for (const crew of lasting) crew.silence();
-    await this.#agree(lasting);
+    for (const consumerGroup of permanent) consumerGroup.stopCommitting();
+    await this.#checkListings(permanent);
   }
 
   /** Once writes have stopped, compares coordinators with their logs. Then all members leave. */
   async leave(): Promise<void> {
-    const { convergence, cluster } = this.#stage;
+    const { convergence, cluster } = this.#harness;
     const { brokers, brokerIds } = cluster;
     this.#comparisons = checkCoordinators(
       brokerIds.map((id) => ({
@@ -259,7 +264,7 @@ export class GroupsWork {
     );
     checkReplicas(
       brokers.map((node) => offsetsLogs(node)),
-      { deletionsMayBeMissed: this.#draw.tombstonesGoSoon },
+      { deletionsMayBeMissed: this.#draw.shortTombstoneRetention },
     );
     await convergence.until("offsets logs are compacted", () =>
       uncompacted(
@@ -269,7 +274,7 @@ export class GroupsWork {
     );
     await convergence.within(
       "members can leave their groups",
-      Promise.all(this.#crews.slice(0, -1).map((crew) => crew.leave())),
+      Promise.all(this.#consumerGroups.slice(0, -1).map((consumerGroup) => consumerGroup.leave())),
       () => "a group",
     );
     await this.#clear();
@@ -277,50 +282,50 @@ export class GroupsWork {
 
   /** Call after all brokers have stopped. */
   check(): GroupsOutcome {
-    const { world, cluster } = this.#stage;
+    const { world, cluster } = this.#harness;
     checkReplicas(
       cluster.brokers.map((node) => offsetsLogs(node)),
-      { deletionsMayBeMissed: this.#draw.tombstonesGoSoon },
+      { deletionsMayBeMissed: this.#draw.shortTombstoneRetention },
     );
-    const lasting = new Set([...this.#draw.crews.map(({ group }) => group), SIMPLE]);
-    checkGroups(this.#history.seen, (group) => lasting.has(group));
+    const permanent = new Set([...this.#draw.consumerGroups.map(({ group }) => group), SIMPLE]);
+    checkGroups(this.#history.seen, (group) => permanent.has(group));
     const offsets = checkOffsets(this.#history.seen, {
       mayExpire: (group) => group === BRIEF,
-      mayGo: (name) => name.startsWith(PASSING_TOPIC),
+      mayBeDeleted: (name) => name.startsWith(TRANSIENT_TOPIC),
     });
     const commits =
-      this.#crews.reduce((sum, crew) => sum + crew.commits, 0) +
+      this.#consumerGroups.reduce((sum, consumerGroup) => sum + consumerGroup.commits, 0) +
       this.#committers.reduce((sum, committer) => sum + committer.commits, 0);
     world.mark(commits);
     return {
-      incidents: this.#crews.reduce((sum, { incidents }) => sum + incidents, 0),
+      incidents: this.#consumerGroups.reduce((sum, { incidents }) => sum + incidents, 0),
       commits,
-      read: this.#crews.reduce(
+      read: this.#consumerGroups.reduce(
         (sum, { ledger }) => sum + [...ledger.read.values()].reduce((total, values) => total + values.size, 0),
         0,
       ),
-      groupsDeleted: this.#visitor.deleted,
+      groupsDeleted: this.#adminClient.deleted,
       offsets,
       comparisons: this.#comparisons,
-      answers: Object.fromEntries([...this.#history.answers].toSorted(([a], [b]) => (a < b ? -1 : 1))),
-      marks: this.#marks.seen,
+      responseCounts: Object.fromEntries([...this.#history.responseCounts].toSorted(([a], [b]) => (a < b ? -1 : 1))),
+      coverage: this.#coverage.seen,
     };
   }
 
   /** Repeatedly creates and deletes the extra topic, which also keeps the client's idea of the controller current. */
   async #churn(): Promise<void> {
-    const client = this.#stage.judgeClient;
+    const client = this.#harness.checkerClient;
     const isOver = (): boolean => !this.#churning;
     while (this.#churning) {
-      await makeTopic(client, { name: PASSING_TOPIC, partitions: PASSING_PARTITIONS, replicas: 3 }, isOver);
+      await ensureTopic(client, { name: TRANSIENT_TOPIC, partitions: TRANSIENT_PARTITIONS, replicas: 3 }, isOver);
       await client.pause(client.draws.between(300, 2500));
-      await removeTopic(client, PASSING_TOPIC, isOver);
+      await removeTopic(client, TRANSIENT_TOPIC, isOver);
       await client.pause(client.draws.between(10, 600));
     }
   }
 
   /** Why the group is not stable yet, according to its members and its coordinator. */
-  #unrest({ options: { group, members }, consumers }: Crew): string | undefined {
+  #instability({ options: { group, members }, consumers }: ConsumerGroup): string | undefined {
     if (consumers.length !== members) return `${group} has ${consumers.length} of ${members} processes`;
     const generations = new Set(consumers.map(({ assignment }) => assignment?.generation));
     if (generations.size > 1 || generations.has(undefined))
@@ -339,10 +344,10 @@ export class GroupsWork {
   /** The coordinator's view of the group. */
   #describe(group: string) {
     const owner = this.#ownerOf(group);
-    return owner && this.#stage.cluster.running(owner.broker)?.groups.describe(group);
+    return owner && this.#harness.cluster.running(owner.broker)?.groups.describe(group);
   }
 
-  #unread({ ledger }: Crew): string | undefined {
+  #unread({ ledger }: ConsumerGroup): string | undefined {
     for (const { options, acknowledged } of this.#producers) {
       const name = partitionName(options.topic, options.partition);
       const values = ledger.read.get(name);
@@ -361,11 +366,11 @@ export class GroupsWork {
   }
 
   /** Invariant 3. Also fetches each group's final offsets, for `checkOffsets`. */
-  async #agree(crews: readonly Crew[]): Promise<void> {
-    const client = this.#tapped(this.#stage.judge);
+  async #checkListings(consumerGroups: readonly ConsumerGroup[]): Promise<void> {
+    const client = this.#tapped(this.#harness.checkerNode);
     const admin = new GroupAdmin(client);
-    const listed = await this.#stage.world.settle(admin.list());
-    const described = await this.#stage.world.settle(admin.describe(listed.map(({ groupId }) => groupId)));
+    const listed = await this.#harness.world.settle(admin.list());
+    const described = await this.#harness.world.settle(admin.describe(listed.map(({ groupId }) => groupId)));
     for (const [index, { groupId, state, coordinator, protocolType }] of listed.entries()) {
       const same = must(described[index], groupId);
       if (same.groupState !== state || same.protocolType !== protocolType)
@@ -382,29 +387,29 @@ export class GroupsWork {
     }
     const names = listed.map(({ groupId }) => groupId);
     if (new Set(names).size !== names.length) throw new Violation("a group has one coordinator", names.join());
-    for (const { options } of crews)
+    for (const { options } of consumerGroups)
       if (!names.includes(options.group))
         throw new Violation("every group is listed", `${options.group} is not among ${names.join()}`);
     // The copiers' commits are not in the history.
     for (const group of [...names.filter((name) => name !== COPIERS_GROUP), SIMPLE, BRIEF])
-      await this.#stage.world.settle(fetchOffsets(client, group, null));
-    await this.#stage.world.settle(client.close());
+      await this.#harness.world.settle(fetchOffsets(client, group, null));
+    await this.#harness.world.settle(client.close());
   }
 
   /**
    * Removes static members, which send no LeaveGroup, and expiring offsets, so that nothing is appended at shutdown.
    */
   async #clear(): Promise<void> {
-    const client = this.#tapped(this.#stage.judge);
+    const client = this.#tapped(this.#harness.checkerNode);
     const admin = new GroupAdmin(client);
-    for (const { options, instanceIds } of this.#crews.slice(0, -1)) {
-      if (instanceIds.length > 0) await this.#stage.world.settle(admin.removeMembers(options.group, instanceIds));
+    for (const { options, instanceIds } of this.#consumerGroups.slice(0, -1)) {
+      if (instanceIds.length > 0) await this.#harness.world.settle(admin.removeMembers(options.group, instanceIds));
     }
-    await this.#stage.world.settle(admin.delete([BRIEF]));
-    await this.#stage.world.settle(client.close());
-    await this.#stage.convergence.until("groups become empty", () => {
-      for (const { id } of this.#stage.convergence.running) {
-        for (const { id: group, state, offsets } of this.#stage.cluster.running(id)?.groups.core.groups() ?? [])
+    await this.#harness.world.settle(admin.delete([BRIEF]));
+    await this.#harness.world.settle(client.close());
+    await this.#harness.convergence.until("groups become empty", () => {
+      for (const { id } of this.#harness.convergence.running) {
+        for (const { id: group, state, offsets } of this.#harness.cluster.running(id)?.groups.core.groups() ?? [])
           if (state !== "Empty" || offsets.isEmpty) return `${group} is ${state}`;
       }
       return undefined;
@@ -414,15 +419,15 @@ export class GroupsWork {
   #tapped(node: SimNode): TappedClient {
     this.#clients += 1;
     const name = `${node.name}-${this.#clients}`;
-    const bootstrap = this.#stage.cluster.brokers.map((broker) => ({ host: broker.name, port: BROKER_PORT }));
+    const bootstrap = this.#harness.cluster.brokers.map((broker) => ({ host: broker.name, port: BROKER_PORT }));
     return new TappedClient(
       {
         host: node.host,
         bootstrap,
         clientId: name,
         requestTimeoutMs: TIMEOUT_MS,
-        random: this.#stage.world.prng(`client/${name}`),
-        security: clientSecurity(this.#stage.cluster.shape),
+        random: this.#harness.world.prng(`client/${name}`),
+        security: clientSecurity(this.#harness.cluster.shape),
       },
       this.#history,
     );
@@ -436,13 +441,13 @@ export class GroupsWork {
   #ownerOf(group: string): Owner | undefined {
     const wanted = this.#partitionOf(group);
     let owner: Owner | undefined;
-    for (const { id, partitions } of this.#stage.convergence.running) {
+    for (const { id, partitions } of this.#harness.convergence.running) {
       for (const { topic, partition, isLeader, leaderEpoch } of partitions) {
         if (topic === GROUP_METADATA_TOPIC && partition === wanted && isLeader && leaderEpoch > (owner?.epoch ?? -1))
           owner = {
             broker: id,
             epoch: leaderEpoch,
-            loaded: must(this.#stage.cluster.running(id), "broker").groups.core.ownedPartitions.includes(wanted),
+            loaded: must(this.#harness.cluster.running(id), "broker").groups.core.ownedPartitions.includes(wanted),
           };
       }
     }

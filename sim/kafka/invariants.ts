@@ -13,17 +13,17 @@ import type { ClusterWorld } from "./cluster-world.ts";
 
 export interface InvariantsOptions {
   /** Topics that are never recreated, so that a leader epoch identifies one leader. */
-  readonly lasting: (topic: string) => boolean;
+  readonly permanent: (topic: string) => boolean;
   /** Those of them that may never lose a committed record. */
-  readonly keeps: (topic: string) => boolean;
+  readonly keepsCommitted: (topic: string) => boolean;
   /** Whether replicas may lose acknowledged records in a power failure. */
   readonly unsynced?: boolean;
 }
 
 /** What is remembered about a partition across brokers and restarts. */
-interface Past {
+interface PartitionHistory {
   readonly name: string;
-  readonly keeps: boolean;
+  readonly keepsCommitted: boolean;
   replicas: readonly Replica[];
   /** Each epoch's leader, and its latest high watermark. */
   readonly leaders: Map<number, { readonly replica: Replica; highWatermark: number }>;
@@ -38,7 +38,7 @@ class Replica {
   readonly broker: Broker;
   readonly partition: Partition;
   /** Undefined for a topic that may be recreated. */
-  readonly past: Past | undefined;
+  readonly history: PartitionHistory | undefined;
   isLeader = false;
   leaderEpoch = -1;
   inSync: readonly number[] = [];
@@ -47,11 +47,11 @@ class Replica {
   writtenOffset = -1;
   endOffset = -1;
 
-  constructor(id: number, broker: Broker, partition: Partition, past: Past | undefined) {
+  constructor(id: number, broker: Broker, partition: Partition, history: PartitionHistory | undefined) {
     this.id = id;
     this.broker = broker;
     this.partition = partition;
-    this.past = past;
+    this.history = history;
   }
 
   /** Returns whether anything changed. */
@@ -86,7 +86,7 @@ export class Invariants {
   asynchronousAppends = 0;
   readonly #cluster: ClusterWorld;
   readonly #options: InvariantsOptions;
-  readonly #pasts = new Map<string, Past>();
+  readonly #histories = new Map<string, PartitionHistory>();
 
   constructor(cluster: ClusterWorld, options: InvariantsOptions) {
     this.#cluster = cluster;
@@ -104,65 +104,68 @@ export class Invariants {
         partitions.length !== replicas.length ||
         replicas.some(({ partition }, index) => partition !== partitions[index])
       )
-        replicas = this.#enlist(id, broker, replicas);
+        replicas = this.#track(id, broker, replicas);
       for (const replica of replicas)
-        if (replica.past !== undefined && replica.refresh()) this.#check(replica.past, replica);
+        if (replica.history !== undefined && replica.refresh()) this.#check(replica.history, replica);
     });
   }
 
   /** Replaces the tracked replicas of a broker with its current ones. */
-  #enlist(id: number, broker: Broker, before: readonly Replica[]): Replica[] {
+  #track(id: number, broker: Broker, before: readonly Replica[]): Replica[] {
     const replicas = broker.partitions.map(
       (partition) =>
         before.find((known) => known.partition === partition) ??
-        new Replica(id, broker, partition, this.#pastOf(partition)),
+        new Replica(id, broker, partition, this.#historyOf(partition)),
     );
-    for (const past of this.#pasts.values())
-      past.replicas = [
-        ...past.replicas.filter((replica) => replica.id !== id),
-        ...replicas.filter((replica) => replica.past === past),
+    for (const history of this.#histories.values())
+      history.replicas = [
+        ...history.replicas.filter((replica) => replica.id !== id),
+        ...replicas.filter((replica) => replica.history === history),
       ];
     return replicas;
   }
 
-  #pastOf({ topic, partition }: Partition): Past | undefined {
-    if (!this.#options.lasting(topic)) return undefined;
+  #historyOf({ topic, partition }: Partition): PartitionHistory | undefined {
+    if (!this.#options.permanent(topic)) return undefined;
     const name = partitionName(topic, partition);
-    if (!this.#pasts.has(name))
-      this.#pasts.set(name, {
+    if (!this.#histories.has(name))
+      this.#histories.set(name, {
         name,
-        keeps: this.#options.keeps(topic),
+        keepsCommitted: this.#options.keepsCommitted(topic),
         replicas: [],
         leaders: new Map(),
         committed: 0,
         committedEpoch: 0,
       });
-    return this.#pasts.get(name);
+    return this.#histories.get(name);
   }
 
-  #check(past: Past, changed: Replica): void {
-    checkOffsets(past, changed);
-    if (changed.isLeader) checkLeader(past, changed);
+  #check(history: PartitionHistory, changed: Replica): void {
+    checkOffsets(history, changed);
+    if (changed.isLeader) checkLeader(history, changed);
     else if (changed.writtenOffset < changed.endOffset) this.asynchronousAppends += 1;
-    const running = past.replicas.filter(({ id, broker }) => this.#cluster.running(id) === broker);
+    const running = history.replicas.filter(({ id, broker }) => this.#cluster.running(id) === broker);
     let leader: Replica | undefined;
     for (const replica of running)
       if (replica.isLeader && replica.leaderEpoch > (leader?.leaderEpoch ?? -1)) leader = replica;
     if (leader === undefined || this.#options.unsynced === true) return;
     // Ignore a deposed leader that has not learned of the newer epoch.
-    if (past.keeps && leader.leaderEpoch >= past.committedEpoch) {
-      past.committed = Math.max(past.committed, leader.highWatermark);
-      past.committedEpoch = leader.leaderEpoch;
+    if (history.keepsCommitted && leader.leaderEpoch >= history.committedEpoch) {
+      history.committed = Math.max(history.committed, leader.highWatermark);
+      history.committedEpoch = leader.leaderEpoch;
     }
     for (const replica of running) {
       if (replica.leaderEpoch !== leader.leaderEpoch || !leader.inSync.includes(replica.id)) continue;
-      checkInSync(past, leader, replica);
+      checkInSync(history, leader, replica);
       this.comparisons += 1;
     }
   }
 }
 
-function checkOffsets({ name }: Past, { id, startOffset, highWatermark, writtenOffset, endOffset }: Replica): void {
+function checkOffsets(
+  { name }: PartitionHistory,
+  { id, startOffset, highWatermark, writtenOffset, endOffset }: Replica,
+): void {
   if (startOffset <= highWatermark && highWatermark <= endOffset && writtenOffset <= endOffset) return;
   throw new Violation(
     "offsets are in order",
@@ -171,7 +174,7 @@ function checkOffsets({ name }: Past, { id, startOffset, highWatermark, writtenO
 }
 
 /** Invariants 2 and 3. */
-function checkLeader({ name, leaders }: Past, replica: Replica): void {
+function checkLeader({ name, leaders }: PartitionHistory, replica: Replica): void {
   const { id, leaderEpoch, inSync, highWatermark, writtenOffset } = replica;
   const known = leaders.get(leaderEpoch);
   if (known !== undefined && known.replica.id !== id)
@@ -200,7 +203,7 @@ function checkLeader({ name, leaders }: Past, replica: Replica): void {
 
 /** Invariants 4 and 5. */
 function checkInSync(
-  { name, committed, committedEpoch }: Past,
+  { name, committed, committedEpoch }: PartitionHistory,
   leader: Replica,
   { id, leaderEpoch, writtenOffset, endOffset }: Replica,
 ): void {

@@ -1,8 +1,8 @@
 import { acknowledgedBy } from "./acknowledged.ts";
 import { IdempotentProducer } from "./producers.ts";
-import type { Stage } from "./stage.ts";
+import type { Harness } from "./harness.ts";
 import { KEYED_TOPIC } from "./stored-logs.ts";
-import { makeTopic } from "./topic-churn.ts";
+import { ensureTopic } from "./topic-churn.ts";
 
 const SEGMENT_BYTES = 100_000;
 /** A broker queues a write of more than 64 KiB, and the next large batch does not fit in the same segment. */
@@ -10,13 +10,13 @@ const BURST_BYTES = [70_000, 200, 200, 35_000, 70_000, 200, 200, 35_000];
 
 /** A producer on a compacted topic. Two records in three have a unique key. The third is overwritten, leaving gaps. */
 export class KeyedWork {
-  readonly #stage: Stage;
+  readonly #harness: Harness;
   readonly #producer: IdempotentProducer;
 
-  constructor(stage: Stage) {
-    this.#stage = stage;
+  constructor(harness: Harness) {
+    this.#harness = harness;
     const at = { topic: KEYED_TOPIC, partition: 0 };
-    this.#producer = new IdempotentProducer(stage.client(stage.clientNode(0)), {
+    this.#producer = new IdempotentProducer(harness.client(harness.clientNode(0)), {
       ...at,
       name: "keyed",
       window: 5,
@@ -25,21 +25,21 @@ export class KeyedWork {
       largeBytes: 0,
       keyOf: (index) => (isOverwritten(index) ? "overwritten" : String(index)),
     });
-    stage.acknowledged.watch({
+    harness.acknowledged.watch({
       ...at,
       records: () => acknowledgedBy(this.#producer, (index) => !isOverwritten(index)),
     });
   }
 
   async prepare(): Promise<void> {
-    const { world, judgeClient } = this.#stage;
+    const { world, checkerClient } = this.#harness;
     const settings = {
       "cleanup.policy": world.prng("keyed").pick(["compact", "compact", "compact,delete", "delete"]),
       "segment.bytes": String(SEGMENT_BYTES),
       "segment.ms": "4000",
       "min.insync.replicas": "2",
     };
-    await world.settle(makeTopic(judgeClient, { name: KEYED_TOPIC, partitions: 1, replicas: 3, settings }));
+    await world.settle(ensureTopic(checkerClient, { name: KEYED_TOPIC, partitions: 1, replicas: 3, settings }));
   }
 
   start(): void {
@@ -49,11 +49,11 @@ export class KeyedWork {
   /** Makes the log roll several times while writes are queued. */
   burst(): void {
     // Run in an event of the client's node, so that the resulting work is attributed to it.
-    this.#stage.clientNode(0).host.timers.after(0, () => this.#producer.burst(BURST_BYTES));
+    this.#harness.clientNode(0).host.timers.after(0, () => this.#producer.burst(BURST_BYTES));
   }
 
-  rest(): Promise<void> {
-    return this.#stage.convergence.within("clients stop", this.#producer.rest(), () => "the keyed producer");
+  stop(): Promise<void> {
+    return this.#harness.convergence.within("clients stop", this.#producer.stop(), () => "the keyed producer");
   }
 }
 

@@ -4,17 +4,17 @@ import { batchIsControl, BATCH_PREFIX_BYTES } from "../../src/kafka/records/batc
 import type { Partition } from "../../src/kafka/replication/partition.ts";
 import { assertNever, must } from "../../src/lib/assert.ts";
 import { Prng } from "../../src/lib/prng.ts";
-import type { Fault } from "../trouble.ts";
+import type { Fault } from "../fault-plan.ts";
 import type { RecordSource } from "./acknowledged.ts";
 import { checkEveryReplica, readReplica } from "./check-every-replica.ts";
 import { LOG_DIRECTORY } from "./cluster-world.ts";
 import { IdempotentProducer } from "./producers.ts";
 import { removablePartitions, removeFiles } from "./removals.ts";
 import { batchesOf, rotHeader } from "./rot.ts";
-import type { Stage } from "./stage.ts";
-import type { StorageScene } from "./storage-faults.ts";
+import type { Harness } from "./harness.ts";
+import type { StorageFaultContext } from "./storage-faults.ts";
 import { isCompacted } from "./stored-logs.ts";
-import { makeTopic, removeTopic } from "./topic-churn.ts";
+import { ensureTopic, removeTopic } from "./topic-churn.ts";
 import { kafkaClient, transactionalProducer } from "./transaction-clients.ts";
 import { TransactionHistory } from "./transaction-history.ts";
 import { record } from "./transaction-workload.ts";
@@ -32,35 +32,35 @@ const NEW_ID = 101;
 const TRANSACTION_TIMEOUT_MS = 60_000;
 
 /** Returns whether the fault was injected. Brokers may still be starting. */
-export function maintain({ stage, burst }: StorageScene, { kind, dice }: MaintenanceFault): Promise<boolean> {
+export function maintain({ harness, burst }: StorageFaultContext, { kind, dice }: MaintenanceFault): Promise<boolean> {
   const draws = new Prng(String(dice[0]));
   switch (kind) {
     case "shutdown":
-      return shutDownAndRemove(stage, draws);
+      return shutDownAndRemove(harness, draws);
     case "newId":
-      return startUnderNewId(stage, draws);
+      return startUnderNewId(harness, draws);
     case "markerRot":
-      return rotMarker(stage, draws);
+      return rotMarker(harness, draws);
     case "headerRot":
-      return Promise.resolve(rotHeaders(stage, draws));
+      return Promise.resolve(rotHeaders(harness, draws));
     case "unsyncedPower":
-      return cutPower(stage, burst, draws);
+      return cutPower(harness, burst, draws);
     default:
       return assertNever(kind);
   }
 }
 
 /** The brokers stop one by one, which leaves the last ones alone in their ISRs. One of those loses files. */
-async function shutDownAndRemove(stage: Stage, draws: Prng): Promise<boolean> {
-  const { cluster, world } = stage;
+async function shutDownAndRemove(harness: Harness, draws: Prng): Promise<boolean> {
+  const { cluster, world } = harness;
   const order = draws.shuffle([...cluster.brokerIds]);
   // Once the ensemble has lost its quorum, ISRs no longer change.
   const quorum = (order.length >> 1) + 1;
   const victim = must(order.at(-draws.between(1, quorum - 1)), "victim");
-  const partitions = removablePartitions(stage, victim).filter(() => draws.chance(2, 3));
-  for (const id of order.slice(0, 1 - quorum)) await stop(stage, id);
-  await stop(stage, ...order.slice(1 - quorum));
-  const removed = removeFiles(stage, cluster.node(victim), partitions, draws);
+  const partitions = removablePartitions(harness, victim).filter(() => draws.chance(2, 3));
+  for (const id of order.slice(0, 1 - quorum)) await stop(harness, id);
+  await stop(harness, ...order.slice(1 - quorum));
+  const removed = removeFiles(harness, cluster.node(victim), partitions, draws);
   for (const id of draws.shuffle(order)) {
     cluster.restart(cluster.node(id));
     await world.run({ forMs: draws.below(draws.pick([10, 2000])) });
@@ -69,39 +69,39 @@ async function shutDownAndRemove(stage: Stage, draws: Prng): Promise<boolean> {
 }
 
 /** A broker that holds the only copy of a partition runs under another id for a while, and gets its own back. */
-async function startUnderNewId(stage: Stage, draws: Prng): Promise<boolean> {
-  const { cluster, world, convergence, acknowledged } = stage;
+async function startUnderNewId(harness: Harness, draws: Prng): Promise<boolean> {
+  const { cluster, world, convergence, acknowledged } = harness;
   const id = draws.pick(cluster.brokerIds);
   const node = cluster.node(id);
-  const at = await createTopic(stage, "only-copy", [id]);
+  const at = await createTopic(harness, "only-copy", [id]);
   const options = { ...at, name: "only", window: 1, pauseMsMax: 50, valueBytesMax: 100, largeBytes: 0 };
-  const producer = new IdempotentProducer(stage.client(stage.judge), options);
+  const producer = new IdempotentProducer(harness.client(harness.checkerNode), options);
   const unwatch = acknowledged.watchProducer(producer);
   producer.start();
   await convergence.until("records are acknowledged", () => (producer.acknowledged.size > 10 ? undefined : at.topic));
-  await convergence.within("clients stop", producer.rest(), () => at.topic);
+  await convergence.within("clients stop", producer.stop(), () => at.topic);
 
-  await stop(stage, id);
+  await stop(harness, id);
   const meta = `${LOG_DIRECTORY}/${META_PROPERTIES_FILE}`;
   const { files } = node.disk;
   files.rename(meta, `/${META_PROPERTIES_FILE}`);
   // When it returns, it may report the logs that it set aside as lost.
   node.disk.isHarmed = true;
-  stage.note(`${node.name} starts as broker ${NEW_ID}`);
+  harness.note(`${node.name} starts as broker ${NEW_ID}`);
   cluster.restartAs(node, NEW_ID);
   // Usually longer than the broker waits for a leader to confirm the partition.
   await world.run({ forMs: draws.chance(1, 3) ? draws.between(2000, 7000) : 16_000 });
-  await stop(stage, id);
+  await stop(harness, id);
   if (draws.chance(1, 2)) files.rename(`/${META_PROPERTIES_FILE}`, meta);
   else files.remove(meta);
   cluster.restart(node);
 
-  await inService(stage, at, 1);
+  await inService(harness, at, 1);
   await checkEveryReplica(
-    stage,
+    harness,
     [...acknowledged.sources].filter(({ topic }) => topic === at.topic),
   );
-  await deleteTopic(stage, at.topic, unwatch);
+  await deleteTopic(harness, at.topic, unwatch);
   return true;
 }
 
@@ -109,14 +109,14 @@ async function startUnderNewId(stage: Stage, draws: Prng): Promise<boolean> {
  * A bit flips in the same transaction marker on every replica. No aborted record may appear, also after the producer's
  * next commit. Only the transaction of that marker may turn from committed to aborted.
  */
-async function rotMarker(stage: Stage, draws: Prng): Promise<boolean> {
-  const { cluster, world, convergence, acknowledged } = stage;
+async function rotMarker(harness: Harness, draws: Prng): Promise<boolean> {
+  const { cluster, world, convergence, acknowledged } = harness;
   const replicas = draws.shuffle([...cluster.brokerIds]).slice(0, draws.pick([1, 1, 2]));
-  const at = await createTopic(stage, "markers", replicas);
+  const at = await createTopic(harness, "markers", replicas);
   const history = new TransactionHistory();
   const source: RecordSource = { ...at, records: () => history.committed(at) };
   const unwatch = acknowledged.watch(source);
-  const client = kafkaClient(cluster, stage.judge, "markers");
+  const client = kafkaClient(cluster, harness.checkerNode, "markers");
   const producer = transactionalProducer(client, "markers", TRANSACTION_TIMEOUT_MS);
   const transact = async (commits: boolean): Promise<void> => {
     await producer.begin();
@@ -129,29 +129,29 @@ async function rotMarker(stage: Stage, draws: Prng): Promise<boolean> {
     transaction.outcome = "committed";
   };
   const check = async (): Promise<void> => {
-    await inService(stage, at, replicas.length);
+    await inService(harness, at, replicas.length);
     for (const broker of replicas) {
-      const reading = readReplica(stage, broker, at);
+      const reading = readReplica(harness, broker, at);
       await convergence.within("every replica can be read", reading, () => `${at.topic} on broker ${broker}`);
       for (const one of (await reading).records) history.read(`a reader of broker ${broker}`, one);
     }
-    await inService(stage, at, replicas.length);
-    await checkEveryReplica(stage, [source]);
+    await inService(harness, at, replicas.length);
+    await checkEveryReplica(harness, [source]);
   };
   await world.settle(producer.init());
   for (let count = draws.between(2, 5); count > 0; count--) await world.settle(transact(draws.chance(1, 2)));
-  await inService(stage, at, replicas.length);
+  await inService(harness, at, replicas.length);
 
   const crashes = draws.chance(1, 3);
   for (const id of replicas) {
     if (crashes) cluster.node(id).kill();
-    else await stop(stage, id);
+    else await stop(harness, id);
   }
   const index = draws.below(history.transactions.length);
   const transaction = must(history.transactions[index], "transaction");
   const byte = draws.next();
   for (const id of replicas) flipMarker(cluster.node(id), partitionName(at.topic, at.partition), index, byte);
-  stage.note(`flipped a bit in the marker of ${transaction.name}, which is ${transaction.outcome}`);
+  harness.note(`flipped a bit in the marker of ${transaction.name}, which is ${transaction.outcome}`);
   const affected = new Set(history.committed(at).flatMap((one) => (one.transaction === transaction ? one.id : [])));
   acknowledged.excuseService(at, ({ id }) => affected.has(id));
   for (const id of replicas) cluster.restart(cluster.node(id));
@@ -161,12 +161,12 @@ async function rotMarker(stage: Stage, draws: Prng): Promise<boolean> {
   await world.settle(transact(true));
   await check();
   await world.settle(client.close());
-  await deleteTopic(stage, at.topic, unwatch);
+  await deleteTopic(harness, at.topic, unwatch);
   return true;
 }
 
 /** One flip in each of several partitions. In a compacted log, the neighbours do not determine a base offset. */
-function rotHeaders({ cluster, convergence, topics }: Stage, draws: Prng): boolean {
+function rotHeaders({ cluster, convergence, topics }: Harness, draws: Prng): boolean {
   if (cluster.shape.scrubPeriodMs === undefined) return false;
   const hosts = new Map<string, number>();
   for (const { id, partitions } of draws.shuffle(convergence.running))
@@ -176,8 +176,8 @@ function rotHeaders({ cluster, convergence, topics }: Stage, draws: Prng): boole
 }
 
 /** One broker loses power with whatever it has not synced, while each of its partitions is in sync on another. */
-async function cutPower(stage: Stage, burst: () => void, draws: Prng): Promise<boolean> {
-  const { cluster, world, convergence, topics } = stage;
+async function cutPower(harness: Harness, burst: () => void, draws: Prng): Promise<boolean> {
+  const { cluster, world, convergence, topics } = harness;
   const id = draws.pick(cluster.brokerIds);
   const node = cluster.node(id);
   const { options } = node.disk;
@@ -200,19 +200,19 @@ function flipMarker(node: SimNode, name: string, index: number, byte: number): v
   node.disk.corrupt(path, position + BATCH_PREFIX_BYTES + (byte % (bytes.length - BATCH_PREFIX_BYTES)));
 }
 
-async function stop({ cluster, convergence }: Stage, ...ids: readonly number[]): Promise<void> {
+async function stop({ cluster, convergence }: Harness, ...ids: readonly number[]): Promise<void> {
   for (const id of ids) cluster.terminate(id);
   await convergence.until("shutdown completes", () => ids.map((id) => cluster.node(id)).find(({ up }) => up)?.name);
 }
 
 async function createTopic(
-  { world, judgeClient }: Stage,
+  { world, checkerClient }: Harness,
   topic: string,
   replicas: readonly number[],
 ): Promise<{ readonly topic: string; readonly partition: number }> {
   const settings = { "min.insync.replicas": "1", "segment.bytes": "4096" };
   await world.settle(
-    makeTopic(judgeClient, {
+    ensureTopic(checkerClient, {
       name: topic,
       partitions: 1,
       replicas: replicas.length,
@@ -223,14 +223,14 @@ async function createTopic(
   return { topic, partition: 0 };
 }
 
-async function deleteTopic(stage: Stage, topic: string, unwatch: () => void): Promise<void> {
-  stage.lastCopies.check();
+async function deleteTopic(harness: Harness, topic: string, unwatch: () => void): Promise<void> {
+  harness.lastCopies.check();
   unwatch();
-  await stage.convergence.within("topics can be deleted", removeTopic(stage.judgeClient, topic), () => topic);
+  await harness.convergence.within("topics can be deleted", removeTopic(harness.checkerClient, topic), () => topic);
 }
 
 /** Waits until the topic has a leader, and all its replicas are in sync with no transaction open. */
-function inService({ convergence }: Stage, { topic }: { readonly topic: string }, count: number): Promise<void> {
+function inService({ convergence }: Harness, { topic }: { readonly topic: string }, count: number): Promise<void> {
   return convergence.until("a partition returns to service", () => {
     const replicas = convergence.running.flatMap(({ partitions }) => partitions.filter((one) => one.topic === topic));
     const leader = replicas.find(({ isLeader, inSync }) => isLeader && inSync.length === count);

@@ -5,7 +5,7 @@ import { listPartitionReassignments } from "../../src/kafka/protocol/messages/li
 import { toError } from "../../src/lib/error.ts";
 import { Violation } from "../zookeeper/violation.ts";
 import { orUndefined, type ClusterClient } from "./client.ts";
-import type { Stage } from "./stage.ts";
+import type { Harness } from "./harness.ts";
 
 export const MOVE_AMBUSHES = ["Reassigning partition", "Completed partition reassignment"] as const;
 
@@ -30,43 +30,44 @@ interface Move {
 
 /** Reassigns partitions of all permanent topics, changes replication factors, and cancels or redirects some moves. */
 export class MovesWork {
-  readonly #stage: Stage;
+  readonly #harness: Harness;
   readonly #client: ClusterClient;
   readonly #topics: readonly string[];
-  #resting = true;
+  #stopped = true;
   #running: Promise<void> = Promise.resolve();
   #waitsFor = "";
 
-  constructor(stage: Stage, topics: readonly string[]) {
-    this.#stage = stage;
-    this.#client = stage.client(stage.clientNode(0));
+  constructor(harness: Harness, topics: readonly string[]) {
+    this.#harness = harness;
+    this.#client = harness.client(harness.clientNode(0));
     this.#topics = topics;
   }
 
   /** Call when no replica is damaged. */
   start(): void {
-    this.#stage.cluster.rotted.clear();
-    this.#resting = false;
+    this.#harness.cluster.damagedPartitions.clear();
+    this.#stopped = false;
     this.#running = this.#run();
     this.#running.catch((error: unknown) => this.#client.host.fail(toError(error)));
   }
 
   /** Starts no more moves, and waits for those in progress. Call when the faults are over. */
-  async rest(): Promise<void> {
-    this.#resting = true;
-    await this.#stage.convergence.within("reassignments end", this.#running, () => this.#waitsFor);
-    await this.#stage.world.settle(this.#client.close());
+  async stop(): Promise<void> {
+    this.#stopped = true;
+    await this.#harness.convergence.within("reassignments end", this.#running, () => this.#waitsFor);
+    await this.#harness.world.settle(this.#client.close());
   }
 
   async #run(): Promise<void> {
     const client = this.#client;
-    const { cluster } = this.#stage;
+    const { cluster } = this.#harness;
     for (;;) {
       await client.pause(client.draws.below(PAUSE_MS_MAX));
-      if (this.#resting) break;
+      if (this.#stopped) break;
       const ongoing = await this.#ongoing();
       if (ongoing === undefined) continue;
-      for (const name of cluster.steady.keys()) if (!ongoing.includes(name)) cluster.steady.delete(name);
+      for (const name of cluster.stableReplicas.keys())
+        if (!ongoing.includes(name)) cluster.stableReplicas.delete(name);
       const moves = await this.#draw();
       await this.#request(moves.map((move) => ({ ...move, replicas: move.first })));
       await client.pause(client.draws.below(client.draws.pick([5, 50, 500])));
@@ -78,14 +79,14 @@ export class MovesWork {
       this.#waitsFor = ongoing?.join() ?? "the controller";
       await client.pause(POLL_MS);
     }
-    cluster.steady.clear();
+    cluster.stableReplicas.clear();
   }
 
   /** Up to three partitions that are neither moving nor damaged: a move could delete the only intact copy. */
   async #draw(): Promise<Move[]> {
     const client = this.#client;
     const { draws } = client;
-    const { cluster } = this.#stage;
+    const { cluster } = this.#harness;
     // Faults target a leader of the first topic.
     const topic = draws.pick(draws.chance(1, 4) ? this.#topics.slice(0, 1) : this.#topics);
     const described = await orUndefined(client.describe(client.controllerId, [topic]));
@@ -94,10 +95,10 @@ export class MovesWork {
     for (let tries = partitions.length === 0 ? 0 : 3; tries > 0; tries--) {
       const { partitionIndex: partition, replicaNodes } = draws.pick(partitions);
       const name = partitionName(topic, partition);
-      if (cluster.steady.has(name) || cluster.rotted.has(name)) continue;
+      if (cluster.stableReplicas.has(name) || cluster.damagedPartitions.has(name)) continue;
       const first = this.#target();
       const second = draws.pick([undefined, undefined, null, this.#target()]);
-      cluster.steady.set(
+      cluster.stableReplicas.set(
         name,
         replicaNodes.filter((id) => first.includes(id) && (second ?? first).includes(id)),
       );
@@ -108,7 +109,7 @@ export class MovesWork {
 
   #target(): number[] {
     const { draws } = this.#client;
-    const left = [...this.#stage.cluster.brokerIds];
+    const left = [...this.#harness.cluster.brokerIds];
     const factor = Math.min(draws.pick(FACTORS), left.length);
     return Array.from({ length: factor }, () => left.splice(draws.below(left.length), 1)).flat();
   }
@@ -120,10 +121,10 @@ export class MovesWork {
       partitions: [{ partitionIndex: partition, replicas }],
     }));
     const client = this.#client;
-    const answer = await orUndefined(
+    const response = await orUndefined(
       client.send(client.controllerId, alterPartitionReassignments, 0, { timeoutMs: TIMEOUT_MS, topics }),
     );
-    for (const { errorCode, errorMessage } of answer?.responses.flatMap(({ partitions }) => partitions) ?? []) {
+    for (const { errorCode, errorMessage } of response?.responses.flatMap(({ partitions }) => partitions) ?? []) {
       if (!EXPECTED.has(errorCode))
         throw new Violation("reassignments", `a request failed with ${errorCode}: ${errorMessage}`);
     }
@@ -133,11 +134,11 @@ export class MovesWork {
   async #ongoing(): Promise<string[] | undefined> {
     const client = this.#client;
     await orUndefined(client.describe(client.anyBroker(), []));
-    const answer = await orUndefined(
+    const response = await orUndefined(
       client.send(client.controllerId, listPartitionReassignments, 0, { timeoutMs: TIMEOUT_MS, topics: null }),
     );
-    if (answer?.errorCode !== ErrorCode.NONE) return undefined;
-    return answer.topics.flatMap(({ name, partitions }) =>
+    if (response?.errorCode !== ErrorCode.NONE) return undefined;
+    return response.topics.flatMap(({ name, partitions }) =>
       partitions.map(({ partitionIndex }) => partitionName(name, partitionIndex)),
     );
   }

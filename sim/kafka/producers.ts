@@ -59,7 +59,7 @@ abstract class PartitionProducer {
   /** Acknowledged offsets by record index. -1 if the response had no offset. */
   readonly acknowledged = new Map<number, number>();
   /** Response counts by error code. Undefined stands for no response. */
-  readonly answers = new Map<number | undefined, number>();
+  readonly responseCounts = new Map<number | undefined, number>();
   /** The longest time between two acknowledgements. */
   longestGapMs = 0;
   #acknowledgedMs: number | undefined;
@@ -83,7 +83,7 @@ abstract class PartitionProducer {
   }
 
   /** Stops creating records, and resolves when none is outstanding. */
-  async rest(): Promise<void> {
+  async stop(): Promise<void> {
     this.over = true;
     await this.#running;
     await this.client.close();
@@ -147,15 +147,15 @@ abstract class PartitionProducer {
     };
     let outcome: { error: number; offset: number } | undefined;
     try {
-      const answer = await this.client.send(leader, produce, 8, request);
-      const told = answer.responses[0]?.partitionResponses[0];
-      if (told === undefined)
+      const response = await this.client.send(leader, produce, 8, request);
+      const result = response.responses[0]?.partitionResponses[0];
+      if (result === undefined)
         throw new Violation("produce", `broker ${leader} returned no result for ${topic}-${partition}`);
-      outcome = { error: told.errorCode, offset: told.baseOffset };
+      outcome = { error: result.errorCode, offset: result.baseOffset };
     } catch (error) {
       if (!isOperational(error)) throw error;
     }
-    this.answers.set(outcome?.error, (this.answers.get(outcome?.error) ?? 0) + 1);
+    this.responseCounts.set(outcome?.error, (this.responseCounts.get(outcome?.error) ?? 0) + 1);
     if (outcome?.error !== ErrorCode.NONE) this.#stale = true;
     return outcome;
   }

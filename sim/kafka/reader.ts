@@ -14,7 +14,7 @@ export interface ReaderOptions {
   /** Whether retention may delete records ahead of the reader. */
   readonly retained: boolean;
   /** Whether records that were read may be truncated and replaced. */
-  readonly mayGo: boolean;
+  readonly mayBeTruncated: boolean;
   readonly maxWaitMs: number;
   readonly maxBytes: number;
 }
@@ -65,7 +65,7 @@ export class PartitionReader {
     this.#running.catch((error: unknown) => this.#client.host.fail(error as Error));
   }
 
-  async rest(): Promise<void> {
+  async stop(): Promise<void> {
     this.#over = true;
     await this.#running;
     await this.#client.close();
@@ -91,7 +91,7 @@ export class PartitionReader {
   async #read(known: KnownPartition): Promise<boolean> {
     const { topic, partition, maxWaitMs, maxBytes } = this.options;
     const broker = this.#client.draws.chance(1, 6) ? this.#client.draws.pick(known.replicas) : known.leader;
-    const answer = await this.#client.send(broker, fetch, 11, {
+    const response = await this.#client.send(broker, fetch, 11, {
       maxWaitMs,
       minBytes: 1,
       maxBytes,
@@ -110,10 +110,10 @@ export class PartitionReader {
       ],
       forgottenTopicsData: [],
     });
-    const told = answer.responses[0]?.partitions[0];
-    if (told === undefined)
-      throw new Violation("fetch", `broker ${broker} returned ${answer.errorCode} and no result for ${this.#name}`);
-    const { errorCode: error, records, highWatermark } = told;
+    const result = response.responses[0]?.partitions[0];
+    if (result === undefined)
+      throw new Violation("fetch", `broker ${broker} returned ${response.errorCode} and no result for ${this.#name}`);
+    const { errorCode: error, records, highWatermark } = result;
     if (error === ErrorCode.OFFSET_OUT_OF_RANGE) return broker !== known.leader || this.#outOfRange(known);
     if (TRANSIENT.has(error)) return broker !== known.leader;
     if (error !== ErrorCode.NONE)
@@ -141,7 +141,7 @@ export class PartitionReader {
             "only committed records are read",
             `broker ${broker} served offset ${offset} of ${this.#name} with high watermark ${highWatermark}`,
           );
-        if (offset !== this.position && !this.options.mayGo)
+        if (offset !== this.position && !this.options.mayBeTruncated)
           throw new Violation(
             "no offset is skipped",
             `broker ${broker} served ${offset} of ${this.#name} where ${this.position} comes next`,
@@ -160,7 +160,7 @@ export class PartitionReader {
 
   #put(offset: number, value: string, broker: number): void {
     const before = this.seen.get(offset);
-    if (before !== undefined && before !== value && !this.options.mayGo)
+    if (before !== undefined && before !== value && !this.options.mayBeTruncated)
       throw new Violation(
         "an offset has one value",
         `broker ${broker} served ${value} at ${offset} of ${this.#name}, where ${before} was before`,
@@ -170,16 +170,16 @@ export class PartitionReader {
 
   /** Handles OFFSET_OUT_OF_RANGE from the leader of the requested epoch. */
   async #outOfRange({ leader, leaderEpoch }: KnownPartition): Promise<boolean> {
-    const { retained, mayGo } = this.options;
+    const { retained, mayBeTruncated } = this.options;
     const [earliest, latest] = await Promise.all([
       this.#offset(leader, leaderEpoch, EARLIEST),
       this.#offset(leader, leaderEpoch, LATEST),
     ]);
     if (earliest === undefined || latest === undefined) return false;
     if (retained && this.position < earliest) this.position = earliest;
-    else if (mayGo && this.position > latest) this.position = latest;
+    else if (mayBeTruncated && this.position > latest) this.position = latest;
     // A position within the range is fine: records may have arrived since the fetch.
-    else if (!mayGo && this.position > latest) {
+    else if (!mayBeTruncated && this.position > latest) {
       throw new Violation(
         "records that were read survive",
         `broker ${leader}, leader in epoch ${leaderEpoch}, has nothing at ${this.position} of ${this.#name}, but ${earliest} to ${latest}`,
@@ -195,12 +195,12 @@ export class PartitionReader {
 
   async #offset(leader: number, currentLeaderEpoch: number, timestamp: number): Promise<number | undefined> {
     const { topic, partition } = this.options;
-    const answer = await this.#client.send(leader, listOffsets, 5, {
+    const response = await this.#client.send(leader, listOffsets, 5, {
       replicaId: -1,
       isolationLevel: 0,
       topics: [{ name: topic, partitions: [{ partitionIndex: partition, currentLeaderEpoch, timestamp }] }],
     });
-    const told = answer.topics[0]?.partitions[0];
-    return told?.errorCode === ErrorCode.NONE ? told.offset : undefined;
+    const result = response.topics[0]?.partitions[0];
+    return result?.errorCode === ErrorCode.NONE ? result.offset : undefined;
   }
 }

@@ -2,13 +2,13 @@ import { must } from "../../src/lib/assert.ts";
 import { partitionName } from "../../src/kafka/log/files/names.ts";
 import { Violation } from "../zookeeper/violation.ts";
 import { checkRead, checkWritten, type FinalLog } from "./check-records.ts";
-import type { HeardLine } from "./cluster-world.ts";
+import type { BrokerLogLine } from "./cluster-world.ts";
 import type { Draw } from "./draw.ts";
-import { Marks } from "./marks.ts";
+import { LogCoverage } from "./log-coverage.ts";
 import { IdempotentProducer, PlainProducer, type ProducerOptions } from "./producers.ts";
 import { PartitionReader } from "./reader.ts";
-import { known, type Stage } from "./stage.ts";
-import { makeTopic, removeTopic, TopicChurn, type TopicToMake } from "./topic-churn.ts";
+import { known, type Harness } from "./harness.ts";
+import { ensureTopic, removeTopic, TopicChurn, type TopicSpec } from "./topic-churn.ts";
 
 export interface RecordsDraw extends Pick<
   Draw,
@@ -22,13 +22,13 @@ export interface RecordsOutcome {
   readonly acknowledged: number;
   readonly read: number;
   readonly readFromFollowers: number;
-  readonly topicsMade: number;
+  readonly topicsCreated: number;
   readonly topicsDeleted: number;
   readonly partitionsAdded: number;
   /** Produce response counts by error code. */
-  readonly answers: Readonly<Record<string, number>>;
+  readonly responseCounts: Readonly<Record<string, number>>;
   /** How often brokers logged each message of a rare branch. */
-  readonly marks: Readonly<Record<string, number>>;
+  readonly coverage: Readonly<Record<string, number>>;
 }
 
 export const SAFE = "safe";
@@ -50,18 +50,18 @@ export function mayBeUnclean(draw: Pick<Draw, "unclean">, topic: string): boolea
  * 3. Partitions that were added survive.
  */
 export class RecordsWork {
-  readonly #stage: Stage;
+  readonly #harness: Harness;
   readonly #draw: RecordsDraw;
-  readonly #topics: readonly TopicToMake[];
+  readonly #topics: readonly TopicSpec[];
   readonly #producers: (IdempotentProducer | PlainProducer)[] = [];
   readonly #readers: PartitionReader[] = [];
-  readonly #marks = new Marks();
+  readonly #coverage = new LogCoverage();
   readonly #churn: TopicChurn;
 
-  constructor(stage: Stage, draw: RecordsDraw) {
-    this.#stage = stage;
+  constructor(harness: Harness, draw: RecordsDraw) {
+    this.#harness = harness;
     this.#draw = draw;
-    const { brokers } = stage.cluster.shape;
+    const { brokers } = harness.cluster.shape;
     const replicas = Math.min(brokers, REPLICAS_MAX);
     const loose = {
       "min.insync.replicas": "1",
@@ -77,25 +77,25 @@ export class RecordsWork {
       },
       { name: LOOSE, partitions: 2, replicas, settings: loose },
     ];
-    this.#churn = new TopicChurn(stage.client(stage.clientNode(0)), {
+    this.#churn = new TopicChurn(harness.client(harness.clientNode(0)), {
       brokers,
       pauseMsMax: draw.churnPauseMsMax,
-      lasting: must(this.#topics[0], SAFE),
+      permanent: must(this.#topics[0], SAFE),
     });
-    stage.hearers.push((line) => this.#hear(line));
+    harness.logListeners.push((line) => this.#onLogLine(line));
   }
 
-  async makeTopics(): Promise<void> {
-    for (const topic of this.#topics) await this.#stage.world.settle(makeTopic(this.#stage.judgeClient, topic));
+  async createTopics(): Promise<void> {
+    for (const topic of this.#topics) await this.#harness.world.settle(ensureTopic(this.#harness.checkerClient, topic));
   }
 
   start(): void {
-    const stage = this.#stage;
+    const harness = this.#harness;
     const { producers, readers, unclean, retained, background } = this.#draw;
     const add = (producer: IdempotentProducer | PlainProducer): void => {
       this.#producers.push(producer);
       if (producer instanceof IdempotentProducer)
-        stage.acknowledged.watchProducer(producer, { retained: retained && producer.options.topic === LOOSE });
+        harness.acknowledged.watchProducer(producer, { retained: retained && producer.options.topic === LOOSE });
       producer.start();
     };
     for (const { name: topic, partitions } of this.#topics) {
@@ -111,55 +111,55 @@ export class RecordsWork {
           partition,
         });
         if (!lossy || (!unclean && partition === 0))
-          add(new IdempotentProducer(stage.client(stage.clientNode(0)), options("all")));
+          add(new IdempotentProducer(harness.client(harness.clientNode(0)), options("all")));
         const epochOf = (broker: number): number | undefined =>
-          stage.cluster.running(broker)?.partitions.find((one) => one.topic === topic && one.partition === partition)
+          harness.cluster.running(broker)?.partitions.find((one) => one.topic === topic && one.partition === partition)
             ?.leaderEpoch;
-        if (lossy) add(new PlainProducer(stage.client(stage.clientNode(0)), options("one"), epochOf));
-        const reader = new PartitionReader(stage.client(stage.clientNode(1)), {
+        if (lossy) add(new PlainProducer(harness.client(harness.clientNode(0)), options("one"), epochOf));
+        const reader = new PartitionReader(harness.client(harness.clientNode(1)), {
           ...readers,
           topic,
           partition,
           retained: lossy && retained,
-          mayGo: this.#mayGo(topic),
+          mayBeTruncated: this.#mayBeTruncated(topic),
         });
         this.#readers.push(reader);
         reader.start();
       }
     }
     this.#churn.start();
-    stage.keepKnowing(SAFE);
+    harness.startMetadataRefresh(SAFE);
   }
 
   /** The leader of the first partition, according to the clients' metadata. */
   get leader(): number | undefined {
-    return known(this.#stage.judgeClient.partition(SAFE, 0)?.leader);
+    return known(this.#harness.checkerClient.partition(SAFE, 0)?.leader);
   }
 
   /** Waits until every producer gets a new acknowledgement. */
   async progress(): Promise<void> {
     const before = this.#producers.map((producer) => producer.acknowledged.size);
-    await this.#stage.convergence.until("records are acknowledged", () => {
+    await this.#harness.convergence.until("records are acknowledged", () => {
       const stuck = this.#producers.find((producer, index) => producer.acknowledged.size === before[index]);
-      return stuck && `${stuck.options.name} (${JSON.stringify([...stuck.answers])})`;
+      return stuck && `${stuck.options.name} (${JSON.stringify([...stuck.responseCounts])})`;
     });
   }
 
   /** No more topics or partitions are created. */
   endChurn(): Promise<void> {
-    return this.#stage.convergence.within("clients stop", this.#churn.rest(), () => "topic changes");
+    return this.#harness.convergence.within("clients stop", this.#churn.stop(), () => "topic changes");
   }
 
   /** Stops the producers and the topic churn, and waits until everything is read. */
-  async rest(): Promise<void> {
-    const { convergence, judgeClient } = this.#stage;
+  async stop(): Promise<void> {
+    const { convergence, checkerClient } = this.#harness;
     await convergence.within(
       "clients stop",
-      Promise.all([...this.#producers, this.#churn].map((one) => one.rest())),
+      Promise.all([...this.#producers, this.#churn].map((one) => one.stop())),
       () => "a producer",
     );
     for (const name of this.#churn.names)
-      await convergence.within("topics can be deleted", removeTopic(judgeClient, name), () => name);
+      await convergence.within("topics can be deleted", removeTopic(checkerClient, name), () => name);
     // A partition may have been added since the last convergence.
     await convergence.agreed({ preferred: true });
     await convergence.until("everything can be read", () => {
@@ -170,7 +170,7 @@ export class RecordsWork {
     });
     await convergence.within(
       "readers stop",
-      Promise.all(this.#readers.map((reader) => reader.rest())),
+      Promise.all(this.#readers.map((reader) => reader.stop())),
       () => "a reader",
     );
   }
@@ -182,13 +182,13 @@ export class RecordsWork {
     if (added.length < this.#churn.grown)
       throw new Violation("added partitions survive", `${SAFE} has gained ${added.length} of ${this.#churn.grown}`);
     for (const final of finals.filter(({ topic }) => RECORD_TOPICS.includes(topic))) {
-      const promises = { unclean: final.topic !== SAFE && unclean, retained: final.topic !== SAFE && retained };
+      const allowed = { unclean: final.topic !== SAFE && unclean, retained: final.topic !== SAFE && retained };
       const here = (options: { readonly topic: string; readonly partition: number }): boolean =>
         options.topic === final.topic && options.partition === final.partition;
       checkWritten(
         final,
         this.#producers.filter((producer) => here(producer.options)),
-        promises,
+        allowed,
       );
       if (!added.includes(final))
         checkRead(
@@ -197,43 +197,43 @@ export class RecordsWork {
             this.#readers.find((reader) => here(reader.options)),
             "reader",
           ),
-          { mayGo: this.#mayGo(final.topic) },
+          { mayBeTruncated: this.#mayBeTruncated(final.topic) },
         );
-      this.#stage.world.mark(final.endOffset);
+      this.#harness.world.mark(final.endOffset);
     }
   }
 
   get outcome(): RecordsOutcome {
-    const answers: Record<string, number> = {};
+    const responseCounts: Record<string, number> = {};
     for (const producer of this.#producers)
-      for (const [code, count] of producer.answers)
-        answers[String(code ?? "none")] = (answers[String(code ?? "none")] ?? 0) + count;
+      for (const [code, count] of producer.responseCounts)
+        responseCounts[String(code ?? "none")] = (responseCounts[String(code ?? "none")] ?? 0) + count;
     return {
       acknowledged: this.#producers.reduce((sum, producer) => sum + producer.acknowledged.size, 0),
       read: this.#readers.reduce((sum, reader) => sum + reader.seen.size, 0),
       readFromFollowers: this.#readers.reduce((sum, reader) => sum + reader.fromFollowers, 0),
-      topicsMade: this.#churn.made,
+      topicsCreated: this.#churn.made,
       topicsDeleted: this.#churn.deleted,
       partitionsAdded: this.#churn.grown,
-      answers,
-      marks: this.#marks.seen,
+      responseCounts,
+      coverage: this.#coverage.seen,
     };
   }
 
-  #hear(line: HeardLine): void {
-    this.#marks.hear(line);
+  #onLogLine(line: BrokerLogLine): void {
+    this.#coverage.record(line);
     const partition = String(line.fields["partition"]);
     if (line.message === "Received corrupt records from the leader")
-      this.#stage.fail(
+      this.#harness.fail(
         new Violation("no broker sends a corrupt batch", `broker ${line.broker} got one of ${partition}`),
       );
     if (
       line.message !== "Truncating below the high watermark" ||
       !RECORD_TOPICS.some((topic) => partition.startsWith(`${topic}-`)) ||
-      this.#mayGo(partition)
+      this.#mayBeTruncated(partition)
     )
       return;
-    this.#stage.fail(
+    this.#harness.fail(
       new Violation("committed records survive", `broker ${line.broker} truncates ${JSON.stringify(line.fields)}`),
     );
   }
@@ -242,7 +242,7 @@ export class RecordsWork {
    * Whether records that consumers have read may be lost: in an unclean election, or when a leader loses power before
    * it syncs records that its followers have. In the second case, acknowledged records still survive.
    */
-  #mayGo(topic: string): boolean {
+  #mayBeTruncated(topic: string): boolean {
     return this.#draw.synced || (this.#draw.unclean && topic.startsWith(LOOSE));
   }
 }

@@ -16,7 +16,7 @@ import type { Prng } from "../../src/lib/prng.ts";
 import { filesOfNode } from "../stored-files.ts";
 import { LOG_DIRECTORY } from "./cluster-world.ts";
 import { batchesOf } from "./rot.ts";
-import type { Stage } from "./stage.ts";
+import type { Harness } from "./harness.ts";
 import { segmentsIn } from "./stored-logs.ts";
 
 /** What an operator removes by mistake from a stopped broker. Another replica always has the records. */
@@ -59,12 +59,15 @@ export interface Placement {
  * neither moving nor damaged already. Call while the broker runs.
  */
 export function removablePartitions(
-  { cluster, convergence, topics, mayBeUnclean }: Stage,
+  { cluster, convergence, topics, mayBeUnclean }: Harness,
   broker: number,
 ): Placement[] {
   const all = convergence.running.flatMap(({ id, partitions }) => partitions.map((replica) => ({ id, replica })));
   const isFree = ({ topic, log: { name } }: Partition): boolean =>
-    topics.includes(topic) && !mayBeUnclean(topic) && !cluster.steady.has(name) && !cluster.rotted.has(name);
+    topics.includes(topic) &&
+    !mayBeUnclean(topic) &&
+    !cluster.stableReplicas.has(name) &&
+    !cluster.damagedPartitions.has(name);
   return (cluster.running(broker)?.partitions ?? []).filter(isFree).flatMap(({ log: { name } }) => {
     const same = all.filter(({ replica }) => replica.log.name === name);
     // A replica that has missed the end of a move is in an older epoch, and may be deleted at any time.
@@ -79,7 +82,7 @@ export function removablePartitions(
  * Removes files of each partition that another replica has in full, or else the broker's checkpoint files. Returns
  * whether anything was removed. The broker must have stopped cleanly: after a crash, nothing tells where a log ended.
  */
-export function removeFiles(stage: Stage, node: SimNode, partitions: readonly Placement[], draws: Prng): boolean {
+export function removeFiles(harness: Harness, node: SimNode, partitions: readonly Placement[], draws: Prng): boolean {
   const { files } = node.disk;
   if (node.up || files.find(`${LOG_DIRECTORY}/${CLEAN_SHUTDOWN_FILE}`) === undefined) return false;
   const remove = (path: string): void => {
@@ -89,7 +92,7 @@ export function removeFiles(stage: Stage, node: SimNode, partitions: readonly Pl
   if (draws.chance(1, 8)) {
     const checkpoints = [RECOVERY_POINT_FILE, LOG_START_FILE, HIGH_WATERMARK_FILE, CLEANER_FILE];
     const chosen = draws.chance(1, 2) ? checkpoints : [draws.pick(checkpoints)];
-    stage.note(`removed ${chosen.join(", ")} from ${node.name}`);
+    harness.note(`removed ${chosen.join(", ")} from ${node.name}`);
     for (const name of chosen) remove(name);
     files.syncDirectory(LOG_DIRECTORY);
     return true;
@@ -105,7 +108,7 @@ export function removeFiles(stage: Stage, node: SimNode, partitions: readonly Pl
       .list(`${LOG_DIRECTORY}/${name}`)
       .map((file) => file.name)
       .filter(isChosen);
-    stage.note(`removed ${kind} of ${name} from ${node.name}: ${chosen.join(" ")}`);
+    harness.note(`removed ${kind} of ${name} from ${node.name}: ${chosen.join(" ")}`);
     for (const file of chosen) remove(`${name}/${file}`);
     files.syncDirectory(`${LOG_DIRECTORY}/${name}`);
     if (kind === "directory") remove(name);

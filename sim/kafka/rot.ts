@@ -101,7 +101,7 @@ function flip(
 ): () => Pick<StoredBatch, "path" | "position"> | undefined {
   const files = filesOfNode(node);
   node.disk.corrupt(path, position + byte);
-  cluster.rotted.add(name);
+  cluster.damagedPartitions.add(name);
   const rotten = Buffer.from(must(files.read(path), path).subarray(position, position + bytes.length));
   const find = () =>
     segmentsIn(files, name)
@@ -119,7 +119,7 @@ function intactCopies(cluster: ClusterWorld, node: SimNode, options: RotOptions)
   return cluster.brokerIds.flatMap((id) => {
     const log = cluster.running(id)?.partitions.find((one) => one.topic === topic && one.partition === partition)?.log;
     if (log === undefined || cluster.node(id) === node) return [];
-    if (cluster.steady.get(log.name)?.includes(id) === false) return [];
+    if (cluster.stableReplicas.get(log.name)?.includes(id) === false) return [];
     const safeBelow = synced ? Math.min(log.highWatermark, log.recoveryPoint) : log.highWatermark;
     const safe = batchesOf(cluster.node(id), log.name).filter(({ lastOffset }) => lastOffset < safeBelow);
     return [new Map(safe.map(({ lastOffset, bytes }) => [lastOffset, bytes]))];

@@ -6,10 +6,10 @@ import { produce } from "../../src/kafka/protocol/messages/produce.ts";
 import { buildBatch } from "../../src/kafka/records/build.ts";
 import type { Partition } from "../../src/kafka/replication/partition.ts";
 import { ClusterClient } from "./client.ts";
-import { ClusterWorld, type HeardLine } from "./cluster-world.ts";
+import { ClusterWorld, type BrokerLogLine } from "./cluster-world.ts";
 import { Convergence } from "./convergence.ts";
 import { Invariants } from "./invariants.ts";
-import { makeTopic, type TopicToMake } from "./topic-churn.ts";
+import { ensureTopic, type TopicSpec } from "./topic-churn.ts";
 
 export interface ScenarioOptions {
   readonly members?: number;
@@ -20,14 +20,14 @@ export interface ScenarioOptions {
   /** Whether brokers lose power with acknowledged records unsynced. */
   readonly unsynced?: boolean;
   /** Topics that are deleted and recreated under the same name. */
-  readonly remade?: readonly string[];
+  readonly recreated?: readonly string[];
   /** Topics that must exist at the end. */
   readonly topics: readonly string[];
   readonly seed?: string;
   readonly print?: (line: string) => void;
 }
 
-const USUAL = [
+const DEFAULT_SETTINGS = [
   "zookeeper.session.timeout.ms=4000",
   // Scripts build their histories in the time between a kill and the end of its session.
   "odradek.fast.failover.enable=false",
@@ -51,7 +51,7 @@ export class Scenario {
   readonly client: ClusterClient;
   readonly convergence: Convergence;
   readonly invariants: Invariants;
-  readonly #heard: HeardLine[] = [];
+  readonly #logLines: BrokerLogLine[] = [];
   #clients = 0;
 
   private constructor({
@@ -59,7 +59,7 @@ export class Scenario {
     settings = [],
     unclean = [],
     unsynced = false,
-    remade = [],
+    recreated = [],
     topics,
     seed = "1",
     print,
@@ -71,9 +71,9 @@ export class Scenario {
       clients: 1,
       chroot: "",
       memberSettings: ["tickTime=500", "initLimit=20", "syncLimit=4", "maxClientCnxns=0"],
-      brokerSettings: [...USUAL, ...settings],
+      brokerSettings: [...DEFAULT_SETTINGS, ...settings],
     });
-    this.cluster.onLine = (line) => this.#heard.push(line);
+    this.cluster.onLine = (line) => this.#logLines.push(line);
     this.client = this.newClient();
     this.convergence = new Convergence({
       cluster: this.cluster,
@@ -82,8 +82,8 @@ export class Scenario {
       mayBeUnclean: (topic) => unclean.includes(topic),
     });
     this.invariants = new Invariants(this.cluster, {
-      lasting: (topic) => !remade.includes(topic),
-      keeps: (topic) => !unclean.includes(topic),
+      permanent: (topic) => !recreated.includes(topic),
+      keepsCommitted: (topic) => !unclean.includes(topic),
       unsynced,
     });
   }
@@ -124,7 +124,7 @@ export class Scenario {
   }
 
   /** Creates a topic, by default with one partition on brokers 1, 2 and 3. */
-  async topic(name: string, topic: Partial<Omit<TopicToMake, "name">> = {}): Promise<void> {
+  async topic(name: string, topic: Partial<Omit<TopicSpec, "name">> = {}): Promise<void> {
     const {
       partitions = 1,
       replicas = 3,
@@ -132,7 +132,7 @@ export class Scenario {
       settings,
     } = topic;
     await this.world.settle(
-      makeTopic(this.client, { name, partitions, replicas, assignments, ...(settings && { settings }) }),
+      ensureTopic(this.client, { name, partitions, replicas, assignments, ...(settings && { settings }) }),
     );
     await this.convergence.until("a topic is created", () =>
       this.replica(1, name)?.leaderEpoch === -1 ? name : undefined,
@@ -167,7 +167,7 @@ export class Scenario {
         { key: null, value: Buffer.from(`${value} `), timestamp: this.client.host.clock.wallMs() },
       ]);
       try {
-        const answer = await this.client.send(
+        const response = await this.client.send(
           broker,
           produce,
           8,
@@ -179,7 +179,7 @@ export class Scenario {
           },
           timeoutMs + 3000,
         );
-        code = answer.responses[0]?.partitionResponses[0]?.errorCode;
+        code = response.responses[0]?.partitionResponses[0]?.errorCode;
       } catch (error) {
         if (!isOperational(error)) throw error;
         code = undefined;
@@ -210,8 +210,10 @@ export class Scenario {
   }
 
   /** The log lines so far with this message. */
-  heard(message: string, broker?: number): readonly HeardLine[] {
-    return this.#heard.filter((line) => line.message === message && (broker === undefined || line.broker === broker));
+  logLines(message: string, broker?: number): readonly BrokerLogLine[] {
+    return this.#logLines.filter(
+      (line) => line.message === message && (broker === undefined || line.broker === broker),
+    );
   }
 
   run(ms: number): Promise<void> {

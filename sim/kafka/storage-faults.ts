@@ -2,9 +2,9 @@ import type { SimNode } from "../../src/host/sim/node.ts";
 import type { Partition } from "../../src/kafka/replication/partition.ts";
 import { assertNever } from "../../src/lib/assert.ts";
 import { Prng } from "../../src/lib/prng.ts";
-import { Trouble, type Fault } from "../trouble.ts";
+import { FaultInjector, type Fault } from "../fault-plan.ts";
 import { removablePartitions, removeFiles } from "./removals.ts";
-import type { Stage } from "./stage.ts";
+import type { Harness } from "./harness.ts";
 import { KEYED_TOPIC } from "./stored-logs.ts";
 
 export const STORAGE_KINDS = ["roll", "remove"] as const;
@@ -18,21 +18,21 @@ export const STORAGE_LENGTHS: Readonly<Record<StorageKind, readonly [number, num
 
 const POLL_MS = 20;
 
-export interface StorageScene {
-  readonly stage: Stage;
+export interface StorageFaultContext {
+  readonly harness: Harness;
   /** Whether brokers may lose power. */
   readonly synced: boolean;
   /** Makes a log roll while writes are queued. */
   readonly burst: () => void;
 }
 
-/** Faults that hit a broker's files, beside those of `BrokerTrouble`, whose healing also ends these. */
-export class StorageTrouble extends Trouble {
-  readonly #scene: StorageScene;
+/** Faults that hit a broker's files, beside those of `BrokerFaultInjector`, whose healing also ends these. */
+export class StorageFaultInjector extends FaultInjector {
+  readonly #context: StorageFaultContext;
 
-  constructor(scene: StorageScene) {
-    super(scene.stage.world);
-    this.#scene = scene;
+  constructor(context: StorageFaultContext) {
+    super(context.harness.world);
+    this.#context = context;
   }
 
   begin(plan: readonly StorageFault[], startMs: number): void {
@@ -51,8 +51,8 @@ export class StorageTrouble extends Trouble {
 
   /** Kills a broker that has rolled the keyed log, and has not written its previous segment yet. */
   #killAtRoll({ forMs }: StorageFault, draws: Prng): false {
-    const { stage, synced, burst } = this.#scene;
-    const { cluster, world } = stage;
+    const { harness, synced, burst } = this.#context;
+    const { cluster, world } = harness;
     const untilMs = world.nowMs + forMs;
     const latencyMs = draws.pick([60, 150]);
     const sparesLeaders = draws.chance(1, 4);
@@ -68,7 +68,7 @@ export class StorageTrouble extends Trouble {
       return !waitsForOthers || ends.every((endOffset) => endOffset >= next.baseOffset);
     };
     let armed = true;
-    const strike = (node: SimNode): void => {
+    const crash = (node: SimNode): void => {
       if (synced && draws.chance(1, 2)) node.powerLoss();
       else node.kill();
       this.count("roll");
@@ -79,7 +79,7 @@ export class StorageTrouble extends Trouble {
     for (const id of slowed) {
       const { options } = cluster.node(id).disk;
       options.latencyMs = [latencyMs / 3, latencyMs];
-      this.after(forMs, () => (options.latencyMs = stage.diskLatencyMs));
+      this.after(forMs, () => (options.latencyMs = harness.diskLatencyMs));
     }
     for (const node of cluster.brokers)
       node.afterEvent.push(() => {
@@ -87,7 +87,7 @@ export class StorageTrouble extends Trouble {
         if (victim === undefined) return;
         armed = false;
         // Long enough for the others to write what they have received.
-        this.after(draws.below(latencyMs / 6), () => strike(cluster.node(victim)));
+        this.after(draws.below(latencyMs / 6), () => crash(cluster.node(victim)));
       });
     burst();
     return false;
@@ -95,18 +95,18 @@ export class StorageTrouble extends Trouble {
 
   /** Stops a broker, removes files of up to three partitions, and starts it again. */
   #remove({ forMs }: StorageFault, draws: Prng): false {
-    const { stage } = this.#scene;
-    const { cluster } = stage;
+    const { harness } = this.#context;
+    const { cluster } = harness;
     const id = draws.pick(cluster.brokerIds);
     const node = cluster.node(id);
-    const partitions = draws.shuffle(removablePartitions(stage, id)).slice(0, 3);
+    const partitions = draws.shuffle(removablePartitions(harness, id)).slice(0, 3);
     if (partitions.length === 0) return false;
-    for (const { name } of partitions) cluster.rotted.add(name);
+    for (const { name } of partitions) cluster.damagedPartitions.add(name);
     const life = node.lives;
     const poll = (): void => {
       if (node.lives !== life) return;
       if (node.up) return this.after(POLL_MS, poll);
-      if (removeFiles(stage, node, partitions, draws)) this.count("remove");
+      if (removeFiles(harness, node, partitions, draws)) this.count("remove");
       this.after(draws.below(forMs), () => cluster.restart(node));
     };
     cluster.terminate(id);

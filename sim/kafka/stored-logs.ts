@@ -76,7 +76,7 @@ export function isOffsetsLog(name: string): boolean {
 }
 
 /** Names a partition in which the cleaner is swapping segments, so that its .log files may be incomplete. */
-export function exchangeUnderWay(files: StoredFiles): string | undefined {
+export function swapInProgress(files: StoredFiles): string | undefined {
   return partitionDirectories(files).find(
     (name) => isCompacted(name) && files.list(`${LOG_DIRECTORY}/${name}`).some((file) => file.name.endsWith(".swap")),
   );
@@ -189,11 +189,11 @@ export function checkEqual(logs: readonly (readonly [log: StoredLog, startOffset
         `${log.name} from ${from} on: ${describe(model, from)}; ${describe(log, from)}; first difference at byte ${at}`,
       );
     }
-    const [known, others2] = [epochsFrom(model, from), epochsFrom(log, from)];
-    if (known !== others2)
+    const [known, otherEpochs] = [epochsFrom(model, from), epochsFrom(log, from)];
+    if (known !== otherEpochs)
       throw new Violation(
         "replicas have the same leader epochs",
-        `${log.name} from ${from} on: ${model.broker} has ${known}; ${log.broker} has ${others2}`,
+        `${log.name} from ${from} on: ${model.broker} has ${known}; ${log.broker} has ${otherEpochs}`,
       );
   }
   for (const [log] of logs) checkEpochs(log, from);

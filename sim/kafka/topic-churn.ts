@@ -10,7 +10,7 @@ import { Violation } from "../zookeeper/violation.ts";
 import { orUndefined, type ClusterClient } from "./client.ts";
 import { valueOf } from "./producers.ts";
 
-export interface TopicToMake {
+export interface TopicSpec {
   readonly name: string;
   readonly partitions: number;
   readonly replicas: number;
@@ -40,9 +40,9 @@ const GROWN_OR_GONE = new Set<number>([
 const GROWTH_MAX = 2;
 
 /** Retries CreateTopics until the topic exists. Returns false if `isOver` ends the retries first. */
-export async function makeTopic(
+export async function ensureTopic(
   client: ClusterClient,
-  topic: TopicToMake,
+  topic: TopicSpec,
   isOver: () => boolean = () => false,
 ): Promise<boolean> {
   const configs = Object.entries(topic.settings ?? {}).map(([name, value]) => ({ name, value }));
@@ -50,7 +50,7 @@ export async function makeTopic(
     partitionIndex,
     brokerIds: brokerIds.map(toBrokerId),
   }));
-  const asked = {
+  const creatable = {
     name: topic.name,
     numPartitions: assignments ? -1 : topic.partitions,
     replicationFactor: assignments ? -1 : topic.replicas,
@@ -58,8 +58,11 @@ export async function makeTopic(
     configs,
   };
   return untilDone(client, isOver, async (controller) => {
-    const answer = await client.send(controller, createTopics, 4, { topics: [asked], timeoutMs: ADMIN_TIMEOUT_MS });
-    const code = answer.topics[0]?.errorCode ?? -1;
+    const response = await client.send(controller, createTopics, 4, {
+      topics: [creatable],
+      timeoutMs: ADMIN_TIMEOUT_MS,
+    });
+    const code = response.topics[0]?.errorCode ?? -1;
     return code === ErrorCode.NONE || code === ErrorCode.TOPIC_ALREADY_EXISTS ? "done" : check("CreateTopics", code);
   });
 }
@@ -71,12 +74,12 @@ export async function removeTopic(
   isOver: () => boolean = () => false,
 ): Promise<boolean> {
   return untilDone(client, isOver, async (controller) => {
-    const answer = await client.send(controller, deleteTopics, 5, {
+    const response = await client.send(controller, deleteTopics, 5, {
       topics: [],
       topicNames: [name],
       timeoutMs: ADMIN_TIMEOUT_MS,
     });
-    const code = answer.responses[0]?.errorCode ?? -1;
+    const code = response.responses[0]?.errorCode ?? -1;
     return code === ErrorCode.NONE || code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
       ? "done"
       : check("DeleteTopics", code);
@@ -91,12 +94,12 @@ export async function growTopic(
   isOver: () => boolean,
 ): Promise<boolean> {
   return untilDone(client, isOver, async (controller) => {
-    const answer = await client.send(controller, createPartitions, 2, {
+    const response = await client.send(controller, createPartitions, 2, {
       topics: [{ name, count, assignments: null }],
       timeoutMs: ADMIN_TIMEOUT_MS,
       validateOnly: false,
     });
-    const code = answer.results[0]?.errorCode ?? -1;
+    const code = response.results[0]?.errorCode ?? -1;
     return GROWN_OR_GONE.has(code) ? "done" : check("CreatePartitions", code);
   });
 }
@@ -130,7 +133,7 @@ export class TopicChurn {
   deleted = 0;
   /** The acknowledged number of partitions added to the permanent topic. */
   grown = 0;
-  readonly #lasting: TopicToMake;
+  readonly #permanent: TopicSpec;
   readonly #client: ClusterClient;
   readonly #pauseMsMax: number;
   readonly #brokers: number;
@@ -139,9 +142,9 @@ export class TopicChurn {
 
   constructor(
     client: ClusterClient,
-    options: { readonly brokers: number; readonly pauseMsMax: number; readonly lasting: TopicToMake },
+    options: { readonly brokers: number; readonly pauseMsMax: number; readonly permanent: TopicSpec },
   ) {
-    this.#lasting = options.lasting;
+    this.#permanent = options.permanent;
     this.#client = client;
     this.#brokers = options.brokers;
     this.#pauseMsMax = options.pauseMsMax;
@@ -153,7 +156,7 @@ export class TopicChurn {
   }
 
   /** Resolves when no request is in flight. Topics may remain. */
-  async rest(): Promise<void> {
+  async stop(): Promise<void> {
     this.#over = true;
     await this.#running;
     await this.#client.close();
@@ -164,19 +167,19 @@ export class TopicChurn {
     const { draws } = client;
     const isOver = (): boolean => this.#over;
     while (!this.#over) {
-      const topic: TopicToMake = {
+      const topic: TopicSpec = {
         name: draws.pick(this.names),
         partitions: draws.between(1, 4),
         replicas: draws.between(1, this.#brokers),
       };
-      if (await makeTopic(client, topic, isOver)) this.made += 1;
+      if (await ensureTopic(client, topic, isOver)) this.made += 1;
       if (draws.chance(2, 3)) await this.#write(topic);
       await client.pause(draws.below(this.#pauseMsMax + 1));
       if (draws.chance(1, 4)) await growTopic(client, topic.name, topic.partitions + 1, isOver);
       if (
         this.grown < GROWTH_MAX &&
         draws.chance(1, 4) &&
-        (await growTopic(client, this.#lasting.name, this.#lasting.partitions + this.grown + 1, isOver))
+        (await growTopic(client, this.#permanent.name, this.#permanent.partitions + this.grown + 1, isOver))
       )
         this.grown += 1;
       if (await removeTopic(client, topic.name, isOver)) this.deleted += 1;
@@ -185,7 +188,7 @@ export class TopicChurn {
   }
 
   /** The outcome is ignored, since the metadata may be that of an earlier topic with this name. */
-  async #write({ name, partitions }: TopicToMake): Promise<void> {
+  async #write({ name, partitions }: TopicSpec): Promise<void> {
     await this.#client.refresh(name);
     for (let partition = 0; partition < partitions; partition++) {
       const leader = this.#client.partition(name, partition)?.leader ?? -1;

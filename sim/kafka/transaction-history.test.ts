@@ -5,7 +5,7 @@ const A = { topic: "a", partition: 0 };
 const B = { topic: "b", partition: 0 };
 
 /** `write` adds a transaction, and returns its records as a consumer would get them. */
-function stage() {
+function setUp() {
   const history = new TransactionHistory();
   let end = 0;
   const write = (outcome: Transaction["outcome"], ...writes: (Partial<Write> & typeof A)[]) => {
@@ -21,12 +21,12 @@ function stage() {
 }
 
 test("a record of an open or aborted transaction must not be read", () => {
-  const { history, write } = stage();
+  const { history, write } = setUp();
   expect(() => history.checkPartition("r", A, write("uncommitted", A))).toThrow(/no aborted record is read/);
 });
 
 test("a committed record must be there once, at its offset", () => {
-  const { history, write } = stage();
+  const { history, write } = setUp();
   const records = write("committed", A, A);
   history.checkPartition("r", A, records);
   expect(() => history.checkPartition("r", A, records.slice(1))).toThrow(/is lost/);
@@ -35,7 +35,7 @@ test("a committed record must be there once, at its offset", () => {
 });
 
 test("a transaction with an unknown outcome may be absent, but not in part", () => {
-  const { history, write } = stage();
+  const { history, write } = setUp();
   const records = write("unknown", A, B);
   history.checkPartition("r", B, []);
   history.checkPartition("r", A, records.slice(0, 1));
@@ -43,7 +43,7 @@ test("a transaction with an unknown outcome may be absent, but not in part", () 
 });
 
 test("compaction must keep the last value, and must not bring back a deleted one", () => {
-  const { history, write } = stage();
+  const { history, write } = setUp();
   const values = write("committed", { ...A, key: "k" }, { ...A, key: "k" });
   write("uncommitted", { ...A, key: "k" });
   history.checkLastValues("r", A, values.slice(1));
@@ -55,7 +55,7 @@ test("compaction must keep the last value, and must not bring back a deleted one
 });
 
 test("each committed record must have exactly one committed copy", () => {
-  const { history, write } = stage();
+  const { history, write } = setUp();
   const source = write("committed", A)[0]?.id ?? "";
   write("uncommitted", { ...B, source });
   expect(history.uncopied([A], [B])).toMatchObject([{ id: source }]);
@@ -66,7 +66,7 @@ test("each committed record must have exactly one committed copy", () => {
 });
 
 test("a group's offset must be that of its last committed transaction", () => {
-  const { history, write } = stage();
+  const { history, write } = setUp();
   write("committed");
   write("uncommitted");
   for (const [index, { offsets }] of history.transactions.entries()) offsets.push({ ...A, offset: 5 + index });

@@ -108,7 +108,7 @@ export class TransactionHistory {
     );
   }
 
-  /** Checks all that a reader got of a partition that is not compacted. Pass every record of the run to `read` first. */
+  /** Checks all that a reader got of an uncompacted partition. Pass all records of the run to `read` first. */
   checkPartition(reader: string, at: TopicPartition, records: readonly Read[]): void {
     const found = new Set(records.map((record) => this.read(reader, record)));
     const missing = this.committed(at).find((written) => !found.has(written));

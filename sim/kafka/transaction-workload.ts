@@ -81,7 +81,7 @@ abstract class Worker {
   commits = 0;
   protected readonly options: WorkerOptions;
   readonly #tasks: TaskGroup;
-  #calm = false;
+  #incidentsEnded = false;
   #stopped = false;
 
   constructor(options: WorkerOptions) {
@@ -94,8 +94,8 @@ abstract class Worker {
   }
 
   /** No more incidents. */
-  calm(): void {
-    this.#calm = true;
+  endIncidents(): void {
+    this.#incidentsEnded = true;
   }
 
   async stop(): Promise<void> {
@@ -135,7 +135,7 @@ abstract class Worker {
     const { producer } = instance;
     const job = await this.nextJob(instance);
     if (job === undefined) return;
-    const incident = !this.#calm && draws.chance(1, incidentOneIn) ? draws.pick(INCIDENTS) : undefined;
+    const incident = !this.#incidentsEnded && draws.chance(1, incidentOneIn) ? draws.pick(INCIDENTS) : undefined;
     await producer.begin();
     const transaction = history.begin(transactionalId);
     const send = async (writes: readonly Write[]): Promise<void> => {

@@ -12,8 +12,8 @@ import { incrementalAlterConfigs } from "../../src/kafka/protocol/messages/incre
 import { Violation } from "../zookeeper/violation.ts";
 import { checkCoordinatorLogs, garbageIn, replicasOf } from "./check-transaction-logs.ts";
 import { orUndefined } from "./client.ts";
-import type { Stage } from "./stage.ts";
-import { makeTopic } from "./topic-churn.ts";
+import type { Harness } from "./harness.ts";
+import { ensureTopic } from "./topic-churn.ts";
 import { committedConsumer, idempotentProducer, kafkaClient, transactionalProducer } from "./transaction-clients.ts";
 import type { TransactionsDraw } from "./transaction-draw.ts";
 import { isCommitted, TransactionHistory, type Write } from "./transaction-history.ts";
@@ -54,7 +54,7 @@ const FILLER_PAUSE_MS = 400;
  * 2. After healing, transactions commit again, open ones end, and every replica's last stable offset advances.
  */
 export class TransactionsWork {
-  readonly #stage: Stage;
+  readonly #harness: Harness;
   readonly #draw: TransactionsDraw;
   readonly #history = new TransactionHistory();
   readonly #writers: Writer[];
@@ -74,16 +74,16 @@ export class TransactionsWork {
   #reading = true;
   #woundDown: Promise<unknown> | undefined;
 
-  constructor(stage: Stage, draw: TransactionsDraw) {
-    this.#stage = stage;
+  constructor(harness: Harness, draw: TransactionsDraw) {
+    this.#harness = harness;
     this.#draw = draw;
-    this.#tasks = new TaskGroup((error) => stage.judge.host.fail(error));
-    this.#client = this.#newClient(stage.clientNode(1));
+    this.#tasks = new TaskGroup((error) => harness.checkerNode.host.fail(error));
+    this.#client = this.#newClient(harness.clientNode(1));
     this.#reader = committedConsumer(this.#client, { kind: "topics", topics: OWN_TOPICS }, draw.readerBytesMax);
     this.#plain = idempotentProducer(this.#client);
-    const { world } = stage;
+    const { world } = harness;
     const options = (role: string, index: number) => {
-      const node = stage.clientNode(index);
+      const node = harness.clientNode(index);
       const transactionalId = `${role}${index}`;
       return {
         ...draw,
@@ -99,17 +99,17 @@ export class TransactionsWork {
     this.#writers = [0, 1].map((index) => new Writer(options("writer", index)));
     this.#copiers = Array.from({ length: draw.copiers }, (_, index) => new Copier(options("copier", index + 1)));
     for (const at of PARTITIONS)
-      stage.acknowledged.watch({
+      harness.acknowledged.watch({
         ...at,
         records: () => (at === TABLE ? this.#history.lastValues(at) : this.#history.committed(at)),
       });
-    stage.hearers.push(({ message, fields }) => {
+    harness.logListeners.push(({ message, fields }) => {
       if (message === "Compacted log" && Object.values(fields).includes(nameOf(TABLE))) this.#cleanings += 1;
     });
   }
 
   async prepare(): Promise<void> {
-    const { world, judgeClient, convergence } = this.#stage;
+    const { world, checkerClient, convergence } = this.#harness;
     const compacted = {
       "cleanup.policy": this.#draw.cleanupPolicy,
       "segment.bytes": String(this.#draw.segmentBytes),
@@ -118,7 +118,7 @@ export class TransactionsWork {
       "delete.retention.ms": "86400000",
     };
     const topics = OWN_TOPICS.map((name) =>
-      makeTopic(judgeClient, {
+      ensureTopic(checkerClient, {
         name,
         partitions: PARTITIONS.filter(({ topic }) => topic === name).length,
         replicas: 3,
@@ -134,7 +134,7 @@ export class TransactionsWork {
   }
 
   start(): void {
-    const draws = this.#stage.world.prng("transactions/plain");
+    const draws = this.#harness.world.prng("transactions/plain");
     for (const worker of [...this.#writers, ...this.#copiers]) void worker.start();
     this.#tasks.run(async () => {
       while (this.#writing) {
@@ -159,7 +159,7 @@ export class TransactionsWork {
 
   /** After healing: transactions commit again, and those that are open now end. */
   async progress(): Promise<void> {
-    const { convergence } = this.#stage;
+    const { convergence } = this.#harness;
     const commits = (): number => this.#writers.reduce((sum, writer) => sum + writer.commits, 0);
     const before = commits();
     const ends = new Map(this.#replicas().map(({ name, log }) => [name, log.highWatermark]));
@@ -172,13 +172,13 @@ export class TransactionsWork {
   /** Writers stop, and one more producer dies in mid-transaction for good, so that only the timeout can end it. */
   windDown(): void {
     this.#writing = false;
-    for (const worker of [...this.#writers, ...this.#copiers]) worker.calm();
+    for (const worker of [...this.#writers, ...this.#copiers]) worker.endIncidents();
     this.#woundDown = Promise.all([this.#abandon(), ...this.#writers.map((writer) => writer.stop())]);
   }
 
   /** After `windDown`: everything is copied and read. */
   async finish(): Promise<void> {
-    const { convergence } = this.#stage;
+    const { convergence } = this.#harness;
     await convergence.within("writers stop", must(this.#woundDown, "winding down"), () => "a writer");
     await convergence.until("open transactions end", () => this.#unstable());
     await convergence.until("committed records can be read", () => this.#unread());
@@ -191,7 +191,7 @@ export class TransactionsWork {
 
   /** Now that no replica lags, tombstones and markers may be removed. Filler records keep the cleaner going. */
   async compact(): Promise<void> {
-    const { convergence, cluster } = this.#stage;
+    const { convergence, cluster } = this.#harness;
     const { endOffset } = convergence.leaderOf(TABLE.topic, TABLE.partition).log;
     const configs = [{ name: "delete.retention.ms", configOperation: SET, value: "0" }];
     const resources = [{ resourceType: TOPIC_RESOURCE, resourceName: TABLE.topic, configs }];
@@ -214,7 +214,7 @@ export class TransactionsWork {
 
   /** Once the cluster is quiet: every replica would serve the same committed records if it became the leader. */
   checkReplicas(): void {
-    const { cluster } = this.#stage;
+    const { cluster } = this.#harness;
     for (const at of PARTITIONS)
       for (const { broker, committed } of replicasOf(cluster, at)) this.#check(broker, at, committed);
     checkCoordinatorLogs(cluster);
@@ -235,7 +235,7 @@ export class TransactionsWork {
   }
 
   async #abandon(): Promise<void> {
-    const client = this.#newClient(this.#stage.judge);
+    const client = this.#newClient(this.#harness.checkerNode);
     const producer = transactionalProducer(client, "abandoned", this.#draw.transactionTimeoutMs);
     await producer.init();
     await producer.begin();
@@ -245,7 +245,7 @@ export class TransactionsWork {
   }
 
   async #finishCopying(): Promise<void> {
-    const { convergence, cluster } = this.#stage;
+    const { convergence, cluster } = this.#harness;
     await convergence.until("each record is copied exactly once", () => {
       const [first] = this.#history.uncopied(LEDGER, [COPIES]);
       return first && `${first.id} at offset ${first.offset} of ${nameOf(first)} has no copy`;
@@ -260,11 +260,12 @@ export class TransactionsWork {
         : COPIERS_GROUP,
     );
     const offsets = fetchOffsets(this.#client, COPIERS_GROUP, LEDGER, { requireStable: true });
-    for (const found of await this.#stage.world.settle(offsets)) this.#history.checkOffset(found, Number(found.offset));
+    for (const found of await this.#harness.world.settle(offsets))
+      this.#history.checkOffset(found, Number(found.offset));
   }
 
   async #readTable(): Promise<void> {
-    const { endOffset } = this.#stage.convergence.leaderOf(TABLE.topic, TABLE.partition).log;
+    const { endOffset } = this.#harness.convergence.leaderOf(TABLE.topic, TABLE.partition).log;
     const reader = committedConsumer(this.#client, { kind: "partitions", partitions: [TABLE] });
     const records: ConsumedRecord[] = [];
     while ((reader.position(TABLE) ?? 0) < endOffset) records.push(...(await reader.poll(1000)));
@@ -284,7 +285,7 @@ export class TransactionsWork {
 
   /** Every running replica of the partitions that transactions write to. */
   #replicas() {
-    return this.#stage.convergence.running.flatMap(({ id, partitions }) =>
+    return this.#harness.convergence.running.flatMap(({ id, partitions }) =>
       partitions
         .filter(({ topic }) => topic === GROUP_METADATA_TOPIC || OWN_TOPICS.includes(topic))
         .map((one) => ({ id, name: nameOf(one), log: one.log })),
@@ -301,14 +302,15 @@ export class TransactionsWork {
 
   #unread(): string | undefined {
     const late = PARTITIONS.find(
-      (at) => (this.#reader.position(at) ?? 0) < this.#stage.convergence.leaderOf(at.topic, at.partition).log.endOffset,
+      (at) =>
+        (this.#reader.position(at) ?? 0) < this.#harness.convergence.leaderOf(at.topic, at.partition).log.endOffset,
     );
     return late && `${nameOf(late)} is read up to ${this.#reader.position(late)}`;
   }
 
   #newClient(node: SimNode): KafkaClient {
     this.#clients += 1;
-    return kafkaClient(this.#stage.cluster, node, `transactions-${this.#clients}`);
+    return kafkaClient(this.#harness.cluster, node, `transactions-${this.#clients}`);
   }
 }
 

@@ -29,7 +29,7 @@ export interface ZnodeHistory {
   readonly expansions: number;
   /** The number of controller elections. */
   readonly controllers: number;
-  readonly topicsMade: number;
+  readonly topicsCreated: number;
   readonly movesCompleted: number;
   /** Reassignments that lost a new replica to a cancellation or another target. */
   readonly movesCancelled: number;
@@ -48,20 +48,20 @@ export function readZnodes(
   transactions: readonly Transaction[],
   options: { readonly chroot: string; readonly mayBeUnclean: (topic: string) => boolean },
 ): ZnodeHistory {
-  const reading = new Reading(options.mayBeUnclean);
+  const replay = new ZnodeReplay(options.mayBeUnclean);
   for (const { header, body } of transactions) {
     for (const single of body.type === OpCode.multi ? body.record.txns : [body]) {
       const change = changeOf(single);
       if (change === undefined || !change.path.startsWith(`${options.chroot}/`)) continue;
       try {
-        reading.apply({ ...change, path: change.path.slice(options.chroot.length) });
+        replay.apply({ ...change, path: change.path.slice(options.chroot.length) });
       } catch (error) {
         if (error instanceof Violation) error.message += ` (zxid 0x${toHex(header.zxid)})`;
         throw error;
       }
     }
   }
-  return reading;
+  return replay;
 }
 
 interface Change {
@@ -85,13 +85,13 @@ function changeOf(body: TxnBody): Change | undefined {
   }
 }
 
-class Reading implements ZnodeHistory {
+class ZnodeReplay implements ZnodeHistory {
   elections = 0;
   uncleanElections = 0;
   shrinks = 0;
   expansions = 0;
   controllers = 0;
-  topicsMade = 0;
+  topicsCreated = 0;
   movesCompleted = 0;
   movesCancelled = 0;
   readonly topics = new Map<string, Map<number, readonly number[]>>();
@@ -100,7 +100,7 @@ class Reading implements ZnodeHistory {
   readonly #mayBeUnclean: (topic: string) => boolean;
   readonly #assignments = new Map<string, ReadonlyMap<number, ReplicaAssignment>>();
   /** Topics that are queued for deletion. */
-  readonly #doomed = new Set<string>();
+  readonly #deleting = new Set<string>();
   #controllerEpoch = 0;
 
   constructor(mayBeUnclean: (topic: string) => boolean) {
@@ -114,7 +114,7 @@ class Reading implements ZnodeHistory {
     else if (topic !== undefined) this.#topic(topic, change);
     else if (change.path === paths.controllerEpoch) this.#epoch(change);
     else if (change.path.startsWith(`${paths.deleteTopics}/`))
-      this.#doomed[change.kind === "delete" ? "delete" : "add"](change.path.slice(paths.deleteTopics.length + 1));
+      this.#deleting[change.kind === "delete" ? "delete" : "add"](change.path.slice(paths.deleteTopics.length + 1));
   }
 
   #topic(topic: string, { kind, data }: Change): void {
@@ -126,7 +126,7 @@ class Reading implements ZnodeHistory {
     const { partitions } = decodeTopic(topic, data);
     this.#assignments.set(topic, partitions);
     this.topics.set(topic, new Map([...partitions].map(([partition, { replicas }]) => [partition, replicas])));
-    if (kind === "create") this.topicsMade += 1;
+    if (kind === "create") this.topicsCreated += 1;
     for (const [partition, assignment] of before ?? [])
       this.#assignment(topic, partition, assignment, partitions.get(partition));
   }
@@ -142,7 +142,7 @@ class Reading implements ZnodeHistory {
       if (before.adding.some((id) => !next.replicas.includes(id))) this.movesCancelled += 1;
       return;
     }
-    if (this.#doomed.has(topic) && sameMembers(before.replicas, next.replicas)) return;
+    if (this.#deleting.has(topic) && sameMembers(before.replicas, next.replicas)) return;
     if (isBeingReassigned(next) || next.replicas.join() !== targetReplicas(before).join())
       throw violation("a partition keeps its replicas until it reaches its target");
     if (!sameMembers(isr, next.replicas)) throw violation("a move ends with all target replicas in sync");
@@ -166,7 +166,7 @@ class Reading implements ZnodeHistory {
     const next = decodePartitionState(path, data, version);
     const before = this.states.get(name);
     this.states.set(name, next);
-    const say = (rule: string): never => {
+    const fail = (rule: string): never => {
       throw new Violation(rule, `${name} goes from ${JSON.stringify(before)} to ${JSON.stringify(next)}`);
     };
     const replicas = this.topics.get(topic)?.get(partition) ?? [];
@@ -175,15 +175,15 @@ class Reading implements ZnodeHistory {
       new Set(next.isr).size !== next.isr.length ||
       next.isr.some((id) => !replicas.includes(id))
     )
-      say("the ISR is a subset of the replicas");
-    if (next.leader !== -1 && !next.isr.includes(next.leader)) say("the leader is in the ISR");
-    if (next.controllerEpoch > this.#controllerEpoch) say("only a controller writes states");
+      fail("the ISR is a subset of the replicas");
+    if (next.leader !== -1 && !next.isr.includes(next.leader)) fail("the leader is in the ISR");
+    if (next.controllerEpoch > this.#controllerEpoch) fail("only a controller writes states");
     if (before === undefined) return;
-    if (next.zkVersion <= before.zkVersion) say("znode versions increase");
-    if (next.controllerEpoch < before.controllerEpoch) say("a stale controller writes nothing");
-    if (next.leaderEpoch < before.leaderEpoch) say("leader epochs never decrease");
+    if (next.zkVersion <= before.zkVersion) fail("znode versions increase");
+    if (next.controllerEpoch < before.controllerEpoch) fail("a stale controller writes nothing");
+    if (next.leaderEpoch < before.leaderEpoch) fail("leader epochs never decrease");
     if (next.leader !== before.leader && next.leaderEpoch === before.leaderEpoch)
-      say("each new leader has a new epoch");
+      fail("each new leader has a new epoch");
     const [gained, lost] = [
       next.isr.filter((id) => !before.isr.includes(id)),
       before.isr.filter((id) => !next.isr.includes(id)),
@@ -195,7 +195,7 @@ class Reading implements ZnodeHistory {
     }
     if (next.leader !== before.leader) this.elections += 1;
     if (gained.length === 0) return;
-    if (!this.#mayBeUnclean(topic)) say("leaders are elected from the ISR");
+    if (!this.#mayBeUnclean(topic)) fail("leaders are elected from the ISR");
     this.uncleanElections += 1;
     this.unclean.add(name);
   }

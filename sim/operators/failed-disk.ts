@@ -39,14 +39,14 @@ export function failDisk(site: Site, { of, id, how, forMs }: FailedDisk): Promis
     await site.run(forMs);
   };
   return site.underLoad(async () => {
-    cluster.sicken(node, FAILURES[how], 0);
+    cluster.injectDiskFailure(node, FAILURES[how], 0);
     await work();
     node.kill();
     if (how === "vanished") {
       node.powerLoss();
       const disk = copyDisk(node);
       node.replace();
-      cluster.mend(node);
+      cluster.repairDisk(node);
       await work();
       node.kill();
       restoreDisk(node, disk);
@@ -55,6 +55,6 @@ export function failDisk(site: Site, { of, id, how, forMs }: FailedDisk): Promis
       await work();
       if (hasQuorum && !node.up) await site.write(ORDERS);
     }
-    cluster.renew(node);
+    cluster.recoverFromDiskFailure(node);
   });
 }

@@ -94,8 +94,8 @@ async function take(site: Site, step: RetentionStep): Promise<void> {
       const request = { topics: [{ name: JOURNAL.topic, partitions }], timeoutMs: 2000 };
       const ask = async (): Promise<void> => {
         for (; ; await admin.pause(200)) {
-          const answer = await orUndefined(admin.send(leader()?.leaderId ?? 1, deleteRecords, 1, request));
-          if (answer?.topics[0]?.partitions[0]?.errorCode === ErrorCode.NONE) return;
+          const response = await orUndefined(admin.send(leader()?.leaderId ?? 1, deleteRecords, 1, request));
+          if (response?.topics[0]?.partitions[0]?.errorCode === ErrorCode.NONE) return;
         }
       };
       return convergence.within("records can be deleted", ask(), () => JOURNAL.topic);

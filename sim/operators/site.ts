@@ -15,10 +15,10 @@ import type { Partition } from "../../src/kafka/replication/partition.ts";
 import { ZooKeeperClient } from "../../src/zookeeper/client/client.ts";
 import { replicasOf } from "../kafka/check-transaction-logs.ts";
 import { ClusterClient, orUndefined } from "../kafka/client.ts";
-import { ClusterWorld, LOG_DIRECTORY, type ClusterShape, type HeardLine } from "../kafka/cluster-world.ts";
+import { ClusterWorld, LOG_DIRECTORY, type ClusterShape, type BrokerLogLine } from "../kafka/cluster-world.ts";
 import { Convergence } from "../kafka/convergence.ts";
 import { checkEqual, storedLogs } from "../kafka/stored-logs.ts";
-import { makeTopic } from "../kafka/topic-churn.ts";
+import { ensureTopic } from "../kafka/topic-churn.ts";
 import { committedConsumer, idempotentProducer, kafkaClient } from "../kafka/transaction-clients.ts";
 import { filesOfNode } from "../stored-files.ts";
 import { CLIENT_PORT } from "../zookeeper/client-tap.ts";
@@ -48,7 +48,7 @@ export class Site {
   readonly ledger = new Ledger();
   /** The topics that must exist once the cluster has healed. */
   readonly topics: string[] = [];
-  readonly heard: HeardLine[] = [];
+  readonly logLines: BrokerLogLine[] = [];
   /**
    * The offsets of DeleteRecords requests, by partition name. As in Kafka, a crash can bring back the records below
    * one, but not their leader epochs.
@@ -61,7 +61,7 @@ export class Site {
   constructor(world: WorldOptions, shape: ClusterShape) {
     this.world = new World({ ...world, expected: (failure) => this.#isExpected(failure) });
     this.cluster = new ClusterWorld(this.world, { ...shape, brokerSettings: [...shape.brokerSettings, ...SETTINGS] });
-    this.cluster.onLine = (line) => this.heard.push(line);
+    this.cluster.onLine = (line) => this.logLines.push(line);
     this.admin = new ClusterClient({
       host: this.#clientNode.host,
       name: "operator",
@@ -83,7 +83,10 @@ export class Site {
   }
 
   #isExpected(failure: NodeFailure): boolean {
-    return this.cluster.isSick(failure) || (this.brokersMayExit && RESTORE_EXITS.has(errorCode(failure.reason)));
+    return (
+      this.cluster.isExpectedDiskFailure(failure) ||
+      (this.brokersMayExit && RESTORE_EXITS.has(errorCode(failure.reason)))
+    );
   }
 
   get #clientNode(): SimNode {
@@ -155,7 +158,7 @@ export class Site {
     settings: Readonly<Record<string, string>> = {},
   ): Promise<void> {
     const topic = { name, partitions: assignments.length, replicas: 3, assignments, settings };
-    await this.convergence.within("a topic is created", makeTopic(this.admin, topic), () => name);
+    await this.convergence.within("a topic is created", ensureTopic(this.admin, topic), () => name);
     if (!this.topics.includes(name)) this.topics.push(name);
     await this.until(`${name} has leaders`, () =>
       assignments.every((_, index) => this.replicas([name]).some((one) => one.partition === index && one.isLeader)),
@@ -222,7 +225,7 @@ export class Site {
       this.#checkReplicas(leader);
       await this.#checkConsumer(leader);
     }
-    const loss = this.heard.find(({ message }) => message.startsWith("Records are lost"));
+    const loss = this.logLines.find(({ message }) => message.startsWith("Records are lost"));
     if (loss !== undefined) throw new Violation("no loss is reported without one", JSON.stringify(loss));
     ledger.checkKept(cluster.brokers.map(filesOfNode), LOG_DIRECTORY);
   }

@@ -55,13 +55,13 @@ export function checkHistory(
   history: readonly Transaction[],
   transcripts: readonly Transcript[],
   observer: HistoryObserver,
-  { strangers = false } = {},
+  { untappedSessions = false } = {},
 ): Model {
-  const checker = new HistoryCheck(transcripts, strangers);
+  const checker = new HistoryCheck(transcripts, untappedSessions);
   checkNumbers(history);
   const replies = transcripts
-    .flatMap((transcript) => transcript.heard)
-    .filter((heard) => heard.kind === "reply")
+    .flatMap((transcript) => transcript.received)
+    .filter((received) => received.kind === "reply")
     .toSorted((a, b) => a.zxid - b.zxid || a.at - b.at);
   let next = 0;
   for (const transaction of history) {
@@ -84,8 +84,8 @@ export function checkHistory(
       );
     checker.read(reply, observer);
   }
-  for (const reply of replies) checker.answered(reply);
-  checker.inRealTime(transcripts);
+  for (const reply of replies) checker.checkWriteResponse(reply);
+  checker.checkRealTimeOrder(transcripts);
   return checker.model;
 }
 
@@ -114,16 +114,16 @@ class HistoryCheck {
   readonly #done = new Map<Call, { readonly zxid: Zxid; readonly expected: Expected }>();
   readonly #lastXid = new Map<SessionId, number>();
 
-  readonly #strangers: boolean;
+  readonly #untappedSessions: boolean;
 
-  constructor(transcripts: readonly Transcript[], strangers: boolean) {
-    this.#strangers = strangers;
+  constructor(transcripts: readonly Transcript[], untappedSessions: boolean) {
+    this.#untappedSessions = untappedSessions;
     for (const transcript of transcripts) {
       const { session } = transcript;
       const calls = this.#calls.get(session) ?? new Map<number, Call>();
       this.#calls.set(session, calls);
       // A connect request moves its session even if the client never gets the response.
-      const claimed = session === NO_SESSION ? transcript.asked : session;
+      const claimed = session === NO_SESSION ? transcript.requestedSession : session;
       this.#connections.set(claimed, (this.#connections.get(claimed) ?? 0) + 1);
       for (const call of transcript.calls) if (WRITES.has(call.type)) calls.set(call.xid, call);
     }
@@ -136,8 +136,8 @@ class HistoryCheck {
       this.#applyOwn(origin, body);
       return;
     }
-    if (this.#strangers && !this.#calls.has(session)) {
-      this.#applyStrange(origin, body);
+    if (this.#untappedSessions && !this.#calls.has(session)) {
+      this.#applyUntapped(origin, body);
       return;
     }
     const call = this.#calls.get(session)?.get(cxid);
@@ -191,7 +191,7 @@ class HistoryCheck {
   }
 
   /** Applies a transaction whose request was not recorded. */
-  #applyStrange(origin: Origin, body: TxnBody): void {
+  #applyUntapped(origin: Origin, body: TxnBody): void {
     switch (body.type) {
       case OpCode.error:
         return;
@@ -203,7 +203,7 @@ class HistoryCheck {
         return;
       case OpCode.multi:
         if (body.record.txns.every(({ type }) => type !== OpCode.error))
-          for (const each of body.record.txns) this.#applyStrange(origin, each);
+          for (const each of body.record.txns) this.#applyUntapped(origin, each);
         return;
       case OpCode.check:
         return;
@@ -300,7 +300,7 @@ class HistoryCheck {
   }
 
   /** Checks a write's response (invariants 4 and 5). */
-  answered(reply: Reply): void {
+  checkWriteResponse(reply: Reply): void {
     const { call, err, body, zxid } = reply;
     if (!WRITES.has(call.type)) return;
     const done = this.#done.get(call);
@@ -325,9 +325,11 @@ class HistoryCheck {
   }
 
   /** Invariant 6. */
-  inRealTime(transcripts: readonly Transcript[]): void {
+  checkRealTimeOrder(transcripts: readonly Transcript[]): void {
     const calls = transcripts.flatMap((transcript) => transcript.calls).filter((call) => this.#done.has(call));
-    const replies = transcripts.flatMap((transcript) => transcript.heard).filter((heard) => heard.kind === "reply");
+    const replies = transcripts
+      .flatMap((transcript) => transcript.received)
+      .filter((received) => received.kind === "reply");
     const inOrder = [...calls, ...replies].toSorted((a, b) => a.at - b.at);
     let newest: Reply | undefined;
     for (const item of inOrder) {

@@ -17,7 +17,7 @@ import { Violation } from "./violation.ts";
 export function checkSessions(transcripts: readonly Transcript[], model: Model, history: readonly Transaction[]): void {
   const bySession = new Map<SessionId, Transcript[]>();
   for (const transcript of transcripts) {
-    const id = transcript.session === NO_SESSION ? transcript.asked : transcript.session;
+    const id = transcript.session === NO_SESSION ? transcript.requestedSession : transcript.session;
     if (id === NO_SESSION) continue;
     const list = bySession.get(id) ?? [];
     bySession.set(id, list);
@@ -45,17 +45,17 @@ function checkSession(
       );
     if (
       connection.session !== NO_SESSION &&
-      connection.asked !== NO_SESSION &&
-      connection.asked !== connection.session
+      connection.requestedSession !== NO_SESSION &&
+      connection.requestedSession !== connection.session
     ) {
       throw new Violation(
         "sessions",
-        `${connection.client} came to ${connection.server} with session 0x${toHex(connection.asked)} and was given ${id}`,
+        `${connection.client} came to ${connection.server} with session 0x${toHex(connection.requestedSession)} and was given ${id}`,
       );
     }
-    for (const heard of connection.heard) {
-      if (heard.kind !== "reply") continue;
-      const { zxid, call } = heard;
+    for (const received of connection.received) {
+      if (received.kind !== "reply") continue;
+      const { zxid, call } = received;
       if (zxid < seen)
         throw new Violation(
           "a session's zxid never decreases",
@@ -78,7 +78,9 @@ function checkSession(
  * Undefined means that the run's faults allow no such bound.
  */
 export function checkSyncs(transcripts: readonly Transcript[], staleMsMax: number | undefined): number {
-  const replies = transcripts.flatMap((transcript) => transcript.heard).filter((heard) => heard.kind === "reply");
+  const replies = transcripts
+    .flatMap((transcript) => transcript.received)
+    .filter((received) => received.kind === "reply");
   const syncs = replies
     .filter(({ call, err }) => call.type === OpCode.sync && err === 0)
     .toSorted((a, b) => a.call.at - b.call.at);

@@ -33,21 +33,21 @@ export class WatchCheck {
     if (reply.call.type !== OpCode.setWatches) return;
     const lists = must(setWatches.decode(reply.call.body), "setWatches");
     const restored = { events: [] as Event[], data: [] as string[], child: [] as string[] };
-    const tell = (type: EventType, path: string): number => restored.events.push({ kind: "event", type, path });
+    const expectEvent = (type: EventType, path: string): number => restored.events.push({ kind: "event", type, path });
     for (const path of lists.dataWatches) {
       const stat = model.statOf(path);
-      if (stat === undefined) tell(EventType.nodeDeleted, path);
-      else if (stat.mzxid > lists.relativeZxid) tell(EventType.nodeDataChanged, path);
+      if (stat === undefined) expectEvent(EventType.nodeDeleted, path);
+      else if (stat.mzxid > lists.relativeZxid) expectEvent(EventType.nodeDataChanged, path);
       else restored.data.push(path);
     }
     for (const path of lists.existWatches) {
-      if (model.has(path)) tell(EventType.nodeCreated, path);
+      if (model.has(path)) expectEvent(EventType.nodeCreated, path);
       else restored.data.push(path);
     }
     for (const path of lists.childWatches) {
       const stat = model.statOf(path);
-      if (stat === undefined) tell(EventType.nodeDeleted, path);
-      else if (stat.pzxid > lists.relativeZxid) tell(EventType.nodeChildrenChanged, path);
+      if (stat === undefined) expectEvent(EventType.nodeDeleted, path);
+      else if (stat.pzxid > lists.relativeZxid) expectEvent(EventType.nodeChildrenChanged, path);
       else restored.child.push(path);
     }
     this.#restored.set(reply, restored);
@@ -59,18 +59,18 @@ export class WatchCheck {
   }
 
   #checkConnection(transcript: Transcript, model: Model): void {
-    const armed = new Armed(transcript, model);
-    let heard: Event[] = [];
-    for (const item of transcript.heard) {
+    const armed = new ConnectionWatches(transcript, model);
+    let received: Event[] = [];
+    for (const item of transcript.received) {
       if (item.kind === "event") {
-        heard.push(item);
+        received.push(item);
         this.events += 1;
         continue;
       }
       const restored = this.#restored.get(item);
-      if (restored !== undefined) heard = armed.without(heard, restored.events, item);
-      for (const event of heard) armed.fire(event);
-      heard = [];
+      if (restored !== undefined) received = armed.without(received, restored.events, item);
+      for (const event of received) armed.fire(event);
+      received = [];
       armed.pass(item);
       if (restored !== undefined) {
         for (const path of restored.data) armed.arm("data", path, item.zxid);
@@ -79,11 +79,11 @@ export class WatchCheck {
       this.#armBy(item, armed);
     }
     // Without the setWatches response, its catch-up events cannot be told apart from ordinary ones.
-    const asked = transcript.calls.filter((call) => call.type === OpCode.setWatches && call.reply === undefined);
-    if (asked.length === 0) for (const event of heard) armed.fire(event);
+    const unanswered = transcript.calls.filter((call) => call.type === OpCode.setWatches && call.reply === undefined);
+    if (unanswered.length === 0) for (const event of received) armed.fire(event);
   }
 
-  #armBy({ call, err, zxid }: Reply, armed: Armed): void {
+  #armBy({ call, err, zxid }: Reply, armed: ConnectionWatches): void {
     if (call.type !== OpCode.exists && call.type !== OpCode.getData && call.type !== OpCode.getChildren2) return;
     const { path, watch } = must(readRequest.decode(call.body), "read");
     if (!watch) return;
@@ -93,12 +93,12 @@ export class WatchCheck {
 }
 
 /** The watches of one connection, each with the change that will trigger it. */
-class Armed {
+class ConnectionWatches {
   readonly #transcript: Transcript;
   readonly #model: Model;
   readonly #watches = { data: new Map<string, Trigger | undefined>(), child: new Map<string, Trigger | undefined>() };
   /** The zxid of the latest event delivered on this connection. */
-  #heardOf = 0 as Zxid;
+  #lastEventZxid = 0 as Zxid;
 
   constructor(transcript: Transcript, model: Model) {
     this.#transcript = transcript;
@@ -127,15 +127,15 @@ class Armed {
     }
     if (trigger === undefined)
       throw new Violation("watches", `${this.#who()} received ${nameOf(event)} without a matching watch`);
-    if (trigger.zxid > this.#heardOf) this.#heardOf = trigger.zxid;
+    if (trigger.zxid > this.#lastEventZxid) this.#lastEventZxid = trigger.zxid;
   }
 
   /** Invariant 2. */
   pass({ zxid, call }: Reply): void {
-    if (zxid < this.#heardOf)
+    if (zxid < this.#lastEventZxid)
       throw new Violation(
         "watches",
-        `${describe(call)} was answered at zxid 0x${toHex(zxid)}, after an event of 0x${toHex(this.#heardOf)}`,
+        `${describe(call)} was answered at zxid 0x${toHex(zxid)}, after an event of 0x${toHex(this.#lastEventZxid)}`,
       );
     for (const [kind, watches] of Object.entries(this.#watches)) {
       for (const [path, trigger] of watches) {
@@ -149,9 +149,9 @@ class Armed {
   }
 
   /** Returns the received events without those that the setWatches had to deliver. Throws if one is missing. */
-  without(heard: readonly Event[], told: readonly Event[], reply: Reply): Event[] {
-    const rest = [...heard];
-    for (const event of told) {
+  without(received: readonly Event[], expected: readonly Event[], reply: Reply): Event[] {
+    const rest = [...received];
+    for (const event of expected) {
       const index = rest.findIndex(({ type, path }) => type === event.type && path === event.path);
       if (index < 0)
         throw new Violation(

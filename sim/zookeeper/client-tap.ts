@@ -47,7 +47,7 @@ export interface Transcript {
   readonly openedAt: number;
   readonly openedMs: number;
   /** The session id in the connect request. */
-  readonly asked: SessionId;
+  readonly requestedSession: SessionId;
   /** From the connect request. */
   readonly lastZxidSeen: Zxid;
   /** NO_SESSION until the member accepts the connection. */
@@ -57,7 +57,7 @@ export interface Transcript {
   expired: boolean;
   readonly calls: Call[];
   /** In order of arrival. */
-  readonly heard: (Reply | Event)[];
+  readonly received: (Reply | Event)[];
 }
 
 export const CLIENT_PORT = 2181;
@@ -142,13 +142,13 @@ class Recorder implements Listener {
           server: this.#server,
           openedAt: at,
           openedMs: nowMs,
-          asked: request.sessionId,
+          requestedSession: request.sessionId,
           lastZxidSeen: request.lastZxidSeen,
           session: NO_SESSION,
           timeoutMs: 0,
           expired: false,
           calls: [],
-          heard: [],
+          received: [],
         };
         this.#tap.transcripts.push(this.#transcript);
         return;
@@ -200,7 +200,7 @@ class Recorder implements Listener {
       const event = watcherEvent.decode(body);
       if (event === undefined)
         throw new Violation("framing", `${this.#server} sent the event ${body.toString("hex")} to ${this.#client}`);
-      transcript.heard.push({ kind: "event", type: event.type, path: event.path });
+      transcript.received.push({ kind: "event", type: event.type, path: event.path });
       return;
     }
     const call = this.#take(header.xid);
@@ -217,7 +217,7 @@ class Recorder implements Listener {
     };
     call.reply = reply;
     this.#tap.show(this.#client, header.zxid);
-    transcript.heard.push(reply);
+    transcript.received.push(reply);
   }
 
   /** Responses arrive in request order, except that pings are ordered separately. */

@@ -1,6 +1,6 @@
 import type { WorldOptions } from "../../src/host/sim/options.ts";
 import { Prng } from "../../src/lib/prng.ts";
-import { drawPlan } from "../trouble.ts";
+import { drawPlan } from "../fault-plan.ts";
 import { FAULT_KINDS, LENGTHS, TARGETS, type FaultKind, type MemberFault } from "./faults.ts";
 
 /** Everything that a seed determines: members, clients, configuration and faults. */
@@ -13,7 +13,7 @@ export interface Draw {
   readonly settings: readonly string[];
   readonly separateLogs: boolean;
   /** The number of large znodes. */
-  readonly ballast: number;
+  readonly largeZnodes: number;
   readonly clients: readonly {
     readonly sessionTimeoutMs: number;
     readonly depth: number;
@@ -58,7 +58,7 @@ export function draw(seed: string): Draw {
     depth: shape.pick([1, 1, 2, 4]),
     pauseMsMax: shape.pick([80, 300, 1000]),
   }));
-  const ballast = shape.pick([0, 0, 0, 14]);
+  const largeZnodes = shape.pick([0, 0, 0, 14]);
   const machines = root.fork("machines");
   const unevenClocks = machines.chance(1, 2);
   const world: Draw["world"] = {
@@ -84,11 +84,11 @@ export function draw(seed: string): Draw {
       garbling: machines.chance(1, 2),
     },
   };
-  const trouble = root.fork("trouble");
-  const kinds = FAULT_KINDS.filter((kind) => trouble.chance(3, 5) || (kind === "kill" && !unevenClocks)).filter(
+  const faultDraws = root.fork("trouble");
+  const kinds = FAULT_KINDS.filter((kind) => faultDraws.chance(3, 5) || (kind === "kill" && !unevenClocks)).filter(
     (kind) => unevenClocks || kind !== "clock",
   );
-  const pauseMsMax = trouble.pick([800, 2500, 5000]);
+  const pauseMsMax = faultDraws.pick([800, 2500, 5000]);
   return {
     voters,
     observers,
@@ -96,10 +96,10 @@ export function draw(seed: string): Draw {
     syncLimit,
     settings,
     separateLogs: shape.chance(1, 2),
-    ballast,
+    largeZnodes,
     clients,
     world,
-    lastStart: trouble.pick(["none", "kill", "power"] as const),
+    lastStart: faultDraws.pick(["none", "kill", "power"] as const),
     kinds,
     plan: drawPlan(root.fork("plan"), {
       kinds,

@@ -2,7 +2,7 @@ import type { SimNode } from "../../src/host/sim/node.ts";
 import type { Range } from "../../src/host/sim/options.ts";
 import type { World } from "../../src/host/sim/world.ts";
 import { assertNever, must } from "../../src/lib/assert.ts";
-import { Trouble, type Fault } from "../trouble.ts";
+import { FaultInjector, type Fault } from "../fault-plan.ts";
 import type { SyncBegin } from "./quorum-tap.ts";
 
 /** Which members a fault hits. The fault's `dice` choose among them when it is injected. */
@@ -56,7 +56,7 @@ export const LENGTHS: Readonly<Record<FaultKind, readonly [number, number]>> = {
 
 export const TARGETS: readonly Target[] = ["any", "any", "any", "any", "leader", "leader", "leader", "majority", "all"];
 
-export interface Scene {
+export interface FaultContext {
   readonly world: World;
   readonly members: readonly SimNode[];
   readonly clients: readonly SimNode[];
@@ -69,45 +69,45 @@ export interface Scene {
   /** Starts a new process on a node that is down. */
   readonly restart: (node: SimNode) => void;
   /** Registers a callback for the next learner synchronization. */
-  readonly onSync: (hear: (begin: SyncBegin) => void) => void;
+  readonly onSync: (listener: (begin: SyncBegin) => void) => void;
   readonly memberOf: (id: number) => SimNode;
   readonly burst: (dice: number, count: number) => void;
 }
 
 /** Latencies to restore after a fault. */
-interface Usual {
+interface Baseline {
   readonly latencyMs: Range;
   readonly syncMs: Range;
 }
 
 /** Injects faults into members, clients and the links between them. */
-export class MemberTrouble extends Trouble {
-  readonly #scene: Scene;
-  readonly #usual: Usual;
+export class MemberFaultInjector extends FaultInjector {
+  readonly #context: FaultContext;
+  readonly #baseline: Baseline;
 
-  constructor(scene: Scene) {
-    super(scene.world);
-    this.#scene = scene;
-    this.#usual = {
-      latencyMs: scene.world.net.options.latencyMs,
-      syncMs: must(scene.members[0], "member").disk.options.syncMs,
+  constructor(context: FaultContext) {
+    super(context.world);
+    this.#context = context;
+    this.#baseline = {
+      latencyMs: context.world.net.options.latencyMs,
+      syncMs: must(context.members[0], "member").disk.options.syncMs,
     };
   }
 
   begin(plan: readonly MemberFault[], startMs = 0): void {
-    this.schedule(plan, startMs, (fault) => this.#strike(fault, startMs + fault.atMs + fault.forMs));
+    this.schedule(plan, startMs, (fault) => this.#inject(fault, startMs + fault.atMs + fault.forMs));
   }
 
   /** Ends all active faults and cancels those that are still scheduled. */
   heal(): void {
     this.end();
-    const { world, members, clients, restart } = this.#scene;
+    const { world, members, clients, restart } = this.#context;
     world.net.heal();
     world.net.options.resetsPerMillion = 0;
-    world.net.options.latencyMs = this.#usual.latencyMs;
+    world.net.options.latencyMs = this.#baseline.latencyMs;
     for (const node of members) {
-      node.disk.options.syncMs = this.#usual.syncMs;
-      makeWell(node, this.#scene);
+      node.disk.options.syncMs = this.#baseline.syncMs;
+      repairDisk(node, this.#context);
     }
     for (const node of [...members, ...clients]) {
       node.resume();
@@ -115,51 +115,51 @@ export class MemberTrouble extends Trouble {
     }
   }
 
-  #strike(fault: MemberFault, untilMs: number): boolean {
+  #inject(fault: MemberFault, untilMs: number): boolean {
     const { after } = this;
-    const scene = this.#scene;
-    const usual = this.#usual;
-    const { world, members, clients, leader } = scene;
+    const context = this.#context;
+    const baseline = this.#baseline;
+    const { world, members, clients, leader } = context;
     const die = (index: number, bound: number): number => must(fault.dice[index], "die") % bound;
-    const victims = choose(scene, fault);
+    const victims = choose(context, fault);
     const [victim] = victims;
     if (victim === undefined) return false;
     const others = members.filter((node) => !victims.includes(node));
     const restart = (node: SimNode): void => {
-      if (!node.up) scene.restart(node);
+      if (!node.up) context.restart(node);
     };
     switch (fault.kind) {
       case "kill":
       case "power":
         // Put requests in flight before the crash.
-        scene.burst(die(0, 100), die(1, 40));
+        context.burst(die(0, 100), die(1, 40));
         after(die(2, 40_000) / 1000, () => {
           for (const [index, node] of victims.entries()) {
-            if (fault.kind === "power") scene.powerLoss(node);
+            if (fault.kind === "power") context.powerLoss(node);
             else node.kill();
             after(1 + (fault.forMs * (1 + die(index, 4))) / 4, () => restart(node));
           }
         });
         return true;
       case "storm":
-        clients.forEach((_, index) => scene.burst(index, die(2, 40)));
+        clients.forEach((_, index) => context.burst(index, die(2, 40)));
         for (let round = 0; round < 2 + die(0, 5); round++) {
-          after((fault.forMs * round) / 8, () => (die(round % 6, 3) === 0 ? scene.powerLoss(victim) : victim.kill()));
+          after((fault.forMs * round) / 8, () => (die(round % 6, 3) === 0 ? context.powerLoss(victim) : victim.kill()));
           after((fault.forMs * (round + 0.2 + die(1, 60) / 100)) / 8, () => restart(victim));
         }
         return true;
       case "absence":
         victim.kill();
         after(fault.forMs, () => restart(victim));
-        after(fault.forMs / 4, () => scene.burst(die(0, 100), 100 + die(1, 500)));
+        after(fault.forMs / 4, () => context.burst(die(0, 100), 100 + die(1, 500)));
         return true;
       case "ambush":
-        scene.onSync((begin) => {
-          const prey = scene.memberOf(die(0, 3) === 0 ? begin.leader : begin.learner);
+        context.onSync((begin) => {
+          const victimNode = context.memberOf(die(0, 3) === 0 ? begin.leader : begin.learner);
           after(die(1, 60_000) / 1000, () => {
-            if (die(2, 2) === 0) prey.kill();
-            else scene.powerLoss(prey);
-            after(fault.forMs, () => restart(prey));
+            if (die(2, 2) === 0) victimNode.kill();
+            else context.powerLoss(victimNode);
+            after(fault.forMs, () => restart(victimNode));
           });
         });
         return true;
@@ -185,7 +185,7 @@ export class MemberTrouble extends Trouble {
         const alone = leader() ?? victim;
         const rest = members.filter((node) => node !== alone);
         world.net.partition([alone, ...clients], rest);
-        after(30, () => clients.forEach((_, index) => scene.burst(index, 5)));
+        after(30, () => clients.forEach((_, index) => context.burst(index, 5)));
         const rejoin = (): void => {
           if (leader() === alone && world.nowMs < untilMs) {
             after(10, rejoin);
@@ -220,7 +220,7 @@ export class MemberTrouble extends Trouble {
         const comes = die(0, 2) === 0;
         for (const other of members)
           if (other !== victim) world.net.clog(comes ? other : victim, comes ? victim : other, fault.forMs);
-        clients.forEach((_, index) => scene.burst(index, 3));
+        clients.forEach((_, index) => context.burst(index, 3));
         after(5 + die(1, 50), () => {
           for (const client of clients)
             for (const member of members) if ((member === victim) !== comes) world.net.resetConnections(client, member);
@@ -243,7 +243,7 @@ export class MemberTrouble extends Trouble {
       case "slowDisk":
         for (const node of victims) {
           node.disk.options.syncMs = [5, 20 + die(0, 300)];
-          after(fault.forMs, () => (node.disk.options.syncMs = usual.syncMs));
+          after(fault.forMs, () => (node.disk.options.syncMs = baseline.syncMs));
         }
         return true;
       case "sickDisk":
@@ -251,19 +251,19 @@ export class MemberTrouble extends Trouble {
         victim.disk.options.syncErrorsPerMillion = 20_000;
         victim.disk.options.writeErrorsPerMillion = 5000;
         after(fault.forMs, () => {
-          makeWell(victim, scene);
+          repairDisk(victim, context);
           restart(victim);
         });
         return true;
       case "slowNet":
         world.net.options.latencyMs = [1, 5 + die(0, 60)];
-        after(fault.forMs, () => (world.net.options.latencyMs = usual.latencyMs));
+        after(fault.forMs, () => (world.net.options.latencyMs = baseline.latencyMs));
         return true;
       case "clock":
         for (const node of victims) node.clock.step(die(0, 2) === 0 ? die(1, 120_000) : -die(1, 120_000));
         return true;
       case "burst":
-        scene.burst(die(0, 100), 20 + die(1, 100));
+        context.burst(die(0, 100), 20 + die(1, 100));
         return true;
       default:
         return assertNever(fault.kind);
@@ -271,7 +271,7 @@ export class MemberTrouble extends Trouble {
   }
 }
 
-function makeWell(node: SimNode, { forgetUnsynced }: Scene): void {
+function repairDisk(node: SimNode, { forgetUnsynced }: FaultContext): void {
   const { options } = node.disk;
   if (options.syncErrorsPerMillion === 0) return;
   options.syncErrorsPerMillion = 0;
@@ -279,7 +279,7 @@ function makeWell(node: SimNode, { forgetUnsynced }: Scene): void {
   if (!node.up) forgetUnsynced?.(node);
 }
 
-function choose({ members, leader }: Scene, { target, dice }: MemberFault): SimNode[] {
+function choose({ members, leader }: FaultContext, { target, dice }: MemberFault): SimNode[] {
   const start = must(dice[5], "die");
   const rotated = members.map((_, index) => must(members[(start + index) % members.length], "member"));
   switch (target) {

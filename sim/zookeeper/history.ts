@@ -13,7 +13,7 @@ export interface MemberDisk {
 }
 
 /** The history that a learner received as a snapshot: the leader's transactions up to `zxid`. */
-interface Inheritance {
+interface SnapshotTransfer {
   readonly zxid: Zxid;
   readonly history: readonly Zxid[];
 }
@@ -33,7 +33,7 @@ export class Histories {
   readonly #known = new Map<Zxid, Transaction>();
   /** The last contents of each log file, by member and path. */
   readonly #read = new Map<string, { readonly bytes: Buffer; readonly zxids: readonly Zxid[] }>();
-  readonly #inherited = new Map<number, Inheritance[]>();
+  readonly #transfers = new Map<number, SnapshotTransfer[]>();
 
   constructor(members: readonly MemberDisk[]) {
     this.#members = members;
@@ -42,13 +42,13 @@ export class Histories {
   forget(): void {
     this.#known.clear();
     this.#read.clear();
-    this.#inherited.clear();
+    this.#transfers.clear();
   }
 
   /** Call when a leader starts to send its snapshot to a learner. */
   snapshotSent(leader: number, learner: number, zxid: Zxid): void {
-    const list = this.#inherited.get(learner) ?? [];
-    this.#inherited.set(learner, list);
+    const list = this.#transfers.get(learner) ?? [];
+    this.#transfers.set(learner, list);
     list.push({ zxid, history: must(this.#zxids().get(leader), `member ${leader}`).filter((id) => id <= zxid) });
   }
 
@@ -85,9 +85,9 @@ export class Histories {
 
   /** Adds the transactions that the member has only in snapshots. */
   #whole(member: MemberDisk, logged: readonly Zxid[]): Zxid[] {
-    const inheritance = this.#inherited.get(member.id)?.findLast(({ zxid }) => isComplete(member, zxid));
-    if (inheritance === undefined) return this.#withSnapshots(member, logged);
-    const { zxid, history } = inheritance;
+    const transfer = this.#transfers.get(member.id)?.findLast(({ zxid }) => isComplete(member, zxid));
+    if (transfer === undefined) return this.#withSnapshots(member, logged);
+    const { zxid, history } = transfer;
     return this.#withSnapshots(member, [
       ...history,
       ...this.#between(history.at(-1) ?? ZXID_ZERO, zxid),

@@ -10,7 +10,7 @@ import { Violation } from "./violation.ts";
 // 4. Every transaction that a leader commits is on the disks of a quorum of voters.
 
 /** What is remembered about a member across restarts. */
-interface Past {
+interface MemberHistory {
   readonly name: string;
   readonly disk: number;
   life: number;
@@ -22,7 +22,7 @@ interface Past {
 
 export class MemberInvariants {
   readonly #quorum: number;
-  readonly #pasts = new Map<SimNode, Past>();
+  readonly #histories = new Map<SimNode, MemberHistory>();
   /** By epoch. */
   readonly #leaders = new Map<number, string>();
   /** By epoch and voter: the last transaction of that epoch on the voter's disk. */
@@ -41,13 +41,13 @@ export class MemberInvariants {
 
   /** Call for each new process of a member. */
   watch(node: SimNode, member: QuorumMember, isVoter = true): void {
-    const known = this.#pasts.get(node);
+    const known = this.#histories.get(node);
     if (known?.disk === node.disks) {
       known.life = node.lives;
       known.member = member;
       return;
     }
-    const past: Past = {
+    const history: MemberHistory = {
       name: node.name,
       disk: node.disks,
       life: node.lives,
@@ -55,15 +55,15 @@ export class MemberInvariants {
       last: undefined,
       served: ZXID_ZERO,
     };
-    this.#pasts.set(node, past);
+    this.#histories.set(node, history);
     node.afterEvent.push(() => {
-      if (past.life === node.lives) this.#check(past, isVoter);
+      if (history.life === node.lives) this.#check(history, isVoter);
     });
   }
 
-  #check(past: Past, isVoter: boolean): void {
-    const { name, last } = past;
-    const now = past.member.status;
+  #check(history: MemberHistory, isVoter: boolean): void {
+    const { name, last } = history;
+    const now = history.member.status;
     const { mode, acceptedEpoch, currentEpoch, applied, durable } = now;
     if (
       last?.applied === applied &&
@@ -73,7 +73,7 @@ export class MemberInvariants {
       last.currentEpoch === currentEpoch
     )
       return;
-    past.last = now;
+    history.last = now;
     if (last !== undefined && (acceptedEpoch < last.acceptedEpoch || currentEpoch < last.currentEpoch)) {
       throw new Violation(
         "epochs never decrease",
@@ -86,12 +86,12 @@ export class MemberInvariants {
       if (isVoter) this.#noteDurable(name, applied);
       return;
     }
-    if (applied < past.served)
+    if (applied < history.served)
       throw new Violation(
         "commits never regress",
-        `${name} has served zxid 0x${toHex(past.served)}, and now serves 0x${toHex(applied)}`,
+        `${name} has served zxid 0x${toHex(history.served)}, and now serves 0x${toHex(applied)}`,
       );
-    if (counterOf(applied) > 0) past.served = applied;
+    if (counterOf(applied) > 0) history.served = applied;
     if (mode === "leader") this.#checkLeader(name, now);
   }
 

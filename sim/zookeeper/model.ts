@@ -187,13 +187,13 @@ export class Model {
     };
   }
 
-  #create(origin: Origin, asked: string, data: Buffer | null, acl: readonly AclEntry[], flags: number): Step {
+  #create(origin: Origin, requestedPath: string, data: Buffer | null, acl: readonly AclEntry[], flags: number): Step {
     const sequential = flags === CreateFlag.persistentSequential || flags === CreateFlag.ephemeralSequential;
     const ephemeral = flags === CreateFlag.ephemeral || flags === CreateFlag.ephemeralSequential;
-    const parentPath = parentOf(asked);
+    const parentPath = parentOf(requestedPath);
     const parent = this.#nodes.get(parentPath);
     if (parent === undefined) return ErrorCode.noNode;
-    const path = sequential ? asked + String(parent.creations).padStart(10, "0") : asked;
+    const path = sequential ? requestedPath + String(parent.creations).padStart(10, "0") : requestedPath;
     if (this.#nodes.has(path)) return ErrorCode.nodeExists;
     if (parent.owner !== 0n) return ErrorCode.noChildrenForEphemerals;
     const { pzxid, creations } = parent;

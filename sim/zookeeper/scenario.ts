@@ -21,7 +21,7 @@ export class EnsembleScenario {
     this.world = new World({ seed, eventsMax: 1_000_000, expected: () => false });
     this.#cluster = new ClusterWorld(this.world, {
       members,
-      founders: 3,
+      initialMembers: 3,
       brokers: 0,
       clients: 1,
       chroot: "",

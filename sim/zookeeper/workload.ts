@@ -24,7 +24,7 @@ export interface WorkloadOptions {
   /** The longest pause between two requests of one loop. */
   readonly pauseMsMax: number;
   /** The number of large znodes, which make snapshots slow. */
-  readonly ballast: number;
+  readonly largeZnodes: number;
   /** Called after a successful write, so that another client can read at once. */
   readonly written: () => void;
   /** The highest zxid in any response to this client. */
@@ -34,7 +34,7 @@ export interface WorkloadOptions {
 const REGISTERS = ["/registers/a", "/registers/b", "/registers/c", "/registers/d"];
 const BRANCHES = ["/tree/x", "/tree/x/y", "/tree/x/y/z", "/tree/x/w", "/tree/v", "/tree/u"];
 const QUEUE_LENGTH_MAX = 12;
-const BALLAST_BYTES = 24_000;
+const LARGE_ZNODE_BYTES = 24_000;
 const ROOTS = ["/registers", "/tree", "/queue", "/owned", ...REGISTERS];
 
 type Action = (worker: Worker) => Promise<unknown>;
@@ -69,7 +69,7 @@ export class Worker {
   }
 
   /** Stops sending, and resolves when the requests in flight have completed. */
-  async rest(): Promise<void> {
+  async stop(): Promise<void> {
     this.#over = true;
     await this.#lanes;
   }
@@ -84,13 +84,13 @@ export class Worker {
     );
   }
 
-  get ballast(): number {
-    return this.#options.ballast;
+  get largeZnodes(): number {
+    return this.#options.largeZnodes;
   }
 
   load(): Buffer {
     this.#values += 1;
-    return Buffer.alloc(BALLAST_BYTES, `${this.name}.${this.#values} `);
+    return Buffer.alloc(LARGE_ZNODE_BYTES, `${this.name}.${this.#values} `);
   }
 
   written(): void {
@@ -98,7 +98,7 @@ export class Worker {
   }
 
   /** A sync and a read, which must see all completed writes on any member. */
-  async look(): Promise<void> {
+  async syncAndRead(): Promise<void> {
     if (this.#over) return;
     const path = this.draws.pick(REGISTERS);
     await Promise.all([this.client.sync(path), this.client.getData(path)]);
@@ -203,7 +203,7 @@ const syncAndGet: Action = async (worker) => {
   worker.learn(path, outcome.ok ? outcome.value.stat.version : undefined);
 };
 
-const grow: Action = async (worker) => {
+const createBranch: Action = async (worker) => {
   const path = worker.draws.pick(BRANCHES);
   await worker.client.create(path, worker.value(), {
     flags: worker.draws.chance(1, 6) ? CreateFlag.ephemeral : CreateFlag.persistent,
@@ -211,12 +211,12 @@ const grow: Action = async (worker) => {
   worker.learn(path, 0);
 };
 
-const cut: Action = async (worker) => {
+const deleteBranch: Action = async (worker) => {
   const path = worker.draws.pick(BRANCHES);
   await worker.client.delete(path, worker.version(path));
 };
 
-const own: Action = async (worker) => {
+const churnEphemeral: Action = async (worker) => {
   const path = `/owned/${worker.name}-${worker.draws.below(4)}`;
   if (worker.draws.chance(1, 3)) await worker.client.delete(path);
   else await worker.client.create(path, worker.value(), { flags: CreateFlag.ephemeral });
@@ -234,7 +234,7 @@ const queue: Action = async (worker) => {
     });
 };
 
-const several: Action = async (worker) => {
+const multi: Action = async (worker) => {
   const { draws } = worker;
   const operations = Array.from({ length: draws.between(1, 4) }, (): MultiOp => {
     const register = draws.pick(REGISTERS);
@@ -264,9 +264,9 @@ const acls: Action = async (worker) => {
   await Promise.all(outcomes);
 };
 
-const heave: Action = async (worker) => {
-  if (worker.ballast === 0) return;
-  const path = `/ballast-${worker.draws.below(worker.ballast)}`;
+const writeLargeZnode: Action = async (worker) => {
+  if (worker.largeZnodes === 0) return;
+  const path = `/ballast-${worker.draws.below(worker.largeZnodes)}`;
   const outcome = await worker.client.setData(path, worker.load());
   if (!outcome.ok && outcome.code === ErrorCode.noNode) await worker.client.create(path, worker.load());
 };
@@ -278,13 +278,13 @@ const ACTIONS: readonly (readonly [weight: number, action: Action])[] = [
   [3, existsNot],
   [4, getChildren],
   [4, syncAndGet],
-  [5, grow],
-  [4, cut],
-  [4, own],
+  [5, createBranch],
+  [4, deleteBranch],
+  [4, churnEphemeral],
   [5, queue],
-  [4, several],
+  [4, multi],
   [1, acls],
-  [2, heave],
+  [2, writeLargeZnode],
 ];
 
 const WEIGHTS = ACTIONS.reduce((sum, [weight]) => sum + weight, 0);

@@ -37,10 +37,10 @@ export interface ZnodesOptions {
   readonly histories: Histories;
   /** In order of server id, starting at 1. */
   readonly members: readonly { readonly node: SimNode; readonly isVoter: boolean }[];
-  readonly judge: SimNode;
+  readonly checkerNode: SimNode;
   /** The longest session timeout of any client outside this workload. */
   readonly othersSessionMs?: number;
-  readonly draw: Pick<Draw, "clients" | "ballast" | "tickMs">;
+  readonly draw: Pick<Draw, "clients" | "largeZnodes" | "tickMs">;
 }
 
 const CLIENT_NAME = "zclient";
@@ -56,16 +56,16 @@ export class ZnodesWork {
   readonly clients: readonly SimNode[];
   readonly #options: ZnodesOptions;
   readonly #workers = new Map<SimNode, Worker>();
-  readonly #looks: Prng;
+  readonly #readerDraws: Prng;
   #workerCount = 0;
-  #visitors = 0;
+  #probeCount = 0;
   #convergedMs = 0;
 
   constructor(options: ZnodesOptions) {
     const { world, draw } = options;
     this.#options = options;
     this.clients = draw.clients.map((_, index) => world.addNode(`${CLIENT_NAME}${index + 1}`));
-    this.#looks = world.prng("looks");
+    this.#readerDraws = world.prng("looks");
   }
 
   start(): void {
@@ -91,8 +91,8 @@ export class ZnodesWork {
     const name = `${node.name}#${this.#workerCount}`;
     const worker = new Worker(tap.wrap(node.host, name), name, world.prng(`workload/${name}`), {
       ...drawn,
-      ballast: draw.ballast,
-      written: () => this.#look(node),
+      largeZnodes: draw.largeZnodes,
+      written: () => this.#readAfterWrite(node),
       connect: members.map((member) => `${member.node.name}:${CLIENT_PORT}`).join(","),
       seen: () => tap.seenBy(name),
     });
@@ -101,13 +101,13 @@ export class ZnodesWork {
   }
 
   /** Has another client read immediately after a write. */
-  #look(writer: SimNode): void {
+  #readAfterWrite(writer: SimNode): void {
     const others = this.clients.filter((node) => node !== writer && node.up && !node.paused);
-    if (others.length > 0) void this.#workers.get(this.#looks.pick(others))?.look();
+    if (others.length > 0) void this.#workers.get(this.#readerDraws.pick(others))?.syncAndRead();
   }
 
   /** Turns a timeout into a liveness violation that lists the unanswered requests. */
-  async alive<T>(promise: Promise<T>): Promise<T> {
+  async expectLiveness<T>(promise: Promise<T>): Promise<T> {
     try {
       return await promise;
     } catch (error) {
@@ -119,32 +119,35 @@ export class ZnodesWork {
 
   /** Invariant 1. */
   async converge(): Promise<void> {
-    const { world, members, judge } = this.#options;
-    const visitors = members.map(({ node }) => this.#visitor(node));
-    const written = visitors.map(async (visitor) => {
-      while (!(await visitor.create("/visit-", Buffer.from("visited"), { flags: CreateFlag.persistentSequential })).ok);
-      await visitor.close();
+    const { world, members, checkerNode } = this.#options;
+    const probes = members.map(({ node }) => this.#probeClient(node));
+    const written = probes.map(async (probe) => {
+      while (!(await probe.create("/visit-", Buffer.from("visited"), { flags: CreateFlag.persistentSequential })).ok);
+      await probe.close();
     });
     await world.settle(Promise.all(written), CONVERGE_MS_MAX);
-    const modes = await world.settle(Promise.all(members.map(({ node }) => modeOf(judge.host, node.name))));
+    const modes = await world.settle(Promise.all(members.map(({ node }) => modeOf(checkerNode.host, node.name))));
     const wrong = members.filter(({ isVoter }, index) => (modes[index] === "observer") === isVoter);
     if (modes.filter((mode) => mode === "leader").length !== 1 || wrong.length > 0)
       throw new Violation("one leader", `the members are ${modes.join(", ")}`);
     this.#convergedMs = world.nowMs;
   }
 
-  #visitor(node: SimNode): ZooKeeperClient {
-    this.#visitors += 1;
-    const visitor = new ZooKeeperClient(this.#options.tap.wrap(this.#options.judge.host, `judge#${this.#visitors}`), {
-      connect: `${node.name}:${CLIENT_PORT}`,
-      sessionTimeoutMs: this.#options.draw.tickMs * 20,
-    });
-    visitor.start();
-    return visitor;
+  #probeClient(node: SimNode): ZooKeeperClient {
+    this.#probeCount += 1;
+    const probe = new ZooKeeperClient(
+      this.#options.tap.wrap(this.#options.checkerNode.host, `judge#${this.#probeCount}`),
+      {
+        connect: `${node.name}:${CLIENT_PORT}`,
+        sessionTimeoutMs: this.#options.draw.tickMs * 20,
+      },
+    );
+    probe.start();
+    return probe;
   }
 
   /** Invariant 2. Kills one client and waits out the session timeouts, running `meanwhile` during the wait. */
-  async calm(meanwhile?: () => Promise<void>): Promise<void> {
+  async checkSessionExpiry(meanwhile?: () => Promise<void>): Promise<void> {
     const { world, draw } = this.#options;
     await world.run({ untilMs: this.#convergedMs + 2000 });
     const [left, ...kept] = this.clients;
@@ -155,7 +158,7 @@ export class ZnodesWork {
     }));
     must(left, "client").kill();
     this.#workers.delete(must(left, "client"));
-    await world.settle(Promise.all(kept.map((node) => this.#worker(node).rest())));
+    await world.settle(Promise.all(kept.map((node) => this.#worker(node).stop())));
     // Abandoned sessions expire within the longest timeout plus a tick. Live clients keep pinging.
     const untilMs =
       Math.max(
@@ -176,7 +179,7 @@ export class ZnodesWork {
   }
 
   /** Closes all clients, calls `restart`, and checks everything that was observed against the final state. */
-  async lastLook({
+  async finalChecks({
     restart,
     staleMsMax,
   }: {
@@ -190,7 +193,7 @@ export class ZnodesWork {
     await world.settle(Promise.all(workers.map((worker) => worker.client.close())));
     restart();
     const dumps = await world.settle(
-      Promise.all(members.map(({ node }) => dump(this.#visitor(node)))),
+      Promise.all(members.map(({ node }) => dump(this.#probeClient(node)))),
       CONVERGE_MS_MAX,
     );
     for (const [index, text] of dumps.entries())
@@ -219,7 +222,9 @@ export class ZnodesWork {
     watches.check(transcripts, model);
     checkSessions(transcripts, model, history);
     checkSyncs(transcripts, staleMsMax);
-    const replies = transcripts.flatMap((transcript) => transcript.heard).filter((heard) => heard.kind === "reply");
+    const replies = transcripts
+      .flatMap((transcript) => transcript.received)
+      .filter((received) => received.kind === "reply");
     for (const { zxid, err } of replies) {
       world.mark(counterOf(zxid));
       world.mark(err);
@@ -280,11 +285,11 @@ async function modeOf(host: Host, member: string): Promise<string> {
 }
 
 /** Dumps the whole tree as one member serves it, and closes the client. */
-async function dump(visitor: ZooKeeperClient): Promise<string> {
-  while (!(await visitor.sync("/")).ok);
+async function dump(probe: ZooKeeperClient): Promise<string> {
+  while (!(await probe.sync("/")).ok);
   const lines: string[] = [];
   const visit = async (path: string): Promise<void> => {
-    const [node, below] = await Promise.all([visitor.getData(path), visitor.getChildren(path)]);
+    const [node, below] = await Promise.all([probe.getData(path), probe.getChildren(path)]);
     if (!node.ok || !below.ok) throw new Violation("equal trees", `${path} can't be read`);
     const { data, stat } = node.value;
     lines.push(`${path} ${data === null ? "null" : data.toString()} ${Object.values(stat).map(String).join(" ")}`);
@@ -295,6 +300,6 @@ async function dump(visitor: ZooKeeperClient): Promise<string> {
     );
   };
   await visit("/");
-  await visitor.close();
+  await probe.close();
   return lines.toSorted().join("\n");
 }

@@ -3,9 +3,9 @@ import { join } from "node:path";
 import { transformSync } from "esbuild";
 import { expect, test } from "vitest";
 import { AMBUSHES } from "../../sim/kafka/faults.ts";
-import { GROUP_MESSAGES } from "../../sim/kafka/group-marks.ts";
+import { GROUP_MESSAGES } from "../../sim/kafka/group-coverage.ts";
 import { GROUP_AMBUSHES } from "../../sim/kafka/groups-work.ts";
-import { DAMAGE_REPORTS, MARKS } from "../../sim/kafka/marks.ts";
+import { DAMAGE_REPORTS, COVERAGE_POINTS } from "../../sim/kafka/log-coverage.ts";
 import { MOVE_AMBUSHES } from "../../sim/kafka/moves-work.ts";
 import { TRANSACTION_AMBUSHES } from "../../sim/kafka/transactions-work.ts";
 import { applyMutation, editsOf, MUTATIONS } from "../../sim/mutations.ts";
@@ -36,7 +36,7 @@ test.each(MUTATIONS.flatMap(editsOf))("the mutation $name applies", (mutation) =
 
 test("brokers log every message that the simulation looks for", () => {
   const compared = Array.from(
-    sources("sim").matchAll(/(?:\.heard\(\s*|\bmessage [!=]== )"([^"]+)"/g),
+    sources("sim").matchAll(/(?:\.logLines\(\s*|\bmessage [!=]== )"([^"]+)"/g),
     ([, text]) => text,
   );
   expect(compared).not.toEqual([]);
@@ -44,7 +44,7 @@ test("brokers log every message that the simulation looks for", () => {
     .map((directory) => sources(directory, (name) => !/\.test\.|testing/.test(name)))
     .join("\n");
   const messages = [
-    ...MARKS,
+    ...COVERAGE_POINTS,
     ...DAMAGE_REPORTS,
     ...GROUP_MESSAGES,
     ...AMBUSHES,

@@ -5,11 +5,11 @@ import { partitionName } from "../../src/kafka/log/files/names.ts";
 import { checkIndexes } from "../../sim/kafka/check-indexes.ts";
 import { checkRead, checkWritten, type FinalLog } from "../../sim/kafka/check-records.ts";
 import { ClusterClient, orUndefined } from "../../sim/kafka/client.ts";
-import { complaintOf } from "../../sim/kafka/convergence.ts";
+import { metadataProblem } from "../../sim/kafka/convergence.ts";
 import { IdempotentProducer, PlainProducer, type ProducerOptions } from "../../sim/kafka/producers.ts";
 import { PartitionReader } from "../../sim/kafka/reader.ts";
 import { checkEqual, endOf, epochEndsOf, recordsOf, storedLogs } from "../../sim/kafka/stored-logs.ts";
-import { makeTopic } from "../../sim/kafka/topic-churn.ts";
+import { ensureTopic } from "../../sim/kafka/topic-churn.ts";
 import { eventually } from "../support/processes.ts";
 import type { ServerCluster } from "./server-cluster.ts";
 
@@ -50,7 +50,7 @@ export class RecordsWorkload {
 
   async begin(): Promise<void> {
     for (const [name, partitions] of Object.entries(PARTITIONS)) {
-      await makeTopic(this.#observer, {
+      await ensureTopic(this.#observer, {
         name,
         partitions,
         replicas: REPLICAS,
@@ -69,7 +69,7 @@ export class RecordsWorkload {
       topic,
       partition,
       retained: false,
-      mayGo: false,
+      mayBeTruncated: false,
       maxWaitMs: 200,
       maxBytes: 100_000,
     });
@@ -122,7 +122,9 @@ export class RecordsWorkload {
       const controllers = new Set(answers.map((answer) => answer?.controllerId));
       complaint = answers
         .map((answer, index) =>
-          answer === undefined ? `broker ${index + 1} does not answer` : complaintOf(answer, index + 1, REPLICAS, true),
+          answer === undefined
+            ? `broker ${index + 1} does not answer`
+            : metadataProblem(answer, index + 1, REPLICAS, true),
         )
         .find((one) => one !== undefined);
       if (complaint === undefined && controllers.size > 1)
@@ -140,7 +142,7 @@ export class RecordsWorkload {
 
   /** Stops the clients once every record is acknowledged and consumed. */
   async stop(): Promise<void> {
-    await Promise.all(this.#producers.map((producer) => producer.rest()));
+    await Promise.all(this.#producers.map((producer) => producer.stop()));
     const wanted = (reader: PartitionReader): number =>
       Math.max(
         0,
@@ -154,7 +156,7 @@ export class RecordsWorkload {
       this.#readers.every((reader) => reader.position >= wanted(reader)),
     );
     await this.#waitForLogEnd();
-    await Promise.all(this.#readers.map((reader) => reader.rest()));
+    await Promise.all(this.#readers.map((reader) => reader.stop()));
     await this.#observer.close();
   }
 
@@ -198,7 +200,7 @@ export class RecordsWorkload {
           this.#readers.find(({ options }) => options.topic === topic && options.partition === partition),
           `reader of ${name}`,
         ),
-        { mayGo: false },
+        { mayBeTruncated: false },
       );
     }
   }

@@ -49,8 +49,8 @@ export class ZnodesWorkload {
         sessionTimeoutMs: SESSION_MS,
         depth: 3,
         pauseMsMax: 15,
-        ballast: 4,
-        written: () => void this.#workers[(index + 1) % CLIENTS]?.look(),
+        largeZnodes: 4,
+        written: () => void this.#workers[(index + 1) % CLIENTS]?.syncAndRead(),
         seen: () => this.#tap.seenBy(name),
       });
     });
@@ -61,13 +61,15 @@ export class ZnodesWorkload {
   }
 
   get answers(): number {
-    return this.#tap.transcripts.reduce((sum, { heard }) => sum + heard.length, 0);
+    return this.#tap.transcripts.reduce((sum, { received }) => sum + received.length, 0);
   }
 
   /** Waits until every client receives responses again. */
   async waitForRecovery(): Promise<void> {
     const heardBy = ({ name }: Worker): number =>
-      this.#tap.transcripts.filter(({ client }) => client === name).reduce((sum, { heard }) => sum + heard.length, 0);
+      this.#tap.transcripts
+        .filter(({ client }) => client === name)
+        .reduce((sum, { received }) => sum + received.length, 0);
     const before = this.#workers.map((worker) => heardBy(worker));
     await eventually("every client of the ensemble is answered", () =>
       this.#workers.every((worker, index) => heardBy(worker) >= (before[index] ?? 0) + 20),
@@ -75,7 +77,7 @@ export class ZnodesWorkload {
   }
 
   async stop(): Promise<void> {
-    await Promise.all(this.#workers.map((worker) => worker.rest()));
+    await Promise.all(this.#workers.map((worker) => worker.stop()));
     await Promise.all(this.#workers.map((worker) => worker.client.close()));
   }
 
@@ -109,7 +111,7 @@ export class ZnodesWorkload {
       history,
       transcripts,
       { reply: (reply, state) => watches.reply(reply, state), transaction: () => undefined },
-      { strangers: true },
+      { untappedSessions: true },
     );
     watches.check(transcripts, model);
     checkSessions(transcripts, model, history);

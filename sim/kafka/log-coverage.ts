@@ -1,4 +1,4 @@
-import type { HeardLine } from "./cluster-world.ts";
+import type { BrokerLogLine } from "./cluster-world.ts";
 
 export const DAMAGE_FOUND = "Found damage in a log; this replica is out of service until it is repaired";
 
@@ -12,7 +12,7 @@ export const DAMAGE_REPORTS: readonly string[] = [
 ];
 
 /** Log messages of rare branches that a set of seeds must cover. */
-export const MARKS = [
+export const COVERAGE_POINTS = [
   "Truncated follower log",
   "Requesting the end offset of an older leader epoch",
   "Follower fenced by a newer leader epoch",
@@ -38,10 +38,10 @@ export const MARKS = [
   "Broker registration was deleted from ZooKeeper; registering again",
 ] as const;
 
-export class Marks {
-  readonly counts = new Map<string, number>(MARKS.map((mark) => [mark, 0]));
+export class LogCoverage {
+  readonly counts = new Map<string, number>(COVERAGE_POINTS.map((point) => [point, 0]));
 
-  hear({ message }: HeardLine): void {
+  record({ message }: BrokerLogLine): void {
     const count = this.counts.get(message);
     if (count !== undefined) this.counts.set(message, count + 1);
   }

@@ -70,9 +70,9 @@ export function planEndMs(plan: readonly Fault[]): number {
 }
 
 /** Schedules one round of faults. `end` cancels everything still pending, including the later steps of a fault. */
-export class Trouble {
+export class FaultInjector {
   /** The number of faults that took effect, by kind. */
-  readonly happened = new Map<string, number>();
+  readonly injected = new Map<string, number>();
   readonly #world: World;
   #over = false;
 
@@ -81,17 +81,17 @@ export class Trouble {
   }
 
   /** `inject` returns whether the fault took effect. */
-  schedule<F extends Fault>(plan: readonly F[], startMs: number, strike: (fault: F) => boolean): void {
+  schedule<F extends Fault>(plan: readonly F[], startMs: number, inject: (fault: F) => boolean): void {
     for (const fault of plan) {
       this.after(startMs + fault.atMs - this.#world.nowMs, () => {
-        if (strike(fault)) this.count(fault.kind);
+        if (inject(fault)) this.count(fault.kind);
       });
     }
   }
 
   /** For a fault that takes effect later than it is scheduled. */
   count(kind: string): void {
-    this.happened.set(kind, (this.happened.get(kind) ?? 0) + 1);
+    this.injected.set(kind, (this.injected.get(kind) ?? 0) + 1);
   }
 
   /** Schedules an action, which is skipped if the round has ended. */

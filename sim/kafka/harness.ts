@@ -7,14 +7,14 @@ import { Violation } from "../zookeeper/violation.ts";
 import { Acknowledged } from "./acknowledged.ts";
 import { LastCopies } from "./check-last-copies.ts";
 import { ClusterClient } from "./client.ts";
-import { ClusterWorld, type ClusterShape, type HeardLine } from "./cluster-world.ts";
+import { ClusterWorld, type ClusterShape, type BrokerLogLine } from "./cluster-world.ts";
 import { Convergence } from "./convergence.ts";
-import type { Scene } from "./faults.ts";
+import type { FaultContext } from "./faults.ts";
 import { Invariants } from "./invariants.ts";
-import { DAMAGE_REPORTS } from "./marks.ts";
+import { DAMAGE_REPORTS } from "./log-coverage.ts";
 import { clientSecurity } from "./security.ts";
 
-export interface StageOptions {
+export interface HarnessOptions {
   readonly seed: string;
   readonly world: Omit<WorldOptions, "seed">;
   readonly shape: ClusterShape;
@@ -38,45 +38,45 @@ const TIMEOUT_MS = 4000;
  * 1. A broker reports damage only if a fault has harmed its disk.
  * 2. No broker reports a restore from backup, since these worlds perform none.
  */
-export class Stage {
+export class Harness {
   readonly world: World;
   readonly cluster: ClusterWorld;
-  readonly judge: SimNode;
-  readonly judgeClient: ClusterClient;
+  readonly checkerNode: SimNode;
+  readonly checkerClient: ClusterClient;
   readonly invariants: Invariants;
   readonly convergence: Convergence;
   readonly acknowledged = new Acknowledged();
   readonly lastCopies: LastCopies;
   readonly tap: ClientTap | undefined;
   /** Called for each line that a broker logs. */
-  readonly hearers: ((line: HeardLine) => void)[] = [];
+  readonly logListeners: ((line: BrokerLogLine) => void)[] = [];
   readonly topics: readonly string[];
   readonly mayBeUnclean: (topic: string) => boolean;
   /** The normal latency of a broker's disk. */
   readonly diskLatencyMs: Range;
-  readonly #print: StageOptions["print"];
+  readonly #print: HarnessOptions["print"];
   readonly #synced: boolean;
-  #ambushes: { readonly message: string; readonly hear: (broker: SimNode) => void }[] = [];
-  #looking = true;
+  #ambushes: { readonly message: string; readonly listener: (broker: SimNode) => void }[] = [];
+  #refreshing = true;
   #clients = 0;
 
-  constructor({ seed, world, shape, topics, mayBeUnclean, synced, print, onEvent, tap }: StageOptions) {
+  constructor({ seed, world, shape, topics, mayBeUnclean, synced, print, onEvent, tap }: HarnessOptions) {
     this.world = new World({
       seed,
       ...world,
       onEvent,
       ...(print && { print }),
-      expected: (failure) => this.cluster.isSick(failure),
+      expected: (failure) => this.cluster.isExpectedDiskFailure(failure),
     });
     this.tap = tap?.(this.world);
     this.cluster = new ClusterWorld(this.world, shape, this.tap);
-    this.cluster.onLine = (line) => this.#hear(line);
-    this.judge = this.world.addNode("judge");
-    this.judgeClient = this.client(this.judge);
-    this.convergence = new Convergence({ cluster: this.cluster, client: this.judgeClient, topics, mayBeUnclean });
+    this.cluster.onLine = (line) => this.#onLogLine(line);
+    this.checkerNode = this.world.addNode("judge");
+    this.checkerClient = this.client(this.checkerNode);
+    this.convergence = new Convergence({ cluster: this.cluster, client: this.checkerClient, topics, mayBeUnclean });
     this.invariants = new Invariants(this.cluster, {
-      lasting: (topic) => topics.includes(topic),
-      keeps: (topic) => !synced && !mayBeUnclean(topic),
+      permanent: (topic) => topics.includes(topic),
+      keepsCommitted: (topic) => !synced && !mayBeUnclean(topic),
     });
     this.lastCopies = new LastCopies(this.cluster, this.acknowledged);
     this.topics = topics;
@@ -105,14 +105,14 @@ export class Stage {
   }
 
   /** Builds the fault injector's view of the cluster, with the targets that the workloads supply. */
-  scene(more: Pick<Scene, "leader" | "coordinator" | "ambushes">): Scene {
+  faultContext(more: Pick<FaultContext, "leader" | "coordinator" | "ambushes">): FaultContext {
     return {
       ...more,
       cluster: this.cluster,
-      controller: () => known(this.judgeClient.controllerId),
+      controller: () => known(this.checkerClient.controllerId),
       topics: this.topics,
       synced: this.#synced,
-      onLine: (message, hear) => this.#ambushes.push({ message, hear }),
+      onLine: (message, listener) => this.#ambushes.push({ message, listener }),
     };
   }
 
@@ -133,31 +133,32 @@ export class Stage {
     this.#print?.(`${this.world.nowMs.toFixed(3)} FAULT ${text}`);
   }
 
-  endLooking(): void {
-    this.#looking = false;
+  stopMetadataRefresh(): void {
+    this.#refreshing = false;
   }
 
   /** Keeps refreshing the topic's metadata, so that faults can target the controller and a leader. */
-  keepKnowing(topic: string): void {
+  startMetadataRefresh(topic: string): void {
     const ask = async (): Promise<void> => {
-      while (this.#looking) {
-        await this.judgeClient.refresh(topic);
-        await this.judgeClient.pause(500);
+      while (this.#refreshing) {
+        await this.checkerClient.refresh(topic);
+        await this.checkerClient.pause(500);
       }
     };
-    ask().catch((error: unknown) => this.judge.host.fail(error as Error));
+    ask().catch((error: unknown) => this.checkerNode.host.fail(error as Error));
   }
 
-  #hear(line: HeardLine): void {
+  #onLogLine(line: BrokerLogLine): void {
     if (DAMAGE_REPORTS.includes(line.message) && !this.cluster.node(line.broker).disk.isHarmed)
       this.fail(
         new Violation("damage has a cause", `broker ${line.broker}: ${line.message} ${JSON.stringify(line.fields)}`),
       );
     if (line.message.includes("was restored from an older copy"))
       this.fail(new Violation("no restore is reported without one", `broker ${line.broker}: ${line.message}`));
-    for (const hear of this.hearers) hear(line);
+    for (const listener of this.logListeners) listener(line);
     const ambush = this.#ambushes.findIndex(({ message }) => message === line.message);
-    if (ambush >= 0) for (const { hear } of this.#ambushes.splice(ambush, 1)) hear(this.cluster.node(line.broker));
+    if (ambush >= 0)
+      for (const { listener } of this.#ambushes.splice(ambush, 1)) listener(this.cluster.node(line.broker));
   }
 }
 

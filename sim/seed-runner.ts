@@ -3,7 +3,7 @@ import { inspect, isDeepStrictEqual } from "node:util";
 import type { TraceEntry } from "../src/host/sim/schedule.ts";
 import { withoutRealWork } from "../src/host/sim/tripwires.ts";
 import { errorCode, toError } from "../src/lib/error.ts";
-import { partOf, type Fault, type PlanPart } from "./trouble.ts";
+import { partOf, type Fault, type PlanPart } from "./fault-plan.ts";
 import { Violation } from "./zookeeper/violation.ts";
 
 /** Which of a seed's planned faults to inject, and for how long to run. */
@@ -24,7 +24,7 @@ export interface RunResult {
 }
 
 /** A world whose faults follow a plan that is drawn in advance. */
-export interface Quarry<Kind extends string = string> {
+export interface WorldDefinition<Kind extends string = string> {
   readonly kinds: readonly Kind[];
   readonly run: (seed: string, options: RunOptions<Kind>) => Promise<RunResult>;
   /** The faults of all rounds, in order. */
@@ -50,7 +50,7 @@ export class Tally {
 }
 
 /** Plain data, so that it can be passed to a child process. */
-export interface HuntOptions<Kind extends string = string> extends PlanPart<Kind> {
+export interface SweepOptions<Kind extends string = string> extends PlanPart<Kind> {
   /** One of WORLDS. */
   readonly world: string;
   readonly minutes: number;
@@ -67,29 +67,29 @@ export interface HuntOptions<Kind extends string = string> extends PlanPart<Kind
 Buffer.poolSize = 256 * 1024;
 
 /** Runs seeds, prints failures, and minimizes failing fault plans. */
-export class Hunter<Kind extends string> {
+export class SeedRunner<Kind extends string> {
   readonly tally = new Tally();
-  readonly #quarry: Quarry<Kind>;
-  readonly #hunt: HuntOptions<Kind>;
+  readonly #world: WorldDefinition<Kind>;
+  readonly #sweepOptions: SweepOptions<Kind>;
   readonly #options: RunOptions<Kind>;
 
-  constructor(quarry: Quarry<Kind>, hunt: HuntOptions<Kind>) {
-    const { minutes, only, without } = hunt;
-    this.#quarry = quarry;
-    this.#hunt = hunt;
+  constructor(definition: WorldDefinition<Kind>, sweepOptions: SweepOptions<Kind>) {
+    const { minutes, only, without } = sweepOptions;
+    this.#world = definition;
+    this.#sweepOptions = sweepOptions;
     this.#options = { minutes, only, ...(without && { without }) };
   }
 
   /** Returns whether the seed failed. */
-  async hunt(seed: string): Promise<boolean> {
+  async runSeed(seed: string): Promise<boolean> {
     const failure = await this.#try(seed);
-    if (failure !== undefined && this.#hunt.shrink) await this.#shrink(seed, failure);
+    if (failure !== undefined && this.#sweepOptions.shrink) await this.#shrink(seed, failure);
     return failure !== undefined;
   }
 
   /** Prints the seed's line, followed by any failure. Undefined if the seed passed. */
   async #try(seed: string): Promise<Error | undefined> {
-    const { twice, verbose, log } = this.#hunt;
+    const { twice, verbose, log } = this.#sweepOptions;
     const print = log ? (line: string) => console.log(line) : undefined;
     const trace: TraceEntry[] = [];
     const result = await this.#attempt(seed, {
@@ -98,17 +98,17 @@ export class Hunter<Kind extends string> {
       onEvent: twice ? (entry) => trace.push(entry) : undefined,
     });
     if (result instanceof Error) {
-      const told =
+      const outcome =
         print === undefined ? await this.#attempt(seed, { ...this.#options, print: () => undefined }) : result;
-      if (!(told instanceof Error)) {
+      if (!(outcome instanceof Error)) {
         console.log(`seed ${seed} FAILED ${result.message}, but passes when it is run again`);
         return new Violation("runs are deterministic", seed);
       }
-      const { stack, cause } = told;
-      console.log(`seed ${seed} FAILED ${stack ?? told.message}${cause instanceof Error ? `\n${cause.stack}` : ""}`);
+      const { stack, cause } = outcome;
+      console.log(`seed ${seed} FAILED ${stack ?? outcome.message}${cause instanceof Error ? `\n${cause.stack}` : ""}`);
       return result;
     }
-    const difference = twice ? await this.#again(seed, trace) : undefined;
+    const difference = twice ? await this.#runAgain(seed, trace) : undefined;
     if (difference !== undefined) {
       console.log(`seed ${seed} FAILED in its second run: ${difference}`);
       return new Violation("runs are deterministic", seed);
@@ -119,10 +119,10 @@ export class Hunter<Kind extends string> {
   }
 
   /** Describes where a second run diverges from the first, or uses a real timer or I/O. Undefined if it does not. */
-  async #again(seed: string, first: readonly TraceEntry[]): Promise<string | undefined> {
+  async #runAgain(seed: string, first: readonly TraceEntry[]): Promise<string | undefined> {
     const second: TraceEntry[] = [];
     const result = await withoutRealWork(() =>
-      this.#quarry.run(seed, { ...this.#options, onEvent: (entry) => second.push(entry) }),
+      this.#world.run(seed, { ...this.#options, onEvent: (entry) => second.push(entry) }),
     ).catch(toError);
     const at = (first.length > second.length ? first : second).findIndex(
       (_, index) => !isDeepStrictEqual(first[index], second[index]),
@@ -133,7 +133,7 @@ export class Hunter<Kind extends string> {
 
   /** Removes ever smaller chunks of the plan for as long as the rest fails in the same way. */
   async #shrink(seed: string, failure: Error): Promise<void> {
-    const plan = this.#quarry.plan(seed, this.#options.minutes ?? 0);
+    const plan = this.#world.plan(seed, this.#options.minutes ?? 0);
     const { only, without = [] } = this.#options;
     let kept = only ?? plan.flatMap(({ kind }, index) => (without.includes(kind) ? [] : [index]));
     for (let size = Math.ceil(kept.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
@@ -145,7 +145,7 @@ export class Hunter<Kind extends string> {
       }
     }
     console.log(`seed ${seed} still fails with --only "${kept.join(",")}". As a scenario for sim/replays.test.ts:\n`);
-    console.log(scenarioOf(this.#hunt, seed, kindOf(failure), partOf(plan, { only: kept })));
+    console.log(scenarioOf(this.#sweepOptions, seed, kindOf(failure), partOf(plan, { only: kept })));
   }
 
   async #attempt(seed: string, options: RunOptions<Kind>): Promise<RunResult | Error> {
@@ -154,7 +154,7 @@ export class Hunter<Kind extends string> {
     // with traces.
     const { stackTraceLimit } = Error;
     Error.stackTraceLimit = options.print === undefined ? 0 : stackTraceLimit;
-    const result = await this.#quarry.run(seed, options).catch(toError);
+    const result = await this.#world.run(seed, options).catch(toError);
     Error.stackTraceLimit = stackTraceLimit;
     if (result instanceof Error) return result;
     const { user, system } = process.cpuUsage(begun);
@@ -169,7 +169,7 @@ export class Hunter<Kind extends string> {
 }
 
 /** The source of a test that replays these faults on this seed's cluster. */
-function scenarioOf({ world, minutes }: HuntOptions, seed: string, rule: string, plan: readonly Fault[]): string {
+function scenarioOf({ world, minutes }: SweepOptions, seed: string, rule: string, plan: readonly Fault[]): string {
   const faults = plan.map(
     (fault) =>
       `    ${inspect(fault, { breakLength: Infinity })

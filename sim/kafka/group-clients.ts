@@ -8,10 +8,10 @@ import { partitionName } from "../../src/kafka/log/files/names.ts";
 import { ErrorCode, errorName } from "../../src/kafka/protocol/error-codes.ts";
 import { offsetCommit } from "../../src/kafka/protocol/messages/offset-commit.ts";
 import { Violation } from "../zookeeper/violation.ts";
-import { Ledger, passing } from "./group-workload.ts";
+import { Ledger, ignoreRetriable } from "./group-workload.ts";
 
 /** A client that uses coordinators without joining a group. It repeats `act` with random pauses until stopped. */
-abstract class Visitor {
+abstract class StandaloneClient {
   readonly client: KafkaClient;
   protected readonly draws: Prng;
   readonly #pauseMsMax: number;
@@ -29,7 +29,7 @@ abstract class Visitor {
     this.#running.catch((error: unknown) => this.client.host.fail(error as Error));
   }
 
-  async rest(): Promise<void> {
+  async stop(): Promise<void> {
     this.#isOver = true;
     await this.#running;
     await this.client.close();
@@ -40,13 +40,13 @@ abstract class Visitor {
   async #run(): Promise<void> {
     while (!this.#isOver) {
       await this.client.pause(this.draws.between(10, this.#pauseMsMax));
-      await passing(this.client, this.act());
+      await ignoreRetriable(this.client, this.act());
     }
   }
 }
 
 /** Commits and fetches offsets for a group without members. */
-export class SimpleCommitter extends Visitor {
+export class SimpleCommitter extends StandaloneClient {
   commits = 0;
   readonly #ledger: Ledger;
   readonly #partitions: readonly TopicPartition[];
@@ -116,7 +116,7 @@ export class SimpleCommitter extends Visitor {
 
 const STATES = new Set(["Empty", "PreparingRebalance", "CompletingRebalance", "Stable"]);
 /** The codes that an admin request may get during faults and rebalances. */
-const MOVING = new Set<number>([
+const EXPECTED_CODES = new Set<number>([
   ErrorCode.NONE,
   ErrorCode.NON_EMPTY_GROUP,
   ErrorCode.GROUP_ID_NOT_FOUND,
@@ -128,29 +128,29 @@ const MOVING = new Set<number>([
 ]);
 
 /** Lists and describes groups, and deletes the groups and offsets that may be deleted. */
-export class GroupVisitor extends Visitor {
+export class GroupAdminClient extends StandaloneClient {
   deleted = 0;
   readonly #admin: GroupAdmin;
   readonly #groups: readonly string[];
-  readonly #mayGo: readonly string[];
-  readonly #offsetsThatMayGo: readonly TopicPartition[];
+  readonly #deletableGroups: readonly string[];
+  readonly #deletableOffsets: readonly TopicPartition[];
 
-  /** `mayGo` names the groups that may be deleted, or have single offsets deleted. */
+  /** `mayBeDeleted` names the groups that may be deleted, or have single offsets deleted. */
   constructor(
     client: KafkaClient,
     draws: Prng,
     options: {
       readonly groups: readonly string[];
-      readonly mayGo: readonly string[];
-      readonly offsetsThatMayGo: readonly TopicPartition[];
+      readonly mayBeDeleted: readonly string[];
+      readonly deletableOffsets: readonly TopicPartition[];
       readonly pauseMsMax: number;
     },
   ) {
     super(client, draws, options.pauseMsMax);
     this.#admin = new GroupAdmin(client);
     this.#groups = options.groups;
-    this.#mayGo = options.mayGo;
-    this.#offsetsThatMayGo = options.offsetsThatMayGo;
+    this.#deletableGroups = options.mayBeDeleted;
+    this.#deletableOffsets = options.deletableOffsets;
   }
 
   protected async act(): Promise<void> {
@@ -171,7 +171,7 @@ export class GroupVisitor extends Visitor {
         return;
       }
       case 2: {
-        const [code = ErrorCode.NONE] = await this.#admin.delete([draws.pick(this.#mayGo)]);
+        const [code = ErrorCode.NONE] = await this.#admin.delete([draws.pick(this.#deletableGroups)]);
         this.#check("DeleteGroups", code);
         if (code === ErrorCode.NONE) this.deleted += 1;
         return;
@@ -183,17 +183,17 @@ export class GroupVisitor extends Visitor {
 
   async #deleteOffset(): Promise<void> {
     try {
-      for (const code of await this.#admin.deleteOffsets(this.draws.pick(this.#mayGo), [
-        this.draws.pick(this.#offsetsThatMayGo),
+      for (const code of await this.#admin.deleteOffsets(this.draws.pick(this.#deletableGroups), [
+        this.draws.pick(this.#deletableOffsets),
       ]))
         this.#check("OffsetDelete", code);
     } catch (error) {
-      const refused = [...MOVING].some((code) => errorName(code) === errorCode(error));
+      const refused = [...EXPECTED_CODES].some((code) => errorName(code) === errorCode(error));
       if (!refused) throw error;
     }
   }
 
   #check(what: string, code: number): void {
-    if (!MOVING.has(code)) throw new Violation("administration", `${what} is answered with ${errorName(code)}`);
+    if (!EXPECTED_CODES.has(code)) throw new Violation("administration", `${what} is answered with ${errorName(code)}`);
   }
 }

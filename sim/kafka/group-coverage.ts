@@ -1,4 +1,4 @@
-import type { HeardLine } from "./cluster-world.ts";
+import type { BrokerLogLine } from "./cluster-world.ts";
 
 /** Log messages of coordinator branches that a set of seeds must cover. */
 export const GROUP_MESSAGES = [
@@ -24,17 +24,17 @@ export const GROUP_MESSAGES = [
 ] as const;
 
 /** The messages, and the coverage points that depend on a message's fields. */
-export const GROUP_MARKS = [
+export const GROUP_COVERAGE_POINTS = [
   ...GROUP_MESSAGES,
   "load with members",
   "unload with waiting members",
   "cleaning that shrank the log",
 ] as const;
 
-export class GroupMarks {
-  readonly #counts = new Map<string, number>(GROUP_MARKS.map((mark) => [mark, 0]));
+export class GroupCoverage {
+  readonly #counts = new Map<string, number>(GROUP_COVERAGE_POINTS.map((point) => [point, 0]));
 
-  hear({ message, fields }: HeardLine): void {
+  record({ message, fields }: BrokerLogLine): void {
     this.#count(message);
     if (message === "Loaded groups" && Number(fields["members"]) > 0) this.#count("load with members");
     if (message === "Compacted log" && fields["shrunk"] === true) this.#count("cleaning that shrank the log");
@@ -46,8 +46,8 @@ export class GroupMarks {
     return Object.fromEntries([...this.#counts].filter(([, count]) => count > 0));
   }
 
-  #count(mark: string): void {
-    const count = this.#counts.get(mark);
-    if (count !== undefined) this.#counts.set(mark, count + 1);
+  #count(point: string): void {
+    const count = this.#counts.get(point);
+    if (count !== undefined) this.#counts.set(point, count + 1);
   }
 }
