@@ -35,3 +35,13 @@ export async function syncFile(disk: Disk, path: string): Promise<void> {
     await file.close();
   }
 }
+
+/** For a small file that a crash may leave empty or stale: neither atomic nor durable. */
+export function writeFileSync(disk: Disk, path: string, content: Buffer): void {
+  const file = disk.openSync(path, "truncate");
+  try {
+    file.writeSync([content], 0);
+  } finally {
+    file.closeSync();
+  }
+}

@@ -91,7 +91,7 @@ test("the APIs refuse invalid entries one by one, and validateOnly changes nothi
     ops: [{ key: "request_percentage", value, remove: false }],
   });
   const invalid = [entry(NaN, "user"), entry(1), entry(1, "group"), entry(1, "user", "user"), entry(1, "user", "ip")];
-  const request = { entries: [...invalid, entry(1, "user")], validateOnly: true };
+  const request = { entries: [...invalid, entry(1, "client-id")], validateOnly: true };
   const { entries } = await cluster.send(1, apis.alterClientQuotas, 0, request);
   expect(entries.map(({ errorCode }) => errorName(errorCode))).toEqual([
     ...invalid.map(() => "INVALID_REQUEST"),

@@ -40,6 +40,13 @@ async function registered(client: ZooKeeperClient, connect: string, protocol: st
   const brokers = found
     .flatMap(({ endpoints }) => endpoints.filter(({ securityProtocol }) => securityProtocol === protocol).slice(0, 1))
     .map(({ host, port }) => ({ host, port }));
+  const offered = new Set(found.flatMap(({ endpoints }) => endpoints.map(({ securityProtocol }) => securityProtocol)));
+  if (brokers.length === 0 && offered.size > 0)
+    throw new OperationalError(
+      "ERR_NO_BROKERS",
+      `no broker with a ${protocol} listener is registered at ${connect}, only ${[...offered].join(" and ")}: ` +
+        "use --bootstrap-server, with --command-config for security.protocol and the login",
+    );
   if (brokers.length === 0)
     throw new OperationalError(
       "ERR_NO_BROKERS",

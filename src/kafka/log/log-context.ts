@@ -57,6 +57,8 @@ export interface LogParts {
   readonly segments: SegmentList;
   readonly epochs: LeaderEpochs;
   readonly gaps: KnownGaps;
+  /** The content of the segment manifest. */
+  readonly manifest: string;
   readonly producers: ProducerState;
   readonly snapshots: SnapshotFiles;
   readonly startOffset: number;

@@ -1,4 +1,4 @@
-import { replaceTextFile } from "../../../host/durable-file.ts";
+import { replaceTextFile, writeFileSync } from "../../../host/durable-file.ts";
 import { assert } from "../../../lib/assert.ts";
 import { toError } from "../../../lib/error.ts";
 import {
@@ -18,6 +18,7 @@ import { fitsSegment } from "../indexes/offset-index.ts";
 import type { LogConfig } from "../log-config.ts";
 import { segmentOptions, type LogContext, type LogParts, type LogPath } from "../log-context.ts";
 import { LEADER_EPOCH_FILE } from "../files/names.ts";
+import { SEGMENT_MANIFEST_FILE, formatSegmentManifest } from "../files/segment-manifest.ts";
 import type { ProducerState } from "../producers/producer-state.ts";
 import { CoalescingWriter } from "../files/coalescing-writer.ts";
 import type { SegmentList } from "../segments/segment-list.ts";
@@ -61,6 +62,7 @@ export class LogAppender {
    * retention had deleted the earlier records.
    */
   #firstSegmentDurable: boolean;
+  #manifest: string;
 
   constructor(context: LogContext, parts: LogParts, hooks: LogAppenderHooks) {
     this.#context = context;
@@ -72,6 +74,7 @@ export class LogAppender {
     this.config = parts.config;
     this.producers = parts.producers;
     this.offset = parts.endOffset;
+    this.#manifest = parts.manifest;
     this.#firstSegmentDurable = parts.endOffset > 0;
     this.queue = new WriteQueue({
       writtenOffset: parts.endOffset,
@@ -189,6 +192,7 @@ export class LogAppender {
     this.producers.endOffset = base;
     this.snapshots.take(this.producers);
     this.addSegment(base, isWritten ? "live" : "pending");
+    this.saveManifest();
     const { active } = this.segments;
     if (!isWritten)
       this.queue.afterWritten(old, (error) => {
@@ -210,6 +214,13 @@ export class LogAppender {
   addSegment(baseOffset: number, stage: "live" | "pending" = "live"): void {
     this.segments.add(Segment.create(segmentOptions(this.#context, this.#directory, this.config, baseOffset), stage));
     this.flusher.newFiles = true;
+  }
+
+  saveManifest(): void {
+    const text = formatSegmentManifest(this.segments.all);
+    if (text === this.#manifest) return;
+    writeFileSync(this.#context.disk, `${this.#directory.path}/${SEGMENT_MANIFEST_FILE}`, Buffer.from(text));
+    this.#manifest = text;
   }
 
   get isSavingEpochs(): boolean {

@@ -1,4 +1,5 @@
 import type { Disk } from "../../../host/disk.ts";
+import { writeFileSync } from "../../../host/durable-file.ts";
 import { readTextFile } from "./checkpoint.ts";
 import { TOPIC_IDENTITY_FILE } from "./names.ts";
 
@@ -21,12 +22,7 @@ export async function readTopicIdentity(disk: Disk, directory: string): Promise<
 
 /** Without an fsync, because a broker does this for thousands of logs. It does so again if the file is lost. */
 export function writeTopicIdentity(disk: Disk, directory: string, { cluster, topic }: TopicIdentity): void {
-  const file = disk.openSync(`${directory}/${TOPIC_IDENTITY_FILE}`, "truncate");
-  try {
-    file.writeSync([Buffer.from(`${cluster} ${topic}\n`)], 0);
-  } finally {
-    file.closeSync();
-  }
+  writeFileSync(disk, `${directory}/${TOPIC_IDENTITY_FILE}`, Buffer.from(`${cluster} ${topic}\n`));
 }
 
 /** Neither this nor the next is true if an identity is unknown, or if the two are from different ensembles. */

@@ -42,7 +42,8 @@ export class Assignments {
 
   /** Takes the partition's logs out of service, and keeps the records. Resolves with false if the disk failed. */
   async setAside(name: string, reason: SetAsideReason): Promise<boolean> {
-    const { current, future } = await this.#store.take(name);
+    while (this.#store.busy.has(name)) await this.#store.busy.get(name);
+    const { current, future } = this.#store.take(name);
     if (future !== undefined)
       await (current === undefined ? this.setAsideLog(future, reason) : this.#store.discard(future));
     return current === undefined || this.setAsideLog(current, reason);

@@ -125,7 +125,9 @@ export class LogManager {
    * reappear at the next startup.
    */
   async delete(topic: string, partition: number): Promise<boolean> {
-    const { future, current } = await this.#store.take(partitionName(topic, partition));
+    const name = partitionName(topic, partition);
+    while (this.#store.busy.has(name)) await this.#store.busy.get(name);
+    const { future, current } = this.#store.take(name);
     const found = [future, current].filter((log) => log !== undefined);
     return (await Promise.all(found.map((log) => this.#store.discard(log)))).every(Boolean);
   }

@@ -151,9 +151,8 @@ export class LogStore {
     return log;
   }
 
-  /** Unregisters the partition's logs, once no repair step or move is using them. */
-  async take(name: string): Promise<{ current: PartitionLog | undefined; future: PartitionLog | undefined }> {
-    while (this.busy.has(name)) await this.busy.get(name);
+  /** Unregisters the partition's logs. They must not be `busy`. */
+  take(name: string): { current: PartitionLog | undefined; future: PartitionLog | undefined } {
     const found = { current: this.current.get(name), future: this.futures.get(name) };
     this.futures.delete(name);
     this.current.delete(name);

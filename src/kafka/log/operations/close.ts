@@ -10,6 +10,7 @@ export async function close(log: LogState): Promise<void> {
     // A log that never had a record has nothing to flush.
     if (log.endOffset > 0 || !log.skipFlushIfEmpty) {
       await flusher.flush(log.endOffset);
+      log.appender.saveManifest();
       const snapshot = snapshots.take(producers);
       if (snapshot !== undefined) await syncFile(log.context.disk, snapshot);
       await log.context.disk.syncDirectory(log.directory.path);

@@ -23,6 +23,7 @@ export async function replaceSegments(
           segments.replace(sources, cleaned);
           log.appender.tail.dropBefore((segments.after(cleaned) ?? segments.active).baseOffset);
           log.deleter.scheduleDeletion(sources, log.appender.config.fileDeleteDelayMs);
+          log.appender.saveManifest();
         },
       });
     }),

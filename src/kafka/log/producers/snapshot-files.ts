@@ -1,4 +1,5 @@
 import { readFileEagerly, type Disk } from "../../../host/disk.ts";
+import { writeFileSync } from "../../../host/durable-file.ts";
 import { segmentFileName } from "../files/names.ts";
 import { decodeSnapshot, encodeSnapshot } from "./producer-snapshot.ts";
 import { isExpired, type ProducerState } from "./producer-state.ts";
@@ -27,12 +28,7 @@ export class SnapshotFiles {
     const offset = state.endOffset;
     if (offset <= this.#lastSnapshotOffset) return undefined;
     const path = this.#path(offset);
-    const file = this.#disk.openSync(path, "truncate");
-    try {
-      file.writeSync([encodeSnapshot(state.producers)], 0);
-    } finally {
-      file.closeSync();
-    }
+    writeFileSync(this.#disk, path, encodeSnapshot(state.producers));
     this.#lastSnapshotOffset = offset;
     this.#offsets = [...this.#offsets.filter((one) => one !== offset), offset].toSorted((a, b) => a - b);
     return path;

@@ -84,6 +84,7 @@ describe.each(POLICIES)("in a %s log that the cleaner has not touched", (policy)
     ["the first segment", /^0+\./, [[0, 3]]],
     ["the first .log file and the epochs", /^0+\.log$|epoch/, [[0, 3]]],
     ["a .log file in the middle", /03\.log$/, [[3, 6]]],
+    ["a segment in the middle", /03\./, [[3, 6]]],
     ["the last .log file", /09\.log$/, [[9, OPEN_END]]],
   ])("loading reports the loss of %s, even without checkpoints", async (_, pattern, holes) => {
     const fixture = fourSegments(policy);
@@ -99,7 +100,7 @@ describe.each(POLICIES)("in a %s log that the cleaner has not touched", (policy)
   test("a read and the checker find a segment that has left no trace", async () => {
     const fixture = fourSegments(policy);
     await fixture.settle(fixture.log.close());
-    remove(fixture, /03\./);
+    remove(fixture, /03\.|manifest/);
     await reopen(fixture);
     const reported = [];
     fixture.log.onCorrupt = (base) => reported.push(base);
@@ -184,7 +185,7 @@ test("the checker finds an aborted transaction that the index lacks, and a check
   );
   expect(await rejected(fixture)).toEqual([]);
   await fixture.settle(fixture.log.close());
-  remove(fixture, /txnindex/);
+  remove(fixture, /txnindex|manifest/);
   await reopen(fixture);
   expect(await rejected(fixture)).toEqual([0]);
   expect(await check(fixture, 0)).toBeUndefined();

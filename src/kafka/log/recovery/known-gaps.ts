@@ -46,6 +46,10 @@ export class KnownGaps {
     this.#lost = lost;
   }
 
+  get compactedBelow(): number {
+    return this.#compactedBelow;
+  }
+
   explains({ from, to }: OffsetRange): boolean {
     return to <= from || to <= this.#compactedBelow || this.#lost.some((lost) => lost.from <= from && to <= lost.to);
   }

@@ -75,6 +75,11 @@ test.each([true, false])(
   },
 );
 
+test("an abort marker whose damage looks like a commit stays an abort", async () => {
+  const damage = (bytes) => [69, 34].forEach((byte) => flip(2 * DATA_BYTES + byte, 1)(bytes));
+  expect(await repaired(false, damage)).toEqual(outcomes(false));
+});
+
 test("a damaged data batch ends no transaction", async () => {
   for (const byte of [9, 22, 26, 50, 60, 70])
     expect([byte, await repaired(false, flip(2 * DATA_BYTES + MARKER_BYTES + byte, 0x20))]).toEqual([

@@ -12,6 +12,8 @@ export interface FileEvidence {
   readonly firstEpochOffset: number | undefined;
   /** The segments that the cleaner left, if nothing has changed them since. */
   readonly cleaned: NonNullable<Compaction["pass"]>["segments"];
+  /** The base offsets in the segment manifest that the cleaner cannot have merged since. */
+  readonly listed: readonly number[];
   sizeOf(baseOffset: number): number;
 }
 
@@ -26,6 +28,8 @@ export function missingSegments(evidence: FileEvidence): OffsetRange[] {
   const present = new Set(bases);
   const lost = new Set([
     ...files.filter((file) => file.kind !== "snapshot" && !present.has(file.offset)).map((file) => file.offset),
+    // Retention and truncation remove segments at either end without updating the manifest.
+    ...evidence.listed.filter((base) => !present.has(base) && base > (bases[0] ?? base) && base < (bases.at(-1) ?? 0)),
     ...cleaned.filter(([base, size]) => !present.has(base) || evidence.sizeOf(base) < size).map(([base]) => base),
   ]);
   if (firstEpochOffset !== undefined && start < (bases[0] ?? OPEN_END)) lost.add(start);

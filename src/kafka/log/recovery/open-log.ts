@@ -13,12 +13,13 @@ import {
   batchProducerId,
 } from "../../records/batch.ts";
 import type { Slots } from "../../../lib/slots.ts";
-import { formatLeaderEpochs, readLeaderEpochs } from "../files/checkpoint.ts";
+import { formatLeaderEpochs, readLeaderEpochs, readTextFile } from "../files/checkpoint.ts";
 import { LeaderEpochs } from "../files/leader-epochs.ts";
 import type { LogConfig } from "../log-config.ts";
 import { segmentOptions, type LogContext, type LogPath } from "../log-context.ts";
 import { PartitionLog } from "../log.ts";
 import { LEADER_EPOCH_FILE, TOPIC_IDENTITY_FILE, segmentFileName, type SegmentFile } from "../files/names.ts";
+import { SEGMENT_MANIFEST_FILE, parseSegmentManifest } from "../files/segment-manifest.ts";
 import { fitsSegment } from "../indexes/offset-index.ts";
 import { replayProducers } from "../producers/producer-replay.ts";
 import { ProducerState } from "../producers/producer-state.ts";
@@ -89,6 +90,7 @@ export function createLog(context: LogContext, options: NewLogOptions): Partitio
     segments: new SegmentList([segment]),
     epochs: new LeaderEpochs(),
     gaps: new KnownGaps(context.disk, directory),
+    manifest: "",
     producers: new ProducerState(),
     snapshots: new SnapshotFiles(context.disk, directory, []),
     startOffset: 0,
@@ -158,6 +160,7 @@ class LogLoader {
   readonly #options: OpenLogOptions;
   readonly #directory: LogPath;
   #gaps: KnownGaps;
+  #manifest: ReadonlyMap<number, number> = new Map();
   /** Of the last batch that recovery has read. */
   #lastEpoch = NO_LEADER_EPOCH;
 
@@ -180,6 +183,9 @@ class LogLoader {
     const epochs = has(LEADER_EPOCH_FILE) ? await readLeaderEpochs(disk, this.#directory.path) : new LeaderEpochs();
     const compaction = has(COMPACTION_FILE) ? await readCompaction(disk, this.#directory.path) : undefined;
     await this.#loadGaps(found, compaction, has(TOPIC_IDENTITY_FILE), missing);
+    const manifestPath = `${this.#directory.path}/${SEGMENT_MANIFEST_FILE}`;
+    const manifest = has(SEGMENT_MANIFEST_FILE) ? await readTextFile(disk, manifestPath) : "";
+    this.#manifest = parseSegmentManifest(manifest);
     const isEmptied = listed.every(({ kind }) => kind !== "log");
     const marked = await this.#markMissingSegments(found, { file, epochs, compaction, isEmptied });
     const clean = this.#options.clean && marked === undefined;
@@ -240,6 +246,7 @@ class LogLoader {
       directory: this.#directory,
       segments,
       epochs,
+      manifest,
       gaps: this.#gaps.including(damage?.holes ?? []),
       producers,
       snapshots,
@@ -286,6 +293,7 @@ class LogLoader {
       startOffset,
       firstEpochOffset: found.epochs.entries[0]?.startOffset,
       cleaned: isPassCurrent ? (pass?.segments ?? []) : [],
+      listed: [...this.#manifest.keys()].filter((base) => damage === undefined && base >= this.#gaps.compactedBelow),
       sizeOf: (offset) => disk.statSync(this.#path({ offset, kind: "log" }))?.size ?? 0,
     }).filter((hole) => !missing.some((lost) => lost.from <= hole.from && hole.to <= lost.to));
     if (found.isEmptied && holes.length === 0) holes.push({ from: startOffset, to: OPEN_END });
@@ -356,11 +364,7 @@ class LogLoader {
       if (kinds.has("txnindex")) await segment.loadTxns();
       if (!kinds.has("timeindex"))
         await (await disk.open(this.#path({ offset: baseOffset, kind: "timeindex" }), "write")).close();
-      const problem = !kinds.has("index")
-        ? "the offset index is missing"
-        : kinds.has("timeindex")
-          ? segment.txns.problem(baseOffset)
-          : "the time index is missing";
+      const problem = indexProblem(segment, kinds, this.#manifest.get(baseOffset) ?? 0);
       if (problem === undefined) continue;
       damaged.push(segment);
       this.#context.log.warn("Rebuilding segment indexes", { log: this.#directory.path, baseOffset, problem });
@@ -529,6 +533,13 @@ class LogLoader {
     snapshots.take(state);
     return state;
   }
+}
+
+function indexProblem(segment: Segment, kinds: ReadonlySet<string>, txnBytesMin: number): string | undefined {
+  if (!kinds.has("index")) return "the offset index is missing";
+  if (!kinds.has("timeindex")) return "the time index is missing";
+  if (segment.txns.table.sizeBytes < txnBytesMin) return "the transaction index is missing or has shrunk";
+  return segment.txns.problem(segment.baseOffset);
 }
 
 interface Rebuild {

@@ -365,15 +365,18 @@ describe("after a clean shutdown, loading", () => {
     }
   });
 
-  test.each([".snapshot", ".timeindex", "leader-epoch-checkpoint"])("rebuilds a missing %s", async (suffix) => {
-    const fixture = filled();
-    const before = await observableState(fixture);
-    await fixture.settle(fixture.log.close());
-    for (const file of fixture.files().keys())
-      if (file.endsWith(suffix)) fixture.node.host.disk.removeSync(`${fixture.directory}/${file}`);
-    await fixture.reopen({ clean: true, recoveryPoint: fixture.log.endOffset });
-    expect(await observableState(fixture)).toEqual(before);
-  });
+  test.each([".snapshot", ".timeindex", ".txnindex", "leader-epoch-checkpoint"])(
+    "rebuilds a missing %s",
+    async (suffix) => {
+      const fixture = filled();
+      const before = await observableState(fixture);
+      await fixture.settle(fixture.log.close());
+      for (const file of fixture.files().keys())
+        if (file.endsWith(suffix)) fixture.node.host.disk.removeSync(`${fixture.directory}/${file}`);
+      await fixture.reopen({ clean: true, recoveryPoint: fixture.log.endOffset });
+      expect(await observableState(fixture)).toEqual(before);
+    },
+  );
 
   test("writes empty snapshots instead of scanning a log that predates leader epochs and producer state", async () => {
     const fixture = filled();

@@ -47,9 +47,11 @@ export async function salvage(context: LogContext, options: SalvageOptions): Pro
   const identified = [...(options.damage.identified ?? [])];
   for (const hole of holes) {
     const markers = await lostMarkers(context, options, hole, survey.cutsOf(hole));
-    if (markers !== undefined) identified.push({ ...hole, markers, isComplete: true });
-    else if (markersIn(options.damage, hole) === undefined)
-      identified.push(await indexedAborts(context, directory, hole));
+    if (markers === undefined && markersIn(options.damage, hole) !== undefined) continue;
+    const indexed = await indexedAborts(context, directory, hole);
+    // The index overrules a marker's bytes, whose type may be what is damaged.
+    const others = markers?.filter((one) => !indexed.markers.some(({ producerId }) => producerId === one.producerId));
+    identified.push(others ? { ...hole, markers: [...indexed.markers, ...others], isComplete: true } : indexed);
   }
   const damage = { ...options.damage, holes, epochs: survey.epochs.entries, ...(identified[0] && { identified }) };
   await writeDamageFile(context.disk, directory, { damage, missing });
