@@ -61,10 +61,10 @@ function appendAll(fixture: LogFixture): void {
   }
 }
 
+/** Without our own file, which Apache Kafka ignores. */
 function files(fixture: LogFixture): Record<string, string> {
-  return Object.fromEntries(
-    [...fixture.files().keys()].map((name) => [name, fixture.content(name).toString("base64")]),
-  );
+  const names = [...fixture.files().keys()].filter((name) => name !== "segment-manifest");
+  return Object.fromEntries(names.map((name) => [name, fixture.content(name).toString("base64")]));
 }
 
 test("the same appends produce the same files as Apache Kafka, byte for byte", async () => {
