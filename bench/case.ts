@@ -38,7 +38,10 @@ export interface Case {
   readonly title: string;
   /** `none`: the case gets `plain` clusters that are not started, and nothing else runs meanwhile. */
   readonly topology: Topology | "none";
-  /** Makes it a core case, and is about its part of the run's time. After the first round, one starts only if it fits. */
+  /**
+   * Makes it a core case, and estimates its share of the run's time. Rounds after the first start only if
+   * they fit.
+   */
   readonly seconds?: number;
   /** By default Apache 2.7.1 and the newest Kafka. */
   readonly peers?: readonly ContestantName[];

@@ -45,9 +45,9 @@ export async function runCase(what: Case, clusters: Clusters, options: RunOption
       await within(limit, task());
     } catch (error) {
       fail(cluster.name, at, error);
-      say(`Last output of ${cluster.name}:\n${cluster.lastWords()}`);
+      say(`Last output of ${cluster.name}:\n${cluster.recentOutput()}`);
       sides.delete(cluster.name);
-      // Whatever state it is in would affect later cases.
+      // The cluster's state could affect later cases.
       await clusters.discard(cluster).catch((another: unknown) => fail(cluster.name, "removal", another));
     }
   };

@@ -1,15 +1,15 @@
 import { readdirSync, readFileSync } from "node:fs";
 import process from "node:process";
 
-/** What Linux counts CPU time in: sysconf(_SC_CLK_TCK), 100 on all its architectures. */
+/** The unit of Linux's CPU times: sysconf(_SC_CLK_TCK), which is 100 on all architectures. */
 const TICKS_PER_SECOND = 100;
 
 interface Stat {
-  /** R, S, D, Z (ended, not yet waited for), … */
+  /** R, S, D, Z (exited but not reaped), … */
   readonly state: string;
   readonly parent: number;
   readonly cpuSeconds: number;
-  /** Of the children that it has waited for. */
+  /** The CPU time of its reaped children. */
   readonly childCpuSeconds: number;
 }
 
@@ -25,7 +25,10 @@ function stat(pid: number): Stat | undefined {
   return ifStillThere(() => parseStat(readFileSync(`/proc/${pid}/stat`, "utf8")));
 }
 
-/** proc(5): pid (comm) state ppid … utime stime cutime cstime, from the 14th on; comm may hold blanks and brackets. */
+/**
+ * proc(5): pid (comm) state ppid …, with utime stime cutime cstime from field 14. comm may contain spaces
+ * and parentheses.
+ */
 export function parseStat(line: string): Stat {
   const fields = line.slice(line.lastIndexOf(")") + 2).split(" ");
   return {
@@ -36,7 +39,7 @@ export function parseStat(line: string): Stat {
   };
 }
 
-/** These processes and all that descend from them. */
+/** These processes and all their descendants. */
 export function processTree(roots: readonly number[]): number[] {
   const children = new Map<number, number[]>();
   for (const name of readdirSync("/proc")) {
@@ -126,7 +129,7 @@ export function cpuMs(pid: number): number {
   return parseStat(readFileSync(`/proc/${pid}/stat`, "utf8")).cpuSeconds * 1000;
 }
 
-/** How many processes could run, averaged over the last minute. */
+/** The one-minute load average. */
 export function loadAverage(): string {
   return readFileSync("/proc/loadavg", "utf8").split(" ")[0] ?? "";
 }

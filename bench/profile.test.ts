@@ -16,7 +16,7 @@ const SCRIPT = `
 
 const profile = profileOf(SCRIPT, { isServer: (pid) => pid === 10, isClient: (pid) => pid >= 30 });
 
-test("each sample belongs to one part, and a worker that the kernel has just started is no client", () => {
+test("each sample belongs to one part, and a new kernel worker is not counted as a client", () => {
   expect(profile.parts).toEqual({
     kernel: 20,
     compiled: 10,
@@ -28,7 +28,7 @@ test("each sample belongs to one part, and a worker that the kernel has just sta
   });
 });
 
-test("the costliest functions are the servers' alone, and one without a name goes by its file", () => {
+test("only the servers' functions are ranked, and an unnamed one is listed under its file", () => {
   expect(profile.costliest).toEqual([
     ["rep_movs_alternative", 20],
     ["crc32.node", 10],

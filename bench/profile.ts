@@ -33,7 +33,7 @@ const RECORD = [
 ];
 const COSTLIEST = 4;
 
-/** Whether perf(1) is there, and may watch the whole machine. */
+/** Whether perf(1) is installed and allowed to profile the whole machine. */
 export async function canProfile(): Promise<boolean> {
   const tried = await run("perf", [...RECORD, "--output=/dev/null", "true"]).catch(() => undefined);
   return tried?.code === 0;
@@ -55,7 +55,7 @@ export async function profiled<T>(
     { name: "perf" },
   );
   try {
-    const pid = Number((await perf.told)["pid"]);
+    const pid = Number((await perf.firstLine)["pid"]);
     const outcome = await task().finally(() => isRunning(pid) && process.kill(pid));
     await perf.result;
     servers.push(...processTree(roots()));

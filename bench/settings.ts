@@ -30,9 +30,10 @@ export function brokerSettings(topology: Topology): Settings {
     "transaction.state.log.replication.factor": replicas,
     "transaction.state.log.min.isr": inSync,
     "group.initial.rebalance.delay.ms": 0,
-    // Deleted topics are to be gone from the disk before the next case begins.
+    // Deleted topics must be gone from the disk before the next case begins.
     "log.segment.delete.delay.ms": 100,
-    // Followers are to fetch a new topic soon. The topologies that measure restarts and failover keep the default.
+    // Followers must start fetching a new topic quickly. The topologies that measure restarts and failover
+    // keep the default.
     ...(topology === "plain" || topology === "apart" ? {} : { "replica.fetch.backoff.ms": 100 }),
     "auto.create.topics.enable": false,
   };
@@ -56,7 +57,7 @@ export const memberSettings: Settings = {
   "4lw.commands.whitelist": "*",
 };
 
-/** As Kafka's own kafka-run-class.sh, kafka-server-start.sh and zookeeper-server-start.sh give them. */
+/** The options that kafka-run-class.sh, kafka-server-start.sh and zookeeper-server-start.sh set. */
 const JVM_PERFORMANCE = [
   "-server",
   "-XX:+UseG1GC",

@@ -38,7 +38,7 @@ export async function createTopic(
   await writeToEveryPartition(contestant.bootstrap, name);
 }
 
-/** Resolves when each broker, asked alone, knows a leader of every partition. */
+/** Resolves when every broker's own metadata shows a leader for every partition. */
 export async function createPartitionsEverywhere(
   contestant: Contestant,
   name: string,

@@ -9,7 +9,10 @@ import { createTopic, deleteTopic } from "./topics.ts";
 /** Exists while a cluster with brokers warms up. */
 export const WARM_TOPIC = "warm";
 
-/** Stays, so that brokers keep their connections to each other. Opening them anew makes both sides recompile. */
+/**
+ * Never deleted, so that brokers keep their connections to each other. Reopening them makes both sides
+ * recompile.
+ */
 const STANDING_TOPIC = "standing";
 
 /** V8's compiler has no threads of its own to watch, and needs about this long. */

@@ -52,8 +52,8 @@ function casesOf(row: WorstRow, path: readonly string[]): [Shape, Sender][] {
 }
 
 /**
- * Requests whose cost depends on what exists. The first makes the broker believe in a large cluster, and so they come
- * last. No znode or log backs those partitions.
+ * Requests whose cost depends on the cluster's size. They run last, because the first one fills the
+ * broker's metadata with partitions that have no znode or log.
  */
 function largeCluster(port: number): (readonly [Api, number, string, Readonly<Record<string, unknown>>])[] {
   const state = { controllerEpoch: 1, leader: 1, leaderEpoch: 0, isr: [1, 2, 3], zkVersion: 0, replicas: [1, 2, 3] };

@@ -16,7 +16,7 @@ const SIZE = 1024;
 /** Holds 1 GB, far more than a broker's own cache. All cases that read from the page cache share it. */
 export const FILLED_TOPIC = "filled";
 
-/** As much as librdkafka takes at a time, so that the brokers are what is measured. */
+/** The same fetch sizes as librdkafka, so that the brokers are the bottleneck. */
 const FETCH = {
   "set.fetch.message.max.bytes": 1_048_576,
   "set.queued.max.messages.kbytes": 262_144,

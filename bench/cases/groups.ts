@@ -8,7 +8,7 @@ const MEMBERS = 10;
 /** Each round uses a new group. */
 let groups = 0;
 
-/** Topology and rounds of both. */
+/** The topology and rounds of both cases. */
 const usual = { topology: "three", rounds: 5, warmups: 1 } as const;
 
 /** Uses our own client on both sides: librdkafka pauses for 0.5 to 2 s when one generation supersedes another. */

@@ -4,7 +4,7 @@ import { scaled } from "../scale.ts";
 
 const PARTITIONS = 1000;
 
-/** By contestant. */
+/** The topics created so far, by contestant. */
 const made = new Map<string, string[]>();
 
 /**

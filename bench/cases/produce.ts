@@ -37,7 +37,10 @@ const largeRequests = { none: largeReplayed("none"), lz4: largeReplayed("lz4"), 
 
 export const smallRequests = { none: smallReplayed("none"), lz4: smallReplayed("lz4"), zstd: smallReplayed("zstd") };
 
-/** A new topic and large batches take paths that the other loads do not, and a JVM that meets them late starts again. */
+/**
+ * A new topic and large batches reach code that the other loads do not, and a JVM that sees them late
+ * recompiles.
+ */
 const shortRound: Load = (contestant) =>
   withTopic(contestant, 12, async (topic) => {
     await drive("replay", { op: "produce", ...burstOf(contestant, topic, 1024), records: scaled(30_000) });

@@ -32,7 +32,7 @@ export const restartCase: Case = {
     contestant.launch();
     await contestant.serving();
     await createTopic(contestant, TOPIC, scaled(PARTITIONS));
-    // One flush of everything is much quicker than the one for each file that a clean stop makes.
+    // One global sync is much faster than the per-file flushes of a clean stop.
     await run("sync", [], { timeoutMs: 120_000 });
     await contestant.stop();
     original = contestant;

@@ -45,7 +45,7 @@ async function startOnce(name: ContestantName, idleMs: number): Promise<Measured
     await sleep(idleMs);
     return { seconds: (atUs - beganUs) / 1e6, idle: memoryMegabytes(contestant.roots) };
   } catch (error) {
-    throw new Error(`${String(error)}\n${contestant.lastWords()}`, { cause: error });
+    throw new Error(`${String(error)}\n${contestant.recentOutput()}`, { cause: error });
   } finally {
     await probe.stop();
     await contestant.discard();

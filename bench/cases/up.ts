@@ -19,7 +19,7 @@ import { retried } from "../topics.ts";
 const NODES = 3;
 const TOPIC = "bench";
 const PARTITIONS = 6;
-/** Of ElectLeaders. */
+/** The election type of ElectLeaders. */
 const PREFERRED = 0;
 const host = realHost({ logLevel: "silent" });
 
@@ -39,7 +39,7 @@ async function timedStart(cluster: Contestant): Promise<Measured> {
   const began = Date.now();
   cluster.launch();
   // Requests would slow the start.
-  await eventually("odradek up is ready", () => cluster.lastWords().includes('"readyMs"'));
+  await eventually("odradek up is ready", () => cluster.recentOutput().includes('"readyMs"'));
   const cpuMs = 1000 * cpuSecondsBetween(new Map(), cpuTimes(cluster.roots));
   await cluster.serving();
   await cluster.stop();

@@ -30,15 +30,15 @@ export interface Contestant {
   serving(): Promise<void>;
   /** Stops cleanly. */
   stop(): Promise<void>;
-  /** As kill -9, all at once. */
+  /** Sends SIGKILL to all processes at once. */
   kill(): Promise<void>;
   /** The index of a broker's process. Throws RangeError if the broker has no process of its own. */
   brokerProcess(id: number): number;
-  /** One process, kill -9: a member of an ensemble, or what `brokerProcess` says. */
+  /** Sends SIGKILL to one process: an ensemble member, or the index that `brokerProcess` returns. */
   killNode(index: number): Promise<void>;
   startNode(index: number): void;
   /** The last output of its processes, for failure messages. */
-  lastWords(): string;
+  recentOutput(): string;
   /** Both clusters must be stopped. */
   copyDataFrom(other: Contestant): Promise<void>;
   /** Kills it and deletes its files. A clean stop would first flush them. */

@@ -22,7 +22,7 @@ import type { Contestant, ContestantName } from "./contestant.ts";
 import { ACL_SETTINGS, authorityFile, tlsSettings } from "./security.ts";
 
 /** Where clusters write their data. It should be on the disk under test. */
-const WORKPLACE = process.env["ODRADEK_BENCH_DIR"] ?? tmpdir();
+const DATA_ROOT = process.env["ODRADEK_BENCH_DIR"] ?? tmpdir();
 
 /** Enough for a JVM to start alongside two others on two cores. */
 const SERVING_MS_MAX = 120_000;
@@ -45,10 +45,10 @@ export async function discardAll(): Promise<void> {
 
 /** Describes what a killed run has left behind and how to remove it; undefined if there is nothing. */
 export function leftBehind(): string | undefined {
-  const directories = readdirSync(WORKPLACE).filter((name) => /^bench-(odradek|apache|kraft|open|other)-/.test(name));
+  const directories = readdirSync(DATA_ROOT).filter((name) => /^bench-(odradek|apache|kraft|open|other)-/.test(name));
   return directories.length === 0
     ? undefined
-    : `an earlier benchmark was killed, or is still running: ${directories.join(", ")} in ${WORKPLACE}. To be rid of it:\n\n    pkill -9 -f '/bench-(odradek|apache|kraft|open|other)-'; rm -r ${WORKPLACE}/bench-{odradek,apache,kraft,open,other}-*`;
+    : `an earlier benchmark was killed, or is still running: ${directories.join(", ")} in ${DATA_ROOT}. To be rid of it:\n\n    pkill -9 -f '/bench-(odradek|apache|kraft|open|other)-'; rm -r ${DATA_ROOT}/bench-{odradek,apache,kraft,open,other}-*`;
 }
 
 interface Command {
@@ -112,7 +112,7 @@ export async function planOdradek(
   return new Deployment({ name, topology, directory, ports, commands: commands[topology] });
 }
 
-/** Apache's: a JVM for each member, one for each broker. */
+/** Apache Kafka 2.7.1: one JVM for each member and one for each broker. */
 export async function planApache(topology: Topology, classPath: string): Promise<Contestant> {
   const { directory, ports } = await layOut("apache", topology);
   const jvm = (kind: keyof typeof jvmOptions, main: string, file: string): Command => ({
@@ -171,7 +171,7 @@ export async function planKraft(topology: Topology, classPath: string): Promise<
   return deployment;
 }
 
-/** Any UUID of Kafka's form. */
+/** Any UUID in Kafka's format. */
 const KRAFT_CLUSTER_ID = "MkU3OEVBNTcwNTJENDM2Qg";
 
 function nodeDirectory(directory: string, index: number): string {
@@ -192,7 +192,7 @@ async function layOut(
   topology: Topology,
   settings: (index: number) => Settings = () => ({}),
 ): Promise<{ directory: string; ports: NodePorts[]; security: Settings }> {
-  const directory = mkdtempSync(join(WORKPLACE, `bench-${name}-${topology}-`));
+  const directory = mkdtempSync(join(DATA_ROOT, `bench-${name}-${topology}-`));
   const ports: NodePorts[] = [];
   for (let index = 0; index < nodesOf(topology); index++)
     ports.push({
@@ -383,7 +383,7 @@ class Deployment implements Contestant {
     await this.#processes[index]?.stop("SIGKILL");
   }
 
-  lastWords(): string {
+  recentOutput(): string {
     return this.#processes.map((each) => each?.output.split("\n").slice(-5).join("\n") ?? "").join("\n---\n");
   }
 

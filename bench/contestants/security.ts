@@ -13,7 +13,7 @@ export function authorityFile(directory: string): string {
   return join(directory, "ca.pem");
 }
 
-/** Makes a certificate, and returns the settings with which brokers use it. */
+/** Creates a certificate, and returns the broker settings that use it. */
 export async function tlsSettings(directory: string): Promise<Settings> {
   const authority = await TestAuthority.create();
   writeFileSync(authorityFile(directory), authority.root.certificate);

@@ -53,7 +53,7 @@ export async function buildDrivers(): Promise<void> {
   await Promise.all((Object.keys(DRIVERS) as Driver[]).map(built));
 }
 
-/** The path of a driver's program, compiled where it is missing or older than its sources. */
+/** The path of a driver's executable. Compiles it if it is missing or older than its sources. */
 export async function built(driver: Driver): Promise<string> {
   const program = join(BUILT, driver);
   const sources = [`${driver}.c`, ...readdirSync(SOURCES).filter((name) => name.endsWith(".h"))].map((name) =>

@@ -1,4 +1,4 @@
-// What the drivers share: key=value arguments, one clock, percentiles, and an end with 1 at any fault.
+// Shared by the drivers: key=value arguments, a clock, percentiles, and exit code 1 on any error.
 #ifndef COMMON_H
 #define COMMON_H
 #include <stdarg.h>
@@ -27,7 +27,7 @@ __attribute__((noreturn, format(printf, 1, 2))) static void fail(const char *for
 static void read_arguments(int count, char **values) {
   arguments_count = count;
   arguments = values;
-  // A benchmark that is cut short leaves no driver behind.
+  // Exit with the parent, so that an aborted benchmark leaves no driver running.
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   for (int i = 1; i < count; i++)
     if (strchr(values[i], '=') == NULL) fail("%s: expected key=value", values[i]);
@@ -55,7 +55,7 @@ static inline long long number_or(const char *key, long long otherwise) {
   return value;
 }
 
-// Microseconds of a clock that all processes of a machine share.
+// Microseconds on a clock that all processes of the machine share.
 static inline uint64_t now_us(void) {
   struct timespec at;
   clock_gettime(CLOCK_MONOTONIC, &at);
@@ -83,7 +83,7 @@ static int compare_samples(const void *a, const void *b) {
 
 static inline void sort_samples(struct samples *all) { qsort(all->values, all->count, sizeof *all->values, compare_samples); }
 
-// Milliseconds, of sorted samples, by nearest rank.
+// The nearest-rank percentile of sorted samples, in milliseconds.
 static inline double percentile(const struct samples *all, double share) {
   if (all->count == 0) return 0;
   size_t rank = (size_t)(share * (double)all->count + 0.999999);
@@ -92,7 +92,7 @@ static inline double percentile(const struct samples *all, double share) {
   return all->values[rank] / 1000.0;
 }
 
-// Text of which half are words that come again and again, the other half random letters; the same for each run.
+// Deterministic text that is half repeated words and half random letters.
 static inline char *make_text(size_t bytes) {
   static const char *words[] = {"order", "customer", "payment", "shipped", "warehouse", "quantity", "address", "created"};
   char *text = malloc(bytes + 64);

@@ -1,5 +1,5 @@
-// Holds open= connections, dealt out to the brokers of bootstrap=, and asks for the versions of the APIs on each of them
-// once in every= ms. Says "ready" when all have been answered, and goes on until it is killed.
+// Holds open= connections, spread over the brokers of bootstrap=, and sends ApiVersions on each once per
+// every= ms. Prints "ready" when all have had a response, and runs until it is killed.
 #include "common.h"
 #include <arpa/inet.h>
 #include <errno.h>
@@ -15,9 +15,9 @@ static const uint8_t request[] = {0, 0, 0, 15, 0, 18, 0, 0, 0, 0, 0, 7, 0, 5, 'b
 
 struct connection {
   int fd;
-  // When, where the answer is still to come.
+  // When the pending request was sent; 0 if there is none.
   uint64_t asked;
-  // Of the answer under way: bytes still to come, and how many of its four bytes of length are there.
+  // The response being read: bytes remaining, and how many of its four length bytes have arrived.
   uint32_t left, length_bytes;
 };
 
@@ -67,13 +67,14 @@ int main(int count, char **values) {
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = all[i]};
     if (epoll_ctl(epoll, EPOLL_CTL_ADD, all[i]->fd, &event) != 0) fail("epoll: %s", strerror(errno));
   }
-  // Dealt out over the interval, so that they do not all ask at once.
+  // Spread the requests over the interval, so that they are not all sent at once.
   uint64_t began = now_us(), asked = 0;
   for (int said = 0;;) {
     uint64_t due = (now_us() - began) * (uint64_t)open / ((uint64_t)every * 1000);
     for (; asked < due; asked++) {
       struct connection *next = all[asked % (uint64_t)open];
-      // Its turn passes: a broker that is slow to answer is not asked the more.
+      // Skip a connection whose response is still pending, so that requests do not pile up on a slow
+      // broker.
       if (next->asked == 0) ask(next);
       else if (now_us() - next->asked > SILENCE_US) fail("a connection had no answer for 30 s");
     }

@@ -1,5 +1,5 @@
-// Consumes records= of a topic with consumers= threads, each with its share of the partitions. The clock runs from the
-// first record that comes.
+// Consumes records= of a topic with consumers= threads, which divide the partitions. Timing starts at the
+// first record.
 #include "kafka.h"
 #include <pthread.h>
 
@@ -54,7 +54,7 @@ int main(int count, char **values) {
   for (int i = 0; i < consumers; i++) pthread_join(threads[i], NULL);
   double took = (double)(now_us() - first_us) / 1e6;
   printf("{\"records\":%llu,\"bytes\":%llu,\"seconds\":%.6f,\"megabytesPerSecond\":%.3f}\n", (unsigned long long)received, (unsigned long long)bytes, took, (double)bytes / took / 1e6);
-  // Closing a client that has fetched much takes a while, and proves nothing here.
+  // Closing a client that has fetched a lot is slow, and is not part of the measurement.
   fflush(stdout);
   _exit(0);
 }

@@ -1,5 +1,5 @@
-// members= consumers of one group in one process: how long until each has its share, and, when one has left, until the
-// rest has it again; then commits= commits, one after the other.
+// Runs members= consumers of one group in one process. Times the first assignment, the rebalance after one
+// member leaves, and then commits= sequential offset commits.
 #include "kafka.h"
 #include <pthread.h>
 

@@ -42,7 +42,7 @@ async function java(main: string, args: readonly string[]): Promise<string> {
   return stdout;
 }
 
-/** kafka-producer-perf-test.sh's own class, as fast as it can. */
+/** Runs the class behind kafka-producer-perf-test.sh without throttling. */
 export async function javaProduce({
   bootstrap,
   topic,
@@ -84,7 +84,7 @@ export function parseProducer(
   };
 }
 
-/** kafka-consumer-perf-test.sh's own class, in a group of its own. */
+/** Runs the class behind kafka-consumer-perf-test.sh with a new group. */
 export async function javaConsume({ bootstrap, topic, records }: Order): Promise<Printed> {
   return parseConsumer(
     await java("kafka.tools.ConsumerPerformance", [

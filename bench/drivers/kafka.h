@@ -1,4 +1,4 @@
-// What the drivers on librdkafka share.
+// Shared by the drivers that use librdkafka.
 #ifndef KAFKA_H
 #define KAFKA_H
 #include "common.h"
@@ -45,7 +45,7 @@ static inline int partitions_of(rd_kafka_t *client, const char *topic) {
   return count;
 }
 
-// Assigns every partition p with p % of == which, from its begin or from its present end.
+// Assigns every partition p with p % of == which, starting at its beginning or at its current end.
 static inline void assign(rd_kafka_t *client, const char *topic, int which, int of, int from_end) {
   int count = partitions_of(client, topic);
   rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(count);
@@ -60,7 +60,7 @@ static inline void assign(rd_kafka_t *client, const char *topic, int which, int 
   rd_kafka_topic_partition_list_destroy(list);
 }
 
-// Something that can't be put right ends the driver; what librdkafka retries by itself does not.
+// Exits on errors that cannot be recovered from, but not on those that librdkafka retries.
 static inline void on_error(rd_kafka_t *client, int error, const char *reason, void *opaque) {
   (void)opaque;
   if (error == RD_KAFKA_RESP_ERR__FATAL || rd_kafka_fatal_error(client, NULL, 0)) fail("fatal: %s", reason);

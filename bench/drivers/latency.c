@@ -1,5 +1,5 @@
-// A producer and a consumer in one process: from a record's hand-over to its arrival, at a rate. The first warmup=
-// seconds do not count.
+// Measures end-to-end latency at a fixed rate, with a producer and a consumer in one process. The first
+// warmup= seconds are not counted.
 #include "kafka.h"
 #include <pthread.h>
 #include <sys/prctl.h>
@@ -52,7 +52,7 @@ int main(int count, char **values) {
   conf = configuration();
   set(conf, "acks", text_or("acks", "all"));
   set(conf, "linger.ms", text_or("linger", "0"));
-  // Brokers that are slower than the rate show it by their delays.
+  // A large queue, so that brokers that cannot keep up show as latency.
   set(conf, "queue.buffering.max.messages", "10000000");
   rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
   rd_kafka_conf_set_error_cb(conf, on_error);
@@ -63,7 +63,7 @@ int main(int count, char **values) {
   pthread_t thread;
   pthread_create(&thread, NULL, consume, consumer);
   char *text = make_text(size);
-  // A thread's sleep is up to 50 us longer than asked for otherwise, and this one would have to wait awake.
+  // With the default timer slack a sleep overruns by up to 50 us, and this thread would have to busy-wait.
   prctl(PR_SET_TIMERSLACK, 1000);
   uint64_t began = now_us();
   for (uint64_t number = 0; number < wanted; number++) {
@@ -72,7 +72,7 @@ int main(int count, char **values) {
       rd_kafka_poll(producer, 0);
       if (due - now > 40) usleep((useconds_t)(due - now - 20));
     }
-    // By the moment when it was due: a driver that falls behind must not hide the delay.
+    // Stamp the scheduled send time, so that a driver that falls behind does not hide the delay.
     memcpy(text, &due, 8);
     memcpy(text + 8, &number, 8);
     if (rd_kafka_produce(topic, (int32_t)(number % (unsigned)partitions), RD_KAFKA_MSG_F_COPY, text, size, NULL, 0, NULL) == -1) fail("produce: %s", rd_kafka_err2str(rd_kafka_last_error()));

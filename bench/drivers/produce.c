@@ -1,5 +1,5 @@
-// Produces for seconds= or records=, whichever ends first, as fast as it can or rate= records a second, and prints what
-// was acknowledged.
+// Produces for seconds= or until records=, whichever comes first, at full speed or at rate= records a
+// second. Prints what was acknowledged.
 #include "kafka.h"
 
 #define SAMPLE_EVERY 32
@@ -33,14 +33,14 @@ int main(int count, char **values) {
   rd_kafka_conf_set_error_cb(conf, on_error);
   rd_kafka_t *client = start(RD_KAFKA_PRODUCER, conf);
   rd_kafka_topic_t *topic = rd_kafka_topic_new(client, text_of("topic"), NULL);
-  // Connected, and told who leads, before the clock runs.
+  // Connect and find the leaders before timing starts.
   int partitions = partitions_of(client, text_of("topic"));
   char *text = make_text(text_bytes + size);
 
   uint32_t state = 88172645u;
   uint64_t sent = 0, began = now_us(), until = began + (uint64_t)seconds * 1000000;
   while ((records == 0 || sent < (uint64_t)records) && (seconds == 0 || sent % 64 != 0 || now_us() < until)) {
-    // What is due by then goes together: a client that waits for each record by itself would take a core of its own.
+    // Send all records that are due together: waiting for each one separately would take a whole core.
     if (rate > 0 && now_us() < began + sent * 1000000 / (uint64_t)rate) {
       rd_kafka_poll(client, 1);
       continue;

@@ -74,7 +74,7 @@ class Member {
     }
   }
 
-  /** The next heartbeat is due now. */
+  /** Sends the next heartbeat immediately. */
   beat(): void {
     this.#wake();
   }

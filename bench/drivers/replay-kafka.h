@@ -257,7 +257,7 @@ struct fetched {
   int64_t session, partitions;
 };
 
-// A partition that has been read to its end goes on at `after_end`.
+// A partition that has been read to its end continues at `after_end`.
 static struct fetched fetch_once(struct lane *lane, int64_t after_end) {
   struct connection *from = lane->connection;
   send_bytes(from, lane->request.bytes, lane->request.length);

@@ -175,7 +175,7 @@ static void read_replies(struct load *load, int count) {
   }
 }
 
-// Refills the window in one write whenever half of it is answered.
+// Refills the window in one write whenever half of its replies have arrived.
 static void *pipeline(void *load) {
   int half = (window + 1) / 2;
   send_requests(load, window);

@@ -11,16 +11,16 @@ export type Printed = Readonly<Record<string, number>>;
 
 /** A running driver. */
 export interface Running {
-  /** Resolves when it has said that it is ready. */
+  /** Resolves when the driver prints that it is ready. */
   readonly ready: Promise<void>;
-  /** The first line of JSON, as soon as it comes. */
-  readonly told: Promise<Readonly<Record<string, unknown>>>;
+  /** The first line of JSON, as soon as it is printed. */
+  readonly firstLine: Promise<Readonly<Record<string, unknown>>>;
   /** The last line of JSON, after the driver exits. Rejects with its output if it failed. */
   readonly result: Promise<Printed>;
   stop(): Promise<void>;
 }
 
-/** No driver takes longer by itself. */
+/** A driver that runs longer is stuck. */
 const DRIVER_MS_MAX = 300_000;
 
 export async function startDriver(driver: Driver, given: Arguments): Promise<Running> {
@@ -48,12 +48,12 @@ export async function driveOurs(program: "rebalance", given: Arguments): Promise
 export function startProgram(command: string, args: readonly string[], { name }: { readonly name: string }): Running {
   let printed: Printed | undefined;
   let isReady: () => void = () => undefined;
-  let isTold: (what: Readonly<Record<string, unknown>>) => void = () => undefined;
-  const told = new Promise<Readonly<Record<string, unknown>>>((resolve) => (isTold = resolve));
+  let resolveFirstLine: (what: Readonly<Record<string, unknown>>) => void = () => undefined;
+  const firstLine = new Promise<Readonly<Record<string, unknown>>>((resolve) => (resolveFirstLine = resolve));
   const ready = new Promise<void>((resolve) => (isReady = resolve));
   const server = new ServerProcess(command, args, {
     onLine: (line) => {
-      if (line.startsWith("{")) isTold((printed = JSON.parse(line) as Printed));
+      if (line.startsWith("{")) resolveFirstLine((printed = JSON.parse(line) as Printed));
       else if (line === "ready") isReady();
     },
   });
@@ -72,7 +72,7 @@ export function startProgram(command: string, args: readonly string[], { name }:
   });
   const running = {
     ready: Promise.race([ready, result.then(() => undefined)]),
-    told: Promise.race([told, result]),
+    firstLine: Promise.race([firstLine, result]),
     result,
   };
   // A caller that awaits one of these sees the failure there. One that awaits none has stopped the driver.

@@ -1,4 +1,5 @@
-// Touches as much of the free memory as is asked for and gives it back: a virtual machine may have lent it to its host.
+// Touches the requested amount of free memory and releases it, because a virtual machine may have returned
+// those pages to its host.
 #include "common.h"
 #include <sys/mman.h>
 
@@ -12,7 +13,7 @@ static long long free_bytes(void) {
   return kilobytes * 1024;
 }
 
-// What is left to everybody else meanwhile.
+// Memory left free for other processes.
 #define RESERVE_BYTES (1LL << 30)
 #define PAGE_BYTES 4096
 
@@ -24,7 +25,7 @@ int main(int count, char **values) {
   if (bytes > 0) {
     char *memory = mmap(NULL, (size_t)bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (memory == MAP_FAILED) fail("mmap of %lld bytes failed", bytes);
-    // In large pages it takes a tenth of a second a GB where the memory is there.
+    // With huge pages, resident memory takes 0.1 s per GB to touch.
     madvise(memory, (size_t)bytes, MADV_HUGEPAGE);
     for (long long at = 0; at < bytes; at += PAGE_BYTES) memory[at] = 1;
   }

@@ -1,4 +1,5 @@
-// Waits until a record with acks=all is taken, from before the cluster is there: makes the topic where it is missing.
+// Starts before the cluster does, creates the topic if needed, and waits until an acks=all record is
+// acknowledged.
 #include "kafka.h"
 
 static int delivered;
@@ -42,7 +43,8 @@ static int brokers_known(rd_kafka_t *client) {
   return known;
 }
 
-// The client looks for the leader of a new topic once a second; a question of its own is answered now, and remembered.
+// librdkafka looks for a new topic's leader only once a second. An explicit metadata request is immediate,
+// and is cached.
 static int leader_known(rd_kafka_t *client, rd_kafka_topic_t *topic) {
   const struct rd_kafka_metadata *metadata;
   if (rd_kafka_metadata(client, 0, topic, &metadata, 100) != RD_KAFKA_RESP_ERR_NO_ERROR) return usleep(5000), 0;
@@ -67,17 +69,18 @@ int main(int count, char **values) {
   set(conf, "message.timeout.ms", "120000");
   rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
   rd_kafka_t *client = start(RD_KAFKA_PRODUCER, conf);
-  // A request for the controller that begins before there is one looks for it only now and then.
+  // An admin request that starts before there is a controller polls for one only rarely.
   while (brokers_known(client) < replicas)
     if (now_us() > limit) fail("fewer than %d brokers", replicas);
   rd_kafka_resp_err_t error;
-  // Until enough brokers are there the controller refuses it; any other end is tried again just so.
+  // The controller rejects the topic until enough brokers have registered. Any other error is retried too.
   while ((error = create(client, topic, replicas)) && error != RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS) {
     if (now_us() > limit) fail("no topic: %s", rd_kafka_err2str(error));
     usleep(10000);
   }
   rd_kafka_topic_t *handle = rd_kafka_topic_new(client, topic, NULL);
-  // A broker that has not heard of the topic, or of another broker, makes the client give the record back, or not take it.
+  // While a broker does not know the topic or another broker, the client rejects the record or fails its
+  // delivery.
   while (!delivered) {
     while (!leader_known(client, handle))
       if (now_us() > limit) fail("no leader of %s", topic);
@@ -86,7 +89,7 @@ int main(int count, char **values) {
     if (refused) usleep(5000);
     if (!delivered && now_us() > limit) fail("record not acknowledged: %s", rd_kafka_err2str(refused));
   }
-  // Of the clock that Node's performance.now() and process.hrtime() count by.
+  // On the clock that Node's performance.now() and process.hrtime() use.
   printf("{\"atUs\":%llu}\n", (unsigned long long)now_us());
   fflush(stdout);
   _exit(0);

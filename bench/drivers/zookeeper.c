@@ -1,7 +1,7 @@
-// Drives an ensemble through ZooKeeper's C client, the one without threads: op=create, set or get, inflight= of them over
-// connections=, count= in all; op=gap creates one after another for seconds= and prints the longest time without one, over
-// losses of the connection. (The client with threads wakes one of them for each request, which costs more than most
-// requests cost a member.)
+// Drives an ensemble with ZooKeeper's single-threaded C client. op=create, set or get sends count= requests
+// over connections=, with inflight= at a time. op=gap sends sequential creates for seconds=, across
+// connection losses, and prints the longest gap between two successes. (The multi-threaded client wakes a
+// thread for each request, which costs more than most requests cost a member.)
 #include "common.h"
 #include <poll.h>
 #include <zookeeper/zookeeper.h>
@@ -23,14 +23,14 @@ static int handles_count;
 static unsigned long long count_wanted, issued, done;
 static struct samples delays;
 
-// Lets all connections read and write what they can, and waits for that.
+// One turn of the event loop: waits for I/O, then reads and writes on every ready connection.
 static void turn(void) {
   struct pollfd polled[CONNECTIONS_MAX];
   int wait_ms = WAIT_MS_MAX;
   for (int i = 0; i < handles_count; i++) {
     int fd = -1, interest = 0;
     struct timeval until = {0, 0};
-    // An error is told to whoever waits for an answer, and the client connects anew.
+    // On an error the client fails the pending requests and reconnects.
     zookeeper_interest(handles[i], &fd, &interest, &until);
     int ms = (int)(until.tv_sec * 1000 + until.tv_usec / 1000);
     if (fd >= 0 && ms < wait_ms) wait_ms = ms;
@@ -87,7 +87,7 @@ static void issue(struct request *request) {
 static zhandle_t *connect_to(const char *servers) {
   zhandle_t *handle = zookeeper_init(servers, NULL, 10000, NULL, NULL, 0);
   if (handle == NULL) fail("no handle for %s", servers);
-  // It would resolve all names anew at each turn.
+  // Otherwise the client resolves all host names again on every turn.
   zoo_set_servers_resolution_delay(handle, -1);
   handles[handles_count++] = handle;
   for (uint64_t limit = now_us() + 30000000; zoo_state(handle) != ZOO_CONNECTED_STATE; turn())
@@ -102,7 +102,7 @@ static void on_answer(int code, const char *value, const void *answer) {
   *(int *)answer = code;
 }
 
-// Of one create, once it is answered or its connection lost.
+// Returns the result of one create, after its response or a connection loss.
 static int create(zhandle_t *handle, const char *path) {
   int answer = PENDING;
   int code = zoo_acreate(handle, path, data, size, &ZOO_OPEN_ACL_UNSAFE, 0, on_answer, &answer);
@@ -167,7 +167,7 @@ int main(int count, char **values) {
     fflush(stdout);
     _exit(0);
   }
-  // connect= names members, one after another for each connection, so that every member has its share.
+  // Assign the members of connect= to the connections in turn, to spread the load evenly.
   char *members = strdup(text_of("connect")), *member[CONNECTIONS_MAX];
   int known = 0, synced = 0;
   for (char *name = strtok(members, ","); name != NULL && known < CONNECTIONS_MAX; name = strtok(NULL, ",")) member[known++] = name;
@@ -180,7 +180,7 @@ int main(int count, char **values) {
       create_or_fail(handles[0], path);
     }
   }
-  // Every member has them by then.
+  // After this, every member has the znodes.
   for (int i = 0; i < connections; i++)
     if (zoo_async(handles[i], root, on_synced, &synced) != ZOK) fail("sync");
   while (synced < connections) turn();

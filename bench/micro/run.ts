@@ -19,7 +19,7 @@ import { RecordWork } from "../../src/kafka/log/work/record-work.ts";
 import { TaskGroup } from "../../src/lib/task-group.ts";
 import { addAuthorization } from "./authorization.ts";
 
-/** The versions that librdkafka and brokers of 2.7.1 speak. */
+/** The versions that librdkafka and Kafka 2.7.1 brokers use. */
 const PRODUCE_VERSION = 7;
 const FETCH_VERSION = 11;
 

@@ -47,7 +47,7 @@ export interface ConsoleUnderTest {
   readonly ready: Ready;
   readonly directory: string;
   readonly browser: Browser;
-  /** For arranging and checking, beside the console. */
+  /** Sets up and checks state without going through the console. */
   readonly admin: Admin;
   open(path: string): Promise<Page>;
 }

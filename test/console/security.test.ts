@@ -38,7 +38,7 @@ function propertiesOf(user: string, password: string): Record<string, string> {
   };
 }
 
-/** What a new client of this user gets when it describes the topic `orders`. */
+/** The result of describing the topic `orders` as this user, with a new client. */
 async function outcomeOf(user: string, password: string): Promise<string> {
   const { host } = c.admin.client;
   const security = await clientSecurityOf(host, new Map(Object.entries(propertiesOf(user, password))));
@@ -103,7 +103,7 @@ test("a session serves a new tab, its streams and its downloads, without a cooki
   expect(await page.context().cookies()).toEqual([]);
 });
 
-test("a user, its ACLs and its quota hold for a client until they are removed", async () => {
+test("a user, its ACLs and its quota apply to a client until they are removed", async () => {
   const user = "<b>alice";
   const page = await signIn(await c.open("/users"));
   const dialog = page.getByRole("dialog");

@@ -95,7 +95,7 @@ describe("routes", () => {
     expect(await outcome(request("POST /api/fail", {}, "{}".padEnd(BODY_BYTES_MAX + 1)))).toBe("413 ERR_INPUT");
   });
 
-  test("a stream makes events only as they are read, and ends with its reader", async () => {
+  test("a stream produces events only as they are read, and ends with its reader", async () => {
     const reader = (await request("GET /api/ticks")).body!.getReader();
     for (let frame = 0; frame < 4; frame++) await reader.read();
     await new Promise((done) => setImmediate(done));

@@ -200,7 +200,7 @@ test("shows a group's members and lag, resets its offsets after a preview, and d
   await sees("No groups yet");
 });
 
-test("shows who holds back a partition, and aborts the transaction", async () => {
+test("shows which transaction blocks a partition, and aborts it", async () => {
   await fill("ledger", 40, 2);
   const writer = new TransactionalProducer(app.admin.client, {
     ...PRODUCING,

@@ -4,7 +4,7 @@ import { join, resolve } from "node:path";
 import process from "node:process";
 import { afterAll, expect, test } from "vitest";
 
-/** dist/bundle: each program as one file, with what V8 has compiled of it beside it. */
+/** Tests dist/bundle, which has one file for each program, plus its V8 code cache. */
 
 const dist = resolve(import.meta.dirname, "../../dist");
 // Within dist, so that the packages are found.
@@ -12,14 +12,14 @@ const copy = mkdtempSync(join(dist, "bundle-"));
 afterAll(() => rmSync(copy, { recursive: true }));
 
 test.each([
-  ["nothing", undefined],
-  ["noise", (kept: Buffer) => Buffer.alloc(kept.length, 7)],
-  ["half of it", (kept: Buffer) => kept.subarray(0, kept.length / 2)],
+  ["no file", undefined],
+  ["garbage", (kept: Buffer) => Buffer.alloc(kept.length, 7)],
+  ["a truncated file", (kept: Buffer) => kept.subarray(0, kept.length / 2)],
   [
-    "another version's",
+    "a file of another V8 version",
     (kept: Buffer) => Buffer.concat([kept.subarray(0, 4), Buffer.from([1, 2, 3, 4]), kept.subarray(8)]),
   ],
-] as const)("a program runs where %s is kept of its compilation", (_name, spoil) => {
+] as const)("a program runs with %s as its code cache", (_name, spoil) => {
   rmSync(copy, { recursive: true });
   cpSync(join(dist, "bundle"), copy, {
     recursive: true,

@@ -10,7 +10,7 @@ test("in the journal, a server's warnings and its failure to start are text with
   const directory = mkdtempSync(join(tmpdir(), "odradek-journal-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const [config, journal] = [join(directory, "zoo.cfg"), join(directory, "journal")];
-  // The config file is in the place of the data directory's parent.
+  // The data directory's parent is a regular file, so the start fails.
   writeFileSync(
     config,
     `dataDir=${directory}\ndataLogDir=${config}/log\nclientPort=2181\nclientPortAddress=127.0.0.1\nnoSuchKey=1\n`,

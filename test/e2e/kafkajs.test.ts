@@ -39,7 +39,7 @@ describe("kafkajs on our broker on our ZooKeeper member", () => {
       .toSorted((a, b) => a.partition - b.partition)
       .map(({ low, high }) => `${low}-${high}`);
 
-  test("a topic is made, described, listed and deleted", async () => {
+  test("a topic is created, described, listed and deleted", async () => {
     expect(
       await admin.createTopics({
         topics: [{ topic: "made", numPartitions: 3, configEntries: [{ name: "retention.ms", value: "1000" }] }],
@@ -61,7 +61,7 @@ describe("kafkajs on our broker on our ZooKeeper member", () => {
     });
   });
 
-  test("what is produced stands in its partitions, with acks all, idempotent and compressed too", async () => {
+  test("records are stored in their partitions with acks=all, idempotence and compression", async () => {
     await admin.createTopics({ topics: [{ topic: "produced", numPartitions: 2 }] });
     const producer = kafka.producer({ idempotent: true, maxInFlightRequests: 1 });
     await producer.connect();

@@ -6,7 +6,7 @@ import { startOurZooKeeper } from "../support/zookeeper-member.ts";
 
 const SCRIPT = resolve(import.meta.dirname, "../../bin/kafka-server-start.sh");
 
-test("kafka-server-start.sh -daemon takes --override over what the file says, and prints to LOG_DIR/kafkaServer.out", async () => {
+test("kafka-server-start.sh -daemon applies --override to the file's settings, and logs to LOG_DIR/kafkaServer.out", async () => {
   const zookeeper = await startOurZooKeeper();
   const place = temporaryDirectory();
   const { path } = place;
@@ -46,7 +46,7 @@ test("kafka-server-start.sh -daemon takes --override over what the file says, an
   }
 });
 
-test("kafka-server-start.sh refuses words and overrides that it can't read, with 1", async () => {
+test("kafka-server-start.sh exits with 1 on invalid arguments and overrides", async () => {
   expect(await run(SCRIPT, [])).toMatchObject({ code: 1, stdout: "" });
   expect(await run(SCRIPT, ["/nowhere/server.properties"])).toMatchObject({
     code: 1,

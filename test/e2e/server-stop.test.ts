@@ -6,7 +6,10 @@ import { join, resolve } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { childEnvironment, eventually, run, temporaryDirectory, type Finished } from "../support/processes.ts";
 
-/** Processes stand for servers here, under a class that nothing else on this machine has: it may run others that are none of ours. */
+/**
+ * Dummy processes act as servers. They use a unique class name, so that the script cannot stop real servers
+ * on this machine.
+ */
 
 const BIN = resolve(import.meta.dirname, "../../bin");
 const STAND_IN = ["-e", "process.stdout.write('up'); setInterval(() => undefined, 1000)", "--"];
@@ -24,7 +27,7 @@ afterEach(() => {
   place.remove();
 });
 
-/** A process with these arguments, called `program`; resolves when they can be seen. */
+/** Starts a process named `program`, and resolves once its arguments appear in the process list. */
 async function start(program: string, ...args: readonly string[]): Promise<ChildProcess> {
   const child = spawn(process.execPath, [...STAND_IN, ...args], {
     argv0: program,
@@ -43,7 +46,7 @@ function stop(
   return run("env", [...Object.entries(environment).map(([key, value]) => `${key}=${value}`), script, "test", mark]);
 }
 
-/** Where there is no /proc, the script asks ps. */
+/** Without /proc, the script falls back to ps. */
 function withoutProc(): string {
   const script = join(place.path, "stop-server");
   writeFileSync(script, readFileSync(join(BIN, "stop-server"), "utf8").replaceAll("/proc/", "/nowhere/"), {
@@ -61,7 +64,7 @@ const runs = (child: ChildProcess): boolean => child.exitCode === null && child.
 describe.each(["/proc", "ps"])("servers found by %s", (means) => {
   const script = (): string | undefined => (means === "ps" ? withoutProc() : undefined);
 
-  test("ours and a JVM's are stopped, and nothing that only has the word in its arguments", async () => {
+  test("stops our servers and JVMs, but not processes that merely have the class name as an argument", async () => {
     const servers = [
       await start("node", "--no-java", mark, "server.properties"),
       await start(`node start.js --no-java ${mark} server.properties --override secret=[hidden]`),
@@ -79,12 +82,12 @@ describe.each(["/proc", "ps"])("servers found by %s", (means) => {
     expect(others.map(runs)).toEqual(others.map(() => true));
   });
 
-  test("none: said, and 1", async () => {
+  test("prints a message and exits with 1 if there is none", async () => {
     expect(await stop({}, script())).toEqual({ code: 1, stdout: "No test server to stop\n", stderr: "" });
   });
 });
 
-test("SIGNAL is another signal, 0 only looks", async () => {
+test("SIGNAL selects the signal, and 0 only checks for a server", async () => {
   const server = await start("node", "--no-java", mark);
   expect((await stop({ SIGNAL: "0" })).code).toBe(0);
   expect(runs(server)).toBe(true);
@@ -92,7 +95,7 @@ test("SIGNAL is another signal, 0 only looks", async () => {
   expect(await ends(server)).toBe("SIGKILL");
 });
 
-test("a unit stops its own server alone, and it is no failure that this one has gone, or has died", async () => {
+test("a systemd unit stops only its own server, and succeeds if that has already exited", async () => {
   const [own, other] = [await start("node", "--no-java", mark), await start("node", "--no-java", mark)];
   const unit = { MAINPID: String(own.pid), SERVICE_RESULT: "success" };
   expect((await stop(unit)).code).toBe(0);
@@ -102,7 +105,7 @@ test("a unit stops its own server alone, and it is no failure that this one has 
   expect(runs(other)).toBe(true);
 });
 
-test("a unit whose main process is a shell around the server stops as without it; one that has none left stops nothing", async () => {
+test("a unit whose main process is a wrapper shell stops the server; a unit without a main process stops nothing", async () => {
   const shell = await start("sh", "-c", "x");
   const server = await start("node", "--no-java", mark);
   expect((await stop({ MAINPID: String(shell.pid) })).code).toBe(0);

@@ -6,7 +6,7 @@ import { Kafka, logLevel } from "kafkajs";
 import type { LocalCluster, LocalClusterOptions } from "../../src/index.ts";
 import { run, temporaryDirectory } from "../support/processes.ts";
 
-/** The package's API for tests, from dist/ as whoever imports it gets it. */
+/** Imports the test kit from dist/, as users of the package do. */
 const { startCluster } = (await import(
   pathToFileURL(resolve(import.meta.dirname, "../../dist/bundle/index.mjs")).href
 )) as { startCluster: (options?: LocalClusterOptions) => Promise<LocalCluster> };
@@ -14,7 +14,7 @@ const { startCluster } = (await import(
 describe.each([{ inProcess: false }, { inProcess: true }])(
   "a cluster for tests, inProcess: $inProcess",
   ({ inProcess }) => {
-    test("serves on free ports, outlives a node, takes it back, and leaves nothing behind", async () => {
+    test("serves on free ports, survives the loss and return of a node, and cleans up", async () => {
       const cluster = await startCluster({ inProcess, settings: { "num.partitions": 2 } });
       try {
         expect(cluster.bootstrapServers.split(",")).toHaveLength(3);
@@ -41,7 +41,7 @@ describe.each([{ inProcess: false }, { inProcess: true }])(
       }
     });
 
-    test("goes on with the data of a directory that is kept", async () => {
+    test("reuses the data of a kept directory", async () => {
       const directory = temporaryDirectory();
       for (const expected of ["0", "1"]) {
         const cluster = await startCluster({ inProcess, nodes: 1, directory: directory.path });
@@ -66,14 +66,14 @@ describe.each([{ inProcess: false }, { inProcess: true }])(
   },
 );
 
-test("a node in this process that waits for others, which are down, is stopped with the cluster", async () => {
+test("an in-process node that is waiting for a quorum stops with the cluster", async () => {
   const cluster = await startCluster({ inProcess: true });
   for (const id of [3, 2, 1]) await cluster.kill(id);
   const [started] = await Promise.allSettled([cluster.start(1), cluster.close()]);
   expect(started).toMatchObject({ status: "rejected", reason: { code: "ERR_ZOOKEEPER" } });
 });
 
-test("the package's own name imports it, with its types", async () => {
+test("it can be imported by the package's name, with types", async () => {
   const { code, stdout, stderr } = await run(
     process.execPath,
     ["--input-type=module", "-e", 'import { startCluster } from "odradek"; console.log(typeof startCluster);'],

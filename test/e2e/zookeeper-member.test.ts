@@ -32,7 +32,7 @@ describe("node-zookeeper-client on our member", () => {
     return client;
   }
 
-  test("makes, reads, lists and removes nodes, from the request with xid 0 on", async () => {
+  test("creates, reads, lists and deletes znodes, starting with xid 0", async () => {
     const client = await connected();
     expect(
       await call<string>((done) => client.create("/n", Buffer.from("one"), zookeeper.CreateMode.PERSISTENT, done)),
@@ -62,7 +62,7 @@ describe("node-zookeeper-client on our member", () => {
     expect(await call<NodeStat | null>((done) => client.exists("/missing", done))).toBeNull();
   });
 
-  test("hears of changes, and of ephemeral nodes that go with their client", async () => {
+  test("receives watch events for changes and for the ephemeral znodes of a closed session", async () => {
     const [watcher, owner] = [await connected(), await connected()];
     const events: string[] = [];
     const watch = (): void =>
@@ -80,7 +80,7 @@ describe("node-zookeeper-client on our member", () => {
     expect(events).toEqual(["NODE_CHILDREN_CHANGED /", "NODE_CHILDREN_CHANGED /"]);
   });
 
-  test("does transactions as a whole or not at all", async () => {
+  test("runs transactions atomically", async () => {
     const client = await connected();
     expect(
       await call<unknown[]>((done) => client.transaction().create("/t").setData("/t", Buffer.from("x")).commit(done)),
@@ -91,7 +91,7 @@ describe("node-zookeeper-client on our member", () => {
     expect(await call<NodeStat | null>((done) => client.exists("/t", done))).toMatchObject({ version: 1 });
   });
 
-  test("keeps others from its nodes with a digest", async () => {
+  test("protects its znodes with a digest ACL", async () => {
     const [owner, other] = [await connected(), await connected()];
     owner.addAuthInfo("digest", Buffer.from("ada:secret"));
     await call<string>((done) => owner.create("/mine", Buffer.from("x"), zookeeper.ACL.CREATOR_ALL_ACL, done));
@@ -101,7 +101,7 @@ describe("node-zookeeper-client on our member", () => {
     expect(await call<Buffer | undefined>((done) => owner.getData("/mine", undefined, done))).toEqual(Buffer.from("x"));
   });
 
-  test("goes on with its session after the member was down for a moment", async () => {
+  test("keeps its session across a brief outage of the member", async () => {
     const client = await connected();
     await call<string>((done) => client.create("/stays", null, zookeeper.CreateMode.EPHEMERAL, done));
     const session = client.getSessionId().toString("hex");
@@ -116,8 +116,8 @@ describe("node-zookeeper-client on our member", () => {
   });
 });
 
-describe("a member on this machine", () => {
-  test("answers a four-letter word with the end of the stream right behind it, as netcat sends it", async () => {
+describe("a member on the real host", () => {
+  test("responds to a four-letter word that is immediately followed by a half-close, as netcat sends it", async () => {
     const server = await startOurZooKeeper();
     const answer = await new Promise<string>((resolve, reject) => {
       let text = "";
@@ -132,7 +132,7 @@ describe("a member on this machine", () => {
     await server.stop();
   });
 
-  test("does not start on directories that another one uses, nor on a port that is taken, and leaves nothing behind", async () => {
+  test("refuses to start on locked directories or a port in use, and cleans up", async () => {
     const server = await startOurZooKeeper();
     const host = realHost({ logLevel: "silent" });
     await expect(
@@ -151,7 +151,7 @@ describe("a member on this machine", () => {
     directory.remove();
   });
 
-  test("takes a snapshot and a new log after snapCount transactions, and purges the old ones at a start", async () => {
+  test("snapshots and rolls the log after snapCount transactions, and purges old files at startup", async () => {
     const server = await startOurZooKeeper({
       settings: { snapCount: 20, "autopurge.purgeInterval": 1, preAllocSize: 64 },
     });

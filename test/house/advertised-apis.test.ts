@@ -6,7 +6,7 @@ import { apiVersions } from "../../src/kafka/protocol/messages/api-versions.ts";
 import type { Api } from "../../src/kafka/protocol/api.ts";
 import { SimulatedBrokers } from "../support/simulated-brokers.ts";
 
-test("a broker advertises every version of what is declared, of what brokers tell each other the newest alone, and docs/differences.md says the same", async () => {
+test("a broker advertises all declared versions (only the newest of inter-broker APIs), as docs/differences.md lists them", async () => {
   const brokers = await SimulatedBrokers.start(1);
   const { response } = await brokers.world.settle(
     brokers.client().send(1, apiVersions, () => ({ clientSoftwareName: "test", clientSoftwareVersion: "1" })),
@@ -35,7 +35,7 @@ test("a broker advertises every version of what is declared, of what brokers tel
   expect([...documented.keys()].toSorted()).toEqual(served.map(({ name }) => name).toSorted());
 });
 
-/** By name, from the table "Kafka: APIs", in whose rows several APIs may stand with as many versions. */
+/** Parses the table "Kafka: APIs" by API name. A row may list several APIs, each with its versions. */
 function documentedVersions(): ReadonlyMap<string, string> {
   const compat = readFileSync(resolve(import.meta.dirname, "../../docs/differences.md"), "utf8");
   const table = /^## Kafka: APIs\n(?:[^#]*?)\|---[^\n]*\n((?:\|[^\n]*\n)+)/m.exec(compat)?.[1] ?? "";

@@ -9,7 +9,7 @@ const steps = page("docs/servers.md")
   .split(/^(?=## )/m)
   .filter((section) => /^## \d+\. /.test(section));
 
-/** Without the comments behind commands, which are translated. */
+/** Omits the comments after commands, which are translated. */
 function codeBlocks(text: string): string[] {
   return (text.match(/^```\w*\n.*?^```$/gms) ?? []).map((block) => block.replaceAll(/ +# .*/g, ""));
 }

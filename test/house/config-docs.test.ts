@@ -103,7 +103,7 @@ ${rows(memberKeys, (key) => key.allowed)}
 `;
 }
 
-test("docs/config.md shows what the tables say (npm run docs:config rewrites it)", () => {
+test("docs/config.md matches the config tables (npm run docs:config rewrites it)", () => {
   if (process.env["UPDATE_DOCS"] === "1") writeFileSync(page, render());
   expect(readFileSync(page, "utf8")).toBe(render());
 });

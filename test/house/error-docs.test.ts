@@ -32,7 +32,7 @@ test("every code is listed once, and is used", () => {
   expect(codes.filter((code) => !text.includes(`"${code}"`))).toEqual([]);
 });
 
-test("no code takes an error for expected because it has a code", () => {
+test("no source treats an error as expected merely because it has a code", () => {
   const files = readdirSync(source, { recursive: true, encoding: "utf8" })
     .filter((path) => path.endsWith(".ts") && !path.endsWith(".test.ts"))
     .filter((path) => /errorCode\(\w+\) [!=]== undefined/.test(readFileSync(new URL(path, source), "utf8")));

@@ -3,8 +3,8 @@ import { dirname, join, relative, resolve } from "node:path";
 import { expect, test } from "vitest";
 
 /**
- * The house's import table. A room may import itself and the rooms named here. The longest matching prefix of a
- * file's path is its room.
+ * The allowed imports between layers. A layer may import itself and the layers listed for it. A file
+ * belongs to the layer with the longest matching path prefix.
  */
 const TABLE: Readonly<Record<string, readonly string[]>> = {
   lib: [],
@@ -144,14 +144,14 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
   cli: ["lib", "host", "codec", "zookeeper", "kafka", "admin", "node", "cluster", "deploy", "console", "secure"],
 };
 
-/** Rooms that only some files may enter. */
+/** The only folders that may import the real host. */
 const REAL_HOST_FROM = ["node", "cluster", "cli", "console", "host/real"];
 
 const SRC = resolve(import.meta.dirname, "../../src");
 
-function roomOf(path: string): string {
-  const rooms = Object.keys(TABLE).filter((room) => path.startsWith(`${room}/`));
-  return rooms.toSorted((a, b) => b.length - a.length)[0] ?? "";
+function layerOf(path: string): string {
+  const layers = Object.keys(TABLE).filter((layer) => path.startsWith(`${layer}/`));
+  return layers.toSorted((a, b) => b.length - a.length)[0] ?? "";
 }
 
 function importsOf(file: string): string[] {
@@ -163,21 +163,21 @@ function importsOf(file: string): string[] {
 
 const files = readdirSync(SRC, { recursive: true, encoding: "utf8" }).filter((file) => /\.tsx?$/.test(file));
 
-test("every file stands in a room of the table", () => {
-  const homeless = files.filter((file) => file.includes("/") && roomOf(file) === "");
-  expect(homeless, "add the room to the table in test/house/imports.test.ts, or move the file").toEqual([]);
+test("every file belongs to a layer of the table", () => {
+  const unassigned = files.filter((file) => file.includes("/") && layerOf(file) === "");
+  expect(unassigned, "add the layer to the table in test/house/imports.test.ts, or move the file").toEqual([]);
 });
 
 test("imports follow the table", () => {
   const wrong: string[] = [];
   for (const file of files) {
-    // Tests may build what they need from anywhere; the package's entry gathers what it exports.
+    // Tests may import anything, and so may the package's entry point.
     if (file.endsWith(".test.ts") || !file.includes("/")) continue;
-    const room = roomOf(file);
+    const layer = layerOf(file);
     for (const imported of importsOf(file)) {
-      const allowed = [room, ...(TABLE[room] ?? [])];
+      const allowed = [layer, ...(TABLE[layer] ?? [])];
       if (!allowed.some((prefix) => imported.startsWith(`${prefix}/`)))
-        wrong.push(`${file} imports ${imported}: ${room} may import ${allowed.join(", ")}`);
+        wrong.push(`${file} imports ${imported}: ${layer} may import ${allowed.join(", ")}`);
       if (imported.startsWith("host/real/") && !REAL_HOST_FROM.some((prefix) => file.startsWith(`${prefix}/`)))
         wrong.push(`${file} imports ${imported}: only ${REAL_HOST_FROM.join(", ")} know the real machine`);
     }
@@ -200,7 +200,7 @@ test("no file imports itself through others, not even for types", () => {
   expect(cycles, "move what both sides need into a file that imports neither").toEqual([]);
 });
 
-/** What the benchmark stands on, from the package's root. */
+/** What the benchmark may import, relative to the package's root. */
 const BENCH = [
   "bench/",
   "test/support/",
@@ -213,7 +213,7 @@ const BENCH = [
   "src/lib/",
 ];
 
-test("the benchmark stands on clients and on the tests' support, and nothing stands on it", () => {
+test("the benchmark imports only clients and test support, and nothing imports it", () => {
   const root = resolve(SRC, "..");
   const wrong: string[] = [];
   for (const file of readdirSync(resolve(root, "bench"), { recursive: true, encoding: "utf8" }).filter((name) =>

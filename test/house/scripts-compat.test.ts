@@ -48,7 +48,7 @@ test("every tool has a script that runs it", () => {
     );
 });
 
-test("every option of Kafka's scripts that is refused, or has no effect, stands in docs/scripts.md", () => {
+test("docs/scripts.md lists every option of Kafka's scripts that is refused or has no effect", () => {
   const specs = [
     ...TOPICS_SPECS,
     ...CONFIGS_SPECS,

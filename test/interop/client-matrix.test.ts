@@ -89,9 +89,9 @@ describe.runIf(candidates.length > 0)("on a cluster", () => {
     try {
       await createTopic({ cluster, client: clients[0] as ClientUnderTest }, tested.topic, tested.partitions);
       for (const client of clients) tested.join(client);
-      await tested.shared();
+      await tested.waitForAssignment();
       for (const client of clients) await tested.produce(client, 30);
-      await tested.seenOnce();
+      await tested.expectConsumedOnce();
       await tested.committed();
     } finally {
       await tested.close();
@@ -128,7 +128,7 @@ describe.runIf(candidates.length > 0)("on a cluster", () => {
     try {
       await cluster.createTopic(topic, 3);
       tested.join(client);
-      await tested.shared();
+      await tested.waitForAssignment();
       await tested.produce(client, 60);
       await tested.committed();
       expect(await groups("--list", "--state", "Stable")).toMatch(new RegExp(`^${group} +Stable`, "m"));

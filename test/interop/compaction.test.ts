@@ -43,7 +43,7 @@ describe.runIf(classPath !== "" && connectClassPath !== undefined)("compacted to
     cluster = await KafkaCluster.plan(["odradek"], classPath, { settings: SETTINGS });
     broker = cluster.broker(1);
     await broker.start();
-    await cluster.allKnown();
+    await cluster.waitForAllBrokers();
     const host = realHost({ logLevel: "silent" });
     client = new KafkaClient({
       host,
@@ -198,7 +198,7 @@ describe.runIf(classPath !== "" && connectClassPath !== undefined)("compacted to
       const dumped = stdout.matchAll(/^\| offset: (\d+) .* key: (\S+)(?: payload: (\S+))?$/gm);
       expect(Array.from(dumped, ([, offset, key, value = ""]) => `${offset} ${key} ${value}`)).toEqual(expected);
 
-      broker.become("apache");
+      broker.switchTo("apache");
       await broker.start();
       await cluster.preferred(topic);
       expect(await read()).toEqual(expected);

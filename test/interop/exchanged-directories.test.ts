@@ -88,8 +88,8 @@ describe.runIf(able).each(ORDERS.map((kinds) => ({ kinds, order: kinds.join(", t
       await Promise.all(cluster.brokers.map((broker) => broker.stop()));
       await Promise.all(
         cluster.brokers.map(async (broker) => {
-          await cluster.forgotten(broker.id);
-          broker.become(kind);
+          await cluster.waitForDeregistration(broker.id);
+          broker.switchTo(kind);
           await broker.start();
         }),
       );

@@ -46,8 +46,8 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
     await cluster?.close();
   });
 
-  function more(count: number): Promise<void> {
-    return producers.at(-1)?.more(count) ?? Promise.resolve();
+  function waitForMore(count: number): Promise<void> {
+    return producers.at(-1)?.waitForMore(count) ?? Promise.resolve();
   }
 
   /** Replaces the current producer with a new one. */
@@ -62,7 +62,7 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
         requestsInFlight,
       }),
     );
-    await more(50);
+    await waitForMore(50);
   }
 
   /**
@@ -72,19 +72,19 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
   async function restart(ids: readonly number[], kind?: BrokerKind): Promise<void> {
     const start = async (id: number): Promise<void> => {
       const broker = cluster.broker(id);
-      if (broker.kind === "apache" || kind !== undefined) await cluster.forgotten(id);
-      if (kind !== undefined) broker.become(kind);
+      if (broker.kind === "apache" || kind !== undefined) await cluster.waitForDeregistration(id);
+      if (kind !== undefined) broker.switchTo(kind);
       await broker.start();
     };
     await Promise.all(ids.map(start));
     await cluster.inSync(TOPIC);
-    await more(30);
+    await waitForMore(30);
   }
 
   /** The remaining brokers must keep accepting writes. */
   async function kill(id: number): Promise<void> {
     await cluster.broker(id).kill();
-    await more(30);
+    await waitForMore(30);
   }
 
   /** Controlled shutdown: the broker transfers its leaderships, and no partition is leaderless meanwhile. */
@@ -96,7 +96,7 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
     expect(await stopped).toBe(broker.kind === "apache" ? 143 : 0);
     expect(broker.output).toMatch(/controlled shutdown succeeded/i);
     expect(leaderless).toEqual([]);
-    await more(30);
+    await waitForMore(30);
   }
 
   async function controllerKind(): Promise<BrokerKind> {
@@ -245,7 +245,7 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
       await eventually("broker 3 is the controller", async () => (await cluster.controller()) === 3);
       // If one took over its old registration while the other rejoined, the new leader epoch could overtake an AlterIsr
       // response. Apache 2.7.1's leader then drops its next proposal, and stays alone in the ISR (KAFKA-12686).
-      await Promise.all([cluster.forgotten(1), cluster.forgotten(2)]);
+      await Promise.all([cluster.waitForDeregistration(1), cluster.waitForDeregistration(2)]);
       await restart([1, 2]);
       await produce(5);
     });

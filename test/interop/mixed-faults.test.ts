@@ -41,7 +41,7 @@ describe.runIf(able)("killing each process of a mixed cluster", () => {
     });
     await Promise.all(cluster.brokers.map((broker) => broker.start()));
     workload = await FaultWorkload.begin(cluster.bootstrap);
-    await workload.more(50);
+    await workload.waitForMore(50);
   }, 120_000);
 
   afterAll(async () => {
@@ -57,12 +57,12 @@ describe.runIf(able)("killing each process of a mixed cluster", () => {
     const broker = cluster.broker(id);
     await broker.kill();
     if (!atOnce || broker.kind === "apache") {
-      await workload.more(30);
-      await cluster.forgotten(id);
+      await workload.waitForMore(30);
+      await cluster.waitForDeregistration(id);
     }
     await broker.start();
     for (const topic of FAULT_TOPICS) await cluster.inSync(topic);
-    await workload.more(30);
+    await workload.waitForMore(30);
   }
 
   describe.each([
@@ -72,9 +72,9 @@ describe.runIf(able)("killing each process of a mixed cluster", () => {
     let controller = 0;
 
     beforeAll(async () => {
-      await cluster.controlledBy(kind);
+      await cluster.moveControllerTo(kind);
       controller = (await cluster.controller()) ?? 0;
-      await workload.more(30);
+      await workload.waitForMore(30);
     }, SLOW.timeout);
 
     test("clients make progress after each other broker is killed", SLOW, async () => {
@@ -84,9 +84,9 @@ describe.runIf(able)("killing each process of a mixed cluster", () => {
     test("clients make progress after the ZooKeeper leader is killed", SLOW, async () => {
       const leader = await ensemble.leader();
       await leader.kill();
-      await workload.more(30);
+      await workload.waitForMore(30);
       await ensemble.start();
-      await workload.more(30);
+      await workload.waitForMore(30);
     });
 
     test("clients make progress after the controller is killed", SLOW, async () => {

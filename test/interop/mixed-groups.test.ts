@@ -103,7 +103,7 @@ describe.runIf(able)("groups on two brokers of ours and one of Apache's", () => 
       for (const { tested } of groups) expect(await observer.coordinator(tested.group)).toBe(cluster.broker(from));
       await expectGroupsSurvive(groups, () => cluster.broker(from).stop(signal));
       for (const { tested } of groups) expect(await observer.coordinator(tested.group)).toBe(cluster.broker(to));
-      await cluster.forgotten(from);
+      await cluster.waitForDeregistration(from);
       await cluster.broker(from).start();
       for (const topic of [OFFSETS_TOPIC, ...groups.map(({ tested }) => tested.topic)]) await cluster.inSync(topic);
     },

@@ -68,12 +68,12 @@ describe.runIf(classPath !== "")("reassignments in a mixed cluster", { timeout: 
     ["apache", "odradek", APACHE, OURS],
     ["odradek", "apache", OURS, APACHE],
   ])("one begun by the %s controller is completed by the %s one", async (first, second, from, to) => {
-    await cluster.controlledBy(first);
+    await cluster.moveControllerTo(first);
     await move([from]);
     await settledOn([from]);
     // The move cannot finish while one of its targets is down, and only the znode accepts such a target.
     await cluster.broker(LATE).stop();
-    await cluster.controlledBy(first);
+    await cluster.moveControllerTo(first);
     const partitions = [{ topic: TOPIC, partition: 0, replicas: [to, LATE] }];
     await cluster.createNode("/admin/reassign_partitions", JSON.stringify({ version: 1, partitions }));
     const pending = [
@@ -83,7 +83,7 @@ describe.runIf(classPath !== "")("reassignments in a mixed cluster", { timeout: 
     expect(await ongoing()).toEqual(pending);
     await cluster.until("one new replica is in sync", TOPIC, ([layout]) => layout?.isr.includes(to) === true);
 
-    await cluster.controlledBy(second);
+    await cluster.moveControllerTo(second);
     expect(await ongoing()).toEqual(pending);
     await cluster.broker(LATE).start();
     await settledOn([to, LATE]);

@@ -25,12 +25,12 @@ test.runIf(classPath !== undefined && hasConfluentKafka)(
     const { bootstrap } = cluster;
     const producer = new ProducerHistory({ bootstrap, topic, partitions, pauseMs: 20, requestsInFlight: 5 });
     onTestFinished(() => producer.kill());
-    await producer.more(30);
+    await producer.waitForMore(30);
     expect(await cluster.broker(1).stop()).toBe(0);
-    await producer.more(30);
+    await producer.waitForMore(30);
     await cluster.broker(1).start();
     await cluster.inSync(topic);
-    await producer.more(30);
+    await producer.waitForMore(30);
     await producer.finish();
     expect(producer.failures).toEqual([]);
 

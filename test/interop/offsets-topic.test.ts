@@ -47,8 +47,8 @@ async function exchange(
   signal: "SIGTERM" | "SIGKILL",
 ): Promise<void> {
   await broker.stop(signal);
-  await cluster.forgotten(broker.id);
-  broker.become(kind);
+  await cluster.waitForDeregistration(broker.id);
+  broker.switchTo(kind);
   await broker.start();
 }
 
@@ -81,17 +81,17 @@ describe.runIf(able)("groups on a directory that our broker and Apache's use in 
   /** Waits until both groups have their assignments, and have consumed and committed every record. */
   async function settle(): Promise<void> {
     for (const tested of [dynamic, fixed]) {
-      await tested.shared();
+      await tested.waitForAssignment();
       await tested.committed();
     }
   }
 
   /** Checks that the existing members keep consuming. */
-  async function goOn(): Promise<void> {
+  async function expectProgress(): Promise<void> {
     const client = confluentKafka(cluster.bootstrap);
     for (const tested of [dynamic, fixed]) {
       await tested.produce(client, 30, { repeatable: true });
-      await tested.seenOnce();
+      await tested.expectConsumedOnce();
     }
     await settle();
   }
@@ -106,9 +106,9 @@ describe.runIf(able)("groups on a directory that our broker and Apache's use in 
       fixed.join(javaClient(tools as JavaTools, cluster.bootstrap), { instanceId });
     }
     for (const tested of [dynamic, fixed]) {
-      await tested.shared();
+      await tested.waitForAssignment();
       await tested.produce(client, 60);
-      await tested.seenOnce();
+      await tested.expectConsumedOnce();
     }
     await settle();
     await dynamic.observer.commit(
@@ -150,7 +150,7 @@ describe.runIf(able)("groups on a directory that our broker and Apache's use in 
     expect(before).toHaveLength(8);
     await exchange(cluster, broker, kind, signal);
     expect(await described()).toEqual(before);
-    await goOn();
+    await expectProgress();
   });
 
   test("each implementation continues the other's compaction, and the offsets are unchanged", SLOW, async () => {

@@ -75,7 +75,7 @@ describe.runIf(classPath !== undefined && toolsClassPath !== undefined)("the tra
 
   test("print what Apache's tool prints", async () => {
     await cluster.broker(1).stop();
-    cluster.broker(1).become("odradek");
+    cluster.broker(1).switchTo("odradek");
     await cluster.broker(1).start();
     // The duration differs between two runs, and rows come in hash-map order.
     const comparable = ({ code, stdout }: Finished) => ({

@@ -140,7 +140,7 @@ test.runIf(reference !== "" && newest !== "")(
       );
       for (const broker of cluster.brokers) {
         await broker.kill();
-        await cluster.forgotten(broker.id);
+        await cluster.waitForDeregistration(broker.id);
         await each((application) => application.progress());
         await broker.start();
         await settled(cluster, [...INTERNAL_TOPICS, ...topics, ...stores]);

@@ -250,8 +250,8 @@ describe.runIf(classPath !== "")("TLS, with one broker of ours and one of Apache
     // Neither could open changed.p12, and so start, without the stored passwords.
     await apache.stop();
     await ours.stop();
-    ours.become("apache");
-    apache.become("odradek");
+    ours.switchTo("apache");
+    apache.switchTo("odradek");
     await Promise.all([ours.start(), apache.start()]);
     await succeeded(kcat(`localhost:${open}`, "-X ssl.ca.location=ca.pem -L"));
   });

@@ -79,8 +79,8 @@ describe.runIf(classPath !== "")("transactions", { timeout: 180_000 }, () => {
 
     const broker = cluster.broker(SWAPPED);
     await broker.stop(signal);
-    await cluster.forgotten(SWAPPED);
-    broker.become(kind);
+    await cluster.waitForDeregistration(SWAPPED);
+    broker.switchTo(kind);
     await broker.start();
     const topics = open.flatMap(({ committing, aborting }) => [committing.topic, aborting.topic]);
     await settled(cluster, [...INTERNAL_TOPICS, ...topics, ...finished.map(({ topic }) => topic)]);
@@ -145,7 +145,7 @@ describe.runIf(classPath !== "")("transactions", { timeout: 180_000 }, () => {
     swapDuringTransactions("apache", "SIGKILL"));
 
   test("commit, abort and fence on a mixed cluster whose controller is Apache's", async () => {
-    await cluster.controlledBy("apache");
+    await cluster.moveControllerTo("apache");
     await commitAbortAndFence("their-controller", 1, OURS);
   });
 

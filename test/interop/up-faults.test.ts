@@ -50,16 +50,16 @@ describe.runIf(hasFaultClients)("killing each node", () => {
   /** Kills a node, then waits until `up` has restarted it and all replicas are in sync. */
   async function kill(node: Status["nodes"][number] | undefined): Promise<void> {
     process.kill(node?.pid ?? 0, "SIGKILL");
-    await workload.more(30);
+    await workload.waitForMore(30);
     await eventually("another process and a healthy cluster", async () => {
       const now = await status();
       return now.healthy && now.nodes.find(({ id }) => id === node?.id)?.pid !== node?.pid;
     });
-    await workload.more(30);
+    await workload.waitForMore(30);
   }
 
   test("clients make progress after each node is killed", SLOW, async () => {
-    await workload.more(50);
+    await workload.waitForMore(50);
     for (const id of NODES) await kill((await status()).nodes.find((node) => node.id === id));
   });
 

@@ -164,9 +164,9 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
     const load = new Load(clients, root);
     load.start(2);
     try {
-      await load.more(50);
+      await load.waitForMore(50);
       await disturb(load);
-      await load.more(50);
+      await load.waitForMore(50);
       await load.stop();
     } catch (error) {
       await Promise.all(clients.map((client) => client.abandon()));
@@ -186,7 +186,7 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
     async () => {
       const answers: Record<string, Record<string, Record<string, string[]>>> = {};
       for (const leading of [3, 2]) {
-        await ensemble.ledBy(leading);
+        await ensemble.moveLeaderTo(leading);
         await withAll(async (clients) => {
           for (const [index, client] of clients.entries()) {
             const path = `/words-${leading}-${index}`;
@@ -235,7 +235,7 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
     let third: EnsembleMember;
 
     beforeEach(async () => {
-      await ensemble.ledBy(leading);
+      await ensemble.moveLeaderTo(leading);
       leader = ensemble.member(leading);
       const followers = [1, 2, 3].filter((id) => id !== leading).map((id) => ensemble.member(id));
       learner = followers.find((member) => member.kind !== leader.kind) ?? ensemble.member(1);
@@ -480,7 +480,7 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
     test("killing the leader under load loses no acknowledged write", async () => {
       await expectNothingLost(async (load) => {
         await leader.kill();
-        await load.more(50);
+        await load.waitForMore(50);
         // A 3.8.0 learner may lose transactions that arrive while it synchronizes (ZOOKEEPER-4785).
         if (kinds.includes(NEWER_APACHE)) return;
         await ensemble.start();
@@ -491,13 +491,13 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
   test.skipIf(brief).each([2, 3])(
     "when leader %i is paused under load the others continue, and it rejoins as a follower",
     async (leading) => {
-      await ensemble.ledBy(leading);
+      await ensemble.moveLeaderTo(leading);
       const leader = ensemble.member(leading);
       const others = ensemble.connect(...ensemble.members.filter((member) => member !== leader).map(({ id }) => id));
       await expectNothingLost(
         async (load) => {
           leader.pause();
-          await load.more(50);
+          await load.waitForMore(50);
           leader.resume();
           await ensemble.serving();
         },
@@ -510,7 +510,7 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
   test.skipIf(brief).each([2, 3])(
     `a proposal that only leader %i logged is discarded when it rejoins after ${meanwhile}`,
     async (leading) => {
-      await ensemble.ledBy(leading);
+      await ensemble.moveLeaderTo(leading);
       const leader = ensemble.member(leading);
       const root = fresh();
       const marker = `${root}/never-committed`;
@@ -552,9 +552,9 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
             await member.stop();
             const first = kinds[index] ?? OURS;
             const other = first === OURS ? APACHE : OURS;
-            member.become(turn === 1 ? other : first);
+            member.switchTo(turn === 1 ? other : first);
             await ensemble.start();
-            await load.more(50);
+            await load.waitForMore(50);
           }
         }
       });

@@ -56,7 +56,7 @@ describe.runIf(hasDebianZooKeeper)("zkCli on our member", () => {
     checkZkCliSession(`127.0.0.1:${server.port}`));
 });
 
-const JUDGES = [
+const APACHE_VERSIONS = [
   ...(hasDebianZooKeeper
     ? [{ version: "3.8.0", classPath: debianZooKeeperClassPath, logTool: ["persistence.TxnLogToolkit", "-d"] as const }]
     : []),
@@ -66,7 +66,7 @@ const JUDGES = [
     : [{ version: "3.5.9", classPath: classPath359, logTool: ["LogFormatter"] as const }]),
 ];
 
-describe.each(JUDGES)("a data directory, with Apache ZooKeeper $version,", ({ classPath, logTool }) => {
+describe.each(APACHE_VERSIONS)("a data directory, with Apache ZooKeeper $version,", ({ classPath, logTool }) => {
   const host = realHost({ logLevel: "silent" });
   const directories: { remove(): void }[] = [];
 

@@ -75,7 +75,7 @@ describe.skipIf(classPath === undefined)("a mixed ensemble with TLS and SASL bet
   });
 
   test.each([2, 3])("led by member %d, an ACL set on one implementation is enforced by the other", async (leader) => {
-    await ensemble.ledBy(leader);
+    await ensemble.moveLeaderTo(leader);
     for (const [user, from, to] of [
       ["zoe", 1, 2],
       ["li", 2, 1],

@@ -63,7 +63,7 @@ describe.runIf(unavailable === undefined)(`three servers under faults, NEMESIS_S
 
   async function waitForRecovery(): Promise<void> {
     try {
-      await Promise.all([records.waitForRecovery(), znodes.waitForRecovery(), others?.more(20)]);
+      await Promise.all([records.waitForRecovery(), znodes.waitForRecovery(), others?.waitForMore(20)]);
     } catch (error) {
       throw new Error(`${String(error)}\n${cluster.recentOutput(15)}`, { cause: error });
     }

@@ -21,7 +21,7 @@ exec systemd-nspawn --quiet --boot --directory="$disk/mount" --machine="$name" -
 `;
 
 export interface BareServerOptions {
-  /** Of its network namespace, its cgroup and its machine. */
+  /** The name of its network namespace, its cgroup and its machine. */
   readonly name: string;
   readonly address: string;
   readonly rootFilesystem: string;
@@ -33,7 +33,10 @@ export interface BareServerOptions {
   readonly setLink: (state: "up" | "down") => Promise<unknown>;
 }
 
-/** A systemd container that stands for a server: its own processes, network and disk, reached as root over ssh. */
+/**
+ * A systemd container that acts as a server, with its own processes, network and disk. Tests log in as root
+ * over ssh.
+ */
 export class BareServer {
   readonly address: string;
   readonly #options: BareServerOptions;
@@ -87,7 +90,7 @@ export class BareServer {
     });
   }
 
-  /** Like a power cut, except that the page cache survives. Peers get no answer, not even a reset. */
+  /** Like a power cut, except that the page cache survives. Peers get no response, not even a TCP reset. */
   async kill(): Promise<void> {
     const container = this.#container;
     if (container?.running !== true) return;

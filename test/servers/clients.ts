@@ -2,10 +2,10 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
 import { eventually, run, ServerProcess } from "../support/processes.ts";
-import { ADDRESSES, type ServerRoom } from "./server-room.ts";
+import { ADDRESSES, type TestNetwork } from "./test-network.ts";
 import { succeed } from "./shell.ts";
 
-/** Other people's clients, on the administrator's machine. */
+/** Third-party clients, run on the administrator's machine. */
 
 export const BOOTSTRAP = ADDRESSES.map((address) => `${address}:9092`).join();
 export const PARTITIONS = 3;
@@ -21,15 +21,15 @@ interface Metadata {
   }[];
 }
 
-async function ask(room: ServerRoom, ...command: readonly string[]): Promise<string> {
-  const [program, ...args] = room.admin(...command);
+async function ask(network: TestNetwork, ...command: readonly string[]): Promise<string> {
+  const [program, ...args] = network.admin(...command);
   return (await run(program, args, { timeoutMs: 5000 })).stdout;
 }
 
 /** What one server says about the cluster. */
-async function viewOf(room: ServerRoom, address: string) {
-  const srvr = await ask(room, "bash", "-c", 'exec 3<>"/dev/tcp/$0/2181"; printf srvr >&3; exec cat <&3', address);
-  const listed = await ask(room, "kcat", "-L", "-J", "-m", "2", "-b", `${address}:9092`);
+async function viewOf(network: TestNetwork, address: string) {
+  const srvr = await ask(network, "bash", "-c", 'exec 3<>"/dev/tcp/$0/2181"; printf srvr >&3; exec cat <&3', address);
+  const listed = await ask(network, "kcat", "-L", "-J", "-m", "2", "-b", `${address}:9092`);
   const { brokers = [], topics = [] }: Partial<Metadata> = JSON.parse(listed || "{}");
   return {
     mode: /^Mode: (\w+)/m.exec(srvr)?.[1],
@@ -41,11 +41,11 @@ async function viewOf(room: ServerRoom, address: string) {
 }
 
 /** Waits until ZooKeeper has a leader and two followers, and every broker sees three in-sync replicas of `topics`. */
-export async function waitForHealth(room: ServerRoom, topics: readonly string[]): Promise<void> {
+export async function waitForHealth(network: TestNetwork, topics: readonly string[]): Promise<void> {
   await expect
     .poll(
       async () => {
-        const views = await Promise.all(ADDRESSES.map((address) => viewOf(room, address)));
+        const views = await Promise.all(ADDRESSES.map((address) => viewOf(network, address)));
         return views.toSorted((a, b) => String(a.mode).localeCompare(String(b.mode)));
       },
       { timeout: FAILOVER_MS_MAX, interval: POLL_MS },
@@ -60,26 +60,26 @@ export async function waitForHealth(room: ServerRoom, topics: readonly string[])
 }
 
 /** Waits until the broker at `address` lists this many brokers. */
-export async function waitForBrokers(room: ServerRoom, address: string, count: number): Promise<void> {
-  const isReached = async () => (await viewOf(room, address)).brokers === count || sleep(POLL_MS, false);
+export async function waitForBrokers(network: TestNetwork, address: string, count: number): Promise<void> {
+  const isReached = async () => (await viewOf(network, address)).brokers === count || sleep(POLL_MS, false);
   await eventually(`${address} lists ${count} brokers`, isReached, FAILOVER_MS_MAX);
 }
 
 /** A kafkajs producer with acks=all, which writes numbered records to every partition until it is killed. */
 export class Producer {
-  readonly #room: ServerRoom;
+  readonly #network: TestNetwork;
   readonly #topic: string;
   readonly #bootstrap: string;
   readonly #process: ServerProcess;
   /** By partition: `PARTITION OFFSET NUMBER`, as acknowledged. */
   readonly #acknowledged: string[][] = Array.from({ length: PARTITIONS }, () => []);
 
-  constructor(room: ServerRoom, topic: string, bootstrap = BOOTSTRAP) {
+  constructor(network: TestNetwork, topic: string, bootstrap = BOOTSTRAP) {
     this.#bootstrap = bootstrap;
-    this.#room = room;
+    this.#network = network;
     this.#topic = topic;
     const command = [process.execPath, join(import.meta.dirname, "producer.js"), bootstrap, topic, String(PARTITIONS)];
-    const [program, ...args] = room.admin("setpriv", "--pdeathsig", "KILL", ...command);
+    const [program, ...args] = network.admin("setpriv", "--pdeathsig", "KILL", ...command);
     this.#process = new ServerProcess(program, args, {
       onLine: (line) => {
         const [, record, partition] = /^ack ((\d+) .*)/.exec(line) ?? [];
@@ -106,7 +106,7 @@ export class Producer {
   async expectNothingLost(): Promise<void> {
     await this.kill();
     const read = ["kcat", "-C", "-b", this.#bootstrap, "-t", this.#topic, "-e", "-q", "-f", "%p %o %s\\n"];
-    const stored = new Set((await succeed(this.#room.admin(...read))).split("\n"));
+    const stored = new Set((await succeed(this.#network.admin(...read))).split("\n"));
     expect(this.#acknowledged.flat().length).toBeGreaterThan(100);
     expect(this.#acknowledged.flat().filter((record) => !stored.has(record))).toEqual([]);
   }
@@ -121,14 +121,23 @@ export class GroupConsumer {
   readonly #process: ServerProcess;
   readonly #received = new Set<string>();
 
-  constructor(room: ServerRoom, topic: string, bootstrap = BOOTSTRAP) {
+  constructor(network: TestNetwork, topic: string, bootstrap = BOOTSTRAP) {
     const settings = [
       "auto.offset.reset=earliest",
       "socket.timeout.ms=5000",
       "topic.metadata.refresh.interval.ms=3000",
     ];
     const options = ["-b", bootstrap, "-u", "-E", "-f", "got %p %o %s\\n", ...settings.flatMap((one) => ["-X", one])];
-    const [program, ...args] = room.admin("setpriv", "--pdeathsig", "KILL", "kcat", ...options, "-G", "readers", topic);
+    const [program, ...args] = network.admin(
+      "setpriv",
+      "--pdeathsig",
+      "KILL",
+      "kcat",
+      ...options,
+      "-G",
+      "readers",
+      topic,
+    );
     this.#process = new ServerProcess(program, args, { onLine: (line) => this.#received.add(line) });
   }
 

@@ -6,19 +6,19 @@ import { packageRoot } from "../support/package-root.ts";
 import { reportSkipped } from "../support/skipped.ts";
 import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
 import { Deployment, FATAL_ENVIRONMENT } from "./deployment.ts";
-import { ADDRESSES, ServerRoom } from "./server-room.ts";
+import { ADDRESSES, TestNetwork } from "./test-network.ts";
 
-const lacking = await ServerRoom.lacks(["kcat", "jlink"]);
-if (lacking !== undefined) reportSkipped(`changing the engine of bare servers: it needs ${lacking}`);
+const missing = await TestNetwork.missingRequirement(["kcat", "jlink"]);
+if (missing !== undefined) reportSkipped(`changing the engine of bare servers: it needs ${missing}`);
 
-describe.runIf(lacking === undefined)("a cluster that was set up by hand", { timeout: 300_000 }, () => {
+describe.runIf(missing === undefined)("a cluster that was set up by hand", { timeout: 300_000 }, () => {
   const deployment = Deployment.forSuite(ADDRESSES);
 
   /** The programs that the two units run on each server. */
   async function programs(): Promise<string[]> {
     const script =
       'for unit in zookeeper kafka; do basename "$(readlink /proc/$(systemctl show -P MainPID $unit)/exe)"; done';
-    const found = await Promise.all(deployment().room.servers.map((server) => server.succeed(script)));
+    const found = await Promise.all(deployment().network.servers.map((server) => server.succeed(script)));
     return [...new Set(found.join("").match(/.+/g))];
   }
 
@@ -33,7 +33,7 @@ describe.runIf(lacking === undefined)("a cluster that was set up by hand", { tim
     const { steps } = await site.deploy();
     expect(steps.map(({ kind }: { kind: string }) => kind)).toEqual(["roll", "check"]);
     expect(await site.server(1).succeed("stat -c %U /opt/kafka/logs/meta.properties")).toBe("kafka\n");
-    await site.clientsGoOn();
+    await site.expectClientProgress();
   });
 
   test("changes to Apache Kafka 2.7.1 node by node", async () => {
@@ -42,11 +42,11 @@ describe.runIf(lacking === undefined)("a cluster that was set up by hand", { tim
     const environment = { kafka: SMALL_JVM, zookeeper: SMALL_JVM };
     site.edit((file) => Object.assign(file, { engine: "apache", tarball, environment }));
     expect(await site.odradek("deploy", "--yes")).toMatchObject({ code: 1, stdout: expect.stringContaining("Java 8") });
-    await installJava(site.room.servers);
+    await installJava(site.network.servers);
     await site.deploy();
     expect(await programs()).toEqual(["java"]);
     await site.expectNoChange();
-    await site.clientsGoOn();
+    await site.expectClientProgress();
   });
 
   test("gets Apache's programs back on a node where the other engine does not start", async () => {
@@ -67,7 +67,7 @@ describe.runIf(lacking === undefined)("a cluster that was set up by hand", { tim
     await site.deploy();
     expect(await programs()).toEqual(["node"]);
     expect(await site.status()).toMatchObject({ healthy: true });
-    await site.clientsGoOn();
+    await site.expectClientProgress();
     await site.expectNothingLost();
   });
 });

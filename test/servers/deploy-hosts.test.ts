@@ -1,12 +1,12 @@
 import { describe, expect, test } from "vitest";
 import { reportSkipped } from "../support/skipped.ts";
 import { Deployment } from "./deployment.ts";
-import { ADDRESSES, ServerRoom, SPARE_ADDRESSES } from "./server-room.ts";
+import { ADDRESSES, TestNetwork, SPARE_ADDRESSES } from "./test-network.ts";
 
-const lacking = await ServerRoom.lacks(["kcat"]);
-if (lacking !== undefined) reportSkipped(`changing the hosts of bare servers: it needs ${lacking}`);
+const missing = await TestNetwork.missingRequirement(["kcat"]);
+if (missing !== undefined) reportSkipped(`changing the hosts of bare servers: it needs ${missing}`);
 
-describe.runIf(lacking === undefined)("editing hosts", () => {
+describe.runIf(missing === undefined)("editing hosts", () => {
   const deployment = Deployment.forSuite([...ADDRESSES, ...SPARE_ADDRESSES]);
   const [fourth, fifth] = SPARE_ADDRESSES;
 
@@ -18,7 +18,7 @@ describe.runIf(lacking === undefined)("editing hosts", () => {
     members.sort((a: { id: number }, b: { id: number }) => a.id - b.id);
     expect({ members, brokers, healthy }).toMatchObject({ healthy: true, members: at(2181), brokers: at(9092) });
     await site.expectNoChange();
-    await site.clientsGoOn();
+    await site.expectClientProgress();
   }
 
   test("three nodes start", async () => {

@@ -6,21 +6,21 @@ import { reportSkipped } from "../support/skipped.ts";
 import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
 import { BOOTSTRAP } from "./clients.ts";
 import { Deployment, FATAL_ENVIRONMENT } from "./deployment.ts";
-import { ADDRESSES, ServerRoom } from "./server-room.ts";
+import { ADDRESSES, TestNetwork } from "./test-network.ts";
 
-const lacking = await ServerRoom.lacks(["kcat", "jlink"]);
-if (lacking !== undefined) reportSkipped(`securing bare servers: it needs ${lacking}`);
+const missing = await TestNetwork.missingRequirement(["kcat", "jlink"]);
+if (missing !== undefined) reportSkipped(`securing bare servers: it needs ${missing}`);
 
 const KEYS = "/opt/kafka/config/security";
 const AS_ADMIN = ["--command-config", "cluster-secrets/admin.properties"];
 const KCAT = "kcat -F cluster-secrets/admin.librdkafka.properties";
 
-describe.runIf(lacking === undefined)("a cluster with security: true", { timeout: 300_000 }, () => {
+describe.runIf(missing === undefined)("a cluster with security: true", { timeout: 300_000 }, () => {
   const deployment = Deployment.forSuite(ADDRESSES);
   const vault = (name = ""): string => join(deployment().path, "cluster-secrets", name);
 
   function shell(script: string) {
-    const [program, ...args] = deployment().room.admin("bash", "-c", script);
+    const [program, ...args] = deployment().network.admin("bash", "-c", script);
     return run(program, args, { cwd: deployment().path, timeoutMs: 60_000 });
   }
 
@@ -69,7 +69,7 @@ describe.runIf(lacking === undefined)("a cluster with security: true", { timeout
     await site.succeed("restart", "1");
   });
 
-  test("serves the client files, and no stranger", async () => {
+  test("accepts clients with the generated files, and refuses others", async () => {
     await deployment().succeed("topics", "create", "orders", "--partitions", "1", ...AS_ADMIN);
     expect(await shell(`echo one | ${KCAT} -P -t orders -X acks=all`)).toMatchObject({ code: 0 });
     await expectRecords("one\n");
@@ -86,7 +86,7 @@ describe.runIf(lacking === undefined)("a cluster with security: true", { timeout
 
   test("gets its former keys back on a node that does not start", async () => {
     const site = deployment();
-    const keys = () => Promise.all(site.room.servers.map((server) => server.succeed(`cat ${KEYS}/kafka/* | cksum`)));
+    const keys = () => Promise.all(site.network.servers.map((server) => server.succeed(`cat ${KEYS}/kafka/* | cksum`)));
     const before = await keys();
     const revert = site.edit((file) => {
       for (const host of file.hosts) host.settings = { "advertised.listeners": `SASL_SSL://n${host.id}.invalid:9092` };
@@ -114,7 +114,7 @@ describe.runIf(lacking === undefined)("a cluster with security: true", { timeout
 
   test("changes to Apache Kafka 2.7.1", async () => {
     const site = deployment();
-    const [tarball] = await Promise.all([writeApacheTarball(site.path), installJava(site.room.servers.slice(0, 2))]);
+    const [tarball] = await Promise.all([writeApacheTarball(site.path), installJava(site.network.servers.slice(0, 2))]);
     const environment = { kafka: SMALL_JVM, zookeeper: SMALL_JVM };
     site.edit((file) => Object.assign(file, { engine: "apache", tarball, environment }));
     await site.deploy();
@@ -130,7 +130,7 @@ describe.runIf(lacking === undefined)("a cluster with security: true", { timeout
     expect((await deployment().server(1).run(`ls ${KEYS}`)).code).not.toBe(0);
   });
 
-  test("is made of a plain cluster after a full stop, and its znodes are closed", async () => {
+  test("is converted from a plain cluster after a full stop, and its znodes are protected", async () => {
     const site = deployment();
     const plain = { engine: undefined, tarball: undefined, environment: undefined, security: undefined };
     site.edit((file) => Object.assign(file, plain));

@@ -6,11 +6,11 @@ import { earlierRelease } from "../support/earlier-release.ts";
 import { packageRoot } from "../support/package-root.ts";
 import { reportSkipped } from "../support/skipped.ts";
 import { Deployment } from "./deployment.ts";
-import { ADDRESSES, ServerRoom } from "./server-room.ts";
+import { ADDRESSES, TestNetwork } from "./test-network.ts";
 import { succeed } from "./shell.ts";
 
-const lacking = await ServerRoom.lacks(["kcat", "git"]);
-if (lacking !== undefined) reportSkipped(`upgrading bare servers: it needs ${lacking}`);
+const missing = await TestNetwork.missingRequirement(["kcat", "git"]);
+if (missing !== undefined) reportSkipped(`upgrading bare servers: it needs ${missing}`);
 
 /** 5b67834 has no server tarball, so its built checkout is copied, and runs on a Node.js in the PATH. */
 async function installationOf(commit: string, directory: string): Promise<Buffer> {
@@ -21,7 +21,7 @@ async function installationOf(commit: string, directory: string): Promise<Buffer
   return readFileSync(archive);
 }
 
-describe.runIf(lacking === undefined).each(["5b67834", "75a75f0"])(
+describe.runIf(missing === undefined).each(["5b67834", "75a75f0"])(
   "a cluster of %s",
   { timeout: 600_000 },
   (commit) => {
@@ -70,7 +70,7 @@ describe.runIf(lacking === undefined).each(["5b67834", "75a75f0"])(
       expect(seen).toContainEqual(mixed);
       expect(await builds()).toEqual({ members: [build, build, build], brokers: [build, build, build] });
       await site.expectNoChange();
-      await site.clientsGoOn();
+      await site.expectClientProgress();
       await site.expectNothingLost();
     });
   },

@@ -6,14 +6,14 @@ import { eventually } from "../support/processes.ts";
 import { reportSkipped } from "../support/skipped.ts";
 import { waitForHealth } from "./clients.ts";
 import { Deployment, FATAL_ENVIRONMENT } from "./deployment.ts";
-import { ADDRESSES, ServerRoom } from "./server-room.ts";
+import { ADDRESSES, TestNetwork } from "./test-network.ts";
 
-const lacking = await ServerRoom.lacks(["kcat"]);
-if (lacking !== undefined) reportSkipped(`odradek deploy on bare servers: it needs ${lacking}`);
+const missing = await TestNetwork.missingRequirement(["kcat"]);
+if (missing !== undefined) reportSkipped(`odradek deploy on bare servers: it needs ${missing}`);
 
 const SECRET = "s3cr'et $(reboot)";
 
-describe.runIf(lacking === undefined)("odradek deploy", () => {
+describe.runIf(missing === undefined)("odradek deploy", () => {
   const deployment = Deployment.forSuite(ADDRESSES);
 
   let project: Project;
@@ -37,12 +37,12 @@ describe.runIf(lacking === undefined)("odradek deploy", () => {
     const output = await site.succeed("deploy", "--yes");
     expect(performance.now() - begin).toBeLessThan(60_000);
     expect(output).toContain(`Clients connect to ${ADDRESSES[0]}:9092,`);
-    for (const server of site.room.servers) {
+    for (const server of site.network.servers) {
       await server.succeed("cmp /opt/kafka/systemd/kafka.service /etc/systemd/system/kafka.service");
       expect(JSON.parse(await server.succeed("odradek doctor --json"))).toMatchObject({ ok: true });
     }
     await site.startClients();
-    await waitForHealth(site.room, ["orders", "__consumer_offsets"]);
+    await waitForHealth(site.network, ["orders", "__consumer_offsets"]);
   });
 
   test("a second run changes nothing", async () => {
@@ -59,7 +59,7 @@ describe.runIf(lacking === undefined)("odradek deploy", () => {
     site.program = checkout;
     expect(await site.succeed("deploy", "--yes")).toContain("replace Odradek 0.0.1 with Odradek");
     expect(await site.server(1).succeed("odradek --version")).toBe(await site.succeed("--version"));
-    await site.clientsGoOn();
+    await site.expectClientProgress();
     site.program = older;
     expect(await site.odradek("deploy", "--yes")).toMatchObject({ code: 1, stdout: expect.stringContaining("0.0.1") });
     site.program = checkout;
@@ -107,7 +107,7 @@ describe.runIf(lacking === undefined)("odradek deploy", () => {
     expect([order.length, order.at(-1)]).toEqual([3, controller]);
     expect(await site.server(2).succeed("cat /opt/kafka/config/server.properties")).toContain(`=${SECRET}\n`);
     expect(await site.invocations("zookeeper")).toEqual(members);
-    await site.clientsGoOn();
+    await site.expectClientProgress();
   });
 
   test("a second run at the same time is refused, and an interrupted one resumes", async () => {
@@ -115,7 +115,7 @@ describe.runIf(lacking === undefined)("odradek deploy", () => {
     site.edit((file) => Object.assign(file.settings, { "log.retention.hours": 48 }));
     // The second node to restart hangs after its file is written, for as long as this file exists.
     const hold = "[Service]\nExecStartPre=/bin/sh -c 'while [ -e /run/hold ]; do sleep 0.1; done'\n";
-    for (const server of site.room.servers)
+    for (const server of site.network.servers)
       await server.succeed("cd /etc/systemd/system; mkdir kafka.service.d; cat >kafka.service.d/hold.conf", hold);
     const [{ nodes }] = JSON.parse(await site.succeed("deploy", "--plan", "--json")).steps;
     const held = site.server(nodes[1].id);
@@ -135,7 +135,7 @@ describe.runIf(lacking === undefined)("odradek deploy", () => {
     expect(await site.succeed("deploy", "--yes")).toContain("finish the update of an interrupted run");
     expect((await site.invocations("kafka"))[nodes[0].id - 1]).toBe(done);
     await site.expectNoChange();
-    await site.clientsGoOn();
+    await site.expectClientProgress();
   });
 
   test("a node that does not come back is rolled back, and the roll stops", async () => {
@@ -150,7 +150,7 @@ describe.runIf(lacking === undefined)("odradek deploy", () => {
     expect(after.filter((id, index) => id !== before[index])).toHaveLength(1);
     revert();
     await site.expectNoChange();
-    await site.clientsGoOn();
+    await site.expectClientProgress();
   });
 
   test("restart, status, doctor and logs work from the file", async () => {
@@ -159,7 +159,7 @@ describe.runIf(lacking === undefined)("odradek deploy", () => {
     await site.succeed("restart", "2");
     expect((await site.invocations("zookeeper")).map((id, index) => id === before[index])).toEqual([true, false, true]);
     expect(await site.status()).toMatchObject({ healthy: true, underReplicated: [] });
-    const jump = `ProxyCommand=ssh -F ${site.room.sshConfig} -W %h:%p ${ADDRESSES[0]}`;
+    const jump = `ProxyCommand=ssh -F ${site.network.sshConfig} -W %h:%p ${ADDRESSES[0]}`;
     expect(await site.succeed("doctor", "-f", "cluster.yaml", "--ssh-option", jump)).toContain("3 of 3 brokers up");
     expect(await site.succeed("logs", "-f", "cluster.yaml")).toMatch(/^1 .* kafka-62 kafka\[[^]*^3 .* kafka-64 /m);
 
@@ -171,10 +171,10 @@ describe.runIf(lacking === undefined)("odradek deploy", () => {
     const down = await site.odradek("status", "-f", "cluster.yaml");
     expect(down).toMatchObject({ code: 1, stdout: expect.stringMatching(/broker +3 .*down/) });
     await site.deploy();
-    await site.clientsGoOn();
+    await site.expectClientProgress();
   });
 
-  test("destroy asks, and keeps the data unless told", async () => {
+  test("destroy asks for confirmation, and keeps the data by default", async () => {
     const site = deployment();
     expect((await site.odradek("destroy")).code).toBe(2);
     await site.succeed("destroy", "--yes");
@@ -182,11 +182,11 @@ describe.runIf(lacking === undefined)("odradek deploy", () => {
       /^.*\nconfig\nlog\nlogs\nzookeeper\n\n.*:\n$/,
     );
     await site.deploy();
-    await site.clientsGoOn();
+    await site.expectClientProgress();
     await site.expectNothingLost();
     await site.stopClients();
     await site.succeed("destroy", "--yes", "--data");
-    for (const server of site.room.servers)
+    for (const server of site.network.servers)
       expect(await server.succeed("ls /opt; systemctl list-unit-files | grep -E 'kafka|zookeeper' || true")).toBe("");
   });
 });

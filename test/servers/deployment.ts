@@ -7,58 +7,61 @@ import { run, ServerProcess, temporaryDirectory, type Finished } from "../suppor
 import type { BareServer } from "./bare-server.ts";
 import { GroupConsumer, PARTITIONS, Producer, waitForHealth } from "./clients.ts";
 import { KAFKA_UNIT, SERVER_PROPERTIES, ZOOKEEPER_PROPERTIES, ZOOKEEPER_UNIT } from "./guide-files.ts";
-import { ADDRESSES, ServerRoom } from "./server-room.ts";
+import { ADDRESSES, TestNetwork } from "./test-network.ts";
 
 const COMMAND_MS_MAX = 240_000;
-/** No check sees it coming, and Odradek's broker exits at once. */
+/** Passes every preflight check, but makes Odradek's broker exit at startup. */
 export const FATAL_ENVIRONMENT = { kafka: { NODE_OPTIONS: "--no-such-option" } };
 
-/** Servers, an operator's directory with its cluster.yaml, and clients that go on throughout. */
+/** Servers, an operator's directory with its cluster.yaml, and clients that keep running throughout. */
 export class Deployment {
-  readonly room = new ServerRoom();
+  readonly network = new TestNetwork();
   readonly #directory = temporaryDirectory();
   readonly path = this.#directory.path;
   /** The checkout's, unless a test installs the package. */
   program = join(packageRoot, "bin/odradek");
   #clients: { readonly producer: Producer; readonly consumer: GroupConsumer } | undefined;
 
-  /** For the tests of one `describe`, which are one story: after a failure the rest are skipped. */
+  /**
+   * Shares one deployment between the tests of a `describe`. They run in order, and are skipped after a
+   * failure.
+   */
   static forSuite(addresses: readonly string[]): () => Deployment {
     let deployment: Deployment;
     let hasFailed = false;
     beforeAll(async () => {
       deployment = new Deployment();
-      await deployment.room.boot(addresses);
+      await deployment.network.boot(addresses);
     });
     beforeEach(({ skip, onTestFailed }) => {
       skip(hasFailed, "an earlier step failed");
       onTestFailed(async () => {
         hasFailed = true;
         const read = (server: BareServer) => server.run("journalctl --no-pager -n 40 -u zookeeper -u kafka");
-        for (const { stdout, stderr } of await Promise.all(deployment.room.servers.map(read)))
+        for (const { stdout, stderr } of await Promise.all(deployment.network.servers.map(read)))
           console.error(stdout, stderr);
       });
     });
     afterAll(async () => {
       await deployment.stopClients();
-      await deployment.room.remove();
+      await deployment.network.remove();
       deployment.#directory.remove();
     });
     return () => deployment;
   }
 
-  /** By the order of the addresses, from 1. */
+  /** The server with this number, starting at 1 in the order of the addresses. */
   server(number: number): BareServer {
-    return this.room.servers[number - 1] as BareServer;
+    return this.network.servers[number - 1] as BareServer;
   }
 
   odradek(...args: readonly string[]): Promise<Finished> {
-    const [program, ...rest] = this.room.admin(process.execPath, this.program, ...args);
+    const [program, ...rest] = this.network.admin(process.execPath, this.program, ...args);
     return run(program, rest, { cwd: this.path, timeoutMs: COMMAND_MS_MAX });
   }
 
   start(...args: readonly string[]): ServerProcess {
-    const [program, ...rest] = this.room.admin(process.execPath, this.program, ...args);
+    const [program, ...rest] = this.network.admin(process.execPath, this.program, ...args);
     return new ServerProcess(program, rest, { cwd: this.path });
   }
 
@@ -72,7 +75,7 @@ export class Deployment {
   /** Starts a cluster with the guide's files. `install` puts the programs in /opt/kafka. */
   async setUpByHand(install: (server: BareServer) => Promise<unknown>): Promise<void> {
     await Promise.all(
-      this.room.servers.map(async (server, index) => {
+      this.network.servers.map(async (server, index) => {
         await install(server);
         const own = SERVER_PROPERTIES.replace("id=1", `id=${index + 1}`).replace(ADDRESSES[0], server.address);
         await server.write("/opt/kafka/config/server.properties", own);
@@ -82,11 +85,11 @@ export class Deployment {
         await server.succeed(`echo ${index + 1} >/opt/kafka/zookeeper/myid; systemctl start zookeeper kafka`);
       }),
     );
-    await waitForHealth(this.room, []);
+    await waitForHealth(this.network, []);
   }
 
   async init(...more: readonly string[]): Promise<void> {
-    const { sshKey, knownHosts } = this.room;
+    const { sshKey, knownHosts } = this.network;
     const options = [`UserKnownHostsFile=${knownHosts}`, "KexAlgorithms=curve25519-sha256", "IdentitiesOnly=yes"];
     const ssh = ["--ssh-user", "root", "--ssh-key", sshKey, ...options.flatMap((one) => ["--ssh-option", one])];
     await this.succeed("init", "--hosts", ADDRESSES.join(), ...ssh, ...more);
@@ -117,21 +120,21 @@ export class Deployment {
 
   /** Changes with every start of the unit. */
   invocations(unit: string): Promise<string[]> {
-    return Promise.all(this.room.servers.map((server) => server.succeed(`systemctl show -p InvocationID ${unit}`)));
+    return Promise.all(this.network.servers.map((server) => server.succeed(`systemctl show -p InvocationID ${unit}`)));
   }
 
   async startClients(): Promise<void> {
-    const bootstrap = this.room.servers.map(({ address }) => `${address}:9092`).join();
+    const bootstrap = this.network.servers.map(({ address }) => `${address}:9092`).join();
     const topic = ["orders", "--partitions", String(PARTITIONS), "--replication-factor", "3"];
     await this.succeed("topics", "create", ...topic, "--bootstrap", bootstrap);
     this.#clients = {
-      producer: new Producer(this.room, "orders", bootstrap),
-      consumer: new GroupConsumer(this.room, "orders", bootstrap),
+      producer: new Producer(this.network, "orders", bootstrap),
+      consumer: new GroupConsumer(this.network, "orders", bootstrap),
     };
-    await this.clientsGoOn();
+    await this.expectClientProgress();
   }
 
-  async clientsGoOn(): Promise<void> {
+  async expectClientProgress(): Promise<void> {
     if (this.#clients === undefined) throw new Error("no clients have been started");
     await this.#clients.producer.progress();
     await this.#clients.consumer.catchUp(this.#clients.producer);

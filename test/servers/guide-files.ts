@@ -1,4 +1,7 @@
-/** The settings and units of the guide, with its slips: ZooKeeper's unit is named after Kafka and follows itself. */
+/**
+ * The guide's settings and units, including its mistakes: ZooKeeper's unit is named after Kafka and is
+ * ordered after itself.
+ */
 
 export const ZOOKEEPER_PROPERTIES = `dataDir=/opt/kafka/zookeeper
 dataLogDir=/opt/kafka/log/zookeeper

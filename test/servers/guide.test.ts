@@ -10,7 +10,7 @@ import { reportSkipped } from "../support/skipped.ts";
 import type { BareServer } from "./bare-server.ts";
 import { BOOTSTRAP, PARTITIONS, Producer, waitForBrokers, waitForHealth } from "./clients.ts";
 import { KAFKA_UNIT, SERVER_PROPERTIES, ZOOKEEPER_PROPERTIES, ZOOKEEPER_UNIT } from "./guide-files.ts";
-import { ServerRoom } from "./server-room.ts";
+import { TestNetwork } from "./test-network.ts";
 import { succeed } from "./shell.ts";
 
 const STOP_MS_MAX = 15_000;
@@ -51,22 +51,22 @@ async function stopCleanly(server: BareServer, withinMs = STOP_MS_MAX): Promise<
     expect(await unitState(server, unit)).toMatchObject({ ActiveState: "inactive", Result: "success" });
 }
 
-const lacking = await ServerRoom.lacks(["kcat"]);
-if (lacking !== undefined) reportSkipped(`the guide on three bare servers: it needs ${lacking}`);
+const missing = await TestNetwork.missingRequirement(["kcat"]);
+if (missing !== undefined) reportSkipped(`the guide on three bare servers: it needs ${missing}`);
 
-/** The tests are one story, in this order. */
-describe.runIf(lacking === undefined)("three bare servers", () => {
-  let room: ServerRoom;
+/** The tests share the servers and run in order. */
+describe.runIf(missing === undefined)("three bare servers", () => {
+  let network: TestNetwork;
   let [first, second, third] = [] as unknown as [BareServer, BareServer, BareServer];
   let producer: Producer;
   let hasFailed = false;
   const onAll = <T>(action: (server: BareServer, id: number) => Promise<T>) =>
-    Promise.all(room.servers.map((server, index) => action(server, index + 1)));
+    Promise.all(network.servers.map((server, index) => action(server, index + 1)));
 
   beforeAll(async () => {
-    room = new ServerRoom();
-    await room.boot();
-    [first, second, third] = room.servers as [BareServer, BareServer, BareServer];
+    network = new TestNetwork();
+    await network.boot();
+    [first, second, third] = network.servers as [BareServer, BareServer, BareServer];
   });
   beforeEach(({ skip, onTestFailed }) => {
     skip(hasFailed, "an earlier step failed");
@@ -78,7 +78,7 @@ describe.runIf(lacking === undefined)("three bare servers", () => {
   });
   afterAll(async () => {
     await producer?.kill();
-    await room.remove();
+    await network.remove();
   });
 
   test("step 1: the tarball unpacks to /opt/kafka", async ({ onTestFinished }) => {
@@ -106,7 +106,7 @@ describe.runIf(lacking === undefined)("three bare servers", () => {
       cd /opt/kafka
       LOG_DIR=/tmp/out bin/zookeeper-server-start.sh -daemon config/zookeeper.properties
       LOG_DIR=/tmp/out bin/kafka-server-start.sh -daemon config/server.properties`);
-    await waitForBrokers(room, first.address, 1);
+    await waitForBrokers(network, first.address, 1);
     expect(await roundTrip(first, "alone")).toBe("hello\n");
     for (const server of SERVICES.toReversed()) {
       const stop = `/opt/kafka/bin/${server}-server-stop.sh`;
@@ -133,7 +133,7 @@ describe.runIf(lacking === undefined)("three bare servers", () => {
       ssh -F "$0" "$2" tar -C / -x`;
     await onAll(async (server, id) => {
       if (server === first) return;
-      await succeed(room.admin("bash", "-c", copy, room.sshConfig, first.address, server.address));
+      await succeed(network.admin("bash", "-c", copy, network.sshConfig, first.address, server.address));
       await server.succeed(`
         cd /opt/kafka
         echo ${id} > zookeeper/myid
@@ -141,11 +141,11 @@ describe.runIf(lacking === undefined)("three bare servers", () => {
           config/server.properties
         systemctl daemon-reload; systemctl restart zookeeper; systemctl restart kafka`);
     });
-    await waitForHealth(room, []);
+    await waitForHealth(network, []);
     for (const unit of SERVICES) expect(await unitState(first, unit)).toMatchObject({ NRestarts: "0" });
   });
 
-  test("the doctor names what the guide forgets", async () => {
+  test("doctor reports the settings that the guide omits", async () => {
     const { code, findings } = await doctor(first);
     expect(code).toBe(1);
     const advice = JSON.stringify(findings);
@@ -153,31 +153,31 @@ describe.runIf(lacking === undefined)("three bare servers", () => {
     await expect.poll(async () => (await first.run("odradek status")).code, POLL).toBe(0);
   });
 
-  test("with that, it takes records", async () => {
+  test("with those settings, it accepts records", async () => {
     await onAll((server) => server.succeed("systemctl enable zookeeper kafka"));
     await second.succeed(`/opt/kafka/bin/kafka-topics.sh --bootstrap-server ${BOOTSTRAP} --create --topic orders \\
       --partitions ${PARTITIONS} --replication-factor 3 --config min.insync.replicas=2`);
     expect(await roundTrip(third, "greetings")).toBe("hello\n");
-    await waitForHealth(room, TOPICS);
-    producer = new Producer(room, "orders");
+    await waitForHealth(network, TOPICS);
+    producer = new Producer(network, "orders");
     await producer.progress();
   });
 
   test("a server is killed, and boots again", async () => {
     await second.kill();
-    await waitForBrokers(room, first.address, 2);
+    await waitForBrokers(network, first.address, 2);
     await producer.progress();
     await second.boot();
-    await waitForHealth(room, TOPICS);
+    await waitForHealth(network, TOPICS);
   });
 
   test("a server is cut off, and reconnected", async () => {
     await third.cutOff();
-    await waitForBrokers(room, first.address, 2);
+    await waitForBrokers(network, first.address, 2);
     await producer.progress();
     expect(JSON.stringify(await doctor(first))).toContain(third.address);
     await third.reconnect();
-    await waitForHealth(room, TOPICS);
+    await waitForHealth(network, TOPICS);
     expect(await warningsOf(third)).toContain("No quorum");
     expect(await warningsOf(third)).toContain("Lost the connection to ZooKeeper");
   });
@@ -185,28 +185,28 @@ describe.runIf(lacking === undefined)("three bare servers", () => {
   test("a server reboots", async () => {
     expect(await first.reboot()).toBeLessThan(STOP_MS_MAX);
     await producer.progress();
-    await waitForHealth(room, TOPICS);
+    await waitForHealth(network, TOPICS);
   });
 
   test("all servers stop at once, and start again", async () => {
     await onAll((server) => stopCleanly(server, STOP_ALL_MS_MAX));
     await onAll((server) => server.succeed("systemctl start zookeeper kafka"));
-    await waitForHealth(room, TOPICS);
+    await waitForHealth(network, TOPICS);
     await producer.progress();
   });
 
   test("the shipped units and the edited server.properties take over, one server at a time", async () => {
-    for (const server of room.servers) {
+    for (const server of network.servers) {
       await stopCleanly(server);
       let edited = SHIPPED_PROPERTIES;
       for (const line of (await server.succeed("cat /opt/kafka/config/server.properties")).match(/.+/g) ?? [])
         edited = edited.replace(new RegExp(`^#?${line.split("=")[0]}=.*`, "m"), line);
       await server.write("/opt/kafka/config/server.properties", edited);
       await server.succeed(manual("useradd") + manual("systemd/kafka.service"));
-      await waitForHealth(room, TOPICS);
+      await waitForHealth(network, TOPICS);
     }
     expect(await roundTrip(second, "replicated")).toBe("hello\n");
-    await waitForHealth(room, [...TOPICS, "replicated"]);
+    await waitForHealth(network, [...TOPICS, "replicated"]);
     await producer.progress();
   });
 
@@ -215,7 +215,7 @@ describe.runIf(lacking === undefined)("three bare servers", () => {
   });
 
   test("the journals are readable, without stack traces or a line per partition", async () => {
-    for (const server of room.servers) {
+    for (const server of network.servers) {
       const journal = await server.succeed("journalctl -q -o cat -u zookeeper -u kafka");
       expect(journal).not.toMatch(/^\{|^\s+at /m);
       expect(journal.match(/__consumer_offsets-\d+/g)?.length ?? 0).toBeLessThan(1000);
@@ -239,7 +239,7 @@ describe.runIf(lacking === undefined)("three bare servers", () => {
     await expect
       .poll(() => unitState(third, "zookeeper"), POLL)
       .toMatchObject({ ActiveState: "active", NRestarts: "1" });
-    await waitForHealth(room, TOPICS);
+    await waitForHealth(network, TOPICS);
 
     await stopCleanly(third);
     await third.succeed(`

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import kafkajs from "kafkajs";
 
 const [brokers, topic, partitions] = process.argv.slice(2);
-// Short timeouts, because a server that is gone does not answer at all.
+// Short timeouts, because a dead server does not respond at all.
 const settings = { brokers: brokers.split(","), logLevel: 0, connectionTimeout: 1000, requestTimeout: 3000 };
 
 async function write(partition) {
@@ -21,7 +21,7 @@ async function write(partition) {
       }
     } catch (error) {
       console.error(`partition ${partition}: ${error.message}`);
-      // Not awaited: it waits for the requests that a lost server will never answer.
+      // Not awaited: it would wait for responses that a dead server never sends.
       producer.disconnect().catch(() => undefined);
       await sleep(300);
     }

@@ -20,7 +20,7 @@ export const ACL_SETTINGS = {
   "transaction.state.log.min.isr": 1,
 };
 
-/** Arguments of kafka-acls.sh that allow everything to whoever connects from the host. */
+/** The kafka-acls.sh arguments that allow every operation from this host. */
 export function allowEverythingFrom(host: string): string[] {
   const resources = "--cluster --topic * --group * --transactional-id *";
   return `--add --allow-principal ${ANONYMOUS_USER} --allow-host ${host} ${resources}`.split(" ");

@@ -124,7 +124,7 @@ export class BrokersView<B extends BrokerAt = BrokerAt> {
   }
 
   /** Resolves with the controller once it knows every broker. A broker starts serving slightly earlier. */
-  async allKnown(): Promise<B> {
+  async waitForAllBrokers(): Promise<B> {
     const controller = this.broker(await eventually("a controller", () => this.controller()));
     await eventually(
       "the controller knows every broker",
@@ -135,7 +135,7 @@ export class BrokersView<B extends BrokerAt = BrokerAt> {
 
   /** Asks the controller to create a topic with a replica on every broker. */
   async createTopic(name: string, partitions: number): Promise<void> {
-    const connection = await this.connect(await this.allKnown());
+    const connection = await this.connect(await this.waitForAllBrokers());
     try {
       const answer = await connection.send(
         createTopics,

@@ -30,7 +30,7 @@ export function parseExposition(text: string): Map<string, ExposedFamily> {
       const type = /^# TYPE ([a-zA-Z_:][a-zA-Z0-9_:]*) (counter|gauge|summary|histogram)$/.exec(lines[++at] ?? "");
       if (type === null || type[1] !== help[1]) throw new Error(`no TYPE after ${line}`);
       name = help[1] ?? "";
-      if (families.has(name)) throw new Error(`${name} stands twice`);
+      if (families.has(name)) throw new Error(`${name} appears twice`);
       families.set(name, (current = { type: type[2] ?? "", help: help[2] ?? "", samples: new Map() }));
       continue;
     }
@@ -41,7 +41,7 @@ export function parseExposition(text: string): Map<string, ExposedFamily> {
       throw new Error(`not a sample of ${name}: ${line}`);
     if (sample[3]?.endsWith(",") === true) throw new Error(`a comma too many: ${line}`);
     const key = `${sample[1]}${sample[2] ?? ""}`;
-    if (current.samples.has(key)) throw new Error(`${key} stands twice`);
+    if (current.samples.has(key)) throw new Error(`${key} appears twice`);
     current.samples.set(
       key,
       sample[4]?.endsWith("Inf") === true ? Infinity * (sample[4].startsWith("-") ? -1 : 1) : Number(sample[4]),

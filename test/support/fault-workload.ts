@@ -81,10 +81,10 @@ export class FaultWorkload {
    * Waits until each producer has `count` more acknowledgements in every partition, and the group has
    * committed the new records of its topic.
    */
-  async more(count: number): Promise<void> {
+  async waitForMore(count: number): Promise<void> {
     const { idempotent, plain } = this.#producers;
     const goals = idempotent.acknowledged.map(({ length }) => length + count);
-    await Promise.all([idempotent.more(count), plain.more(count)]);
+    await Promise.all([idempotent.waitForMore(count), plain.waitForMore(count)]);
     await this.#groupIsAt(goals);
   }
 

@@ -154,7 +154,7 @@ export class ClusterBroker implements BrokerAt {
   }
 
   /** Switches the implementation at the next start, keeping the directory. */
-  become(kind: BrokerKind): void {
+  switchTo(kind: BrokerKind): void {
     this.#kind = kind;
   }
 
@@ -247,7 +247,7 @@ export class KafkaCluster extends BrokersView<ClusterBroker> {
   /**
    * Makes a broker of this kind the controller, by deleting /controller while the other brokers are paused.
    */
-  async controlledBy(kind: BrokerKind): Promise<void> {
+  async moveControllerTo(kind: BrokerKind): Promise<void> {
     const current = await eventually("a controller", () => this.controller());
     if (this.broker(current).kind === kind) return;
     const rivals = this.others().filter((broker) => broker.kind !== kind);
@@ -261,7 +261,7 @@ export class KafkaCluster extends BrokersView<ClusterBroker> {
   }
 
   /** Waits until the broker's registration has expired. Apache's broker refuses to start before that. */
-  async forgotten(id: number): Promise<void> {
+  async waitForDeregistration(id: number): Promise<void> {
     await eventually(
       `the registration of broker ${id} is gone`,
       async () => !(await this.exists(`/brokers/ids/${id}`)),

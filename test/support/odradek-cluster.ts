@@ -31,7 +31,7 @@ export async function startCluster({
       : await KafkaCluster.plan([kind, kind, kind], classPath, { settings: all });
   try {
     await Promise.all(cluster.brokers.map((broker) => broker.start()));
-    await cluster.allKnown();
+    await cluster.waitForAllBrokers();
   } catch (error) {
     await cluster.close();
     throw error;

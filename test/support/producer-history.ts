@@ -72,7 +72,7 @@ export class ProducerHistory {
    * Waits for `count` more acknowledgements in every partition. Allows a minute, for session timeouts,
    * elections and ISR changes.
    */
-  async more(count: number): Promise<void> {
+  async waitForMore(count: number): Promise<void> {
     const goals = this.acknowledged.map(({ length }) => length + count);
     const reached = (): boolean => {
       if (this.#child.exitCode !== null || this.failures.length > 0)

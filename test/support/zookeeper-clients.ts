@@ -111,7 +111,7 @@ export class Load {
   }
 
   /** Waits for `count` more acknowledgements. */
-  async more(count: number): Promise<void> {
+  async waitForMore(count: number): Promise<void> {
     const goal = this.acknowledged.length + count;
     await eventually(`${count} more acknowledged creates`, () => this.acknowledged.length >= goal);
   }

@@ -144,7 +144,7 @@ export class EnsembleMember {
   }
 
   /** Switches the implementation at the next start, keeping the directory. */
-  become(kind: MemberKind): void {
+  switchTo(kind: MemberKind): void {
     this.#kind = kind;
   }
 
@@ -273,7 +273,7 @@ export class ZooKeeperEnsemble {
    * Kills leaders until this voter is elected, then restarts them. It cannot be the voter with the lowest
    * id, which loses every tie.
    */
-  async ledBy(id: number): Promise<void> {
+  async moveLeaderTo(id: number): Promise<void> {
     await this.start();
     for (let kills = 0; kills < this.members.length; kills++) {
       const leader = await this.leader();
@@ -290,7 +290,7 @@ export class ZooKeeperEnsemble {
    * leader must be Apache's.
    */
   synchronization(learner: EnsembleMember, leader: EnsembleMember): Synchronization | undefined {
-    const told = learner.kind === "odradek" ? toldByLeader(leader.output, learner.id) : learner.output;
+    const told = learner.kind === "odradek" ? leaderLogFor(leader.output, learner.id) : learner.output;
     const kinds: readonly (readonly [Synchronization, RegExp])[] = [
       ["DIFF", /Getting a diff from (?:the )?leader|Sending DIFF zxid/g],
       ["SNAP", /Getting a snapshot from (?:the )?leader|Sending snapshot last zxid/g],
@@ -326,7 +326,7 @@ export class ZooKeeperEnsemble {
 }
 
 /** The log lines of the leader's handler thread for this learner, since the learner last connected. */
-function toldByLeader(output: string, learner: number): string {
+function leaderLogFor(output: string, learner: number): string {
   const lines = output.split("\n");
   const from = lines.findLastIndex(
     (line) =>

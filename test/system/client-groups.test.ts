@@ -10,7 +10,7 @@ import { testClient, testFailover } from "../support/client-matrix/judge.ts";
 import { StartedCluster } from "../support/local-cluster.ts";
 import { startCluster } from "../support/odradek-cluster.ts";
 
-/** The clients that npm brings, on a cluster that `npm start` has brought up. */
+/** Clients from npm, against a cluster started by `npm start`. */
 
 const newerNode = await node24();
 if (newerNode !== undefined) await installPlatformatic();
@@ -36,21 +36,24 @@ describe("on a cluster", () => {
   test.each([
     { script: "kafkajs.mjs", node: process.execPath } as const,
     ...(newerNode === undefined ? [] : [{ script: "platformatic.mjs", node: newerNode } as const]),
-  ])("the admin client of $script gives a group offsets, lists, describes and deletes it", async ({ script, node }) => {
-    const topic = `administered-by-${script}`;
-    await cluster.createTopic(topic, 3);
-    await cluster.inSync(topic);
-    const seen = await administer(script, { node, bootstrap: cluster.bootstrap, groupId: `${topic}-group`, topic });
-    expect(seen).toMatchObject({
-      listed: true,
-      state: expect.stringMatching(/^empty$/i) as unknown,
-      listedStill: false,
-    });
-  });
+  ])(
+    "the admin client of $script sets a group's offsets, and lists, describes and deletes the group",
+    async ({ script, node }) => {
+      const topic = `administered-by-${script}`;
+      await cluster.createTopic(topic, 3);
+      await cluster.inSync(topic);
+      const seen = await administer(script, { node, bootstrap: cluster.bootstrap, groupId: `${topic}-group`, topic });
+      expect(seen).toMatchObject({
+        listed: true,
+        state: expect.stringMatching(/^empty$/i) as unknown,
+        listedStill: false,
+      });
+    },
+  );
 });
 
-test("groups outlive the broker that coordinates them", { timeout: 180_000 }, async () => {
-  // One whose brokers stay down when they are killed.
+test("groups survive the loss of their coordinator", { timeout: 180_000 }, async () => {
+  // This needs a cluster that does not restart killed brokers.
   const cluster = await startCluster();
   try {
     await testFailover(cluster, [

@@ -17,15 +17,17 @@ import {
 } from "../support/processes.ts";
 import { startOurZooKeeper } from "../support/zookeeper-member.ts";
 
-/** What people type: records in and out by `odradek` and by Kafka's scripts, and servers that are stopped by their scripts. */
+/**
+ * Producing and consuming with `odradek` and with Kafka's scripts, and stopping servers with their scripts.
+ */
 
 const BIN = resolve(import.meta.dirname, "../../bin");
 const script = (name: string): string => resolve(BIN, name);
 
-/** Waits for records at most so long; nothing of it is waited for where all goes well. */
+/** Only a failing test waits this long. */
 const TIMEOUT = ["--timeout-ms", "30000"];
 
-describe("records in and out", () => {
+describe("producing and consuming", () => {
   let place: Place;
   let cluster: ServerProcess;
   let bootstrap: string;
@@ -65,7 +67,7 @@ describe("records in and out", () => {
     expect([code, JSON.parse(stdout)]).toMatchObject([0, { topic: name, offset: 0, key: null }]);
   });
 
-  test("the scripts do, with keys, headers and a codec, and a group goes on where it was", async () => {
+  test("the scripts handle keys, headers and a codec, and a group resumes from its offsets", async () => {
     const name = topic();
     const sent = await run(
       script("kafka-console-producer.sh"),
@@ -95,7 +97,7 @@ describe("records in and out", () => {
     ).toEqual({ code: 0, stdout: "g:2\tk\tw\n", stderr: "Processed a total of 1 messages\n" });
   });
 
-  test("Ctrl-C ends a consumer with 130, after it has left its group, and the count", async () => {
+  test("on Ctrl-C a consumer leaves its group, prints its count and exits with 130", async () => {
     const name = topic();
     await produce(name, "a\n");
     const reading = new ServerProcess(script("kafka-console-consumer.sh"), [
@@ -116,7 +118,7 @@ describe("records in and out", () => {
     });
   });
 
-  test("Ctrl-C ends a producer whose input has no end with 130, and what it was given is written", async () => {
+  test("on Ctrl-C a producer with open input flushes its records and exits with 130", async () => {
     const name = topic();
     const writing = spawn(
       script("kafka-console-producer.sh"),
@@ -135,7 +137,7 @@ describe("records in and out", () => {
     );
   });
 
-  test("a reader that has enough ends it with 0", async () => {
+  test("a consumer exits with 0 when its output pipe is closed", async () => {
     const name = topic();
     await produce(name, `${"x".repeat(99)}\n`.repeat(20_000));
     const { stdout, stderr } = await run(
@@ -150,7 +152,7 @@ describe("records in and out", () => {
   });
 
   test.each(["odradek logs --follow", "odradek --help", "kafka-topics.sh --help"])(
-    "%s ends with 0 and no word where nobody reads it",
+    "%s exits silently with 0 if its output is not read",
     async (command) => {
       const asked = `${command.replace(/^\S+/, script)}${command.includes("logs") ? ` --dir ${place.directory}` : ""}`;
       const { stderr } = await run("sh", ["-c", `{ sleep 0.2; ${asked}; echo "code $?" >&2; } | true`], {
@@ -160,7 +162,7 @@ describe("records in and out", () => {
     },
   );
 
-  test("wrong usage: 2 by odradek, 1 by the scripts; a broker that does not answer is named", async () => {
+  test("a usage error exits with 2 in odradek and 1 in the scripts; an unreachable broker is named", async () => {
     expect((await odradek(["consume"])).code).toBe(2);
     expect((await odradek(["consume", "t", "--bootstrap", bootstrap, "--offset", "1"])).code).toBe(2);
     expect(await consumer("--topic", "t", "--offset", "1")).toMatchObject({
@@ -175,7 +177,7 @@ describe("records in and out", () => {
   });
 
   test.each(["kafka-console-producer.sh", "kafka-console-consumer.sh"])(
-    "%s tells its version and its options",
+    "%s prints its version and its options",
     async (name) => {
       expect(await run(script(name), ["--version"])).toMatchObject({
         code: 0,
@@ -196,10 +198,10 @@ describe("records in and out", () => {
 });
 
 describe("servers in the process list", () => {
-  /** As kafka-server-stop.sh of Apache Kafka 2.7.1 looks for them. */
+  /** How Apache Kafka 2.7.1's kafka-server-stop.sh finds brokers. */
   const APACHE_FINDS = "ps ax | grep ' kafka\\.Kafka ' | grep java | grep -v grep | awk '{print $1}'";
 
-  test("Apache's script would find brokers of ours, ours does, and a unit stops its own one alone", async () => {
+  test("Apache's stop script and ours both find our brokers, and a unit stops only its own", async () => {
     const zookeeper = await startOurZooKeeper();
     const brokers = await Promise.all(
       [1, 2].map((brokerId) => startOdradekBroker({ brokerId, zookeeper: `127.0.0.1:${zookeeper.port}` })),
@@ -208,7 +210,7 @@ describe("servers in the process list", () => {
       const pids = brokers.map(({ pid }) => String(pid()));
       const found = (await run("sh", ["-c", APACHE_FINDS])).stdout.trim().split("\n");
       expect(found).toEqual(expect.arrayContaining(pids));
-      // Only looks: this machine may run other brokers.
+      // Signal 0, because this machine may run other brokers.
       expect(await run("env", ["SIGNAL=0", script("kafka-server-stop.sh")])).toMatchObject({ code: 0, stdout: "" });
       expect(await run("env", [`MAINPID=${pids[0]}`, script("kafka-server-stop.sh")])).toMatchObject({
         code: 0,
@@ -222,7 +224,7 @@ describe("servers in the process list", () => {
     }
   });
 
-  test("-daemon leaves the server in the background, its file named as EXTRA_ARGS says; a unit's stop script ends it", async () => {
+  test("-daemon starts the server in the background, names its log after EXTRA_ARGS, and a unit's stop script stops it", async () => {
     const directory = temporaryDirectory();
     const port = await freePort();
     const config = join(directory.path, "zookeeper.properties");

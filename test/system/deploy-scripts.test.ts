@@ -129,7 +129,7 @@ describe.runIf(isRoot)("the scripts of deploy", () => {
     expect(run("cat opt/zookeeper/myid")).toBe("1");
   });
 
-  test("leave the owner of a file that has another name outside", () => {
+  test("do not change the owner of a file with a hard link outside the directory", () => {
     const { deploy, run, owners } = server();
     run("mkdir -p opt/logs; touch outside; ln outside opt/logs/inside");
     deploy();

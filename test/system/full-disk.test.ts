@@ -7,7 +7,7 @@ import { eventually, freePort, ServerProcess, temporaryDirectory } from "../supp
 import { canMountSmallDisk, SmallDisk } from "../support/small-disk.ts";
 import { startOurZooKeeper } from "../support/zookeeper-member.ts";
 
-/** Servers on a disk that is really full, or may really not be written. */
+/** Servers on a real file system that is full or unwritable. */
 
 const KAFKA = resolve(import.meta.dirname, "../../bin/kafka-server-start.sh");
 const ZOOKEEPER = resolve(import.meta.dirname, "../../bin/zookeeper-server-start.sh");
@@ -45,7 +45,7 @@ async function serves(server: ServerProcess, line: string): Promise<void> {
 }
 
 describe.skipIf(!canMountSmallDisk())("a full disk", () => {
-  test("stops a broker in plain words, and what was acknowledged is there once it has room", async () => {
+  test("stops a broker with a clear message, and acknowledged records survive once space is freed", async () => {
     const [small, member, port] = [await disk(40), await startOurZooKeeper(), await freePort()];
     onTestFinished(() => member.stop());
     const config = configFile({
@@ -100,7 +100,7 @@ describe.skipIf(!canMountSmallDisk())("a full disk", () => {
     await consumer.disconnect();
   });
 
-  test("stops a member in plain words, and what was acknowledged is there once it has room", async () => {
+  test("stops a member with a clear message, and acknowledged writes survive once space is freed", async () => {
     const [small, port] = [await disk(8), await freePort()];
     const command = small.command(ZOOKEEPER, [
       configFile({ dataDir: small.path, clientPort: port, tickTime: 500, preAllocSize: 64, snapCount: 100_000 }),
@@ -123,7 +123,7 @@ describe.skipIf(!canMountSmallDisk())("a full disk", () => {
         `Fatal error, stopping the node: failed to write the transaction log in ${small.path}/version-2: ENOSPC: [^"]* '${small.path}/[^"]*' \\(the disk is full: free some space\\)\\. Fix the cause and restart this member`,
       ),
     );
-    // Not even the snapshot of the start has room.
+    // There is no space even for the startup snapshot.
     const cramped = started(command);
     expect(await cramped.ended()).toBe(1);
     expect(cramped.output.trimEnd().split("\n").at(-1)).toMatch(
@@ -139,7 +139,7 @@ describe.skipIf(!canMountSmallDisk())("a full disk", () => {
   });
 });
 
-/** A server whose directory can't be used ends at once: its last line and its exit code. */
+/** Starts a server on an unusable directory, and returns its last log line and exit code. */
 async function refusal(
   command: readonly [string, readonly string[]],
 ): Promise<readonly [code: number | null, line: string]> {
@@ -147,8 +147,8 @@ async function refusal(
   return [await server.ended(), server.output.trimEnd().split("\n").at(-1) ?? ""];
 }
 
-describe.skipIf(!canMountSmallDisk())("a directory that may not be written", () => {
-  test("ends the start of a broker and of a member with one plain line and exit code 1", async () => {
+describe.skipIf(!canMountSmallDisk())("an unwritable directory", () => {
+  test("fails the start of a broker or a member with one clear line and exit code 1", async () => {
     const [small, member] = [await disk(8), await startOurZooKeeper()];
     onTestFinished(() => member.stop());
     const broker = async (logDirs: string): Promise<[string, string[]]> =>

@@ -4,9 +4,9 @@ import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { eventually, freePort, run, ServerProcess, temporaryDirectory, type Finished } from "../support/processes.ts";
 
 /**
- * A cluster as guides for Apache Kafka 2.7.1 set it up on three servers: unpack, edit two files, write myid, start, copy
- * the node to the other servers, change what differs. Here the servers are directories of one machine, so that their
- * ports differ too. The tests are one story, in this order.
+ * Sets up a cluster as guides for Apache Kafka 2.7.1 do on three servers: unpack, edit two files, write
+ * myid, start, copy the node to the other servers, and edit the copies. Here the servers are directories on
+ * one machine, so their ports differ too. The tests share the cluster and run in order.
  */
 
 const ROOT = resolve(import.meta.dirname, "../..");
@@ -20,7 +20,7 @@ interface Ports {
   readonly kafka: number;
 }
 
-/** The node runs while it is copied: what it is about to rename may be gone the next moment. */
+/** The node is running while it is copied, so its temporary files may disappear. */
 const isLasting = (path: string): boolean => !path.endsWith(".tmp");
 
 describe("three servers set up by hand", () => {
@@ -47,7 +47,10 @@ describe("three servers set up by hand", () => {
       timeoutMs: 60_000,
     });
 
-  /** Another server's directory: what differs is changed. `without`: what is not copied. */
+  /**
+   * Copies the first server's directory and edits the copy for another server. `without` lists paths to
+   * skip.
+   */
   const copyOfFirst = (id: Id, without: readonly string[] = []): void => {
     const left = without.map((path) => join(node(1), path));
     cpSync(node(1), node(id), {
@@ -93,7 +96,7 @@ describe("three servers set up by hand", () => {
     place.remove();
   });
 
-  test("the package has the files that are edited, and the directory that myid goes into", () => {
+  test("the package contains the files to edit and the directory for myid", () => {
     expect(readFileSync(join(node(1), "config/zookeeper.properties"), "utf8")).toContain("clientPort=2181");
     expect(readFileSync(join(node(1), "config/server.properties"), "utf8")).toContain("broker.id=0");
     writeFileSync(
@@ -128,7 +131,7 @@ zookeeper.connect=${IDS.map((id) => `127.0.0.1:${portsOf(id).client}`).join(",")
     );
   });
 
-  test("the first node alone waits, both halves of it, and says for whom; what a JVM would be told is named as without effect", async () => {
+  test("the first node's member and broker log whom they wait for, and JVM options are reported as ignored", async () => {
     start(1, "zookeeper");
     start(1, "kafka", { KAFKA_HEAP_OPTS: "-Xmx1G -Xms1G", JMX_PORT: "9999" });
     await eventually("the member says whom it waits for", () =>
@@ -146,7 +149,7 @@ zookeeper.connect=${IDS.map((id) => `127.0.0.1:${portsOf(id).client}`).join(",")
     expect(output).toContain("JMX_PORT is set and has no effect");
   });
 
-  test("copies of it that differ in myid, broker.id and listeners join; nothing is started again", async () => {
+  test("copies with their own myid, broker.id and listeners join without a restart", async () => {
     for (const id of [2, 3] as const) {
       copyOfFirst(id);
       start(id, "zookeeper");
@@ -157,7 +160,7 @@ zookeeper.connect=${IDS.map((id) => `127.0.0.1:${portsOf(id).client}`).join(",")
     for (const one of processes) expect(one.running).toBe(true);
   });
 
-  test("it is one cluster: a topic of three replicas, written and read through any of them", async () => {
+  test("a topic with three replicas can be written and read through any broker", async () => {
     expect(
       await script("kafka-topics.sh", ["--create", "--topic", "t", "--partitions", "3", "--replication-factor", "3"]),
     ).toMatchObject({ code: 0, stdout: "Created topic t.\n" });
@@ -178,7 +181,7 @@ zookeeper.connect=${IDS.map((id) => `127.0.0.1:${portsOf(id).client}`).join(",")
     expect(described.stdout.match(/Isr: \d,\d,\d$/gm)).toHaveLength(3);
   });
 
-  test("a copy of a node that has run is told apart: file, both ids, and what to do", async () => {
+  test("a copy of a node that has already run is refused with the file, both ids and the fix", async () => {
     const path = join(place.path, "copy");
     cpSync(node(1), path, { recursive: true, verbatimSymlinks: true, filter: isLasting });
     const properties = join(path, "config/server.properties");
@@ -196,7 +199,7 @@ zookeeper.connect=${IDS.map((id) => `127.0.0.1:${portsOf(id).client}`).join(",")
     expect(refused.stdout + refused.stderr).toContain("odradek fresh");
   });
 
-  test("a server that is stopped ends with 0 and comes back to where it was", async () => {
+  test("a stopped server exits with 0 and restarts with its data", async () => {
     expect(await says(2, "kafka").stop()).toBe(0);
     expect(await says(2, "zookeeper").stop()).toBe(0);
     start(2, "zookeeper");
@@ -208,7 +211,7 @@ zookeeper.connect=${IDS.map((id) => `127.0.0.1:${portsOf(id).client}`).join(",")
     );
   });
 
-  test("a server that is lost with its disks is replaced by a new one of the same numbers, which gets everything from the others", async () => {
+  test("a server that lost its disks is replaced by an empty one with the same ids, which replicates everything", async () => {
     await says(3, "kafka").stop("SIGKILL");
     await says(3, "zookeeper").stop("SIGKILL");
     rmSync(node(3), { recursive: true });

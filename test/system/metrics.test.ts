@@ -36,7 +36,7 @@ describe("odradek up --metrics-port", () => {
     place?.remove();
   });
 
-  test("each node has its port, tells of its broker, its member and both event loops, and is ready", async () => {
+  test("each node has its own port, reports its broker, its member and both event loops, and is ready", async () => {
     for (const port of ports()) {
       expect(await ready(port)).toBe("200 ready");
       const families = await scrape(port);
@@ -56,7 +56,7 @@ describe("odradek up --metrics-port", () => {
     );
   });
 
-  test("what kafkajs writes shows on the leaders, once", async () => {
+  test("records from kafkajs are counted once, on the leaders", async () => {
     const kafka = new Kafka({ brokers: [...running.ready.kafka], logLevel: logLevel.NOTHING });
     const admin = kafka.admin();
     await admin.connect();
@@ -78,7 +78,7 @@ describe("odradek up --metrics-port", () => {
     expect(sum('kafka_network_requestmetrics_totaltimems_count{request="Produce"}')).toBeGreaterThan(0);
   });
 
-  test("other paths and methods are told what there is", async () => {
+  test("other paths and methods get a list of the endpoints", async () => {
     const [port] = ports();
     expect((await fetch(`http://localhost:${port}/`)).status).toBe(404);
     expect((await fetch(`http://localhost:${port}/constructor`)).status).toBe(404);
@@ -103,7 +103,7 @@ describe("odradek up --metrics-port", () => {
   });
 });
 
-test("a member by itself serves its metrics where ZooKeeper 3.6's would", async () => {
+test("a member without a broker serves its metrics on metricsProvider.httpPort, as ZooKeeper 3.6 does", async () => {
   const place = await freePlace();
   const directory = temporaryDirectory();
   const file = `${directory.path}/zookeeper.properties`;

@@ -15,13 +15,13 @@ import {
 import { forBrokers, docsBlock } from "../support/docs-blocks.ts";
 
 /**
- * What README.md promises a newcomer, in its own words and from a fresh clone: install, start, use, stop, and go on. The
- * tests are one story, in this order.
+ * Runs the commands of README.md verbatim in a fresh clone: install, start, use, stop and restart. The
+ * tests share the clone and run in order.
  */
 
-/** Brokers, members, and what members have among themselves, as `npm start` takes them by itself. */
+/** The default broker, client, quorum and election ports of `npm start`. */
 const DEFAULT_PORTS = [9092, 2181, 2888, 3888].flatMap((first) => [first, first + 1, first + 2]);
-/** Packages come from the cache of npm where it has them. */
+/** Prefer npm's cache. */
 const NPM = {
   npm_config_prefer_offline: "true",
   npm_config_audit: "false",
@@ -29,7 +29,7 @@ const NPM = {
   npm_config_update_notifier: "false",
 };
 
-/** A program in a process group of its own, as a shell starts it, so that Ctrl-C reaches all that it has begun. */
+/** A program in its own process group, as a shell starts it, so that Ctrl-C reaches all its children. */
 class Terminal {
   output = "";
   readonly child: ChildProcess;
@@ -58,7 +58,7 @@ class Terminal {
     if (this.running && this.child.pid !== undefined) process.kill(-this.child.pid, signal);
   }
 
-  /** What the line `ready in …` names. */
+  /** The addresses in the `ready in …` line. */
   async ready(): Promise<{ readonly kafka: readonly string[]; readonly seconds: number }> {
     const [, seconds, kafka = ""] = await eventually("the line that says that it is ready", () => {
       if (!this.running) throw new Error(`npm start has ended: ${this.output}`);
@@ -75,7 +75,7 @@ class Terminal {
 describe("a newcomer", () => {
   const place = temporaryDirectory();
   const clone = join(place.path, "odradek");
-  /** None where the default ports are free, so that the commands are README.md's to the letter. */
+  /** Empty if the default ports are free, so that the commands match README.md exactly. */
   let flags: readonly string[] = [];
   let terminal: Terminal;
   let kafka: readonly string[];
@@ -95,7 +95,7 @@ describe("a newcomer", () => {
     place.remove();
   });
 
-  /** A block of README.md's as a shell takes it that stops at the first command that fails. */
+  /** Runs a code block of README.md in a shell that stops at the first failing command. */
   const shell = (text: string): Promise<Finished> =>
     run("sh", ["-e", "-c", forBrokers(text, kafka)], { cwd: clone, timeoutMs: 60_000 });
   const odradek = (...args: readonly string[]): Promise<Finished> =>
@@ -106,7 +106,7 @@ describe("a newcomer", () => {
   test("npm ci and npm start bring up three nodes", { timeout: 300_000 }, async () => {
     const [install = "", begin = ""] = docsBlock("README.md", "sh").trimEnd().split("\n");
     expect([install, begin]).toEqual(["npm ci", "npm start"]);
-    // As npm itself was called: it may need what children of ours do not.
+    // Keep the full environment: npm may need variables that our own child processes do not.
     const installing = new Terminal(install, { cwd: clone, env: process.env });
     expect([await installing.ended, installing.output]).toMatchObject([0, expect.stringContaining("added ")]);
     terminal = start();
@@ -119,7 +119,7 @@ describe("a newcomer", () => {
     expect(kafka).toHaveLength(3);
   });
 
-  test("the first commands do what they say", async () => {
+  test("the first commands work as described", async () => {
     const { code, stdout, stderr } = await shell(docsBlock("README.md", "sh", "topics create"));
     expect({ code, stderr }).toEqual({ code: 0, stderr: "group readers has no members\n" });
     expect(stdout).toMatch(
@@ -131,7 +131,7 @@ describe("a newcomer", () => {
     ]);
   });
 
-  test("Kafka's scripts, kafkajs and startCluster do as their blocks say", async () => {
+  test("the code blocks for Kafka's scripts, kafkajs and startCluster work", async () => {
     const javascript = (page: string, word: string): readonly string[] => [
       "--input-type=module",
       "-e",
@@ -156,7 +156,7 @@ describe("a newcomer", () => {
     expect(embedded).toMatchObject({ code: 0 });
   });
 
-  test("a second npm start says what keeps it: the cluster that runs in this directory, or its ports", async () => {
+  test("a second npm start reports the running cluster or the ports in use", async () => {
     const [same, elsewhere] = [start(), start([...flags, "--dir", join(place.path, "elsewhere")])];
     expect([await same.ended, await elsewhere.ended]).toEqual([1, 1]);
     expect(same.output).toMatch(/odradek-data is already running \(process \d+\)/);
@@ -167,7 +167,7 @@ describe("a newcomer", () => {
     expect(existsSync(join(place.path, "elsewhere"))).toBe(false);
   });
 
-  test("Ctrl-C stops all in good order, with 0", async () => {
+  test("Ctrl-C stops everything cleanly and exits with 0", async () => {
     terminal.signal("SIGINT");
     expect(await terminal.ended).toBe(0);
     expect(terminal.output).toMatch(/\nstopping\n(node \d stopped\n){3}stopped\n$/);

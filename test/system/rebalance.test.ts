@@ -41,7 +41,7 @@ test.runIf(hasFaultClients)(
     });
     const load = `--topic ballast --num-records 2000 --record-size 1000 --throughput -1 --producer-props acks=all`;
     expect(await run(PERF_TEST, [...load.split(" "), `bootstrap.servers=${bootstrap}`])).toMatchObject({ code: 0 });
-    await workload.more(5);
+    await workload.waitForMore(5);
     await cluster.broker(4).start();
     await eventually("broker 4 is known", async () => (await readLayout(client)).brokers.length === 4);
 
@@ -50,12 +50,12 @@ test.runIf(hasFaultClients)(
     await eventually("partitions are moving", moving);
     const controller = cluster.broker(await eventually("a controller", () => cluster.controller()));
     await controller.kill();
-    await cluster.forgotten(controller.id);
+    await cluster.waitForDeregistration(controller.id);
     await controller.start();
     expect([await filling.ended(), filling.output]).toEqual([0, expect.stringContaining("The cluster is balanced.")]);
     // A quarter of 12 partitions with three replicas each.
     await eventually("broker 4 holds its share", async () => (await heldByFourth()) === 9);
-    await workload.more(5);
+    await workload.waitForMore(5);
 
     const interrupted = new ServerProcess(ODRADEK, words("rebalance --drain 4 --execute --throttle 1K"));
     onTestFinished(async () => void (await interrupted.stop("SIGKILL")));
@@ -68,7 +68,7 @@ test.runIf(hasFaultClients)(
     await eventually("broker 4 is empty", async () => (await heldByFourth()) === 0);
     expect((await odradek(words("topics describe --internal"))).stdout).not.toContain("throttled");
     await cluster.broker(4).stop();
-    await workload.more(5);
+    await workload.waitForMore(5);
     await workload.expectNothingLost();
   },
 );

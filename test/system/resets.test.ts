@@ -11,17 +11,23 @@ import { connectRequest } from "../../src/zookeeper/protocol/records.ts";
 import { startOdradekBroker, type OdradekBroker } from "../support/odradek-broker.ts";
 import { eventually, freePort, ServerProcess, temporaryDirectory } from "../support/processes.ts";
 
-/** Processes of both servers under clients that vanish: what each of them leaves behind is nothing. */
+/** Checks that connections reset by clients leak no memory or file descriptors in either server. */
 
 const CONNECTIONS = 50_000;
-/** Before what is measured: code is compiled, and the heap has the size that such work gives it. */
+/**
+ * Connections made before measuring, so that the code is compiled and the heap has reached its working
+ * size.
+ */
 const WARM_UP = 10_000;
-/** Ten seconds on two cores with nothing else to do. */
+/** The test takes ten seconds on two idle cores. */
 const TIMEOUT_MS = 240_000;
 const AT_ONCE = 250;
-/** A connection that is kept costs 5 KB at the least (a socket, its stream, its decoder): 50,000 of them would take 250 MB. The garbage of a busy heap is less than half of it. */
+/**
+ * A leaked connection costs at least 5 KB (socket, stream and decoder), so 50,000 would take 250 MB.
+ * Garbage on a busy heap is less than half of that.
+ */
 const GROWTH_BYTES_MAX = 100 * 1024 * 1024;
-/** Kept for a moment: those whose reset has not been read yet. */
+/** Allows for connections whose reset has not been read yet. */
 const DESCRIPTORS_MORE_MAX = 5;
 
 const directory = temporaryDirectory();
@@ -51,13 +57,16 @@ afterAll(async () => {
   directory.remove();
 });
 
-/** What a client sends before it resets the connection; `answered`: it waits for the first byte, and leaves the rest unread. */
-interface Manner {
+/**
+ * What a client sends before it resets the connection. With `answered` it first waits for one byte of the
+ * response.
+ */
+interface ResetScenario {
   readonly bytes: Buffer | undefined;
   readonly answered: boolean;
 }
 
-function manners(request: Buffer): readonly Manner[] {
+function manners(request: Buffer): readonly ResetScenario[] {
   return [
     { bytes: undefined, answered: false },
     { bytes: request.subarray(0, request.length - 3), answered: false },
@@ -66,8 +75,8 @@ function manners(request: Buffer): readonly Manner[] {
   ];
 }
 
-/** Resolves when the connection is gone. Rejects where it could not be made. */
-function resetOne(port: number, { bytes, answered }: Manner): Promise<void> {
+/** Resolves when the connection is closed. Rejects if it could not connect. */
+function resetOne(port: number, { bytes, answered }: ResetScenario): Promise<void> {
   return new Promise((settled, failed) => {
     const socket: Socket = connect({ port, host: "127.0.0.1" }, () => {
       if (answered) socket.once("readable", () => socket.resetAndDestroy());
@@ -79,7 +88,7 @@ function resetOne(port: number, { bytes, answered }: Manner): Promise<void> {
   });
 }
 
-async function resetMany(port: number, count: number, kinds: readonly Manner[]): Promise<void> {
+async function resetMany(port: number, count: number, kinds: readonly ResetScenario[]): Promise<void> {
   let begun = 0;
   const next = async (): Promise<void> => {
     while (begun < count) {
@@ -97,7 +106,7 @@ function residentBytes(pid: number): number {
 
 const descriptors = (pid: number): number => readdirSync(`/proc/${pid}/fd`).length;
 
-/** Whether a request is answered. */
+/** Whether the server responds to a request. */
 function answers(port: number, request: Buffer): Promise<boolean> {
   return new Promise((settled, failed) => {
     const socket = connect({ port, host: "127.0.0.1" }, () => socket.write(request));
@@ -109,7 +118,7 @@ function answers(port: number, request: Buffer): Promise<boolean> {
   });
 }
 
-/** Not what connections bring about. */
+/** This warning is unrelated to the connections. */
 const SLOW_DISK = "Slow fsync of the transaction log";
 
 async function outlives(
@@ -133,7 +142,7 @@ async function outlives(
 }
 
 test.skipIf(process.platform !== "linux")(
-  "a broker outlives 50,000 connections that are reset at once, in the midst of a request, and with an answer unread",
+  "a broker survives 50,000 connection resets: immediate, mid-request, and with an unread response",
   { timeout: TIMEOUT_MS },
   async () => {
     const request = Buffer.concat(
@@ -158,7 +167,7 @@ test.skipIf(process.platform !== "linux")(
 );
 
 test.skipIf(process.platform !== "linux")(
-  "a member outlives 50,000 connections that are reset at once, in the midst of a connect request, and with a session begun, of which one line is told when it expires",
+  "a member survives 50,000 connection resets: immediate, mid-request, and after creating a session, whose expiry logs one line",
   { timeout: TIMEOUT_MS },
   async () => {
     const body = connectRequest.encode({

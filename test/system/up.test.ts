@@ -47,7 +47,7 @@ describe("three nodes, one command", () => {
     return seen;
   }
 
-  test("it says where clients find it, and every node leads, follows and is counted in", async () => {
+  test("prints the client addresses, and reports a healthy cluster with one ZooKeeper leader and one controller", async () => {
     expect(running.ready).toMatchObject({
       kafka: [0, 1, 2].map((at) => `localhost:${place.kafkaPort + at}`),
       zookeeper: [3, 4, 5].map((at) => `localhost:${place.kafkaPort + at}`),
@@ -59,7 +59,7 @@ describe("three nodes, one command", () => {
     expect(nodes.map(({ id, pid }) => [String(id), pid])).toEqual(Object.entries(running.ready.pids.nodes));
   });
 
-  test("a topic has a replica on each node, and its records come back through a group", async () => {
+  test("a topic has a replica on each node, and a group consumes its records", async () => {
     const admin = client().admin();
     await admin.connect();
     await admin.createTopics({ topics: [{ topic: "first", numPartitions: 3 }], waitForLeaders: true });
@@ -74,7 +74,7 @@ describe("three nodes, one command", () => {
     expect((await consume("first", 3)).toSorted()).toEqual(["a", "b", "c"]);
   });
 
-  test("a node that is killed is started again, and this is said", async () => {
+  test("a killed node is restarted, and the restart is reported", async () => {
     const victim = running.ready.pids.nodes["2"];
     process.kill(victim ?? 0, "SIGKILL");
     await eventually("the death in the output", () =>
@@ -85,7 +85,7 @@ describe("three nodes, one command", () => {
     await produce("first", ["d"]);
   });
 
-  test("what the nodes print can be read", async () => {
+  test("the nodes' logs can be read", async () => {
     const { stdout, code } = await odradek(["logs", "2", "--dir", place.directory]);
     expect(code).toBe(0);
     expect(stdout).toMatch(/^\d{4}-\d\d-\d\dT[\d:.]+Z INFO  broker: Broker started .*brokerId\W+2\b/m);
@@ -100,7 +100,7 @@ describe("three nodes, one command", () => {
     });
   });
 
-  test("down stops all in good order, and the next up goes on with all the data", async () => {
+  test("down stops everything cleanly, and the next up keeps all the data", async () => {
     expect(await odradek(["down", "--dir", place.directory])).toMatchObject({
       code: 0,
       stdout: `stopped the cluster in ${place.directory}\n`,
@@ -122,7 +122,7 @@ describe("three nodes, one command", () => {
     }
   });
 
-  test("Ctrl-C stops all, and nothing is left over when the supervisor is killed", async () => {
+  test("Ctrl-C stops everything, and killing the supervisor leaves no process behind", async () => {
     const nodes = Object.values(running.ready.pids.nodes);
     await running.process.stop("SIGKILL");
     await eventually("the nodes' end", () => nodes.every((pid) => !isAlive(pid)));
@@ -142,14 +142,14 @@ async function newPlace(): Promise<Place> {
   return place;
 }
 
-describe("stop orders at a bad moment", () => {
+describe("stop requests at awkward moments", () => {
   const nodesOf = ({ pids }: Ready): number[] => Object.values(pids.nodes);
 
   test.each<[string, (ready: Ready) => readonly number[]]>([
     ["the terminal", ({ pids }) => [-pids.up]],
     ["the service", ({ pids }) => [pids.up, ...Object.values(pids.nodes)]],
   ])(
-    "a signal to all processes of %s is the supervisor's: nodes leave in good order, and none is started again",
+    "a signal to all processes of %s is handled by the supervisor: nodes stop cleanly and are not restarted",
     async (_of, targets) => {
       const place = await newPlace();
       const { process: started, ready } = await up(place, ["setsid"]);
@@ -163,7 +163,7 @@ describe("stop orders at a bad moment", () => {
     },
   );
 
-  test("whoever asks a second time for the end, while a node takes its time, waits for the same", async () => {
+  test("a second stop request during a slow shutdown waits for the same shutdown", async () => {
     const { process: started, ready } = await up(await newPlace());
     const [slow = 0] = nodesOf(ready);
     process.kill(slow, "SIGSTOP");
@@ -187,13 +187,13 @@ describe("stop orders at a bad moment", () => {
     await eventually("the nodes' end", () => nodesOf(ready).every((pid) => !isAlive(pid)));
   });
 
-  test("a node that was told to stop ends when its supervisor is killed before it has", async () => {
+  test("a stopping node exits if its supervisor is killed first", async () => {
     const place = await newPlace();
     const { process: started, ready } = await up(place);
     const { nodes } = JSON.parse((await odradek(["status", "--json", "--dir", place.directory])).stdout) as {
       nodes: { pid: number; controller: boolean }[];
     };
-    // The controller is told last.
+    // The controller is stopped last.
     const first = nodes.find(({ controller }) => !controller)?.pid ?? 0;
     process.kill(first, "SIGSTOP");
     started.child.kill("SIGTERM");
@@ -203,7 +203,7 @@ describe("stop orders at a bad moment", () => {
     await eventually("the nodes' end", () => nodesOf(ready).every((pid) => !isAlive(pid)));
   });
 
-  test("Ctrl-C while up --detach waits ends what it has started", async () => {
+  test("Ctrl-C during up --detach stops the processes that it started", async () => {
     const place = await newPlace();
     const starting = new ServerProcess(ODRADEK, ["up", "--detach", ...place.flags]);
     await eventually(
@@ -217,8 +217,8 @@ describe("stop orders at a bad moment", () => {
   });
 });
 
-describe("what keeps a cluster from starting", () => {
-  test("a port that is taken is named with its flag and who holds it, and nothing is left half started", async () => {
+describe("startup failures", () => {
+  test("a port in use is reported with its flag and its owner, and nothing is left running", async () => {
     const place = await newPlace();
     const server = createServer();
     await new Promise<void>((done) => server.listen(place.kafkaPort + 1, "127.0.0.1", done));
@@ -232,7 +232,7 @@ describe("what keeps a cluster from starting", () => {
     expect(await odradek(["down", "--dir", place.directory])).toMatchObject({
       stdout: `no cluster is running in ${place.directory}\n`,
     });
-    // What the error advises works at once.
+    // The error's advice must work without any cleanup.
     expect(readdirSync(place.directory)).toEqual([]);
     const elsewhere = await newPlace();
     const { process: started } = await up({ ...place, flags: [...elsewhere.flags, "--dir", place.directory] });
@@ -240,7 +240,7 @@ describe("what keeps a cluster from starting", () => {
     server.close();
   });
 
-  test("a node that can't start stops all, and says why", async () => {
+  test("a node that fails to start stops the cluster, with the reason", async () => {
     const place = await newPlace();
     const { process: first } = await up(place);
     await first.stop("SIGTERM");
@@ -252,7 +252,7 @@ describe("what keeps a cluster from starting", () => {
     });
   });
 
-  test("a node directory that was copied after it had run is refused with the command that makes it fresh, which does", async () => {
+  test("a copy of a used node directory is refused, and the suggested command resets it", async () => {
     const place = await newPlace();
     const { process: first } = await up(place);
     await first.stop("SIGTERM");
@@ -273,7 +273,7 @@ describe("what keeps a cluster from starting", () => {
     expect(await second.stop("SIGTERM")).toBe(0);
   });
 
-  test("a node that dies again and again is given up, and with the last one the supervisor ends with 1", async () => {
+  test("a crash-looping node is no longer restarted, and the supervisor exits with 1 after the last node", async () => {
     const place = await newPlace();
     const { process: started, ready } = await up({ ...place, flags: [...place.flags, "--nodes", "1"] });
     writeFileSync(`${place.directory}/node-1/logs/meta.properties`, "version=0\nbroker.id=9\n");
@@ -283,7 +283,7 @@ describe("what keeps a cluster from starting", () => {
     expect(started.output).toContain("it keeps failing and will not be restarted");
   });
 
-  test("with too few nodes left for a quorum it ends too, and says so", async () => {
+  test("the supervisor exits with a message when too few nodes remain for a quorum", async () => {
     const place = await newPlace();
     const { process: started, ready } = await up(place);
     for (const node of [1, 2, 3])
@@ -305,7 +305,7 @@ describe("what keeps a cluster from starting", () => {
   });
 });
 
-test("a detached start leaves nothing in a directory that holds something else", async () => {
+test("a detached start writes nothing to a directory with unrelated files", async () => {
   const place = await freePlace();
   writeFileSync(`${place.directory}/letter.txt`, "Dear");
   expect(await odradek(["up", "--detach", ...place.flags])).toMatchObject({
@@ -327,7 +327,7 @@ test("a detached cluster outlives the command, until down", async () => {
   });
   expect((await odradek(["status", "--dir", place.directory])).code).toBe(0);
   expect((await odradek(["down", "--dir", place.directory])).code).toBe(0);
-  // A start that is refused leaves what the last one has said.
+  // A refused start leaves the previous start's log unchanged.
   const said = readFileSync(`${place.directory}/odradek.log`, "utf8");
   expect(said).toContain("stopped");
   const refused = await odradek(["up", "--detach", "--nodes", "5", "--dir", place.directory]);

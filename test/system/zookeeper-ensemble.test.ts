@@ -37,7 +37,7 @@ describe("three members of ours", () => {
     return client;
   }
 
-  test("one that is alone says every few seconds whom it waits for and since when, and goes on by itself when they come", async () => {
+  test("a lone member regularly logs whom it waits for and since when, and serves once they start", async () => {
     const first = ensemble.member(1);
     await first.start();
     const waits =
@@ -55,16 +55,16 @@ describe("three members of ours", () => {
     expect(await create(client, "/formed")).toBe("/formed");
   });
 
-  test("serve a client each, and all see the same", async () => {
+  test("serve one client each, and all clients see the same data", async () => {
     const three = await Promise.all([1, 2, 3].map((id) => connected(id)));
     for (const [index, client] of three.entries()) await create(client, `/of-${index}`);
-    // This client has no sync: a member may be a moment behind.
+    // This client has no sync, so a member may lag slightly.
     for (const client of three)
       for (const index of three.keys())
         await ensemble.eventually(`/of-${index} is seen`, async () => (await exists(client, `/of-${index}`)) !== null);
   });
 
-  test("go on after kill -9 of their leader, with the session, its ephemeral node and its numbers; the killed one comes back", async () => {
+  test("keep the session, its ephemeral znode and sequence numbers after kill -9 of the leader, which then rejoins", async () => {
     const client = await connected();
     const session = client.getSessionId().toString("hex");
     await create(client, "/numbered");
@@ -73,7 +73,7 @@ describe("three members of ours", () => {
 
     const leader = await ensemble.leader();
     await leader.kill();
-    // The client tells of lost connections, and leaves it to us to try again.
+    // The client reports a lost connection but does not retry.
     await ensemble.eventually("the next one is made", () =>
       create(client, "/numbered/n-", PERSISTENT_SEQUENTIAL).catch(() => false),
     );
@@ -92,7 +92,7 @@ describe("three members of ours", () => {
     expect(await exists(atTheKilled, "/mine")).not.toBeNull();
   });
 
-  test("end at SIGTERM with exit code 0, without a quorum too", async () => {
+  test("exit with 0 on SIGTERM, even without a quorum", async () => {
     await ensemble.start();
     const codes: (number | null)[] = [];
     for (const member of ensemble.members) codes.push(await member.stop());

@@ -60,7 +60,7 @@ export function testFormats(name: string, subject: () => FormatSubject, options:
     });
 
     test("a modern client reads its records unchanged, with every codec", async () => {
-      const judge = async (codec: Codec): Promise<void> => {
+      const check = async (codec: Codec): Promise<void> => {
         const topic = `formats-${slug(name)}-${codec}`;
         await it.cluster.createTopic(topic, 1);
         await it.cluster.inSync(topic);
@@ -68,7 +68,7 @@ export function testFormats(name: string, subject: () => FormatSubject, options:
         const read = await it.modern.read(topic, { from: 0, count: written.length });
         expect(read).toEqual(written.map((message, offset) => ({ partition: 0, offset, ...message })));
       };
-      await Promise.all(it.client.codecs.map((codec) => judge(codec)));
+      await Promise.all(it.client.codecs.map((codec) => check(codec)));
     });
 
     test("reads a modern client's batches of every codec from the start", async () => {

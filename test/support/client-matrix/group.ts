@@ -57,7 +57,7 @@ export class GroupUnderTest {
   }
 
   /** Waits until every partition has exactly one owner and every member owns at least one partition. */
-  async shared(withinMs?: number): Promise<void> {
+  async waitForAssignment(withinMs?: number): Promise<void> {
     const shared = (): boolean => {
       const owned = this.members.flatMap(({ assigned }) => [...assigned]);
       return (
@@ -70,7 +70,7 @@ export class GroupUnderTest {
   }
 
   /** Waits until every record is consumed. Only `repeatable` records may be delivered twice. */
-  async seenOnce(): Promise<void> {
+  async expectConsumedOnce(): Promise<void> {
     await this.#until("all records are seen", () => new Set(this.#seen()).size === this.sent.length);
     const once = (values: readonly string[]): string[] =>
       values.filter((value) => !this.#repeatable.has(value)).toSorted();

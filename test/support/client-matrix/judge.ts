@@ -51,29 +51,29 @@ export function testClient(
       await createTopic(subject(), tested.topic, PARTITIONS);
       // Start all members at once, to avoid extra rebalances.
       for (let member = 0; member < 3; member++) tested.join(client);
-      await tested.shared();
+      await tested.waitForAssignment();
     });
 
     test("records of every codec are consumed once and committed", async () => {
       await Promise.all(client.codecs.map((codec) => tested.produce(client, RECORDS, { codec })));
-      await tested.seenOnce();
+      await tested.expectConsumedOnce();
       await tested.committed();
     });
 
     test("a killed member is replaced after its session timeout, and its committed records are not redelivered", async () => {
       await tested.kill(tested.members[0] as Consumer);
       await tested.produce(client, 30);
-      await tested.shared(TAKEOVER_MS_MAX);
-      await tested.seenOnce();
+      await tested.waitForAssignment(TAKEOVER_MS_MAX);
+      await tested.expectConsumedOnce();
       await tested.committed();
     });
 
     test("a member that stops cleanly is replaced before its session timeout", async () => {
       const [leaving] = tested.members;
       await tested.stop(leaving as Consumer);
-      await tested.shared(LEAVE_MS_MAX);
+      await tested.waitForAssignment(LEAVE_MS_MAX);
       await tested.produce(client, 30);
-      await tested.seenOnce();
+      await tested.expectConsumedOnce();
     });
 
     test("after the last member leaves, the group is empty and its offsets equal the log end offsets", async () => {
@@ -85,7 +85,7 @@ export function testClient(
       // This client cannot fetch committed offsets, so check that a new member resumes from them.
       const returning = tested.join(client);
       await tested.produce(client, 30);
-      await tested.seenOnce();
+      await tested.expectConsumedOnce();
       await tested.committed();
       await tested.stop(returning);
     });
@@ -95,13 +95,13 @@ export function testClient(
       async () => {
         const stays = tested.join(client, { instanceId: "stays" });
         const restarts = tested.join(client, { instanceId: "restarts" });
-        await tested.shared();
+        await tested.waitForAssignment();
         const [before, assignments] = [[...restarts.assigned], stays.assignments];
         await tested.stop(restarts);
         const again = tested.join(client, { instanceId: "restarts" });
-        await tested.shared();
+        await tested.waitForAssignment();
         await tested.produce(client, 30);
-        await tested.seenOnce();
+        await tested.expectConsumedOnce();
         expect([...again.assigned]).toEqual(before);
         expect(stays.assignments).toBe(assignments);
       },
@@ -115,23 +115,23 @@ export function testClient(
         try {
           await createTopic(subject(), cooperative.topic, cooperative.partitions);
           const first = cooperative.join(client, { cooperative: true });
-          await cooperative.shared();
+          await cooperative.waitForAssignment();
           await cooperative.produce(client, 60);
           cooperative.join(client, { cooperative: true });
-          await cooperative.shared();
+          await cooperative.waitForAssignment();
           const kept = [...first.assigned];
           const leaving = cooperative.join(client, { cooperative: true });
-          await cooperative.shared();
+          await cooperative.waitForAssignment();
           expect(kept).toEqual(expect.arrayContaining([...first.assigned]));
           await cooperative.produce(client, 60);
-          await cooperative.seenOnce();
+          await cooperative.expectConsumedOnce();
           await cooperative.committed();
           const stays = [...first.assigned];
           await cooperative.stop(leaving);
-          await cooperative.shared(LEAVE_MS_MAX);
+          await cooperative.waitForAssignment(LEAVE_MS_MAX);
           expect([...first.assigned]).toEqual(expect.arrayContaining(stays));
           await cooperative.produce(client, 60);
-          await cooperative.seenOnce();
+          await cooperative.expectConsumedOnce();
           await cooperative.committed();
         } finally {
           await cooperative.close();
@@ -152,9 +152,9 @@ export async function startGroups(cluster: BrokersView, groups: readonly ClientG
   const begin = async ({ client, tested }: ClientGroup): Promise<void> => {
     await createTopic({ cluster, client }, tested.topic, tested.partitions);
     for (let member = 0; member < 2; member++) tested.join(client);
-    await tested.shared();
+    await tested.waitForAssignment();
     await tested.produce(client, 30);
-    await tested.seenOnce();
+    await tested.expectConsumedOnce();
     await tested.committed();
   };
   await Promise.all(groups.map((judged) => begin(judged)));
@@ -166,18 +166,18 @@ export async function expectGroupsSurvive(
   disrupt: () => Promise<unknown>,
 ): Promise<void> {
   await disrupt();
-  const goOn = async ({ client, tested }: ClientGroup): Promise<void> => {
+  const expectProgress = async ({ client, tested }: ClientGroup): Promise<void> => {
     await tested.produce(client, 30, { repeatable: true });
-    await tested.seenOnce();
-    await tested.shared();
+    await tested.expectConsumedOnce();
+    await tested.waitForAssignment();
     await tested.committed();
     // A member whose session expired during the fault may only rejoin now.
     await tested.produce(client, 30, { repeatable: true });
-    await tested.seenOnce();
+    await tested.expectConsumedOnce();
     await tested.committed();
     await eventually("the group is stable", async () => (await tested.observer.group(tested.group)).state === "Stable");
   };
-  await Promise.all(groups.map((judged) => goOn(judged)));
+  await Promise.all(groups.map((judged) => expectProgress(judged)));
 }
 
 /**
@@ -192,7 +192,7 @@ export async function testFailover(cluster: KafkaCluster, clients: readonly Clie
       groups.push({ client, tested: await coordinatedBy(cluster, coordinator, `failover-${slug(client.name)}`) });
     await startGroups(cluster, groups);
     await expectGroupsSurvive(groups, () => coordinator.kill());
-    if (coordinator.kind === "apache") await cluster.forgotten(coordinator.id);
+    if (coordinator.kind === "apache") await cluster.waitForDeregistration(coordinator.id);
     await coordinator.start();
     for (const { tested } of groups) await cluster.inSync(tested.topic);
   } finally {

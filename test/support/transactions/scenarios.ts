@@ -46,7 +46,7 @@ export async function settled(cluster: KafkaCluster, topics: readonly string[]):
 
 /** Creates the internal topics, so that no client's retries depend on how long that takes. */
 export async function createInternalTopics(cluster: KafkaCluster): Promise<void> {
-  await cluster.allKnown();
+  await cluster.waitForAllBrokers();
   for (const type of ["group", "transaction"] as const) await coordinatedBy(cluster, 1, { type, prefix: "first" });
   await settled(cluster, INTERNAL_TOPICS);
 }

@@ -15,7 +15,7 @@ const PROGRAMS = ["ip", "systemd-nspawn", "debootstrap", "ssh", "setpriv"];
  * Bare servers and an administrator's machine on one switch. The addresses exist only in network namespaces that
  * this class creates, so **every command that uses them must go through `admin`** or run on a server.
  */
-export class ServerRoom {
+export class TestNetwork {
   readonly servers: BareServer[] = [];
   readonly #name = `odradek-${randomInt(100_000, 1_000_000)}`;
   readonly #directory = temporaryDirectory();
@@ -25,8 +25,8 @@ export class ServerRoom {
   readonly sshKey = join(this.#directory.path, "key");
   readonly knownHosts = join(this.#directory.path, "known_hosts");
 
-  /** What this machine lacks to run the servers, if anything. */
-  static async lacks(programs: readonly string[] = []): Promise<string | undefined> {
+  /** Returns what this machine is missing to run the servers, if anything. */
+  static async missingRequirement(programs: readonly string[] = []): Promise<string | undefined> {
     if (process.platform !== "linux" || process.getuid?.() !== 0) return "root on Linux";
     for (const program of [...PROGRAMS, ...programs])
       if ((await run("sh", ["-c", 'command -v "$0"', program])).code !== 0) return `${program} (see .ci/full)`;
@@ -62,7 +62,10 @@ export class ServerRoom {
     await Promise.all(this.servers.map((server) => server.boot()));
   }
 
-  /** The command that runs this one on the administrator's machine, which has this machine's files and programs. */
+  /**
+   * Wraps a command so that it runs on the administrator's machine, which has this machine's files and
+   * programs.
+   */
   admin(...command: readonly string[]): [string, ...string[]] {
     return ["nsenter", `--net=/run/netns/${this.#name}`, ...command];
   }
