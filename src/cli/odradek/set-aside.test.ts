@@ -4,6 +4,7 @@ import { PrintedIo } from "../../../test/support/admin-io.ts";
 import { movingCluster } from "../../../test/support/moving-cluster.ts";
 import { readFetched } from "../../kafka/client/fetched-batches.ts";
 import { createEntry } from "../../kafka/log/set-aside/entry.ts";
+import { setBatchOffsetAndEpoch } from "../../kafka/records/batch.ts";
 import { buildBatch } from "../../kafka/records/build.ts";
 import { buildEndTxnMarker } from "../../kafka/records/control.ts";
 import { addSetAside } from "./set-aside.ts";
@@ -34,7 +35,7 @@ async function setUp(reason = "recreated") {
     marker(1, true),
     inTransaction("open", 2),
   ];
-  for (const [offset, batch] of batches.entries()) batch.writeUInt32BE(offset, 4);
+  for (const [offset, batch] of batches.entries()) setBatchOffsetAndEpoch(batch, 0, offset, 7);
   const note = { topic: "t", partition: 0, reason, startOffset: 0, endOffset: 6, highWatermark: 6, setAsideMs: 0 };
   const path = await world.settle(createEntry(node.host.disk, logDirectory, "1-a", note));
   node.host.disk.makeDirectorySync(`${path}/t-0`);
@@ -77,6 +78,9 @@ test("moves a whole log back while its broker is stopped", async () => {
   await run(`restore ${path} --in-place ${cluster}`);
   node.kill();
   await brokers.start(1);
-  await world.run({ until: () => logOf()?.highWatermark === 6, withinMs: 30_000 });
+  await world.run({ until: () => brokers.broker(1).partitions[0]?.isLeader === true, withinMs: 30_000 });
+  // A leader epoch that the log has used must not be used again, or replicas could diverge unnoticed.
+  expect(brokers.broker(1).partitions[0].leaderEpoch).toBeGreaterThan(7);
+  expect(logOf().highWatermark).toBe(6);
   expect(logOf().abortedTransactions(0, 6)).toMatchObject([{ producerId: 2, firstOffset: 2 }]);
 });

@@ -1,12 +1,20 @@
 import { basename, dirname } from "node:path/posix";
 import type { Disk } from "../../host/disk.ts";
+import { replaceTextFile } from "../../host/durable-file.ts";
 import { readFetched } from "../../kafka/client/fetched-batches.ts";
 import { Producer } from "../../kafka/client/producer.ts";
+import { readTextFile } from "../../kafka/log/files/checkpoint.ts";
 import { LOCK_FILE, TOPIC_IDENTITY_FILE, partitionName } from "../../kafka/log/files/names.ts";
 import { ProducerState } from "../../kafka/log/producers/producer-state.ts";
 import { SegmentFiles } from "../../kafka/log/recovery/segment-files.ts";
 import { scanBatches } from "../../kafka/log/segments/scan.ts";
-import { isSetAsideDirectory, isWholeLog, readEntry, type SetAsideEntry } from "../../kafka/log/set-aside/entry.ts";
+import {
+  RESTORED_FILE,
+  isSetAsideDirectory,
+  isWholeLog,
+  readEntry,
+  type SetAsideEntry,
+} from "../../kafka/log/set-aside/entry.ts";
 import {
   batchIsControl,
   batchIsTransactional,
@@ -160,6 +168,8 @@ export async function moveEntryBack(disk: Disk, entry: SetAsideEntry): Promise<s
     const segments = await new SegmentFiles(disk, target).from(0);
     if (segments.some(({ baseOffset, sizeBytes }) => baseOffset > 0 || sizeBytes > 0))
       throw refuse(`${target} has had records since. Use --topic`);
+    const restored = await readTextFile(disk, `${logDirectory}/${RESTORED_FILE}`);
+    await replaceTextFile(disk, logDirectory, RESTORED_FILE, `${restored}${basename(target)}\n`);
     // Without an identity, the log belongs to whichever topic has its name.
     await disk.remove(`${entry.directory}/${TOPIC_IDENTITY_FILE}`);
     await disk.syncDirectory(entry.directory);

@@ -4,7 +4,9 @@ import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import { paths } from "../znodes/paths.ts";
 import { createPersistentPaths } from "../znodes/operations.ts";
 import type { Step } from "../znodes/requests.ts";
+import { assign as assignReplicas, encodeTopic as encodeZnode } from "../znodes/topic.ts";
 import {
+  encodedBytes,
   createTopic,
   planTopics,
   topicNameProblem,
@@ -194,4 +196,10 @@ test("writes a topic and its config atomically; a second creation fails and chan
   expect(() => run(createTopic(planned))).toThrow(
     "ZooKeeper returned NO_NODE for create /brokers/topics/orders, create /config/topics/orders",
   );
+});
+
+test("computes the length of a topic's znode without encoding it", () => {
+  const replicas = Array.from({ length: 120 }, (_, partition) => [1, 1001, 23].slice(partition % 3));
+  const partitions = new Map(replicas.map((brokers, partition) => [partition, assignReplicas(brokers)]));
+  expect(encodedBytes(replicas)).toBe(encodeZnode({ partitions, rest: {} }).length);
 });

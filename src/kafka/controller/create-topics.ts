@@ -169,7 +169,7 @@ function planTopic(
     if (problem !== undefined) return reject(topic, ErrorCode.INVALID_REPLICA_ASSIGNMENT, problem);
     replicas = [...assigned].toSorted(([a], [b]) => a - b).map(([, brokers]) => brokers);
   }
-  const topicBytes = encodeTopic(znodeOf(replicas)).length;
+  const topicBytes = encodedBytes(replicas);
   if (topicBytes > topicBytesMax) return reject(topic, ErrorCode.INVALID_PARTITIONS, tooLarge);
   const config = new Map(topic.configs.map(({ name, value }) => [name, value ?? ""]));
   const configProblem = rules.problemOf(config, topic.name);
@@ -180,6 +180,13 @@ function planTopic(
 }
 
 export const tooLarge = "more partitions than a znode can hold";
+
+/** The length of the topic's znode. Encoding the widest topic would hold the event loop. */
+export function encodedBytes(replicas: readonly (readonly number[])[]): number {
+  let bytes = encodeTopic(znodeOf([])).length + Math.max(0, replicas.length - 1);
+  for (const [partition, brokers] of replicas.entries()) bytes += `"${partition}":[${brokers.join()}]`.length;
+  return bytes;
+}
 
 function znodeOf(replicas: readonly (readonly number[])[]): TopicZnode {
   return { partitions: new Map(replicas.map((brokers, partition) => [partition, assign(brokers)])), rest: {} };

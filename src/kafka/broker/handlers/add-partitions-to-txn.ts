@@ -1,4 +1,5 @@
 import type { Decoded, Input } from "../../../codec/schema.ts";
+import { WAITING_ITEMS_MAX } from "../../../host/request-pacer.ts";
 import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
 import type { VerifyRequest } from "../../coordinators/transaction/types.ts";
 import { onCluster, onTopic, onTransactionalId, permits, type Action } from "../../network/authorizer.ts";
@@ -26,10 +27,11 @@ export function addPartitionsToTxnRoute(transactions: TransactionCoordinator, me
     const empty = { errorCode: ErrorCode.NONE, resultsByTransaction: [], resultsByTopicV3AndBelow: [] };
     if (context.apiVersion <= LAST_CLIENT_VERSION)
       return { ...empty, resultsByTopicV3AndBelow: await resultsOf(onlyTransaction(request), context) };
-    const results = await context.pace.map(request.transactions, async (transaction) => ({
+    const resultOf = async (transaction: Transaction) => ({
       transactionalId: transaction.transactionalId,
       topicResults: await resultsOf(transaction, context),
-    }));
+    });
+    const results = await context.pace.map(request.transactions, resultOf, WAITING_ITEMS_MAX);
     return { ...empty, resultsByTransaction: results };
   });
 

@@ -6,7 +6,9 @@ import { isOperational, OperationalError, plainMessage, toError } from "../../..
 import { forEach } from "../../../lib/for-each.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import { readTextFile } from "../../log/files/checkpoint.ts";
+import type { PartitionLog } from "../../log/log.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
+import { RESTORED_FILE } from "../../log/set-aside/entry.ts";
 import { raiseLeaderEpochs, readGeneration, skipProducerIds, writeGeneration } from "../../znodes/generation.ts";
 import { paths } from "../../znodes/paths.ts";
 import { isOutage, type ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
@@ -69,15 +71,23 @@ export class Generations {
     const [stored, expected] = await Promise.all([zookeeper.run(readGeneration(brokerId)), readFiles(options)]);
     const isZooKeeperOlder = [...expected.values()].some(({ from }) => stored < from);
     const older = [...expected].filter(([, { to }]) => to < stored).map(([directory]) => directory);
-    if (isZooKeeperOlder) await catchUpZooKeeper(options);
+    const restored = await readRestored(options);
+    const ahead = [...logs.logs].filter(({ name }) => isZooKeeperOlder || restored.names.has(name));
+    if (isZooKeeperOlder)
+      log.warn("ZooKeeper was restored from an older copy; raising its leader epochs and producer ids", {
+        action: "Start all brokers: a partition stays unavailable until its replicas have compared their logs",
+      });
+    if (isZooKeeperOlder || ahead.length > 0) await catchUpZooKeeper(options, ahead);
     if (older.length > 0)
       log.warn("Log directory was restored from an older copy; other replicas will supply the newer records", {
         directories: older,
       });
     const doubtful = [...logs.logs].filter(
-      ({ directory }) => isZooKeeperOlder || older.includes(directory.slice(0, directory.lastIndexOf("/"))),
+      ({ name, directory }) =>
+        isZooKeeperOlder || restored.names.has(name) || older.includes(directory.slice(0, directory.lastIndexOf("/"))),
     );
     await forEach(doubtful, LOGS_AT_ONCE, async (one) => void (await logs.repair(one, { kind: "outdated" })));
+    for (const path of restored.files) await options.host.disk.remove(path);
     return new Generations(options, stored, Math.max(stored, ...Array.from(expected.values(), ({ to }) => to)));
   }
 
@@ -179,11 +189,22 @@ async function readFiles(options: GenerationsOptions): Promise<Map<string, Expec
   return found;
 }
 
-async function catchUpZooKeeper({ host, log, brokerId, zookeeper, logs }: GenerationsOptions): Promise<void> {
-  log.warn("ZooKeeper was restored from an older copy; raising its leader epochs and producer ids", {
-    action: "Start all brokers: a partition stays unavailable until its replicas have compared their logs",
-  });
+/** A log that an operator has moved back into a new topic is ahead of ZooKeeper, as after a restore of ZooKeeper. */
+async function readRestored({ host, logs }: GenerationsOptions): Promise<{ names: Set<string>; files: string[] }> {
+  const restored = { names: new Set<string>(), files: [] as string[] };
+  for (const { path, failure } of logs.directories) {
+    const text = failure === undefined ? await readTextFile(host.disk, `${path}/${RESTORED_FILE}`) : "";
+    if (text !== "") restored.files.push(`${path}/${RESTORED_FILE}`);
+    for (const name of text.split("\n")) restored.names.add(name);
+  }
+  return restored;
+}
+
+async function catchUpZooKeeper(
+  { host, brokerId, zookeeper }: GenerationsOptions,
+  logs: readonly PartitionLog[],
+): Promise<void> {
   const strides = PRODUCER_ID_STRIDES + host.random.below(PRODUCER_ID_STRIDES);
   await zookeeper.run(skipProducerIds(brokerId, strides * PRODUCER_ID_STRIDE));
-  await zookeeper.run(raiseLeaderEpochs([...logs.logs], LEADER_EPOCH_MARGIN));
+  await zookeeper.run(raiseLeaderEpochs(logs, LEADER_EPOCH_MARGIN));
 }

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { buildEndTxnMarker } from "../../records/control.ts";
 import { CleanerFixture } from "../cleaner/testing.ts";
-import { segmentFileName, TOPIC_IDENTITY_FILE } from "../files/names.ts";
+import { segmentFileName } from "../files/names.ts";
 import { scanBatches } from "../segments/scan.ts";
 import { LogFixture, testBatch } from "../testing.ts";
 import { OPEN_END } from "./damage-file.ts";
@@ -14,7 +14,6 @@ const POLICIES = ["delete", "compact"];
 function fourSegments(policy = "delete") {
   const fixture = new CleanerFixture({ segmentBytes: 3 * SIZE, cleanupPolicy: [policy] });
   for (let offset = 0; offset < 12; offset++) fixture.append({ leaderEpoch: offset < 4 ? 0 : 3 });
-  fixture.write(TOPIC_IDENTITY_FILE, Buffer.alloc(0));
   return fixture;
 }
 
@@ -100,7 +99,8 @@ describe.each(POLICIES)("in a %s log that the cleaner has not touched", (policy)
   test("a read and the checker find a segment that has left no trace", async () => {
     const fixture = fourSegments(policy);
     await fixture.settle(fixture.log.close());
-    remove(fixture, /03\.|manifest/);
+    remove(fixture, /03\./);
+    fixture.write("segment-manifest", Buffer.from("0 0\n6 0\n9 0\n"));
     await reopen(fixture);
     const reported = [];
     fixture.log.onCorrupt = (base) => reported.push(base);
@@ -131,9 +131,21 @@ describe("in a log that has been compacted", () => {
 
   test("nor are those that Apache Kafka or an earlier release has left", async () => {
     const fixture = await compacted();
-    remove(fixture, /compaction|identity/);
+    remove(fixture, /compaction|manifest/);
     expect(await reopen(fixture)).toBeUndefined();
     expect(await rejected(fixture)).toEqual([]);
+  });
+
+  test("nor are those that Apache Kafka copied as a follower after this release had served the log", async () => {
+    const fixture = fourSegments("compact");
+    await fixture.settle(fixture.log.close());
+    for (const baseOffset of [20, 30])
+      fixture.write(segmentFileName(baseOffset, "log"), testBatch({ baseOffset, leaderEpoch: 3 }));
+    for (let life = 0; life < 2; life++) {
+      expect(await reopen(fixture, { recoveryPoint: 31 })).toBeUndefined();
+      expect(await rejected(fixture)).toEqual([]);
+      await fixture.settle(fixture.log.close());
+    }
   });
 
   test("loading reports a compacted segment that is gone", async () => {

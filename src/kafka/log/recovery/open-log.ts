@@ -18,7 +18,7 @@ import { LeaderEpochs } from "../files/leader-epochs.ts";
 import type { LogConfig } from "../log-config.ts";
 import { segmentOptions, type LogContext, type LogPath } from "../log-context.ts";
 import { PartitionLog } from "../log.ts";
-import { LEADER_EPOCH_FILE, TOPIC_IDENTITY_FILE, segmentFileName, type SegmentFile } from "../files/names.ts";
+import { LEADER_EPOCH_FILE, segmentFileName, type SegmentFile } from "../files/names.ts";
 import { SEGMENT_MANIFEST_FILE, parseSegmentManifest } from "../files/segment-manifest.ts";
 import { fitsSegment } from "../indexes/offset-index.ts";
 import { replayProducers } from "../producers/producer-replay.ts";
@@ -182,10 +182,10 @@ class LogLoader {
     const { missing } = file;
     const epochs = has(LEADER_EPOCH_FILE) ? await readLeaderEpochs(disk, this.#directory.path) : new LeaderEpochs();
     const compaction = has(COMPACTION_FILE) ? await readCompaction(disk, this.#directory.path) : undefined;
-    await this.#loadGaps(found, compaction, has(TOPIC_IDENTITY_FILE), missing);
     const manifestPath = `${this.#directory.path}/${SEGMENT_MANIFEST_FILE}`;
     const manifest = has(SEGMENT_MANIFEST_FILE) ? await readTextFile(disk, manifestPath) : "";
     this.#manifest = parseSegmentManifest(manifest);
+    await this.#loadGaps(found, compaction, missing);
     const isEmptied = listed.every(({ kind }) => kind !== "log");
     const marked = await this.#markMissingSegments(found, { file, epochs, compaction, isEmptied });
     const clean = this.#options.clean && marked === undefined;
@@ -261,17 +261,18 @@ class LogLoader {
   async #loadGaps(
     files: readonly SegmentFile[],
     compaction: Compaction | undefined,
-    isOwn: boolean,
     lost: DamageFile["missing"],
   ): Promise<void> {
     const { cleanerOffset, recoveryPoint } = this.#options;
     const bases = files.filter((file) => file.kind === "log").map((file) => file.offset);
-    // Apache Kafka and earlier releases keep no such file, and their followers leave gaps between segments too.
-    const isUnrecorded =
-      compaction === undefined && isCompacted(this.#options) && (!isOwn || cleanerOffset !== undefined);
+    // Apache Kafka and earlier releases keep neither that file nor the manifest, and their followers leave gaps between
+    // segments too. So the gaps before a durable segment that one of them may have created are trusted.
+    const isUnrecorded = compaction === undefined && cleanerOffset !== undefined;
+    const isForeign = (base: number): boolean => base <= recoveryPoint && (isUnrecorded || !this.#manifest.has(base));
     const below = Math.max(
       bases.find((base) => base >= (cleanerOffset ?? 0)) ?? bases.at(-1) ?? 0,
-      isUnrecorded ? (bases.findLast((base) => base <= recoveryPoint) ?? 0) : (compaction?.below ?? 0),
+      (isCompacted(this.#options) ? bases.findLast(isForeign) : undefined) ?? 0,
+      compaction?.below ?? 0,
     );
     this.#gaps = new KnownGaps(this.#context.disk, this.#directory, below > (bases[0] ?? 0) ? below : 0, lost);
     if (below > Math.max(bases[0] ?? 0, compaction?.below ?? 0)) await this.#gaps.save();

@@ -11,6 +11,8 @@ import { parseSegmentFile, partitionName } from "../files/names.ts";
  * topic can have. It also refuses the same name in two log directories, so N is a hash of the log directory's path.
  */
 const PREFIX = "@set-aside-";
+/** In a log directory: the partitions, one on each line, that an operator has moved back since the broker last ran. */
+export const RESTORED_FILE = "restored-in-place";
 const NOTE_FILE = "note.json";
 
 export const SET_ASIDE_REASONS = {
