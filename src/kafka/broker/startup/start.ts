@@ -173,7 +173,6 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   listeners.start(() => advertiser.update());
   log.info("Broker started", {
     brokerId,
-    build: BUILD.build,
     listeners: listeners.bound
       .map(
         ({ endpoint, server }) =>
@@ -181,6 +180,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
       )
       .join(", "),
     clusterId,
+    build: BUILD.build,
     // Scripts and test fixtures wait for Apache's words.
     status: `[KafkaServer id=${brokerId}] started (kafka.server.KafkaServer)`,
   });
