@@ -721,7 +721,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "leader epochs are reused after ZooKeeper is restored",
     file: "kafka/broker/lifecycle/generations.ts",
-    find: "raiseLeaderEpochs([...logs.logs], LEADER_EPOCH_MARGIN)",
+    find: "raiseLeaderEpochs(logs, LEADER_EPOCH_MARGIN)",
     replace: "raiseLeaderEpochs([], LEADER_EPOCH_MARGIN)",
     by: "operators",
   },
