@@ -50,8 +50,9 @@ export interface Disk {
  * `update`: read-write; the file must exist.
  * `write`: read-write; creates a missing file and keeps existing content.
  * `truncate`: like `write`, but empties the file.
+ * `private`: like `truncate`, but only its owner can read a file that it creates.
  */
-export type OpenMode = "read" | "update" | "write" | "truncate";
+export type OpenMode = "read" | "update" | "write" | "truncate" | "private";
 
 export interface DirectoryEntry {
   readonly name: string;

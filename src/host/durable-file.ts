@@ -9,9 +9,10 @@ export async function replaceFile(
   directory: string,
   name: string,
   chunks: readonly Buffer[],
+  mode: "truncate" | "private" = "truncate",
 ): Promise<void> {
   const path = `${directory}/${name}`;
-  const file = await disk.open(`${path}.tmp`, "truncate");
+  const file = await disk.open(`${path}.tmp`, mode);
   try {
     await file.write(chunks, 0);
     await file.sync();

@@ -113,6 +113,17 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "zookeeper/client",
     "secure",
   ],
+  backup: [
+    "lib",
+    "host",
+    "codec",
+    "kafka/protocol",
+    "kafka/records",
+    "kafka/client",
+    "kafka/security/sasl",
+    "kafka/znodes",
+    "admin",
+  ],
   console: [
     "lib",
     "host",
@@ -141,7 +152,20 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "admin",
     "secure",
   ],
-  cli: ["lib", "host", "codec", "zookeeper", "kafka", "admin", "node", "cluster", "deploy", "console", "secure"],
+  cli: [
+    "lib",
+    "host",
+    "codec",
+    "zookeeper",
+    "kafka",
+    "admin",
+    "backup",
+    "node",
+    "cluster",
+    "deploy",
+    "console",
+    "secure",
+  ],
 };
 
 /** The only folders that may import the real host. */

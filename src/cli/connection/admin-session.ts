@@ -22,12 +22,13 @@ export interface SessionOptions {
   readonly requestTimeoutMs: number;
   /** Timeout of an operation including its retries. Also applies to the first connection. */
   readonly totalTimeoutMs: number;
+  readonly poolResponses?: boolean;
 }
 
 /** Runs `work` once a broker has responded, then closes the connections. Rejects if `waitForCluster` or `work` does. */
 export async function withAdmin<T>(
   io: AdminIo,
-  { bootstrap, security, clientId, requestTimeoutMs, totalTimeoutMs }: SessionOptions,
+  { bootstrap, security, clientId, requestTimeoutMs, totalTimeoutMs, poolResponses }: SessionOptions,
   work: (admin: Admin) => Promise<T>,
 ): Promise<T> {
   const client = new KafkaClient({
@@ -37,6 +38,7 @@ export async function withAdmin<T>(
     clientId,
     requestTimeoutMs,
     retryTimeoutMs: totalTimeoutMs,
+    poolResponses,
     random: io.host.random,
   });
   try {

@@ -24,7 +24,7 @@ export function addMoveOptions(command: Command): Command {
     .option("--ignore-racks", "place replicas without regard to broker.rack");
 }
 
-function rate(text: string): number {
+export function rate(text: string): number {
   const [, digits, unit = ""] = /^(\d+)([KMG])?$/.exec(text.toUpperCase()) ?? [];
   const value = Number(digits) * 1024 ** ["", "K", "M", "G"].indexOf(unit);
   if (!Number.isSafeInteger(value) || value < THROTTLE_MIN)

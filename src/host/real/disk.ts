@@ -26,7 +26,12 @@ const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
   update: constants.O_RDWR,
   write: constants.O_RDWR | constants.O_CREAT,
   truncate: constants.O_RDWR | constants.O_CREAT | constants.O_TRUNC,
+  private: constants.O_RDWR | constants.O_CREAT | constants.O_TRUNC,
 };
+
+function permissionsFor(mode: OpenMode): number {
+  return mode === "private" ? 0o600 : 0o644;
+}
 
 /** One byte longer than a small file, so that a read also shows whether the file is one. */
 let scratch: Buffer | undefined;
@@ -142,10 +147,11 @@ export function createDisk({ enter = () => undefined, dataSync = fs.fdatasync }:
   return {
     ...pathOperations,
     open: (path, mode) =>
-      callbackToPromise<number>(enter, (done) => fs.open(path, OPEN_FLAGS[mode], 0o644, done)).then(
+      callbackToPromise<number>(enter, (done) => fs.open(path, OPEN_FLAGS[mode], permissionsFor(mode), done)).then(
         (fd) => new DescriptorFile(path, fd, hooks),
       ),
-    openSync: (path, mode) => new DescriptorFile(path, fs.openSync(path, OPEN_FLAGS[mode], 0o644), hooks),
+    openSync: (path, mode) =>
+      new DescriptorFile(path, fs.openSync(path, OPEN_FLAGS[mode], permissionsFor(mode)), hooks),
   };
 }
 

@@ -315,7 +315,7 @@ export class LifeDisk implements Disk {
     const { files } = this.#disk;
     if (mode !== "read") this.#mustBeWritable(path);
     const node = mode === "read" || mode === "update" ? files.file(path) : files.create(path);
-    if (mode === "truncate") files.truncate(node, 0);
+    if (mode === "truncate" || mode === "private") files.truncate(node, 0);
     const file = new SimFile({ disk: this.#disk, owner: this, path, node, writable: mode !== "read" });
     this.openFiles.add(file);
     return file;

@@ -25,6 +25,8 @@ export interface KafkaClientOptions {
   readonly retryTimeoutMs?: number;
   /** Plaintext without authentication if undefined. */
   readonly security?: ClientSecurity | undefined;
+  /** Reads large responses into the host's pooled buffers, which the caller may release. */
+  readonly poolResponses?: boolean | undefined;
   /** Used to pick a broker when any will do. */
   readonly random: { below(bound: number): number };
 }
@@ -393,12 +395,13 @@ export class KafkaClient {
       if (!connection.closed) return connection;
       if (this.#connections.get(name) === existing) this.#connections.delete(name);
     }
-    const { clientId, requestTimeoutMs, security } = this.#options;
+    const { clientId, requestTimeoutMs, security, poolResponses = false } = this.#options;
     const opening = NegotiatedConnection.connect(this.host, {
       host: endpoint.host,
       port: endpoint.port,
       clientId,
       security,
+      poolResponses,
       connectTimeoutMs: requestTimeoutMs,
       requestTimeoutMs,
     });

@@ -50,28 +50,13 @@ export class BatchBuilder {
     value: Buffer | null,
     headers: readonly HeaderToWrite[] = NO_HEADERS,
   ): void {
-    if (this.count === 0) this.#firstTimestamp = timestamp;
-    this.count++;
-    this.#lastOffsetDelta = offsetDelta;
-    this.#maxTimestamp = maxLong(this.#maxTimestamp, timestamp);
-    const timestampDelta = subtractLongs(timestamp, this.#firstTimestamp);
-    let length =
-      1 +
-      varlongLength(timestampDelta) +
-      varintLength(offsetDelta) +
-      fieldLength(key) +
-      fieldLength(value) +
-      varintLength(headers.length);
+    let length = fieldLength(key) + fieldLength(value) + varintLength(headers.length);
     for (const header of headers) {
       const keyLength = Buffer.byteLength(header.key);
       length += varintLength(keyLength) + keyLength + fieldLength(header.value);
     }
-    this.#reserve(length + VARINT_BYTES_MAX);
+    let at = this.#begin(offsetDelta, timestamp, length);
     const into = this.#buffer;
-    let at = writeVarint(into, this.#end, length);
-    into[at++] = 0;
-    at = writeVarlong(into, at, timestampDelta);
-    at = writeVarint(into, at, offsetDelta);
     at = writeField(into, at, key);
     at = writeField(into, at, value);
     at = writeVarint(into, at, headers.length);
@@ -80,6 +65,14 @@ export class BatchBuilder {
       at = writeField(into, at, header.value);
     }
     this.#end = at;
+  }
+
+  /** Adds the key, value and headers of the valid v2 record in from[start, end), byte for byte. */
+  addEncoded(offsetDelta: number, timestamp: Long, from: Buffer, start: number, end: number): void {
+    // The length, the attributes, the timestamp delta and the offset delta precede the key.
+    const keyAt = skipVarint(from, skipVarint(from, skipVarint(from, start) + 1));
+    const at = this.#begin(offsetDelta, timestamp, end - keyAt);
+    this.#end = at + from.copy(this.#buffer, at, keyAt, end);
   }
 
   /** Fields missing from `header` are derived from the records or get their defaults. */
@@ -109,12 +102,33 @@ export class BatchBuilder {
     return batch;
   }
 
+  /** Writes a record up to its key, and returns the position of the `restBytes` that follow. */
+  #begin(offsetDelta: number, timestamp: Long, restBytes: number): number {
+    if (this.count === 0) this.#firstTimestamp = timestamp;
+    this.count++;
+    this.#lastOffsetDelta = offsetDelta;
+    this.#maxTimestamp = maxLong(this.#maxTimestamp, timestamp);
+    const timestampDelta = subtractLongs(timestamp, this.#firstTimestamp);
+    const length = 1 + varlongLength(timestampDelta) + varintLength(offsetDelta) + restBytes;
+    this.#reserve(length + VARINT_BYTES_MAX);
+    const into = this.#buffer;
+    let at = writeVarint(into, this.#end, length);
+    into[at++] = 0;
+    return writeVarint(into, writeVarlong(into, at, timestampDelta), offsetDelta);
+  }
+
   #reserve(bytes: number): void {
     if (this.#buffer.length - this.#end >= bytes) return;
     const larger = Buffer.allocUnsafe(Math.max(2 * this.#buffer.length, this.#end + bytes));
     this.#buffer.copy(larger, 0, 0, this.#end);
     this.#buffer = larger;
   }
+}
+
+function skipVarint(buffer: Buffer, start: number): number {
+  let at = start;
+  while ((buffer[at] as number) >= 0x80) at++;
+  return at + 1;
 }
 
 function fieldLength(bytes: Buffer | null): number {

@@ -13,6 +13,11 @@ export function crc32c(bytes: Buffer, start = 0, end = bytes.length): number {
     : nativeCrc().crc32c(bytes.subarray(start, end));
 }
 
+/** The CRC-32C of the bytes that have the checksum `crc`, followed by `bytes`. That of no bytes is 0. */
+export function extendCrc32c(crc: number, bytes: Buffer): number {
+  return nativeCrc().crc32c(bytes, crc);
+}
+
 /** CRC-32 (IEEE) of bytes[start, end), unsigned: the checksum of v0 and v1 messages. */
 export function crc32(bytes: Buffer, start = 0, end = bytes.length): number {
   return end - start < NATIVE_BYTES_MIN
