@@ -45,6 +45,7 @@ export function stepTitle(step: Step): string | undefined {
         : `Wait until the former broker ${step.gate.vacant} is gone`;
     case "protect":
       return "Set the ACLs of the existing znodes";
+    case "begin":
     case "record":
       return undefined;
   }
@@ -84,13 +85,17 @@ function updateLines(update: Update): string[] {
   return [placeText(place), ...details.map((line) => `  ${line}`)];
 }
 
+export function stageHeading(step: Step): string[] {
+  return step.kind === "begin" && step.stage.title !== undefined ? [`Stage: ${step.stage.title}`] : [];
+}
+
 export function planLines(steps: readonly Step[]): string[] {
-  return steps
-    .filter((step) => stepTitle(step) !== undefined)
-    .flatMap((step, index) => [
-      `${index + 1}. ${stepTitle(step)}`,
-      ...("updates" in step ? step.updates.flatMap(updateLines).map((line) => `     ${line}`) : []),
-    ]);
+  const titled = steps.filter((step) => stepTitle(step) !== undefined);
+  return steps.flatMap((step) => [
+    ...stageHeading(step),
+    ...(titled.includes(step) ? [`${titled.indexOf(step) + 1}. ${stepTitle(step)}`] : []),
+    ...("updates" in step ? step.updates.flatMap(updateLines).map((line) => `     ${line}`) : []),
+  ]);
 }
 
 export function planJson(steps: readonly Step[]): object[] {
@@ -110,6 +115,7 @@ export function planJson(steps: readonly Step[]): object[] {
   return steps.flatMap((step): object[] => {
     const { kind } = step;
     if (kind === "record") return [];
+    if (kind === "begin") return step.stage.title === undefined ? [] : [{ kind, title: step.stage.title }];
     if (kind === "check" || kind === "protect") return [{ kind }];
     if (kind === "drain") return [{ kind, brokers: step.brokers }];
     if (kind === "stage") return [{ kind, nodes: step.places.map(({ id, address }) => ({ id, address })) }];

@@ -27,6 +27,7 @@ function outline(steps: readonly Step[]): string[] {
     if (step.kind === "retire") return `${step.place.address}: retire ${step.services.join()}`;
     if (step.kind === "check") return step.gate.vacant === undefined ? [] : `await vacancy of ${step.gate.vacant}`;
     if (step.kind === "record" || step.kind === "protect") return [];
+    if (step.kind === "begin") return `${step.stage.title}:`;
     return step.updates.map((one) => `${one.place.address}: ${actionText({ ...one, enable: [] })}`);
   });
 }
@@ -111,6 +112,27 @@ describe("deploy", () => {
     expect(outline(plan(specOf("1=d"), { running: THREE, facts: { d: clone } }))).toEqual([
       "d: start zookeeper and kafka",
     ]);
+  });
+
+  test("rolls once for each stage that changes something", () => {
+    const stage = (title: string, settings = "") => ({
+      title,
+      spec: specOf("1=a 2=b 3=c", settings),
+      secretFiles: undefined,
+      access: undefined,
+    });
+    const stages = [
+      stage("done"),
+      stage("brokers", "settings: { log.retention.hours: 1 }"),
+      stage("members", "settings: { log.retention.hours: 1 }\nzookeeperSettings: { syncLimit: 6 }"),
+    ];
+    const survey = surveyOf(THREE, { running: THREE });
+    const steps = planDeploy({ spec: THREE, units: UNITS, release: RELEASE, stages }, survey);
+    expect(steps.map(({ kind }) => kind).join(" ")).toBe("record begin roll check begin roll check");
+    expect(outline(steps).join(" ")).toBe(
+      "brokers: b: restart kafka c: restart kafka a: restart kafka " +
+        "members: a: restart zookeeper c: restart zookeeper b: restart zookeeper",
+    );
   });
 
   test("adds a broker without touching the others", () => {

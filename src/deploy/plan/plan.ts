@@ -8,6 +8,7 @@ import { commonView, isSameNode, type Release, type Survey } from "../survey/fac
 import { differingIds, ensembleOf, isEstablished, leavers } from "./ensemble.ts";
 import { inRollOrder } from "./gate.ts";
 import { isSameRelease, PlannedServer, serverOf } from "./planned-server.ts";
+import type { Stage } from "./stages.ts";
 import { updatesOf, type Gate, type Step, type Update } from "./steps.ts";
 
 /** What the servers are to become. */
@@ -16,16 +17,19 @@ export interface Target {
   readonly units: UnitTemplates;
   readonly release: Release;
   readonly secretFiles?: SecretFiles | undefined;
+  /** For a change that takes several rolls. Their `spec` and `secretFiles` replace those above. */
+  readonly stages?: readonly Stage[] | undefined;
 }
 
 /** The steps from what is surveyed to the target, without I/O. Preflight must have found no problem. */
 export function planDeploy(target: Target, survey: Survey): Step[] {
-  return new Planner(target, survey).plan();
+  return new Planner({ ...target, ...target.stages?.[0] }, survey).plan();
 }
 
 class Planner {
-  readonly #target: Target;
-  readonly #spec: ClusterSpec;
+  /** That of the stage that is being planned. */
+  #target: Target;
+  #spec: ClusterSpec;
   readonly #survey: Survey;
   readonly #listed: readonly PlannedServer[];
   readonly #leaving: readonly PlannedServer[];
@@ -62,10 +66,31 @@ class Planner {
     this.#removeBrokers();
     for (const id of late) this.#move(id);
 
-    const gate = this.#whole();
-    this.#add(nodes.map((node) => this.#update(serverOf(this.#listed, node.id), node, SERVICES, gate)));
+    this.#roll();
+    this.#rollStages();
     if (this.#survey.hasOpenZnodes === true) this.#steps.push({ kind: "protect" });
     return this.#framed();
+  }
+
+  #roll(): void {
+    const gate = this.#whole();
+    this.#add(this.#spec.nodes.map((node) => this.#update(serverOf(this.#listed, node.id), node, SERVICES, gate)));
+  }
+
+  /** The steps so far are those of the first stage. */
+  #rollStages(): void {
+    const { stages = [] } = this.#target;
+    for (const [index, stage] of stages.entries()) {
+      const start = index === 0 ? 0 : this.#steps.length;
+      this.#target = { ...this.#target, ...stage };
+      this.#spec = stage.spec;
+      if (index > 0) this.#roll();
+      const { after = [] } = stage;
+      if (this.#steps.length === start && after.length === 0) continue;
+      this.#steps.splice(start, 0, { kind: "begin", stage });
+      if (after.length > 0 || stage !== stages.at(-1)) this.#steps.push({ kind: "check", gate: this.#whole() });
+      this.#steps.push(...after);
+    }
   }
 
   /** Starts what should run and does not, which includes all of a new cluster. */

@@ -3,6 +3,7 @@ import type { Change } from "../node-files/changes.ts";
 import type { NodeFile } from "../node-files/files.ts";
 import type { Place } from "../remote/fleet.ts";
 import type { Release } from "../survey/facts.ts";
+import type { Stage } from "./stages.ts";
 
 /** What must hold before the next thing is done. */
 export interface Gate {
@@ -43,6 +44,8 @@ export type Step =
   | { readonly kind: "stage"; readonly places: readonly Place[] }
   /** Leaves the list of nodes on every server. */
   | { readonly kind: "record"; readonly roster: readonly Place[] }
+  /** The steps that follow belong to this stage, and reach the cluster in its way. */
+  | { readonly kind: "begin"; readonly stage: Stage }
   /** In parallel, because nothing that serves is stopped. */
   | { readonly kind: "start"; readonly updates: readonly Update[] }
   /** One at a time. Which node is last is decided again before each. */

@@ -4,7 +4,7 @@ import { must } from "../../lib/assert.ts";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
 import { joined, multiline, type Printable } from "../../lib/printable.ts";
 import { SERVICES, STEP_SECONDS_MAX } from "../layout.ts";
-import { actionText, stepTitle } from "../plan/describe.ts";
+import { actionText, stageHeading, stepTitle } from "../plan/describe.ts";
 import { absence, inRollOrder, obstacle } from "../plan/gate.ts";
 import { isReversible, type Gate, type Step, type Update } from "../plan/steps.ts";
 import { placeText, type Place } from "../remote/fleet.ts";
@@ -35,7 +35,7 @@ const RESTARTS_MAX = 3;
 
 /** Carries out a plan. Throws ERR_DEPLOY at the first step that fails. */
 export class Executor {
-  readonly #site: Site;
+  #site: Site;
   readonly #options: ExecuteOptions;
 
   constructor(site: Site, options: ExecuteOptions) {
@@ -46,6 +46,7 @@ export class Executor {
   async run(steps: readonly Step[]): Promise<void> {
     const titled = steps.filter((step) => stepTitle(step) !== undefined);
     for (const step of steps) {
+      for (const line of stageHeading(step)) this.#options.say(line);
       if (titled.includes(step)) this.#options.say(`[${titled.indexOf(step) + 1}/${titled.length}] ${stepTitle(step)}`);
       await this.#step(step);
     }
@@ -60,6 +61,9 @@ export class Executor {
         return all(
           spec.nodes.map((node) => this.#change(node, "writing the list of nodes", recordScript(spec, step.roster))),
         );
+      case "begin":
+        this.#site = { ...this.#site, spec: step.stage.spec, access: step.stage.access };
+        return undefined;
       case "start":
         return all(step.updates.map((update) => this.#update(update)));
       case "roll":
