@@ -15,6 +15,7 @@ import { MemberFaultInjector, type FaultKind, type MemberFault, type FaultContex
 import { Histories, type MemberDisk } from "./zookeeper/history.ts";
 import { MemberInvariants } from "./zookeeper/invariants.ts";
 import { tapQuorum, type SyncBegin, type SyncKind } from "./zookeeper/quorum-tap.ts";
+import { ReadOnlyWork } from "./zookeeper/read-only-work.ts";
 import { ZnodesWork, type ZnodesOutcome } from "./zookeeper/znodes-work.ts";
 
 /**
@@ -30,6 +31,7 @@ export interface Outcome extends ZnodesOutcome {
   readonly faults: Readonly<Record<string, number>>;
   readonly synchronizations: Readonly<Record<SyncKind, number>>;
   readonly convergedWithinMs: number;
+  readonly readOnlySessions: number;
 }
 
 const QUORUM_PORT = 2888;
@@ -51,6 +53,7 @@ class Run {
   readonly #world: World;
   readonly #members: readonly Member[];
   readonly #work: ZnodesWork;
+  readonly #readOnlyWork: ReadOnlyWork;
   readonly #invariants: MemberInvariants;
   readonly #histories: Histories;
   readonly #synchronizations: Record<SyncKind, number> = { diff: 0, trunc: 0, snap: 0 };
@@ -83,12 +86,14 @@ class Run {
         snapshots: `${DATA_DIR}/version-2`,
       })),
     );
+    const [tap, checkerNode] = [new ClientTap(this.#world), this.#world.addNode("judge")];
+    this.#readOnlyWork = new ReadOnlyWork(checkerNode.host, tap, this.#histories);
     this.#work = new ZnodesWork({
       world: this.#world,
-      tap: new ClientTap(this.#world),
+      tap,
       histories: this.#histories,
       members: this.#members,
-      checkerNode: this.#world.addNode("judge"),
+      checkerNode,
       draw: drawn,
     });
   }
@@ -101,6 +106,7 @@ class Run {
     const world = this.#world;
     for (const member of this.#members) this.#startMember(member);
     this.#work.start();
+    if (this.#draw.readOnlyMode) this.#readOnlyWork.start();
     const injector = new MemberFaultInjector(this.#faultContext());
     injector.begin(this.#plan);
     // By then even the longest fault that starts last has ended.
@@ -111,6 +117,7 @@ class Run {
     await this.#work.converge();
     const convergedWithinMs = world.nowMs - healedMs;
     await this.#work.checkSessionExpiry();
+    const readOnlySessions = this.#readOnlyWork.check();
     const seen = await this.#work.finalChecks({
       restart: () => this.#restartAll(),
       staleMsMax: staleMsMax(this.#draw, this.#plan),
@@ -123,6 +130,7 @@ class Run {
       faults: Object.fromEntries(injector.injected),
       synchronizations: this.#synchronizations,
       convergedWithinMs,
+      readOnlySessions,
     };
   }
 
@@ -152,6 +160,7 @@ class Run {
     );
     const lines = [
       ...this.#draw.settings,
+      `readonlymode.enabled=${this.#draw.readOnlyMode}`,
       `dataDir=${DATA_DIR}`,
       ...(this.#draw.separateLogs ? ["dataLogDir=/logs"] : []),
       `clientPort=${CLIENT_PORT}`,
@@ -167,7 +176,10 @@ class Run {
     };
     // The promise never settles if the process is killed during startup.
     QuorumMember.start(tapped, readMemberConfig(files).config)
-      .then((member) => this.#invariants.watch(node, member, isVoter))
+      .then((member) => {
+        this.#invariants.watch(node, member, isVoter);
+        return this.#readOnlyWork.watch(node, member);
+      })
       .catch((error: unknown) => host.fail(toError(error)));
   }
 

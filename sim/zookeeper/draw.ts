@@ -11,6 +11,8 @@ export interface Draw {
   readonly syncLimit: number;
   /** Lines of zoo.cfg that all members share. */
   readonly settings: readonly string[];
+  /** Whether members without a quorum serve reads. */
+  readonly readOnlyMode: boolean;
   readonly separateLogs: boolean;
   /** The number of large znodes. */
   readonly largeZnodes: number;
@@ -95,6 +97,7 @@ export function draw(seed: string): Draw {
     tickMs,
     syncLimit,
     settings,
+    readOnlyMode: root.fork("read-only").chance(1, 3),
     separateLogs: shape.chance(1, 2),
     largeZnodes,
     clients,

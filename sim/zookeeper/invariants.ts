@@ -8,6 +8,7 @@ import { Violation } from "./violation.ts";
 // 2. A member never serves an older state than it has served before.
 // 3. Each epoch has at most one leader.
 // 4. Every transaction that a leader commits is on the disks of a quorum of voters.
+// 5. In read-only mode, a member's tree, log and epochs do not change.
 
 /** What is remembered about a member across restarts. */
 interface MemberHistory {
@@ -81,8 +82,10 @@ export class MemberInvariants {
       );
     }
     if (isVoter) this.#noteDurable(name, durable);
-    if (mode === undefined) {
-      // While the member is not serving, its tree holds what is on disk, including what earlier processes wrote.
+    if (mode === "read-only" && last?.mode === mode)
+      throw new Violation("read-only members do not change", `${name}: ${JSON.stringify([last, now])}`);
+    if (mode === undefined || mode === "read-only") {
+      // While the member is not in a quorum, its tree holds what is on disk, including what earlier processes wrote.
       if (isVoter) this.#noteDurable(name, applied);
       return;
     }

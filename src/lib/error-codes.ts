@@ -15,6 +15,7 @@ export const ERROR_CODES = {
     ERR_PROPERTIES: "A properties file has a malformed escape sequence.",
     ERR_LISTEN: "A local cluster cannot open a port. Change the port or address.",
     ERR_LISTENER: "A broker's listener cannot be opened, reached or changed as configured.",
+    ERR_ADMIN_PORT: "The port of ZooKeeper's AdminServer cannot be opened. Free it, or choose another.",
     ERR_METRICS_PORT: "The metrics port cannot be opened. Free it, or choose another.",
   },
   Brokers: {

@@ -3,20 +3,24 @@ import type { RealHost } from "../host/real/host.ts";
 import type { Properties } from "../lib/properties.ts";
 import { loadMemberConfig } from "../zookeeper/config/load.ts";
 import { PROMETHEUS_PROVIDER } from "../zookeeper/config/member-keys.ts";
+import { serveAdmin } from "./admin-server.ts";
 import { observed, serveMetrics } from "./metrics-endpoint.ts";
 import { startLoadedMember, type ZooKeeperMember } from "./zookeeper-member.ts";
 
-/** A ZooKeeper member and, if the Prometheus metrics provider is configured, its /metrics and /ready endpoint. */
+/** A ZooKeeper member and, where its config asks for them, its /metrics and /ready endpoint and its AdminServer. */
 export class ObservedMember {
   readonly member: ZooKeeperMember;
-  readonly #endpoint: HttpServer | undefined;
+  readonly #endpoints: readonly (HttpServer | undefined)[];
 
-  private constructor(member: ZooKeeperMember, endpoint: HttpServer | undefined) {
+  private constructor(member: ZooKeeperMember, endpoints: readonly (HttpServer | undefined)[]) {
     this.member = member;
-    this.#endpoint = endpoint;
+    this.#endpoints = endpoints;
   }
 
-  /** Rejects like startZooKeeperMember, or with ERR_METRICS_PORT. The config file overrides `options`. Config warnings that `isReported` accepts are not logged. */
+  /**
+   * Rejects like startZooKeeperMember, or with ERR_METRICS_PORT or ERR_ADMIN_PORT. The config file overrides `options`.
+   * Config warnings that `isReported` accepts are not logged.
+   */
   static async start(
     host: RealHost,
     configPath: string,
@@ -32,14 +36,16 @@ export class ObservedMember {
             observed(host, "member", () => member),
           ])
         : undefined;
+    const endpoints = [endpoint];
     try {
+      endpoints.push(await serveAdmin(host.log, loaded.config, () => member?.adminView));
       member = await startLoadedMember(host, {
         ...loaded,
         warnings: loaded.warnings.filter((each) => !isReported(each)),
       });
-      return new ObservedMember(member, endpoint);
+      return new ObservedMember(member, endpoints);
     } catch (error) {
-      await endpoint?.close();
+      for (const each of endpoints) await each?.close();
       throw error;
     }
   }
@@ -48,7 +54,7 @@ export class ObservedMember {
     try {
       await this.member.close();
     } finally {
-      await this.#endpoint?.close();
+      for (const each of this.#endpoints) await each?.close();
     }
   }
 }

@@ -17,7 +17,7 @@ import { eventually } from "../support/processes.ts";
 import { reportSkipped } from "../support/skipped.ts";
 import { ZooKeeperEnsemble } from "../support/zookeeper-ensemble.ts";
 import { startOurZooKeeper } from "../support/zookeeper-member.ts";
-import { Wire } from "../support/zookeeper-wire.ts";
+import { Wire } from "../../sim/zookeeper/wire.ts";
 
 /**
  * Sends the same bytes to our member and to Apache's server, and compares the responses byte for byte,

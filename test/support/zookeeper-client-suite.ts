@@ -7,7 +7,7 @@ import { ErrorCode } from "../../src/zookeeper/protocol/errors.ts";
 import { NO_SESSION } from "../../src/zookeeper/protocol/ids.ts";
 import { CreateFlag, EventType, OpCode } from "../../src/zookeeper/protocol/op-codes.ts";
 import { eventually } from "./processes.ts";
-import { Wire } from "./zookeeper-wire.ts";
+import { Wire } from "../../sim/zookeeper/wire.ts";
 
 /** A standalone server, Apache's or ours, that can restart with the same port and data. */
 export interface StandaloneServer {

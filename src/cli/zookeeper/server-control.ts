@@ -65,10 +65,11 @@ async function status(options: ControlOptions, io: AdminIo): Promise<number> {
     io.out(`Mode: ${state.mode}`);
     return 0;
   }
-  io.out("Error contacting service. It is probably not running.");
+  const isReadOnly = state.kind === "waiting" && state.isReadOnly === true;
+  io.out(isReadOnly ? "Mode: read-only" : "Error contacting service. It is probably not running.");
   if (state.kind === "waiting")
     io.err("The member runs, but has no quorum. Start the other members, or run odradek doctor to check their ports.");
-  return 1;
+  return isReadOnly ? 0 : 1;
 }
 
 async function start(options: ControlOptions, io: AdminIo): Promise<number> {

@@ -19,6 +19,10 @@ export interface HttpOptions {
   readonly port: number;
   /** Page handlers by URL path. */
   readonly pages: Readonly<Record<string, () => Promise<Page>>>;
+  /** Handlers by the prefix of a path. They get the rest of the path, and the query. */
+  readonly below?: Readonly<Record<string, (rest: string, query: URLSearchParams) => Promise<Page>>>;
+  /** Closes connections that neither send nor read for this long; 0 never does. */
+  readonly idleTimeoutMs?: number;
 }
 
 export interface HttpServer {
@@ -35,18 +39,20 @@ const REQUEST_MS_MAX = 10_000;
  * Serves read-only pages over HTTP. node:http is imported lazily, so a process that serves no pages never loads it.
  * Rejects with bind errors such as EADDRINUSE.
  */
-export async function serveHttp({ host, port, pages }: HttpOptions): Promise<HttpServer> {
+export async function serveHttp(options: HttpOptions): Promise<HttpServer> {
+  const { host, port, idleTimeoutMs } = options;
   const { createServer } = await import("node:http");
   const server = createServer(
     { maxHeaderSize: HEADER_BYTES_MAX, headersTimeout: REQUEST_MS_MAX, requestTimeout: REQUEST_MS_MAX },
     (request, response) => {
-      handleRequest(pages, request, response).catch((error: unknown) => {
+      handleRequest(options, request, response).catch((error: unknown) => {
         if (response.headersSent) response.destroy();
         else respond(response, 500, `${printable(toError(error).message)}\n`);
       });
     },
   );
   server.maxConnections = CONNECTIONS_MAX;
+  if (idleTimeoutMs !== undefined) server.timeout = server.keepAliveTimeout = idleTimeoutMs;
   server.listen({ port, ...hostOption(host) });
   await once(server, "listening");
   return {
@@ -59,15 +65,18 @@ export async function serveHttp({ host, port, pages }: HttpOptions): Promise<Htt
   };
 }
 
-async function handleRequest(
-  pages: HttpOptions["pages"],
-  request: IncomingMessage,
-  response: ServerResponse,
-): Promise<void> {
-  const path = (request.url ?? "").replace(/[?#].*$/s, "");
-  const page = Object.hasOwn(pages, path) ? pages[path] : undefined;
+function findPage({ pages, below = {} }: HttpOptions, url: string): (() => Promise<Page>) | undefined {
+  const [, path = "", query] = /^([^?#]*)(?:\?([^#]*))?/.exec(url) ?? [];
+  if (Object.hasOwn(pages, path)) return pages[path];
+  for (const [prefix, page] of Object.entries(below))
+    if (path.startsWith(prefix)) return () => page(path.slice(prefix.length), new URLSearchParams(query));
+  return undefined;
+}
+
+async function handleRequest(options: HttpOptions, request: IncomingMessage, response: ServerResponse): Promise<void> {
+  const page = findPage(options, request.url ?? "");
   if (page === undefined)
-    return respond(response, 404, `Not found. Available paths: ${Object.keys(pages).join(" and ")}\n`);
+    return respond(response, 404, `Not found. Available paths: ${Object.keys(options.pages).join(" and ")}\n`);
   if (request.method !== "GET" && request.method !== "HEAD") {
     response.setHeader("Allow", "GET, HEAD");
     return respond(response, 405, "Method not allowed. Use GET or HEAD.\n");

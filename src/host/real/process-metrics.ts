@@ -148,7 +148,7 @@ export function processFamilies(): readonly Family[] {
   ];
 }
 
-function openDescriptors(): number | undefined {
+export function openDescriptors(): number | undefined {
   try {
     return fs.readdirSync("/proc/self/fd").length;
   } catch {

@@ -42,7 +42,7 @@ export type MemberMode = (typeof MODES)[number];
 export type MemberState =
   | { readonly kind: "serving"; readonly mode: MemberMode; readonly build?: string | undefined }
   /** It runs, but is not part of a quorum. */
-  | { readonly kind: "waiting" }
+  | { readonly kind: "waiting"; readonly isReadOnly?: true }
   /** The port is open, but no member responds on it. */
   | { readonly kind: "silent" }
   | { readonly kind: "unreachable"; readonly code: string };
@@ -63,7 +63,8 @@ export async function memberState(
     const response = await fourLetterWord(host, at, "srvr", timeoutMs, security);
     const mode = MODES.find((known) => known === /^Mode: (\S+)$/m.exec(response)?.[1]);
     if (mode !== undefined) return { kind: "serving", mode, build: memberBuild(response) };
-    return { kind: /not currently serving|^Mode: read-only$/m.test(response) ? "waiting" : "silent" };
+    if (/^Mode: read-only$/m.test(response)) return { kind: "waiting", isReadOnly: true };
+    return { kind: response.includes("not currently serving") ? "waiting" : "silent" };
   } catch (error) {
     const code = errorCode(error) ?? "EIO";
     return ["ERR_NO_ANSWER", "ECONNRESET", "EPIPE"].includes(code) ? { kind: "silent" } : { kind: "unreachable", code };

@@ -25,6 +25,8 @@ interface Derived {
   readonly clientAddress: Address | undefined;
   /** Undefined if the member has no port for TLS alone. */
   readonly secureClientAddress: Address | undefined;
+  /** Undefined if the AdminServer does not run. */
+  readonly adminAddress: Address | undefined;
   readonly authSchemes: ReadonlySet<"sasl" | "x509">;
   readonly dataLogDir: string;
   /** In ms. */
@@ -34,6 +36,9 @@ interface Derived {
 
 type Replaced =
   | keyof Derived
+  | "adminEnableServer"
+  | "adminServerAddress"
+  | "adminServerPort"
   | "clientPort"
   | "clientPortAddress"
   | "peerType"
@@ -135,6 +140,7 @@ export function readMemberConfig(files: MemberFiles): MemberReading {
       values.secureClientPort === 0
         ? undefined
         : { host: bindHost(values.secureClientPortAddress), port: values.secureClientPort },
+    adminAddress: readAdminAddress(reading),
     authSchemes,
     dataLogDir: values.dataLogDir ?? values.dataDir,
     minSessionTimeout,
@@ -225,6 +231,13 @@ function checkEnsemble(reading: Reading, ensemble: Ensemble, mode: MemberConfig[
 
 function bindHost(address: string | undefined): string {
   return address?.replace(/^\[(.*)\]$/, "$1") ?? "0.0.0.0";
+}
+
+/** Apache's default would open an unauthenticated port on every member, so the config must ask for it. */
+function readAdminAddress(reading: Reading): Address | undefined {
+  const { adminEnableServer, adminServerAddress, adminServerPort } = reading.values;
+  const isEnabled = reading.has("admin.enableServer") ? adminEnableServer : reading.has("admin.serverPort");
+  return isEnabled ? { host: bindHost(adminServerAddress), port: adminServerPort } : undefined;
 }
 
 function readClientAddress(reading: Reading, self: Member | undefined): Address | undefined {

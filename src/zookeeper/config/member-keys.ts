@@ -2,7 +2,6 @@ import { configKey, double, int, list, long, oneOf, required, string } from "../
 import { anyRadix, lenient, orDefault, strict } from "./key-types.ts";
 import { securityFileKeys, securityPropertyKeys } from "./security-keys.ts";
 
-const noAdmin = "the AdminServer is not implemented yet";
 const onlyJvm = "it applies only to a JVM";
 export const PROMETHEUS_PROVIDER = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider";
 const BUILT_IN_PROVIDERS = [
@@ -160,15 +159,17 @@ export const propertyKeys = {
     importance: "high",
     doc: "Comma-separated four-letter words to enable in addition to srvr, or * for all",
   }),
-  "admin.enableServer": lenient(true, {
-    doc: "Whether the HTTP AdminServer runs; it is not implemented yet",
+  "admin.enableServer": lenient(false, {
+    doc:
+      "Whether the HTTP AdminServer runs, without authentication; if unset, it runs only if admin.serverPort is set, " +
+      "whereas Apache ZooKeeper's runs by default",
   }),
-  "admin.serverAddress": string("0.0.0.0", { doc: "Address of the AdminServer", noEffect: noAdmin }),
-  "admin.serverPort": anyRadix(int(8080, { min: 0, max: 65_535, doc: "Port of the AdminServer", noEffect: noAdmin })),
+  "admin.serverAddress": string("0.0.0.0", { doc: "Address of the AdminServer" }),
+  "admin.serverPort": anyRadix(int(8080, { min: 0, max: 65_535, doc: "Port of the AdminServer" })),
   "admin.idleTimeout": anyRadix(
-    int(30_000, { doc: "Idle timeout in ms for AdminServer connections", noEffect: noAdmin }),
+    int(30_000, { doc: "Idle timeout in ms for AdminServer connections; 0 or less for none" }),
   ),
-  "admin.commandURL": string("/commands", { doc: "URL path of the AdminServer's commands", noEffect: noAdmin }),
+  "admin.commandURL": string("/commands", { doc: "URL path of the AdminServer's commands" }),
   serverCnxnFactory: string(null, {
     importance: "low",
     doc: "Java class that accepts client connections; Apache needs its Netty class for TLS, and any value works here",
@@ -269,7 +270,7 @@ export const commandLineKeys = {
   ),
   "readonlymode.enabled": lenient(false, {
     doc:
-      "Whether a member without a quorum serves reads (not implemented yet: it only enables the isro command); " +
+      "Whether a member without a quorum serves reads to clients that accept stale data; " +
       "Apache ZooKeeper reads it only from -Dreadonlymode.enabled",
   }),
   "znode.container.checkIntervalMs": anyRadix(

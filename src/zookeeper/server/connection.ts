@@ -4,7 +4,7 @@ import type { Connection } from "../../host/net.ts";
 import type { RequestBudget } from "../../host/request-budget.ts";
 import { RequestReader, type ReceivedRequest } from "../../host/request-reader.ts";
 import { must } from "../../lib/assert.ts";
-import { decodeConnectRequest, type ConnectRequest } from "../protocol/connect.ts";
+import { decodeConnectRequest, FRAME_HEADER_BYTES, type ConnectRequest } from "../protocol/connect.ts";
 import { NO_SESSION, ZXID_ZERO, type SessionId, type Zxid } from "../protocol/ids.ts";
 import { BYTES_BEFORE_LOGIN_MAX, CONNECT_BYTES_MAX } from "../protocol/limits.ts";
 import { requestHeader, type Id } from "../protocol/records.ts";
@@ -22,7 +22,8 @@ export interface ConnectionListener {
   active(connection: ClientConnection): void;
   /** A complete packet was received. */
   received(connection: ClientConnection): void;
-  sent(connection: ClientConnection): void;
+  /** `responseBytes` excludes the length prefix, and is undefined for the connect response. */
+  sent(connection: ClientConnection, responseBytes: number | undefined): void;
   /** The connection stops reading until `Hold.handshake` is released. */
   connect(connection: ClientConnection, request: ConnectRequest): void;
   /** `cost` is that of `requestCost`. */
@@ -70,6 +71,7 @@ export class ClientConnection implements Expiring, Recipient {
   timeoutMs: number;
   /** False if the ConnectRequest had no readOnly byte, in which case the response must omit it too. */
   sentReadOnlyFlag = false;
+  isOnSecurePort = false;
   /** Set once the client has requested a persistent watch. */
   hasPersistentWatches = false;
   /** The number of requests on this connection that are waiting for a response. */
@@ -189,9 +191,9 @@ export class ClientConnection implements Expiring, Recipient {
   send(chunks: readonly Buffer[]): void {
     if (this.#phase === "closed") return;
     this.stats.packetsSent += 1;
-    this.#listener.sent(this);
     this.#listener.active(this);
-    this.#write(chunks);
+    const bytes = this.#write(chunks) - FRAME_HEADER_BYTES;
+    this.#listener.sent(this, (this.#holds & Hold.handshake) === 0 ? bytes : undefined);
     this.#releaseRequests(this.outstanding);
   }
 
@@ -233,7 +235,8 @@ export class ClientConnection implements Expiring, Recipient {
     else this.#readRequests();
   }
 
-  #write(chunks: readonly Buffer[]): void {
+  /** Returns the number of bytes. */
+  #write(chunks: readonly Buffer[]): number {
     let bytes = 0;
     let hasRoom = true;
     for (const chunk of chunks) {
@@ -242,6 +245,7 @@ export class ClientConnection implements Expiring, Recipient {
     }
     this.#cost += bytes;
     if (!hasRoom && this.#output.wrote(this, bytes)) this.hold(Hold.output);
+    return bytes;
   }
 
   #sendNextText(): void {

@@ -11,8 +11,9 @@ import type { ServerConfig } from "./server-config.ts";
 import type { ConnectionStats, ServerStats } from "./stats.ts";
 import { SERVER_VERSION } from "./version.ts";
 
-/** The parts of a client connection that four-letter words report. */
-interface ConnectionView {
+/** The parts of a client connection that four-letter words and the AdminServer report. */
+export interface ConnectionView {
+  readonly isOnSecurePort: boolean;
   readonly remoteHost: string;
   readonly remotePort: number;
   readonly session: SessionId;
@@ -24,7 +25,7 @@ interface ConnectionView {
   readonly stats: ConnectionStats;
 }
 
-/** The parts of the server that four-letter words report or reset. */
+/** The parts of the server that four-letter words and the AdminServer report or reset. */
 export interface ServerView {
   readonly host: Pick<Host, "clock" | "disk" | "hostName">;
   readonly config: ServerConfig;
@@ -58,13 +59,13 @@ type Output = string | Promise<string> | Iterable<string>;
 const PIECE_LINES = 2000;
 const PIECE_CHARS = 256 * 1024;
 
-const NOT_SERVING = "This ZooKeeper instance is not currently serving requests\n";
+export const NOT_SERVING = "This ZooKeeper instance is not currently serving requests";
 
 const COMMANDS: Readonly<Record<string, Command | ServingCommand>> = {
   ruok: { run: () => "imok" },
   isro: { run: ({ role }) => (role === undefined ? "null" : role.mode === "read-only" ? "ro" : "rw") },
   envi: {
-    run: ({ host }) => lines(["Environment:", `zookeeper.version=${SERVER_VERSION}`, `host.name=${host.hostName}`]),
+    run: (server) => lines(["Environment:", ...Object.entries(environment(server)).map((entry) => entry.join("="))]),
   },
   gtmk: { run: (server) => String(server.traceMask) },
   stmk: {
@@ -103,7 +104,7 @@ const COMMANDS: Readonly<Record<string, Command | ServingCommand>> = {
   wchp: { runServing: (server, { tree }) => inPieces(watchesByPath(server, tree.watches.data)) },
   crst: {
     runServing: (server) => {
-      for (const connection of server.connections().values()) connection.stats.reset();
+      resetConnectionStats(server);
       return "Connection stats reset.\n";
     },
   },
@@ -127,7 +128,7 @@ export function runCommand(server: ServerView, word: string, argument: Buffer | 
     return `${word} is not executed because it is not in the whitelist.\n`;
   if ("run" in command) return command.run(server, argument);
   const { role } = server;
-  return role === undefined ? NOT_SERVING : command.runServing(server, role);
+  return role === undefined ? lines([NOT_SERVING]) : command.runServing(server, role);
 }
 
 /**
@@ -151,6 +152,14 @@ function* inPieces(text: Iterable<Printable>): Iterable<string> {
     [piece, count] = ["", 0];
   }
   yield piece;
+}
+
+export function environment({ host }: ServerView): Readonly<Record<string, string>> {
+  return { "zookeeper.version": SERVER_VERSION, "host.name": host.hostName };
+}
+
+export function resetConnectionStats(server: ServerView): void {
+  for (const connection of server.connections().values()) connection.stats.reset();
 }
 
 function versionLines(role: Role): string {
@@ -180,7 +189,7 @@ function proposalSizes(role: Role): string[] {
   return last === undefined ? [] : [`Proposal sizes last/min/max: ${last}/${min}/${max}`];
 }
 
-function mntrValues(server: ServerView, role: Role): Readonly<Record<string, string | number>> {
+export function mntrValues(server: ServerView, role: Role): Readonly<Record<string, string | number>> {
   const { latency, packetsReceived, packetsSent } = server.stats;
   const { mode, tree } = role;
   return {
@@ -205,10 +214,14 @@ function shortConnection(connection: ConnectionView): string {
   return `${describeConnection(connection)})`;
 }
 
-/** The number in brackets is the Java selector's interest set: 1 for read, 4 for write. */
+/** The Java selector's interest set: 1 for read, 4 for write. */
+export function interestOps({ reading, writing }: ConnectionView): number {
+  return (reading ? 1 : 0) | (writing ? 4 : 0);
+}
+
 function describeConnection(connection: ConnectionView): string {
-  const { remoteHost, remotePort, reading, writing, outstanding, stats } = connection;
-  const interest = (reading ? 1 : 0) | (writing ? 4 : 0);
+  const { remoteHost, remotePort, outstanding, stats } = connection;
+  const interest = interestOps(connection);
   return ` /${remoteHost}:${remotePort}[${interest}](queued=${outstanding},recved=${stats.packetsReceived},sent=${stats.packetsSent}`;
 }
 
@@ -246,13 +259,17 @@ async function configuration({ config, host, port }: ServerView, role: Role): Pr
       `maxClientCnxns=${config.maxClientCnxns}`,
       `minSessionTimeout=${config.minSessionTimeout}`,
       `maxSessionTimeout=${config.maxSessionTimeout}`,
-      `serverId=${role.mode === "standalone" ? 0 : (config.myId ?? 0)}`,
-    ]) + (role.mode === "standalone" ? "" : membership(config))
+      `serverId=${serverId(config, role)}`,
+    ]) + (role.mode === "standalone" ? "" : membership(config, role.mode === "read-only"))
   );
 }
 
+export function serverId({ myId }: ServerConfig, { mode }: Role): number {
+  return mode === "standalone" ? 0 : (myId ?? 0);
+}
+
 /** Source: QuorumZooKeeperServer.dumpConf. */
-function membership({ initLimit, syncLimit, electionAlg, ensemble, self }: ServerConfig): string {
+function membership({ initLimit, syncLimit, electionAlg, ensemble, self }: ServerConfig, isReadOnly: boolean): string {
   const { electionPort, quorumPort, role } = must(self, "server.N entry for this member");
   const own = [
     `initLimit=${initLimit}`,
@@ -262,11 +279,11 @@ function membership({ initLimit, syncLimit, electionAlg, ensemble, self }: Serve
     `quorumPort=${quorumPort}`,
     `peerType=${role === "observer" ? 1 : 0}`,
   ];
-  return lines([...own, "membership: "]) + formatEnsemble(ensemble);
+  return isReadOnly ? lines(own) : lines([...own, "membership: "]) + formatEnsemble(ensemble);
 }
 
 /** Sizes in bytes. Apache ZooKeeper 3.5.9 reports the two sizes under each other's names, so the callers do too. */
-async function directorySizes(
+export async function directorySizes(
   disk: Disk,
   directories: { readonly dataDir: string; readonly dataLogDir: string },
 ): Promise<{ readonly snapshots: number; readonly logs: number }> {
@@ -303,7 +320,7 @@ function* dump(server: ServerView, role: Role): Iterable<Printable> {
 
 function* watchesByConnection(server: ServerView, watches: WatchTable): Iterable<Printable> {
   for (const [watcher, paths] of watches.watchers()) {
-    yield sessionOf(server, watcher);
+    yield `0x${toHex(sessionOf(server, watcher))}`;
     for (const path of paths) yield formatted`\t${path}`;
   }
   yield "";
@@ -312,11 +329,11 @@ function* watchesByConnection(server: ServerView, watches: WatchTable): Iterable
 function* watchesByPath(server: ServerView, watches: WatchTable): Iterable<Printable> {
   for (const [path, watchers] of watches.paths()) {
     yield path;
-    for (const watcher of watchers) yield formatted`\t${sessionOf(server, watcher)}`;
+    for (const watcher of watchers) yield formatted`\t0x${toHex(sessionOf(server, watcher))}`;
   }
   yield "";
 }
 
-function sessionOf(server: ServerView, watcher: WatcherId): string {
-  return `0x${toHex(server.connections().get(watcher)?.session ?? NO_SESSION)}`;
+export function sessionOf(server: ServerView, watcher: WatcherId): SessionId {
+  return server.connections().get(watcher)?.session ?? NO_SESSION;
 }

@@ -16,12 +16,14 @@ import type { History } from "../quorum/zab/history.ts";
 import { withMemberSecurity, type MemberSecurity } from "../security/member-security.ts";
 import { QuorumNetwork, type QuorumSecurity } from "../security/quorum-network.ts";
 import { EpochFiles } from "../store/epochs.ts";
+import type { AdminView } from "./admin-commands.ts";
 import { announceServing, NO_CLIENT_PORT } from "./client-port.ts";
 import { LeaderTerm } from "./leader-term.ts";
 import { LearnerTerm } from "./learner-term.ts";
 import { MemberData } from "./member-data.ts";
 import { memberFamilies } from "./metrics.ts";
 import { QuorumMonitor } from "./quorum-monitor.ts";
+import { readOnlyDuring } from "./read-only-mode.ts";
 import type { ServerMode } from "./role.ts";
 import { ClientServer } from "./server.ts";
 import { SessionIds } from "./session-ids.ts";
@@ -45,8 +47,8 @@ export interface MemberStatus {
 }
 
 /**
- * A member of an ensemble. It loops: elect a leader, then lead or follow. Between terms it does not serve clients.
- * Sources: QuorumPeer, QuorumPeerMain.
+ * A member of an ensemble. It loops: elect a leader, then lead or follow. Between terms it does not serve clients,
+ * except in read-only mode. Sources: QuorumPeer, QuorumPeerMain.
  */
 export class QuorumMember {
   readonly #host: Host;
@@ -160,9 +162,15 @@ export class QuorumMember {
     return memberFamilies(this.#server, this.#data.database);
   }
 
+  /** What the AdminServer reports. */
+  get adminView(): AdminView {
+    return { server: this.#server, slowSyncs: this.#data.database.slowSyncs };
+  }
+
   /** Why the member is not ready for clients; undefined if it is serving as part of a quorum. */
   get unready(): string | undefined {
     if ((this.#config.clientAddress ?? this.#config.secureClientAddress) === undefined) return NO_CLIENT_PORT;
+    if (this.#server.role?.mode === "read-only") return "it has no quorum, and serves only read-only clients";
     return this.#server.role === undefined ? "it has no quorum, or is still syncing with the leader" : undefined;
   }
 
@@ -210,10 +218,8 @@ export class QuorumMember {
     const { clock } = this.#host;
     const startMs = clock.monotonicMs();
     stats.elections += 1;
-    const { state, vote } = await this.#elector.elect({
-      lastZxid: database.tree.lastZxid,
-      currentEpoch: epochs.current,
-    });
+    const election = this.#elector.elect({ lastZxid: database.tree.lastZxid, currentEpoch: epochs.current });
+    const { state, vote } = await readOnlyDuring(election, this.#server, database.tree, this.#sessionIds);
     if (this.#closed) return;
     stats.electionTimes.observe(clock.monotonicMs() - startMs);
     this.#monitor.elected(vote.leader);

@@ -32,7 +32,7 @@ export interface Committer {
 /**
  * How a serving member orders writes and tracks sessions. A standalone member prepares, logs and commits on its own.
  * A leader waits for a quorum between logging and committing. A learner forwards writes to its leader and applies the
- * commits it gets back.
+ * commits it gets back. A read-only member has no writes.
  */
 export interface Role {
   readonly mode: ServerMode;
@@ -53,6 +53,8 @@ export interface Role {
   touch(session: SessionId, timeoutMs: number): boolean;
   /** Checks a session whose client reconnected with the right password. `settle` may be called now or later. */
   revalidate(session: SessionId, timeoutMs: number, settle: (alive: boolean) => void): void;
+  /** Ends a session without a transaction. Only a read-only member does that. */
+  forgetSession?(session: SessionId): void;
 
   /** The result arrives through `commit`, as a transaction with the same session and cxid. */
   submit(request: WriteRequest): void;
@@ -61,6 +63,8 @@ export interface Role {
   /** Applies a committed transaction to the tree and to the role's own state. */
   apply(transaction: Transaction): Applied;
 
+  /** Sessions grouped by their expiry time on the monotonic clock. Learners do not track that. */
+  sessionExpiries?(): readonly (readonly [expiresAt: number, sessions: readonly SessionId[]])[];
   /** The session lines of the four-letter word dump. */
   describeSessions(): readonly string[];
   /** Role-specific mntr values, keyed without the zk_ prefix. */

@@ -176,12 +176,12 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
       socket,
       async () =>
         this.host.tls.accept(socket, { credentials: credentials.current, clientAuth, allowsPlaintext, timeoutMs }),
-      ({ connection, peer }) => this.#accept(connection, peer?.subject),
+      ({ connection, peer }) => this.#accept(connection, peer?.subject, !allowsPlaintext),
     );
   }
 
   /** `subject` is that of the client's certificate. */
-  #accept(socket: Connection, subject?: string): void {
+  #accept(socket: Connection, subject?: string, isOnSecurePort = false): void {
     const { maxClientCnxns, juteMaxbuffer, nioSessionlessCnxnTimeout } = this.config;
     const fromHost = this.#connectionsByHost.get(socket.remoteHost) ?? 0;
     if (maxClientCnxns > 0 && fromHost >= maxClientCnxns) {
@@ -203,6 +203,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
       output: this.#output,
       needsLogin: this.config.sessionRequireClientSASLAuth,
     });
+    connection.isOnSecurePort = isOnSecurePort;
     if (subject !== undefined) this.#authenticator.certified(connection, subject);
     this.#connections.set(connection.id, connection);
     this.#connectionsByHost.set(socket.remoteHost, fromHost + 1);
@@ -218,8 +219,9 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
     this.stats.packetsReceived += 1;
   }
 
-  sent(): void {
+  sent(_connection: ClientConnection, responseBytes: number | undefined): void {
     this.stats.packetsSent += 1;
+    if (responseBytes !== undefined) this.stats.responseSizes.add(responseBytes);
   }
 
   refused(connection: ClientConnection, reason: string): void {
@@ -262,6 +264,13 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
       return;
     }
     const { role, pipeline } = serving;
+    if (role.mode === "read-only" && request.readOnly !== true) {
+      this.#log.debug("Refused session: the client does not accept a read-only member", {
+        from: connection.remoteHost,
+      });
+      connection.destroy();
+      return;
+    }
     if (request.lastZxidSeen > role.latestZxid) {
       // Close without a response, because the client would take any rejection to mean that its session expired.
       this.#log.info("Refused session: the client has seen a newer zxid and must try another member", {
@@ -280,6 +289,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
     this.active(connection);
     if (request.sessionId === NO_SESSION) {
       this.#bind(connection, role.newSession(connection.timeoutMs));
+      if (role.mode === "read-only") return this.#acceptSession(connection);
       const body = Buffer.alloc(4);
       body.writeInt32BE(connection.timeoutMs);
       pipeline.submit(
@@ -325,6 +335,8 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
       connection.end();
       return;
     }
+    if (serving.role.mode === "read-only" && (operation.kind === "write" || operation.kind === "sync"))
+      return this.#respondWithoutQuorum(serving.role, connection, xid, type);
     if (type === OpCode.addWatch || type === OpCode.setWatches2) connection.hasPersistentWatches = true;
     const parts = partsOfSetWatches(type, body);
     const now = this.host.clock.monotonicMs();
@@ -332,6 +344,15 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
     if (parts === undefined) return serving.pipeline.submit(request, cost);
     connection.hold(Hold.restoring);
     this.#restoreInTurns(serving.pipeline, request, parts);
+  }
+
+  /** Nothing waits in a read-only member's pipeline, so this response keeps its order. Source: ReadOnlyRequestProcessor. */
+  #respondWithoutQuorum(role: Role, connection: ClientConnection, xid: number, type: number): void {
+    const isClose = type === OpCode.closeSession;
+    connection.send(plainReply(xid, role.tree.lastZxid, isClose ? ErrorCode.ok : ErrorCode.notReadOnly));
+    if (!isClose) return;
+    role.forgetSession?.(connection.session);
+    connection.end();
   }
 
   /** `request` restores nothing itself, and gets the response. */
@@ -383,14 +404,18 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
     connection.send(
       connectReply(
         { protocolVersion: 0, timeOut: timeoutMs, sessionId: session, passwd: sessionPassword(session) },
-        connection.sentReadOnlyFlag ? false : undefined,
+        this.#readOnlyFlag(connection),
       ),
     );
     connection.release(Hold.handshake);
   }
 
   #rejectSession(connection: ClientConnection): void {
-    connection.send(connectReply(INVALID_SESSION, connection.sentReadOnlyFlag ? false : undefined));
+    connection.send(connectReply(INVALID_SESSION, this.#readOnlyFlag(connection)));
     connection.end();
+  }
+
+  #readOnlyFlag(connection: ClientConnection): boolean | undefined {
+    return connection.sentReadOnlyFlag ? this.role?.mode === "read-only" : undefined;
   }
 }

@@ -5,6 +5,7 @@ import type { Family } from "../../lib/metrics.ts";
 import type { MemberConfig } from "../config/member-config.ts";
 import { toHex } from "../protocol/ids.ts";
 import { withMemberSecurity, type MemberSecurity } from "../security/member-security.ts";
+import type { AdminView } from "./admin-commands.ts";
 import { announceServing, NO_CLIENT_PORT } from "./client-port.ts";
 import { LocalCommitter } from "./local-committer.ts";
 import { MemberData } from "./member-data.ts";
@@ -58,6 +59,11 @@ export class StandaloneMember {
   /** The member's metric families. */
   get families(): readonly Family[] {
     return memberFamilies(this.#server, this.#data.database);
+  }
+
+  /** What the AdminServer reports. */
+  get adminView(): AdminView {
+    return { server: this.#server, slowSyncs: this.#data.database.slowSyncs };
   }
 
   /** Why the member is not ready for clients; undefined if it is serving. */

@@ -30,6 +30,19 @@ export class Latency {
   }
 }
 
+/** Sizes in bytes, or -1 before the first. Source: BufferStats. */
+class Sizes {
+  last = -1;
+  min = -1;
+  max = -1;
+
+  add(bytes: number): void {
+    this.last = bytes;
+    if (this.min < 0 || bytes < this.min) this.min = bytes;
+    if (bytes > this.max) this.max = bytes;
+  }
+}
+
 const LATENCY_BOUNDS_MS = { least: 0.01, most: 65_000 };
 
 /**
@@ -40,6 +53,7 @@ export class ServerStats {
   readonly latency = new Latency();
   packetsReceived = 0;
   packetsSent = 0;
+  responseSizes = new Sizes();
   connectionsAccepted = 0;
   connectionsRejected = 0;
   commits = 0;
@@ -55,6 +69,7 @@ export class ServerStats {
     this.latency.reset();
     this.packetsReceived = 0;
     this.packetsSent = 0;
+    this.responseSizes = new Sizes();
   }
 }
 
