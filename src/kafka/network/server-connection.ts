@@ -17,6 +17,7 @@ import { IncomingRequest } from "./decode-request.ts";
 import { encodeResponse, encodeResponseInSteps } from "./encode-response.ts";
 import { errorReply } from "./error-response.ts";
 import type { LargeLogins } from "./large-logins.ts";
+import type { NewerProtocol } from "./newer-protocol.ts";
 import type { RequestMeter } from "./request-meter.ts";
 import type { ApiMetrics, RequestMetrics } from "./request-metrics.ts";
 import type { RequestQueueLimit } from "./request-queue-limit.ts";
@@ -57,6 +58,7 @@ interface ConnectionOptions {
   readonly queueLimit: RequestQueueLimit;
   readonly pacer: RequestPacer;
   readonly largeLogins: LargeLogins;
+  readonly newerProtocol: NewerProtocol;
   /** The transport's principal. SASL replaces it. */
   readonly principal: Principal;
   readonly sasl: ListenerSasl | undefined;
@@ -333,14 +335,16 @@ export class ServerConnection {
 
   /** Returns true if the request keeps its memory for now, and releases it later. */
   #decode(received: ReceivedRequest, receivedMs: number): boolean {
-    const { host, routes, pacer } = this.#options;
+    const { host, routes, pacer, newerProtocol, connection } = this.#options;
     const begunMs = host.clock.monotonicMs();
     const request = IncomingRequest.open(received.frame, routes);
     const outcome = typeof request === "string" ? request : request.decode();
     if (typeof outcome === "string" || typeof request === "string") {
-      this.#reject(String(outcome));
+      if (newerProtocol.explains(received.frame, connection.remoteHost)) this.#endAfterResponses();
+      else this.#reject(String(outcome));
       return false;
     }
+    newerProtocol.accepted(request.route.api);
     if (outcome) return this.#handle(request, received, new Pace(pacer, this.#client), receivedMs, begunMs);
     if (this.#session !== undefined && this.#session.principal === undefined) {
       this.#reject("too many items before authentication");

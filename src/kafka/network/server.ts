@@ -9,6 +9,7 @@ import { errorCode, toError } from "../../lib/error.ts";
 import { allowAll, ANONYMOUS, type Authorizer, type Principal } from "./authorizer.ts";
 import { DELAYED_CONNECTIONS_MAX, type Admission, type ConnectionQuotas } from "./connection-quotas.ts";
 import { LargeLogins } from "./large-logins.ts";
+import { NewerProtocol } from "./newer-protocol.ts";
 import { RequestMetrics } from "./request-metrics.ts";
 import { RequestQueueLimit } from "./request-queue-limit.ts";
 import type { RequestMeters, Route } from "./request.ts";
@@ -55,6 +56,7 @@ export class Server {
   readonly #queueLimit: RequestQueueLimit;
   readonly #pacer: RequestPacer;
   readonly #largeLogins = new LargeLogins();
+  readonly #newerProtocol: NewerProtocol;
   readonly #connections = new Set<ServerConnection>();
   /** Connections in their TLS handshake. They count towards the connection limits. */
   readonly #handshaking = new Set<Connection>();
@@ -72,6 +74,7 @@ export class Server {
     this.#routes = new Map(routes.map((route) => [route.api.key, route]));
     this.#metrics = metrics;
     this.#pacer = new RequestPacer(host);
+    this.#newerProtocol = new NewerProtocol(host, this.#log);
     this.#budget = options.budget ?? new RequestBudget(host, { bytesMax: Infinity, stallMsMax: Infinity });
     this.#queueLimit = options.queueLimit ?? new RequestQueueLimit(Infinity);
   }
@@ -102,6 +105,7 @@ export class Server {
 
   async close(): Promise<void> {
     this.#idleTimer?.cancel();
+    this.#newerProtocol.close();
     await this.#listener?.close();
     for (const [connection, timer] of this.#delayed) {
       timer.cancel();
@@ -179,6 +183,7 @@ export class Server {
       queueLimit: this.#queueLimit,
       pacer: this.#pacer,
       largeLogins: this.#largeLogins,
+      newerProtocol: this.#newerProtocol,
       principal,
       sasl: this.#options.sasl,
       authorizer: this.#options.authorizer ?? allowAll,
