@@ -13,6 +13,7 @@ import {
   type PartitionState,
 } from "../health/predicates.ts";
 import { memberText, portErrorText } from "../health/wording.ts";
+import { checkProtocol, checkQuorum } from "./check-apache.ts";
 import { servicesOf, type Facts } from "./facts.ts";
 
 /** The checks of a running cluster, as seen from this machine. */
@@ -23,13 +24,14 @@ export function checkCluster(facts: Facts): Finding[] {
     ["serving", "waiting"].includes(member?.settings?.state?.kind ?? ""),
   );
   if (!isRunning(cluster) && !ownMemberRuns) return notRunning(facts, cluster);
+  const causes = [...checkProtocol(cluster), ...checkQuorum(cluster)];
   return [
     ...cluster.members.flatMap(checkMember),
     ...checkOwnMembers(facts, cluster),
     ...checkOneEnsemble(cluster),
     ...checkPeerPorts(cluster),
     ...cluster.brokers.flatMap((broker) => checkBroker(broker, facts)),
-    ...checkController(facts, cluster),
+    ...(causes.length > 0 ? causes : checkController(facts, cluster)),
     ...checkBuilds(cluster),
   ];
 }
@@ -144,7 +146,10 @@ function checkPeerPorts({ members, ensemble }: ClusterFacts): Finding[] {
   });
 }
 
-function checkBroker({ id, registered, advertised, otherListeners }: BrokerFacts, { nodes }: Facts): Finding[] {
+function checkBroker(
+  { id, registered, advertised, otherListeners }: BrokerFacts,
+  { nodes, cluster }: Facts,
+): Finding[] {
   const own = nodes.find(({ broker }) => broker?.settings?.id === id)?.broker;
   if (!registered) {
     if (advertised !== undefined && advertised.error === undefined) {
@@ -162,7 +167,8 @@ function checkBroker({ id, registered, advertised, otherListeners }: BrokerFacts
       const fix = "Start it. It needs a ZooKeeper quorum, and its log says what else it waits for:";
       return [problem("broker-down", `Broker ${id}, this server's, is down.`, fix, ...commands)];
     }
-    const fix = `Start it. If its server is lost, set up a new one with broker.id=${id} and empty data directories.`;
+    const setup = cluster?.kraft ? `node.id=${id} and newly formatted` : `broker.id=${id} and empty`;
+    const fix = `Start it. If its server is lost, set up a new one with ${setup} data directories.`;
     return [problem("broker-down", `Broker ${id} is down.`, fix)];
   }
   return [advertised, ...otherListeners].flatMap((port) => {

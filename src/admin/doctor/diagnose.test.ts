@@ -193,6 +193,32 @@ test.each<[string, string, Change]>([
   ["problem broker-unregistered", "ZooKeeper", (s) => (s.cluster.brokers[1]!.registered = false)],
   ["problem no-controller", "quorum", (s) => (s.cluster.controllerId = undefined)],
   [
+    "problem newer-protocol",
+    "release of Apache Kafka that broker 2 has",
+    ({ cluster }) => {
+      cluster.controllerId = undefined;
+      for (const broker of cluster.brokers.slice(1)) Object.assign(broker, { protocol: "3.9-IV0", build: null });
+    },
+  ],
+  [
+    "problem no-quorum",
+    "More than half",
+    (s) => Object.assign(s.cluster, { controllerId: undefined, kraft: { quorum: undefined } }),
+  ],
+  [
+    "problem controller-down",
+    "journalctl -u kafka-controller",
+    ({ cluster }) => {
+      const voters = [1, 2, 3].map((id) => ({
+        id: 1000 + id,
+        directoryId: "",
+        address: at(id, 9094),
+        isInSync: id !== 2,
+      }));
+      cluster.kraft = { quorum: { leaderId: 1001, voters, observers: [] } };
+    },
+  ],
+  [
     "problem offline-partitions",
     "Start broker 2.",
     (s) => Object.assign(s.cluster.topics![0]!.partitions[0]!, { leader: -1, isr: [2] }),

@@ -2,6 +2,7 @@ import type { PartitionDescription } from "../../kafka/client/cluster-admin.ts";
 import type { Address } from "../../lib/address.ts";
 import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
 import { healthLevel } from "./predicates.ts";
+import type { Quorum } from "./quorum.ts";
 
 /** What a survey finds, as plain data. */
 export interface ClusterFacts {
@@ -15,7 +16,10 @@ export interface ClusterFacts {
   /** Those that are registered or hold a replica, by ascending id. */
   readonly brokers: readonly BrokerFacts[];
   readonly clusterId: string | undefined;
+  /** Under KRaft, the id of the leading controller, which is no broker's. */
   readonly controllerId: number | undefined;
+  /** Only if the brokers run without ZooKeeper. There is no quorum if its leader does not respond. */
+  readonly kraft?: { readonly quorum: Quorum | undefined } | undefined;
   /** Undefined if no broker responds. */
   readonly topics: readonly TopicFacts[] | undefined;
   readonly security?: SecurityFacts | undefined;
@@ -96,6 +100,8 @@ export interface BrokerFacts {
   readonly otherListeners: readonly PortFacts[];
   /** Null if it reports none; undefined if its configs could not be read. */
   readonly build?: string | null | undefined;
+  /** inter.broker.protocol.version, if its configs could be read. */
+  readonly protocol?: string | undefined;
   /** The values in effect, and those of them that were set with kafka-configs.sh. */
   readonly settings: ReplicationSettings;
   readonly dynamicSettings: ReplicationSettings;
@@ -117,9 +123,10 @@ export function isRunning({ members, topics }: ClusterFacts): boolean {
   return topics !== undefined || members.some(({ state }) => state.kind === "serving" || state.kind === "waiting");
 }
 
-export function isHealthy({ members, brokers, controllerId, topics }: ClusterFacts): boolean {
+export function isHealthy({ members, brokers, controllerId, topics, kraft }: ClusterFacts): boolean {
+  const controllers = kraft?.quorum?.voters.map(({ isInSync }) => isInSync) ?? [];
   const level = healthLevel({
-    services: [...members.map(({ state }) => state.kind === "serving"), ...brokers.map(isUp)],
+    services: [...members.map(({ state }) => state.kind === "serving"), ...controllers, ...brokers.map(isUp)],
     hasController: controllerId !== undefined,
     partitions: topics?.flatMap(({ partitions }) => partitions),
   });

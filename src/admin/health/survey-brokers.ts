@@ -2,9 +2,17 @@ import type { Host } from "../../host/host.ts";
 import { ClusterAdmin, type DescribedConfig } from "../../kafka/client/cluster-admin.ts";
 import { KafkaClient, type ClusterMetadata } from "../../kafka/client/kafka-client.ts";
 import { isSecurityError, type ClientSecurity } from "../../kafka/client/security.ts";
-import { formatAddress, type Address } from "../../lib/address.ts";
+import { describeQuorum } from "../../kafka/protocol/messages/kraft-admin.ts";
+import { formatAddress, sameAddress, type Address } from "../../lib/address.ts";
 import { errorCode } from "../../lib/error.ts";
-import { REPLICATION_KEYS, type PortFacts, type ReplicationSettings, type TopicFacts } from "./facts.ts";
+import {
+  REPLICATION_KEYS,
+  type ClusterFacts,
+  type PortFacts,
+  type ReplicationSettings,
+  type TopicFacts,
+} from "./facts.ts";
+import { QUORUM_REQUEST, quorumOf } from "./quorum.ts";
 import { takeSnapshot } from "./snapshot.ts";
 
 /** Opens a connection and closes it again. Never rejects. */
@@ -65,6 +73,24 @@ export class BrokerProbes {
         minInsyncReplicas: replicationSettings(configs[index]?.entries ?? [])["min.insync.replicas"],
         partitions,
       }));
+    });
+  }
+
+  /** Only a KRaft broker serves the request. It passes it on to the leading controller, and waits if there is none. */
+  kraft(at: Address): Promise<ClusterFacts["kraft"]> {
+    return this.#with(at, async (client) => {
+      const { brokers } = await client.metadata([]);
+      const { nodeId } = brokers.find((broker) => sameAddress(broker, at)) ?? brokers[0] ?? {};
+      if (nodeId === undefined) return undefined;
+      const configs = await this.configs(at, nodeId);
+      if (!configs.some(({ name, value }) => name === "process.roles" && value?.includes("broker"))) return undefined;
+      return client
+        .send(nodeId, describeQuorum, () => QUORUM_REQUEST)
+        .then(
+          ({ response }) => ({ quorum: quorumOf(response) }),
+          // Before Kafka 3.9 the response lacks what is needed.
+          (error: unknown) => (errorCode(error) === "ERR_UNSUPPORTED_VERSION" ? undefined : { quorum: undefined }),
+        );
     });
   }
 

@@ -48,9 +48,10 @@ export async function surveyCluster(on: Host, target: ClusterTarget, options: Su
     informed(bootstrap, given) ??
     informed(await askBrokers(given?.brokers.flatMap((one) => usableAddress(one, probes)) ?? []), given);
   const metadata = source?.metadata;
-  const [topics, ofBrokers] = await Promise.all([
+  const [topics, ofBrokers, kraft] = await Promise.all([
     source && probes.topics(source.address, { withConfigs: thorough }),
     brokersConnect(probes, metadata),
+    source && probes.kraft(source.address),
   ]);
   const znodes = target.zookeeper === undefined ? await askZooKeeper(ofBrokers) : given;
   const servers = znodes !== undefined && znodes.servers.length > 0 ? znodes.servers : (target.servers ?? []);
@@ -60,6 +61,8 @@ export async function surveyCluster(on: Host, target: ClusterTarget, options: Su
     ...(metadata?.brokers.map(({ nodeId }) => nodeId) ?? []),
     ...(topics?.flatMap(({ partitions }) => partitions.flatMap(({ replicas }) => replicas)) ?? []),
   ]);
+  // A KRaft broker names any broker as the controller.
+  const controllerId = kraft === undefined ? metadata?.controllerId : kraft.quorum?.leaderId;
   const probe = (at: Address): Promise<PortFacts> => probePort(host, at, timeoutMs);
   const [members, ensemble, brokers] = await Promise.all([
     askMembers(memberAddresses(target.zookeeper, ofBrokers, servers)),
@@ -80,7 +83,8 @@ export async function surveyCluster(on: Host, target: ClusterTarget, options: Su
     bootstrap: bootstrap.map(({ address, error }) => ({ address, error })),
     brokers,
     clusterId: metadata?.clusterId ?? znodes?.clusterId,
-    controllerId: metadata === undefined || metadata.controllerId < 0 ? undefined : metadata.controllerId,
+    controllerId: controllerId === undefined || controllerId < 0 ? undefined : controllerId,
+    kraft,
     topics,
     security: { plaintext: plaintextPorts(target, members, metadata, znodes), certificates: certificates() },
   };
@@ -183,6 +187,7 @@ async function surveyBroker(id: number, { probes, probe, metadata, znodes }: Bro
     otherListeners,
     build:
       configs.length === 0 ? undefined : (validBuild(configs.find(({ name }) => name === BUILD_CONFIG)?.value) ?? null),
+    protocol: configs.find(({ name }) => name === "inter.broker.protocol.version")?.value ?? undefined,
     settings: replicationSettings(configs),
     dynamicSettings: replicationSettings(configs.filter(({ source }) => source.startsWith("DYNAMIC_"))),
   };

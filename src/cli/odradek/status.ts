@@ -48,17 +48,23 @@ export async function surveyedStatus(
     error: state.kind === "serving" ? null : memberText(state),
     build: state.kind === "serving" ? (state.build ?? null) : undefined,
   }));
+  const controllers = cluster.kraft?.quorum?.voters.map(({ id, address, isInSync }) => ({
+    id,
+    address: address === undefined ? null : formatAddress(address),
+    mode: isInSync ? (id === cluster.controllerId ? "leader" : "follower") : null,
+  }));
   const brokers = cluster.brokers.map((broker) => ({
     id: broker.id,
     address: broker.advertised === undefined ? null : formatAddress(broker.advertised.address),
     up: isUp(broker),
     controller: broker.id === cluster.controllerId,
-    error: brokerError(broker),
+    error: brokerError(broker, cluster),
     build: broker.build,
   }));
   if (options.json === true) {
     const partitionLists = { underReplicated: underReplicated ?? null, offline: offline ?? null };
-    io.out(JSON.stringify({ healthy, clusterId: cluster.clusterId ?? null, members, brokers, ...partitionLists }));
+    const clusterId = cluster.clusterId ?? null;
+    io.out(JSON.stringify({ healthy, clusterId, members, controllers, brokers, ...partitionLists }));
   } else {
     const rows = [
       ...members.map(({ id, address, mode, error, build }) => [
@@ -67,6 +73,13 @@ export async function surveyedStatus(
         address,
         mode ?? `down: ${error}`,
         buildCell(build),
+      ]),
+      ...(controllers ?? []).map(({ id, address, mode }) => [
+        "controller",
+        String(id),
+        address ?? MISSING,
+        mode ?? "down, or behind the leader",
+        MISSING,
       ]),
       ...brokers.map(({ id, address, controller, error, build }) => [
         "broker",
@@ -88,9 +101,9 @@ function buildCell(build: string | null | undefined): string {
   return build === undefined ? MISSING : (build ?? "not reported");
 }
 
-function brokerError({ registered, advertised }: BrokerFacts): string | null {
+function brokerError({ registered, advertised }: BrokerFacts, { kraft }: ClusterFacts): string | null {
   if (advertised?.error !== undefined) return portErrorText(advertised.error);
-  return registered ? null : "not registered in ZooKeeper";
+  return registered ? null : `not registered ${kraft ? "with the controllers" : "in ZooKeeper"}`;
 }
 
 function hints({ bootstrap, topics, controllerId }: ClusterFacts): string[] {
