@@ -1,26 +1,35 @@
-// npm run dist [-- --node ARCHIVE] [--out DIRECTORY]: writes the server tarball and its checksum.
+// npm run dist [-- OPTIONS]: writes the server tarball and its checksum.
 import { join, resolve } from "node:path";
 import process from "node:process";
-import { Command } from "commander";
-import { archivedRuntime, runningRuntime } from "../dist/src/deploy/runtime.js";
-import { writeTarball } from "../dist/src/deploy/tarball.js";
+import { Command, Option } from "commander";
+import { dist } from "../dist/src/cli/deploy/dist.js";
+import { realHost } from "../dist/src/host/real/host.js";
 import { errorText, toError } from "../dist/src/lib/error.js";
 import { printable } from "../dist/src/lib/printable.js";
 
 const packageRoot = join(import.meta.dirname, "..");
 // npm runs a script in the package's directory, not in the user's.
 const userPath = (path) => resolve(process.env.INIT_CWD ?? "", path);
-const { node, out = join(packageRoot, "release") } = new Command("npm run dist --")
-  .option("--node <archive>", "an official Node.js .tar.gz or .tar.xz (default: the running Node.js)", userPath)
+const options = new Command("npm run dist --")
+  .addOption(
+    new Option("--arch <name>", "the servers' architecture (default: this machine's)").choices(["x64", "arm64"]),
+  )
+  .option("--node <archive>", "an official Node.js .tar.gz or .tar.xz (default: the pinned Node.js)", userPath)
+  .option("--no-fallback", "fail without a registry, instead of packing the running Node.js")
   .option("--out <directory>", "where to write the tarball (default: release)", userPath)
   .parse()
   .opts();
+const io = {
+  host: realHost({ logLevel: "error" }),
+  out: (line) => console.log(printable(line)),
+  err: (line) => console.error(printable(line)),
+};
 
+// Exiting stops npm and removes the temporary files, which dying of the signal would not.
+process.on("SIGINT", () => process.exit(130)).on("SIGTERM", () => process.exit(143));
 try {
-  const runtime = node === undefined ? runningRuntime() : await archivedRuntime(node);
-  const { path, bytes } = await writeTarball({ packageRoot, runtime, directory: out });
-  console.log(printable(`Wrote ${path} (${(bytes / 1e6).toFixed(1)} MB, Node.js ${runtime.version})`));
+  await dist({ packageRoot, out: join(packageRoot, "release"), ...options }, io);
 } catch (error) {
-  console.error(printable(errorText(toError(error))));
+  io.err(errorText(toError(error)));
   process.exitCode = 1;
 }

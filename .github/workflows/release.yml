@@ -28,15 +28,8 @@ jobs:
         run: |
           mkdir release
           npm pack --pack-destination release
-          # The running Node.js is an official one for x64, and only its tarball can have a code cache.
-          npm run dist
-          node=$(node --version)
-          archive=node-$node-linux-arm64.tar.xz
-          for file in "$archive" SHASUMS256.txt; do
-            curl --fail --silent --show-error --output "$RUNNER_TEMP/$file" "https://nodejs.org/dist/$node/$file"
-          done
-          (cd "$RUNNER_TEMP" && sha256sum --check --ignore-missing SHASUMS256.txt)
-          npm run dist -- --node "$RUNNER_TEMP/$archive"
+          npm run dist -- --arch x64 --no-fallback
+          npm run dist -- --arch arm64 --no-fallback
           (cd release && sha256sum -- *.tgz >SHA256SUMS)
       - uses: actions/upload-artifact@v4
         with:

@@ -3,11 +3,25 @@ import { OperationalError } from "../lib/error.ts";
 import { readElf } from "./elf.ts";
 
 const ARCHITECTURES = [
-  { name: "x64", machine: 62, loader: "/lib64/ld-linux-x86-64.so.2" },
-  { name: "arm64", machine: 183, loader: "/lib/ld-linux-aarch64.so.1" },
+  { name: "x64", uname: "x86_64", machine: 62, loader: "/lib64/ld-linux-x86-64.so.2" },
+  { name: "arm64", uname: "aarch64", machine: 183, loader: "/lib/ld-linux-aarch64.so.1" },
 ] as const;
 
 export type Architecture = (typeof ARCHITECTURES)[number]["name"];
+
+/** Undefined for a machine that can't run Odradek. `machine` is what `uname -m` prints. */
+export function architectureOfMachine(machine: string): Architecture | undefined {
+  return ARCHITECTURES.find(({ uname }) => uname === machine)?.name;
+}
+
+export function isOlder(version: string, than: string): boolean {
+  return version.localeCompare(than, "en", { numeric: true }) < 0;
+}
+
+/** A release's Node.js version, from the file names in its `licenses` directory. */
+export function nodeVersionIn(licenses: readonly string[]): string | undefined {
+  return licenses.map((name) => /^node-(\d+\.\d+\.\d+)\.txt$/.exec(name)?.[1]).find(Boolean);
+}
 
 /** glibc and the C++ runtime, which the package manager of a minimal installation needs itself. */
 const LIBRARIES = [

@@ -1,11 +1,10 @@
-import { execFile } from "node:child_process";
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, realpathSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join, relative } from "node:path";
-import { promisify } from "node:util";
 import { extract } from "tar";
-import { toError } from "../lib/error.ts";
 import { checkBinary, tarballError, type Architecture } from "./bare-server.ts";
+import { NATIVE_PINS, type Pin } from "./registry/pins.ts";
+import type { Runtime } from "./runtime.ts";
 
 export interface Manifest {
   readonly name: string;
@@ -16,24 +15,23 @@ export interface Manifest {
 }
 
 const REMEDY = "reinstall the dependencies (npm ci)";
-const FETCH_MS_MAX = 300_000;
 
 export function readManifest(directory: string): Manifest {
   return JSON.parse(readFileSync(join(directory, "package.json"), "utf8")) as Manifest;
 }
 
+export function uninstalledPins(packageRoot: string, architecture: Architecture): Pin[] {
+  return NATIVE_PINS[architecture].filter(({ name }) => findPackage(packageRoot, name) === undefined);
+}
+
 /**
- * Copies the dependencies of the package in `from` to `to`/node_modules, with the binaries for `architecture` and no
- * others. npm downloads the binaries that are not installed. Returns each package's licence, by NAME-VERSION.
+ * Copies the dependencies of the package in `from` to `to`/node_modules, with the binaries for the runtime's
+ * architecture and no others. Returns each package's licence, by NAME-VERSION.
  */
-export async function copyDependencies(
-  from: string,
-  to: string,
-  architecture: Architecture,
-): Promise<Map<string, Buffer>> {
+export function copyDependencies(from: string, to: string, { architecture, packages }: Runtime): Map<string, Buffer> {
   const licenses = new Map<string, Buffer>();
 
-  async function copyBelow(source: string, target: string, ancestors: readonly string[]): Promise<void> {
+  function copyBelow(source: string, target: string, ancestors: readonly string[]): void {
     const { dependencies = {}, optionalDependencies = {} } = readManifest(source);
     for (const name of Object.keys(dependencies)) {
       const installed = findPackage(source, name);
@@ -42,18 +40,21 @@ export async function copyDependencies(
       const copy = join(target, "node_modules", name);
       copyPackage(installed, copy, architecture);
       licenses.set(`${name.replace(/^@/, "").replace("/", "-")}-${readManifest(copy).version}`, licenseOf(installed));
-      await copyBelow(installed, copy, [...ancestors, installed]);
+      copyBelow(installed, copy, [...ancestors, installed]);
     }
     // napi-rs publishes a package for each platform, under the licence of the package that lists them.
     for (const [name, version] of Object.entries(optionalDependencies)) {
       if (!name.endsWith(`-linux-${architecture}-gnu`)) continue;
       const [installed, copy] = [findPackage(source, name), join(target, "node_modules", name)];
-      if (installed === undefined) await download(`${name}@${version}`, copy);
-      else copyPackage(installed, copy, architecture);
+      const fetched = packages?.get(name);
+      if (fetched !== undefined) unpack(fetched, copy);
+      else if (installed !== undefined) copyPackage(installed, copy, architecture);
+      if (!existsSync(copy) || readManifest(copy).version !== version)
+        throw tarballError(`the package ${name}@${version} is not installed in ${from}: ${REMEDY}`);
     }
   }
 
-  await copyBelow(from, to, []);
+  copyBelow(from, to, []);
   for (const name of Object.keys(readManifest(from).dependencies ?? {}))
     checkBinaries(name, join(to, "node_modules", name), architecture);
   return licenses;
@@ -77,16 +78,9 @@ function copyPackage(from: string, to: string, architecture: Architecture): void
   cpSync(from, to, { recursive: true, dereference: true, filter: isWanted });
 }
 
-async function download(specifier: string, to: string): Promise<void> {
+function unpack(archive: Buffer, to: string): void {
   mkdirSync(to, { recursive: true });
-  const args = ["pack", "--json", "--ignore-scripts", "--prefer-offline", "--pack-destination", to, specifier];
-  await promisify(execFile)("npm", args, { timeout: FETCH_MS_MAX }).catch((error: unknown) => {
-    throw tarballError(`npm cannot download ${specifier}; check its registry: ${toError(error).message}`, error);
-  });
-  for (const name of readdirSync(to)) {
-    await extract({ file: join(to, name), cwd: to, strip: 1, strict: true, preserveOwner: false });
-    rmSync(join(to, name));
-  }
+  extract({ cwd: to, strip: 1, strict: true, preserveOwner: false, sync: true }).end(archive);
 }
 
 function licenseOf(directory: string): Buffer {

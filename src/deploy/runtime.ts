@@ -3,10 +3,13 @@ import { once } from "node:events";
 import { createReadStream, existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import process from "node:process";
-import type { Readable } from "node:stream";
+import { Readable } from "node:stream";
 import { Parser } from "tar";
+import { must } from "../lib/assert.ts";
 import { errorCode, toError } from "../lib/error.ts";
 import { checkBinary, tarballError, type Architecture } from "./bare-server.ts";
+import type { Packages } from "./registry/fetch.ts";
+import { NATIVE_PINS, NODE_PINS, type Pin } from "./registry/pins.ts";
 
 /** A Node.js that runs on a bare server. */
 export interface Runtime {
@@ -17,9 +20,11 @@ export interface Runtime {
   readonly architecture: Architecture;
   /** Whether this process runs on it. */
   readonly isRunning: boolean;
+  /** Native packages that are shipped in place of the installed ones. */
+  readonly packages?: Packages;
 }
 
-const REMEDY = "give an official Node.js archive with --node, such as node-v22.20.0-linux-x64.tar.xz from nodejs.org";
+const REMEDY = "give an official Node.js archive with --node, such as node-v24.24.0-linux-x64.tar.xz from nodejs.org";
 const FILE_BYTES_MAX = 256 * 1024 * 1024;
 /** Relative to the directory above bin/: as in the official archives, and as distributions install it. */
 const LICENSE_PATHS = [
@@ -29,9 +34,23 @@ const LICENSE_PATHS = [
   "share/licenses/nodejs/LICENSE",
 ];
 
+/** What `pinnedRuntime` needs. */
+export function pinsFor(architecture: Architecture): Pin[] {
+  return [NODE_PINS[architecture], ...NATIVE_PINS[architecture]];
+}
+
+/** The Node.js that servers get by default. It needs nothing of this machine's system or architecture. */
+export async function pinnedRuntime(architecture: Architecture, packages: Packages): Promise<Runtime> {
+  const { name, version } = NODE_PINS[architecture];
+  const files = await readFiles(Readable.from([must(packages.get(name), name)]));
+  const file = (path: string): Buffer => must(files.get(path), `${path} in ${name}`).bytes;
+  return { binary: file("bin/node"), license: file("LICENSE"), version, architecture, isRunning: false, packages };
+}
+
 /** The Node.js that runs this process. Throws ERR_TARBALL if it cannot be shipped. */
 export function runningRuntime(): Runtime {
   const path = process.execPath;
+  if (process.platform !== "linux") throw tarballError(`${path} is not for Linux: ${REMEDY}`);
   const binary = readFileSync(path);
   const architecture = checkBinary(binary, path, REMEDY);
   const license = LICENSE_PATHS.map((name) => join(dirname(path), "..", name))
@@ -42,22 +61,19 @@ export function runningRuntime(): Runtime {
   return { binary, license, version: process.versions.node, architecture, isRunning: true };
 }
 
-/**
- * The Node.js in an official .tar.gz or .tar.xz. Throws ERR_TARBALL if it cannot be read or shipped.
- * @public scripts/dist.js imports it from dist/.
- */
+/** The Node.js in an official .tar.gz or .tar.xz. Throws ERR_TARBALL if it cannot be read or shipped. */
 export async function archivedRuntime(archive: string): Promise<Runtime> {
   const files = await readArchive(archive).catch((error: unknown) => {
     throw tarballError(`cannot read ${archive} (${toError(error).message}): ${REMEDY}`, error);
   });
   const [binary, license] = [files.get("bin/node"), files.get("LICENSE")];
-  if (binary === undefined || license === undefined)
+  if (binary?.version === undefined || license === undefined)
     throw tarballError(`${archive} lacks node-vVERSION-SYSTEM/bin/node or the LICENSE beside bin: ${REMEDY}`);
   const architecture = checkBinary(binary.bytes, `bin/node in ${archive}`, REMEDY);
   return { binary: binary.bytes, license: license.bytes, version: binary.version, architecture, isRunning: false };
 }
 
-type Files = Map<string, { readonly version: string; readonly bytes: Buffer }>;
+type Files = Map<string, { readonly version: string | undefined; readonly bytes: Buffer }>;
 
 async function readArchive(archive: string): Promise<Files> {
   if (!archive.endsWith(".xz")) return readFiles(createReadStream(archive));
@@ -72,15 +88,16 @@ async function readArchive(archive: string): Promise<Files> {
   return files.value;
 }
 
-/** Keeps the two files in memory, so that no path in the archive reaches the disk. */
+/** Reads an official archive or an npm package. Keeps the two files in memory, so that no path in the archive reaches the disk. */
 function readFiles(input: Readable): Promise<Files> {
   return new Promise<Files>((resolve, reject) => {
     const files: Files = new Map();
     const parser = new Parser({
       strict: true,
       onReadEntry(entry) {
-        const [, version, name] = /^node-v(\d+\.\d+\.\d+)-[^/]+\/(bin\/node|LICENSE)$/.exec(entry.path) ?? [];
-        if (version === undefined || name === undefined) entry.resume();
+        const [, version, name] =
+          /^(?:package|node-v(\d+\.\d+\.\d+)-[^/]+)\/(bin\/node|LICENSE)$/.exec(entry.path) ?? [];
+        if (name === undefined) entry.resume();
         else if (entry.size > FILE_BYTES_MAX) reject(new Error(`${name} is larger than ${FILE_BYTES_MAX} bytes`));
         else {
           const chunks: Buffer[] = [];

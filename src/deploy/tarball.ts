@@ -1,24 +1,13 @@
 import { createHash } from "node:crypto";
-import {
-  chmodSync,
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from "node:fs";
-import { tmpdir } from "node:os";
+import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { Script } from "node:vm";
 import { create } from "tar";
-import { tarballError } from "./bare-server.ts";
+import { isOlder, tarballError } from "./bare-server.ts";
 import { PAGES } from "./layout.ts";
 import { copyDependencies, readManifest } from "./native-packages.ts";
 import type { Runtime } from "./runtime.ts";
+import { withScratch } from "./scratch.ts";
 
 export const TARBALL_BYTES_MAX = 60_000_000;
 
@@ -55,13 +44,12 @@ export interface Tarball {
 export async function writeTarball({ packageRoot, runtime, directory }: TarballOptions): Promise<Tarball> {
   const { version, engines } = readManifest(packageRoot);
   const oldest = engines?.node?.replace(">=", "") ?? "0";
-  if (runtime.version.localeCompare(oldest, "en", { numeric: true }) < 0)
+  if (isOlder(runtime.version, oldest))
     throw tarballError(`Odradek needs Node.js ${oldest} or newer, not ${runtime.version}: give another with --node`);
 
   const name = `odradek-${version}-linux-${runtime.architecture}`;
-  const staging = mkdtempSync(join(tmpdir(), "odradek-tarball-"));
-  try {
-    await assemble(packageRoot, runtime, join(staging, name));
+  return withScratch(async (staging) => {
+    assemble(packageRoot, runtime, join(staging, name));
     const archive = await pack(staging, name);
     if (archive.length > TARBALL_BYTES_MAX) {
       throw tarballError(
@@ -74,12 +62,10 @@ export async function writeTarball({ packageRoot, runtime, directory }: TarballO
     writeFile(path, archive);
     writeFile(`${path}.sha256`, `${sha256}  ${name}.tgz\n`);
     return { path, name, bytes: archive.length, sha256 };
-  } finally {
-    rmSync(staging, { recursive: true, force: true });
-  }
+  });
 }
 
-async function assemble(from: string, runtime: Runtime, to: string): Promise<void> {
+function assemble(from: string, runtime: Runtime, to: string): void {
   const filter = (path: string): boolean => !path.endsWith(".compiled") || fitsRuntime(path, runtime);
   for (const path of [...CONTENTS, ...MANUAL]) {
     if (!existsSync(join(from, path))) throw tarballError(`${join(from, path)} is missing: build the package (npm ci)`);
@@ -88,7 +74,7 @@ async function assemble(from: string, runtime: Runtime, to: string): Promise<voi
   writeFile(join(to, "bin/odradek"), LAUNCHER, 0o755);
   writeFile(join(to, "runtime/bin/node"), runtime.binary, 0o755);
 
-  const licenses = await copyDependencies(from, to, runtime.architecture);
+  const licenses = copyDependencies(from, to, runtime);
   licenses.set(`node-${runtime.version}`, runtime.license);
   licenses.set("bundled-libraries", readFileSync(join(from, "dist/bundle/THIRD-PARTY-LICENSES.txt")));
   for (const [name, text] of licenses) writeFile(join(to, "licenses", `${name}.txt`), text);

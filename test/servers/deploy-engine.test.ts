@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { runningRuntime } from "../../src/deploy/runtime.ts";
 import { writeTarball } from "../../src/deploy/tarball.ts";
 import { packageRoot } from "../support/package-root.ts";
+import { runningRuntime } from "../../src/deploy/runtime.ts";
 import { reportSkipped } from "../support/skipped.ts";
 import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
 import { Deployment, FATAL_ENVIRONMENT } from "./deployment.ts";

@@ -57,7 +57,9 @@ describe.runIf(missing === undefined)("odradek deploy", () => {
     const site = deployment();
     const older = site.program;
     site.program = checkout;
-    expect(await site.succeed("deploy", "--yes")).toContain("replace Odradek 0.0.1 with Odradek");
+    expect(await site.succeed("deploy", "--yes")).toContain(
+      `replace Odradek 0.0.1 (Node.js ${process.versions.node}) with Odradek`,
+    );
     expect(await site.server(1).succeed("odradek --version")).toBe(await site.succeed("--version"));
     await site.expectClientProgress();
     site.program = older;

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, expect } from "vitest";
 import { parse, stringify } from "yaml";
 import { packageRoot } from "../support/package-root.ts";
+import { cachedRuntime, DOWNLOADS_ENV } from "../support/pinned-runtime.ts";
 import { run, ServerProcess, temporaryDirectory, type Finished } from "../support/processes.ts";
 import type { BareServer } from "./bare-server.ts";
 import { GroupConsumer, PARTITIONS, Producer, waitForHealth } from "./clients.ts";
@@ -20,6 +21,7 @@ export class Deployment {
   readonly path = this.#directory.path;
   /** The checkout's, unless a test installs the package. */
   program = join(packageRoot, "bin/odradek");
+  env: Readonly<Record<string, string>> = DOWNLOADS_ENV;
   #clients: { readonly producer: Producer; readonly consumer: GroupConsumer } | undefined;
 
   /**
@@ -31,7 +33,8 @@ export class Deployment {
     let hasFailed = false;
     beforeAll(async () => {
       deployment = new Deployment();
-      await deployment.network.boot(addresses);
+      // The operator's network has no registry.
+      await Promise.all([cachedRuntime(), deployment.network.boot(addresses)]);
     });
     beforeEach(({ skip, onTestFailed }) => {
       skip(hasFailed, "an earlier step failed");
@@ -57,12 +60,12 @@ export class Deployment {
 
   odradek(...args: readonly string[]): Promise<Finished> {
     const [program, ...rest] = this.network.admin(process.execPath, this.program, ...args);
-    return run(program, rest, { cwd: this.path, timeoutMs: COMMAND_MS_MAX });
+    return run(program, rest, { cwd: this.path, env: this.env, timeoutMs: COMMAND_MS_MAX });
   }
 
   start(...args: readonly string[]): ServerProcess {
     const [program, ...rest] = this.network.admin(process.execPath, this.program, ...args);
-    return new ServerProcess(program, rest, { cwd: this.path });
+    return new ServerProcess(program, rest, { cwd: this.path, env: this.env });
   }
 
   async succeed(...args: readonly string[]): Promise<string> {

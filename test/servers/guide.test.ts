@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { runningRuntime } from "../../src/deploy/runtime.ts";
 import { writeTarball } from "../../src/deploy/tarball.ts";
 import { docsBlock } from "../support/docs-blocks.ts";
 import { packageRoot } from "../support/package-root.ts";
+import { cachedRuntime } from "../support/pinned-runtime.ts";
 import { temporaryDirectory } from "../support/processes.ts";
 import { reportSkipped } from "../support/skipped.ts";
 import type { BareServer } from "./bare-server.ts";
@@ -84,7 +84,7 @@ describe.runIf(missing === undefined)("three bare servers", () => {
   test("step 1: the tarball unpacks to /opt/kafka", async ({ onTestFinished }) => {
     const release = temporaryDirectory();
     onTestFinished(() => release.remove());
-    const { path } = await writeTarball({ packageRoot, runtime: runningRuntime(), directory: release.path });
+    const { path } = await writeTarball({ packageRoot, runtime: await cachedRuntime(), directory: release.path });
     for (const file of [path, `${path}.sha256`]) await first.write(basename(file), readFileSync(file));
     await first.succeed(manual("sha256sum").replaceAll(/odradek-[\d.]+-linux-x64/g, basename(path, ".tgz")));
     expect((await first.run("command -v node || command -v java")).code).not.toBe(0);

@@ -3,7 +3,7 @@ import { createReadStream } from "node:fs";
 import { Parser, type ReadEntry } from "tar";
 import { BUILD_FILE, buildIn } from "../../lib/build.ts";
 import { errorCode, plainMessage, toError } from "../../lib/error.ts";
-import { architectureOf, tarballError, type Architecture } from "../bare-server.ts";
+import { architectureOf, nodeVersionIn, tarballError, type Architecture } from "../bare-server.ts";
 import type { Engine } from "../cluster-file/spec.ts";
 
 /** Apache's largest release with ZooKeeper has about 120 MB. */
@@ -16,6 +16,8 @@ export interface TarballFacts {
   readonly engine: Engine;
   readonly version: string;
   readonly build: string | undefined;
+  /** The version of its Node.js. */
+  readonly runtime?: string | undefined;
   /** Undefined for Apache's, which runs on any. */
   readonly architecture: Architecture | undefined;
   /** The one directory that holds everything. */
@@ -68,8 +70,16 @@ export async function inspectTarball(path: string): Promise<TarballFacts> {
       return { ...common, engine: "apache", version: apacheVersion, build: undefined, architecture: undefined };
     const build = buildIn(heads.get(`${topDirectory}/${BUILD_FILE}`)?.toString());
     const architecture = runtime === undefined ? undefined : architectureOf(runtime);
+    const licenses = inside.flatMap((each) => /^licenses\/(.+)/.exec(each)?.[1] ?? []);
     if (architecture !== undefined && ownVersion !== undefined)
-      return { ...common, engine: "odradek", version: ownVersion, build, architecture };
+      return {
+        ...common,
+        engine: "odradek",
+        version: ownVersion,
+        build,
+        runtime: nodeVersionIn(licenses),
+        architecture,
+      };
   }
   throw tarballError(
     `${path} is not a server tarball: give the file that npm run dist writes, or Apache Kafka's binary download, ` +

@@ -7,12 +7,19 @@ import type { Step, Update } from "./steps.ts";
 
 /** A plan for people and for programs. Neither has a file's content, which may hold secrets. */
 
-export function releaseText({ engine, version, build }: Release): string {
-  return `${engine === "apache" ? "Apache Kafka" : "Odradek"} ${build ?? version}`;
+export function releaseText({ engine, version, build, runtime }: Release): string {
+  return `${engine === "apache" ? "Apache Kafka" : "Odradek"} ${build ?? version}${runtime === undefined ? "" : ` (Node.js ${runtime})`}`;
 }
 
 const releaseJson = (release: Release | undefined) =>
-  release === undefined ? null : { engine: release.engine, version: release.version, build: release.build ?? null };
+  release === undefined
+    ? null
+    : {
+        engine: release.engine,
+        version: release.version,
+        build: release.build ?? null,
+        runtime: release.runtime ?? null,
+      };
 
 /** The release on each server that has one. */
 export function installedLines(servers: readonly Visit[]): string[] {

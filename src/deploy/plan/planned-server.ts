@@ -7,10 +7,11 @@ import type { Place } from "../remote/fleet.ts";
 import { isRunning, type ClusterView, type Release, type Visit } from "../survey/facts.ts";
 import type { FileUpdate, Update } from "./steps.ts";
 
-/** An installation by hand is judged by its build. Many builds of Odradek are 0.1.0, so that number proves nothing. */
+/** An installation by hand is judged by its build and its Node.js. Many builds of Odradek are 0.1.0, so that number proves nothing. */
 export function isSameRelease(installed: Release | undefined, wanted: Release): boolean {
   if (installed?.engine !== wanted.engine || installed.version !== wanted.version || installed.build !== wanted.build)
     return false;
+  if (installed.runtime !== wanted.runtime) return false;
   if (installed.fingerprint !== undefined) return installed.fingerprint === wanted.fingerprint;
   return installed.engine === "apache" || installed.build !== undefined;
 }

@@ -6,14 +6,15 @@ import { planDeploy } from "../plan/plan.ts";
 import type { ServerFacts } from "../survey/facts.ts";
 import { checkAvailability } from "./changes.ts";
 import { preflight } from "./preflight.ts";
+import type { Offer } from "./release.ts";
 
 const THREE = specOf("1=a 2=b 3=c");
-const OFFER = { release: RELEASE, architecture: "x64", unpackedBytes: 1, obstacle: undefined } as const;
+const OFFER = { release: RELEASE, architecture: "x64", unpackedBytes: 1 } as const;
 const BARE = serverFacts(THREE, "b");
 const RUNNING = serverFacts(THREE, "b", THREE.nodes[1]);
 
-function findings(spec: ClusterSpec, situation: Situation) {
-  const checks = preflight({ spec, units: UNITS }, surveyOf(spec, situation), { offer: OFFER, findings: [] });
+function findings(spec: ClusterSpec, situation: Situation, offer: Offer = OFFER) {
+  const checks = preflight({ spec, units: UNITS }, surveyOf(spec, situation), { offer, findings: [] });
   return checks.flatMap((check) => check.findings);
 }
 
@@ -46,6 +47,19 @@ test.each<[string, Partial<ServerFacts>]>([
   const found = findings(THREE, { facts: { b: facts } });
   expect(codes(THREE, { facts: { b: facts } })).toEqual([code]);
   expect(found[0]?.message).toContain("node 2 (b)");
+});
+
+test.each<[Partial<ServerFacts>, string[]]>([
+  [{ machine: "aarch64", libraries: { glibc: "2.28", glibcxx: "3.4.25" } }, []],
+  [{ libraries: { glibc: "2.100", glibcxx: undefined } }, []],
+  [{ machine: "riscv64" }, ["architecture"]],
+  [{ libraries: { glibc: "2.26", glibcxx: "3.4.25" } }, ["libraries"]],
+  [{ libraries: { glibc: "2.28", glibcxx: "3.4.9" } }, ["libraries"]],
+  [{ libraries: { glibc: "2.28", glibcxx: "" } }, ["libraries"]],
+  [{ release: { ...RELEASE, runtime: "26.0.0" } }, ["runtime-downgrade"]],
+])("the pinned Node.js on a server with %j is reported with %j", (facts, expected) => {
+  const offer = { ...OFFER, release: { ...RELEASE, runtime: "24.0.0" }, architecture: "both" } as const;
+  expect(findings(THREE, { facts: { b: facts } }, offer).map(({ code }) => code)).toEqual(expected);
 });
 
 test("a slow connection is not taken for clock skew", () => {

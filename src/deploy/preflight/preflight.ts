@@ -1,7 +1,6 @@
-import { problem, warning, type CheckResult, type Finding } from "../../admin/finding.ts";
+import { warning, type CheckResult, type Finding } from "../../admin/finding.ts";
 import { engineProblems } from "../engine/problems.ts";
 import type { Target } from "../plan/plan.ts";
-import { isSameRelease } from "../plan/planned-server.ts";
 import type { Survey } from "../survey/facts.ts";
 import { checkChanges } from "./changes.ts";
 import { checkClusterIds, checkInstallation } from "./installation.ts";
@@ -40,7 +39,6 @@ export function preflight(
   });
   const needsOne = servers.length === 0 ? "no server can be read" : undefined;
   const needsAll = servers.length < spec.nodes.length ? "needs every server" : undefined;
-  const isNeeded = offer !== undefined && servers.some(({ facts }) => !isSameRelease(facts.release, offer.release));
   return [
     result("settings", "Cluster file", [
       ...spec.warnings.map((message) => warning("config-warning", message, "")),
@@ -49,7 +47,6 @@ export function preflight(
     result("access", "ssh and sudo", [...checkAccess(spec, survey.servers), ...checkDistinct(servers)]),
     result("release", "Tarball and architecture", [
       ...tarball.findings,
-      ...(isNeeded && offer.obstacle !== undefined ? [problem("tarball", offer.obstacle, "")] : []),
       ...each((server) => (offer === undefined ? [] : checkRelease(spec, offer, server))),
     ]),
     result(

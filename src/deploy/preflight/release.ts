@@ -1,25 +1,22 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
 import { sizeText } from "../../lib/wording.ts";
-import type { Architecture } from "../bare-server.ts";
+import { architectureOfMachine, isOlder, type Architecture } from "../bare-server.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import type { EngineProblem } from "../engine/problem.ts";
 import { javaProblems, logDirectoryProblems } from "../engine/problems.ts";
 import { releaseText } from "../plan/describe.ts";
 import { isSameRelease } from "../plan/planned-server.ts";
-import type { Release } from "../survey/facts.ts";
+import { NODE_LIBRARIES, NODE_VERSION } from "../registry/pins.ts";
+import type { Release, ServerFacts } from "../survey/facts.ts";
 import type { Server } from "./servers.ts";
 
 /** What is known of the tarball before it is built or uploaded. */
 export interface Offer {
   readonly release: Release;
-  /** Undefined if it runs on any. */
-  readonly architecture: Architecture | undefined;
+  /** Undefined if it runs on any, and "both" if each server gets the pinned Node.js for its own. */
+  readonly architecture: Architecture | "both" | undefined;
   readonly unpackedBytes: number;
-  /** Why it can't be built, which matters only if a server needs it. */
-  readonly obstacle: string | undefined;
 }
-
-const MACHINES: Readonly<Record<string, Architecture>> = { x86_64: "x64", aarch64: "arm64" };
 
 /** Their messages already say what to do. */
 export function engineFindings(problems: readonly EngineProblem[]): Finding[] {
@@ -32,8 +29,8 @@ export function checkRelease(spec: ClusterSpec, offer: Offer, { facts }: Server)
   const { release: installed, machine, directories } = facts;
   const findings = spec.engine === "apache" ? engineFindings(javaProblems(facts.java)) : [];
   if (isSameRelease(installed, release)) return findings;
-  const build = `Build a tarball for it with "npm run dist -- --node ARCHIVE" in a checkout, and name that under tarball in ${spec.file}.`;
-  if (architecture !== undefined && (MACHINES[machine] === undefined || !facts.hasGlibc))
+  const own = architectureOfMachine(machine);
+  if (architecture !== undefined && (own === undefined || !facts.hasGlibc))
     findings.push(
       problem(
         "architecture",
@@ -41,9 +38,14 @@ export function checkRelease(spec: ClusterSpec, offer: Offer, { facts }: Server)
         "Use another server.",
       ),
     );
-  else if (architecture !== undefined && MACHINES[machine] !== architecture)
+  else if (architecture === "both") findings.push(...checkLibraries(spec, facts));
+  else if (architecture !== undefined && own !== architecture)
     findings.push(
-      problem("architecture", `the server is ${MACHINES[machine]}, and the tarball is for ${architecture}.`, build),
+      problem(
+        "architecture",
+        `the server is ${own}, and the tarball is for ${architecture}.`,
+        `Remove tarball from ${spec.file}, so that each server gets its own, or build one with "npm run dist -- --arch ${own}".`,
+      ),
     );
   const free = directories.find(({ path }) => path === spec.paths.install)?.space?.freeBytes ?? Infinity;
   if (free < 2 * unpackedBytes && facts.staged !== release.fingerprint)
@@ -54,10 +56,7 @@ export function checkRelease(spec: ClusterSpec, offer: Offer, { facts }: Server)
         "Free some space.",
       ),
     );
-  const isDowngrade =
-    installed?.engine === release.engine &&
-    release.version.localeCompare(installed.version, "en", { numeric: true }) < 0;
-  if (isDowngrade)
+  if (installed?.engine === release.engine && isOlder(release.version, installed.version))
     findings.push(
       (spec.tarball === undefined ? problem : warning)(
         "downgrade",
@@ -65,7 +64,34 @@ export function checkRelease(spec: ClusterSpec, offer: Offer, { facts }: Server)
         `Use a newer package. To go back on purpose, name the older tarball in ${spec.file}.`,
       ),
     );
+  else if (
+    installed?.runtime !== undefined &&
+    release.runtime !== undefined &&
+    isOlder(release.runtime, installed.runtime)
+  )
+    findings.push(
+      warning(
+        "runtime-downgrade",
+        `it has Node.js ${installed.runtime}, and would go back to ${release.runtime}.`,
+        `To keep it, build a tarball with "npm run dist -- --node ARCHIVE", and name that under tarball in ${spec.file}.`,
+      ),
+    );
   if (spec.engine === "apache" && installed?.engine === "odradek")
     findings.push(...engineFindings(logDirectoryProblems(directories.flatMap(({ unsettled }) => unsettled))));
   return findings;
+}
+
+function checkLibraries({ file }: ClusterSpec, { libraries }: ServerFacts): Finding[] {
+  const { glibc, glibcxx } = libraries ?? {};
+  const needs = `Node.js ${NODE_VERSION} needs`;
+  const upgrade = `Upgrade the system, to at least Debian 10, Ubuntu 20.04 or RHEL 8, or name a tarball with another Node.js in ${file}.`;
+  if (glibc !== undefined && isOlder(glibc, NODE_LIBRARIES.glibc))
+    return [problem("libraries", `it has glibc ${glibc}, and ${needs} ${NODE_LIBRARIES.glibc}.`, upgrade)];
+  if (glibcxx === "")
+    return [problem("libraries", `${needs} libstdc++.so.6.`, "Install the package libstdc++6, or libstdc++ on RHEL.")];
+  if (glibcxx !== undefined && isOlder(glibcxx, NODE_LIBRARIES.glibcxx))
+    return [
+      problem("libraries", `its libstdc++ has GLIBCXX_${glibcxx}, and ${needs} ${NODE_LIBRARIES.glibcxx}.`, upgrade),
+    ];
+  return [];
 }

@@ -83,9 +83,9 @@ export class Executor {
   #stage(places: readonly Place[]): Promise<void> {
     const source = must(this.#options.source, "source of the tarball");
     const { release } = must(source.offer, "release");
-    return source.withArchive(({ path, topDirectory }) =>
+    return source.withArchives(places, ({ path, topDirectory }, alike) =>
       all(
-        places.map(async (place) => {
+        alike.map(async (place) => {
           const script = stageScript(this.#site.spec, release, topDirectory);
           await this.#change(place, "unpacking", script, { input: createReadStream(path), timeoutMs: UPLOAD_MS_MAX });
           this.#report(place, "unpacked");

@@ -35,6 +35,8 @@ export interface Release {
   readonly version: string;
   /** Undefined for Apache Kafka and Odradek 0.1.0, which name no build. */
   readonly build: string | undefined;
+  /** The version of the Node.js that is part of it. */
+  readonly runtime?: string | undefined;
   /** Of what was deployed, which also tells two tarballs of one build apart. Undefined for an installation by hand. */
   readonly fingerprint: string | undefined;
 }
@@ -45,6 +47,8 @@ export interface ServerFacts {
   /** As `uname -m` prints it. */
   readonly machine: string;
   readonly hasGlibc: boolean;
+  /** The newest versions that they provide. Undefined if unknown; `glibcxx` is empty without libstdc++. */
+  readonly libraries?: { readonly glibc: string | undefined; readonly glibcxx: string | undefined };
   /** Bounds of the server's clock minus the operator's. */
   readonly clockOffsetMs: { readonly min: number; readonly max: number };
   /** What `java -version` prints; undefined without Java, or if the engine needs none. */

@@ -3,6 +3,7 @@ import type { PortFacts } from "../../admin/health/facts.ts";
 import type { Clock } from "../../host/clock.ts";
 import { isLoopback, type Address } from "../../lib/address.ts";
 import { BUILD_FILE, buildIn } from "../../lib/build.ts";
+import { nodeVersionIn } from "../bare-server.ts";
 import { isHost } from "../cluster-file/schema.ts";
 import { ENGINES, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
 import { javaProgram } from "../engine/problems.ts";
@@ -81,6 +82,15 @@ export async function surveyServer(
         say boot cat /proc/sys/kernel/random/boot_id
         say machine uname -m
         say glibc getconf GNU_LIBC_VERSION
+        glibcxx() {
+          known=$(ldconfig -p) && [[ $known == *libc.so.6* ]] || return
+          while read -r name kind; do
+            [[ $name = libstdc++.so.6 && $kind == *64*"=> "* ]] || continue
+            grep -ao 'GLIBCXX_3[.0-9]*' "/$(cut -d/ -f2- <<<"$kind")" | sort -V | tail -n 1
+            return
+          done <<<"$known"
+        }
+        say glibcxx glibcxx
         listening() {
           cat /proc/net/tcp /proc/net/tcp6 | while read -r _ at _ state _; do [ "$state" != 0A ] || echo "$at"; done
           true
@@ -90,6 +100,7 @@ export async function surveyServer(
         say package read_file ${`${install}/package.json`} ${FILE_BYTES_MAX}
         say build read_file ${`${install}/${BUILD_FILE}`} ${FILE_BYTES_MAX}
         say libs inside ${`${install}/libs`} ls
+        say licenses inside ${`${install}/licenses`} ls
         say staged read_file ${`${staged}/${RELEASE_FILE}`} ${FILE_BYTES_MAX}
         say undo inside ${undo} ls
         say roster read_file ${roster} ${FILE_BYTES_MAX}`,
@@ -123,6 +134,7 @@ export async function surveyServer(
     bootId: text("boot") ?? ssh.host,
     machine: text("machine") ?? "",
     hasGlibc: answers.has("glibc"),
+    libraries: { glibc: text("glibc")?.split(" ")[1], glibcxx: text("glibcxx")?.replace("GLIBCXX_", "") },
     clockOffsetMs: { min: Number(text("end")) - answeredAtMs, max: Number(text("begin")) - askedAtMs },
     java,
     listeningPorts: (text("listening")?.match(/(?<=:)[\dA-F]{4}$/gm) ?? []).map((hex) => Number.parseInt(hex, 16)),
@@ -131,6 +143,7 @@ export async function surveyServer(
       manifest: text("package"),
       build: text("build"),
       libs: text("libs"),
+      licenses: text("licenses"),
       undone,
     }),
     staged: text("staged")?.split(" ")[2],
@@ -190,12 +203,13 @@ interface ReleaseTraces {
   readonly manifest: string | undefined;
   readonly build: string | undefined;
   readonly libs: string | undefined;
+  readonly licenses?: string | undefined;
   /** The entries of the undo directory. */
   readonly undone: readonly string[] | undefined;
 }
 
 /** Undefined if there are no programs, or an exchange of them has stopped halfway. */
-export function releaseOf({ marker, manifest, build, libs, undone }: ReleaseTraces): Release | undefined {
+export function releaseOf({ marker, manifest, build, libs, licenses, undone }: ReleaseTraces): Release | undefined {
   if (undone?.includes("programs") === true && (marker === undefined || !undone.includes("programs-saved")))
     return undefined;
   const versions = {
@@ -211,6 +225,7 @@ export function releaseOf({ marker, manifest, build, libs, undone }: ReleaseTrac
     engine,
     version,
     build: engine === "odradek" ? buildIn(build) : undefined,
+    runtime: engine === "odradek" ? nodeVersionIn(licenses?.split("\n") ?? []) : undefined,
     fingerprint: markedEngine === engine && markedVersion === version ? fingerprint : undefined,
   };
 }

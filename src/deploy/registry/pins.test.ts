@@ -1,0 +1,18 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { packageRoot } from "../../../test/support/package-root.ts";
+import { NATIVE_PINS } from "./pins.ts";
+
+type Locked = Record<string, { readonly version: string; readonly integrity: string; readonly dev?: boolean }>;
+
+test.each(["x64", "arm64"] as const)(
+  "the native packages for %s are pinned as in package-lock.json",
+  (architecture) => {
+    const packages: Locked = JSON.parse(readFileSync(join(packageRoot, "package-lock.json"), "utf8")).packages;
+    const locked = Object.entries(packages)
+      .filter(([path, { dev }]) => dev !== true && path.endsWith(`-linux-${architecture}-gnu`))
+      .map(([path, { version, integrity }]) => ({ name: path.replace(/.*node_modules\//, ""), version, integrity }));
+    expect(NATIVE_PINS[architecture]).toMatchObject(locked);
+  },
+);
