@@ -12,6 +12,7 @@ const EXHAUSTIVE = [
   "src/kafka/broker/request-bounds-full.test.ts",
   "src/kafka/log/{cleaner/cleaner,cleaner/crash,recovery/corruption}.test.ts",
   "src/zookeeper/{quorum/election/simulation,store/store,server/request-bounds}.test.ts",
+  "src/deploy/plan/member-change.test.ts",
   "src/{admin/rebalance/plan,cli/odradek/rebalance-faults}.test.ts",
 ];
 /** Unit tests that use this machine or replace modules. The others share their workers, which halves their time. */

@@ -4,7 +4,7 @@ import { join, resolve } from "node:path";
 import { CACHE } from "../support/cache.ts";
 import { succeed } from "./shell.ts";
 
-const RECIPE = ["--variant=minbase", "--include=systemd,systemd-sysv,dbus,openssh-server", "bookworm"];
+const RECIPE = ["--variant=minbase", "--include=systemd,systemd-sysv,dbus,openssh-server,sudo", "bookworm"];
 
 /** A minimal Debian with systemd and sshd. The first call downloads it, which takes a minute. */
 export async function rootFilesystem(): Promise<string> {

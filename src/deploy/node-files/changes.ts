@@ -28,8 +28,8 @@ type Meaning = Map<string, string>;
  * existing file can't be parsed.
  */
 export function fileChanges(file: NodeFile, existing: Buffer): Change[] {
-  if (file.role === "secret")
-    return existing.toString() === file.content ? [] : [{ key: "content", from: hidden, to: hidden, losesData: false }];
+  if (existing.toString() === file.content) return [];
+  if (file.role === "secret") return [{ key: "content", from: hidden, to: hidden, losesData: false }];
   const [before, after] = [meaningOf(file, existing), meaningOf(file, Buffer.from(file.content))];
   return [...new Set([...after.keys(), ...before.keys()])]
     .filter((key) => before.get(key) !== after.get(key))

@@ -1,5 +1,6 @@
 import { membersOf, type ClusterSpec, type MemberSpec } from "../cluster-file/spec.ts";
 import { hasData, isSameNode, type Survey, type Visit } from "../survey/facts.ts";
+import { isAmong } from "./member-change.ts";
 
 /** Works out the running ensemble from the members' files, which differ while it is changing. */
 
@@ -8,6 +9,8 @@ export interface Ensemble {
   readonly members: readonly MemberSpec[];
   /** The ids whose entries differ between the members' lists: a change that an earlier run has begun. */
   readonly changing: readonly number[];
+  /** The members whose files have this list. */
+  readonly holdersOf: (list: readonly MemberSpec[]) => MemberSpec[];
 }
 
 /** The listed server that a departed node is under another name, if any. */
@@ -33,25 +36,34 @@ export function isEstablished({ servers, departed }: Survey): boolean {
 
 export function ensembleOf(spec: ClusterSpec, survey: Survey): Ensemble {
   const wanted = membersOf(spec);
-  if (!isEstablished(survey)) return { members: wanted, changing: [] };
+  if (!isEstablished(survey)) return { members: wanted, changing: [], holdersOf: () => [] };
   const currentName = (member: MemberSpec): MemberSpec => {
     const old = survey.departed.find(({ place }) => isSameNode(place, member));
     const { id, address } = (old && renamedTo(survey, old))?.place ?? member;
     return { id, address: address === "0.0.0.0" ? (wanted.find((one) => one.id === id)?.address ?? address) : address };
   };
-  const listsOf = (visits: readonly Visit[], needsUnit: boolean): MemberSpec[][] =>
+  const filesOf = (visits: readonly Visit[], hasUnit: boolean) =>
     visits.flatMap(({ place, facts }) => {
       const listed = facts?.setup.members;
-      if (facts === undefined || listed === undefined) return [];
-      if (!hasData(facts, "zookeeper") || (needsUnit && !facts.units.zookeeper.isLoaded)) return [];
-      return [(listed.length === 0 ? [place] : listed).map(currentName)];
+      if (facts === undefined || listed === undefined || !hasData(facts, "zookeeper")) return [];
+      // A former member keeps its file, so files without a unit count only after `destroy`.
+      const counts = hasUnit ? facts.units.zookeeper.isLoaded : !facts.units.kafka.isLoaded;
+      return counts ? [{ place, list: (listed.length === 0 ? [place] : listed).map(currentName) }] : [];
     });
-  // A former member keeps its file, so files without a unit count only after `destroy`.
-  const lists =
-    [listsOf(survey.servers, true), listsOf(survey.departed, true), listsOf(survey.servers, false)].find(
-      (found) => found.length > 0,
-    ) ?? [];
+  const [staying, leaving] = [filesOf(survey.servers, true), filesOf(survey.departed, true)];
+  const destroyed = filesOf(survey.servers, false);
+  const files =
+    [
+      [...staying, ...leaving.filter(({ place }) => staying.some(({ list }) => isAmong(list, place)))],
+      leaving,
+      destroyed.filter(({ place }) => isAmong(wanted, place)),
+      destroyed,
+    ].find((found) => found.length > 0) ?? [];
   const distance = (list: readonly MemberSpec[]): number => differingIds(list, wanted).length;
-  const [members = wanted] = lists.toSorted((a, b) => distance(b) - distance(a));
-  return { members, changing: [...new Set(lists.flatMap((list) => differingIds(list, members)))] };
+  const [members = wanted] = files.map(({ list }) => list).toSorted((a, b) => distance(b) - distance(a));
+  return {
+    members,
+    changing: [...new Set(files.flatMap(({ list }) => differingIds(list, members)))],
+    holdersOf: (other) => files.filter(({ list }) => differingIds(list, other).length === 0).map(({ place }) => place),
+  };
 }

@@ -6,14 +6,17 @@ import {
   partitionsWhere,
 } from "../../admin/health/predicates.ts";
 import { memberText } from "../../admin/health/wording.ts";
+import { must } from "../../lib/assert.ts";
 import { counted, someOf } from "../../lib/wording.ts";
 import type { MemberSpec } from "../cluster-file/spec.ts";
-import { commonView, isServing, type BrokerView, type ClusterView } from "../survey/facts.ts";
+import { commonView, isSameNode, isServing, type BrokerView, type ClusterView } from "../survey/facts.ts";
+import { isAmong, mustServe, type MemberChange } from "./member-change.ts";
 import type { Gate, Update } from "./steps.ts";
 
 /** Why the gate is closed, or undefined if it is open. Every broker is asked, because one may have stale metadata. */
-export function obstacle(cluster: ClusterView, { members, brokers, excused, vacant }: Gate): string | undefined {
-  for (const member of members) if (!isServing(cluster, member)) return memberObstacle(cluster, member);
+export function obstacle(cluster: ClusterView, gate: Gate): string | undefined {
+  const { members, brokers, excused, vacant, change } = gate;
+  for (const member of members) if (isMissing(cluster, member, change)) return memberObstacle(cluster, member);
   const views: BrokerView[] = [];
   for (const { id, address } of brokers) {
     const view = cluster.brokers.get(address);
@@ -43,15 +46,20 @@ export function obstacle(cluster: ClusterView, { members, brokers, excused, vaca
   return undefined;
 }
 
+function isMissing(cluster: ClusterView, member: MemberSpec, change: MemberChange | undefined): boolean {
+  if (change === undefined || cluster.members.get(member.address)?.kind !== "waiting")
+    return !isServing(cluster, member);
+  return mustServe(cluster, change, member);
+}
+
 function memberObstacle(cluster: ClusterView, { id, address }: MemberSpec): string {
   const state = cluster.members.get(address);
   return `ZooKeeper member ${id}: ${state === undefined ? "no response" : memberText(state)}`;
 }
 
 /** Why a node is not back after its update, or undefined if it is. Its replicas may still be catching up. */
-export function absence(cluster: ClusterView, { place, start, joins }: Update): string | undefined {
-  const isWaiting = joins && cluster.members.get(place.address)?.kind === "waiting";
-  if (start.includes("zookeeper") && !isServing(cluster, place) && !isWaiting) return memberObstacle(cluster, place);
+export function absence(cluster: ClusterView, { place, start, change }: Update): string | undefined {
+  if (start.includes("zookeeper") && isMissing(cluster, place, change)) return memberObstacle(cluster, place);
   if (!start.includes("kafka")) return undefined;
   const view = cluster.brokers.get(place.address);
   if (view === undefined) return `broker ${place.id} does not respond`;
@@ -64,7 +72,23 @@ export function inRollOrder(cluster: ClusterView, updates: readonly Update[]): U
   const rank = ({ place, stop }: Update): number => {
     const member = cluster.members.get(place.address);
     if (stop.includes("kafka") && place.id === controllerId) return 2;
-    return stop.includes("zookeeper") && member?.kind === "serving" && member.mode === "leader" ? 1 : 0;
+    if (!stop.includes("zookeeper")) return 0;
+    return member?.kind === "waiting" ? -1 : Number(member?.kind === "serving" && member.mode === "leader");
   };
   return updates.toSorted((a, b) => rank(a) - rank(b));
+}
+
+/** The update that a roll does next, and those that then remain. */
+export function nextInRoll(cluster: ClusterView, left: readonly Update[]): { next: Update; rest: Update[] } {
+  const first = must(inRollOrder(cluster, left)[0], "update");
+  const rest = left.filter((update) => update !== first);
+  const { change, gate } = first;
+  if (change === undefined || gate === undefined) return { next: first, rest };
+  const until = (updates: readonly Update[]): MemberChange => ({
+    ...change,
+    behind: change.behind.filter(
+      (one) => !isAmong(change.to, one) || updates.some(({ place }) => isSameNode(place, one)),
+    ),
+  });
+  return { next: { ...first, gate: { ...gate, change: until(left) }, change: until(rest) }, rest };
 }

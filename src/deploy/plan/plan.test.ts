@@ -155,7 +155,8 @@ describe("deploy", () => {
     const steps = plan(spec, { running: THREE, dead: ["c"] });
     expect(outline(steps)).toEqual(["stage d", ...replacement]);
     for (const { gate, stop } of updatesOf(steps))
-      if (gate !== undefined) expect(gate.excused).toEqual(stop.includes("kafka") ? [] : [3]);
+      if (gate !== undefined)
+        expect(gate).toMatchObject({ brokers: { length: stop.includes("kafka") ? 3 : 0 }, excused: [] });
   });
 
   test("resumes a replacement that has reached only some members", () => {
@@ -184,8 +185,8 @@ describe("deploy", () => {
     const steps = plan(specOf("1=a 3=c 4=d"));
     expect(outline(steps).join("; ")).toBe(
       "stage d; d: start zookeeper; a: restart zookeeper; c: restart zookeeper; b: restart zookeeper; d: start kafka; " +
-        "drain 2; b: retire kafka; b: retire zookeeper; a: restart zookeeper; c: restart zookeeper; d: restart zookeeper; " +
-        "c: restart kafka; a: restart kafka",
+        "drain 2; b: retire kafka; b: restart zookeeper; a: restart zookeeper; c: restart zookeeper; d: restart zookeeper; " +
+        "b: retire zookeeper; c: restart kafka; a: restart kafka",
     );
     const changed = updatesOf(steps).flatMap(({ files }) => files.flatMap(({ changes }) => changes?.length ?? []));
     expect(new Set(changed)).toEqual(new Set([1]));

@@ -1,15 +1,17 @@
 import { must } from "../../lib/assert.ts";
+import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import { membersOf, type ClusterSpec, type MemberSpec, type NodeSpec, type Service } from "../cluster-file/spec.ts";
-import { SERVICES } from "../layout.ts";
+import { SERVICES, settingsPath } from "../layout.ts";
 import { nodeFiles, type NodeFile } from "../node-files/files.ts";
 import type { UnitTemplates } from "../node-files/units.ts";
 import type { SecretFiles } from "../security/secret-files.ts";
 import { commonView, isSameNode, type Release, type Survey } from "../survey/facts.ts";
-import { differingIds, ensembleOf, isEstablished, leavers } from "./ensemble.ts";
+import { differingIds, ensembleOf, isEstablished, leavers, type Ensemble } from "./ensemble.ts";
 import { inRollOrder } from "./gate.ts";
+import { isAmong, isMajority, type MemberChange } from "./member-change.ts";
 import { isSameRelease, PlannedServer, serverOf } from "./planned-server.ts";
 import type { Stage } from "./stages.ts";
-import { updatesOf, type Gate, type Step, type Update } from "./steps.ts";
+import { restartOf, updatesOf, type Gate, type Step, type Update } from "./steps.ts";
 
 /** What the servers are to become. */
 export interface Target {
@@ -36,7 +38,8 @@ class Planner {
   readonly #steps: Step[] = [];
   /** The ensemble after the steps so far. Without reconfig, it may change by only one member at a time. */
   #members: readonly MemberSpec[];
-  readonly #changing: readonly number[];
+  /** As it was surveyed. */
+  readonly #ensemble: Ensemble;
 
   constructor(target: Target, survey: Survey) {
     this.#target = target;
@@ -44,27 +47,32 @@ class Planner {
     this.#survey = survey;
     this.#listed = survey.servers.map((visit) => new PlannedServer(visit, survey.cluster));
     this.#leaving = leavers(survey).map((visit) => new PlannedServer(visit, survey.cluster));
-    ({ members: this.#members, changing: this.#changing } = ensembleOf(target.spec, survey));
+    this.#ensemble = ensembleOf(target.spec, survey);
+    this.#members = this.#ensemble.members;
   }
 
   plan(): Step[] {
     const { nodes } = this.#spec;
     if (!isEstablished(this.#survey)) for (const server of this.#leaving) this.#retire(server, SERVICES, undefined);
+    const wanted = membersOf(this.#spec);
+    for (const server of [...this.#listed, ...this.#leaving])
+      if (!isAmong([...this.#members, ...wanted], server.place)) this.#retire(server, ["zookeeper"], undefined);
+    this.#regainQuorum();
     const replaced = nodes.map(({ id }) => id).filter((id) => this.#formerServers(id).length > 0);
-    const moving = [...new Set([...differingIds(this.#members, membersOf(this.#spec)), ...replaced])];
+    const moving = [...new Set([...differingIds(this.#members, wanted), ...replaced])];
     this.#repair(moving);
 
     // What is down goes first and what is healthy last, so that the cluster is never weaker than it has to be.
     const isLosing = (id: number): boolean =>
-      !this.#changing.includes(id) &&
-      (this.#formerServers(id).some(({ running }) => running.size > 0) ||
-        this.#formerMember(id)?.running.has("zookeeper") === true);
-    const urgency = (id: number): number =>
-      this.#changing.includes(id) ? 0 : this.#members.some((member) => member.id === id) ? 1 : 2;
+      this.#formerServers(id).some(({ running }) => running.size > 0) ||
+      this.#formerMember(id)?.running.has("zookeeper") === true;
     const [early, late] = [moving.filter((id) => !isLosing(id)), moving.filter(isLosing)];
-    for (const id of early.toSorted((a, b) => urgency(a) - urgency(b))) this.#move(id);
+    const isSeated = (id: number): boolean => this.#members.some((member) => member.id === id);
+    const isWanted = (id: number): boolean => wanted.some((member) => member.id === id);
+    for (const id of early.toSorted((a, b) => Number(isSeated(b)) - Number(isSeated(a)))) this.#move(id);
     this.#removeBrokers();
-    for (const id of late) this.#move(id);
+    const lateness = (id: number): number => (!isSeated(id) ? 0 : isWanted(id) ? 1 : 2);
+    for (const id of late.toSorted((a, b) => lateness(a) - lateness(b))) this.#move(id);
 
     this.#roll();
     this.#rollStages();
@@ -91,6 +99,33 @@ class Planner {
       if (after.length > 0 || stage !== stages.at(-1)) this.#steps.push({ kind: "check", gate: this.#whole() });
       this.#steps.push(...after);
     }
+  }
+
+  /** Brokers can't start without a quorum, so what stands in the way of one comes before all else. */
+  #regainQuorum(): void {
+    const wanted = membersOf(this.#spec);
+    const isComing = (member: MemberSpec): boolean => isAmong(wanted, member) || this.#runsMember(member);
+    const isUsable = (member: MemberSpec): boolean =>
+      isComing(member) || this.#serverAt(member)?.installed.has("zookeeper") === true;
+    const suffice = (holds: (member: MemberSpec) => boolean): boolean =>
+      isMajority(this.#members.filter(holds), this.#members);
+    const { changing } = this.#ensemble;
+    if (changing.length > 0 || !suffice(isUsable))
+      for (const { place, running } of [...this.#listed, ...this.#leaving])
+        if (this.#survey.cluster.members.get(place.address)?.kind === "waiting") running.add("zookeeper");
+    for (const id of changing) this.#seat(id, true);
+    for (const { id } of this.#members.filter((member) => !isUsable(member))) if (!suffice(isUsable)) this.#seat(id);
+
+    // A stopped member that is to leave may have the last writes, and one that is empty could outvote those who do.
+    const servers = this.#members.filter(isUsable).flatMap((member) => this.#serverAt(member) ?? []);
+    const empty = servers.filter(({ hasZnodes, running }) => !hasZnodes && !running.has("zookeeper"));
+    const first = servers.filter((server) => !empty.includes(server));
+    if (first.length === 0 || (empty.length === 0 && servers.every(({ place }) => isComing(place)))) return;
+    if (2 * first.length <= this.#members.length) first.push(...empty.slice(0, 1));
+    const gate = { members: first.map(({ place }) => place), brokers: [], excused: [] };
+    const down = first.filter(({ running }) => !running.has("zookeeper"));
+    this.#add(down.map((server) => this.#update(server, this.#nodeAt(server), ["zookeeper"], gate)));
+    this.#steps.push({ kind: "check", gate });
   }
 
   /** Starts what should run and does not, which includes all of a new cluster. */
@@ -121,14 +156,16 @@ class Planner {
   /** Gives one id its place in the cluster file: another server, a seat in the ensemble, or none. */
   #move(id: number): void {
     const node = this.#spec.nodes.find((one) => one.id === id);
-    const [formerMember, wanted] = [this.#formerMember(id), membersOf(this.#spec).filter((one) => one.id === id)];
-    if (node !== undefined)
-      for (const old of this.#formerServers(id)) this.#retire(old, SERVICES, this.#asItRuns(false));
-    if (formerMember !== undefined && !wanted.some((one) => isSameNode(one, formerMember.place)))
-      this.#retire(formerMember, ["zookeeper"], this.#asItRuns(true));
-
-    const next = [...this.#members.filter((one) => one.id !== id), ...wanted].toSorted((a, b) => a.id - b.id);
-    if (differingIds(this.#members, next).length > 0) this.#changeEnsemble(id, next);
+    for (const old of node === undefined ? [] : this.#formerServers(id)) {
+      const votes = this.#isMember(old.place) && old.running.has("zookeeper");
+      if (votes) this.#redirectBrokers(old);
+      // The other of two members has no quorum by itself, until it is the only one.
+      const isNeeded = votes && this.#members.length <= 2;
+      const leaves = votes && !membersOf(this.#spec).some((member) => member.id === id);
+      this.#retire(old, isNeeded || leaves ? ["kafka"] : SERVICES, this.#asItRuns(false));
+      if (isNeeded) this.#changeEnsemble(id, undefined, false);
+    }
+    this.#seat(id);
     if (node === undefined) return;
     const server = serverOf(this.#listed, id);
     if (server.running.has("kafka")) return;
@@ -138,22 +175,80 @@ class Planner {
     this.#add([update]);
   }
 
-  #changeEnsemble(id: number, next: readonly MemberSpec[]): void {
-    const staying = next.filter((member) => member.id !== id);
-    const gate = this.#asItRuns(true);
-    // The rest of an ensemble of two has no quorum until it is restarted.
-    const hasQuorum = 2 * staying.length > this.#members.length;
-    const members = hasQuorum ? gate.members.filter((member) => member.id !== id) : [];
-    this.#members = next;
-    const update = (member: MemberSpec): Update | undefined => {
-      const server = this.#serverAt(member);
-      if (server?.isReachable !== true) return undefined;
-      return this.#update(server, this.#nodeAt(server), ["zookeeper"], { ...gate, members });
+  #seat(id: number, resumes = false): void {
+    const wanted = membersOf(this.#spec);
+    if (!differingIds(this.#members, wanted).includes(id)) return;
+    const member = wanted.find((one) => one.id === id);
+    this.#changeEnsemble(id, member, resumes);
+  }
+
+  /** Gives the seat with this id to `member`, or to nobody. docs/design/deploy.md explains the order. */
+  #changeEnsemble(id: number, member: MemberSpec | undefined, resumes: boolean): void {
+    const from = this.#members;
+    const staying = from.filter((one) => one.id !== id);
+    const to = [...staying, ...(member === undefined ? [] : [member])].toSorted((a, b) => a.id - b.id);
+    const [leaver, joiner] = [this.#formerMember(id), member && this.#serverAt(member)];
+    const running = (): MemberSpec[] =>
+      [...from, ...(member === undefined ? [] : [member])].filter((one) => this.#runsMember(one));
+    const members = (): Gate => ({ members: running(), brokers: [], excused: [] });
+    const check = (gate: Gate): void => {
+      if (JSON.stringify(this.#steps.at(-1)) !== JSON.stringify({ kind: "check", gate }))
+        this.#steps.push({ kind: "check", gate });
     };
-    const joining = next.filter((member) => member.id === id).map(update);
-    this.#add(joining.map((one) => one && { ...one, joins: true }));
-    this.#add(staying.map(update));
-    this.#steps.push({ kind: "check", gate: this.#asItRuns(true) });
+    const leaverRuns = leaver?.running.has("zookeeper") === true;
+    if (leaverRuns && !resumes) this.#redirectBrokers(leaver);
+    const isChecked = !resumes && isMajority(running(), from);
+    if (isChecked) check(this.#asItRuns(true));
+    const isSpare = isMajority(
+      running()
+        .filter((one) => one.id !== id)
+        .slice(1),
+      from,
+    );
+    if (leaver !== undefined && (!leaverRuns || joiner !== undefined || (isSpare && !resumes)))
+      this.#retire(leaver, ["zookeeper"], undefined);
+    else if (leaver !== undefined && !resumes && staying.length > 2)
+      this.#add([{ ...restartOf(leaver.place, ["zookeeper"]), gate: members() }]);
+
+    this.#members = to;
+    const ahead = resumes ? this.#ensemble.holdersOf(to) : [];
+    const restart = (servers: readonly PlannedServer[]): void => {
+      const stopped = servers.filter((server) => !server.running.has("zookeeper"));
+      const joins = !resumes && servers.some((server) => server === joiner && !server.installed.has("zookeeper"));
+      const gate = members();
+      const updates = servers.map((server) => this.#update(server, this.#nodeAt(server), ["zookeeper"], gate));
+      ahead.push(...stopped.map(({ place }) => place), ...(member === undefined ? [] : [member]));
+      const behind = running().filter((one) => !isAmong(ahead, one));
+      const change: MemberChange = { from, to, running: running(), behind };
+      this.#add(updates.map((update) => update && { ...update, joins, change }));
+    };
+    const others = staying.flatMap((one) => this.#serverAt(one) ?? []).filter(({ isReachable }) => isReachable);
+    const down = others.filter((server) => !server.running.has("zookeeper"));
+    restart(down);
+    // An empty member with a known id votes at once. Together with one that is behind, it could outvote the rest.
+    const isReplacing = joiner?.running.has("zookeeper") === false && from.length === to.length;
+    if (isReplacing && (!isChecked || down.length > 0) && isMajority(running(), to)) check(members());
+    if (joiner !== undefined) restart([joiner]);
+    restart(others);
+    if (leaver !== undefined) this.#retire(leaver, ["zookeeper"], undefined);
+    if (isMajority(running(), to)) check(isChecked ? this.#asItRuns(true) : members());
+  }
+
+  /** Restarts the brokers that know no other member than one that is about to leave. */
+  #redirectBrokers(leaver: PlannedServer): void {
+    const others = this.#members.filter((member) => this.#runsMember(member) && !isSameNode(member, leaver.place));
+    const isCutOff = (server: PlannedServer): boolean => {
+      const connect = server.setting(settingsPath(this.#spec, "kafka"), "zookeeper.connect");
+      if (connect === undefined || !server.running.has("kafka")) return false;
+      return !parseConnectString(connect).servers.some(({ host }) => others.some(({ address }) => address === host));
+    };
+    this.#rollBrokers(this.#listed.filter(isCutOff));
+  }
+
+  #rollBrokers(servers: readonly PlannedServer[]): void {
+    const gate = this.#asItRuns(false);
+    const running = servers.filter((server) => server.running.has("kafka"));
+    this.#add(running.map((server) => this.#update(server, this.#nodeAt(server), ["kafka"], gate)));
   }
 
   #removeBrokers(): void {
@@ -183,9 +278,11 @@ class Planner {
   /** The gate applies if a running service is stopped. The release changes only along with all that runs. */
   #update(server: PlannedServer, node: NodeSpec, services: readonly Service[], gate: Gate): Update | undefined {
     const { spec, units, release, secretFiles } = this.#target;
+    const wanted = membersOf(spec);
+    const known = wanted.some((member) => this.#isMember(member)) ? wanted : [...this.#members, ...wanted];
     const files = services.flatMap((service) => {
       const isOwn = (file: NodeFile): boolean => file.service === service;
-      const own = nodeFiles(spec, node, units, service === "kafka" ? membersOf(spec) : this.#members).filter(isOwn);
+      const own = nodeFiles(spec, node, units, service === "kafka" ? known : this.#members).filter(isOwn);
       return own.length === 0 ? [] : [...own, ...(secretFiles?.get(node.address) ?? []).filter(isOwn)];
     });
     const running = [...server.running];
@@ -243,7 +340,11 @@ class Planner {
   }
 
   #isMember(node: MemberSpec): boolean {
-    return this.#members.some((member) => isSameNode(member, node));
+    return isAmong(this.#members, node);
+  }
+
+  #runsMember(node: MemberSpec): boolean {
+    return this.#serverAt(node)?.running.has("zookeeper") === true;
   }
 
   #formerServers(id: number): PlannedServer[] {

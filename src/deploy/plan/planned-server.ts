@@ -1,10 +1,11 @@
 import { must } from "../../lib/assert.ts";
+import { decodeProperties } from "../../lib/properties.ts";
 import type { Service } from "../cluster-file/spec.ts";
 import { SERVICES } from "../layout.ts";
 import { fileChanges } from "../node-files/changes.ts";
 import type { NodeFile } from "../node-files/files.ts";
 import type { Place } from "../remote/fleet.ts";
-import { isRunning, type ClusterView, type Release, type Visit } from "../survey/facts.ts";
+import { hasZnodes, isRunning, type ClusterView, type Release, type Visit } from "../survey/facts.ts";
 import type { FileUpdate, Update } from "./steps.ts";
 
 /** An installation by hand is judged by its build and its Node.js. Many builds of Odradek are 0.1.0, so that number proves nothing. */
@@ -23,6 +24,8 @@ export class PlannedServer {
   readonly running: Set<Service>;
   /** The services that have a unit. */
   readonly installed: Set<Service>;
+  /** Whether its member has the ensemble's data. */
+  readonly hasZnodes: boolean;
   release: Release | undefined;
   readonly #files: Map<string, Buffer>;
   readonly #enabled: Set<Service>;
@@ -36,11 +39,18 @@ export class PlannedServer {
     this.isReachable = facts !== undefined;
     this.running = where((service) => isRunning(cluster, visit, service));
     this.installed = where((service) => facts?.units[service].isLoaded);
+    this.hasZnodes = hasZnodes(facts);
     this.release = facts?.release;
     this.#files = new Map(facts?.files);
     this.#enabled = where((service) => facts?.units[service].isEnabled);
     this.#toRestart = new Set(facts?.unfinished?.toRestart);
     this.#isUnfinished = facts?.unfinished !== undefined;
+  }
+
+  /** The value of a setting in one of its properties files. */
+  setting(path: string, key: string): string | undefined {
+    const bytes = this.#files.get(path);
+    return bytes && decodeProperties(bytes, path).get(key)?.value;
   }
 
   /** Brings the services that `files` belong to up, with these files. Undefined if they already are. */

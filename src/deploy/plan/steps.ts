@@ -3,6 +3,7 @@ import type { Change } from "../node-files/changes.ts";
 import type { NodeFile } from "../node-files/files.ts";
 import type { Place } from "../remote/fleet.ts";
 import type { Release } from "../survey/facts.ts";
+import type { MemberChange } from "./member-change.ts";
 import type { Stage } from "./stages.ts";
 
 /** What must hold before the next thing is done. */
@@ -15,6 +16,8 @@ export interface Gate {
   readonly excused: readonly number[];
   /** A broker id whose registration must be gone. */
   readonly vacant?: number;
+  /** Excuses the members that this change keeps out of the quorum for now. */
+  readonly change?: MemberChange;
 }
 
 export interface FileUpdate {
@@ -34,8 +37,10 @@ export interface Update {
   readonly start: readonly Service[];
   /** Whether it completes the update of an interrupted run. */
   readonly resumes: boolean;
-  /** A member that joins may find no quorum until the others know of it. */
+  /** A member that joins starts empty. What it has from an earlier membership is set aside. */
   readonly joins: boolean;
+  /** The change of members that this is part of. In a roll, `nextInRoll` brings it up to date. */
+  readonly change?: MemberChange;
   readonly gate: Gate | undefined;
 }
 
@@ -68,4 +73,10 @@ export function updatesOf(steps: readonly Step[]): Update[] {
 
 export function isReversible({ release, files, resumes }: Update): boolean {
   return release !== undefined || files.length > 0 || resumes;
+}
+
+/** Restarts services with the files that they have. */
+export function restartOf(place: Place, services: readonly Service[]): Omit<Update, "gate"> {
+  const unchanged = { release: undefined, files: [], enable: [], resumes: false, joins: false };
+  return { place, stop: services, start: services, ...unchanged };
 }

@@ -4,13 +4,13 @@ import { counted, someOf } from "../../lib/wording.ts";
 import { membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
 import { SERVICES } from "../layout.ts";
 import { differingIds, ensembleOf, isEstablished, leavers } from "../plan/ensemble.ts";
+import { isAmong } from "../plan/member-change.ts";
 import { updatesOf, type Step } from "../plan/steps.ts";
 import {
   changesEngine,
   commonView,
-  hasData,
+  hasZnodes,
   isRunning,
-  isSameNode,
   isServing,
   type Survey,
   type Visit,
@@ -57,7 +57,7 @@ function checkEnsemble(spec: ClusterSpec, survey: Survey): Finding[] {
     ];
   const findings: Finding[] = [];
   const keepers = [...survey.servers, ...survey.departed].filter(
-    ({ place, facts }) => facts && hasData(facts, "zookeeper") && members.some((member) => isSameNode(member, place)),
+    ({ place, facts }) => hasZnodes(facts) && isAmong(members, place),
   );
   // Fewer may have missed a write, and empty members could outvote them.
   if (2 * keepers.length < members.length)
@@ -66,6 +66,15 @@ function checkEnsemble(spec: ClusterSpec, survey: Survey): Finding[] {
         "quorum-lost",
         `Only ${keepers.length} of ${counted(members.length, "ZooKeeper member")} can be reached and have their data.`,
         'Bring another member back, or restore a backup. To begin a new cluster instead, run "odradek destroy --data".',
+      ),
+    );
+  const [only, ...others] = new Set([...members, ...membersOf(spec)].map(({ id }) => id));
+  if (keepers.length > 0 && others.length === 0 && differingIds(members, membersOf(spec)).length > 0)
+    findings.push(
+      problem(
+        "only-member",
+        `Node ${only} is the only ZooKeeper member, so its replacement would have nobody to copy the data from.`,
+        `Give the new server an id of its own, or set "zookeeper: true" for another host as well in ${spec.file}.`,
       ),
     );
   const isChanging = differingIds(members, membersOf(spec)).length > 0;

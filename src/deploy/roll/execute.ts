@@ -5,7 +5,7 @@ import { errorCode, OperationalError, toError } from "../../lib/error.ts";
 import { joined, multiline, type Printable } from "../../lib/printable.ts";
 import { SERVICES, STEP_SECONDS_MAX } from "../layout.ts";
 import { actionText, stageHeading, stepTitle } from "../plan/describe.ts";
-import { absence, inRollOrder, obstacle } from "../plan/gate.ts";
+import { absence, nextInRoll, obstacle } from "../plan/gate.ts";
 import { isReversible, type Gate, type Step, type Update } from "../plan/steps.ts";
 import { placeText, type Place } from "../remote/fleet.ts";
 import type { Script } from "../remote/script.ts";
@@ -97,10 +97,10 @@ export class Executor {
   async #roll(updates: readonly Update[]): Promise<void> {
     for (let left = updates; left[0] !== undefined;) {
       const cluster = await this.#view(left.map(({ place }) => place));
-      const next = must(inRollOrder(cluster, left)[0], "update");
+      const { next, rest } = nextInRoll(cluster, left);
       if (next.gate !== undefined) await this.#pass(next.gate);
       await this.#update(next);
-      left = left.filter((update) => update !== next);
+      left = rest;
     }
   }
 
@@ -158,7 +158,8 @@ export class Executor {
     const ssh = await this.#site.fleet.login(update.place);
     let restartsBefore: number[] | undefined;
     return this.#wait(`${placeText(update.place)}: waiting`, async () => {
-      const [units, cluster] = await Promise.all([unitStates(ssh), this.#view([update.place])]);
+      const asked = [update.place, ...(update.change?.running ?? [])];
+      const [units, cluster] = await Promise.all([unitStates(ssh), this.#view(asked)]);
       const before = (restartsBefore ??= update.start.map((service) => units[service].restarts));
       for (const [index, service] of update.start.entries()) {
         if (!isStarted(units[service])) return { reason: `${service}.service has stopped`, isFinal: true };

@@ -140,6 +140,16 @@ function shareFiles(spec: ClusterSpec, service: Service): Script {
     for path in ${privatePaths(spec, service)}; do give_file "$path" "$owner:$(group_of "$owner")"; done`;
 }
 
+/** Old data may have transactions that the ensemble never committed, or win an election with another ensemble's epoch. */
+function setMemberDataAside(spec: ClusterSpec): Script {
+  return bash`
+    for path in ${dataDirectories(spec, "zookeeper")}; do
+      if inside "$path" test -d version-2 2>/dev/null; then
+        inside "$path" mv -T version-2 "version-2.before-$(date -u +%Y%m%dT%H%M%SZ)"
+      fi
+    done`;
+}
+
 export function updateScript(spec: ClusterSpec, update: Update): Script {
   const { release, files, enable, stop, start } = update;
   const { user } = spec;
@@ -170,6 +180,7 @@ export function updateScript(spec: ClusterSpec, update: Update): Script {
     bash`bystander=; if started kafka; then bystander=kafka; fi`,
     bash`for unit in ${stop.toReversed()}; do halt $unit; done`,
     release !== undefined && EXCHANGE_PROGRAMS,
+    update.joins && setMemberDataAside(spec),
     ...reowned.map(
       (service) => bash`
         for path in ${serviceDirectories(spec, service)}; do make_directory "$path"; hand_over "$path" "$owner"; done`,

@@ -60,6 +60,8 @@ export interface ServerFacts {
   /** An update that was begun and not confirmed, with the services that it has yet to restart. */
   readonly unfinished: { readonly toRestart: readonly Service[] } | undefined;
   readonly roster: readonly Place[];
+  /** Whether its member has started, but has never been in a quorum. */
+  readonly isUnsynced?: boolean;
   /** By path. */
   readonly files: ReadonlyMap<string, Buffer>;
   /** What root can't use without trusting the services' user: a sentence on each path, and one on what to do. */
@@ -126,6 +128,11 @@ export function isStarted({ state }: UnitState): boolean {
 export function hasData({ setup, directories }: ServerFacts, service: Service): boolean {
   const mark = service === "kafka" ? "meta.properties" : "version-2";
   return directories.some(({ path, entries }) => setup.directories[service].includes(path) && entries.includes(mark));
+}
+
+/** Whether its member has the ensemble's data, or had it when it last ran. */
+export function hasZnodes(facts: ServerFacts | undefined): boolean {
+  return facts !== undefined && hasData(facts, "zookeeper") && facts.isUnsynced !== true;
 }
 
 /** The view that most brokers share. One that has lost ZooKeeper still responds, with what it last knew. */

@@ -103,6 +103,8 @@ export async function surveyServer(
         say licenses inside ${`${install}/licenses`} ls
         say staged read_file ${`${staged}/${RELEASE_FILE}`} ${FILE_BYTES_MAX}
         say undo inside ${undo} ls
+        say epoch read_file ${`${spec.paths.zookeeperData}/version-2/currentEpoch`} ${FILE_BYTES_MAX}
+        say transactions inside ${`${spec.paths.zookeeperLog}/version-2`} find . -name 'log.*' -print -quit
         say roster read_file ${roster} ${FILE_BYTES_MAX}`,
       ...paths.map((path, index) => bash`say ${`file${index}`} read_file ${path} ${FILE_BYTES_MAX}`),
       unsafePaths(spec),
@@ -148,6 +150,7 @@ export async function surveyServer(
     }),
     staged: text("staged")?.split(" ")[2],
     unfinished: undone && { toRestart: SERVICES.filter((service) => undone.includes(`restart-${service}`)) },
+    isUnsynced: text("epoch") === "0" && text("transactions") === "",
     roster: rosterOf(text("roster") ?? ""),
     files,
     unsafePaths: text("unsafe")?.match(/.+/g) ?? [],
