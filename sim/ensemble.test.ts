@@ -23,6 +23,7 @@ test("an ensemble keeps ZooKeeper's guarantees under kills, power loss, partitio
   expect(least(({ sessionsExpired }) => sessionsExpired)).toBeGreaterThan(0);
   expect(sum(({ epochs }) => epochs)).toBeGreaterThan(SEEDS.length * 3);
   expect(sum(({ readOnlySessions }) => readOnlySessions)).toBeGreaterThan(0);
+  expect(sum(({ reconfigs }) => reconfigs)).toBeGreaterThan(5);
   const kinds = (["diff", "trunc", "snap"] as const).filter(
     (kind) => sum(({ synchronizations }) => synchronizations[kind]) > 0,
   );

@@ -4,6 +4,7 @@ import { World } from "../src/host/sim/world.ts";
 import { must } from "../src/lib/assert.ts";
 import { errorCode, toError } from "../src/lib/error.ts";
 import { parseProperties } from "../src/lib/properties.ts";
+import { loadMemberConfig } from "../src/zookeeper/config/load.ts";
 import { readMemberConfig } from "../src/zookeeper/config/member-config.ts";
 import { QuorumMember } from "../src/zookeeper/server/quorum-member.ts";
 import type { RunOptions } from "./seed-runner.ts";
@@ -14,8 +15,9 @@ import { draw, FAULTS_UNTIL_MS, staleMsMax, type Draw } from "./zookeeper/draw.t
 import { MemberFaultInjector, type FaultKind, type MemberFault, type FaultContext } from "./zookeeper/faults.ts";
 import { Histories, type MemberDisk } from "./zookeeper/history.ts";
 import { MemberInvariants } from "./zookeeper/invariants.ts";
-import { tapQuorum, type SyncBegin, type SyncKind } from "./zookeeper/quorum-tap.ts";
+import { tapQuorum, type QuorumEvents, type SyncBegin, type SyncKind } from "./zookeeper/quorum-tap.ts";
 import { ReadOnlyWork } from "./zookeeper/read-only-work.ts";
+import { CONFIG_FILE, installConfig, QUORUM_PORTS, ReconfigWork } from "./zookeeper/reconfig-work.ts";
 import { ZnodesWork, type ZnodesOutcome } from "./zookeeper/znodes-work.ts";
 
 /**
@@ -32,9 +34,11 @@ export interface Outcome extends ZnodesOutcome {
   readonly synchronizations: Readonly<Record<SyncKind, number>>;
   readonly convergedWithinMs: number;
   readonly readOnlySessions: number;
+  /** Acknowledged ones. */
+  readonly reconfigs: number;
 }
 
-const QUORUM_PORT = 2888;
+const [QUORUM_PORT, OTHER_QUORUM_PORT] = QUORUM_PORTS;
 const DATA_DIR = "/zookeeper";
 
 export function runEnsemble(seed: string, options: RunOptions<FaultKind> = {}): Promise<Outcome> {
@@ -44,7 +48,9 @@ export function runEnsemble(seed: string, options: RunOptions<FaultKind> = {}): 
 interface Member {
   readonly id: number;
   readonly node: SimNode;
+  /** At the start. */
   readonly isVoter: boolean;
+  process?: QuorumMember;
 }
 
 class Run {
@@ -52,6 +58,7 @@ class Run {
   readonly #plan: readonly MemberFault[];
   readonly #world: World;
   readonly #members: readonly Member[];
+  readonly #tap: ClientTap;
   readonly #work: ZnodesWork;
   readonly #readOnlyWork: ReadOnlyWork;
   readonly #invariants: MemberInvariants;
@@ -87,12 +94,19 @@ class Run {
       })),
     );
     const [tap, checkerNode] = [new ClientTap(this.#world), this.#world.addNode("judge")];
+    this.#tap = tap;
     this.#readOnlyWork = new ReadOnlyWork(checkerNode.host, tap, this.#histories);
     this.#work = new ZnodesWork({
       world: this.#world,
       tap,
       histories: this.#histories,
-      members: this.#members,
+      members: this.#members.map((member) => ({
+        node: member.node,
+        get isVoter() {
+          const { members } = must(member.process, "member").status.ensemble;
+          return members.find(({ id }) => id === member.id)?.role !== "observer";
+        },
+      })),
       checkerNode,
       draw: drawn,
     });
@@ -104,7 +118,14 @@ class Run {
 
   async #all(): Promise<Outcome> {
     const world = this.#world;
-    for (const member of this.#members) this.#startMember(member);
+    const operator = this.#draw.reconfigs
+      ? new ReconfigWork(this.#faultContext(), this.#tap, this.#draw.tickMs)
+      : undefined;
+    for (const member of this.#members) {
+      if (operator !== undefined) installConfig(member.node, member.id, DATA_DIR, this.#configLines(member));
+      this.#startMember(member);
+    }
+    operator?.start();
     this.#work.start();
     if (this.#draw.readOnlyMode) this.#readOnlyWork.start();
     const injector = new MemberFaultInjector(this.#faultContext());
@@ -114,9 +135,11 @@ class Run {
     injector.heal();
     this.#onSync.length = 0;
     const healedMs = world.nowMs;
+    await operator?.finish();
     await this.#work.converge();
     const convergedWithinMs = world.nowMs - healedMs;
     await this.#work.checkSessionExpiry();
+    const reconfigs = operator?.check(this.#members.map(({ process }) => must(process, "member").status.ensemble)) ?? 0;
     const readOnlySessions = this.#readOnlyWork.check();
     const seen = await this.#work.finalChecks({
       restart: () => this.#restartAll(),
@@ -131,6 +154,7 @@ class Run {
       synchronizations: this.#synchronizations,
       convergedWithinMs,
       readOnlySessions,
+      reconfigs,
     };
   }
 
@@ -144,43 +168,54 @@ class Run {
     );
   }
 
-  #startMember({ id, node, isVoter }: Member): void {
+  #startMember(member: Member): void {
+    const { id, node, isVoter } = member;
     const { host } = node;
-    const tapped = tapQuorum(
-      host,
-      { id, quorumPort: QUORUM_PORT },
-      {
-        epoch: (leader) => (this.#leader = leader),
-        sync: (begin) => {
-          this.#synchronizations[begin.kind] += 1;
-          if (begin.kind === "snap") this.#histories.snapshotSent(begin.leader, begin.learner, begin.zxid);
-          for (const listener of this.#onSync.splice(0)) listener(begin);
-        },
+    const events: QuorumEvents = {
+      epoch: (leader) => (this.#leader = leader),
+      sync: (begin) => {
+        this.#synchronizations[begin.kind] += 1;
+        if (begin.kind === "snap") this.#histories.snapshotSent(begin.leader, begin.learner, begin.zxid);
+        for (const listener of this.#onSync.splice(0)) listener(begin);
       },
-    );
-    const lines = [
-      ...this.#draw.settings,
-      `readonlymode.enabled=${this.#draw.readOnlyMode}`,
-      `dataDir=${DATA_DIR}`,
-      ...(this.#draw.separateLogs ? ["dataLogDir=/logs"] : []),
-      `clientPort=${CLIENT_PORT}`,
-      ...this.#members.map(
-        (member) => `server.${member.id}=${member.node.name}:${QUORUM_PORT}:3888${member.isVoter ? "" : ":observer"}`,
-      ),
-    ];
-    const files = {
-      main: parseProperties(lines.join("\n"), "zoo.cfg"),
-      origin: "zoo.cfg",
-      myId: String(id),
-      dynamic: undefined,
     };
+    const tapped = tapQuorum(
+      tapQuorum(host, { id, quorumPort: QUORUM_PORT }, events),
+      { id, quorumPort: OTHER_QUORUM_PORT },
+      events,
+    );
+    const main = parseProperties(this.#configLines(member).join("\n"), "zoo.cfg");
+    const { reconfigs } = this.#draw;
     // The promise never settles if the process is killed during startup.
-    QuorumMember.start(tapped, readMemberConfig(files).config)
-      .then((member) => {
-        this.#invariants.watch(node, member, isVoter);
-        return this.#readOnlyWork.watch(node, member);
+    (reconfigs
+      ? loadMemberConfig(host.disk, CONFIG_FILE).then(({ config }) => QuorumMember.start(tapped, config))
+      : QuorumMember.start(
+          tapped,
+          readMemberConfig({ main, origin: "zoo.cfg", myId: String(id), dynamic: undefined }).config,
+        )
+    )
+      .then((started) => {
+        member.process = started;
+        this.#invariants.watch(node, started, isVoter || reconfigs);
+        return this.#readOnlyWork.watch(node, started);
       })
       .catch((error: unknown) => host.fail(toError(error)));
+  }
+
+  /** With reconfig, an observer starts as a joining member does: only its own file lists it. */
+  #configLines(self: Member): string[] {
+    const { settings, readOnlyMode, separateLogs, reconfigs } = this.#draw;
+    return [
+      ...settings,
+      `readonlymode.enabled=${readOnlyMode}`,
+      ...(reconfigs ? ["reconfigEnabled=true", "skipACL=yes"] : []),
+      `dataDir=${DATA_DIR}`,
+      ...(separateLogs ? ["dataLogDir=/logs"] : []),
+      `clientPort=${CLIENT_PORT}`,
+      ...this.#members
+        .filter((member) => !reconfigs || member.isVoter || member === self)
+        .map(({ id, node, isVoter }) => `server.${id}=${node.name}:${QUORUM_PORT}:3888${isVoter ? "" : ":observer"}`),
+    ];
   }
 
   #faultContext(): FaultContext {

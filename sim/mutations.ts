@@ -32,6 +32,7 @@ export interface Scenario {
     | "failover-scenarios"
     | "kafka-incidents"
     | "reassignment-scenarios"
+    | "reconfig-scenarios"
     | "transaction-scenarios"
     | "zookeeper-incidents";
   /** The start of its title, unique in the file. */
@@ -62,6 +63,40 @@ const LEADER = "zookeeper/quorum/zab/leader-core.ts";
 const LEARNER = "zookeeper/quorum/zab/learner-core.ts";
 
 export const MUTATIONS: readonly Mutation[] = [
+  // Reconfiguration
+  {
+    name: "a reconfig commits without a quorum of the new config",
+    file: LEADER,
+    find: "return electorate.isQuorum(this.#counted);",
+    replace: "return electorate.isCurrentQuorum(this.#counted);",
+    by: "ensemble",
+  },
+  {
+    name: "a reconfig commits without a quorum of the old config",
+    file: "zookeeper/quorum/election/electorate.ts",
+    find: "isQuorum(current, ids) && (newer === undefined || isQuorum(newer, ids))",
+    replace: "isQuorum(newer ?? current, ids)",
+    by: "ensemble",
+  },
+  {
+    name: "a reconfig is not written to the config files",
+    file: "zookeeper/server/membership.ts",
+    find: "await files.writeCommitted(ensemble, self);",
+    replace: "",
+    by: "ensemble",
+  },
+  {
+    name: "a pending reconfig is forgotten at a restart",
+    file: "zookeeper/server/membership.ts",
+    find: "this.#next = config.nextEnsemble;",
+    replace: "",
+    also: {
+      file: "zookeeper/server/quorum-member.ts",
+      find: "await this.#membership.recoverFrom(this.#history.database.tree); this.#writeConfig();",
+      replace: "this.#writeConfig();",
+    },
+    by: { file: "reconfig-scenarios", title: "after a power failure, a pending reconfig" },
+  },
   // Fast failover
   {
     name: "fast failover ignores the reply to a probe",
@@ -507,7 +542,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "a transaction is committed before a quorum has it",
     file: LEADER,
-    find: "if (!this.#quorumHas(zxid))",
+    find: "if (!this.#quorumHas(zxid, electorate))",
     replace: "if (this.#durable < zxid)",
     by: "ensemble",
   },

@@ -36,7 +36,9 @@ const WRITES: ReadonlySet<number> = new Set([
   OpCode.setACL,
   OpCode.multi,
   OpCode.closeSession,
+  OpCode.reconfig,
 ]);
+const STAT_BYTES = 68;
 /** The leader rejected the request because its session expired or moved. The tree is unchanged. */
 const SESSION_ERRORS: ReadonlySet<number> = new Set([ErrorCode.sessionExpired, ErrorCode.sessionMoved]);
 
@@ -160,7 +162,7 @@ class HistoryCheck {
         );
       this.#lastXid.set(session, cxid);
     }
-    const expected = refused ?? this.#evaluate(origin, call);
+    const expected = refused ?? (call.type === OpCode.reconfig ? expectedReconfig(body) : this.#evaluate(origin, call));
     const wanted = encodeTransaction({ clientId: session, cxid, zxid, time: wallMs }, expected.body);
     if (!wanted.payload.equals(payload))
       throw new Violation(
@@ -301,8 +303,9 @@ class HistoryCheck {
 
   /** Checks a write's response (invariants 4 and 5). */
   checkWriteResponse(reply: Reply): void {
-    const { call, err, body, zxid } = reply;
+    const { call, err, zxid } = reply;
     if (!WRITES.has(call.type)) return;
+    const body = call.type === OpCode.reconfig ? reply.body.subarray(0, -STAT_BYTES) : reply.body;
     const done = this.#done.get(call);
     if (done === undefined) {
       if (SESSION_ERRORS.has(err)) return;
@@ -381,6 +384,12 @@ class HistoryCheck {
         return { err: 0, reply: records.getACLResponse.encode({ acl: [...model.aclOf(path)], stat }) };
     }
   }
+}
+
+/** The model knows no config, so a reconfig's transaction is taken as it is. Its response must agree, up to the stat. */
+function expectedReconfig(body: TxnBody): Expected {
+  if (body.type !== OpCode.reconfig) return { body, err: must(firstError(body), "error code"), reply: NO_BODY };
+  return { body, err: 0, reply: records.pathRecord.encode({ path: String(body.record.data) }) };
 }
 
 /** A request that would have produced this transaction. */

@@ -13,6 +13,8 @@ export interface Draw {
   readonly settings: readonly string[];
   /** Whether members without a quorum serve reads. */
   readonly readOnlyMode: boolean;
+  /** Whether an operator reconfigures the ensemble. It then has spare observers. */
+  readonly reconfigs: boolean;
   readonly separateLogs: boolean;
   /** The number of large znodes. */
   readonly largeZnodes: number;
@@ -91,9 +93,11 @@ export function draw(seed: string): Draw {
     (kind) => unevenClocks || kind !== "clock",
   );
   const pauseMsMax = faultDraws.pick([800, 2500, 5000]);
+  const reconfigs = root.fork("reconfigs").chance(1, 3);
   return {
     voters,
-    observers,
+    observers: reconfigs ? 6 - voters : observers,
+    reconfigs,
     tickMs,
     syncLimit,
     settings,

@@ -18,6 +18,11 @@ export async function startZooKeeperMember(host: Host, configPath: string): Prom
 /** Starts a member from an already loaded config. */
 export function startLoadedMember(host: Host, { config: read, warnings }: MemberReading): Promise<ZooKeeperMember> {
   for (const warning of warnings) host.log.warn(warning);
-  const config = { ...read, dataDir: resolve(read.dataDir), dataLogDir: resolve(read.dataLogDir) };
+  const config = {
+    ...read,
+    dataDir: resolve(read.dataDir),
+    dataLogDir: resolve(read.dataLogDir),
+    configFile: resolve(read.configFile),
+  };
   return config.mode === "quorum" ? QuorumMember.start(host, config) : StandaloneMember.start(host, config);
 }

@@ -51,6 +51,24 @@ export async function kazooSet(connect: string, path: string, data: string): Pro
   await kazooNode(connect, "set", path, data);
 }
 
+export interface KazooReconfig {
+  /** `user:password` for the digest scheme. */
+  readonly login?: string;
+  readonly joining?: string;
+  readonly leaving?: string;
+  readonly members?: string;
+  readonly fromVersion?: number;
+}
+
+/** Returns the new config, or the name of kazoo's exception. */
+export async function kazooReconfig(connect: string, request: KazooReconfig): Promise<string> {
+  const { login = "-", joining = "", leaving = "", members = "", fromVersion = -1 } = request;
+  const args = [connect, login, joining, leaving, members, String(fromVersion)];
+  const { code, stdout, stderr } = await run(PYTHON, [join(import.meta.dirname, "kazoo-reconfig.py"), ...args]);
+  if (code !== 0) throw new Error(`kazoo can't reconfigure with ${args.join(" ")}: ${stderr}`);
+  return stdout.trimEnd();
+}
+
 async function kazooNode(connect: string, ...args: readonly string[]): Promise<string> {
   const { code, stdout, stderr } = await run(PYTHON, [join(import.meta.dirname, "kazoo-node.py"), connect, ...args]);
   if (code !== 0) throw new Error(`kazoo can't ${args.join(" ")}: ${stderr}`);

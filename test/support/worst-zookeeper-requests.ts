@@ -1,4 +1,9 @@
 import { Writer } from "../../src/codec/writer.ts";
+import {
+  RECONFIG_CHARS_MAX,
+  RECONFIG_MEMBERS_MAX,
+  type MembershipChange,
+} from "../../src/zookeeper/config/reconfig-request.ts";
 import { ErrorCode } from "../../src/zookeeper/protocol/errors.ts";
 import { ZXID_ZERO } from "../../src/zookeeper/protocol/ids.ts";
 import * as limits from "../../src/zookeeper/protocol/limits.ts";
@@ -47,6 +52,31 @@ export const WORST_TREE: readonly Buffer[] = [
   ...times(LEVELS, (n) => multi([createOp(DEEP.slice(0, (n + 1) * (DEEP.length / LEVELS)))])),
   multi(["p", "other", "other/zookeeper_limits"].map((name) => createOp(`/zookeeper/quota/${name}`))),
 ];
+
+const NO_CHANGE: MembershipChange = { joiningServers: null, leavingServers: null, newMembers: null };
+const servers = (count: number): string => times(count, (n) => `server.${n + 1}=h${n}:1:2;h${n}:3`).join();
+const repeated = (head: string, item: string): string => head.padEnd(RECONFIG_CHARS_MAX, item);
+
+/** Only an ensemble's leader parses these. `reason` is part of the reason for refusing one. */
+export const WORST_RECONFIGS: Readonly<
+  Record<string, { readonly change: MembershipChange; readonly reason?: string }>
+> = {
+  "the most joining members": { change: { ...NO_CHANGE, joiningServers: servers(RECONFIG_MEMBERS_MAX) } },
+  "the most new members": { change: { ...NO_CHANGE, newMembers: servers(RECONFIG_MEMBERS_MAX) } },
+  "too many members": { change: { ...NO_CHANGE, newMembers: servers(1000) }, reason: "more than 255 members" },
+  "the most leaving members": { change: { ...NO_CHANGE, leavingServers: repeated("", "9,") } },
+  "one member joining again and again": {
+    change: {
+      ...NO_CHANGE,
+      joiningServers: repeated(`${servers(RECONFIG_MEMBERS_MAX)},`, "1=h:1:2;3,").replace(/[^,]*$/, ""),
+    },
+  },
+  "the largest group": {
+    change: { ...NO_CHANGE, newMembers: repeated(`${servers(1)},group.1=`, "1:") },
+    reason: "in more than one group",
+  },
+  "too long a config": { change: { ...NO_CHANGE, newMembers: HUGE_PATH }, reason: "longer than 32768" },
+};
 
 /** `closed`: the member closes the connection without a response. */
 export type Result = ErrorCode | "closed";
@@ -230,6 +260,12 @@ export const WORST_ZOOKEEPER_ROWS: Readonly<Record<keyof typeof OpCode, WorstRow
         curConfigId: -1,
       }),
       ErrorCode.reconfigDisabled,
+    ),
+    ...Object.fromEntries(
+      Object.entries(WORST_RECONFIGS).map(([name, { change }]) => [
+        name,
+        worst(records.reconfigRequest.encode({ ...change, curConfigId: -1 }), ErrorCode.reconfigDisabled),
+      ]),
     ),
   },
   // The senders hold the most ids already.

@@ -24,6 +24,8 @@ const PREFIXES: Readonly<Partial<Record<ErrorCode, string>>> = {
   [ErrorCode.noAuth]: "Authentication is not valid : ",
   [ErrorCode.badArguments]: "Arguments are not valid : ",
   [ErrorCode.badVersion]: "version No is not valid : ",
+  [ErrorCode.reconfigInProgress]: "Another reconfiguration is in progress: try again when it has finished",
+  [ErrorCode.newConfigNoQuorum]: "No quorum of new config is connected to the leader: start the new members first",
 };
 
 export function codeName(code: ErrorCode): string {

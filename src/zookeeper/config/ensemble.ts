@@ -1,5 +1,5 @@
 import { formatAddress, formatHost, type Address } from "../../lib/address.ts";
-import type { Properties, Property } from "../../lib/properties.ts";
+import { parseProperties, type Properties, type Property } from "../../lib/properties.ts";
 
 /**
  * The members of an ensemble and its quorum rule. Sources:
@@ -102,6 +102,13 @@ export function formatEnsemble(ensemble: Ensemble): string {
   return `${lines.join("")}version=${ensemble.version.toString(16)}`;
 }
 
+/** Reads the text of `formatEnsemble`. Returns undefined if it is invalid or has no voter. */
+export function parseEnsemble(text: string): Ensemble | undefined {
+  if (text.includes("\\")) return undefined;
+  const { ensemble, problems } = readEnsemble(parseProperties(text, "the ensemble's config"));
+  return problems.length === 0 && voters(ensemble).length > 0 ? ensemble : undefined;
+}
+
 export interface EnsembleReading {
   readonly ensemble: Ensemble;
   readonly problems: readonly { readonly property: Property; readonly message: string }[];
@@ -155,23 +162,20 @@ export function readEnsemble(properties: Properties): EnsembleReading {
   }
   members.sort((a, b) => a.id - b.id);
   if (grouped.size === 0 && weights.size === 0) return { ensemble: { members, groups: undefined, version }, problems };
+  const counts = new Map<number, number>();
+  for (const id of [...grouped.values()].flat()) counts.set(id, (counts.get(id) ?? 0) + 1);
   for (const property of properties.values()) {
     const group = /^group\.\+?([0-9]+)$/.exec(property.key);
-    const duplicates =
-      group === null ? [] : (grouped.get(Number(group[1])) ?? []).filter((id) => countIn(grouped, id) > 1);
+    const duplicates = group === null ? [] : (grouped.get(Number(group[1])) ?? []).filter((id) => counts.get(id) !== 1);
     if (duplicates.length > 0)
-      problems.push({ property, message: `${duplicates.join(", ")} is in more than one group` });
+      problems.push({ property, message: `${[...new Set(duplicates)].join(", ")} is in more than one group` });
     const server = /^server\.\+?([0-9]+)$/.exec(property.key);
     const member = members.find(({ id }) => server !== null && id === Number(server[1]));
-    if (member?.role === "participant" && countIn(grouped, member.id) === 0)
+    if (member?.role === "participant" && !counts.has(member.id))
       problems.push({
         property,
         message: "is not in any group; when groups or weights are configured, every voter must be in a group",
       });
   }
   return { ensemble: { members, groups: { members: grouped, weights }, version }, problems };
-}
-
-function countIn(groups: ReadonlyMap<number, readonly number[]>, id: number): number {
-  return [...groups.values()].flat().filter((other) => other === id).length;
 }

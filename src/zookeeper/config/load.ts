@@ -3,6 +3,7 @@ import { likelyMistake } from "../../lib/config/mistakes.ts";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
 import { decodeProperties, mergeProperties, placeOf, type Properties, type Property } from "../../lib/properties.ts";
 import { decodeText } from "../../lib/text-file.ts";
+import { NEXT_SUFFIX } from "./dynamic-files.ts";
 import { withDefaultTrustStore } from "./java-options.ts";
 import { readMemberConfig, type MemberFiles, type MemberReading } from "./member-config.ts";
 
@@ -23,18 +24,26 @@ export async function loadMemberConfig(
     main,
     origin: path,
     myId: myId === undefined ? undefined : decodeText(myId),
-    dynamic: await loadDynamic(disk, main.get("dynamicConfigFile")),
+    dynamic: await loadDynamic(disk, main.get("dynamicConfigFile"), path + NEXT_SUFFIX),
   });
 }
 
 async function loadDynamic(
   disk: Pick<Disk, "readFile">,
   setting: Property | undefined,
+  nextPath: string,
 ): Promise<MemberFiles["dynamic"]> {
   if (setting === undefined) return undefined;
   const path = setting.value.trim();
   const bytes = await readIfExists(disk, path);
-  if (bytes !== undefined) return { lines: decodeProperties(bytes, path), version: versionOf(path) };
+  if (bytes !== undefined) {
+    const next = await readIfExists(disk, nextPath);
+    return {
+      lines: decodeProperties(bytes, path),
+      version: versionOf(path),
+      next: next && decodeProperties(next, nextPath),
+    };
+  }
   const cause = likelyMistake(setting, { path: true }) ?? "correct dynamicConfigFile";
   throw new OperationalError(
     "ERR_CONFIG_FILE",

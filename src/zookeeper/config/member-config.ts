@@ -5,7 +5,8 @@ import type { ConfigValues } from "../../lib/config/key.ts";
 import type { Properties } from "../../lib/properties.ts";
 import { textLines } from "../../lib/text-file.ts";
 import { checkSecurity, readAuthSchemes } from "./check-security.ts";
-import { isEnsembleKey, readEnsemble, voters, type Ensemble, type Member } from "./ensemble.ts";
+import { NON_MEMBER_KEY } from "./dynamic-files.ts";
+import { isEnsembleKey, parseMember, readEnsemble, voters, type Ensemble, type Member } from "./ensemble.ts";
 import { unusedOptionAdvice } from "./java-options.ts";
 import { memberKeys } from "./member-keys.ts";
 import { isAuthProviderKey } from "./security-keys.ts";
@@ -17,7 +18,11 @@ interface Derived {
   readonly mode: "standalone" | "quorum";
   /** The content of myid; undefined for a standalone member without one. */
   readonly myId: number | undefined;
+  /** The main file's path. */
+  readonly configFile: string;
   readonly ensemble: Ensemble;
+  /** A config that a reconfig has proposed, and that this member has not seen committed. */
+  readonly nextEnsemble: Ensemble | undefined;
   /** This member's own server line; undefined in standalone mode. */
   readonly self: Member | undefined;
   readonly role: Member["role"];
@@ -59,8 +64,13 @@ export interface MemberFiles {
   readonly origin: string;
   /** The content of <dataDir>/myid, if it exists. */
   readonly myId: string | undefined;
-  /** The dynamicConfigFile, if one is configured. `version` is the hexadecimal suffix of its name, or 0. */
-  readonly dynamic: { readonly lines: Properties; readonly version: number } | undefined;
+  /**
+   * The dynamicConfigFile, if one is configured. `version` is the hexadecimal suffix of its name, or 0. `next` is the
+   * `.dynamic.next` file, if it exists.
+   */
+  readonly dynamic:
+    | { readonly lines: Properties; readonly version: number; readonly next?: Properties | undefined }
+    | undefined;
 }
 
 export interface MemberReading {
@@ -100,7 +110,11 @@ export function readMemberConfig(files: MemberFiles): MemberReading {
 
   const mode = values.standaloneEnabled && voters(ensemble).length <= 1 ? "standalone" : "quorum";
   const myId = readMyId(reading, files, mode);
-  const self = mode === "quorum" ? ensemble.members.find((member) => member.id === myId) : undefined;
+  const nextEnsemble = values.reconfigEnabled ? readNext(reading, dynamic?.next, ensemble) : undefined;
+  const self =
+    mode === "quorum" && myId !== undefined
+      ? (ensemble.members.find((member) => member.id === myId) ?? readNonMember(reading, myId, nextEnsemble))
+      : undefined;
   checkEnsemble(reading, ensemble, mode);
   if (mode === "quorum" && myId !== undefined && problems.length === 0) {
     const known = ensemble.members.map((member) => member.id).join(", ");
@@ -132,7 +146,9 @@ export function readMemberConfig(files: MemberFiles): MemberReading {
     ...values,
     mode,
     myId,
+    configFile: origin,
     ensemble,
+    nextEnsemble,
     self,
     role,
     clientAddress,
@@ -169,6 +185,23 @@ function checkDynamic(reading: Reading, main: Properties, dynamic: Properties): 
     else if (!isEnsembleKey(property.key))
       reading.addProblem(property, "only server, group and weight lines are allowed in this file");
   }
+}
+
+function readNext(reading: Reading, lines: Properties | undefined, current: Ensemble): Ensemble | undefined {
+  if (lines === undefined) return undefined;
+  const { ensemble, problems } = readEnsemble(lines);
+  for (const { property, message } of problems) reading.addProblem(property, message);
+  return ensemble.version > current.version ? ensemble : undefined;
+}
+
+/** A member that a reconfig has removed, or not yet added, follows without a vote. Apache's refuses to start. */
+function readNonMember(reading: Reading, id: number, next: Ensemble | undefined): Member | undefined {
+  const { reconfigEnabled, odradekNonMemberAddress: line } = reading.values;
+  if (!reconfigEnabled) return undefined;
+  const member = line === undefined ? next?.members.find((one) => one.id === id) : parseMember(id, line);
+  if (typeof member !== "string") return member && { ...member, role: "participant" };
+  reading.expect(false, [NON_MEMBER_KEY], member);
+  return undefined;
 }
 
 function readMyId(reading: Reading, files: MemberFiles, mode: MemberConfig["mode"]): number | undefined {

@@ -87,8 +87,11 @@ const fileKeys = {
     doc: "Whether a single server line means standalone mode instead of an ensemble of one",
   }),
   reconfigEnabled: strict(false, {
-    doc: "Whether the ensemble's membership can be changed at runtime",
-    noEffect: "dynamic reconfiguration is not supported",
+    doc: "Whether the ensemble's membership can be changed at runtime; the member then rewrites its config file",
+  }),
+  "odradek.nonMemberAddress": string(null, {
+    importance: "low",
+    doc: "Written by a member that the dynamic config does not list: its own server line, with which it restarts",
   }),
 };
 

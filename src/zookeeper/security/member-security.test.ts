@@ -1,21 +1,25 @@
 import { describe, expect, test } from "vitest";
 import { TestAuthority } from "../../../test/support/certificates.ts";
+import { replaceTextFile } from "../../host/durable-file.ts";
 import { World } from "../../host/sim/world.ts";
 import { readBrokerConfig } from "../../kafka/config/broker-config.ts";
 import { Secret } from "../../lib/config/key.ts";
 import { parseProperties } from "../../lib/properties.ts";
 import { startLoadedBroker } from "../../node/kafka-broker.ts";
-import { startLoadedMember } from "../../node/zookeeper-member.ts";
+import { startLoadedMember, startZooKeeperMember } from "../../node/zookeeper-member.ts";
 import { ZooKeeperClient } from "../client/client.ts";
 import { CREATOR_ACL } from "../client/operations.ts";
 import { readMemberConfig } from "../config/member-config.ts";
 import { ErrorCode } from "../protocol/errors.ts";
+import { OpCode } from "../protocol/op-codes.ts";
+import { reconfigRequest } from "../protocol/records.ts";
 
 const [ca, otherCa] = await Promise.all([TestAuthority.create(), TestAuthority.create("Other")]);
-const [member, ada, stranger] = await Promise.all([
+const [member, ada, stranger, joiner] = await Promise.all([
   ca.issue("CN=member", ["m1", "m2", "m3"]),
   ca.issue("CN=ada", ["laptop"]),
   otherCa.issue("CN=member", ["m1", "m2", "m3"]),
+  ca.issue("CN=joiner", ["m4"]),
 ]);
 
 const jaas = (password) => `
@@ -28,6 +32,7 @@ const FILES = {
   "/member.pem": member.key + member.certificate,
   "/ada.pem": ada.key + ada.certificate,
   "/stranger.pem": stranger.key + stranger.certificate,
+  "/joiner.pem": joiner.key + joiner.certificate,
   "/jaas": jaas("q"),
   "/wrong.jaas": jaas("x"),
   "/kerberos.jaas": "Server { com.sun.security.auth.module.Krb5LoginModule required; };",
@@ -206,6 +211,40 @@ describe("members", () => {
         await site.until(() => site.serving().length === 3);
       }
     expect(await site.code(site.client("m1:2181").create("/a", null))).toBe(ErrorCode.ok);
+  });
+
+  test("with TLS and SASL, a reconfig admits a member whose certificate is for its new server line", async () => {
+    const site = new Site();
+    const line = "server.4=m4:2888:3888;2181";
+    for (const id of [1, 2, 3, 4]) {
+      const host = site.host(`m${id}`);
+      const own = id === 4 ? `${line}\n${stores("ssl.quorum", "/joiner.pem")}` : "";
+      const settings =
+        "dataDir=/\nclientPort=2181\ntickTime=500\npreAllocSize=64\nreconfigEnabled=true\nsuperUser=root\n";
+      await site.world.settle(replaceTextFile(host.disk, "/", "myid", String(id)));
+      await site.world.settle(
+        replaceTextFile(host.disk, "/", "z", settings + SERVERS + QUORUM_TLS + QUORUM_SASL + own),
+      );
+      site.members.set(id, await site.world.settle(startZooKeeperMember(host, "/z")));
+    }
+    await site.pass(3000);
+    expect(site.serving()).toEqual([1, 2, 3]);
+    const change = (user, password, joiningServers, leavingServers) => {
+      const body = reconfigRequest.encode({ joiningServers, leavingServers, newMembers: null, curConfigId: -1 });
+      return site.code(
+        site.client("m1:2181", login(user, password)).send(
+          OpCode.reconfig,
+          "/",
+          () => body,
+          () => null,
+        ),
+      );
+    };
+    expect(await change("ada", "a", line, null)).toBe(ErrorCode.noAuth);
+    expect(await change("root", "r", line, null)).toBe(ErrorCode.ok);
+    await site.until(() => site.serving().length === 4);
+    expect(await change("root", "r", null, "2,3")).toBe(ErrorCode.ok);
+    expect(await site.code(site.client("m4:2181").create("/a", null))).toBe(ErrorCode.ok);
   });
 
   test.each([

@@ -1,11 +1,17 @@
 import type { Host } from "../../host/host.ts";
 import { must } from "../../lib/assert.ts";
-import type { SessionId, Zxid } from "../protocol/ids.ts";
+import { formatEnsemble } from "../config/ensemble.ts";
+import { changedEnsemble } from "../config/reconfig-request.ts";
+import { ErrorCode } from "../protocol/errors.ts";
+import { toHex, type SessionId, type Zxid } from "../protocol/ids.ts";
+import { OpCode } from "../protocol/op-codes.ts";
+import type { ReconfigRequest } from "../protocol/records.ts";
 import type { Transaction } from "../protocol/transactions.ts";
 import type { History } from "../quorum/zab/history.ts";
 import { Leader, type LeaderDriverOptions, type LeaderListener } from "../quorum/zab/leader.ts";
 import type { LearnerId } from "../quorum/zab/leader-core.ts";
 import type { ForwardedRequest, Touch } from "../quorum/zab/packets.ts";
+import type { Membership } from "./membership.ts";
 import { Primary, type PrimaryOptions } from "./primary.ts";
 import type { CommitListener, Committer } from "./role.ts";
 import type { ClientServer } from "./server.ts";
@@ -14,6 +20,8 @@ export interface LeaderTermOptions {
   readonly server: ClientServer;
   readonly history: History;
   readonly leader: LeaderDriverOptions;
+  readonly membership: Pick<Membership, "current" | "isDynamic">;
+  readonly standaloneEnabled: boolean;
   readonly primary: Pick<PrimaryOptions, "config" | "shares" | "sessionIds">;
   /** Called once the leader has started serving clients. */
   established(epoch: number): void;
@@ -27,6 +35,8 @@ export class LeaderTerm implements LeaderListener, Committer {
   readonly #proposalSizes = { last: -1, min: -1, max: -1 };
   #primary: Primary | undefined;
   #commits: CommitListener | undefined;
+  /** From the proposal of a reconfig until its commit. */
+  #reconfiguring = false;
 
   constructor(host: Host, options: LeaderTermOptions) {
     this.#host = host;
@@ -37,6 +47,11 @@ export class LeaderTerm implements LeaderListener, Committer {
   /** Resolves with the reason when the term ends. */
   run(): Promise<string> {
     return this.#leader.lead();
+  }
+
+  /** After the term: the member that a reconfig has designated as the next leader. */
+  get successor(): number | undefined {
+    return this.#leader.successor;
   }
 
   close(): void {
@@ -52,6 +67,7 @@ export class LeaderTerm implements LeaderListener, Committer {
       policy: server.policy,
       lastZxid,
       committer: this,
+      reconfigure: (request, zxid) => this.#reconfigure(request, zxid),
       mntrValues: () => this.#mntrValues(),
     });
     server.serve(this.#primary);
@@ -73,6 +89,7 @@ export class LeaderTerm implements LeaderListener, Committer {
     sizes.last = bytes;
     sizes.min = sizes.min < 0 ? bytes : Math.min(sizes.min, bytes);
     sizes.max = Math.max(sizes.max, bytes);
+    if (transaction.header.type === OpCode.reconfig) this.#reconfiguring = true;
     this.#leader.propose(transaction);
   }
 
@@ -81,6 +98,7 @@ export class LeaderTerm implements LeaderListener, Committer {
   }
 
   commit(transaction: Transaction): void {
+    if (transaction.header.type === OpCode.reconfig) this.#reconfiguring = false;
     must(this.#commits, "commit listener").commit(transaction);
   }
 
@@ -111,6 +129,30 @@ export class LeaderTerm implements LeaderListener, Committer {
   ended(): void {
     this.#options.server.stopServing();
     this.#primary = undefined;
+  }
+
+  /** The response has only an error code, so the reason goes to the log. Source: PrepRequestProcessor. */
+  #reconfigure(request: ReconfigRequest, version: Zxid): Buffer | ErrorCode {
+    const { membership, standaloneEnabled, leader } = this.#options;
+    const { current } = membership;
+    const reject = (code: ErrorCode, reason: string): ErrorCode => {
+      this.#host.log.info("Rejected a reconfig request", { reason });
+      return code;
+    };
+    if (!membership.isDynamic) return reject(ErrorCode.reconfigDisabled, "this member cannot write its config files");
+    if (this.#reconfiguring) return reject(ErrorCode.reconfigInProgress, "another reconfig is in progress");
+    if (request.curConfigId !== -1 && request.curConfigId !== current.version)
+      return reject(ErrorCode.badVersion, `the config's version is ${toHex(current.version)}`);
+    const next = changedEnsemble(current, request, { version, standaloneEnabled });
+    if (typeof next === "string") return reject(ErrorCode.badArguments, next);
+    const text = Buffer.from(formatEnsemble(next));
+    if (text.length > leader.limits.frameBytesMax)
+      return reject(ErrorCode.badArguments, "the new config is longer than jute.maxbuffer");
+    if (this.#leader.hasQuorumOf(next)) return text;
+    return reject(
+      ErrorCode.newConfigNoQuorum,
+      "too few participants of the new config are synced with the leader: start the joining members first",
+    );
   }
 
   #mntrValues(): Readonly<Record<string, number>> {

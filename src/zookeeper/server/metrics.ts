@@ -141,13 +141,12 @@ export function memberFamilies(server: ClientServer, database: Database): readon
     ["readlatency", "Read latency from arrival to response, in ms", stats.readLatency],
     ["updatelatency", "Write latency for this member's clients from arrival to response, in ms", stats.updateLatency],
   ];
+  const quorumSize = (): number => Math.max(1, voters(server.config.ensemble).length);
   const options = { nowMs: () => host.clock.monotonicMs(), quantiles: ["0.5", "0.9", "0.99"] };
   return [
     ...GAUGES.flatMap(names),
-    single("gauge", "quorum_size", "Voting members of the ensemble", () => Math.max(1, voters(config.ensemble).length)),
-    single("gauge", "zookeeper_quorumsize", "Voting members of the ensemble", () =>
-      Math.max(1, voters(config.ensemble).length),
-    ),
+    single("gauge", "quorum_size", "Voting members of the ensemble", quorumSize),
+    single("gauge", "zookeeper_quorumsize", "Voting members of the ensemble", quorumSize),
     family("gauge", "odradek_member_state", "1 for the member's current state, otherwise 0", () =>
       MODES.map((state) => [labels({ state }), Number(server.role?.mode === state)]),
     ),

@@ -11,7 +11,7 @@ import type { Applied } from "../tree/apply.ts";
 import type { WriteRequest } from "../tree/operations.ts";
 import type { DataTree } from "../tree/tree.ts";
 import { describeBuckets } from "./expiry-queue.ts";
-import { Proposer } from "./proposer.ts";
+import { Proposer, type Reconfigure } from "./proposer.ts";
 import { Reaper } from "./reaper.ts";
 import { THIS_MEMBER, type CommitListener, type Committer, type Role } from "./role.ts";
 import type { SessionIds } from "./session-ids.ts";
@@ -41,6 +41,8 @@ export interface PrimaryOptions {
   /** The first new transaction gets `lastZxid` + 1. */
   readonly lastZxid: Zxid;
   readonly committer: Committer;
+  /** Undefined for a standalone member. */
+  readonly reconfigure?: Reconfigure;
   mntrValues(): Readonly<Record<string, number>>;
 }
 
@@ -73,7 +75,7 @@ export class Primary implements Role {
       policy,
       tracker: this.#tracker,
       requestBytesMax: juteLimits(config.juteMaxbuffer).frameBytesMax,
-      reconfigure: () => (config.reconfigEnabled ? ErrorCode.unimplemented : ErrorCode.reconfigDisabled),
+      reconfigure: config.reconfigEnabled ? (options.reconfigure ?? (() => ErrorCode.unimplemented)) : undefined,
     });
     this.#sessionTicker = new Ticker(host, config.tickTime, (now) => {
       for (const session of this.#tracker.expire(now)) this.#expire(session);

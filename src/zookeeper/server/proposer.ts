@@ -3,13 +3,16 @@ import { zxid, type Zxid } from "../protocol/ids.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import type { ReconfigRequest } from "../protocol/records.ts";
 import type { Transaction } from "../protocol/transactions.ts";
-import type { ErrorCode } from "../protocol/errors.ts";
+import { ErrorCode } from "../protocol/errors.ts";
 import type { AclPolicy } from "../tree/acl.ts";
 import { prepareRequest, type WriteRequest } from "../tree/operations.ts";
-import type { Origin, PrepareEnvironment, SessionAuthority } from "../tree/prepare.ts";
+import type { PrepareEnvironment, SessionAuthority } from "../tree/prepare.ts";
 import { PreparedState } from "../tree/prepared.ts";
 import type { DataTree } from "../tree/tree.ts";
 import type { SessionTracker } from "./session-tracker.ts";
+
+/** Returns the text of the requested config, whose version will be `zxid`. Undefined if reconfig is disabled. */
+export type Reconfigure = (request: ReconfigRequest, zxid: Zxid) => Buffer | ErrorCode;
 
 export interface ProposerOptions {
   readonly clock: Clock;
@@ -19,7 +22,7 @@ export interface ProposerOptions {
   readonly policy: AclPolicy;
   readonly tracker: SessionTracker;
   readonly requestBytesMax: number;
-  reconfigure(request: ReconfigRequest, origin: Origin, zxid: Zxid): Buffer | ErrorCode;
+  readonly reconfigure: Reconfigure | undefined;
 }
 
 /**
@@ -44,7 +47,11 @@ export class Proposer {
       policy: options.policy,
       owners: tree.options,
       requestBytesMax: options.requestBytesMax,
-      reconfigure: (request, origin, id) => options.reconfigure(request, origin, id),
+      reconfigure: (request, { sessionId, owner }, id) => {
+        if (options.reconfigure === undefined) return ErrorCode.reconfigDisabled;
+        const session = check(sessionId, owner);
+        return session === ErrorCode.ok ? options.reconfigure(request, id) : session;
+      },
       sessions: {
         check,
         checkGlobal: check,

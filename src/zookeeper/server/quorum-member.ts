@@ -1,16 +1,16 @@
 import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
 import { Backoff, Sleeper } from "../../host/wait.ts";
-import { assert, must } from "../../lib/assert.ts";
+import { assert } from "../../lib/assert.ts";
 import { BUILD } from "../../lib/build.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import type { Family } from "../../lib/metrics.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
-import { formatEnsemble, voters, type Member } from "../config/ensemble.ts";
+import { formatEnsemble, parseEnsemble, voters, type Ensemble } from "../config/ensemble.ts";
 import type { MemberConfig } from "../config/member-config.ts";
 import { juteLimits } from "../jute/limits.ts";
-import { zxid, type Zxid } from "../protocol/ids.ts";
-import { Elector } from "../quorum/election/elector.ts";
+import { counterOf, zxid, type Zxid } from "../protocol/ids.ts";
+import { Elector, type Elected } from "../quorum/election/elector.ts";
 import type { Vote } from "../quorum/election/notification.ts";
 import type { History } from "../quorum/zab/history.ts";
 import { withMemberSecurity, type MemberSecurity } from "../security/member-security.ts";
@@ -21,6 +21,7 @@ import { announceServing, NO_CLIENT_PORT } from "./client-port.ts";
 import { LeaderTerm } from "./leader-term.ts";
 import { LearnerTerm } from "./learner-term.ts";
 import { MemberData } from "./member-data.ts";
+import { Membership } from "./membership.ts";
 import { memberFamilies } from "./metrics.ts";
 import { QuorumMonitor } from "./quorum-monitor.ts";
 import { readOnlyDuring } from "./read-only-mode.ts";
@@ -44,6 +45,8 @@ export interface MemberStatus {
   /** The last zxid applied to the tree, and the last zxid that this process has made durable. */
   readonly applied: Zxid;
   readonly durable: Zxid;
+  /** The committed config. */
+  readonly ensemble: Ensemble;
 }
 
 /**
@@ -55,7 +58,7 @@ export class QuorumMember {
   /** For leading and following: its network secures the quorum port. */
   readonly #quorumHost: Host;
   readonly #config: MemberConfig;
-  readonly #self: Member;
+  readonly #membership: Membership;
   readonly #data: MemberData;
   readonly #history: History;
   readonly #server: ClientServer;
@@ -66,6 +69,8 @@ export class QuorumMember {
   readonly #tasks: TaskGroup;
   #term: LeaderTerm | LearnerTerm | undefined;
   #wantsSnapshot = false;
+  /** The leader that a reconfig designated at the end of the last term. */
+  #successor: number | undefined;
   /** In the current term. */
   #hasServed = false;
   readonly #backoff = new Backoff(BACKOFF_MS, BACKOFF_MS_MAX);
@@ -78,34 +83,39 @@ export class QuorumMember {
     data: MemberData,
     server: ClientServer,
     epochs: EpochFiles,
-    security: QuorumSecurity | undefined,
+    membership: Membership,
+    initialSecurity: QuorumSecurity | undefined,
   ) {
-    const { ensemble } = config;
+    const { self, current: ensemble, next } = membership;
+    const security = initialSecurity && withMemberHosts(initialSecurity, membership);
     this.#host = host;
     this.#sleeper = new Sleeper(host.timers);
     this.#quorumHost = security === undefined ? host : { ...host, net: new QuorumNetwork(host, security) };
     this.#config = config;
-    this.#self = must(config.self, "server.N entry for this member");
+    this.#membership = membership;
     this.#data = data;
     this.#history = { database: data.database, epochs };
     this.#server = server;
     this.#elector = new Elector({
       host,
-      id: this.#self.id,
+      id: self.id,
+      self,
       ensemble,
       listenOnAllAddresses: config.quorumListenOnAllIPs,
       connectTimeoutMs: config.cnxTimeout,
       handshakeTimeoutMs: config.tickTime * config.syncLimit,
       bindTries: config.electionPortBindRetry,
       secured: security && ((greeting) => new QuorumNetwork(host, security, greeting)),
+      onNewerConfig: membership.isDynamic ? (text) => this.#adoptConfig(text) : undefined,
     });
-    this.#monitor = new QuorumMonitor(host, {
-      self: this.#self,
-      ensemble,
-      silenceOf: (id) => this.#elector.silenceOf(id),
-    });
+    this.#elector.reconfigure(ensemble, next);
+    membership.onChange = () => {
+      this.#elector.reconfigure(membership.current, membership.next, membership.self);
+      server.reconfigure({ ensemble: membership.current, self: membership.self });
+    };
+    this.#monitor = new QuorumMonitor(host, { membership, silenceOf: (id) => this.#elector.silenceOf(id) });
     this.#noPort = new Condition(host, host.log, { lasting: true });
-    this.#sessionIds = new SessionIds(this.#self.id, host.clock.wallMs());
+    this.#sessionIds = new SessionIds(self.id, host.clock.wallMs());
     this.#tasks = new TaskGroup((error) => host.fail(error));
   }
 
@@ -131,6 +141,7 @@ export class QuorumMember {
         data,
         server,
         await EpochFiles.load(host.disk, snapshotDirectory, tree.lastZxid),
+        await Membership.open(host, config),
         security.quorum,
       );
       await member.#start();
@@ -154,6 +165,7 @@ export class QuorumMember {
       currentEpoch: epochs.current,
       applied: database.tree.lastZxid,
       durable: database.lastDurable,
+      ensemble: this.#membership.current,
     };
   }
 
@@ -169,7 +181,7 @@ export class QuorumMember {
 
   /** Why the member is not ready for clients; undefined if it is serving as part of a quorum. */
   get unready(): string | undefined {
-    if ((this.#config.clientAddress ?? this.#config.secureClientAddress) === undefined) return NO_CLIENT_PORT;
+    if ((this.#server.config.clientAddress ?? this.#config.secureClientAddress) === undefined) return NO_CLIENT_PORT;
     if (this.#server.role?.mode === "read-only") return "it has no quorum, and serves only read-only clients";
     return this.#server.role === undefined ? "it has no quorum, or is still syncing with the leader" : undefined;
   }
@@ -188,13 +200,14 @@ export class QuorumMember {
   }
 
   async #start(): Promise<void> {
+    await this.#membership.recoverFrom(this.#history.database.tree);
     this.#writeConfig();
     await this.#server.listen();
     await this.#elector.listen();
     this.#data.startAutopurge();
     this.#host.log.info("Started ensemble member", {
-      id: this.#self.id,
-      members: this.#config.ensemble.members.map(({ id }) => id),
+      id: this.#membership.self.id,
+      members: this.#membership.current.members.map(({ id }) => id),
       port: this.#server.port,
       build: BUILD.build,
     });
@@ -213,46 +226,69 @@ export class QuorumMember {
   }
 
   async #serveOneTerm(): Promise<void> {
-    const { database, epochs } = this.#history;
-    const { stats } = this.#server;
-    const { clock } = this.#host;
-    const startMs = clock.monotonicMs();
-    stats.elections += 1;
-    const election = this.#elector.elect({ lastZxid: database.tree.lastZxid, currentEpoch: epochs.current });
-    const { state, vote } = await readOnlyDuring(election, this.#server, database.tree, this.#sessionIds);
+    const { state, vote } = await this.#chooseLeader();
+    if (this.#membership.isDynamic) await this.#membership.settled();
     if (this.#closed) return;
-    stats.electionTimes.observe(clock.monotonicMs() - startMs);
     this.#monitor.elected(vote.leader);
     if (state === "leading") await this.#lead();
     else await this.#follow(vote);
     this.#term = undefined;
+    if (this.#membership.isDynamic) await this.#membership.recoverFrom(this.#history.database.tree);
+  }
+
+  async #chooseLeader(): Promise<Elected> {
+    const { database, epochs } = this.#history;
+    const candidacy = { lastZxid: database.tree.lastZxid, currentEpoch: epochs.current };
+    const successor = this.#successor;
+    this.#successor = undefined;
+    if (successor !== undefined) return this.#elector.designate(successor, candidacy);
+    const { stats } = this.#server;
+    const { clock } = this.#host;
+    const startMs = clock.monotonicMs();
+    stats.elections += 1;
+    const elected = await readOnlyDuring(this.#elector.elect(candidacy), this.#server, database.tree, this.#sessionIds);
+    stats.electionTimes.observe(clock.monotonicMs() - startMs);
+    return elected;
+  }
+
+  /** A peer's notification carries a config that was committed while this member was away. */
+  #adoptConfig(text: string): void {
+    const ensemble = parseEnsemble(text);
+    if (ensemble === undefined) return this.#host.log.warn("Ignoring an invalid config in an election notification");
+    const stored = this.#membership.change({ kind: "activateConfig", ensemble });
+    this.#tasks.run(() => stored);
   }
 
   async #lead(): Promise<void> {
-    const { ensemble, quorumListenOnAllIPs, snapshotSizeFactor, forceSnapshotSync, leaderMaxConcurrentSnapshots } =
-      this.#config;
+    const membership = this.#membership;
+    const { quorumListenOnAllIPs, snapshotSizeFactor, forceSnapshotSync, leaderMaxConcurrentSnapshots } = this.#config;
     const term = new LeaderTerm(this.#quorumHost, {
       server: this.#server,
       history: this.#history,
       leader: {
         ...this.#quorumOptions(),
-        ensemble,
+        ensemble: membership.current,
+        configs: membership.isDynamic ? membership : undefined,
         listenOnAllAddresses: quorumListenOnAllIPs,
         snapshotSizeFactor,
         forceSnapshotSync,
         maxConcurrentSnapshots: leaderMaxConcurrentSnapshots,
       },
+      membership,
+      standaloneEnabled: this.#config.standaloneEnabled,
       primary: { config: this.#config, shares: this.#shares, sessionIds: this.#sessionIds },
       established: (epoch) => this.#serving(epoch, "leader"),
     });
     this.#term = term;
     const reason = await term.run();
-    this.#host.log[this.#closed ? "info" : "warn"]("Stopped leading", { reason });
+    this.#successor = term.successor;
+    this.#host.log[this.#closed || term.successor !== undefined ? "info" : "warn"]("Stopped leading", { reason });
   }
 
   async #follow({ leader: leaderId, peerEpoch }: Vote): Promise<void> {
-    const { ensemble, globalOutstandingLimit } = this.#config;
-    const leader = ensemble.members.find(({ id }) => id === leaderId);
+    const { globalOutstandingLimit } = this.#config;
+    const { current: ensemble, isDynamic, members } = this.#membership;
+    const leader = members.find(({ id }) => id === leaderId);
     if (leader === undefined) {
       this.#host.log.warn("Elected leader has no server.N entry in this member's config", { leader: leaderId });
       return;
@@ -263,7 +299,9 @@ export class QuorumMember {
       learner: {
         ...this.#quorumOptions(),
         leader: { host: leader.host, port: leader.quorumPort },
-        configVersion: ensemble.version,
+        // A config that was never changed counts as version 0, or a leader without reconfig would refuse this member.
+        configVersion: isDynamic && counterOf(zxid(ensemble.version)) === 0 ? 0 : ensemble.version,
+        reconfig: isDynamic ? { configs: this.#membership, ensemble, leader: leaderId } : undefined,
         wantsSnapshot: this.#wantsSnapshot,
         leaderEpoch: peerEpoch,
       },
@@ -276,8 +314,10 @@ export class QuorumMember {
     });
     this.#term = term;
     this.#hasServed = false;
-    const { failure, reason } = await term.run();
-    this.#host.log[this.#closed ? "info" : "warn"]("Stopped following the leader", { leader: leaderId, reason });
+    const { failure, reason, successor } = await term.run();
+    const level = this.#closed || failure === "superseded" ? "info" : "warn";
+    this.#host.log[level]("Stopped following the leader", { leader: leaderId, reason });
+    this.#successor = successor;
     if (failure === "diverged") this.#wantsSnapshot = true;
     if (failure === "reconfigured") throw new OperationalError("ZK_RECONFIGURED", reason);
     if (!this.#hasServed) await this.#sleeper.sleep(this.#backoff.next());
@@ -286,7 +326,7 @@ export class QuorumMember {
   #quorumOptions() {
     const { tickTime, initLimit, syncLimit, juteMaxbuffer, juteMaxbufferExtrasize } = this.#config;
     return {
-      self: this.#self,
+      self: this.#membership.self,
       tickMs: tickTime,
       initLimit,
       syncLimit,
@@ -296,7 +336,7 @@ export class QuorumMember {
 
   /** How many members share globalOutstandingLimit. Source: LeaderZooKeeperServer, FollowerZooKeeperServer. */
   get #shares(): number {
-    return Math.max(1, voters(this.#config.ensemble).length - 1);
+    return Math.max(1, voters(this.#membership.current).length - 1);
   }
 
   #serving(epoch: number, mode: string): void {
@@ -310,11 +350,22 @@ export class QuorumMember {
 
   /** Each member writes its own config to /zookeeper/config locally. Source: ZKDatabase.initConfigInZKDatabase. */
   #writeConfig(): void {
-    const { ensemble } = this.#config;
+    const ensemble = this.#membership.current;
     this.#history.database.tree.setConfig(
       Buffer.from(formatEnsemble(ensemble)),
       zxid(ensemble.version),
       this.#host.clock.wallMs(),
     );
   }
+}
+
+/** A peer's certificate may be for the host of any member, as of the time of its connection. */
+function withMemberHosts(security: QuorumSecurity, membership: Membership): QuorumSecurity {
+  const tls = security.tls && {
+    ...security.tls,
+    get memberHosts() {
+      return membership.members.map(({ host }) => host);
+    },
+  };
+  return { ...security, tls };
 }

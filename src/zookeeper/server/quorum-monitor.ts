@@ -1,11 +1,11 @@
 import { Condition, type ConditionReport } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
 import { formatAddress } from "../../lib/address.ts";
-import { voters, type Ensemble, type Member } from "../config/ensemble.ts";
+import { voters } from "../config/ensemble.ts";
+import type { Membership } from "./membership.ts";
 
 export interface QuorumMonitorOptions {
-  readonly self: Member;
-  readonly ensemble: Ensemble;
+  readonly membership: Pick<Membership, "self" | "current" | "next">;
   /** Why this election has not heard from a member; undefined if it has. */
   silenceOf(id: number): string | undefined;
 }
@@ -44,7 +44,7 @@ export class QuorumMonitor {
   }
 
   #describe(): ConditionReport {
-    const { self, ensemble } = this.#options;
+    const { self, current: ensemble } = this.#options.membership;
     const leader = ensemble.members.find(({ id }) => id === this.#leader);
     if (leader === undefined) return this.#noQuorum();
     const address = formatAddress({ host: leader.host, port: leader.quorumPort });
@@ -63,13 +63,15 @@ export class QuorumMonitor {
   }
 
   #noQuorum(): ConditionReport {
-    const { self, ensemble } = this.#options;
-    const voting = voters(ensemble);
-    const missing = voting.flatMap((member) => {
+    const { self, current, next } = this.#options.membership;
+    const voting = voters(current);
+    const joining = (next === undefined ? [] : voters(next)).filter(({ id }) => !voting.some((one) => one.id === id));
+    const missing = [...voting, ...joining].flatMap((member) => {
       const silence = member.id === self.id ? undefined : this.#options.silenceOf(member.id);
       return silence === undefined ? [] : [{ ...member, silence }];
     });
-    const needed = `${Math.floor(voting.length / 2) + 1} of ${voting.length} voting members are needed`;
+    const pending = next === undefined ? "" : ", and a quorum of the config that a pending reconfig proposes";
+    const needed = `${Math.floor(voting.length / 2) + 1} of ${voting.length} voting members are needed${pending}`;
     if (missing.length === 0)
       return {
         message: "No quorum",

@@ -3,9 +3,10 @@ import type { Logger } from "../../host/log.ts";
 import type { Connection, Listener, ListenOptions } from "../../host/net.ts";
 import { listenWithRetry } from "../../host/listen-with-retry.ts";
 import { RequestBudget } from "../../host/request-budget.ts";
-import { formatAddress } from "../../lib/address.ts";
+import { formatAddress, sameAddress, type Address } from "../../lib/address.ts";
 import { must } from "../../lib/assert.ts";
-import { isOperational } from "../../lib/error.ts";
+import { isOperational, toError } from "../../lib/error.ts";
+import { Slots } from "../../lib/slots.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import { juteLimits } from "../jute/limits.ts";
 import { INVALID_SESSION, isPasswordOf, sessionPassword, type ConnectRequest } from "../protocol/connect.ts";
@@ -49,7 +50,8 @@ interface Serving {
  * Sources: NIOServerCnxnFactory, ZooKeeperServer.
  */
 export class ClientServer implements ConnectionListener, ServerView, TreeListener {
-  readonly config: ServerConfig;
+  /** Replaced by `reconfigure`. */
+  config: ServerConfig;
   readonly host: Host;
   readonly policy: AclPolicy;
   readonly stats = new ServerStats();
@@ -70,7 +72,10 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   readonly #security: MemberSecurity;
   readonly #authenticator: Authenticator;
   readonly #handshakes: Handshakes;
-  readonly #listeners: Listener[] = [];
+  #listener: Listener | undefined;
+  #secureListener: Listener | undefined;
+  /** Serializes moves of the client port with each other and with `close`. */
+  readonly #rebinding = new Slots(1);
   #serving: Serving | undefined;
   #lastConnectionId = 0;
   #quotaWarnedAt = -Infinity;
@@ -97,7 +102,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
 
   /** The client port, or else the secure one; undefined before `listen`. */
   get port(): number | undefined {
-    return this.#listeners[0]?.port;
+    return (this.#listener ?? this.#secureListener)?.port;
   }
 
   get role(): Role | undefined {
@@ -119,20 +124,52 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
 
   /** Opens the configured client ports. Rejects with bind errors such as EADDRINUSE. */
   async listen(): Promise<void> {
-    const { clientAddress, secureClientAddress, clientPortUnification } = this.config;
-    const open = async (address: ListenOptions, accept: (socket: Connection) => void): Promise<void> => {
-      const listener = await listenWithRetry(this.host, address, accept);
-      this.#listeners.push(listener);
-      // Scripts and test fixtures wait for Apache's words, which it logs before it has a quorum.
-      const status = `binding to port ${address.host ?? "0.0.0.0/0.0.0.0"}:${listener.port}`;
-      this.#log.info("Opened the client port", { port: listener.port, status });
-      if (this.#listeners.length === 1) this.#idleTicker.start();
-    };
-    if (clientAddress !== undefined)
-      await open(clientAddress, (socket) =>
-        clientPortUnification ? this.#acceptTls(socket, true) : this.#accept(socket),
-      );
-    if (secureClientAddress !== undefined) await open(secureClientAddress, (socket) => this.#acceptTls(socket, false));
+    const { clientAddress, secureClientAddress } = this.config;
+    if (clientAddress !== undefined) await this.#openClientPort(clientAddress);
+    if (secureClientAddress !== undefined)
+      this.#secureListener = await this.#open(secureClientAddress, (socket) => this.#acceptTls(socket, false));
+    this.#idleTicker.start();
+  }
+
+  /** Takes on a new ensemble config. If the client address changes, open connections stay. */
+  reconfigure({ ensemble, self }: Pick<ServerConfig, "ensemble" | "self">): void {
+    const before = this.config.clientAddress;
+    const clientAddress = self?.clientAddress ?? before;
+    this.config = { ...this.config, ensemble, self, clientAddress };
+    if (clientAddress === undefined || (before !== undefined && sameAddress(before, clientAddress))) return;
+    this.#tasks.run(() => this.#rebinding.run(() => this.#moveClientPort(clientAddress, before)));
+  }
+
+  /** The two addresses may overlap, so the old one is closed first. */
+  async #moveClientPort(to: Address, from: Address | undefined): Promise<void> {
+    await this.#listener?.close();
+    this.#listener = undefined;
+    for (const address of from === undefined ? [to] : [to, from]) {
+      try {
+        return await this.#openClientPort(address, (host, ...rest) => host.net.listen(...rest));
+      } catch (error) {
+        if (!isOperational(error)) throw error;
+        this.#log.error("Failed to open the client port after a reconfig", {
+          address: formatAddress(address),
+          reason: toError(error).message,
+          action: "Correct this member's client address with another reconfig, or free the port and restart it",
+        });
+      }
+    }
+  }
+
+  async #openClientPort(address: Address, bind = listenWithRetry): Promise<void> {
+    const accept = (socket: Connection): void =>
+      this.config.clientPortUnification ? this.#acceptTls(socket, true) : this.#accept(socket);
+    this.#listener = await this.#open(address, accept, bind);
+  }
+
+  async #open(address: ListenOptions, accept: (socket: Connection) => void, bind = listenWithRetry): Promise<Listener> {
+    const listener = await bind(this.host, address, accept);
+    // Scripts and test fixtures wait for Apache's words, which it logs before it has a quorum.
+    const status = `binding to port ${address.host ?? "0.0.0.0/0.0.0.0"}:${listener.port}`;
+    this.#log.info("Opened the client port", { port: listener.port, status });
+    return listener;
   }
 
   /** Starts accepting sessions in the given role. */
@@ -160,9 +197,12 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   }
 
   async close(): Promise<void> {
-    this.#idleTicker.stop();
     closeMemberSecurity(this.#security);
-    for (const listener of this.#listeners) await listener.close();
+    await this.#rebinding.run(async () => {
+      this.#idleTicker.stop();
+      await this.#listener?.close();
+      await this.#secureListener?.close();
+    });
     this.#handshakes.close();
     this.stopServing();
     for (const connection of Array.from(this.#connections.values())) connection.end();

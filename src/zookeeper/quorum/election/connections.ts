@@ -4,7 +4,7 @@ import type { Host } from "../../../host/host.ts";
 import type { Connection, Listener, Network } from "../../../host/net.ts";
 import { listenWithRetry } from "../../../host/listen-with-retry.ts";
 import { Sleeper } from "../../../host/wait.ts";
-import type { Address } from "../../../lib/address.ts";
+import { formatAddress, type Address } from "../../../lib/address.ts";
 import { isOperational, toError } from "../../../lib/error.ts";
 import { FrameDecoder } from "../../../lib/frames.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
@@ -29,6 +29,8 @@ export interface ConnectionsOptions {
   readonly listenHost: string | undefined;
   /** Called for each dial. Returns undefined if the id is not a member. */
   readonly addressOf: (id: number) => Address | undefined;
+  /** Tried if `addressOf` fails: the peer may already have activated a config that is still pending here. */
+  readonly nextAddressOf?: (id: number) => Address | undefined;
   readonly connectTimeoutMs: number;
   /** How long an inbound connection may take to send its initial message. */
   readonly handshakeTimeoutMs: number;
@@ -188,15 +190,19 @@ export class Connections {
     }
     peer.dialling = true;
     this.#dials.run(async () => {
-      const { host, connectTimeoutMs } = this.#options;
+      const { host, connectTimeoutMs, nextAddressOf } = this.#options;
+      const next = nextAddressOf?.(peer.id) ?? address;
       let connection: Connection | undefined;
-      try {
-        connection = await host.net.connect({ ...address, timeoutMs: connectTimeoutMs });
-        peer.failure = undefined;
-      } catch (error) {
-        if (!isOperational(error)) throw error;
-        peer.failure = toError(error).message;
-        host.log.debug("Failed to connect to a peer's election port", { peer: peer.id, reason: peer.failure });
+      for (const at of formatAddress(next) === formatAddress(address) ? [address] : [address, next]) {
+        try {
+          connection = await host.net.connect({ ...at, timeoutMs: connectTimeoutMs });
+          peer.failure = undefined;
+          break;
+        } catch (error) {
+          if (!isOperational(error)) throw error;
+          peer.failure = toError(error).message;
+          host.log.debug("Failed to connect to a peer's election port", { peer: peer.id, reason: peer.failure });
+        }
       }
       peer.dialling = false;
       if (connection !== undefined) this.#dialled(peer, connection);

@@ -320,11 +320,20 @@ describe("the electorate", () => {
       electorate: electorateOf(ensembleOf([1, 2, 3]), ensembleOf([3, 4, 5], { version: 9 })),
     });
     expect(member.start().filter((line) => line.includes("←")).length).toBe(4);
-    member.hear(2, "looking", voteFor(5));
-    member.hear(3, "looking", voteFor(5));
+    member.hear(2, "looking", voteFor(3));
+    member.hear(3, "looking", voteFor(3));
     expect(member.pass(200).join()).not.toContain("decided");
-    member.hear(5, "looking", voteFor(5));
-    expect(member.pass(200).join()).toContain("decided following 5/10");
+    member.hear(5, "looking", voteFor(3));
+    expect(member.pass(200).join()).toContain("decided following 3/10");
+  });
+
+  test("makes a joining member adopt a current voter, however long its own history", () => {
+    const member = new Script(5, {
+      electorate: electorateOf(ensembleOf([1, 2, 3]), ensembleOf([3, 4, 5], { version: 9 })),
+    });
+    member.start({ lastZxid: 99, currentEpoch: 1 });
+    expect(member.hear(4, "looking", voteFor(4, 1, 50))).toEqual([]);
+    expect(member.hear(3, "looking", voteFor(3))).toContain("3← looking 3/10 r1 e1");
   });
 
   test("never elects a voter with weight 0 in a hierarchical quorum", () => {

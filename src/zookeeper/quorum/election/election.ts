@@ -14,6 +14,10 @@ import { beats, NO_VOTE, type Notification, type PeerState, type Vote } from "./
  * There are two deviations from 3.5.9. First, a non-voter gets a response only if it is LOOKING. 3.5.9 always responds,
  * so an observer that is not looking and a voter that is can exchange notifications forever. Second, a unanimous vote
  * is decided at once, since nobody is left to send a better one. 3.5.9 still waits.
+ *
+ * Two more apply while a reconfiguration is pending. A member that is not a voter of the current configuration adopts
+ * any vote, even if its own history is longer: until the next one is activated, every commit is on a current quorum.
+ * And a current quorum suffices to join an elected leader, which may have discarded the next configuration.
  */
 
 /** How long to wait for a better vote once a quorum agrees. */
@@ -48,7 +52,7 @@ interface OutOfElectionVote {
 export class Election {
   readonly effects: ElectionEffect[] = [];
   readonly #id: number;
-  readonly #role: "participant" | "observer";
+  #role: "participant" | "observer";
   #electorate: Electorate;
   #state: PeerState = "looking";
   #round = 0;
@@ -96,9 +100,9 @@ export class Election {
     this.#current ??= { leader: this.#id, zxid: lastZxid, round: -1, peerEpoch: currentEpoch };
     this.#state = "looking";
     this.#round++;
-    const votes = this.#role === "participant";
+    const votes = this.#electorate.currentVoters.has(this.#id);
     this.#initial = {
-      leader: this.#electorate.voters.has(this.#id) ? this.#id : NO_VOTE,
+      leader: votes ? this.#id : NO_VOTE,
       zxid: votes ? lastZxid : NO_VOTE,
       round: this.#round,
       peerEpoch: votes ? currentEpoch : NO_VOTE,
@@ -155,8 +159,15 @@ export class Election {
   }
 
   /** Switches to a new configuration. If a round is in progress, the caller must call `start` again. */
-  reconfigure(electorate: Electorate): void {
+  reconfigure(electorate: Electorate, role = this.#role): void {
     this.#electorate = electorate;
+    this.#role = role;
+  }
+
+  /** Takes the leader that a reconfiguration has designated as elected. Source: QuorumPeer.updateVote. */
+  designate(leader: number, { lastZxid, currentEpoch }: Candidacy): void {
+    this.effects.length = 0;
+    this.#decide({ leader, zxid: lastZxid, round: -1, peerEpoch: currentEpoch });
   }
 
   #handle(now: number, from: number, notification: Notification): void {
@@ -246,7 +257,7 @@ export class Election {
       )
         this.#agreeing.add(id);
     }
-    return this.#electorate.isQuorum(this.#agreeing);
+    return this.#electorate.isCurrentQuorum(this.#agreeing);
   }
 
   #beats(vote: Vote, other: Vote): boolean {

@@ -3,7 +3,8 @@ import type { Host } from "../../../host/host.ts";
 import type { Address } from "../../../lib/address.ts";
 import { assert, must } from "../../../lib/assert.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import { formatEnsemble, type Ensemble } from "../../config/ensemble.ts";
+import { TaskGroup } from "../../../lib/task-group.ts";
+import { formatEnsemble, type Ensemble, type Member } from "../../config/ensemble.ts";
 import { Connections, type ConnectionsOptions } from "./connections.ts";
 import { Election, type Candidacy, type DecidedState } from "./election.ts";
 import { electorateOf } from "./electorate.ts";
@@ -11,8 +12,9 @@ import { decodeNotification, encodeNotification, type PeerState, type Vote } fro
 
 export interface ElectorOptions {
   readonly host: Pick<Host, "clock" | "net" | "timers" | "log" | "fail">;
-  /** A member of `ensemble`. */
   readonly id: number;
+  /** Defaults to the member of `ensemble` with that id. */
+  readonly self?: Member;
   readonly ensemble: Ensemble;
   /** The config key quorumListenOnAllIPs. */
   readonly listenOnAllAddresses: boolean;
@@ -23,8 +25,8 @@ export interface ElectorOptions {
   /** The config key electionPortBindRetry. */
   readonly bindTries: number;
   readonly secured?: ConnectionsOptions["secured"];
-  /** Called during an election when a peer sends a config with a higher version, as text for `readEnsemble`. */
-  readonly onNewerConfig?: (text: string) => void;
+  /** Called during an election when a peer sends a config with a higher version, as text for `parseEnsemble`. */
+  readonly onNewerConfig?: ((text: string) => void) | undefined;
 }
 
 export interface Elected {
@@ -46,9 +48,12 @@ interface Looking {
 export class Elector {
   readonly #options: ElectorOptions;
   readonly #election: Election;
-  readonly #connections: Connections;
+  readonly #tasks: TaskGroup;
+  #connections: Connections;
+  #self: Member;
   #ensemble: Ensemble;
   #addresses: ReadonlyMap<number, Address>;
+  #nextAddresses: ReadonlyMap<number, Address> | undefined;
   #config: Buffer;
   readonly #alarm: Alarm;
   /** The members that have sent a notification since the election began. */
@@ -59,10 +64,12 @@ export class Elector {
   constructor(options: ElectorOptions) {
     this.#options = options;
     const { host, id, ensemble } = options;
-    const self = must(
-      ensemble.members.find((member) => member.id === id),
-      `member ${id} of the ensemble`,
-    );
+    this.#self =
+      options.self ??
+      must(
+        ensemble.members.find((member) => member.id === id),
+        `member ${id} of the ensemble`,
+      );
     this.#ensemble = ensemble;
     this.#addresses = addressesOf(ensemble);
     this.#config = Buffer.from(formatEnsemble(ensemble));
@@ -70,19 +77,9 @@ export class Elector {
       this.#election.timer(host.clock.monotonicMs(), this.#connections.delivered);
       this.#perform();
     });
-    this.#election = new Election({ id, role: self.role, electorate: electorateOf(ensemble) });
-    this.#connections = new Connections({
-      host,
-      id,
-      address: { host: self.host, port: self.electionPort },
-      listenHost: options.listenOnAllAddresses ? undefined : self.host,
-      addressOf: (peer) => this.#addresses.get(peer),
-      connectTimeoutMs: options.connectTimeoutMs,
-      handshakeTimeoutMs: options.handshakeTimeoutMs,
-      bindTries: options.bindTries,
-      secured: options.secured,
-      onMessage: (from, message) => this.#received(from, message),
-    });
+    this.#tasks = new TaskGroup((error) => host.fail(error));
+    this.#election = new Election({ id, role: this.#self.role, electorate: electorateOf(ensemble) });
+    this.#connections = this.#newConnections(options.bindTries);
   }
 
   get state(): PeerState {
@@ -127,12 +124,29 @@ export class Elector {
     this.#election.synced(epoch);
   }
 
-  /** Sets the committed config and any proposed one (`next`). An election in progress starts a new round. */
-  reconfigure(ensemble: Ensemble, next?: Ensemble): void {
+  /** Skips the election, because a reconfiguration has designated the leader. */
+  designate(leader: number, candidacy: Candidacy): Elected {
+    assert(this.#looking === undefined, "a leader is designated between elections");
+    this.#election.designate(leader, candidacy);
+    const [effect] = this.#election.effects;
+    assert(effect?.kind === "decided", "a designated leader is decided at once");
+    this.#options.host.log.info("Leader designated by a reconfig", { state: effect.state, leader });
+    return effect;
+  }
+
+  /**
+   * Sets the committed config, any proposed one (`next`), and this member's own role and address. An election in
+   * progress starts a new round.
+   */
+  reconfigure(ensemble: Ensemble, next?: Ensemble, self = this.#self): void {
+    const moved = self.host !== this.#self.host || self.electionPort !== this.#self.electionPort;
+    this.#self = self;
     this.#ensemble = ensemble;
-    this.#addresses = new Map([...(next === undefined ? [] : addressesOf(next)), ...addressesOf(ensemble)]);
+    this.#nextAddresses = next && addressesOf(next);
+    this.#addresses = new Map([...(this.#nextAddresses ?? []), ...addressesOf(ensemble)]);
     this.#config = Buffer.from(formatEnsemble(ensemble));
-    this.#election.reconfigure(electorateOf(ensemble, next));
+    this.#election.reconfigure(electorateOf(ensemble, next), self.role);
+    if (moved && !this.#closed) this.#rebind();
     if (this.#looking !== undefined) this.#begin(this.#looking.candidacy);
   }
 
@@ -142,6 +156,36 @@ export class Elector {
     this.#looking?.reject(closedError());
     this.#looking = undefined;
     await this.#connections.close();
+    await this.#tasks.settled();
+  }
+
+  #newConnections(bindTries: number): Connections {
+    const { host, id, listenOnAllAddresses, connectTimeoutMs, handshakeTimeoutMs, secured } = this.#options;
+    return new Connections({
+      host,
+      id,
+      address: { host: this.#self.host, port: this.#self.electionPort },
+      listenHost: listenOnAllAddresses ? undefined : this.#self.host,
+      addressOf: (peer) => this.#addresses.get(peer),
+      nextAddressOf: (peer) => this.#nextAddresses?.get(peer),
+      connectTimeoutMs,
+      handshakeTimeoutMs,
+      bindTries,
+      secured,
+      onMessage: (from, message) => this.#received(from, message),
+    });
+  }
+
+  /** Retries without limit: a port that is in use must not stop a member that is serving. */
+  #rebind(): void {
+    const closed = this.#connections.close();
+    const connections = this.#newConnections(0);
+    this.#connections = connections;
+    this.#tasks.run(async () => {
+      await closed;
+      await connections.listen();
+      connections.connectAll();
+    });
   }
 
   #begin(candidacy: Candidacy): void {

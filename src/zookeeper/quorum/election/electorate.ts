@@ -4,9 +4,12 @@ import { isQuorum, voters, type Ensemble } from "../../config/ensemble.ts";
 export interface Electorate {
   /** Ids of the voters of either configuration. */
   readonly voters: ReadonlySet<number>;
+  /** Ids of the voters of the current configuration. */
+  readonly currentVoters: ReadonlySet<number>;
   /** Whether these are a quorum of each configuration. */
   isQuorum(ids: ReadonlySet<number>): boolean;
-  /** False for a voter with weight 0. */
+  isCurrentQuorum(ids: ReadonlySet<number>): boolean;
+  /** False for a voter with weight 0, and for one that only the next configuration has. */
   mayLead(id: number): boolean;
 }
 
@@ -16,11 +19,14 @@ export interface Electorate {
  */
 export function electorateOf(current: Ensemble, next?: Ensemble): Electorate {
   const newer = next !== undefined && next.version > current.version ? next : undefined;
+  const currentVoters = new Set(voters(current).map(({ id }) => id));
   return {
+    currentVoters,
     voters: new Set(
       [current, ...(next === undefined ? [] : [next])].flatMap((ensemble) => voters(ensemble).map(({ id }) => id)),
     ),
     isQuorum: (ids) => isQuorum(current, ids) && (newer === undefined || isQuorum(newer, ids)),
-    mayLead: (id) => current.groups?.weights.get(id) !== 0,
+    isCurrentQuorum: (ids) => isQuorum(current, ids),
+    mayLead: (id) => currentVoters.has(id) && current.groups?.weights.get(id) !== 0,
   };
 }

@@ -1,8 +1,11 @@
 import { assert, assertNever, must } from "../../../lib/assert.ts";
-import { isQuorum, voters, type Ensemble } from "../../config/ensemble.ts";
+import { formatEnsemble, isQuorum, type Ensemble } from "../../config/ensemble.ts";
 import { COUNTER_MAX, counterOf, epochOf, makeZxid, toHex, type SessionId, type Zxid } from "../../protocol/ids.ts";
+import { OpCode } from "../../protocol/op-codes.ts";
 import type { Transaction } from "../../protocol/transactions.ts";
+import { electorateOf, type Electorate } from "../election/electorate.ts";
 import type { ForwardedRequest, LeaderPacket, LearnerPacket, Touch } from "./packets.ts";
+import { ensembleIn, staysLeader, type ConfigEffect } from "./reconfig.ts";
 
 /** Identifies one learner connection. Ids are never reused. */
 export type LearnerId = number;
@@ -20,6 +23,8 @@ export interface LeaderOptions {
   readonly lastZxid: Zxid;
   /** The ensemble config as text, sent in NEWLEADER. */
   readonly config: string;
+  /** Undefined unless reconfig is enabled. `next` is a config that an earlier leader proposed, and this one completes. */
+  readonly reconfig?: { readonly next: Ensemble | undefined } | undefined;
 }
 
 export type LeaderInput =
@@ -48,6 +53,7 @@ export type LeaderInput =
 
 /** Effects must be performed in order. Their results are fed back as inputs afterwards. */
 export type LeaderEffect =
+  | ConfigEffect
   | { readonly kind: "persistAcceptedEpoch"; readonly epoch: number }
   | { readonly kind: "persistCurrentEpoch"; readonly epoch: number }
   | { readonly kind: "send"; readonly learner: LearnerId; readonly packet: LeaderPacket }
@@ -79,16 +85,20 @@ export type LeaderEffect =
     }
   /** Propose a forwarded request, or feed it back as a "sync" input, in the order of these effects. */
   | { readonly kind: "request"; readonly learner: LearnerId; readonly request: ForwardedRequest }
-  /** Always the final effect. Start an election once the epochs are written and the log is durable and applied. */
-  | { readonly kind: "stepDown"; readonly reason: string }
+  /**
+   * Always the final effect. Once the epochs are written and the log is durable and applied, follow `successor` or, if
+   * there is none, start an election.
+   */
+  | { readonly kind: "stepDown"; readonly reason: string; readonly successor?: number | undefined }
   /** Replaces the previous timer. */
   | { readonly kind: "setTimer"; readonly at: number };
 
 /**
  * epoch: collecting FOLLOWERINFO to choose the new epoch. ackEpoch: collecting ACKEPOCH to check that no follower is
- * ahead. sync: waiting for a quorum to acknowledge NEWLEADER.
+ * ahead. sync: waiting for a quorum to acknowledge NEWLEADER. handOver: a new config has ended this term, and the
+ * learners get time to receive it.
  */
-type Phase = "epoch" | "ackEpoch" | "sync" | "serving" | "stopped";
+type Phase = "epoch" | "ackEpoch" | "sync" | "serving" | "handOver" | "stopped";
 
 interface Learner {
   readonly id: LearnerId;
@@ -110,6 +120,8 @@ interface Learner {
 interface Proposal {
   readonly transaction: Transaction;
   readonly packet: LeaderPacket;
+  /** As of the time of the proposal. */
+  readonly electorate: Electorate;
 }
 
 interface WaitingSync {
@@ -125,10 +137,12 @@ interface WaitingSync {
  * committed ≤ what a quorum has acknowledged ≤ lastProposed. Acknowledgements count by connection, and only after
  * the learner has acknowledged NEWLEADER there: one that comes back may be told to forget what it once acknowledged,
  * and until its current epoch is this one, what it has would not win an election.
+ *
+ * A reconfig, and whatever is proposed before it commits, needs a quorum of both the old and the new config. So does a
+ * new leader that finds one pending.
  */
 export class LeaderCore {
   readonly #options: LeaderOptions;
-  readonly #voters: ReadonlySet<number>;
   readonly #learners = new Map<LearnerId, Learner>();
   #effects: LeaderEffect[] = [];
   #phase: Phase = "epoch";
@@ -147,10 +161,19 @@ export class LeaderCore {
   #outstanding: Proposal[] = [];
   #syncs: WaitingSync[] = [];
   #halfTicks = 0;
+  #ensemble: Ensemble;
+  #next: Ensemble | undefined;
+  #electorate: Electorate;
+  /** Sent in NEWLEADER. Never a config that is an outstanding proposal: Apache learners would activate it at once. */
+  #config: string;
+  #successor: number | undefined;
 
   constructor(options: LeaderOptions) {
     this.#options = options;
-    this.#voters = new Set(voters(options.ensemble).map((member) => member.id));
+    this.#ensemble = options.ensemble;
+    this.#electorate = electorateOf(options.ensemble);
+    this.#config = options.config;
+    if (options.reconfig?.next !== undefined) this.#inherit(options.reconfig.next);
     this.#lastProposed = options.lastZxid;
     this.#committed = options.lastZxid;
     this.#durable = options.lastZxid;
@@ -179,9 +202,16 @@ export class LeaderCore {
     return this.#outstanding.map((proposal) => proposal.transaction);
   }
 
+  /** Whether this leader and its synced followers are a quorum of `ensemble`. Source: Leader.isQuorumSynced. */
+  hasQuorumOf(ensemble: Ensemble): boolean {
+    const followers = [...this.#learners.values()].filter(({ stage, observer }) => stage === "following" && !observer);
+    return isQuorum(ensemble, new Set([this.#options.id, ...followers.flatMap(({ serverId }) => serverId ?? [])]));
+  }
+
   /** The caller owns the returned array. */
   step(input: LeaderInput, now: number): readonly LeaderEffect[] {
-    if (this.#phase !== "stopped") this.#handle(input, now);
+    if (this.#phase === "handOver") this.#awaitLearners(input, now);
+    else if (this.#phase !== "stopped") this.#handle(input, now);
     const effects = this.#effects;
     this.#effects = [];
     return effects;
@@ -226,7 +256,7 @@ export class LeaderCore {
       case "durable":
         if (input.zxid <= this.#durable) return;
         this.#durable = input.zxid;
-        return this.#tryToCommit();
+        return this.#tryToCommit(now);
       case "propose":
         return this.#propose(input.transaction, now);
       case "sync":
@@ -287,18 +317,18 @@ export class LeaderCore {
     for (const learner of this.#learners.values()) this.#effects.push({ kind: "close", learner: learner.id, reason });
     this.#learners.clear();
     this.#phase = "stopped";
-    this.#effects.push({ kind: "stepDown", reason });
+    this.#effects.push({ kind: "stepDown", reason, successor: this.#successor });
   }
 
   /** The learner's server id if it is a voter, otherwise undefined. */
-  #voterOf(learner: Learner): number | undefined {
-    return learner.observer || learner.serverId === undefined || !this.#voters.has(learner.serverId)
-      ? undefined
-      : learner.serverId;
+  #voterOf({ serverId, observer }: Learner, { voters, currentVoters } = this.#electorate): number | undefined {
+    if (serverId === undefined || !voters.has(serverId)) return undefined;
+    // An observer that the pending config promotes has the history too, though it receives no proposals.
+    return !observer || (this.#phase === "sync" && !currentVoters.has(serverId)) ? serverId : undefined;
   }
 
   #isQuorum(ids: ReadonlySet<number>): boolean {
-    return isQuorum(this.#options.ensemble, ids);
+    return this.#electorate.isQuorum(ids);
   }
 
   /** Until the leader is established a synced learner has nothing to send, so initLimit still applies to it. */
@@ -342,7 +372,7 @@ export class LeaderCore {
   }
 
   #learnerInfo(learner: Learner, info: LearnerPacket & { readonly kind: "info" }, now: number): void {
-    if (info.configVersion > this.#options.ensemble.version)
+    if (info.configVersion > this.#ensemble.version)
       return this.#close(learner, "the learner has a newer ensemble config than this leader");
     const { serverId } = info;
     for (const other of this.#learners.values()) {
@@ -370,7 +400,7 @@ export class LeaderCore {
   }
 
   #fixEpoch(now: number): void {
-    if (this.#epochIsFixed || !this.#isQuorum(this.#connectingFollowers)) return;
+    if (this.#epochIsFixed || !this.#electorate.isCurrentQuorum(this.#connectingFollowers)) return;
     this.#epochIsFixed = true;
     this.#phaseDeadline = now + this.#initMs;
     this.#effects.push({ kind: "persistAcceptedEpoch", epoch: this.#epoch });
@@ -379,6 +409,9 @@ export class LeaderCore {
   #epochAccepted(now: number): void {
     assert(this.#epochIsFixed && !this.#epochIsAccepted, "acceptedEpochPersisted must follow persistAcceptedEpoch");
     this.#epochIsAccepted = true;
+    // The first config gets a version, so that it takes precedence over the initial config of a member that joins.
+    if (this.#options.reconfig !== undefined && this.#ensemble.version === 0 && this.#next === undefined)
+      this.#inherit({ ...this.#ensemble, version: makeZxid(this.#epoch, 0) });
     this.#enter("ackEpoch", now);
     for (const learner of this.#learners.values()) {
       if (learner.stage === "introduced") this.#sendLeaderInfo(learner);
@@ -397,6 +430,8 @@ export class LeaderCore {
     learner.lastZxid = lastZxid;
     if (this.#phase !== "ackEpoch") return this.#synchronize(learner, now);
     if (currentEpoch === undefined) return;
+    // A member that is only joining may be ahead, with uncommitted proposals. It is needed for the new quorum.
+    if (this.#next !== undefined && !this.#electorate.currentVoters.has(learner.serverId ?? -1)) return;
     const own = this.#options;
     if (currentEpoch > own.currentEpoch || (currentEpoch === own.currentEpoch && lastZxid > own.lastZxid)) {
       return this.#close(
@@ -410,7 +445,7 @@ export class LeaderCore {
   }
 
   #endAckEpoch(now: number): void {
-    if (!this.#isQuorum(this.#electingFollowers)) return;
+    if (!this.#electorate.isCurrentQuorum(this.#electingFollowers)) return;
     this.#enter("sync", now);
     this.#effects.push({ kind: "persistCurrentEpoch", epoch: this.#epoch });
     for (const learner of this.#learners.values()) {
@@ -428,7 +463,7 @@ export class LeaderCore {
       lastZxid: must(learner.lastZxid, "last zxid of the learner"),
       epoch: this.#epoch,
     });
-    this.#send(learner.id, { kind: "newLeader", epoch: this.#epoch, config: this.#options.config });
+    this.#send(learner.id, { kind: "newLeader", epoch: this.#epoch, config: this.#config });
     if (learner.observer) return;
     for (const { packet, transaction } of this.#outstanding)
       this.#sendProposal(learner, packet, transaction.header.zxid, now);
@@ -451,7 +486,7 @@ export class LeaderCore {
       learner.awaitedSince = now;
       if (this.#phase === "serving") {
         this.#send(learner.id, { kind: "upToDate" });
-        return this.#tryToCommit();
+        return this.#tryToCommit(now);
       }
       return this.#establish(now);
     }
@@ -465,30 +500,82 @@ export class LeaderCore {
       learner.awaited = zxid < this.#lastProposed ? this.#lastProposed : undefined;
       learner.awaitedSince = now;
     }
-    this.#tryToCommit();
+    this.#tryToCommit(now);
   }
 
   #establish(now: number): void {
     if (this.#phase !== "sync" || !this.#epochIsCurrent) return;
     this.#count(() => true);
     if (!this.#isQuorum(this.#counted)) return;
+    const stays = this.#next === undefined || this.#activate(this.#next);
     this.#enter("serving", now);
     this.#lastProposed = makeZxid(this.#epoch, 0);
     this.#halfTicks = 0;
-    this.#effects.push({ kind: "established", epoch: this.#epoch, zxid: this.#lastProposed });
+    if (stays) this.#effects.push({ kind: "established", epoch: this.#epoch, zxid: this.#lastProposed });
     for (const learner of this.#learners.values()) {
       if (learner.stage !== "following") continue;
       this.#resetDeadline(learner, now);
       this.#send(learner.id, { kind: "upToDate" });
     }
+    if (!stays) this.#handOver(undefined, now);
+  }
+
+  #setNext(next: Ensemble): void {
+    this.#next = next;
+    this.#electorate = electorateOf(this.#ensemble, next);
+  }
+
+  /** Makes `next` part of this leader's history: it commits together with NEWLEADER. */
+  #inherit(next: Ensemble): void {
+    this.#setNext(next);
+    this.#config = formatEnsemble(next);
+  }
+
+  /** Returns whether this member can go on leading. */
+  #activate(ensemble: Ensemble): boolean {
+    const stays = staysLeader(this.#options.id, this.#ensemble, ensemble);
+    this.#ensemble = ensemble;
+    this.#next = undefined;
+    this.#electorate = electorateOf(ensemble);
+    this.#config = formatEnsemble(ensemble);
+    this.#effects.push({ kind: "activateConfig", ensemble });
+    return stays;
+  }
+
+  /** The follower that has acknowledged the most, of those that may lead. Source: Leader.getDesignatedLeader. */
+  #designate(zxid: Zxid): number | undefined {
+    return [...this.#learners.values()]
+      .filter(({ stage, acked }) => stage === "following" && acked >= zxid)
+      .toSorted((a, b) => b.acked - a.acked)
+      .map((learner) => this.#voterOf(learner))
+      .find((id) => id !== undefined && this.#electorate.mayLead(id));
+  }
+
+  /** Closing a connection could discard the new config, so each learner closes its own once it has read it. */
+  #handOver(successor: number | undefined, now: number): void {
+    this.#phase = "handOver";
+    this.#phaseDeadline = now + this.#options.tickMs;
+    this.#successor = successor;
+    this.#endHandOver(now);
+  }
+
+  #awaitLearners(input: LeaderInput, now: number): void {
+    if (input.kind === "disconnected") this.#learners.delete(input.learner);
+    else if (input.kind === "timer") this.#setTimer(now);
+    this.#endHandOver(now);
+  }
+
+  #endHandOver(now: number): void {
+    if (this.#learners.size === 0 || this.#phaseDeadline <= now)
+      this.#stepDown("a reconfig removed this leader, made it an observer or changed its quorum address");
   }
 
   /** Fills #counted with this member and the synced followers that satisfy `holds`. */
-  #count(holds: (learner: Learner) => boolean): void {
+  #count(holds: (learner: Learner) => boolean, electorate = this.#electorate): void {
     this.#counted.clear();
     this.#counted.add(this.#options.id);
     for (const learner of this.#learners.values()) {
-      const voter = this.#voterOf(learner);
+      const voter = this.#voterOf(learner, electorate);
       if (voter !== undefined && learner.stage === "following" && holds(learner)) this.#counted.add(voter);
     }
   }
@@ -500,7 +587,13 @@ export class LeaderCore {
     if (counterOf(zxid) === COUNTER_MAX) return this.#stepDown("the zxid counter of this epoch is exhausted");
     const packet: LeaderPacket = { kind: "proposal", transaction };
     this.#lastProposed = zxid;
-    this.#outstanding.push({ transaction, packet });
+    if (transaction.header.type === OpCode.reconfig) {
+      assert(this.#next === undefined, "one reconfig at a time");
+      const ensemble = must(ensembleIn(transaction), "config of a reconfig");
+      this.#setNext(ensemble);
+      this.#effects.push({ kind: "proposeConfig", ensemble });
+    }
+    this.#outstanding.push({ transaction, packet, electorate: this.#electorate });
     this.#effects.push({ kind: "append", transaction });
     for (const learner of this.#learners.values()) {
       if (!learner.observer && (learner.stage === "synchronizing" || learner.stage === "following"))
@@ -508,33 +601,49 @@ export class LeaderCore {
     }
   }
 
-  #tryToCommit(): void {
+  #tryToCommit(now: number): void {
     if (this.#phase !== "serving") return;
     let done = 0;
-    for (const { transaction } of this.#outstanding) {
+    for (const { transaction, electorate } of this.#outstanding) {
       const { zxid } = transaction.header;
-      if (!this.#quorumHas(zxid)) break;
+      if (!this.#quorumHas(zxid, electorate)) break;
       done += 1;
-      this.#commit(transaction, zxid);
+      if (transaction.header.type !== OpCode.reconfig)
+        this.#commit(transaction, { kind: "commit", zxid }, { kind: "inform", transaction });
+      else if (!this.#commitReconfig(transaction, now)) break;
       // Complete syncs before the next commit, which may belong to a later request and must be responded to later.
       while (this.#syncs[0] !== undefined && this.#syncs[0].zxid <= zxid) this.#synced(this.#syncs.shift()?.learner);
     }
     if (done > 0) this.#outstanding.splice(0, done);
   }
 
-  #quorumHas(zxid: Zxid): boolean {
-    this.#count((learner) => learner.acked >= zxid);
+  #quorumHas(zxid: Zxid, electorate: Electorate): boolean {
+    this.#count((learner) => learner.acked >= zxid, electorate);
     if (this.#durable < zxid) this.#counted.delete(this.#options.id);
-    return this.#isQuorum(this.#counted);
+    return electorate.isQuorum(this.#counted);
   }
 
-  #commit(transaction: Transaction, zxid: Zxid): void {
+  /** Returns whether this member goes on leading. If not, it commits nothing more, so its successor lacks nothing. */
+  #commitReconfig(transaction: Transaction, now: number): boolean {
+    const { zxid } = transaction.header;
+    const stays = this.#activate(must(this.#next, "pending config"));
+    const successor = stays ? undefined : this.#designate(zxid);
+    const leader = BigInt(successor ?? this.#options.id);
+    this.#commit(
+      transaction,
+      { kind: "commitAndActivate", zxid, leader },
+      { kind: "informAndActivate", transaction, leader },
+    );
+    if (!stays) this.#handOver(successor, now);
+    return stays;
+  }
+
+  #commit(transaction: Transaction, commit: LeaderPacket, inform: LeaderPacket): void {
+    const { zxid } = transaction.header;
     assert(zxid > this.#committed, "transactions are committed in order");
     this.#committed = zxid;
     // Commit locally first, so a local client gets its response before we spend a system call on each learner.
     this.#effects.push({ kind: "commit", transaction });
-    const commit: LeaderPacket = { kind: "commit", zxid };
-    const inform: LeaderPacket = { kind: "inform", transaction };
     for (const learner of this.#learners.values()) {
       if (learner.stage === "synchronizing" || learner.stage === "following")
         this.#send(learner.id, learner.observer ? inform : commit);

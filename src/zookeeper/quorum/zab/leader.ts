@@ -1,7 +1,7 @@
 import { Alarm } from "../../../host/alarm.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Connection, Listener } from "../../../host/net.ts";
-import { assertNever } from "../../../lib/assert.ts";
+import { assertNever, must } from "../../../lib/assert.ts";
 import { isOperational, toError } from "../../../lib/error.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import { formatEnsemble, type Ensemble, type Member } from "../../config/ensemble.ts";
@@ -9,15 +9,19 @@ import type { JuteLimits } from "../../jute/limits.ts";
 import type { SessionId, Zxid } from "../../protocol/ids.ts";
 import { OpCode } from "../../protocol/op-codes.ts";
 import type { Transaction } from "../../protocol/transactions.ts";
+import { EffectLoop } from "./effect-loop.ts";
 import { finalizeHistory, type History } from "./history.ts";
 import { LeaderCore, type LeaderEffect, type LeaderInput, type LearnerId } from "./leader-core.ts";
 import { LearnerLink } from "./learner-link.ts";
 import { encodeLeaderPacket, type ForwardedRequest, type LeaderPacket, type Touch } from "./packets.ts";
+import type { Configs } from "./reconfig.ts";
 import { Synchronizer, type SynchronizerOptions } from "./synchronizer.ts";
 
 export interface LeaderDriverOptions extends Omit<SynchronizerOptions, "database"> {
   readonly self: Member;
   readonly ensemble: Ensemble;
+  /** Undefined unless reconfig is enabled. */
+  readonly configs: Configs | undefined;
   /** The config key quorumListenOnAllIPs. */
   readonly listenOnAllAddresses: boolean;
   readonly tickMs: number;
@@ -61,10 +65,10 @@ export class Leader {
   readonly #alarm: Alarm;
   readonly #tasks: TaskGroup;
   readonly #links = new Map<LearnerId, LearnerLink>();
-  readonly #inputs: LeaderInput[] = [];
+  readonly #loop: EffectLoop<LeaderInput, LeaderEffect>;
   readonly #termEnded: Promise<string>;
   #end: (reason: string) => void = () => undefined;
-  #stepping = false;
+  #successor: number | undefined;
   #ended = false;
   #lastLearner = 0;
   /** The last packet sent and its encoding, cached because one packet goes to many learners. */
@@ -87,7 +91,12 @@ export class Leader {
       currentEpoch: epochs.current,
       lastZxid: database.tree.lastZxid,
       config: formatEnsemble(options.ensemble),
+      reconfig: options.configs && { next: options.configs.next },
     });
+    this.#loop = new EffectLoop(
+      (input) => this.#core.step(input, host.clock.monotonicMs()),
+      (effect) => this.#perform(effect),
+    );
     this.#synchronizer = new Synchronizer(host, { ...options, database });
     this.#alarm = new Alarm(host, () => this.#step({ kind: "timer" }));
     this.#tasks = new TaskGroup((error) => host.fail(error));
@@ -97,6 +106,15 @@ export class Leader {
   /** The numbers of connected learners, synced followers and pending syncs. */
   get learners(): { readonly connected: number; readonly following: number; readonly waitingSyncs: number } {
     return { connected: this.#links.size, following: this.#core.following, waitingSyncs: this.#core.waitingSyncs };
+  }
+
+  /** After the term: the member that a reconfig has designated as the next leader. */
+  get successor(): number | undefined {
+    return this.#successor;
+  }
+
+  hasQuorumOf(ensemble: Ensemble): boolean {
+    return this.#core.hasQuorumOf(ensemble);
   }
 
   /** Leads until the term ends and returns the reason. The member may then start a new election. */
@@ -167,16 +185,8 @@ export class Leader {
     this.#step({ kind: "connected", learner });
   }
 
-  /** Inputs caused by effects are queued until all effects of the current input have been performed. */
   #step(input: LeaderInput): void {
-    if (this.#ended) return;
-    this.#inputs.push(input);
-    if (this.#stepping) return;
-    this.#stepping = true;
-    for (let next = this.#inputs.shift(); next !== undefined; next = this.#inputs.shift()) {
-      for (const effect of this.#core.step(next, this.#host.clock.monotonicMs())) this.#perform(effect);
-    }
-    this.#stepping = false;
+    this.#loop.push(input);
   }
 
   #perform(effect: LeaderEffect): void {
@@ -186,6 +196,13 @@ export class Leader {
         return this.#persist(epochs.setAccepted(effect.epoch), { kind: "acceptedEpochPersisted" });
       case "persistCurrentEpoch":
         return this.#persist(epochs.setCurrent(effect.epoch), { kind: "currentEpochPersisted" });
+      case "proposeConfig":
+      case "activateConfig":
+        this.#loop.pause();
+        return this.#tasks.run(async () => {
+          await must(this.#options.configs, "dynamic config").change(effect);
+          this.#loop.resume();
+        });
       case "send":
         this.#links.get(effect.learner)?.send(this.#encode(effect.packet));
         return;
@@ -222,6 +239,7 @@ export class Leader {
         if (effect.request.type === OpCode.sync) return this.#step({ kind: "sync", learner: effect.learner });
         return this.#listener.request(effect.learner, effect.request);
       case "stepDown":
+        this.#successor = effect.successor;
         return this.#finish(effect.reason);
       case "setTimer":
         return this.#alarm.set(effect.at);
@@ -248,7 +266,7 @@ export class Leader {
   #finish(reason: string): void {
     if (this.#ended) return;
     this.#ended = true;
-    this.#inputs.length = 0;
+    this.#loop.stop();
     this.#alarm.set(undefined);
     this.#listener.ended();
     this.#end(reason);

@@ -1,4 +1,6 @@
 import { describe, expect, test } from "vitest";
+import { must } from "../../../lib/assert.ts";
+import { formatEnsemble, parseEnsemble, type Ensemble } from "../../config/ensemble.ts";
 import { makeZxid, NO_SESSION, sessionId, type Zxid } from "../../protocol/ids.ts";
 import { OpCode } from "../../protocol/op-codes.ts";
 import { encodeTransaction, type Transaction } from "../../protocol/transactions.ts";
@@ -295,7 +297,7 @@ describe("a serving learner", () => {
     expect(scene.core.lastProposed).toBe(z(3, 4));
   });
 
-  test("commits a reconfiguration and then fails", () => {
+  test("commits a reconfiguration and then fails, if reconfig is disabled", () => {
     const scene = new Scene().serving();
     scene.receive(proposal(z(3, 1)));
     expect(scene.receive({ kind: "commitAndActivate", zxid: z(3, 1), leader: 1n })).toEqual([
@@ -321,5 +323,68 @@ describe("a serving learner", () => {
     const scene = new Scene().discovered();
     scene.receive({ kind: "trunc", zxid: z(2, 5) });
     expect(scene.core.step({ kind: "timer" }, 5000)).toEqual([{ kind: "setTimer", at: 6000 }]);
+  });
+});
+
+describe("a learner with reconfig enabled", () => {
+  const config = (version: number, ...ids: readonly number[]): Ensemble =>
+    must(
+      parseEnsemble(`${ids.map((id) => `server.${id}=h${id}:1:2\n`).join("")}version=${version.toString(16)}`),
+      "config",
+    );
+  const reconfig = (ensemble: Ensemble): LeaderPacket => ({
+    kind: "proposal",
+    transaction: encodeTransaction(
+      { clientId: NO_SESSION, cxid: 0, zxid: ensemble.version as Zxid, time: 0 },
+      { type: OpCode.reconfig, record: { path: "/c", data: Buffer.from(formatEnsemble(ensemble)), version: -1 } },
+    ),
+  });
+  const kinds = (effects: readonly LearnerEffect[]): string[] => effects.map(({ kind }) => kind);
+  const synced = (): Scene => new Scene({ reconfig: { ensemble: config(z(1, 0), 1, 2, 3), leader: 1 } }).synced();
+  const announce = (scene: Scene, ensemble: Ensemble): void => {
+    scene.receive({ kind: "newLeader", epoch: 3, config: formatEnsemble(ensemble) });
+  };
+
+  test("stores a proposed config before logging it, and activates it only at its commit, even if NEWLEADER has it", () => {
+    const [scene, next] = [synced(), config(z(3, 1), 2, 3, 4)];
+    expect(kinds(scene.receive(reconfig(next)))).toEqual(["proposeConfig", "append"]);
+    announce(scene, next);
+    scene.durable(z(3, 1));
+    expect(scene.step({ kind: "currentEpochPersisted" })).toEqual([ack(z(3, 0)), ack(z(3, 1))]);
+    expect(kinds(scene.receive({ kind: "upToDate" }))).toEqual(["send", "upToDate"]);
+    expect(scene.receive({ kind: "commitAndActivate", zxid: z(3, 1), leader: 4n })).toMatchObject([
+      { kind: "activateConfig", ensemble: next },
+      { kind: "commit" },
+      { kind: "fail", failure: "superseded", successor: 4 },
+    ]);
+  });
+
+  test("acknowledges no proposal until it has activated the config of NEWLEADER", () => {
+    const [scene, next] = [synced(), config(z(2, 5), 1, 2, 4)];
+    announce(scene, next);
+    scene.step({ kind: "currentEpochPersisted" });
+    scene.receive(proposal(z(3, 1)));
+    expect(scene.durable(z(3, 1))).toEqual([]);
+    expect(scene.receive({ kind: "upToDate" })).toEqual([
+      { kind: "activateConfig", ensemble: next },
+      ack(z(3, 0)),
+      ack(z(3, 1)),
+      { kind: "upToDate", epoch: 3 },
+    ]);
+  });
+
+  test("activates a config when the leader proposes the one after it", () => {
+    const [scene, first, second] = [synced(), config(z(3, 1), 1, 2, 4), config(z(3, 2), 1, 2, 5)];
+    scene.receive(reconfig(first));
+    scene.receive({ kind: "commit", zxid: z(3, 1) });
+    expect(scene.receive(reconfig(second))).toMatchObject([
+      { kind: "activateConfig", ensemble: first },
+      { kind: "proposeConfig", ensemble: second },
+      { kind: "append" },
+    ]);
+  });
+
+  test("leaves a leader whose config it cannot read", () => {
+    expect(synced().newLeader()).toEqual([failure("refused")]);
   });
 });

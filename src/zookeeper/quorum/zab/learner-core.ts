@@ -1,7 +1,10 @@
-import { assert, assertNever } from "../../../lib/assert.ts";
+import { assert, assertNever, must } from "../../../lib/assert.ts";
+import { parseEnsemble, type Ensemble } from "../../config/ensemble.ts";
 import { epochOf, makeZxid, toHex, ZXID_ZERO, type SessionId, type Zxid } from "../../protocol/ids.ts";
+import { OpCode } from "../../protocol/op-codes.ts";
 import type { Transaction } from "../../protocol/transactions.ts";
 import type { ForwardedRequest, LeaderPacket, LearnerPacket } from "./packets.ts";
+import { ensembleIn, staysLeader, type ConfigEffect } from "./reconfig.ts";
 import { follows } from "./sync-plan.ts";
 
 export interface LearnerOptions {
@@ -21,6 +24,8 @@ export interface LearnerOptions {
   readonly wantsSnapshot: boolean;
   /** The peer epoch in the vote that elected the leader. */
   readonly leaderEpoch: number;
+  /** Undefined unless reconfig is enabled: the committed config, and the leader's id. */
+  readonly reconfig?: { readonly ensemble: Ensemble; readonly leader: number } | undefined;
 }
 
 export type LearnerInput =
@@ -49,11 +54,14 @@ export type LearnerFailure =
   | "refused"
   /** This member's history does not match the leader's. Start a new election; the next sync repairs it. */
   | "diverged"
-  /** The ensemble was reconfigured dynamically, which this member does not support. */
+  /** A new config has changed this member's role or its leader. Join `successor` or, if there is none, elect one. */
+  | "superseded"
+  /** The ensemble was reconfigured, but reconfig is disabled on this member. */
   | "reconfigured";
 
 /** Effects must be performed in order. Their results are fed back as inputs afterwards. */
 export type LearnerEffect =
+  | ConfigEffect
   | { readonly kind: "send"; readonly packet: LearnerPacket }
   | { readonly kind: "persistAcceptedEpoch"; readonly epoch: number }
   | { readonly kind: "persistCurrentEpoch"; readonly epoch: number }
@@ -73,7 +81,12 @@ export type LearnerEffect =
    * Always the final effect: close the connection. The next election must wait for work in progress: epochs written,
    * truncation or snapshot finished, the log durable and applied, and currentEpoch at least the log's last epoch.
    */
-  | { readonly kind: "fail"; readonly failure: LearnerFailure; readonly reason: string }
+  | {
+      readonly kind: "fail";
+      readonly failure: LearnerFailure;
+      readonly reason: string;
+      readonly successor?: number | undefined;
+    }
   /** Replaces the previous timer. */
   | { readonly kind: "setTimer"; readonly at: number };
 
@@ -90,6 +103,9 @@ type Phase = "connecting" | "discovery" | "sync" | "persisting" | "ready" | "fol
  * acceptedEpoch is durable before ACKEPOCH is sent. The synced history, and then currentEpoch, are durable before
  * NEWLEADER is acknowledged. Each proposal is durable before it is acknowledged. (Apache's 3.5.9 persists currentEpoch
  * before the transactions, so after a crash it may win an election without them.)
+ *
+ * A proposed config is durable before its transaction is logged. A committed one is durable before anything is
+ * acknowledged that only its own quorum has to commit.
  */
 export class LearnerCore {
   readonly #options: LearnerOptions;
@@ -116,12 +132,19 @@ export class LearnerCore {
   /** Proposals appended after the sync, to be acknowledged once they are durable. */
   #unacknowledged: Zxid[] = [];
   #touched = new Map<SessionId, number>();
+  /** The committed config; undefined unless reconfig is enabled. */
+  #ensemble: Ensemble | undefined;
+  /** A newer config that this leader has sent. */
+  #next: Ensemble | undefined;
+  /** The zxid of the leader's last COMMIT. */
+  #lastCommit: Zxid = ZXID_ZERO;
 
   constructor(options: LearnerOptions) {
     this.#options = options;
     this.#accepted = options.acceptedEpoch;
     this.#last = options.lastZxid;
     this.#durable = options.lastZxid;
+    this.#ensemble = options.reconfig?.ensemble;
   }
 
   /**
@@ -195,10 +218,10 @@ export class LearnerCore {
     this.#effects.push({ kind: "send", packet });
   }
 
-  #fail(failure: LearnerFailure, reason: string): void {
+  #fail(failure: LearnerFailure, reason: string, successor?: number): void {
     if (this.#phase === "stopped") return;
     this.#phase = "stopped";
-    this.#effects.push({ kind: "fail", failure, reason });
+    this.#effects.push({ kind: "fail", failure, reason, successor });
   }
 
   #connected(now: number): void {
@@ -231,7 +254,7 @@ export class LearnerCore {
       case "snap":
         return this.#beginSync(packet.kind, packet.zxid);
       case "newLeader":
-        return this.#newLeader(packet.epoch);
+        return this.#newLeader(packet.epoch, packet.config);
       case "upToDate":
         return this.#upToDate(now);
       case "proposal":
@@ -241,11 +264,11 @@ export class LearnerCore {
       case "inform":
         return this.#inform(packet.transaction);
       case "commitAndActivate":
-        this.#commit(packet.zxid);
-        return this.#fail("reconfigured", RECONFIGURED);
+        return this.#commitReconfig(packet.zxid, Number(packet.leader));
       case "informAndActivate":
-        this.#inform(packet.transaction);
-        return this.#fail("reconfigured", RECONFIGURED);
+        this.#append(packet.transaction);
+        if (this.#phase !== "stopped") this.#commitReconfig(packet.transaction.header.zxid, Number(packet.leader));
+        return;
       case "ping":
         return this.#ping(packet.zxid);
       case "revalidated":
@@ -315,6 +338,7 @@ export class LearnerCore {
   #append(transaction: Transaction): void {
     const { zxid } = transaction.header;
     if (this.#syncZxid === undefined) return this.#unexpected("PROPOSAL");
+    if (transaction.header.type === OpCode.reconfig && !this.#proposeConfig(ensembleIn(transaction))) return;
     if (this.#snapshotZxid !== undefined && zxid <= this.#snapshotZxid) {
       // It was committed while the snapshot was pending, but the leader still expects an ACK from this member.
       if (!this.#options.observer && epochOf(zxid) === this.#epoch) this.#unacknowledged.push(zxid);
@@ -334,6 +358,7 @@ export class LearnerCore {
   /** The commit must be for the next pending proposal; otherwise this history has diverged from the leader's. */
   #commit(zxid: Zxid): void {
     if (this.#syncZxid === undefined) return this.#unexpected("COMMIT");
+    this.#lastCommit = zxid;
     if (this.#snapshotZxid !== undefined && zxid <= this.#snapshotZxid) return;
     const next = this.#pending[this.#committed]?.header.zxid;
     if (next !== zxid) {
@@ -362,7 +387,55 @@ export class LearnerCore {
     this.#committed -= released;
   }
 
-  #newLeader(epoch: number): void {
+  /** Handles a config from a proposal or NEWLEADER, which is undefined if malformed. Returns whether the term goes on. */
+  #proposeConfig(ensemble: Ensemble | undefined): boolean {
+    if (this.#ensemble === undefined) return true;
+    if (ensemble === undefined) {
+      this.#fail("refused", "the leader sent an ensemble config that this member cannot read");
+      return false;
+    }
+    if (ensemble.version <= this.#ensemble.version) return true;
+    // A leader has one reconfig pending at most, so an earlier one is committed.
+    if (this.#next !== undefined && this.#next.version < ensemble.version && this.#activate(this.#next)) {
+      this.#fail("superseded", SUPERSEDED);
+      return false;
+    }
+    this.#next = ensemble;
+    this.#effects.push({ kind: "proposeConfig", ensemble });
+    return true;
+  }
+
+  /** Returns whether the config changes this member's role, or ends its leader's term. */
+  #activate(ensemble: Ensemble): boolean {
+    const { id, observer, reconfig } = this.#options;
+    const before = must(this.#ensemble, "committed config");
+    this.#ensemble = ensemble;
+    this.#next = undefined;
+    this.#effects.push({ kind: "activateConfig", ensemble });
+    const observes = ensemble.members.some((member) => member.id === id && member.role === "observer");
+    return observes !== observer || !staysLeader(must(reconfig, "leader").leader, before, ensemble);
+  }
+
+  #commitReconfig(zxid: Zxid, designated: number): void {
+    const { reconfig } = this.#options;
+    const ends = this.#next?.version === zxid && this.#activate(this.#next);
+    this.#commit(zxid);
+    if (reconfig === undefined) return this.#fail("reconfigured", RECONFIGURED);
+    if (!ends && designated === reconfig.leader) return;
+    // A leader that must go but has found no successor names itself.
+    const isValid =
+      designated !== reconfig.leader || staysLeader(designated, reconfig.ensemble, must(this.#ensemble, "config"));
+    this.#fail("superseded", SUPERSEDED, isValid ? designated : undefined);
+  }
+
+  /** The config that UPTODATE will activate. Apache leaders also send one in NEWLEADER that is only proposed. */
+  get #awaitingUpToDate(): Ensemble | undefined {
+    if (this.#next === undefined || this.serving) return undefined;
+    const committed = Math.max(makeZxid(this.#epoch, 0), this.#syncZxid ?? 0, this.#lastCommit);
+    return this.#next.version <= committed ? this.#next : undefined;
+  }
+
+  #newLeader(epoch: number, config: string | undefined): void {
     if (this.#phase !== "sync" || this.#syncZxid === undefined) return this.#unexpected("NEWLEADER");
     if (epoch !== this.#epoch)
       return this.#fail("refused", `the leader sent epoch ${this.#epoch} in LEADERINFO but ${epoch} in NEWLEADER`);
@@ -371,6 +444,14 @@ export class LearnerCore {
         "diverged",
         `the leader's history ends at 0x${toHex(this.#syncZxid)}, but its sync ended at 0x${toHex(this.#last)}`,
       );
+    if (this.#ensemble !== undefined && config !== undefined) {
+      const ensemble = parseEnsemble(config);
+      if (ensemble !== undefined && ensemble.version <= this.#ensemble.version) {
+        // What an earlier leader proposed is not in this history.
+        this.#next = undefined;
+        this.#effects.push({ kind: "proposeConfig", ensemble: undefined });
+      } else if (!this.#proposeConfig(ensemble)) return;
+    }
     this.#phase = "persisting";
     this.#newLeaderZxid = this.#last;
     this.#persistEpochOnceDurable();
@@ -401,6 +482,7 @@ export class LearnerCore {
 
   /** Sends one ACK per proposal, because Apache leaders do not treat ACKs as cumulative. */
   #acknowledge(): void {
+    if (this.#awaitingUpToDate !== undefined) return;
     let done = 0;
     for (const zxid of this.#unacknowledged) {
       if (zxid > this.#durable) break;
@@ -412,10 +494,13 @@ export class LearnerCore {
 
   #upToDate(now: number): void {
     if (this.#phase !== "ready") return this.#unexpected("UPTODATE");
+    const committed = this.#awaitingUpToDate;
+    if (committed !== undefined && this.#activate(committed)) return this.#fail("superseded", SUPERSEDED);
     this.#phase = "following";
     this.#resetDeadline(now);
     this.#effects.push({ kind: "setTimer", at: this.#deadline });
     this.#send({ kind: "ack", zxid: makeZxid(this.#epoch, 0) });
+    this.#acknowledge();
     this.#releaseCommitted();
     this.#effects.push({ kind: "upToDate", epoch: this.#epoch });
   }
@@ -429,4 +514,7 @@ export class LearnerCore {
   }
 }
 
-const RECONFIGURED = "the ensemble was reconfigured dynamically: update this member's config and restart it";
+const SUPERSEDED = "a reconfig changed the leader or this member's role";
+const RECONFIGURED =
+  "the ensemble was reconfigured, but reconfig is disabled on this member: set reconfigEnabled=true, " +
+  "make the directory of its config file writable, and restart it";

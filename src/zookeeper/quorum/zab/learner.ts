@@ -6,13 +6,15 @@ import { formatAddress, type Address } from "../../../lib/address.ts";
 import { assert, assertNever, must } from "../../../lib/assert.ts";
 import { errorCode, isOperational, toError } from "../../../lib/error.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
-import type { Member } from "../../config/ensemble.ts";
+import type { Ensemble, Member } from "../../config/ensemble.ts";
 import type { JuteLimits } from "../../jute/limits.ts";
 import type { SessionId, Zxid } from "../../protocol/ids.ts";
 import type { Transaction } from "../../protocol/transactions.ts";
+import { EffectLoop } from "./effect-loop.ts";
 import { finalizeHistory, type History } from "./history.ts";
 import { LearnerCore, type LearnerEffect, type LearnerFailure, type LearnerInput } from "./learner-core.ts";
 import { encodeLearnerPacket, PacketStream, type ForwardedRequest, type LeaderPacket } from "./packets.ts";
+import type { ConfigEffect, Configs } from "./reconfig.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";
 
 export interface LearnerDriverOptions {
@@ -25,6 +27,8 @@ export interface LearnerDriverOptions {
   readonly wantsSnapshot: boolean;
   /** The peer epoch in the vote that elected the leader. */
   readonly leaderEpoch: number;
+  /** Undefined unless reconfig is enabled. `leader` is the leader's id. */
+  readonly reconfig: { readonly configs: Configs; readonly ensemble: Ensemble; readonly leader: number } | undefined;
   readonly tickMs: number;
   /** In ticks. */
   readonly initLimit: number;
@@ -49,6 +53,8 @@ export interface TermEnd {
   /** Undefined if this member is shutting down. */
   readonly failure: LearnerFailure | undefined;
   readonly reason: string;
+  /** The member that a reconfig has designated as the next leader. */
+  readonly successor?: number | undefined;
 }
 
 /** Like Apache's connect retries, but faster at first, since a newly elected leader opens its port almost at once. */
@@ -71,14 +77,13 @@ export class Learner {
   /** The read timeout while a snapshot is being received. */
   readonly #snapshotTimeout: Alarm;
   readonly #tasks: TaskGroup;
-  readonly #inputs: LearnerInput[] = [];
+  readonly #loop: EffectLoop<LearnerInput, LearnerEffect>;
   readonly #termEnded: Promise<TermEnd>;
   #end: (end: TermEnd) => void = () => undefined;
   #connection: Connection | undefined;
   #snapshot: SnapshotReceiver | undefined;
   readonly #sleeper: Sleeper;
   #serving = false;
-  #stepping = false;
   #ended = false;
 
   constructor(host: Host, history: History, options: LearnerDriverOptions, listener: LearnerListener) {
@@ -101,7 +106,12 @@ export class Learner {
       configVersion: options.configVersion,
       wantsSnapshot: options.wantsSnapshot,
       leaderEpoch: options.leaderEpoch,
+      reconfig: options.reconfig,
     });
+    this.#loop = new EffectLoop(
+      (input) => this.#core.step(input, host.clock.monotonicMs()),
+      (effect) => this.#perform(effect),
+    );
     this.#packets = PacketStream.ofLeader(options.limits);
     this.#alarm = new Alarm(host, () => this.#step({ kind: "timer" }));
     this.#snapshotTimeout = new Alarm(host, () => this.#step({ kind: "disconnected" }));
@@ -189,7 +199,7 @@ export class Learner {
 
   #readPackets(): void {
     this.#guarded(() => {
-      while (!this.#ended && !this.#core.busy) {
+      while (!this.#ended && !this.#core.busy && !this.#loop.paused) {
         const packet = this.#packets.next();
         if (packet === undefined) return;
         this.#step({ kind: "received", packet });
@@ -222,16 +232,8 @@ export class Learner {
     }
   }
 
-  /** Inputs caused by effects are queued until all effects of the current input have been performed. */
   #step(input: LearnerInput): void {
-    if (this.#ended) return;
-    this.#inputs.push(input);
-    if (this.#stepping) return;
-    this.#stepping = true;
-    for (let next = this.#inputs.shift(); next !== undefined; next = this.#inputs.shift()) {
-      for (const effect of this.#core.step(next, this.#host.clock.monotonicMs())) this.#perform(effect);
-    }
-    this.#stepping = false;
+    this.#loop.push(input);
   }
 
   #perform(effect: LearnerEffect): void {
@@ -243,6 +245,9 @@ export class Learner {
         return this.#persist(() => epochs.setAccepted(effect.epoch), { kind: "acceptedEpochPersisted" });
       case "persistCurrentEpoch":
         return this.#persist(() => epochs.setCurrent(effect.epoch), { kind: "currentEpochPersisted" });
+      case "proposeConfig":
+      case "activateConfig":
+        return this.#changeConfig(effect);
       case "truncate":
         this.#host.log.info("Truncating transaction log to match the leader", { zxid: effect.zxid });
         return this.#replace(() => this.#truncate(effect.zxid), { kind: "truncated" });
@@ -287,6 +292,18 @@ export class Learner {
     });
   }
 
+  #changeConfig(effect: ConfigEffect): void {
+    this.#loop.pause();
+    this.#connection?.pause();
+    this.#tasks.run(async () => {
+      await must(this.#options.reconfig, "dynamic config").configs.change(effect);
+      if (this.#ended) return;
+      this.#connection?.resume();
+      this.#loop.resume();
+      this.#readPackets();
+    });
+  }
+
   /** Runs a truncation or snapshot install, pausing input from the leader until it is done. */
   #replace(change: () => Promise<void>, then: LearnerInput): void {
     this.#connection?.pause();
@@ -312,7 +329,7 @@ export class Learner {
     if (this.#ended) return;
     assert(end.reason !== "", "the reason for ending a term must not be empty");
     this.#ended = true;
-    this.#inputs.length = 0;
+    this.#loop.stop();
     this.#alarm.set(undefined);
     this.#snapshotTimeout.set(undefined);
     this.#sleeper.close();

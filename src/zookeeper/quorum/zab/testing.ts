@@ -613,6 +613,9 @@ export class Model {
         return;
       case "synced":
         return this.#mark("own sync");
+      case "proposeConfig":
+      case "activateConfig":
+        throw new Error("reconfig is disabled in this model");
       case "stepDown":
         this.#mark("step down");
         return this.#leave(member);
@@ -719,6 +722,9 @@ export class Model {
       }
       case "revalidated":
         return this.#mark(`revalidated ${effect.alive}`);
+      case "proposeConfig":
+      case "activateConfig":
+        throw new Error("reconfig is disabled in this model");
       case "fail":
         this.#mark(`fail: ${effect.failure}`);
         assert(effect.failure !== "diverged", effect.reason);
