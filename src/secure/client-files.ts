@@ -1,6 +1,6 @@
 import type { KeyAndCertificate } from "../host/tls/certificates.ts";
 import { escapeNonAscii } from "../lib/properties.ts";
-import { ADMIN_USER, type ClusterSecrets } from "./credentials.ts";
+import { usersOf, type ClusterSecrets } from "./credentials.ts";
 import {
   AUTHORITY_FILE,
   authorityFile,
@@ -37,6 +37,8 @@ export interface ClientSetup {
   readonly directory: string;
   /** Each as `host:port`. */
   readonly brokers: readonly string[];
+  /** The certificates of authorities that are being replaced. */
+  readonly formerAuthorities?: readonly string[] | undefined;
 }
 
 /** The administrator's files. `identity` is a certificate for ZooKeeper; Kafka's clients need none. */
@@ -47,7 +49,7 @@ export function clientFiles(setup: ClientSetup, identity: KeyAndCertificate): Se
     ...zookeeperClientSettings(`${directory}/${ZOOKEEPER_IDENTITY_FILE}`, `${directory}/${AUTHORITY_FILE}`),
   ].map(([key, value]): Setting => [key, escapeNonAscii(value.replaceAll("\\", "\\\\"))]);
   return [
-    authorityFile(secrets),
+    authorityFile(secrets, setup.formerAuthorities),
     identityFile(ZOOKEEPER_IDENTITY_FILE, identity),
     { name: NAMES.java, text: lines(java), mode: 0o600 },
     { name: NAMES.librdkafka, text: lines(Object.entries(librdkafkaOptions(setup))), mode: 0o600 },
@@ -60,7 +62,7 @@ function javaProperties({ secrets, directory, brokers }: ClientSetup): Setting[]
     ["bootstrap.servers", brokers.join(",")],
     ["security.protocol", SECURE_LISTENER],
     ["sasl.mechanism", "PLAIN"],
-    ["sasl.jaas.config", plainLogin(ADMIN_USER, secrets.adminPassword)],
+    ["sasl.jaas.config", plainLogin(usersOf(secrets).admin, secrets.adminPassword)],
     ["ssl.truststore.type", "PEM"],
     ["ssl.truststore.location", `${directory}/${AUTHORITY_FILE}`],
   ];
@@ -71,7 +73,7 @@ export function librdkafkaOptions({ secrets, directory, brokers }: ClientSetup):
     "bootstrap.servers": brokers.join(","),
     "security.protocol": SECURE_LISTENER,
     "sasl.mechanism": "PLAIN",
-    "sasl.username": ADMIN_USER,
+    "sasl.username": usersOf(secrets).admin,
     "sasl.password": secrets.adminPassword,
     "ssl.ca.location": `${directory}/${AUTHORITY_FILE}`,
     // Off by default before librdkafka 2.0.
@@ -85,11 +87,11 @@ export interface KafkajsOptions {
   sasl: { mechanism: "plain"; username: string; password: string };
 }
 
-export function kafkajsOptions({ secrets, brokers }: ClientSetup): KafkajsOptions {
+export function kafkajsOptions({ secrets, brokers, formerAuthorities = [] }: ClientSetup): KafkajsOptions {
   return {
     brokers: [...brokers],
-    ssl: { ca: [secrets.authority.certificate] },
-    sasl: { mechanism: "plain", username: ADMIN_USER, password: secrets.adminPassword },
+    ssl: { ca: [secrets.authority.certificate, ...formerAuthorities] },
+    sasl: { mechanism: "plain", username: usersOf(secrets).admin, password: secrets.adminPassword },
   };
 }
 

@@ -12,6 +12,12 @@ export interface ClusterSecrets {
   readonly adminPassword: string;
   /** password.encoder.secret, without which no password config can be changed at run time. */
   readonly encoderSecret: string;
+  /** Ends the names of the two users if these secrets have replaced others, so that both could be valid at once. */
+  readonly userSuffix?: string | undefined;
+}
+
+export function usersOf({ userSuffix = "" }: ClusterSecrets): Readonly<Record<"broker" | "admin", string>> {
+  return { broker: BROKER_USER + userSuffix, admin: ADMIN_USER + userSuffix };
 }
 
 const DAY_MS = 24 * 60 * 60 * 1000;
@@ -35,12 +41,16 @@ export async function createSecrets(nowMs: number): Promise<ClusterSecrets> {
   };
 }
 
+export async function createReplacement(nowMs: number): Promise<ClusterSecrets> {
+  return { ...(await createSecrets(nowMs)), userSuffix: `-${randomBytes(4).toString("hex")}` };
+}
+
 /**
  * A certificate with full access to ZooKeeper. A node's `hosts` are all names and addresses at which it is reached and
  * from which it reaches other members. The administrator's has none.
  */
 export function issueIdentity(
-  { authority }: ClusterSecrets,
+  { authority }: Pick<ClusterSecrets, "authority">,
   hosts: readonly string[],
   nowMs: number,
 ): Promise<KeyAndCertificate> {

@@ -2,7 +2,7 @@ import type { KeyAndCertificate } from "../host/tls/certificates.ts";
 import { MODULE_CLASSES } from "../kafka/security/sasl/login-modules.ts";
 import { formatLoginModule } from "../lib/jaas.ts";
 import { formatProperties } from "../lib/properties.ts";
-import { ADMIN_USER, BROKER_USER, type ClusterSecrets } from "./credentials.ts";
+import { ADMIN_USER, BROKER_USER, usersOf, type ClusterSecrets } from "./credentials.ts";
 
 /*
  * A secure node's configuration, in settings that Apache Kafka 2.7.1 and ZooKeeper 3.5.9 read the same way. The
@@ -27,8 +27,26 @@ export const AUTHORITY_FILE = "ca.pem";
 export const NODE_IDENTITY_FILE = "node.pem";
 export const SECRETS_FILE = "secrets.properties";
 
+/** What the settings must say about secrets that have been replaced, or are being. */
+export interface Logins {
+  readonly superUsers: readonly string[];
+  readonly hasOldEncoderSecret: boolean;
+}
+
+/** What a node has beside the new secrets, or in their place, while the old ones are being replaced. */
+export interface Overlap {
+  readonly authorities: readonly string[];
+  /** Passwords by name. */
+  readonly logins: ReadonlyMap<string, string>;
+  /** As whom the broker logs in. */
+  readonly user: string;
+  readonly encoderSecret: string;
+  readonly oldEncoderSecret: string;
+}
+
 /** What goes with `listeners` and `advertised.listeners` of the form `SASL_SSL://host:port`. */
-export function brokerSettings(directory: string): Setting[] {
+export function brokerSettings(directory: string, logins?: Logins): Setting[] {
+  const superUsers = new Set([BROKER_USER, ADMIN_USER, ...(logins?.superUsers.toSorted() ?? [])]);
   const secret = (key: string): string => `\${file:${directory}/${SECRETS_FILE}:${key}}`;
   const scram = formatLoginModule({ className: MODULE_CLASSES["SCRAM-SHA-512"], options: new Map() });
   return [
@@ -47,9 +65,10 @@ export function brokerSettings(directory: string): Setting[] {
     ["ssl.truststore.type", "PEM"],
     ["ssl.truststore.location", `${directory}/${AUTHORITY_FILE}`],
     ["password.encoder.secret", secret("encoder")],
+    ...(logins?.hasOldEncoderSecret === true ? [["password.encoder.old.secret", secret("oldEncoder")] as const] : []),
     ["authorizer.class.name", "kafka.security.authorizer.AclAuthorizer"],
     ["allow.everyone.if.no.acl.found", "false"],
-    ["super.users", `User:${BROKER_USER};User:${ADMIN_USER}`],
+    ["super.users", [...superUsers].map((name) => `User:${name}`).join(";")],
     ["zookeeper.set.acl", "true"],
     ...zookeeperClientSettings(`${directory}/${NODE_IDENTITY_FILE}`, `${directory}/${AUTHORITY_FILE}`),
   ];
@@ -79,22 +98,33 @@ export function memberSettings(directory: string): Setting[] {
 }
 
 /** The authority's key is not among them. */
-export function nodeSecretFiles(secrets: ClusterSecrets, identity: KeyAndCertificate): SecureFile[] {
-  const jaas = plainLogin(BROKER_USER, secrets.brokerPassword, [
-    [`user_${BROKER_USER}`, secrets.brokerPassword],
-    [`user_${ADMIN_USER}`, secrets.adminPassword],
+export function nodeSecretFiles(secrets: ClusterSecrets, identity: KeyAndCertificate, overlap?: Overlap): SecureFile[] {
+  const { broker, admin } = usersOf(secrets);
+  const own = new Map([
+    [broker, secrets.brokerPassword],
+    [admin, secrets.adminPassword],
   ]);
-  const values = { jaas, key: identity.key, certificate: identity.certificate, encoder: secrets.encoderSecret };
+  const others = [...(overlap?.logins ?? [])].filter(([name]) => !own.has(name));
+  const logins = new Map([...own, ...others.toSorted(([a], [b]) => (a < b ? -1 : 1))]);
+  const user = overlap?.user ?? broker;
+  const accepted = [...logins].map(([name, password]): Setting => [`user_${name}`, password]);
+  const values = {
+    jaas: plainLogin(user, logins.get(user) ?? "", accepted),
+    key: identity.key,
+    certificate: identity.certificate,
+    encoder: (overlap ?? secrets).encoderSecret,
+    ...(overlap && { oldEncoder: overlap.oldEncoderSecret }),
+  };
   return [
-    authorityFile(secrets),
+    authorityFile(secrets, overlap?.authorities),
     { name: SECRETS_FILE, text: formatProperties(Object.entries(values)), mode: 0o600 },
     // Last, because it is what tells whether a renewal is complete.
     identityFile(NODE_IDENTITY_FILE, identity),
   ];
 }
 
-export function authorityFile({ authority }: ClusterSecrets): SecureFile {
-  return { name: AUTHORITY_FILE, text: authority.certificate, mode: 0o644 };
+export function authorityFile({ authority }: ClusterSecrets, others: readonly string[] = []): SecureFile {
+  return { name: AUTHORITY_FILE, text: [authority.certificate, ...others].join(""), mode: 0o644 };
 }
 
 export function identityFile(name: string, { key, certificate }: KeyAndCertificate): SecureFile {

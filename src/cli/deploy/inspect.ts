@@ -1,11 +1,14 @@
 import { diagnose } from "../../admin/doctor/diagnose.ts";
+import type { Finding } from "../../admin/finding.ts";
 import { surveyCluster } from "../../admin/health/survey.ts";
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import { membersOf } from "../../deploy/cluster-file/spec.ts";
 import { placeText } from "../../deploy/remote/fleet.ts";
+import { plaintextUse } from "../../deploy/security/plaintext-clients.ts";
 import { missingVaultAdvice, vaultDirectory } from "../../deploy/security/vault.ts";
+import type { Visit } from "../../deploy/survey/facts.ts";
 import { probePorts } from "../../deploy/survey/server.ts";
-import type { Site } from "../../deploy/survey/survey.ts";
+import { visitServers, type Site } from "../../deploy/survey/survey.ts";
 import type { Host } from "../../host/host.ts";
 import type { ConnectOptions, Connection } from "../../host/net.ts";
 import { formatAddress } from "../../lib/address.ts";
@@ -15,6 +18,7 @@ import { reportLines } from "../doctor/report.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { surveyedStatus } from "../odradek/status.ts";
 import { prepareDeploy } from "./deploy.ts";
+import { securityReport } from "./security.ts";
 import { findingsOf, hasProblem, withSite, type SiteOptions } from "./session.ts";
 
 /** `status -f` and `doctor -f`: the usual reports, from inside the servers' network. */
@@ -24,9 +28,21 @@ export interface InspectOptions extends SiteOptions {
 }
 
 export function status(options: InspectOptions, io: AdminIo): Promise<number> {
-  return withSite(options, io, async (site) => {
-    const { spec, fleet } = site;
-    if (lacksVault(site))
+  return withSiteCluster(options, io, async (target, siteIo, { site, visited }) => {
+    const report = site.spec.security ? securityReport(site, await plaintextUse(site, visited)) : undefined;
+    return surveyedStatus(target, options, siteIo, report);
+  });
+}
+
+/** Runs `work` with the cluster's addresses and logins, and with a host that reaches them through ssh. */
+export function withSiteCluster(
+  options: SiteOptions,
+  io: AdminIo,
+  work: (target: ClusterTarget, io: AdminIo, found: { site: Site; visited: readonly Visit[] }) => Promise<number>,
+): Promise<number> {
+  return withSite(options, io, async (given) => {
+    const { spec, fleet } = given;
+    if (lacksVault(given))
       throw new OperationalError(
         "ERR_CONFIG_FILE",
         `${vaultDirectory(spec)} has no passwords to log in with. A new cluster gets them from odradek deploy. ${missingVaultAdvice(spec)}`,
@@ -38,27 +54,41 @@ export function status(options: InspectOptions, io: AdminIo): Promise<number> {
           .catch((error: unknown) => io.err(`${placeText(node)}: ssh failed: ${toError(error).message}`)),
       ),
     );
-    return surveyedStatus(targetOf(site), options, { ...io, host: probingHost(site) });
+    const found = spec.security
+      ? await visitServers(given, { locks: false, probes: false })
+      : { site: given, visited: [] };
+    return work(targetOf(found.site), { ...io, host: probingHost(given) }, found);
   });
 }
 
 export function doctor(options: InspectOptions, io: AdminIo): Promise<number> {
-  return withSite(options, io, async (site) => {
-    const { checks: preflight, survey } = await prepareDeploy(site, { locks: false });
+  return withSite(options, io, async (given) => {
+    const { checks: preflight, survey, site, security } = await prepareDeploy(given, { locks: false });
     const isInstalled = survey.servers.some(({ facts }) => facts?.units.kafka.isLoaded);
     const surveyOptions = { timeoutMs: options.timeout, thorough: true };
     const cluster =
-      isInstalled && !lacksVault(site)
+      isInstalled && (site.access === undefined || !lacksVault(given))
         ? await surveyCluster(probingHost(site), targetOf(site), surveyOptions)
         : undefined;
     const facts = { nodes: [], cluster };
-    const checks = [...preflight, ...diagnose(facts).filter(({ skipped }) => skipped === undefined)];
+    // Preflight has said more about the open port than the general check does.
+    const isNew = ({ code }: Finding): boolean => code !== "plaintext-listener" || !security?.report.json.plaintext;
+    const diagnosed = diagnose(facts).map((check) => ({ ...check, findings: check.findings.filter(isNew) }));
+    const checks = [...preflight, ...diagnosed.filter(({ skipped }) => skipped === undefined)];
     const ok = !hasProblem(checks);
     if (options.json === true) {
       const skipped = checks.flatMap(({ name: check, skipped: reason }) =>
         reason === undefined ? [] : { check, reason },
       );
-      io.out(JSON.stringify({ ok, files: [site.spec.file], findings: findingsOf(checks), skipped }));
+      io.out(
+        JSON.stringify({
+          ok,
+          files: [site.spec.file],
+          findings: findingsOf(checks),
+          skipped,
+          ...security?.report.json,
+        }),
+      );
     } else for (const line of reportLines(facts, checks)) io.out(line);
     return ok ? ExitCode.ok : ExitCode.failed;
   });

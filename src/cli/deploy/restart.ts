@@ -3,6 +3,7 @@ import { planRestart } from "../../deploy/plan/restart.ts";
 import { checkResponse } from "../../deploy/preflight/changes.ts";
 import { checkSecurity } from "../../deploy/preflight/security.ts";
 import { checkAccess, on, servicesOf } from "../../deploy/preflight/servers.ts";
+import { asFound } from "../../deploy/security/stages.ts";
 import { surveySite } from "../../deploy/survey/survey.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { runPlan, type PlanOptions } from "./run-plan.ts";
@@ -10,10 +11,11 @@ import { chosenNodes } from "./session.ts";
 
 /** Restarts all nodes, or one, with the files that they have. */
 export function restart(name: string | undefined, options: PlanOptions, io: AdminIo): Promise<number> {
-  return runPlan({ ...options, yes: true }, io, async (site) => {
+  return runPlan({ ...options, yes: true }, io, async (given) => {
+    const ids = chosenNodes(given.spec, name).map(({ id }) => id);
+    const survey = await surveySite(given, { locks: options.plan !== true });
+    const site = asFound(given, survey.servers);
     const { spec } = site;
-    const ids = chosenNodes(spec, name).map(({ id }) => id);
-    const survey = await surveySite(site, { locks: options.plan !== true });
     const undeployed = spec.nodes.flatMap((node, index) => {
       const facts = survey.servers[index]?.facts;
       if (facts === undefined) return [];
@@ -29,6 +31,6 @@ export function restart(name: string | undefined, options: PlanOptions, io: Admi
         findings: [...undeployed, ...security, ...checkResponse(spec, survey)],
       },
     ].map((check) => ({ ...check, skipped: undefined }));
-    return { survey, checks, source: undefined, plan: () => planRestart(spec, survey, ids) };
+    return { site, survey, checks, source: undefined, plan: () => planRestart(spec, survey, ids) };
   });
 }

@@ -1,11 +1,12 @@
 import type { CheckResult } from "../../admin/finding.ts";
 import { readLayout } from "../../admin/rebalance/survey.ts";
+import { clientPort } from "../../deploy/node-files/securing.ts";
 import { installedJson, installedLines, planJson, planLines } from "../../deploy/plan/describe.ts";
 import type { Step } from "../../deploy/plan/steps.ts";
 import { checkAvailability } from "../../deploy/preflight/changes.ts";
 import { Executor } from "../../deploy/roll/execute.ts";
 import type { Source } from "../../deploy/roll/source.ts";
-import { accessOf, vaultDirectory, writeVault, type Vault } from "../../deploy/security/vault.ts";
+import { vaultDirectory } from "../../deploy/security/vault.ts";
 import { commonView, hasData, type Survey } from "../../deploy/survey/facts.ts";
 import type { Site } from "../../deploy/survey/survey.ts";
 import { formatAddress } from "../../lib/address.ts";
@@ -15,24 +16,26 @@ import { withAdmin, type AdminIo } from "../connection/admin-session.ts";
 import { reportLines } from "../doctor/report.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { reachGoal, type MoveOptions } from "../odradek/moves.ts";
+import type { SecurityOptions, SecurityPlan } from "./security.ts";
 import { findingsOf, hasProblem, humanOutput, requireConsent, withSite, type SiteOptions } from "./session.ts";
 
 /** What `deploy` and `restart` share: show the checks and the plan, ask, and carry it out. */
 
-export interface PlanOptions extends SiteOptions, Pick<MoveOptions, "throttle" | "ignoreRacks"> {
+export interface PlanOptions extends SiteOptions, SecurityOptions, Pick<MoveOptions, "throttle" | "ignoreRacks"> {
   readonly plan?: boolean;
   readonly yes?: boolean;
   readonly timeout: number;
 }
 
 export interface Prepared {
+  /** As the first step reaches it. */
+  readonly site: Site;
   readonly survey: Survey;
   readonly checks: readonly CheckResult[];
   /** Called only if the checks have found no problem. */
   readonly plan: () => Step[];
   readonly source: Source | undefined;
-  /** To be stored before any server gets a certificate of its authority. */
-  readonly vault?: Vault | undefined;
+  readonly security?: SecurityPlan | undefined;
 }
 
 const REQUEST_TIMEOUT_MS = 30_000;
@@ -49,8 +52,8 @@ export function runPlan(
       io.err("Interrupted. A step that has begun on a server is completed there. Run the command again to go on.");
   };
   const work = async (surveyed: Site): Promise<number> => {
-    const { survey, checks: found, plan, source, vault } = await prepare(surveyed);
-    const site = vault === undefined ? surveyed : { ...surveyed, vault, access: accessOf(vault) };
+    const { site, survey, checks: found, plan, source, security } = await prepare(surveyed);
+    let report = security?.report;
     const { spec, host } = site;
     const clients = spec.security ? clientPaths(vaultDirectory(spec)) : undefined;
     const steps = hasProblem(found) ? [] : plan();
@@ -60,12 +63,19 @@ export function runPlan(
       ...(findings.length > 0 ? [{ name: "availability", title: "Availability", skipped: undefined, findings }] : []),
     ];
     const bootstrap = spec.nodes
-      .map(({ address }) => formatAddress({ host: address, port: spec.ports.kafka }))
+      .map(({ address }) => formatAddress({ host: address, port: clientPort(spec) }))
       .join(",");
     const result = (ok: boolean, error: string | null = null): number => {
       const outcome = { ok, changed: hasBegun, bootstrap, findings: findingsOf(checks), steps: planJson(steps), error };
       if (options.json === true)
-        io.out(JSON.stringify({ ...outcome, installed: installedJson(survey.servers), clientFiles: clients }));
+        io.out(
+          JSON.stringify({
+            ...outcome,
+            installed: installedJson(survey.servers),
+            clientFiles: clients,
+            ...report?.json,
+          }),
+        );
       return ok ? ExitCode.ok : ExitCode.failed;
     };
     for (const line of [...reportLines({ nodes: [], cluster: undefined }, checks), ""]) say(line);
@@ -76,35 +86,34 @@ export function runPlan(
     const installed = installedLines(survey.servers);
     if (installed.length > 0) for (const line of [...installed, ""]) say(line);
     if (steps.length === 0) {
-      if (vault !== undefined && options.plan !== true) writeVault(spec, vault);
+      if (options.plan !== true) report = await security?.finish();
       say(`Nothing to change: the servers match ${spec.file}.`);
+      for (const line of report?.lines ?? []) say(line);
       return result(true);
     }
-    for (const line of planLines(steps)) say(line);
-    if (vault?.isNew === true)
-      say(`A new certificate authority and passwords will be kept in ${vaultDirectory(spec)}.`);
+    for (const line of [...planLines(steps), ...(security?.notes ?? [])]) say(line);
     if (options.plan === true) return result(true);
     const beganAtMs = host.clock.monotonicMs();
     try {
       say("");
-      await requireConsent("Carry out this plan?", options);
-      if (vault !== undefined) writeVault(spec, vault);
+      await requireConsent(security?.question ?? "Carry out this plan?", options);
+      security?.begin();
       hasBegun = true;
       const drain = (brokers: readonly number[]): Promise<void> => drainBrokers(site, brokers, options, io);
       await new Executor(site, { timeoutMs: options.timeout, source, drain, say }).run(steps);
+      report = await security?.finish();
     } catch (error) {
       if (isOperational(error)) result(false, toError(error).message);
       throw error;
     }
     say(`Done in ${Math.round((host.clock.monotonicMs() - beganAtMs) / 1000)} s. Clients connect to ${bootstrap}`);
-    if (vault?.isNew === true)
-      say(`Back up ${vaultDirectory(spec)}: later runs need it. To log in, give --command-config ${clients?.java}`);
     const known = [...(commonView(survey.cluster)?.brokers ?? []), ...survey.departed.map(({ place }) => place)];
     const added = survey.servers.filter(
       ({ place, facts }) => facts !== undefined && !hasData(facts, "kafka") && !known.some(({ id }) => id === place.id),
     );
     if (added.length > 0 && survey.cluster.brokers.size > 0 && !steps.some(({ kind }) => kind === "drain"))
       say("To give the new nodes a share of the partitions, run odradek rebalance --execute on a server.");
+    for (const line of report?.lines ?? []) say(line);
     return result(true);
   };
   return withSite(options, io, work, onInterrupt);

@@ -64,6 +64,9 @@ export function addDeployCommands(program: Command, run: RunAdmin): void {
       );
     });
   addMoveOptions(planning("deploy", "make the servers match the cluster file, one node at a time"))
+    .option("--close-plaintext", "close the plaintext ports of a cluster that was secured while it ran")
+    .option("--rotate-secrets", "add a new authority and passwords beside the old ones, or beside lost ones")
+    .option("--finish-rotation", "use the new authority and passwords, and drop the old ones")
     .option("-y, --yes", "do not ask")
     .action((options: PlanOptions) => run((io) => withDeployer(({ deploy }) => deploy(options, io))));
   planning("restart [node]", "restart the servers' nodes one at a time, or one node").action(

@@ -35,6 +35,7 @@ export async function surveyedStatus(
   target: ClusterTarget,
   options: Pick<StatusOptions, "json" | "timeout">,
   io: AdminIo,
+  more?: { readonly lines: readonly string[]; readonly json: object },
 ): Promise<number> {
   const cluster = await surveyCluster(io.host, target, { timeoutMs: options.timeout, thorough: false });
   const { topics } = cluster;
@@ -64,7 +65,7 @@ export async function surveyedStatus(
   if (options.json === true) {
     const partitionLists = { underReplicated: underReplicated ?? null, offline: offline ?? null };
     const clusterId = cluster.clusterId ?? null;
-    io.out(JSON.stringify({ healthy, clusterId, members, controllers, brokers, ...partitionLists }));
+    io.out(JSON.stringify({ healthy, clusterId, members, controllers, brokers, ...partitionLists, ...more?.json }));
   } else {
     const rows = [
       ...members.map(({ id, address, mode, error, build }) => [
@@ -91,7 +92,7 @@ export async function surveyedStatus(
     ];
     if (rows.length > 0)
       for (const line of fittedTable(["SERVICE", "ID", "ADDRESS", "STATE", "BUILD"], rows)) io.out(line);
-    for (const line of partitionLines({ underReplicated, offline })) io.out(line);
+    for (const line of [...partitionLines({ underReplicated, offline }), ...(more?.lines ?? [])]) io.out(line);
   }
   if (!healthy) for (const line of hints(cluster)) io.err(line);
   return healthy ? ExitCode.ok : ExitCode.failed;

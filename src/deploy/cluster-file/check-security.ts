@@ -38,7 +38,7 @@ export function listenerProblem({ ports, security }: ClusterSpec, all: Propertie
   if (security)
     return listeners.every(({ listenerName }) => listenerName === SECURE_LISTENER)
       ? undefined
-      : `with security: true, the only listener is ${SECURE_LISTENER}`;
+      : `with security: true, the only listener is ${SECURE_LISTENER}: rename it. A running cluster keeps its plaintext one until you close it`;
   return checked.securityProtocol === "PLAINTEXT"
     ? undefined
     : `the broker is checked on ports.kafka (${ports.kafka}), and the deployer has no credentials for your ` +

@@ -39,6 +39,7 @@ export function parseClusterFile(text: string, file: string): ClusterSpec {
     paths: readPaths(content),
     ports: {
       kafka: ports?.kafka ?? 9092,
+      secure: ports?.secure,
       zookeeper: ports?.zookeeper ?? 2181,
       quorum: ports?.quorum ?? 2888,
       election: ports?.election ?? 3888,

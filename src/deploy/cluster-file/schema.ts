@@ -157,6 +157,7 @@ export const clusterFileSchema = section({
   }).optional(),
   ports: section({
     kafka: servicePort.optional(),
+    secure: servicePort.optional(),
     zookeeper: servicePort.optional(),
     quorum: servicePort.optional(),
     election: servicePort.optional(),

@@ -1,4 +1,5 @@
 import type { Properties } from "../../lib/properties.ts";
+import type { Logins } from "../../secure/node-settings.ts";
 
 export const ENGINES = ["odradek", "apache"] as const;
 export type Engine = (typeof ENGINES)[number];
@@ -12,6 +13,10 @@ export interface ClusterSpec {
   readonly tarball: string | undefined;
   /** Whether the deployer sets up TLS, SASL and ACLs. */
   readonly security: boolean;
+  /** From the servers, if security was turned on while the cluster ran. `ports.kafka` is then the deployer's port. */
+  readonly securing?: Securing | undefined;
+  /** From the secrets directory. */
+  readonly logins?: Logins | undefined;
   /** The services run as this user and the group of the same name. */
   readonly user: string;
   readonly ssh: SshSpec;
@@ -23,6 +28,23 @@ export interface ClusterSpec {
   readonly environment: Readonly<Record<Service, ReadonlyMap<string, string>>>;
   /** About settings that are accepted but may not do what is meant. Each begins with its file and line. */
   readonly warnings: readonly string[];
+}
+
+export const SECURING_STAGES = ["plain", "listening", "moved", "protected", "closed"] as const;
+export type SecuringStage = (typeof SECURING_STAGES)[number];
+
+export interface Securing {
+  readonly stage: SecuringStage;
+  readonly plaintextPort: number;
+  readonly securePort: number;
+  /** By address. They stay as they are, because clients use them. */
+  readonly plaintextListeners: ReadonlyMap<string, PlaintextListener>;
+}
+
+/** Entries of `listeners` and `advertised.listeners`. */
+export interface PlaintextListener {
+  readonly bound: string;
+  readonly advertised: string;
 }
 
 /** The names of the two units. */
@@ -50,6 +72,8 @@ export interface PathsSpec {
 
 export interface PortsSpec {
   readonly kafka: number;
+  /** For the secure listener of a cluster that is secured while it runs. The default is the port after `kafka`. */
+  readonly secure: number | undefined;
   readonly zookeeper: number;
   readonly quorum: number;
   readonly election: number;

@@ -40,7 +40,7 @@ ssh:
   ${sshOptions.length === 0 ? "#options: [ProxyJump=bastion.example.com]" : ["options:", ...sshOptions.map(scalar)].join("\n    - ")}
 
 # TLS, passwords and ACLs. Without them, anyone who reaches the ports can read and delete everything.
-# Turning it on later needs a full stop, and it can't be turned off again.
+# It can be turned on later while clients go on, but it can't be turned off again.
 ${security === true ? "" : "#"}security: true
 
 # Lines for server.properties. docs/config.md lists them all.
@@ -65,6 +65,7 @@ paths:
 
 ports:
   #kafka: 9092
+  #secure: 9093                              # for TLS, if security is turned on later
   #zookeeper: 2181
   #quorum: 2888
   #election: 3888

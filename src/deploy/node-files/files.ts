@@ -1,5 +1,6 @@
 import { membersOf, type ClusterSpec, type MemberSpec, type NodeSpec, type Service } from "../cluster-file/spec.ts";
 import { myIdPath } from "../layout.ts";
+import { hasReached, SECURED_LATER } from "./securing.ts";
 import { brokerSettings, memberSettings, propertiesText } from "./settings.ts";
 import { apacheLogDirectory, unitText, type UnitTemplates } from "./units.ts";
 
@@ -35,7 +36,11 @@ export function nodeFiles(
     content: unitText(spec, service, units),
     mode: 0o644,
   });
-  const broker = [settings("kafka", "server", propertiesText(brokerSettings(spec, node, members))), unit("kafka")];
+  const mark = spec.securing !== undefined && hasReached(spec.securing, "listening") ? SECURED_LATER : "";
+  const broker = [
+    settings("kafka", "server", propertiesText(brokerSettings(spec, node, members)) + mark),
+    unit("kafka"),
+  ];
   if (!members.some((member) => member.id === node.id && member.address === node.address)) return broker;
   return [
     settings("zookeeper", "zookeeper", propertiesText(memberSettings(spec, node, members))),

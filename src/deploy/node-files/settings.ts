@@ -9,6 +9,7 @@ import { PROMETHEUS_PROVIDER } from "../../zookeeper/config/member-keys.ts";
 import { separatorOf } from "../cluster-file/setting-lists.ts";
 import type { ClusterSpec, MemberSpec, NodeSpec } from "../cluster-file/spec.ts";
 import { securityDirectory } from "../layout.ts";
+import { brokerAtStage, isDue, memberAtStage } from "./securing.ts";
 
 /** The content of a node's two properties files. */
 
@@ -42,8 +43,12 @@ export function zookeeperConnect(spec: ClusterSpec, members: readonly MemberSpec
   );
 }
 
+function securitySettings(spec: ClusterSpec, all: readonly secure.Setting[]): ReadonlyMap<string, string> {
+  return new Map(all.filter(([key]) => spec.security && isDue(spec, key)));
+}
+
 export function brokerSettings(spec: ClusterSpec, node: NodeSpec, members: readonly MemberSpec[]): Properties {
-  const security = new Map(spec.security ? secure.brokerSettings(securityDirectory(spec, "kafka")) : []);
+  const security = securitySettings(spec, secure.brokerSettings(securityDirectory(spec, "kafka"), spec.logins));
   const values = {
     "broker.id": node.id,
     "broker.rack": node.rack,
@@ -59,6 +64,7 @@ export function brokerSettings(spec: ClusterSpec, node: NodeSpec, members: reado
     ...Object.fromEntries(security),
   };
   const own = new Map(node.settings);
+  if (spec.logins?.hasOldEncoderSecret === true) own.delete("password.encoder.old.secret");
   for (const key of ADDITIVE_SETTINGS) {
     const separator = separatorOf(key);
     const [generated, property] = [security.get(key), own.get(key)];
@@ -66,7 +72,7 @@ export function brokerSettings(spec: ClusterSpec, node: NodeSpec, members: reado
     const items = [generated, property.value].flatMap((list) => list.split(separator)).map((item) => item.trim());
     own.set(key, { ...property, value: [...new Set(items.filter(Boolean))].join(separator) });
   }
-  return mergeProperties(derived(spec, node, values), own);
+  return brokerAtStage(spec, node, mergeProperties(derived(spec, node, values), own));
 }
 
 export function memberSettings(spec: ClusterSpec, node: NodeSpec, members: readonly MemberSpec[]): Properties {
@@ -90,10 +96,10 @@ export function memberSettings(spec: ClusterSpec, node: NodeSpec, members: reado
         "metricsProvider.className": PROMETHEUS_PROVIDER,
         "metricsProvider.httpPort": ports.zookeeperMetrics,
       }),
-    ...(spec.security && Object.fromEntries(secure.memberSettings(securityDirectory(spec, "zookeeper")))),
+    ...Object.fromEntries(securitySettings(spec, secure.memberSettings(securityDirectory(spec, "zookeeper")))),
     ...(members.length > 1 && Object.fromEntries(servers)),
   };
-  return mergeProperties(derived(spec, node, values), node.zookeeperSettings);
+  return memberAtStage(spec, node, mergeProperties(derived(spec, node, values), node.zookeeperSettings));
 }
 
 /** Escapes only what must be, so that the file reads like one that a person wrote. */

@@ -77,12 +77,15 @@ function checkKeptSettings({ spec, units }: Omit<Target, "release">, { node, fac
 }
 
 function checkPorts(spec: ClusterSpec, { facts }: Server): Finding[] {
-  return (["kafka", "zookeeper", "quorum", "election"] as const).flatMap((name) => {
-    const [port = spec.ports[name], unit] = [facts.setup.ports[name], name === "kafka" ? name : ("zookeeper" as const)];
-    if (port === spec.ports[name] || !isStarted(facts.units[unit])) return [];
+  const { securing } = spec;
+  const ports = { ...spec.ports, ...(securing && { kafka: securing.plaintextPort, secure: securing.securePort }) };
+  return (["kafka", "secure", "zookeeper", "quorum", "election"] as const).flatMap((name) => {
+    const port = facts.setup.ports[name] ?? ports[name];
+    const unit = name === "kafka" || name === "secure" ? "kafka" : "zookeeper";
+    if (ports[name] === undefined || port === ports[name] || !isStarted(facts.units[unit])) return [];
     return problem(
       "port-change",
-      `the ${name} port is ${port}, and would become ${spec.ports[name]}. Ports can't change while the cluster runs.`,
+      `the ${name} port is ${port}, and would become ${ports[name]}. Ports can't change while the cluster runs.`,
       `Set ports.${name} in ${spec.file} to ${port}. Or stop the cluster with odradek destroy, which keeps the data, and deploy again.`,
     );
   });

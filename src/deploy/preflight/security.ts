@@ -1,32 +1,38 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
 import { someOf } from "../../lib/wording.ts";
-import { AUTHORITY_FILE, NODE_IDENTITY_FILE } from "../../secure/node-settings.ts";
+import { NODE_IDENTITY_FILE } from "../../secure/node-settings.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { securityDirectory, SERVICES } from "../layout.ts";
 import { placeText } from "../remote/fleet.ts";
-import { certificateIn, expiresSoon } from "../security/certificates.ts";
+import { certificateIn, certificatesIn, expiresSoon } from "../security/certificates.ts";
+import { authoritiesOn } from "../security/rotation.ts";
+import { belongs, runs } from "../security/securing.ts";
 import { missingVaultAdvice, vaultDirectory, type Vault } from "../security/vault.ts";
-import { hasData, isStarted, type ServerFacts, type Survey } from "../survey/facts.ts";
+import type { ServerFacts, Survey } from "../survey/facts.ts";
 import { on } from "./servers.ts";
 
 /** Whether the servers are secured as the file says, and by this operator's authority. `vault` is the one on disk. */
 export function checkSecurity(spec: ClusterSpec, survey: Survey, vault: Vault | undefined, nowMs: number): Finding[] {
-  const runs = (facts: ServerFacts): boolean => SERVICES.some((service) => isStarted(facts.units[service]));
   const where = (holds: (facts: ServerFacts) => boolean): string[] =>
     [...survey.servers, ...survey.departed]
-      .filter(({ facts }) => facts && (runs(facts) || SERVICES.some((one) => hasData(facts, one))) && holds(facts))
+      .filter(({ facts }) => belongs(facts) && holds(facts))
       .map(({ place }) => placeText(place));
   const certificates = (facts: ServerFacts | undefined, name: string) =>
     SERVICES.flatMap((service) => certificateIn(facts?.files.get(`${securityDirectory(spec, service)}/${name}`)) ?? []);
 
-  const differing = where((facts) => (spec.security ? !facts.setup.isSecured && runs(facts) : facts.setup.isSecured));
+  const differing = where((facts) =>
+    spec.security ? spec.securing === undefined && !facts.setup.isSecured && runs(facts) : facts.setup.isSecured,
+  );
   if (differing.length > 0) return [changeProblem(spec, differing)];
   if (!spec.security) return [];
   const authority = certificateIn(vault?.secrets.authority.certificate);
+  const known = [vault?.secrets.authority.certificate, ...(vault?.previous?.certificates ?? [])].flatMap(
+    certificatesIn,
+  );
   const foreign = where(
     (facts) =>
-      (authority === undefined && runs(facts)) ||
-      certificates(facts, AUTHORITY_FILE).some(({ fingerprint256 }) => fingerprint256 !== authority?.fingerprint256),
+      (authority === undefined && facts.setup.isSecured && runs(facts)) ||
+      SERVICES.some((service) => authoritiesOn(spec, facts, service).some((one) => !known.includes(one))),
   );
   const directory = vaultDirectory(spec);
   if (foreign.length > 0)
@@ -50,10 +56,10 @@ export function checkSecurity(spec: ClusterSpec, survey: Survey, vault: Vault | 
       warning(
         "certificate-expiry",
         `The certificate authority expires on ${authority.validTo}.`,
-        'Replace it, as "Security" in docs/deploy.md describes.',
+        'Replace it with "odradek deploy --rotate-secrets".',
       ),
     );
-  if (survey.hasOpenZnodes === true && survey.cluster.brokers.size > 0)
+  if (survey.hasOpenZnodes === true && survey.cluster.brokers.size > 0 && spec.securing?.stage !== "plain")
     findings.push(warning("open-znodes", "Some znodes may have no ACL yet.", "odradek deploy sets them."));
   const metrics = new Set(metricsPorts(spec));
   if (metrics.size > 0)
@@ -76,13 +82,13 @@ function metricsPorts({ engine, ports, nodes }: ClusterSpec): string[] {
   return engine === "apache" ? [] : all.filter((port) => port !== undefined).map(String);
 }
 
-/** No roll can do it, because secured and plain nodes can't reach each other. */
+/** A node with only TLS and one with only plaintext can't reach each other, so no roll can do it. */
 function changeProblem({ security, file }: ClusterSpec, nodes: readonly string[]): Finding {
   return security
     ? problem(
         "security-change",
-        `${file} has "security: true", but the cluster runs without it: ${someOf(nodes)}. Turning it on needs a full stop.`,
-        'Stop the cluster with "odradek destroy", which keeps the data, and deploy again. Every client then needs TLS, a user and ACLs.',
+        `${file} has "security: true", and some nodes have it, but others run without it: ${someOf(nodes)}.`,
+        'Run "systemctl stop kafka zookeeper" on those servers, and deploy again.',
       )
     : problem(
         "security-change",

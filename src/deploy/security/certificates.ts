@@ -16,23 +16,39 @@ export function expiresSoon({ validTo }: X509Certificate, nowMs: number): boolea
   return Date.parse(validTo) - nowMs < RENEWAL_MS;
 }
 
+/** The valid certificates in a PEM file, each in one spelling. */
+export function certificatesIn(pem: Buffer | string | undefined): string[] {
+  const blocks = String(pem ?? "").match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
+  return blocks.flatMap((block) => certificateIn(block)?.toString() ?? []);
+}
+
+/** Undefined unless the file has a key and its certificate. */
+export function identityIn(pem: Buffer | string | undefined): KeyAndCertificate | undefined {
+  const [, key = "", certificate = ""] = /^(.*?)(-----BEGIN CERTIFICATE-----.*)$/s.exec(String(pem ?? "")) ?? [];
+  return isPair(key, certificateIn(certificate)) ? { key, certificate } : undefined;
+}
+
 /** The identity in an existing file if it is still good for these hosts, and otherwise a new one. */
 export async function currentIdentity(
-  secrets: ClusterSecrets,
-  existing: Buffer | undefined,
+  issuer: Pick<ClusterSecrets, "authority">,
+  existing: Buffer | string | undefined,
   hosts: readonly string[],
   nowMs: number,
+  trusted: readonly string[] = [],
 ): Promise<KeyAndCertificate> {
-  const [, key = "", certificate = ""] = /^(.*?)(-----BEGIN CERTIFICATE-----.*)$/s.exec(String(existing ?? "")) ?? [];
-  const parsed = certificateIn(certificate);
+  const identity = identityIn(existing);
+  const parsed = certificateIn(identity?.certificate);
   const isGood =
     parsed !== undefined &&
-    isPair(key, parsed) &&
-    parsed.verify(new X509Certificate(secrets.authority.certificate).publicKey) &&
+    [issuer.authority.certificate, ...trusted].some((one) => parsed.verify(new X509Certificate(one).publicKey)) &&
     !expiresSoon(parsed, nowMs) &&
     hosts.every((host) => peerCertificate(parsed).isFor(host));
   const names = hosts.map((host) => host.replace(/\.$/, ""));
-  return isGood ? { key, certificate } : issueIdentity(secrets, names, nowMs);
+  return isGood && identity !== undefined ? identity : issueIdentity(issuer, names, nowMs);
+}
+
+export function hasExpired(pem: string, nowMs: number): boolean {
+  return Date.parse(new X509Certificate(pem).validTo) <= nowMs;
 }
 
 export function isPair(key: string, certificate: X509Certificate | undefined): boolean {

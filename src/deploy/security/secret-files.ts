@@ -1,3 +1,4 @@
+import type { KeyAndCertificate } from "../../host/tls/certificates.ts";
 import type { ClusterSecrets } from "../../secure/credentials.ts";
 import { authorityFile, identityFile, NODE_IDENTITY_FILE, nodeSecretFiles } from "../../secure/node-settings.ts";
 import type { ClusterSpec, Service } from "../cluster-file/spec.ts";
@@ -5,10 +6,19 @@ import { securityDirectory, SERVICES } from "../layout.ts";
 import type { NodeFile } from "../node-files/files.ts";
 import { brokerSettings, listenersOf } from "../node-files/settings.ts";
 import type { Survey, Visit } from "../survey/facts.ts";
-import { currentIdentity } from "./certificates.ts";
+import { currentIdentity, hasExpired, identityIn } from "./certificates.ts";
+import { overlapOf, type Rotation } from "./rotation.ts";
 
 /** By a server's address: the keys and passwords of both services, whether or not it runs both. */
 export type SecretFiles = ReadonlyMap<string, readonly NodeFile[]>;
+
+interface History {
+  readonly rotation?: Rotation | undefined;
+  /** The authority that is being replaced, unless its key was lost. */
+  readonly former?: KeyAndCertificate | undefined;
+  /** The files of the stage before, which take the place of those on the servers. */
+  readonly planned?: SecretFiles | undefined;
+}
 
 /** A node's keys are kept nowhere but on its server, so a good one stays and any other is replaced. */
 export async function secretFiles(
@@ -16,15 +26,33 @@ export async function secretFiles(
   survey: Survey,
   secrets: ClusterSecrets,
   nowMs: number,
+  { rotation, former, planned }: History = {},
 ): Promise<SecretFiles> {
+  const identityOf = async (
+    existing: Buffer | string | undefined,
+    hosts: readonly string[],
+  ): Promise<KeyAndCertificate> => {
+    if (rotation?.stage !== "trusting") return currentIdentity(secrets, existing, hosts, nowMs);
+    // Clients, and at first the other nodes, know only the old authority.
+    const trusted = [secrets.authority.certificate, ...rotation.authorities];
+    if (former !== undefined && !hasExpired(former.certificate, nowMs))
+      return currentIdentity({ authority: former }, existing, hosts, nowMs, trusted);
+    const kept = identityIn(existing);
+    if (former === undefined && kept !== undefined && !rotation.isAccepted && !hasExpired(kept.certificate, nowMs))
+      return kept;
+    return currentIdentity(secrets, existing, hosts, nowMs, former === undefined ? trusted : []);
+  };
   const filesOf = async (visit: Visit, service: Service): Promise<NodeFile[]> => {
     const directory = securityDirectory(spec, service);
-    const existing = visit.facts?.files.get(`${directory}/${NODE_IDENTITY_FILE}`);
-    const identity = await currentIdentity(secrets, existing, hostsOf(spec, survey, visit, service), nowMs);
+    const [{ address }, keyPath] = [visit.place, `${directory}/${NODE_IDENTITY_FILE}`];
+    const existing =
+      planned?.get(address)?.find(({ path }) => path === keyPath)?.content ?? visit.facts?.files.get(keyPath);
+    const identity = await identityOf(existing, hostsOf(spec, survey, visit, service));
+    const overlap = overlapOf(secrets, rotation, address);
     const files =
       service === "kafka"
-        ? nodeSecretFiles(secrets, identity)
-        : [authorityFile(secrets), identityFile(NODE_IDENTITY_FILE, identity)];
+        ? nodeSecretFiles(secrets, identity, overlap)
+        : [authorityFile(secrets, overlap?.authorities), identityFile(NODE_IDENTITY_FILE, identity)];
     return files.map(({ name, text: content, mode }) => ({
       role: "secret",
       service,

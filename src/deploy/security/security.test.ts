@@ -94,7 +94,7 @@ test("a secured cluster needs its own authority", () => {
   expect(codes(SECURED, deployed(SECURED), otherVault, NOW)).toEqual(["other-authority"]);
 });
 
-test("security is turned on only while the cluster is stopped, and never off", () => {
+test("TLS takes the place of plaintext only while the cluster is stopped, and security is never turned off", () => {
   const stopped = (running, spec) => {
     const { units } = serverFacts(running, "a");
     return surveyOf(spec, { running, facts: { a: { units }, b: { units }, c: { units } } });

@@ -10,11 +10,12 @@ import { formatAddress } from "../../lib/address.ts";
 import { Secret } from "../../lib/config/key.ts";
 import { errorCode, OperationalError, plainMessage, toError } from "../../lib/error.ts";
 import { clientFiles, ZOOKEEPER_IDENTITY_FILE } from "../../secure/client-files.ts";
-import { ADMIN_USER, createSecrets, type ClusterSecrets } from "../../secure/credentials.ts";
-import type { SecureFile } from "../../secure/node-settings.ts";
+import { createReplacement, createSecrets, usersOf, type ClusterSecrets } from "../../secure/credentials.ts";
+import { authorityFile, type SecureFile } from "../../secure/node-settings.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
+import { clientPort } from "../node-files/securing.ts";
 import type { Access } from "../survey/cluster-view.ts";
-import { certificateIn, currentIdentity, isPair } from "./certificates.ts";
+import { certificateIn, certificatesIn, currentIdentity, isPair } from "./certificates.ts";
 
 /** What the operator keeps of a secured cluster, in a directory beside its file. */
 export interface Vault {
@@ -23,19 +24,39 @@ export interface Vault {
   readonly admin: KeyAndCertificate;
   /** Whether it has been made by this run, and is not on disk yet. */
   readonly isNew: boolean;
+  /** What `secrets` replaces, until no server accepts that any more. */
+  readonly previous?: Previous | undefined;
+}
+
+interface Previous {
+  /** Of the old authorities. If the secrets were lost, it is empty until the servers have been read. */
+  readonly certificates: readonly string[];
+  /** Undefined if its key was lost. */
+  readonly authority?: KeyAndCertificate | undefined;
 }
 
 const SECRETS_FILE = "secrets.json";
 const FILE_BYTES_MAX = 1024 * 1024;
 
 const password = z.string().regex(/^[\w-]{16,256}$/);
+const authoritySchema = z
+  .object({ key: z.string(), certificate: z.string() })
+  .refine(({ key, certificate }) => isPair(key, certificateIn(certificate)));
 const secretsSchema = z.object({
-  authority: z
-    .object({ key: z.string(), certificate: z.string() })
-    .refine(({ key, certificate }) => isPair(key, certificateIn(certificate))),
+  authority: authoritySchema,
   brokerPassword: password,
   adminPassword: password,
   encoderSecret: password,
+  userSuffix: z
+    .string()
+    .regex(/^-\w{1,32}$/)
+    .optional(),
+  previous: z
+    .object({
+      certificates: z.array(z.string().refine((pem) => certificateIn(pem) !== undefined)),
+      authority: authoritySchema.optional(),
+    })
+    .optional(),
 });
 
 /** cluster-secrets for cluster.yaml. */
@@ -45,7 +66,7 @@ export function vaultDirectory({ file }: ClusterSpec): string {
 }
 
 export function missingVaultAdvice(spec: ClusterSpec): string {
-  return `Copy ${vaultDirectory(spec)} from the machine that deployed the cluster, or from a backup. If it is lost, see "Security" in docs/deploy.md.`;
+  return `Copy ${vaultDirectory(spec)} from the machine that deployed the cluster, or from a backup. If it is lost, move away what is left of it, and run "odradek deploy --rotate-secrets".`;
 }
 
 /** Undefined if there is none. Writes nothing. Throws ERR_CONFIG_FILE. */
@@ -58,15 +79,16 @@ export async function readVault(host: Pick<Host, "disk" | "clock">, spec: Cluste
     });
   const bytes = await read(SECRETS_FILE);
   if (bytes === undefined) return undefined;
-  let secrets: ClusterSecrets;
+  let stored: z.output<typeof secretsSchema>;
   try {
-    secrets = secretsSchema.parse(JSON.parse(bytes.toString()));
+    stored = secretsSchema.parse(JSON.parse(bytes.toString()));
   } catch {
     // The parser's message would quote the file.
     throw fileError(`${join(directory, SECRETS_FILE)} is damaged. ${missingVaultAdvice(spec)}`);
   }
+  const { previous, ...secrets } = stored;
   const admin = await currentIdentity(secrets, await read(ZOOKEEPER_IDENTITY_FILE), [], host.clock.wallMs());
-  return { secrets, admin, isNew: false };
+  return { secrets, admin, isNew: false, previous };
 }
 
 export async function newVault(nowMs: number): Promise<Vault> {
@@ -74,14 +96,27 @@ export async function newVault(nowMs: number): Promise<Vault> {
   return { secrets, admin: await currentIdentity(secrets, undefined, [], nowMs), isNew: true };
 }
 
-/** Stores new secrets, and brings the client files up to date. Throws ERR_CONFIG_FILE. */
-export function writeVault(spec: ClusterSpec, { secrets, admin, isNew }: Vault): void {
+/** New secrets to replace these, or lost ones. A replacement that has begun goes on instead. */
+export async function rotatedVault(old: Vault | undefined, nowMs: number): Promise<Vault> {
+  if (old?.previous !== undefined) return old;
+  const [secrets, authority] = [await createReplacement(nowMs), old?.secrets.authority];
+  const previous = { certificates: certificatesIn(authority?.certificate), authority };
+  return { secrets, admin: await currentIdentity(secrets, undefined, [], nowMs), isNew: true, previous };
+}
+
+/**
+ * Stores the secrets, and brings the client files up to date. Those with a login stay as they are until the servers
+ * accept the new one. Throws ERR_CONFIG_FILE.
+ */
+export function writeVault(spec: ClusterSpec, { secrets, admin, previous }: Vault, isAccepted = true): void {
   const directory = resolve(vaultDirectory(spec));
-  const brokers = spec.nodes.map(({ address }) => formatAddress({ host: address, port: spec.ports.kafka }));
+  const brokers = spec.nodes.map(({ address }) => formatAddress({ host: address, port: clientPort(spec) }));
   const files = [
     { name: ".gitignore", text: "*\n", mode: 0o644 },
-    ...(isNew ? [{ name: SECRETS_FILE, text: `${JSON.stringify(secrets, undefined, 2)}\n`, mode: 0o600 }] : []),
-    ...clientFiles({ secrets, directory, brokers }, admin),
+    { name: SECRETS_FILE, text: `${JSON.stringify({ ...secrets, previous }, undefined, 2)}\n`, mode: 0o600 },
+    ...(isAccepted
+      ? clientFiles({ secrets, directory, brokers, formerAuthorities: previous?.certificates }, admin)
+      : [authorityFile(secrets, previous?.certificates)]),
   ];
   try {
     mkdirSync(directory, { recursive: true, mode: 0o700 });
@@ -105,13 +140,23 @@ function replace(directory: string, { name, text, mode }: SecureFile): void {
   renameSync(`${path}.new`, path);
 }
 
-export function accessOf({ secrets, admin }: Vault): Access {
-  const trust = { trusted: [secrets.authority.certificate], versions: tlsVersions, cipherSuites: [] };
-  const identity = { key: new Secret(admin.key), chain: [admin.certificate] };
+export function accessOf({ secrets, admin, previous }: Vault): Access {
+  const authorities = [secrets.authority.certificate, ...(previous?.certificates ?? [])];
+  return accessWith({ authorities, user: usersOf(secrets).admin, password: secrets.adminPassword, identity: admin });
+}
+
+export function accessWith(login: {
+  readonly authorities: readonly string[];
+  readonly user: string;
+  readonly password: string;
+  readonly identity: KeyAndCertificate;
+}): Access {
+  const trust = { trusted: login.authorities, versions: tlsVersions, cipherSuites: [] };
+  const identity = { key: new Secret(login.identity.key), chain: [login.identity.certificate] };
   return {
     kafka: {
       tls: { credentials: { ...trust, identity: undefined }, verifiesHostName: true },
-      sasl: clientSasl("PLAIN", plainLogin(ADMIN_USER, secrets.adminPassword)),
+      sasl: clientSasl("PLAIN", plainLogin(login.user, login.password)),
     },
     zookeeper: { tls: { credentials: { ...trust, identity }, verifiesHostName: true } },
   };

@@ -3,6 +3,7 @@ import { OperationalError } from "../../lib/error.ts";
 import { decodeProperties, type Properties } from "../../lib/properties.ts";
 import type { ClusterSpec, Service } from "../cluster-file/spec.ts";
 import { securityDirectory, settingsPath } from "../layout.ts";
+import { SECURED_LATER } from "../node-files/securing.ts";
 import type { Setup } from "./facts.ts";
 
 /** Reads a server's existing properties files, whoever wrote them. */
@@ -32,9 +33,15 @@ export function setupOf(spec: ClusterSpec, files: ReadonlyMap<string, Buffer>): 
   const isSecured =
     value(broker, "ssl.truststore.location")?.startsWith(securityDirectory(spec, "kafka")) === true ||
     value(member, "ssl.trustStore.location")?.startsWith(securityDirectory(spec, "zookeeper")) === true;
+  const listeners = value(broker, "listeners") ?? "";
+  const plaintext = /(?<!SASL_)PLAINTEXT:\/\/[^,]*:(\d+)/.exec(listeners)?.[1];
+  const secure = isSecured ? /SASL_SSL:\/\/[^,]*:(\d+)/i.exec(listeners)?.[1] : undefined;
+  const isSecuredLater =
+    plaintext !== undefined || files.get(settingsPath(spec, "kafka"))?.includes(SECURED_LATER.trim());
   const ports = Object.entries({
-    kafka: (isSecured ? /:(\d+)$/ : /(?<!SASL_)PLAINTEXT:\/\/[^,]*:(\d+)/).exec(value(broker, "listeners") ?? "")?.[1],
-    zookeeper: value(member, isSecured ? "secureClientPort" : "clientPort"),
+    kafka: isSecuredLater === true ? plaintext : secure,
+    secure: isSecuredLater === true ? secure : undefined,
+    zookeeper: (isSecured ? value(member, "secureClientPort") : undefined) ?? value(member, "clientPort"),
     quorum: servers[0]?.quorum,
     election: servers[0]?.election,
     metrics: value(broker, "odradek.metrics.port"),

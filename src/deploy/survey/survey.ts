@@ -4,7 +4,7 @@ import { isHost } from "../cluster-file/schema.ts";
 import type { ClusterSpec, MemberSpec, NodeSpec } from "../cluster-file/spec.ts";
 import { SERVICES, settingsPath } from "../layout.ts";
 import type { Fleet, Place } from "../remote/fleet.ts";
-import type { Vault } from "../security/vault.ts";
+import { asFound, type SecurityState } from "../security/stages.ts";
 import { hasOpenZnodes } from "../security/znodes.ts";
 import { storedSettings, viewCluster, type Reach } from "./cluster-view.ts";
 import {
@@ -19,30 +19,23 @@ import {
   type Survey,
   type Visit,
 } from "./facts.ts";
-import { awaitLastStep, missingTools, surveyServer } from "./server.ts";
+import { awaitLastStep, missingTools, probePorts, surveyServer } from "./server.ts";
 
 /** What every part of a command needs to reach the servers. The host's network is the fleet's. */
-export interface Site extends Reach {
+export interface Site extends Reach, SecurityState {
   readonly spec: ClusterSpec;
   readonly fleet: Fleet;
-  /** Undefined without security, and before a secured cluster's first deployment. */
-  readonly vault: Vault | undefined;
 }
 
 /** Reads all servers in parallel, then the cluster. With `locks`, no other run can change them afterwards. */
-export async function surveySite(site: Site, { locks }: { readonly locks: boolean }): Promise<Survey> {
+export async function surveySite(given: Site, { locks }: { readonly locks: boolean }): Promise<Survey> {
+  const { site, visited } = await visitServers(given, { locks, probes: true });
   const { spec, fleet } = site;
   const view = (visits: readonly Visit[]): Promise<ClusterView> =>
     viewCluster(
       site,
       visits.flatMap(({ place, facts }) => (facts === undefined ? [] : place.address)),
     );
-  const visited = await Promise.all(
-    spec.nodes.map((node) => {
-      const peers = spec.nodes.filter((other) => other !== node).flatMap((other) => portsOf(spec, node, other));
-      return visit(site, node, { locks, peers });
-    }),
-  );
   const listedView = await view(visited);
   const servers = await Promise.all(
     visited.map(async (one) =>
@@ -62,15 +55,37 @@ export async function surveySite(site: Site, { locks }: { readonly locks: boolea
   return { servers, departed, cluster, stored, hasOpenZnodes: await mayHaveOpenZnodes(site, servers, cluster) };
 }
 
+/** Reads the listed servers, whose files tell on which ports and with which secrets the cluster is reached. */
+export async function visitServers(
+  given: Site,
+  { locks, probes }: { readonly locks: boolean; readonly probes: boolean },
+): Promise<{ site: Site; visited: Visit[] }> {
+  const peersOf = (spec: ClusterSpec, { id }: MemberSpec): Address[] =>
+    spec.nodes
+      .filter((node) => probes && node.id === id)
+      .flatMap((from) => spec.nodes.filter((to) => to !== from).flatMap((to) => portsOf(spec, from, to)));
+  const found = await Promise.all(
+    given.spec.nodes.map((node) => visit(given, node, { locks, peers: peersOf(given.spec, node) })),
+  );
+  const site = asFound(given, found);
+  const probeAgain = async (one: Visit): Promise<Visit> => {
+    const { place, facts } = one;
+    if (facts === undefined || site.spec.securing === undefined) return one;
+    const peers = await probePorts(await site.fleet.login(place), peersOf(site.spec, place));
+    return { ...one, facts: { ...facts, peers } };
+  };
+  return { site, visited: await Promise.all(found.map(probeAgain)) };
+}
+
 async function mayHaveOpenZnodes(site: Site, servers: readonly Visit[], cluster: ClusterView): Promise<boolean> {
   if (!site.spec.security) return false;
   const found = servers.some(({ place }) => isServing(cluster, place)) ? await hasOpenZnodes(site) : undefined;
   return found ?? servers.some(({ facts }) => facts?.directories.some(({ entries }) => entries.includes("version-2")));
 }
 
-function portsOf({ ports }: ClusterSpec, from: NodeSpec, to: NodeSpec): Address[] {
+function portsOf({ ports, securing }: ClusterSpec, from: NodeSpec, to: NodeSpec): Address[] {
   const numbers = [
-    ports.kafka,
+    ...new Set([ports.kafka, securing?.securePort ?? ports.kafka]),
     ...(to.isMember ? [ports.zookeeper] : []),
     ...(to.isMember && from.isMember ? [ports.quorum, ports.election] : []),
   ];

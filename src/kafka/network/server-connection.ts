@@ -11,6 +11,7 @@ import { errorCode, toError } from "../../lib/error.ts";
 import type { Steps } from "../../lib/steps.ts";
 import type { Api } from "../protocol/api.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
+import type { ClientObserver } from "../security/plaintext-clients.ts";
 import { handleAuthorized, handleAuthorizedInSteps } from "./authorize-request.ts";
 import { isAuthorized, onCluster, type Authorizer, type Principal } from "./authorizer.ts";
 import { IncomingRequest } from "./decode-request.ts";
@@ -66,6 +67,7 @@ interface ConnectionOptions {
   readonly meters: RequestMeters | undefined;
   readonly routes: ReadonlyMap<number, Route>;
   readonly metrics: RequestMetrics;
+  readonly onClient: ClientObserver | undefined;
   readonly onClose: () => void;
   /** Called when the connection is closed and none of its requests is left to handle. */
   readonly onDone: () => void;
@@ -151,6 +153,7 @@ export class ServerConnection {
   #isYielding = false;
   /** Names the client for the pacer. */
   #client: string;
+  #hasRequested = false;
   #paused = false;
   #advancing = false;
   /** When data last arrived, a response was last completed, or the socket last drained. */
@@ -397,6 +400,8 @@ export class ServerConnection {
     const { route, version, header, body } = request;
     const { api } = route;
     const { frame } = received;
+    if (!this.#hasRequested) this.#options.onClient?.(this.#options.connection, header.clientId ?? "");
+    this.#hasRequested = true;
     const context: RequestContext = {
       listenerName: this.#options.listenerName,
       clientHost: this.#options.connection.remoteHost,

@@ -6,6 +6,7 @@ import type { Connection, Listener } from "../../host/net.ts";
 import { RequestBudget } from "../../host/request-budget.ts";
 import { RequestPacer } from "../../host/request-pacer.ts";
 import { errorCode, toError } from "../../lib/error.ts";
+import type { ClientObserver } from "../security/plaintext-clients.ts";
 import { allowAll, ANONYMOUS, type Authorizer, type Principal } from "./authorizer.ts";
 import { DELAYED_CONNECTIONS_MAX, type Admission, type ConnectionQuotas } from "./connection-quotas.ts";
 import { LargeLogins } from "./large-logins.ts";
@@ -43,6 +44,8 @@ export interface ServerOptions {
   readonly connectionsMax: number;
   /** Without one, every request is allowed. */
   readonly authorizer?: Authorizer | undefined;
+  /** Called with the first request of each connection. */
+  readonly onClient?: ClientObserver | undefined;
 }
 
 /** One listener: accepts connections within its limits, secures them, and closes idle ones. */
@@ -188,6 +191,7 @@ export class Server {
       sasl: this.#options.sasl,
       authorizer: this.#options.authorizer ?? allowAll,
       meters: this.#options.meters,
+      onClient: this.#options.onClient,
       routes: this.#routes,
       metrics: this.#metrics,
       onClose: () => quotas?.release(remoteHost),

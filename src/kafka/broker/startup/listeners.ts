@@ -5,6 +5,7 @@ import { RequestQueueLimit } from "../../network/request-queue-limit.ts";
 import type { Route } from "../../network/request.ts";
 import { Server, type ServerOptions } from "../../network/server.ts";
 import type { Endpoint } from "../../protocol/endpoint.ts";
+import { plaintextClientLog } from "../../security/plaintext-clients.ts";
 import { ListenerSet } from "../lifecycle/listener-set.ts";
 import type { StartupContext } from "./context.ts";
 import type { Quotas } from "./quotas.ts";
@@ -46,11 +47,12 @@ export async function bindListeners(
 }
 
 function serverOptions(
-  { settings, authorizer, tls, sasl }: StartupContext,
+  { host, settings, authorizer, tls, sasl }: StartupContext,
   endpoint: Endpoint,
   shared: SharedLimits,
 ): ServerOptions {
   const { config } = settings;
+  const isLeftOpen = endpoint.securityProtocol === "PLAINTEXT" && config.interBrokerSecurityProtocol.endsWith("SSL");
   return {
     listenerName: endpoint.listenerName,
     tls: tls.server(endpoint.listenerName),
@@ -61,6 +63,7 @@ function serverOptions(
     idleMsMax: config.connectionsMaxIdleMs,
     ...shared,
     authorizer,
+    onClient: isLeftOpen ? plaintextClientLog(host) : undefined,
     get connectionsMax() {
       const { maxConnections, listenerConnectionsMax } = settings.config;
       return Math.min(maxConnections, listenerConnectionsMax.get(endpoint.listenerName) ?? Infinity);

@@ -1,0 +1,107 @@
+import type { Finding } from "../../admin/finding.ts";
+import type { ClusterSpec } from "../../deploy/cluster-file/spec.ts";
+import type { Stage } from "../../deploy/plan/stages.ts";
+import { checkSecurityStages, rotationPending, stillOpen } from "../../deploy/preflight/security-stages.ts";
+import { checkSecurity } from "../../deploy/preflight/security.ts";
+import { plaintextUse, type PlaintextUse } from "../../deploy/security/plaintext-clients.ts";
+import {
+  asFound,
+  asLeft,
+  securityPath,
+  securityStages,
+  type SecurityGoal,
+  type SecurityState,
+} from "../../deploy/security/stages.ts";
+import { newVault, rotatedVault, vaultDirectory, writeVault } from "../../deploy/security/vault.ts";
+import type { Survey } from "../../deploy/survey/facts.ts";
+import type { Site } from "../../deploy/survey/survey.ts";
+import { UsageError } from "../../lib/error.ts";
+import { someOf } from "../../lib/wording.ts";
+import { clientPaths } from "../../secure/client-files.ts";
+
+/** The part of a deploy that `security: true` adds. */
+
+export interface SecurityOptions extends SecurityGoal {
+  readonly rotateSecrets?: boolean;
+}
+
+/** What is left for the operator to do. */
+export interface SecurityReport {
+  readonly lines: readonly string[];
+  readonly json: { readonly plaintext: PlaintextUse | null; readonly rotating: boolean };
+}
+
+export interface SecurityPlan {
+  readonly stages: readonly Stage[];
+  /** With the settings that the run ends with, and the ports on which it begins. */
+  readonly checkedSpec: ClusterSpec;
+  /** Said with the plan. */
+  readonly notes: readonly string[];
+  /** Asked in place of the usual question, if clients would be shut out. */
+  readonly question: string | undefined;
+  readonly report: SecurityReport;
+  /** Stores the secrets, which must be done before any server gets a certificate of their authority. */
+  readonly begin: () => void;
+  /** Once all stages are complete. */
+  readonly finish: () => Promise<SecurityReport>;
+}
+
+/** Makes the new secrets that `--rotate-secrets` asks for, in memory. Throws ERR_USAGE. */
+export async function withWantedSecrets(site: Site, options: SecurityOptions): Promise<Site> {
+  const { spec, vault, host } = site;
+  const { rotateSecrets, finishRotation, closePlaintext } = options;
+  if (!spec.security && (rotateSecrets ?? finishRotation ?? closePlaintext) === true)
+    throw new UsageError(
+      `--close-plaintext, --rotate-secrets and --finish-rotation need "security: true" in ${spec.file}`,
+    );
+  return rotateSecrets === true ? { ...site, vault: await rotatedVault(vault, host.clock.wallMs()) } : site;
+}
+
+/** Returns the site as the first step reaches it. */
+export async function prepareSecurity(
+  given: Site,
+  survey: Survey,
+  goal: SecurityGoal,
+): Promise<{ readonly site: Site; readonly findings: readonly Finding[]; readonly security?: SecurityPlan }> {
+  const nowMs = given.host.clock.wallMs();
+  const surveyed = asFound(given, survey.servers);
+  const found = checkSecurity(surveyed.spec, survey, surveyed.vault, nowMs);
+  if (!given.spec.security) return { site: given, findings: found };
+  // Preflight refuses a cluster that has another authority, so a new one is stored only for a cluster without any.
+  const vault = given.vault ?? (await newVault(nowMs));
+  const site = asFound({ ...given, vault }, survey.servers);
+  const { spec } = site;
+  const path = securityPath(site, goal);
+  const left = asLeft(path.at(-1) ?? site);
+  const use = await plaintextUse(site, survey.servers);
+  const directory = vaultDirectory(spec);
+  const backUp = `Back up ${directory}: later runs need it. To log in, give --command-config ${clientPaths(directory).java}`;
+  const security: SecurityPlan = {
+    stages: await securityStages(path, survey, nowMs),
+    checkedSpec: { ...left.spec, ports: spec.ports },
+    notes: vault.isNew ? [`A new certificate authority and passwords will be kept in ${directory}.`] : [],
+    question:
+      goal.closePlaintext === true && use !== undefined && use.clients.length > 0
+        ? `Close the plaintext ports, and shut out ${someOf([...new Set(use.clients.map(({ address }) => address))])}?`
+        : undefined,
+    report: securityReport(site, use),
+    begin: () => writeVault(spec, site.vault ?? vault, site.rotation?.isAccepted),
+    async finish() {
+      writeVault(spec, left.vault ?? vault);
+      const report = securityReport(left, await plaintextUse({ ...site, ...left }, survey.servers));
+      return { ...report, lines: [...(vault.isNew ? [backUp] : []), ...report.lines] };
+    },
+  };
+  return { site, findings: [...found, ...checkSecurityStages(site, survey, goal, use)], security };
+}
+
+export function securityReport({ spec, rotation }: SecurityState, use: PlaintextUse | undefined): SecurityReport {
+  const open = [
+    ...(use === undefined ? [] : [stillOpen(spec, use)]),
+    ...(rotation === undefined ? [] : [rotationPending(spec)]),
+  ];
+  return {
+    lines: open.flatMap(({ message, fix, commands }) => ["", message, fix, ...commands.map((one) => `    ${one}`)]),
+    json: { plaintext: use ?? null, rotating: rotation !== undefined },
+  };
+}
