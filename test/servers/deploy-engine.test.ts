@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { writeTarball } from "../../src/deploy/tarball.ts";
 import { packageRoot } from "../support/package-root.ts";
-import { runningRuntime } from "../../src/deploy/runtime.ts";
+import { cachedRuntime } from "../support/pinned-runtime.ts";
 import { reportSkipped } from "../support/skipped.ts";
 import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
 import { Deployment, FATAL_ENVIRONMENT } from "./deployment.ts";
@@ -24,7 +24,7 @@ describe.runIf(missing === undefined)("a cluster that was set up by hand", { tim
 
   test("is adopted with its data, and keeps its programs", async () => {
     const site = deployment();
-    const { path } = await writeTarball({ packageRoot, runtime: runningRuntime(), directory: site.path });
+    const { path } = await writeTarball({ packageRoot, runtime: await cachedRuntime(), directory: site.path });
     await site.setUpByHand((server) =>
       server.succeed("tar -xz -C /opt; mv /opt/odradek-* /opt/kafka", readFileSync(path)),
     );

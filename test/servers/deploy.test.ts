@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
+import { NODE_VERSION } from "../../src/deploy/registry/pins.ts";
 import { Project } from "../install/project.ts";
 import { eventually } from "../support/processes.ts";
 import { reportSkipped } from "../support/skipped.ts";
@@ -58,7 +59,7 @@ describe.runIf(missing === undefined)("odradek deploy", () => {
     const older = site.program;
     site.program = checkout;
     expect(await site.succeed("deploy", "--yes")).toContain(
-      `replace Odradek 0.0.1 (Node.js ${process.versions.node}) with Odradek`,
+      `replace Odradek 0.0.1 (Node.js ${NODE_VERSION}) with Odradek`,
     );
     expect(await site.server(1).succeed("odradek --version")).toBe(await site.succeed("--version"));
     await site.expectClientProgress();

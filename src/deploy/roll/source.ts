@@ -6,7 +6,7 @@ import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { inspectTarball } from "../engine/inspect-tarball.ts";
 import { tarballProblems } from "../engine/problems.ts";
 import { engineFindings, type Offer } from "../preflight/release.ts";
-import { fetchPackages, registryAdvice, RegistryUnavailable, type FetchOptions } from "../registry/fetch.ts";
+import { fetchPackages, registryAdvice, type FetchOptions } from "../registry/fetch.ts";
 import type { Place } from "../remote/fleet.ts";
 import { runningRuntime } from "../runtime.ts";
 import { withScratch } from "../scratch.ts";
@@ -64,11 +64,7 @@ async function ownPackage(packageRoot: string, survey: Survey, downloads: FetchO
     advice: (pins) => registryAdvice(pins, downloads),
     running: runningRuntime,
   };
-  const {
-    offer,
-    findings: found,
-    runtimeFor,
-  } = await chooseRuntime(codeOf(packageRoot), survey.servers, supply && runningOnly(supply));
+  const { offer, findings, runtimeFor } = await chooseRuntime(codeOf(packageRoot), survey.servers, supply);
   const architectureAt = ({ address }: Place): Architecture => {
     const visit = [...survey.servers, ...survey.departed].find(({ place }) => place.address === address);
     return must(architectureOfMachine(visit?.facts?.machine ?? ""), "architecture of a server");
@@ -81,13 +77,5 @@ async function ownPackage(packageRoot: string, survey: Survey, downloads: FetchO
         await use({ path, topDirectory: name }, alike);
       });
   };
-  return { offer, findings: found.filter(({ severity }) => severity === "problem"), withArchives };
-}
-
-function runningOnly(supply: Supply): Supply {
-  return {
-    ...supply,
-    fetch: () => Promise.reject(new RegistryUnavailable("not asked")),
-    advice: () => "Name a tarball.",
-  };
+  return { offer, findings, withArchives };
 }
