@@ -10,11 +10,13 @@ import type { Site } from "../../deploy/survey/survey.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
 import type { Printable } from "../../lib/printable.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
+import { sudoPasswordFrom } from "./sudo-password.ts";
 
 /** The options of every command that works on the servers of a cluster file. */
 export interface SiteOptions {
   readonly file: string;
   readonly sshOption?: readonly string[];
+  readonly sudoPasswordFile?: string;
   readonly json?: boolean;
 }
 
@@ -22,14 +24,17 @@ const INTERRUPTS = { SIGINT: 130, SIGTERM: 143 } as const;
 
 /** Runs `work` with the cluster file's servers at hand. An interrupt ends the process, after `onInterrupt`. */
 export async function withSite<T>(
-  { file, sshOption = [] }: SiteOptions,
+  { file, sshOption = [], sudoPasswordFile }: SiteOptions,
   io: AdminIo,
   work: (site: Site) => Promise<T>,
   onInterrupt: () => number | undefined = () => undefined,
 ): Promise<T> {
   const spec = await loadClusterFile(io.host.disk, file);
   const vault = spec.security ? await readVault(io.host, spec) : undefined;
-  const fleet = new Fleet({ ...spec.ssh, options: [...sshOption, ...spec.ssh.options] });
+  const fleet = new Fleet(
+    { ...spec.ssh, options: [...sshOption, ...spec.ssh.options] },
+    await sudoPasswordFrom(sudoPasswordFile),
+  );
   const interrupt = (signal: keyof typeof INTERRUPTS): void => {
     fleet.close();
     process.exit(onInterrupt() ?? INTERRUPTS[signal]);

@@ -45,7 +45,9 @@ function accessProblem({ file }: ClusterSpec, { sshHost }: Place, { kind, detail
       return problem(
         "sudo",
         `no command runs as root: ${detail}`,
-        "Log in as root, or as a user who may run bash with sudo and without a password.",
+        /password/.test(detail)
+          ? "Give the ssh user's password on a terminal, in ODRADEK_SUDO_PASSWORD, or with --sudo-password-file. It must be the same on all servers."
+          : "Log in as root, or as a user who may run bash with sudo.",
       );
     case "tools":
       return problem("missing-tools", `the server lacks ${detail}.`, "Install that with its package manager.");

@@ -7,6 +7,7 @@ import { OperationalError } from "../../lib/error.ts";
 import type { NodeSpec, SshSpec } from "../cluster-file/spec.ts";
 import { bash } from "./script.ts";
 import { firstMatch, Ssh } from "./ssh.ts";
+import type { SudoPassword } from "./sudo.ts";
 import { TunnelConnection } from "./tunnel-connection.ts";
 
 /** A node's server, which need not be in the cluster file any more. */
@@ -26,6 +27,7 @@ const LOCK_WAIT_S = 2;
 /** The ssh logins of one command, and a network that reaches the cluster through them. */
 export class Fleet {
   readonly #spec: SshSpec;
+  readonly #sudoPassword: SudoPassword;
   /** Not under TMPDIR, because a socket's path is limited to about 100 bytes. */
   readonly #directory = mkdtempSync("/tmp/odradek-ssh-");
   readonly #logins = new Map<string, Promise<Ssh>>();
@@ -41,11 +43,12 @@ export class Fleet {
     listen: () => Promise.reject(new OperationalError("EACCES", "ssh tunnels can't listen")),
   };
 
-  constructor(spec: SshSpec) {
+  constructor(spec: SshSpec, sudoPassword: SudoPassword) {
+    this.#sudoPassword = sudoPassword;
     this.#spec = spec;
   }
 
-  /** Logs in once for each server. Throws ERR_SSH. */
+  /** Logs in once for each server. Throws ERR_SSH, or ERR_REMOTE for sudo. */
   async login({ address, sshHost }: Place): Promise<Ssh> {
     const login = this.#logins.get(sshHost) ?? this.#open(sshHost);
     this.#logins.set(sshHost, login);
@@ -94,7 +97,7 @@ export class Fleet {
   async #open(host: string): Promise<Ssh> {
     const ssh = new Ssh(this.#spec, host, this.#newSocket());
     this.#all.push(ssh);
-    await ssh.open();
+    await ssh.open(this.#sudoPassword);
     return ssh;
   }
 

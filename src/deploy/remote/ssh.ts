@@ -1,11 +1,12 @@
 import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
 import type { Readable } from "node:stream";
 import { formatAddress } from "../../lib/address.ts";
-import { errorCode, OperationalError } from "../../lib/error.ts";
+import { errorCode, OperationalError, toError } from "../../lib/error.ts";
 import { joined } from "../../lib/printable.ts";
 import { hideAssignedSecrets } from "../../lib/secrets.ts";
 import type { SshSpec } from "../cluster-file/spec.ts";
 import type { Script } from "./script.ts";
+import { AS_ROOT, sudoLauncher, type SudoPassword } from "./sudo.ts";
 
 /** ssh takes the first value of an option, so the user's own take precedence over these. */
 const DEFAULTS = [
@@ -49,7 +50,7 @@ export class Ssh {
   readonly #arguments: readonly string[];
   readonly #children = new Set<ChildProcessWithoutNullStreams>();
   #complaints = (): string => "";
-  #isRoot = false;
+  #launcher = AS_ROOT;
 
   /** `socket` is a path in a private directory. */
   constructor(spec: SshSpec, host: string, socket: string) {
@@ -57,8 +58,11 @@ export class Ssh {
     this.#arguments = sshArguments(spec, socket);
   }
 
-  /** Throws ERR_SSH with ssh's own words. The login ends with this process, since its shell reads from a pipe. */
-  async open(): Promise<void> {
+  /**
+   * Throws ERR_SSH with ssh's own words, and ERR_REMOTE if sudo lacks its password. The login ends with this process,
+   * since its shell reads from a pipe.
+   */
+  async open(sudoPassword: SudoPassword): Promise<void> {
     const master = this.#spawn(["-o", "ControlMaster=yes"], "sh");
     this.#complaints = tailOf(master.stderr);
     master.stdin.write('echo "@uid $(id -u)"\n');
@@ -66,7 +70,8 @@ export class Ssh {
     const uid = await firstMatch(master, /^@uid (\d+)\n/m).finally(() => clearTimeout(timer));
     if (uid === undefined)
       throw new OperationalError("ERR_SSH", lastLines(this.#complaints()).join(" ") || "no response");
-    this.#isRoot = uid === "0";
+    if (uid !== "0")
+      this.#launcher = await sudoLauncher((command, input) => this.#attempt(command, input), sudoPassword);
   }
 
   /** Whether the server's sshd has refused a tunnel. */
@@ -79,9 +84,9 @@ export class Ssh {
    * in a process list or in sudo's log, and is one compound command, so that none of it runs unless all has arrived.
    */
   start(script: Script): ChildProcessWithoutNullStreams {
-    const child = this.#spawn(["-o", "ControlMaster=no"], this.#isRoot ? "bash -s" : "sudo -n bash -s");
+    const child = this.#spawn(["-o", "ControlMaster=no"], this.#launcher.command);
     const setup = "set -eo pipefail; umask 022; cd /; export LC_ALL=C PATH=$PATH:/usr/sbin:/sbin";
-    child.stdin.write(`{ ${setup}\n${script.toString()}\nexit; }\n`);
+    child.stdin.write(`${this.#launcher.preamble}{ ${setup}\n${script.toString()}\nexit; }\n`);
     return child;
   }
 
@@ -100,6 +105,18 @@ export class Ssh {
 
   close(): void {
     for (const child of this.#children) child.kill();
+  }
+
+  async #attempt(command: string, input: string): Promise<string | undefined> {
+    const child = this.#spawn(["-o", "ControlMaster=no"], command);
+    child.stdin.end(input);
+    try {
+      await this.#finish(child, LOGIN_MS_MAX);
+      return undefined;
+    } catch (error) {
+      if (errorCode(error) !== "ERR_REMOTE") throw error;
+      return toError(error).message;
+    }
   }
 
   async #finish(child: ChildProcessWithoutNullStreams, timeoutMs: number): Promise<string> {
