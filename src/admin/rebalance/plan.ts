@@ -19,8 +19,8 @@ import {
 
 export type Goal =
   | { readonly kind: "balance" }
-  /** Moves only the replicas of these brokers, which may be down. */
-  | { readonly kind: "drain"; readonly brokers: readonly number[] }
+  /** Moves only the replicas of these brokers, which may be down. Those beyond `factorMax` are dropped instead. */
+  | { readonly kind: "drain"; readonly brokers: readonly number[]; readonly factorMax?: number }
   /** Only adds or removes replicas of this topic. */
   | { readonly kind: "replication-factor"; readonly topic: string; readonly factor: number };
 
@@ -54,8 +54,9 @@ export function planMoves(layout: ClusterLayout, goal: Goal): Plan {
     .map((broker) => new Holder(broker));
   const slots = slotsOf(layout.partitions, holders);
   const affected = slots.filter(({ origin }) => isAffected(origin, goal));
+  const factorMax = (goal.kind === "drain" ? goal.factorMax : undefined) ?? Infinity;
   const factorOf = ({ origin }: Slot): number =>
-    goal.kind === "replication-factor" ? goal.factor : origin.replicas.length;
+    goal.kind === "replication-factor" ? goal.factor : Math.min(origin.replicas.length, factorMax);
   checkRacks(holders);
   checkBrokers(layout, goal, affected, factorOf);
 

@@ -13,6 +13,7 @@ import { findingsOf, hasProblem, humanOutput, requireConsent, withSite, type Sit
 
 export interface DestroyOptions extends SiteOptions {
   readonly data?: boolean;
+  readonly plan?: boolean;
   readonly yes?: boolean;
 }
 
@@ -22,12 +23,19 @@ export function destroy(options: DestroyOptions, io: AdminIo): Promise<number> {
   const deletesData = options.data === true;
   return withSite(options, io, async (site) => {
     const { spec } = site;
-    const { removals, findings } = planDestroy(spec, await surveySite(site, { locks: true }));
+    const { removals, findings } = planDestroy(spec, await surveySite(site, { locks: options.plan !== true }));
     const checks = [{ name: "servers", title: "Servers", skipped: undefined, findings }];
     const result = (ok: boolean): number => {
       const nodes = removals.map(({ place: { id, address }, data }) => ({ id, address, data }));
       if (options.json === true)
-        io.out(JSON.stringify({ ok, dataDeleted: ok && deletesData, nodes, findings: findingsOf(checks) }));
+        io.out(
+          JSON.stringify({
+            ok,
+            dataDeleted: ok && deletesData && options.plan !== true,
+            nodes,
+            findings: findingsOf(checks),
+          }),
+        );
       return ok ? ExitCode.ok : ExitCode.failed;
     };
     if (hasProblem(checks)) {
@@ -38,6 +46,7 @@ export function destroy(options: DestroyOptions, io: AdminIo): Promise<number> {
       say(`${placeText(place)}: stop the services, remove their units and the programs in ${spec.paths.install}`);
       if (data.length > 0) say(`  ${deletesData ? "DELETE" : "keep"} the settings and ${data.join(", ")}`);
     }
+    if (options.plan === true) return result(true);
     const what = `the cluster on ${counted(removals.length, "server")}`;
     await requireConsent(deletesData ? `Destroy ${what}, and delete all of its data?` : `Destroy ${what}?`, options);
     const onAll = (action: string, script: (data: readonly string[]) => Script): Promise<void> =>
