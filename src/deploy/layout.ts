@@ -1,10 +1,10 @@
 import { AUTHORITY_FILE, NODE_IDENTITY_FILE, SECRETS_FILE } from "../secure/node-settings.ts";
-import type { ClusterSpec, Service } from "./cluster-file/spec.ts";
+import { CONTROLLER, type ClusterSpec, type Service } from "./cluster-file/spec.ts";
 
 /** What the deployer keeps on a server besides the guide's files. */
 
 /** In the order in which they start. */
-export const SERVICES: readonly Service[] = ["zookeeper", "kafka"];
+export const SERVICES: readonly Service[] = ["zookeeper", CONTROLLER, "kafka"];
 
 /** Holds `ENGINE VERSION FINGERPRINT` of the installed programs. */
 export const RELEASE_FILE = ".release";
@@ -57,10 +57,11 @@ export function workplace({ paths }: ClusterSpec): Workplace {
 }
 
 export function settingsPath({ paths }: ClusterSpec, service: Service): string {
-  return `${paths.install}/config/${service === "kafka" ? "server" : "zookeeper"}.properties`;
+  const name = { kafka: "server", zookeeper: "zookeeper", [CONTROLLER]: "controller" }[service];
+  return `${paths.install}/config/${name}.properties`;
 }
 
-/** Each service has its own, because the two are restarted separately and only the broker needs passwords. */
+/** Each service has its own, because they are restarted separately and a member needs no passwords. */
 export function securityDirectory({ paths }: ClusterSpec, service: Service): string {
   return `${paths.install}/config/security/${service}`;
 }
@@ -97,5 +98,6 @@ export function unitPath(service: Service): string {
 }
 
 export function dataDirectories({ paths }: ClusterSpec, service: Service): string[] {
+  if (service === CONTROLLER) return [paths.controllerData];
   return [...new Set(service === "kafka" ? paths.logDirs : [paths.zookeeperData, paths.zookeeperLog])];
 }

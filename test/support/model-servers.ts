@@ -175,6 +175,7 @@ export class ModelServers {
       isUnsynced: zxid === 0,
       release: server.hasPrograms ? RELEASE : undefined,
       units: {
+        ...bare.units,
         kafka: unit("kafka", server.connect !== undefined),
         zookeeper: unit("zookeeper", server.list !== undefined),
       },

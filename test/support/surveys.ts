@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseClusterFile } from "../../src/deploy/cluster-file/load.ts";
-import type { ClusterSpec, NodeSpec, Service } from "../../src/deploy/cluster-file/spec.ts";
+import { CONTROLLER, type ClusterSpec, type NodeSpec, type Service } from "../../src/deploy/cluster-file/spec.ts";
 import { dataDirectories } from "../../src/deploy/layout.ts";
 import { nodeFiles } from "../../src/deploy/node-files/files.ts";
 import type { Release, ServerFacts, Survey, Visit } from "../../src/deploy/survey/facts.ts";
@@ -53,7 +53,7 @@ export function serverFacts(spec: ClusterSpec, address: string, node?: NodeSpec)
     unfinished: undefined,
     roster: node === undefined ? [] : spec.nodes,
     files,
-    units: { kafka: unit("kafka"), zookeeper: unit("zookeeper") },
+    units: { kafka: unit("kafka"), zookeeper: unit("zookeeper"), [CONTROLLER]: unit(CONTROLLER) },
     setup: setupOf(spec, files),
     directories: [...directories("kafka", "meta.properties"), ...directories("zookeeper", "version-2")],
     peers: [],

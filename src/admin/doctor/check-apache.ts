@@ -1,4 +1,3 @@
-import { parseApiVersion } from "../../kafka/config/api-version.ts";
 import { formatAddress } from "../../lib/address.ts";
 import { someOf } from "../../lib/wording.ts";
 import { problem, type Finding } from "../finding.ts";
@@ -7,7 +6,7 @@ import { isUp, type ClusterFacts } from "../health/facts.ts";
 /** The checks of a cluster that has gone on to a later Apache Kafka. */
 
 export function checkProtocol({ brokers }: ClusterFacts): Finding[] {
-  const newer = brokers.find(({ protocol }) => protocol !== undefined && parseApiVersion(protocol) === undefined);
+  const newer = brokers.find(({ protocol = "" }) => /^(?:2\.8|3\.\d)/.test(protocol));
   // One that has never heard from the controller does not know itself, and so can't be asked for its build.
   const behind = brokers.filter((broker) => isUp(broker) && broker.build !== null).map(({ id }) => id);
   if (newer === undefined || behind.length === 0) return [];

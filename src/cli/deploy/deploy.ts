@@ -1,3 +1,6 @@
+import { randomBytes } from "node:crypto";
+import { checkUpgrade, pointOfNoReturn } from "../../deploy/kraft/preflight.ts";
+import { withKraft } from "../../deploy/kraft/stages.ts";
 import { readUnitTemplates } from "../../deploy/node-files/units.ts";
 import { planDeploy } from "../../deploy/plan/plan.ts";
 import { preflight } from "../../deploy/preflight/preflight.ts";
@@ -31,13 +34,20 @@ export async function prepareDeploy(
   const [survey, units] = await Promise.all([surveySite(given, { locks }), readUnitTemplates(host.disk, packageRoot)]);
   const source = await sourceOf(spec, packageRoot, survey, downloads);
   const { site, findings, security } = await prepareSecurity(given, survey, goal);
-  const target = { spec: security?.checkedSpec ?? spec, units, stages: security?.stages };
+  const plain = [{ title: undefined, spec, secretFiles: undefined, access: undefined }];
+  // Kafka's tools would take an id that begins with a dash for an option.
+  const newClusterId = Buffer.concat([Buffer.of(0), randomBytes(15)]).toString("base64url");
+  const stages = spec.kraft ? withKraft(security?.stages ?? plain, survey, newClusterId) : security?.stages;
+  const target = { spec: security?.checkedSpec ?? spec, units, stages };
+  const release = survey.servers.every(({ facts }) => facts !== undefined) ? source.offer?.release : undefined;
+  const upgrade = release && checkUpgrade(site.spec, survey, release, site.rotation !== undefined);
   return {
     site,
     security,
     survey,
     source,
-    checks: preflight(target, survey, source, findings),
+    checks: preflight(target, survey, source, findings, upgrade),
+    irreversible: pointOfNoReturn(spec, survey),
     plan: () => planDeploy({ ...target, release: must(source.offer, "release").release }, survey),
   };
 }

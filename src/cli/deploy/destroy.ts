@@ -1,3 +1,4 @@
+import { CONTROLLER } from "../../deploy/cluster-file/spec.ts";
 import { planDestroy } from "../../deploy/plan/destroy.ts";
 import { placeText } from "../../deploy/remote/fleet.ts";
 import type { Script } from "../../deploy/remote/script.ts";
@@ -51,8 +52,9 @@ export function destroy(options: DestroyOptions, io: AdminIo): Promise<number> {
     await requireConsent(deletesData ? `Destroy ${what}, and delete all of its data?` : `Destroy ${what}?`, options);
     const onAll = (action: string, script: (data: readonly string[]) => Script): Promise<void> =>
       all(removals.map(({ place, data }) => changeServer(site, place, action, script(data))));
-    // A broker needs ZooKeeper to stop cleanly.
+    // A broker needs ZooKeeper or the controllers to stop cleanly.
     await onAll("stopping the broker", () => retireScript(spec, "kafka"));
+    await onAll("stopping the controller", () => retireScript(spec, CONTROLLER));
     await onAll("stopping ZooKeeper", () => retireScript(spec, "zookeeper"));
     await onAll("removing files", (data) => uninstallScript(spec, deletesData ? data : undefined));
     say(deletesData ? "Destroyed, with its data." : "Destroyed. odradek deploy starts it again with the same data.");

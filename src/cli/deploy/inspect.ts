@@ -103,7 +103,7 @@ function targetOf({ spec, access }: Site): ClusterTarget {
   const servers = membersOf(spec).map(({ address }) => ({ host: address, port: ports.zookeeper }));
   return {
     bootstrap: nodes.map(({ address }) => ({ host: address, port: ports.kafka })),
-    zookeeper: { servers, chroot: paths.chroot },
+    zookeeper: servers.length === 0 ? undefined : { servers, chroot: paths.chroot },
     ...(access && { security: access.kafka, zookeeperSecurity: access.zookeeper }),
     brokerIds: nodes.map(({ id }) => id),
   };

@@ -24,6 +24,7 @@ import { findingsOf, hasProblem, humanOutput, requireConsent, withSite, type Sit
 export interface PlanOptions extends SiteOptions, SecurityOptions, Pick<MoveOptions, "throttle" | "ignoreRacks"> {
   readonly plan?: boolean;
   readonly yes?: boolean;
+  readonly acceptIrreversible?: boolean;
   readonly timeout: number;
 }
 
@@ -36,6 +37,8 @@ export interface Prepared {
   readonly plan: () => Step[];
   readonly source: Source | undefined;
   readonly security?: SecurityPlan | undefined;
+  /** What the plan does that can never be undone. */
+  readonly irreversible?: string | undefined;
 }
 
 const REQUEST_TIMEOUT_MS = 30_000;
@@ -52,11 +55,12 @@ export function runPlan(
       io.err("Interrupted. A step that has begun on a server is completed there. Run the command again to go on.");
   };
   const work = async (surveyed: Site): Promise<number> => {
-    const { site, survey, checks: found, plan, source, security } = await prepare(surveyed);
+    const { site, survey, checks: found, plan, source, security, irreversible: warned } = await prepare(surveyed);
     let report = security?.report;
     const { spec, host } = site;
     const clients = spec.security ? clientPaths(vaultDirectory(spec)) : undefined;
     const steps = hasProblem(found) ? [] : plan();
+    const irreversible = steps.length === 0 ? undefined : warned;
     const findings = checkAvailability(survey, steps);
     const checks = [
       ...found,
@@ -72,6 +76,7 @@ export function runPlan(
           JSON.stringify({
             ...outcome,
             installed: installedJson(survey.servers),
+            irreversible,
             clientFiles: clients,
             ...report?.json,
           }),
@@ -92,11 +97,18 @@ export function runPlan(
       return result(true);
     }
     for (const line of [...planLines(steps), ...(security?.notes ?? [])]) say(line);
+    if (irreversible !== undefined) for (const line of ["", `There is no way back. ${irreversible}`]) say(line);
     if (options.plan === true) return result(true);
     const beganAtMs = host.clock.monotonicMs();
     try {
       say("");
       await requireConsent(security?.question ?? "Carry out this plan?", options);
+      if (irreversible !== undefined)
+        await requireConsent(
+          "Go past this point of no return?",
+          { yes: options.acceptIrreversible === true },
+          "--accept-irreversible",
+        );
       security?.begin();
       hasBegun = true;
       const drain = (brokers: readonly number[]): Promise<void> => drainBrokers(site, brokers, options, io);

@@ -67,6 +67,7 @@ export function addDeployCommands(program: Command, run: RunAdmin): void {
     .option("--close-plaintext", "close the plaintext ports of a cluster that was secured while it ran")
     .option("--rotate-secrets", "add a new authority and passwords beside the old ones, or beside lost ones")
     .option("--finish-rotation", "use the new authority and passwords, and drop the old ones")
+    .option("--accept-irreversible", "do not ask before a stage on the way to Kafka 4 that can't be undone")
     .option("-y, --yes", "do not ask")
     .action((options: PlanOptions) => run((io) => withDeployer(({ deploy }) => deploy(options, io))));
   planning("restart [node]", "restart the servers' nodes one at a time, or one node").action(

@@ -1,3 +1,4 @@
+import { BRIDGE_TARBALL } from "../kraft/versions.ts";
 import type { KeyPath, YamlSource } from "./source.ts";
 import type { ClusterSpec } from "./spec.ts";
 
@@ -25,6 +26,7 @@ export function checkLayout(spec: ClusterSpec, source: YamlSource): void {
     requireDistinct(nodes.map((node, index) => [["hosts", index, "ssh"], node.sshHost]));
   requireDistinct(
     Object.entries(ports)
+      .filter(([name]) => name !== "controller" || spec.kraft !== undefined)
       .map(([name, port]): [KeyPath, number | undefined] => [["ports", name], port as number | undefined])
       .toSorted(([a], [b]) => source.lineOf(a) - source.lineOf(b)),
   );
@@ -38,23 +40,32 @@ export function checkLayout(spec: ClusterSpec, source: YamlSource): void {
         "missing: Kafka creates no topic while only some brokers have a rack",
       );
   }
-  if (!nodes.some((node) => node.isMember))
+  if (spec.kraft !== undefined && spec.engine !== "apache")
+    source.addProblem(["kraft"], "KRaft needs engine: apache, and there is no way back from it: see docs/kafka-4.md");
+  if (spec.kraft !== undefined && !nodes.some((node) => node.isController))
+    source.addProblem(["hosts"], "no host runs a controller: set controller: true for at least one");
+  if (spec.kraft === undefined && !nodes.some((node) => node.isMember))
     source.addProblem(["hosts"], "no host runs a ZooKeeper member: remove zookeeper: false from at least one");
   if (spec.engine === "apache" && spec.tarball === undefined)
-    source.addProblem(["engine"], "Apache's engine needs a line such as tarball: kafka_2.13-2.7.1.tgz");
+    source.addProblem(["engine"], `Apache's engine needs a line such as tarball: ${BRIDGE_TARBALL}`);
   checkDirectories(spec, source);
 }
 
-function checkDirectories({ paths }: ClusterSpec, source: YamlSource): void {
+function checkDirectories({ paths, kraft }: ClusterSpec, source: YamlSource): void {
   const contains = (outer: string, inner: string): boolean => `${inner}/`.startsWith(`${outer}/`);
   const directories: [KeyPath, string][] = [
     ...paths.logDirs.map((path, index): [KeyPath, string] => [["paths", "logDirs", index], path]),
     [["paths", "zookeeperData"], paths.zookeeperData],
     [["paths", "zookeeperLog"], paths.zookeeperLog],
   ];
+  if (kraft !== undefined) directories.push([["paths", "controllerData"], paths.controllerData]);
+  const exclusive = [
+    ...paths.logDirs.entries(),
+    ...(kraft ? [[directories.length - 1, paths.controllerData] as const] : []),
+  ];
   for (const [index, [key, path]] of directories.entries()) {
     // A broker takes every directory in a log directory for a partition.
-    const logDir = paths.logDirs.find((other, at) => at !== index && contains(other, path));
+    const logDir = exclusive.find(([at, other]) => at !== index && contains(other, path))?.[1];
     const inProgram = contains(paths.install, path) && PROGRAM_FOLDERS.test(path.slice(paths.install.length));
     if (contains(path, paths.install) || inProgram)
       source.addProblem(key, `${path} would mix data with the program in ${paths.install}: choose another directory`);

@@ -11,6 +11,8 @@ import { placeOf, type Properties, type Property } from "../../lib/properties.ts
 import { readMemberConfig } from "../../zookeeper/config/member-config.ts";
 import { memberKeys } from "../../zookeeper/config/member-keys.ts";
 import { isAuthProviderKey } from "../../zookeeper/config/security-keys.ts";
+import { kraftConflict, PROTOCOL, withMembers } from "../kraft/settings.ts";
+import { isLaterProtocol, lineOf, SHARED_PROTOCOL } from "../kraft/versions.ts";
 import { brokerSettings, listenersOf, memberSettings } from "../node-files/settings.ts";
 import { acceptsUnsignedTokens, conflictWithSecurity, hidesTopics, listenerProblem } from "./check-security.ts";
 import { membersOf, type ClusterSpec } from "./spec.ts";
@@ -26,6 +28,9 @@ const DECIDED_BY: readonly (readonly [RegExp, string])[] = [
   [/^dataLogDir$/, "paths.zookeeperLog"],
   [/^clientPort$/, "ports.zookeeper"],
   [/^odradek\.replication\.auto$/, "the number of hosts"],
+  [/^process\.roles$|^controller\.listener\.names$|^zookeeper\.metadata\.migration\.enable$/, "kraft"],
+  [/^node\.id$|^controller\.quorum\.(?:voters|bootstrap\.servers|auto\.join\.enable)$/, "hosts and kraft"],
+  [/^metadata\.log\.dir$/, "paths"],
 ];
 
 interface Section {
@@ -76,20 +81,26 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
       const { key, value } = property;
       const known = Object.hasOwn(section.table, key) ? section.table[key] : undefined;
       const decider = DECIDED_BY.find(([pattern]) => pattern.test(key))?.[1];
-      const conflict = spec.security ? conflictWithSecurity(property) : undefined;
+      const conflict =
+        (spec.security ? conflictWithSecurity(property) : undefined) ??
+        kraftConflict(spec, property, hidesTopics(spec, all));
       if (decider !== undefined) problems.add(about(property, `this follows from ${decider}: remove the line`));
       else if (conflict !== undefined) problems.add(about(property, conflict));
       else if (known === undefined && section.accepts?.(key) !== true) {
-        const near = nearest(key, Object.keys(section.table));
+        const isLater = spec.engine === "apache" && /^(?:group\.)?share\./.test(key);
+        const near = isLater ? undefined : nearest(key, Object.keys(section.table));
         const hint = Object.hasOwn(other.table, key)
           ? `it belongs under ${other.name}`
           : near && `did you mean ${near}?`;
         // Apache's plug-ins bring settings of their own.
-        if (hint === undefined && spec.engine === "apache") warnings.add(about(property, "not a setting of Apache's"));
+        if (hint === undefined && spec.engine === "apache")
+          warnings.add(about(property, "not a setting of Apache's 2.7, so it is not checked"));
         else problems.add(about(property, `unknown setting: ${hint ?? "see docs/config.md"}`));
         kept.delete(key);
       } else if (/\$\{[^}]*:/.test(value) && known !== undefined && known.parse(value) === undefined) {
         // A config provider has the value, on the server.
+        kept.delete(key);
+      } else if (spec.engine === "apache" && key.endsWith(".version") && isLaterProtocol(value)) {
         kept.delete(key);
       } else if (spec.engine === "apache" && known?.effect !== "honoured" && known?.parse(value) !== undefined) {
         kept.delete(key);
@@ -108,7 +119,11 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
     }
   };
 
-  const members = membersOf(spec);
+  const members = membersOf(withMembers(spec));
+  const protocols = spec.nodes.map(({ settings }) => settings.get(PROTOCOL));
+  const later = protocols.find((one) => one !== undefined && isLaterProtocol(one.value));
+  if (later !== undefined && protocols.some((one) => lineOf(one?.value ?? SHARED_PROTOCOL) !== lineOf(later.value)))
+    problems.add(about(later, "all hosts need the same value: set it once, under settings"));
   const advertisers = new Map<string, number>();
   for (const node of spec.nodes) {
     const broker = screen(node.settings, brokerSettings(spec, node, members), BROKER, MEMBER);

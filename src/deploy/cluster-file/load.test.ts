@@ -181,7 +181,7 @@ describe("a mistake is reported with line and key", () => {
 test("Apache's engine takes settings that only it acts on", () => {
   const settings = "settings:\n  num.io.threads: 16\n  my.plugin.url: x\n";
   expect(parseClusterFile(`${HOSTS}${settings}engine: apache\ntarball: k.tgz`, "c.yaml").warnings).toEqual([
-    "c.yaml:4: my.plugin.url: not a setting of Apache's",
+    "c.yaml:4: my.plugin.url: not a setting of Apache's 2.7, so it is not checked",
   ]);
   expect(mistakes(HOSTS + settings)).toEqual(["c.yaml:4: my.plugin.url: unknown setting: see docs/config.md"]);
 });

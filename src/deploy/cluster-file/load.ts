@@ -9,7 +9,7 @@ import { checkSettings } from "./check-settings.ts";
 import { clusterFileSchema, type ClusterFile } from "./schema.ts";
 import { isPassword, joinItems } from "./setting-lists.ts";
 import { YamlSource, type KeyPath } from "./source.ts";
-import type { ClusterSpec, NodeSpec, PathsSpec } from "./spec.ts";
+import { CONTROLLER, type ClusterSpec, type NodeSpec, type PathsSpec } from "./spec.ts";
 
 /** Throws ERR_CONFIG_FILE if the file can't be read, and a ConfigError that lists its mistakes with line and key. */
 export async function loadClusterFile(disk: Pick<Disk, "readFile">, file: string): Promise<ClusterSpec> {
@@ -34,6 +34,7 @@ export function parseClusterFile(text: string, file: string): ClusterSpec {
     engine: content.engine ?? "odradek",
     tarball: local(content.tarball),
     security: content.security ?? false,
+    kraft: content.kraft === true ? { metadataVersion: content.metadataVersion } : undefined,
     user: content.user ?? "kafka",
     ssh: { user: ssh?.user, key: local(ssh?.key), port: ssh?.port, options: ssh?.options ?? [] },
     paths: readPaths(content),
@@ -43,6 +44,8 @@ export function parseClusterFile(text: string, file: string): ClusterSpec {
       zookeeper: ports?.zookeeper ?? 2181,
       quorum: ports?.quorum ?? 2888,
       election: ports?.election ?? 3888,
+      // 9093 is where a cluster that was secured while it ran has its clients.
+      controller: ports?.controller ?? 9094,
       metrics: ports?.metrics,
       zookeeperMetrics: ports?.zookeeperMetrics,
     },
@@ -50,9 +53,22 @@ export function parseClusterFile(text: string, file: string): ClusterSpec {
     environment: {
       kafka: new Map(Object.entries(environment?.kafka ?? {})),
       zookeeper: new Map(Object.entries(environment?.zookeeper ?? {})),
+      [CONTROLLER]: new Map([
+        ...Object.entries(environment?.kafka ?? {}).filter(([name]) =>
+          ["JAVA_HOME", "PATH", "CLASSPATH"].includes(name),
+        ),
+        ...Object.entries(environment?.controller ?? {}),
+      ]),
     },
     warnings: [],
   };
+  if (spec.kraft === undefined) {
+    const paths = content.hosts.flatMap((host, index) =>
+      host.controller === undefined ? [] : [["hosts", index, "controller"]],
+    );
+    for (const path of [...paths, ...(content.metadataVersion === undefined ? [] : [["metadataVersion"]])])
+      source.addProblem(path, "this needs kraft: true; docs/kafka-4.md has the stages that lead there");
+  }
   checkLayout(spec, source);
   // The settings are checked as part of the finished files, which a faulty layout would make faulty too.
   source.throwIfInvalid();
@@ -73,6 +89,7 @@ function readPaths({ paths }: ClusterFile): PathsSpec {
     logDirs: paths?.logDirs ?? [`${install}/logs`],
     zookeeperData: paths?.zookeeperData ?? `${install}/zookeeper`,
     zookeeperLog: paths?.zookeeperLog ?? `${install}/log/zookeeper`,
+    controllerData: paths?.controllerData ?? `${install}/controller`,
     chroot: paths?.chroot === "/" ? "" : (paths?.chroot ?? ""),
   };
 }
@@ -92,17 +109,21 @@ function readNodes(content: ClusterFile, source: YamlSource, file: string): Node
     zookeeperSettings: properties(["zookeeperSettings"], content.zookeeperSettings),
   };
   const { hosts } = content;
+  const kraft = content.kraft === true;
+  const wishOf = (host: (typeof hosts)[number]): boolean | undefined => host.controller ?? host.zookeeper;
   // Two members tolerate no more failures than one, and four no more than three.
-  let vacancies = (hosts.length >= 3 ? 3 : 1) - hosts.filter((host) => host.zookeeper === true).length;
+  let vacancies = (hosts.length >= 3 ? 3 : 1) - hosts.filter((host) => wishOf(host) === true).length;
   return hosts.map((host, index) => {
     const merged = (key: "settings" | "zookeeperSettings"): Properties =>
       mergeProperties(common[key], properties(["hosts", index, key], host[key]));
+    const votes = wishOf(host) ?? vacancies-- > 0;
     return {
       id: host.id ?? index + 1,
       address: host.address,
       sshHost: host.ssh ?? host.address,
       rack: host.rack,
-      isMember: host.zookeeper ?? vacancies-- > 0,
+      isMember: votes && !kraft,
+      isController: votes && kraft,
       settings: merged("settings"),
       zookeeperSettings: merged("zookeeperSettings"),
       line: source.lineOf(["hosts", index]),

@@ -1,6 +1,7 @@
 import { isIP } from "node:net";
 import { posix } from "node:path";
 import { z } from "zod";
+import { METADATA_VERSIONS } from "../kraft/versions.ts";
 import { ENGINES } from "./spec.ts";
 
 /** The shape of cluster.yaml. Every scalar arrives as the text that was written, and an empty value as undefined. */
@@ -125,6 +126,7 @@ const hostEntry = z.preprocess(
     ssh: text("a host name, an IP address or a Host of your ssh configuration", isHost).optional(),
     rack: oneLine("a name").optional(),
     zookeeper: flag.optional(),
+    controller: flag.optional(),
     settings: settings.optional(),
     zookeeperSettings: zookeeperSettings.optional(),
   }),
@@ -145,6 +147,8 @@ export const clusterFileSchema = section({
   security: flag.optional(),
   engine: z.enum(ENGINES, { error: `expected ${ENGINES.join(" or ")}` }).optional(),
   tarball: oneLine("the path of a .tgz file").optional(),
+  kraft: flag.optional(),
+  metadataVersion: z.enum(METADATA_VERSIONS, { error: `expected one of ${METADATA_VERSIONS.join(", ")}` }).optional(),
   user: matching("a user name of lower-case letters, digits, _ and -", /^[a-z_][a-z\d_-]{0,31}$/).optional(),
   paths: section({
     install: serverPath.optional(),
@@ -153,6 +157,7 @@ export const clusterFileSchema = section({
       .optional(),
     zookeeperData: serverPath.optional(),
     zookeeperLog: serverPath.optional(),
+    controllerData: serverPath.optional(),
     chroot: matching("a znode such as /kafka", /^\/$|^(?:\/\w[\w.-]*)+$/).optional(),
   }).optional(),
   ports: section({
@@ -161,12 +166,17 @@ export const clusterFileSchema = section({
     zookeeper: servicePort.optional(),
     quorum: servicePort.optional(),
     election: servicePort.optional(),
+    controller: servicePort.optional(),
     metrics: servicePort.optional(),
     zookeeperMetrics: servicePort.optional(),
   }).optional(),
   settings: settings.optional(),
   zookeeperSettings: zookeeperSettings.optional(),
-  environment: section({ kafka: variables.optional(), zookeeper: variables.optional() }).optional(),
+  environment: section({
+    kafka: variables.optional(),
+    zookeeper: variables.optional(),
+    controller: variables.optional(),
+  }).optional(),
 });
 
 export type ClusterFile = z.output<typeof clusterFileSchema>;

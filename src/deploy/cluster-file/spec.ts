@@ -1,5 +1,6 @@
 import type { Properties } from "../../lib/properties.ts";
 import type { Logins } from "../../secure/node-settings.ts";
+import type { MetadataVersion } from "../kraft/versions.ts";
 
 export const ENGINES = ["odradek", "apache"] as const;
 export type Engine = (typeof ENGINES)[number];
@@ -17,12 +18,14 @@ export interface ClusterSpec {
   readonly securing?: Securing | undefined;
   /** From the secrets directory. */
   readonly logins?: Logins | undefined;
+  /** Undefined for a cluster that uses ZooKeeper. */
+  readonly kraft?: KraftSpec | undefined;
   /** The services run as this user and the group of the same name. */
   readonly user: string;
   readonly ssh: SshSpec;
   readonly paths: PathsSpec;
   readonly ports: PortsSpec;
-  /** In the file's order. At least one is a member. */
+  /** In the file's order. At least one is a member, or with KRaft a controller. */
   readonly nodes: readonly NodeSpec[];
   /** Of the units, by service. */
   readonly environment: Readonly<Record<Service, ReadonlyMap<string, string>>>;
@@ -47,8 +50,28 @@ export interface PlaintextListener {
   readonly advertised: string;
 }
 
-/** The names of the two units. */
-export type Service = "kafka" | "zookeeper";
+/** Named after what each adds or changes. A member runs beside each controller in all of them. */
+export const MIGRATION_STAGES = ["controllers", "copy", "brokers", "finish"] as const;
+export type MigrationStage = (typeof MIGRATION_STAGES)[number];
+
+export interface KraftSpec {
+  /** Undefined leaves metadata.version as it is. */
+  readonly metadataVersion: MetadataVersion | undefined;
+  /** Only in a stage of a deploy, as is `format`. */
+  readonly migration?: MigrationStage;
+  /** What new data directories are formatted with. */
+  readonly format?: {
+    readonly clusterId: string;
+    readonly isNewQuorum: boolean;
+    /** Undefined for the release's own. */
+    readonly version: MetadataVersion | undefined;
+  };
+}
+
+export const CONTROLLER = "kafka-controller";
+
+/** The names of the units. */
+export type Service = "kafka" | "zookeeper" | typeof CONTROLLER;
 
 /** What is undefined is left to OpenSSH's own configuration. */
 export interface SshSpec {
@@ -66,6 +89,7 @@ export interface PathsSpec {
   readonly logDirs: readonly string[];
   readonly zookeeperData: string;
   readonly zookeeperLog: string;
+  readonly controllerData: string;
   /** The znode that holds the brokers' data: "" for the root, or a path such as /kafka. */
   readonly chroot: string;
 }
@@ -77,6 +101,7 @@ export interface PortsSpec {
   readonly zookeeper: number;
   readonly quorum: number;
   readonly election: number;
+  readonly controller: number;
   /** Only Odradek's engine serves the metrics ports. */
   readonly metrics: number | undefined;
   readonly zookeeperMetrics: number | undefined;
@@ -95,6 +120,8 @@ export interface NodeSpec {
   readonly rack: string | undefined;
   /** Whether it runs a ZooKeeper member beside its broker. */
   readonly isMember: boolean;
+  /** Whether it runs a KRaft controller beside its broker. */
+  readonly isController: boolean;
   /** The cluster's settings with this node's own on top, each with its line in the file. */
   readonly settings: Properties;
   readonly zookeeperSettings: Properties;
@@ -107,4 +134,8 @@ export type MemberSpec = Pick<NodeSpec, "id" | "address">;
 
 export function membersOf(spec: ClusterSpec): readonly MemberSpec[] {
   return spec.nodes.filter((node) => node.isMember);
+}
+
+export function controllersOf(spec: ClusterSpec): readonly NodeSpec[] {
+  return spec.nodes.filter((node) => node.isController);
 }

@@ -5,11 +5,11 @@ import { BUILD_FILE, buildIn } from "../../lib/build.ts";
 import { errorCode, plainMessage, toError } from "../../lib/error.ts";
 import { architectureOf, nodeVersionIn, tarballError, type Architecture } from "../bare-server.ts";
 import type { Engine } from "../cluster-file/spec.ts";
+import { BRIDGE_TARBALL, hasZooKeeper } from "../kraft/versions.ts";
 
 /** Apache's largest release with ZooKeeper has about 120 MB. */
 const BYTES_MAX = 1024 ** 3;
 const HEAD_BYTES = 64 * 1024;
-const SCRIPTS = ["bin/kafka-server-start.sh", "bin/zookeeper-server-start.sh"];
 
 export interface TarballFacts {
   readonly path: string;
@@ -60,11 +60,15 @@ export async function inspectTarball(path: string): Promise<TarballFacts> {
   const ownVersion = /"version":\s*"([\w.+-]+)"/.exec(heads.get(`${topDirectory}/package.json`)?.toString() ?? "")?.[1];
   const apacheVersion = inside.map((each) => /^libs\/kafka_2\.\d+-(\d+\.\d+\.\d+)\.jar$/.exec(each)?.[1]).find(Boolean);
 
-  if (apacheVersion !== undefined && !/^2\.[78]\.|^3\./.test(apacheVersion))
-    throw tarballError(`${path} is Apache Kafka ${apacheVersion}, which can't share a cluster with Odradek: use 2.7.1`);
+  if (apacheVersion !== undefined && !/^2\.[78]\.|^[34]\./.test(apacheVersion))
+    throw tarballError(
+      `${path} is Apache Kafka ${apacheVersion}, and only 2.7 to 4.x can be deployed: use ${BRIDGE_TARBALL}`,
+    );
+  const second =
+    apacheVersion === undefined || hasZooKeeper(apacheVersion) ? "zookeeper-server-start" : "kafka-storage";
   if (
     paths.every((each) => `${each}/`.startsWith(`${topDirectory}/`)) &&
-    SCRIPTS.every((each) => inside.includes(each))
+    ["kafka-server-start", second].every((each) => inside.includes(`bin/${each}.sh`))
   ) {
     if (apacheVersion !== undefined)
       return { ...common, engine: "apache", version: apacheVersion, build: undefined, architecture: undefined };
@@ -83,7 +87,7 @@ export async function inspectTarball(path: string): Promise<TarballFacts> {
   }
   throw tarballError(
     `${path} is not a server tarball: give the file that npm run dist writes, or Apache Kafka's binary download, ` +
-      "such as kafka_2.13-2.7.1.tgz (not the source download, or the file that npm pack writes)",
+      `such as ${BRIDGE_TARBALL} (not the source download, or the file that npm pack writes)`,
   );
 }
 

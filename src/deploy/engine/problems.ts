@@ -11,6 +11,7 @@ import type { ConfigTable } from "../../lib/config/key.ts";
 import { mergeProperties, placeOf, quoteProperty, type Properties, type Property } from "../../lib/properties.ts";
 import { commandLineKeys, memberKeys } from "../../zookeeper/config/member-keys.ts";
 import { membersOf, type ClusterSpec, type Engine, type Service } from "../cluster-file/spec.ts";
+import { BRIDGE, hasZooKeeper, isOlder, lineOf, SHARED_PROTOCOL, TESTED_LINES } from "../kraft/versions.ts";
 import { brokerSettings, memberSettings } from "../node-files/settings.ts";
 import type { TarballFacts } from "./inspect-tarball.ts";
 import { error, warning, type EngineProblem } from "./problem.ts";
@@ -37,8 +38,12 @@ export function tarballProblems(spec: ClusterSpec, { path, engine, version }: Ta
     return [
       error(`${spec.file}: engine is ${spec.engine}, but ${path} is for engine: ${engine}: change one of the two`),
     ];
-  return engine === "apache" && !version.startsWith("2.7.")
-    ? [warning(`${path} is Apache Kafka ${version}, and only 2.7.1 is tested beside Odradek: try it on a copy first`)]
+  return engine === "apache" && !TESTED_LINES.includes(lineOf(version))
+    ? [
+        warning(
+          `${path} is Apache Kafka ${version}, and only ${TESTED_LINES.join(", ")} are tested: try it on a copy first`,
+        ),
+      ]
     : [];
 }
 
@@ -49,12 +54,15 @@ export function javaProgram({ environment }: ClusterSpec): string {
 }
 
 /** For one server under Apache's engine. `output` has both streams, and is undefined if the program is missing. */
-export function javaProblems(output: string | undefined): EngineProblem[] {
+export function javaProblems(output: string | undefined, version = SHARED_PROTOCOL): EngineProblem[] {
+  const least = hasZooKeeper(version) ? 8 : 17;
   const major = /version "(?:1\.)?(\d+)/.exec(output ?? "")?.[1];
-  if (major !== undefined && Number(major) >= 8) return [];
+  if (major !== undefined && Number(major) >= least) return [];
   const found = major === undefined ? "no working java is installed" : `Java ${major} is installed`;
   return [
-    error(`Apache's engine needs Java 8 or later, but ${found}: install one, or set JAVA_HOME under environment`),
+    error(
+      `Apache Kafka ${version} needs Java ${least} or later, but ${found}: install one, or set JAVA_HOME under environment`,
+    ),
   ];
 }
 
@@ -71,7 +79,8 @@ export function logDirectoryProblems(paths: readonly string[]): EngineProblem[] 
 }
 
 /** `stored` is given when a running cluster changes its engine; only then do mere differences matter. */
-export function engineProblems(spec: ClusterSpec, stored?: StoredSettings): EngineProblem[] {
+export function engineProblems(spec: ClusterSpec, stored?: StoredSettings, version = SHARED_PROTOCOL): EngineProblem[] {
+  const isRecent = !isOlder(version, BRIDGE);
   const found = new Map<string, EngineProblem>();
   const add = (property: Property, problem: EngineProblem | undefined): void => {
     if (problem === undefined) return;
@@ -81,11 +90,11 @@ export function engineProblems(spec: ClusterSpec, stored?: StoredSettings): Engi
   const { engine } = spec;
   const changing = stored !== undefined;
   const judgeBroker = (properties: Properties, file: Properties): void => {
-    const context = { all: mergeProperties(file, properties), jvmOptions: jvmOptions(spec, "kafka") };
+    const context = { all: mergeProperties(file, properties), jvmOptions: jvmOptions(spec, "kafka"), isRecent };
     for (const property of properties.values()) {
       const always =
         engine === "apache"
-          ? (apacheBrokerSecurity(property, context) ?? unusableByApache(property))
+          ? (apacheBrokerSecurity(property, context) ?? unusableByApache(property, isRecent))
           : odradekSecurity(property, context);
       const difference = changing
         ? (readDifferently(property, engine) ?? effect(brokerKeys, property, engine))
@@ -121,7 +130,7 @@ export function engineProblems(spec: ClusterSpec, stored?: StoredSettings): Engi
     found.set("ports", warning(`${spec.file}: ports: Apache's engine serves no metrics port: use JMX instead`));
   if (stored === undefined) return problems();
 
-  if (engine === "apache" && stored.hasAddressQuotas === true)
+  if (engine === "apache" && !isRecent && stored.hasAddressQuotas === true)
     found.set(
       "quotas",
       warning("Apache Kafka 2.7 ignores the quotas of IP addresses (odradek quotas list): use a firewall instead"),
@@ -163,9 +172,9 @@ function storedProperties(origin: string, config: Readonly<Record<string, string
   return new Map(Object.entries(config).map(([key, value]) => [key, { key, value, origin, line: undefined }]));
 }
 
-function unusableByApache({ key, value }: Property): EngineProblem | undefined {
+function unusableByApache({ key, value }: Property, isRecent: boolean): EngineProblem | undefined {
   if (key.startsWith("odradek.")) return warning("Apache ignores this setting");
-  if (key.startsWith("config.providers.") && value.trim().endsWith(".EnvVarConfigProvider"))
+  if (!isRecent && key.startsWith("config.providers.") && value.trim().endsWith(".EnvVarConfigProvider"))
     return error("Apache Kafka 2.7 lacks this provider and would not start: use FileConfigProvider");
   const namesClass = /^(?:kafka\.metrics|metric)\.reporters$|\.class(?:\.name)?$/.test(key);
   const own = [LEADER_SELECTOR, RACK_AWARE_SELECTOR];

@@ -17,6 +17,8 @@ export interface Context {
   readonly all: Properties;
   /** Its KAFKA_OPTS. */
   readonly jvmOptions: string;
+  /** Whether Apache's release is 3.9 or later. */
+  readonly isRecent?: boolean;
 }
 
 const NETTY_CLIENT = "org.apache.zookeeper.ClientCnxnSocketNetty";
@@ -41,7 +43,7 @@ function scopeOf({ key: written }: Property, all: Properties) {
 
 /** Source: DefaultSslEngineFactory.java, JaasContext.java and ChannelBuilders.java of Kafka 2.7.1. */
 export function apacheBrokerSecurity(property: Property, context: Context): EngineProblem | undefined {
-  const { all, jvmOptions } = context;
+  const { all, jvmOptions, isRecent = false } = context;
   const { key, listeners, isPrefixed, hasTls, hasSasl, beside } = scopeOf(property, all);
   const value = property.value.trim();
   const hasHandler = (name: string): boolean => [...all.keys()].some((other) => other.endsWith(name));
@@ -50,12 +52,13 @@ export function apacheBrokerSecurity(property: Property, context: Context): Engi
       ? undefined
       : error(`Apache needs zookeeper.clientCnxnSocket: ${NETTY_CLIENT} for this: add that line`);
   if (/^zookeeper\.ssl\.\w+store\.location$/.test(key)) return zookeeperStore(property, all);
-  if (hasTls && key === "ssl.client.auth" && isPrefixed && value !== "none" && hasSasl)
+  if (!isRecent && hasTls && key === "ssl.client.auth" && isPrefixed && value !== "none" && hasSasl)
     return error("Apache Kafka 2.7 asks for no certificate on a SASL_SSL listener: remove the line, or use SSL");
   if (hasTls && /^ssl\.(?:keystore\.(?:location|key)|truststore\.(?:location|certificates))$/.test(key))
     return kafkaStore(key, value, beside);
   if (!hasSasl) return undefined;
-  if (LATER_HANDLERS.includes(value)) return error("Apache Kafka 2.7 lacks this class and would not start");
+  if (!isRecent && LATER_HANDLERS.includes(value))
+    return error("Apache Kafka 2.7 lacks this class and would not start");
   if (key === "sasl.oauthbearer.jwks.endpoint.url" && !hasHandler("sasl.server.callback.handler.class"))
     return error(
       "Apache Kafka 2.7 ignores this and would accept unsigned tokens, so that anyone could be any user: " +
@@ -63,7 +66,7 @@ export function apacheBrokerSecurity(property: Property, context: Context): Engi
     );
   if (key === "sasl.oauthbearer.token.endpoint.url" && !hasHandler("sasl.login.callback.handler.class"))
     return error("Apache Kafka 2.7 ignores this and would log in with an unsigned token: use another mechanism");
-  if (key === "sasl.server.max.receive.size") return warning("Apache Kafka 2.7 ignores this setting");
+  if (!isRecent && key === "sasl.server.max.receive.size") return warning("Apache Kafka 2.7 ignores this setting");
   if (key !== "sasl.enabled.mechanisms" || jvmOptions.includes("-Djava.security.auth.login.config=")) return undefined;
   const missing = listeners
     .filter(({ securityProtocol }) => usesSasl(securityProtocol))

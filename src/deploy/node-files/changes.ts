@@ -1,5 +1,5 @@
 import { posix } from "node:path";
-import { parseApiVersion } from "../../kafka/config/api-version.ts";
+import { latestApiVersion, parseApiVersion } from "../../kafka/config/api-version.ts";
 import { brokerKeys } from "../../kafka/config/broker-keys.ts";
 import { splitList } from "../../kafka/config/listeners.ts";
 import { withReplicationDefaults } from "../../kafka/config/replication-defaults.ts";
@@ -8,6 +8,8 @@ import { decodeProperties, type Properties } from "../../lib/properties.ts";
 import { hidden, hideSecrets, mentionsSecret } from "../../lib/secrets.ts";
 import { decodeText, textLines } from "../../lib/text-file.ts";
 import { memberKeys } from "../../zookeeper/config/member-keys.ts";
+import { PROTOCOL } from "../kraft/settings.ts";
+import { SHARED_PROTOCOL } from "../kraft/versions.ts";
 import type { NodeFile } from "./files.ts";
 
 /** One setting, or one directive of a unit. Secrets are already hidden. */
@@ -31,6 +33,8 @@ export function fileChanges(file: NodeFile, existing: Buffer): Change[] {
   if (existing.toString() === file.content) return [];
   if (file.role === "secret") return [{ key: "content", from: hidden, to: hidden, losesData: false }];
   const [before, after] = [meaningOf(file, existing), meaningOf(file, Buffer.from(file.content))];
+  // Odradek's protocol needs no line. Where one is wanted it does count, since a later Apache would take its own.
+  if (!after.has(PROTOCOL) && before.get(PROTOCOL) === SHARED_PROTOCOL) before.delete(PROTOCOL);
   return [...new Set([...after.keys(), ...before.keys()])]
     .filter((key) => before.get(key) !== after.get(key))
     .map((key) => ({
@@ -55,17 +59,19 @@ function shown(key: string, value: string | undefined, wanted: Meaning): string 
 
 function losesData(key: string, from: string | undefined, to: string | undefined): boolean {
   const chroot = (connect: string | undefined): string => /\/.+/.exec(connect ?? "")?.[0] ?? "";
+  // KRaft has neither of the two.
+  if (to === undefined && (key === "zookeeper.connect" || key === "broker.id")) return false;
   if (key === "zookeeper.connect") return chroot(from) !== chroot(to);
   if (key === "log.dirs") return splitList(from ?? "").some((path) => !splitList(to ?? "").includes(path));
   // A generated broker.id is only in meta.properties.
-  return ["broker.id", "myid", "dataDir", "dataLogDir"].includes(key) && from !== undefined;
+  return ["broker.id", "node.id", "myid", "dataDir", "dataLogDir"].includes(key) && from !== undefined;
 }
 
 function meaningOf({ role, service, path }: NodeFile, bytes: Buffer): Meaning {
   if (role === "myid") return new Map([["myid", textLines(decodeText(bytes))[0]?.trim() ?? ""]]);
   if (role === "unit") return unitMeaning(decodeText(bytes));
   const properties = decodeProperties(bytes, path);
-  return service === "kafka" ? brokerMeaning(properties) : memberMeaning(properties);
+  return service === "zookeeper" ? memberMeaning(properties) : brokerMeaning(properties);
 }
 
 function settingsMeaning(table: ConfigTable, properties: Properties): Meaning {
@@ -88,8 +94,8 @@ function brokerMeaning(properties: Properties): Meaning {
   meaning.set("log.dirs", splitList(logDirs).map(directory).join(","));
   meaning.delete("log.dir");
   meaning.delete("odradek.replication.auto");
-  const protocol = "inter.broker.protocol.version";
-  if (parseApiVersion(meaning.get(protocol) ?? "") === brokerKeys[protocol].default?.text) meaning.delete(protocol);
+  if (parseApiVersion(properties.get(PROTOCOL)?.value.trim() ?? "") === latestApiVersion)
+    meaning.set(PROTOCOL, SHARED_PROTOCOL);
   return meaning;
 }
 

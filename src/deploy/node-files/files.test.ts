@@ -73,7 +73,10 @@ test("Apache's servers keep their own logs out of the data directory", () => {
     ["RestartPreventExitStatus", undefined],
   ]);
   expect(serviceDirectories(parseClusterFile(text, "c.yaml"), "kafka")).toContain("/opt/kafka/log/apache-kafka");
-  expect(changes(filesOf(text)["server.properties"], filesOf(GUIDE)["server.properties"].content)).toEqual([]);
+  // Without the line, a later release would take its own protocol, and close the way back.
+  expect(changes(filesOf(text)["server.properties"], filesOf(GUIDE)["server.properties"].content)).toMatchObject([
+    { key: "inter.broker.protocol.version", to: "2.7" },
+  ]);
 });
 
 describe("changes", () => {

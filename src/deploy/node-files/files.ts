@@ -1,5 +1,13 @@
-import { membersOf, type ClusterSpec, type MemberSpec, type NodeSpec, type Service } from "../cluster-file/spec.ts";
-import { myIdPath } from "../layout.ts";
+import {
+  CONTROLLER,
+  membersOf,
+  type ClusterSpec,
+  type MemberSpec,
+  type NodeSpec,
+  type Service,
+} from "../cluster-file/spec.ts";
+import { controllerSettings, kraftBrokerSettings } from "../kraft/settings.ts";
+import { dataDirectories, myIdPath, settingsPath } from "../layout.ts";
 import { hasReached, SECURED_LATER } from "./securing.ts";
 import { brokerSettings, memberSettings, propertiesText } from "./settings.ts";
 import { apacheLogDirectory, unitText, type UnitTemplates } from "./units.ts";
@@ -21,10 +29,10 @@ export function nodeFiles(
   units: UnitTemplates,
   members: readonly MemberSpec[] = membersOf(spec),
 ): NodeFile[] {
-  const settings = (service: Service, name: string, content: string): NodeFile => ({
+  const settings = (service: Service, content: string): NodeFile => ({
     role: "settings",
     service,
-    path: `${spec.paths.install}/config/${name}.properties`,
+    path: settingsPath(spec, service),
     content,
     // Settings can hold passwords.
     mode: 0o640,
@@ -37,13 +45,17 @@ export function nodeFiles(
     mode: 0o644,
   });
   const mark = spec.securing !== undefined && hasReached(spec.securing, "listening") ? SECURED_LATER : "";
+  const own = spec.kraft === undefined ? brokerSettings(spec, node, members) : kraftBrokerSettings(spec, node);
   const broker = [
-    settings("kafka", "server", propertiesText(brokerSettings(spec, node, members)) + mark),
+    ...(node.isController
+      ? [settings(CONTROLLER, propertiesText(controllerSettings(spec, node))), unit(CONTROLLER)]
+      : []),
+    settings("kafka", propertiesText(own) + mark),
     unit("kafka"),
   ];
   if (!members.some((member) => member.id === node.id && member.address === node.address)) return broker;
   return [
-    settings("zookeeper", "zookeeper", propertiesText(memberSettings(spec, node, members))),
+    settings("zookeeper", propertiesText(memberSettings(spec, node, members))),
     {
       role: "myid",
       service: "zookeeper",
@@ -58,7 +70,5 @@ export function nodeFiles(
 
 /** The directories that must exist and belong to the services' user before the service starts. */
 export function serviceDirectories(spec: ClusterSpec, service: Service): string[] {
-  const { logDirs, zookeeperData, zookeeperLog } = spec.paths;
-  const data = service === "kafka" ? logDirs : [zookeeperData, zookeeperLog];
-  return [...new Set(data), ...(spec.engine === "apache" ? [apacheLogDirectory(spec, service)] : [])];
+  return [...dataDirectories(spec, service), ...(spec.engine === "apache" ? [apacheLogDirectory(spec, service)] : [])];
 }

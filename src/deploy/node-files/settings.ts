@@ -15,7 +15,7 @@ import { brokerAtStage, isDue, memberAtStage } from "./securing.ts";
 
 type Values = Readonly<Record<string, string | number | undefined>>;
 
-function derived(spec: ClusterSpec, node: NodeSpec, values: Values): Properties {
+export function derived(spec: ClusterSpec, node: NodeSpec, values: Values): Properties {
   return new Map(
     Object.entries(values)
       .filter(([, value]) => value !== undefined)

@@ -1,8 +1,9 @@
 import type { Disk } from "../../host/disk.ts";
-import type { ClusterSpec, Service } from "../cluster-file/spec.ts";
+import { CONTROLLER, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
+import { dataDirectories } from "../layout.ts";
 
 /** The units that the package ships, which are written for the guide's layout and Odradek's engine. */
-export type UnitTemplates = Readonly<Record<Service, string>>;
+export type UnitTemplates = Readonly<Record<"kafka" | "zookeeper", string>>;
 
 export async function readUnitTemplates(disk: Pick<Disk, "readFile">, packageRoot: string): Promise<UnitTemplates> {
   const read = async (service: Service): Promise<string> =>
@@ -18,10 +19,11 @@ export function apacheLogDirectory({ paths }: ClusterSpec, service: Service): st
 /** With the defaults, this is the shipped unit unchanged. */
 export function unitText(spec: ClusterSpec, service: Service, templates: UnitTemplates): string {
   const { paths, user } = spec;
-  const data = service === "kafka" ? paths.logDirs : [paths.zookeeperData, paths.zookeeperLog];
+  const data = dataDirectories(spec, service);
   const mounts = new Set([paths.install, ...data.filter((path) => !path.startsWith(`${paths.install}/`))]);
   const environment = [...spec.environment[service]].map(([name, value]) => environmentLine(name, value));
-  const template = spec.engine === "apache" ? forApache(templates[service], spec, service) : templates[service];
+  const shipped = service === CONTROLLER ? forController(templates.kafka) : templates[service];
+  const template = spec.engine === "apache" ? forApache(shipped, spec, service) : shipped;
   return template
     .replace(/(?<=[ =:])\/opt\/kafka(?=\/(?:bin|config|docs)\/)/g, paths.install)
     .replace(/^RequiresMountsFor=.*/m, `RequiresMountsFor=${[...mounts].join(" ")}`)
@@ -29,13 +31,26 @@ export function unitText(spec: ClusterSpec, service: Service, templates: UnitTem
     .replace(/^SyslogIdentifier=.*/m, (line) => [line, ...environment].join("\n"));
 }
 
+function forController(broker: string): string {
+  return broker
+    .replace("config/server.properties", "config/controller.properties")
+    .replace(/^SyslogIdentifier=.*/m, `SyslogIdentifier=${CONTROLLER}`);
+}
+
 function forApache(template: string, spec: ClusterSpec, service: Service): string {
-  const name = service === "kafka" ? "Apache Kafka broker" : "Apache ZooKeeper member";
+  const name = {
+    kafka: "Apache Kafka broker",
+    zookeeper: "Apache ZooKeeper member",
+    [CONTROLLER]: "Apache Kafka controller",
+  }[service];
+  const usesController = service === "kafka" && spec.kraft !== undefined && spec.kraft.migration !== "controllers";
   return (
     template
       .replace(/^(?:#|Documentation=|Environment=ODRADEK_|RestartPreventExitStatus=).*\n/gm, "")
       .replace(/^Description=.*/m, `Description=${name}`)
       .replace(/^ExecStart=.*/m, (line) => `${line}\n${environmentLine("LOG_DIR", apacheLogDirectory(spec, service))}`)
+      // At a shutdown the broker stops first, since it needs the controllers to hand its partitions over.
+      .replace(/^After=.*/m, (line) => (usesController ? `${line} ${CONTROLLER}.service` : line))
       // A JVM that stops cleanly on SIGTERM exits with 143.
       .replace(/^Restart=.*/m, "SuccessExitStatus=143\n$&")
   );

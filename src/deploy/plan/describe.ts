@@ -1,9 +1,10 @@
 import { someOf } from "../../lib/wording.ts";
 import type { Service } from "../cluster-file/spec.ts";
+import { controllerId } from "../kraft/settings.ts";
 import type { Change } from "../node-files/changes.ts";
 import { placeText } from "../remote/fleet.ts";
 import type { Release, Visit } from "../survey/facts.ts";
-import type { Step, Update } from "./steps.ts";
+import type { QuorumAction, Step, Update } from "./steps.ts";
 
 /** A plan for people and for programs. Neither has a file's content, which may hold secrets. */
 
@@ -34,6 +35,21 @@ export function installedJson(servers: readonly Visit[]): object[] {
 
 const listed = (services: readonly Service[]): string => services.join(" and ");
 
+function quorumTitle(action: QuorumAction): string {
+  switch (action.name) {
+    case "await-copy":
+      return "Wait until the controllers have copied the metadata";
+    case "add-voter":
+      return `Give controller ${controllerId(action.node.id)} on ${placeText(action.node)} a vote, once it has caught up`;
+    case "remove-voter":
+      return `Take away the vote of controller ${controllerId(action.id)}`;
+    case "unregister":
+      return `Unregister broker ${action.id}`;
+    case "raise-version":
+      return `Raise metadata.version to ${action.version}`;
+  }
+}
+
 export function stepTitle(step: Step): string | undefined {
   switch (step.kind) {
     case "stage":
@@ -50,6 +66,8 @@ export function stepTitle(step: Step): string | undefined {
       return step.gate.vacant === undefined
         ? "Check the cluster's health"
         : `Wait until the former broker ${step.gate.vacant} is gone`;
+    case "quorum":
+      return quorumTitle(step.action);
     case "protect":
       return "Set the ACLs of the existing znodes";
     case "begin":
@@ -124,6 +142,7 @@ export function planJson(steps: readonly Step[]): object[] {
     if (kind === "record") return [];
     if (kind === "begin") return step.stage.title === undefined ? [] : [{ kind, title: step.stage.title }];
     if (kind === "check" || kind === "protect") return [{ kind }];
+    if (kind === "quorum") return [{ kind, action: step.action.name, title: stepTitle(step) }];
     if (kind === "drain") return [{ kind, brokers: step.brokers }];
     if (kind === "stage") return [{ kind, nodes: step.places.map(({ id, address }) => ({ id, address })) }];
     if (kind !== "retire") return [{ kind, nodes: step.updates.map(updateJson) }];

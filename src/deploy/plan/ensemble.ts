@@ -36,7 +36,7 @@ export function isEstablished({ servers, departed }: Survey): boolean {
 
 export function ensembleOf(spec: ClusterSpec, survey: Survey): Ensemble {
   const wanted = membersOf(spec);
-  if (!isEstablished(survey)) return { members: wanted, changing: [], holdersOf: () => [] };
+  if (wanted.length === 0 || !isEstablished(survey)) return { members: wanted, changing: [], holdersOf: () => [] };
   const currentName = (member: MemberSpec): MemberSpec => {
     const old = survey.departed.find(({ place }) => isSameNode(place, member));
     const { id, address } = (old && renamedTo(survey, old))?.place ?? member;

@@ -8,8 +8,9 @@ import {
 import { memberText } from "../../admin/health/wording.ts";
 import { must } from "../../lib/assert.ts";
 import { counted, someOf } from "../../lib/wording.ts";
-import type { MemberSpec } from "../cluster-file/spec.ts";
-import { commonView, isSameNode, isServing, type BrokerView, type ClusterView } from "../survey/facts.ts";
+import { CONTROLLER, type MemberSpec } from "../cluster-file/spec.ts";
+import { controllerId as controllerIdOf } from "../kraft/settings.ts";
+import { commonView, isSameNode, isServing, quorumIn, type BrokerView, type ClusterView } from "../survey/facts.ts";
 import { isAmong, mustServe, type MemberChange } from "./member-change.ts";
 import type { Gate, Update } from "./steps.ts";
 
@@ -17,6 +18,8 @@ import type { Gate, Update } from "./steps.ts";
 export function obstacle(cluster: ClusterView, gate: Gate): string | undefined {
   const { members, brokers, excused, vacant, change } = gate;
   for (const member of members) if (isMissing(cluster, member, change)) return memberObstacle(cluster, member);
+  const lagging = gate.controllers?.map((controller) => controllerObstacle(cluster, controller)).find(Boolean);
+  if (lagging !== undefined) return lagging;
   const views: BrokerView[] = [];
   for (const { id, address } of brokers) {
     const view = cluster.brokers.get(address);
@@ -57,10 +60,25 @@ function memberObstacle(cluster: ClusterView, { id, address }: MemberSpec): stri
   return `ZooKeeper member ${id}: ${state === undefined ? "no response" : memberText(state)}`;
 }
 
+function controllerObstacle(cluster: ClusterView, { id, address }: MemberSpec, needsVote = true): string | undefined {
+  const nodeId = controllerIdOf(id);
+  if (cluster.controllers?.has(address) !== true) return `controller ${nodeId} does not respond`;
+  if (!needsVote) return undefined;
+  const quorum = quorumIn(cluster);
+  if (quorum === undefined) return "the controllers have no leader";
+  return quorum.voters.some((voter) => voter.id === nodeId && voter.isInSync)
+    ? undefined
+    : `controller ${nodeId} has not caught up with the leader`;
+}
+
 /** Why a node is not back after its update, or undefined if it is. Its replicas may still be catching up. */
-export function absence(cluster: ClusterView, { place, start, change }: Update): string | undefined {
+export function absence(cluster: ClusterView, { place, start, change, gate }: Update): string | undefined {
   if (start.includes("zookeeper") && isMissing(cluster, place, change)) return memberObstacle(cluster, place);
-  if (!start.includes("kafka")) return undefined;
+  // One that was down may be new, or wait for others.
+  const controller = start.includes(CONTROLLER)
+    ? controllerObstacle(cluster, place, isAmong(gate?.controllers ?? [], place))
+    : undefined;
+  if (controller !== undefined || !start.includes("kafka")) return controller;
   const view = cluster.brokers.get(place.address);
   if (view === undefined) return `broker ${place.id} does not respond`;
   return view.brokers.some(({ id }) => id === place.id) ? undefined : `broker ${place.id} has not joined the cluster`;
@@ -71,6 +89,7 @@ export function inRollOrder(cluster: ClusterView, updates: readonly Update[]): U
   const controllerId = commonView(cluster)?.controllerId;
   const rank = ({ place, stop }: Update): number => {
     const member = cluster.members.get(place.address);
+    if (stop.includes(CONTROLLER) && cluster.controllers?.get(place.address)?.quorum !== undefined) return 3;
     if (stop.includes("kafka") && place.id === controllerId) return 2;
     if (!stop.includes("zookeeper")) return 0;
     return member?.kind === "waiting" ? -1 : Number(member?.kind === "serving" && member.mode === "leader");

@@ -1,6 +1,14 @@
 import { must } from "../../lib/assert.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
-import { membersOf, type ClusterSpec, type MemberSpec, type NodeSpec, type Service } from "../cluster-file/spec.ts";
+import {
+  CONTROLLER,
+  membersOf,
+  type ClusterSpec,
+  type MemberSpec,
+  type NodeSpec,
+  type Service,
+} from "../cluster-file/spec.ts";
+import { Voters } from "../kraft/voters.ts";
 import { SERVICES, settingsPath } from "../layout.ts";
 import { nodeFiles, type NodeFile } from "../node-files/files.ts";
 import type { UnitTemplates } from "../node-files/units.ts";
@@ -40,6 +48,7 @@ class Planner {
   #members: readonly MemberSpec[];
   /** As it was surveyed. */
   readonly #ensemble: Ensemble;
+  readonly #voters: Voters;
 
   constructor(target: Target, survey: Survey) {
     this.#target = target;
@@ -49,6 +58,7 @@ class Planner {
     this.#leaving = leavers(survey).map((visit) => new PlannedServer(visit, survey.cluster));
     this.#ensemble = ensembleOf(target.spec, survey);
     this.#members = this.#ensemble.members;
+    this.#voters = new Voters(target.spec, survey);
   }
 
   plan(): Step[] {
@@ -61,6 +71,7 @@ class Planner {
     const replaced = nodes.map(({ id }) => id).filter((id) => this.#formerServers(id).length > 0);
     const moving = [...new Set([...differingIds(this.#members, wanted), ...replaced])];
     this.#repair(moving);
+    this.#changeVoters();
 
     // What is down goes first and what is healthy last, so that the cluster is never weaker than it has to be.
     const isLosing = (id: number): boolean =>
@@ -92,6 +103,10 @@ class Planner {
       const start = index === 0 ? 0 : this.#steps.length;
       this.#target = { ...this.#target, ...stage };
       this.#spec = stage.spec;
+      if (membersOf(stage.spec).length === 0) {
+        this.#members = [];
+        for (const server of this.#listed) this.#retire(server, ["zookeeper"], undefined);
+      }
       if (index > 0) this.#roll();
       const { after = [] } = stage;
       if (this.#steps.length === start && after.length === 0) continue;
@@ -99,6 +114,15 @@ class Planner {
       if (after.length > 0 || stage !== stages.at(-1)) this.#steps.push({ kind: "check", gate: this.#whole() });
       this.#steps.push(...after);
     }
+  }
+
+  #changeVoters(): void {
+    this.#voters.change({
+      servers: [...this.#listed, ...this.#leaving],
+      push: (step) => void this.#steps.push(step),
+      start: (server) => this.#add([this.#update(server, this.#nodeAt(server), [CONTROLLER], this.#asItRuns(true))]),
+      retire: (server) => this.#retire(server, [CONTROLLER], undefined),
+    });
   }
 
   /** Brokers can't start without a quorum, so what stands in the way of one comes before all else. */
@@ -137,7 +161,8 @@ class Planner {
       const isArriving =
         !server.running.has("kafka") &&
         (this.#formerServers(node.id).length > 0 || (moving.includes(node.id) && !this.#isMember(node)));
-      const services = SERVICES.filter((service) => (service === "kafka" ? !isArriving : isMember));
+      const isDue = { kafka: !isArriving, zookeeper: isMember, [CONTROLLER]: this.#voters.has(node) };
+      const services = SERVICES.filter((service) => isDue[service]);
       const down = services.filter((service) => !server.running.has(service));
       if (down.length === 0) return undefined;
       if (isSameRelease(server.release, this.#target.release)) return this.#update(server, node, down, gate);
@@ -146,6 +171,7 @@ class Planner {
         all.filter(({ id }) => id !== node.id || !down.includes(service));
       return this.#update(server, node, services, {
         members: others("zookeeper", gate.members),
+        controllers: others(CONTROLLER, this.#voters.current),
         brokers: others("kafka", gate.brokers),
         excused: down.includes("kafka") ? [node.id] : [],
       });
@@ -260,6 +286,9 @@ class Planner {
     const brokers = [...new Set(ids)].filter((id) => !isListed(id)).toSorted((a, b) => a - b);
     if (brokers.length > 0) this.#steps.push({ kind: "drain", brokers });
     for (const server of removed) this.#retire(server, ["kafka"], this.#asItRuns(false));
+    // KRaft would go on placing replicas on them, and keep metadata.version from being raised.
+    for (const id of this.#spec.kraft ? new Set([...brokers, ...removed.map(({ place }) => place.id)]) : [])
+      this.#steps.push({ kind: "quorum", action: { name: "unregister", id } });
   }
 
   #retire(server: PlannedServer, services: readonly Service[], gate: Gate | undefined): void {
@@ -323,7 +352,8 @@ class Planner {
   /** Every listed node is up, and every replica in sync. */
   #whole(): Gate {
     const brokers = this.#listed.map(({ place }) => place);
-    return { members: brokers.filter((place) => this.#isMember(place)), brokers, excused: [] };
+    const members = brokers.filter((place) => this.#isMember(place));
+    return { members, controllers: this.#voters.current, brokers, excused: [] };
   }
 
   /** What runs at this point of the plan still does. No broker may be stopped while another is excused. */
@@ -334,6 +364,7 @@ class Planner {
     const down = all.map(({ place }) => place.id).filter((id) => !brokers.some((broker) => broker.id === id));
     return {
       members: running("zookeeper").filter((place) => this.#isMember(place)),
+      controllers: this.#voters.current,
       brokers,
       excused: excusesDown ? [...new Set(down)] : [],
     };

@@ -1,4 +1,4 @@
-import { membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
+import { controllersOf, membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
 import { SERVICES } from "../layout.ts";
 import { isRunning, type Survey } from "../survey/facts.ts";
 import { inRollOrder } from "./gate.ts";
@@ -6,7 +6,7 @@ import type { Step, Update } from "./steps.ts";
 
 /** Restarts the nodes with these ids as they are. What is down goes first, and needs no gate. */
 export function planRestart(spec: ClusterSpec, { servers, cluster }: Survey, ids: readonly number[]): Step[] {
-  const gate = { members: membersOf(spec), brokers: spec.nodes, excused: [] };
+  const gate = { members: membersOf(spec), controllers: controllersOf(spec), brokers: spec.nodes, excused: [] };
   const updates = (running: boolean): Update[] =>
     servers
       .filter(({ place }) => ids.includes(place.id))

@@ -1,6 +1,6 @@
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import type { SecretFiles } from "../security/secret-files.ts";
-import type { Access } from "../survey/cluster-view.ts";
+import type { Access } from "../survey/reach.ts";
 import type { Step } from "./steps.ts";
 
 /**

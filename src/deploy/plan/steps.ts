@@ -1,15 +1,18 @@
-import type { MemberSpec, Service } from "../cluster-file/spec.ts";
+import type { ClusterSpec, MemberSpec, Service } from "../cluster-file/spec.ts";
+import type { MetadataVersion } from "../kraft/versions.ts";
 import type { Change } from "../node-files/changes.ts";
 import type { NodeFile } from "../node-files/files.ts";
 import type { Place } from "../remote/fleet.ts";
 import type { Release } from "../survey/facts.ts";
 import type { MemberChange } from "./member-change.ts";
-import type { Stage } from "./stages.ts";
+import type { Access } from "../survey/reach.ts";
 
 /** What must hold before the next thing is done. */
 export interface Gate {
   /** They serve, and so have a quorum. */
   readonly members: readonly MemberSpec[];
+  /** KRaft controllers, which have a vote and have caught up with the leader. */
+  readonly controllers?: readonly MemberSpec[];
   /** They respond, know each other and one controller, and see no replica out of sync. */
   readonly brokers: readonly MemberSpec[];
   /** Brokers that are known to be down, and whose replicas do not count. */
@@ -44,13 +47,27 @@ export interface Update {
   readonly gate: Gate | undefined;
 }
 
+/** For the KRaft controllers. Ids are those of hosts. */
+export type QuorumAction =
+  | { readonly name: "await-copy" }
+  | { readonly name: "add-voter"; readonly node: MemberSpec }
+  | { readonly name: "remove-voter" | "unregister"; readonly id: number }
+  | { readonly name: "raise-version"; readonly version: MetadataVersion };
+
 export type Step =
   /** Uploads and unpacks the tarball beside the running programs. */
   | { readonly kind: "stage"; readonly places: readonly Place[] }
   /** Leaves the list of nodes on every server. */
   | { readonly kind: "record"; readonly roster: readonly Place[] }
   /** The steps that follow belong to this stage, and reach the cluster in its way. */
-  | { readonly kind: "begin"; readonly stage: Stage }
+  | {
+      readonly kind: "begin";
+      readonly stage: {
+        readonly title: string | undefined;
+        readonly spec: ClusterSpec;
+        readonly access: Access | undefined;
+      };
+    }
   /** In parallel, because nothing that serves is stopped. */
   | { readonly kind: "start"; readonly updates: readonly Update[] }
   /** One at a time. Which node is last is decided again before each. */
@@ -63,6 +80,8 @@ export type Step =
       readonly services: readonly Service[];
       readonly gate: Gate | undefined;
     }
+  /** `voters` are where the leader may be, besides the cluster file's controllers. */
+  | { readonly kind: "quorum"; readonly action: QuorumAction; readonly voters?: readonly MemberSpec[] }
   /** Sets the ACLs of all znodes. */
   | { readonly kind: "protect" }
   | { readonly kind: "check"; readonly gate: Gate };

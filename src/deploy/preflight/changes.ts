@@ -12,6 +12,7 @@ import {
   hasZnodes,
   isRunning,
   isServing,
+  quorumIn,
   type Survey,
   type Visit,
 } from "../survey/facts.ts";
@@ -33,8 +34,8 @@ export function checkResponse({ ports, security }: ClusterSpec, { servers, clust
   const mute = servers.filter(
     ({ facts }) => facts?.units.kafka.state === "active" && facts.listeningPorts.includes(ports.kafka),
   );
-  if (cluster.brokers.size > 0 || mute.length === 0 || !servers.some(({ place }) => isServing(cluster, place)))
-    return [];
+  const hasQuorum = quorumIn(cluster) !== undefined || servers.some(({ place }) => isServing(cluster, place));
+  if (cluster.brokers.size > 0 || mute.length === 0 || !hasQuorum) return [];
   return [
     problem(
       "no-response",

@@ -1,6 +1,6 @@
 import { problem, type Finding } from "../../admin/finding.ts";
 import { someOf } from "../../lib/wording.ts";
-import type { ClusterSpec } from "../cluster-file/spec.ts";
+import { CONTROLLER, type ClusterSpec } from "../cluster-file/spec.ts";
 import { dataDirectories, PROGRAM_ENTRIES, SERVICES, settingsPath } from "../layout.ts";
 import { fileChanges } from "../node-files/changes.ts";
 import { nodeFiles } from "../node-files/files.ts";
@@ -79,10 +79,18 @@ function checkKeptSettings({ spec, units }: Omit<Target, "release">, { node, fac
 function checkPorts(spec: ClusterSpec, { facts }: Server): Finding[] {
   const { securing } = spec;
   const ports = { ...spec.ports, ...(securing && { kafka: securing.plaintextPort, secure: securing.securePort }) };
-  return (["kafka", "secure", "zookeeper", "quorum", "election"] as const).flatMap((name) => {
+  return (["kafka", "secure", "zookeeper", "quorum", "election", "controller"] as const).flatMap((name) => {
     const port = facts.setup.ports[name] ?? ports[name];
     const unit = name === "kafka" || name === "secure" ? "kafka" : "zookeeper";
-    if (ports[name] === undefined || port === ports[name] || !isStarted(facts.units[unit])) return [];
+    // The voters' addresses are stored with the metadata.
+    if (name === "controller" && spec.kraft !== undefined && port !== ports[name] && hasData(facts, CONTROLLER))
+      return problem(
+        "port-change",
+        `the controller port is ${port}, and can't change.`,
+        `Set ports.controller in ${spec.file} to ${port}.`,
+      );
+    if (name === "controller" || ports[name] === undefined || port === ports[name] || !isStarted(facts.units[unit]))
+      return [];
     return problem(
       "port-change",
       `the ${name} port is ${port}, and would become ${ports[name]}. Ports can't change while the cluster runs.`,
@@ -91,7 +99,7 @@ function checkPorts(spec: ClusterSpec, { facts }: Server): Finding[] {
   });
 }
 
-const KNOWN_ENTRY = /^(meta\.properties|\.lock|myid|version-2)$/;
+const KNOWN_ENTRY = /^(meta\.properties|\.lock|myid|version-2|bootstrap\.checkpoint|__cluster_metadata-0)$/;
 const HARMLESS_ENTRY = /^(lost\+found|README\.md)$|\.(out|log)(\.[\w.-]+)?$/;
 
 /** A data directory is given to the services' user, and `destroy --data` empties it. */

@@ -22,6 +22,7 @@ export function preflight(
   survey: Survey,
   tarball: { readonly offer: Offer | undefined; readonly findings: readonly Finding[] },
   security: readonly Finding[] = [],
+  upgrade: readonly Finding[] = [],
 ): CheckResult[] {
   const { spec } = target;
   const { offer } = tarball;
@@ -42,7 +43,7 @@ export function preflight(
   return [
     result("settings", "Cluster file", [
       ...spec.warnings.map((message) => warning("config-warning", message, "")),
-      ...engineFindings(engineProblems(spec, survey.stored)),
+      ...engineFindings(engineProblems(spec, survey.stored, offer?.release.version)),
     ]),
     result("access", "ssh and sudo", [...checkAccess(spec, survey.servers), ...checkDistinct(servers)]),
     result("release", "Tarball and architecture", [
@@ -69,6 +70,7 @@ export function preflight(
       needsOne,
     ),
     ...(spec.security || security.length > 0 ? [result("security", "Security", security, needsOne)] : []),
+    ...(spec.kraft || upgrade.length > 0 ? [result("upgrade", "Protocol and KRaft", upgrade, needsAll)] : []),
     result("changes", "Changes to the cluster", needsAll === undefined ? checkChanges(spec, survey) : [], needsAll),
   ];
 }

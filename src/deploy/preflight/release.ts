@@ -27,7 +27,7 @@ export function engineFindings(problems: readonly EngineProblem[]): Finding[] {
 export function checkRelease(spec: ClusterSpec, offer: Offer, { facts }: Server): Finding[] {
   const { release, architecture, unpackedBytes } = offer;
   const { release: installed, machine, directories } = facts;
-  const findings = spec.engine === "apache" ? engineFindings(javaProblems(facts.java)) : [];
+  const findings = spec.engine === "apache" ? engineFindings(javaProblems(facts.java, release.version)) : [];
   if (isSameRelease(installed, release)) return findings;
   const own = architectureOfMachine(machine);
   if (architecture !== undefined && (own === undefined || !facts.hasGlibc))

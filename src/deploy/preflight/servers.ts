@@ -4,7 +4,7 @@ import { portErrorText } from "../../admin/health/wording.ts";
 import { formatAddress } from "../../lib/address.ts";
 import { shellWord } from "../../lib/shell-word.ts";
 import { someOf } from "../../lib/wording.ts";
-import type { ClusterSpec, NodeSpec, Service } from "../cluster-file/spec.ts";
+import { CONTROLLER, type ClusterSpec, type NodeSpec, type PortsSpec, type Service } from "../cluster-file/spec.ts";
 import { dataDirectories, SERVICES } from "../layout.ts";
 import { placeText, type Place } from "../remote/fleet.ts";
 import { isStarted, type Failure, type ServerFacts, type Visit } from "../survey/facts.ts";
@@ -21,8 +21,9 @@ export function on(place: Pick<Place, "id" | "address">, findings: readonly Find
   return findings.map((finding) => ({ ...finding, message: `${placeText(place)}: ${finding.message}` }));
 }
 
-export function servicesOf({ isMember }: NodeSpec): readonly Service[] {
-  return SERVICES.filter((service) => isMember || service === "kafka");
+export function servicesOf({ isMember, isController }: NodeSpec): readonly Service[] {
+  const runs = { kafka: true, zookeeper: isMember, [CONTROLLER]: isController };
+  return SERVICES.filter((service) => runs[service]);
 }
 
 export function checkAccess(spec: ClusterSpec, visits: readonly Visit[]): Finding[] {
@@ -81,7 +82,8 @@ export function checkFreePorts(spec: ClusterSpec, { node, facts }: Server): Find
   const names = { kafka: ["kafka"], zookeeper: ["zookeeper", "quorum", "election"] } as const;
   const metrics = { kafka: "metrics", zookeeper: "zookeeperMetrics" } as const;
   return servicesOf(node)
-    .flatMap((service) => {
+    .flatMap((service): readonly (keyof PortsSpec)[] => {
+      if (service === CONTROLLER) return isStarted(facts.units[service]) ? [] : (["controller"] as const);
       const [isOwn, name] = [isStarted(facts.units[service]), metrics[service]];
       const opensMetrics = spec.engine === "odradek" && !(isOwn && facts.setup.ports[name] === spec.ports[name]);
       return [...(isOwn ? [] : names[service]), ...(opensMetrics ? [name] : [])];
@@ -91,7 +93,7 @@ export function checkFreePorts(spec: ClusterSpec, { node, facts }: Server): Find
     .map((port) =>
       problem(
         "port-in-use",
-        `port ${port} is in use, and not by kafka.service or zookeeper.service.`,
+        `port ${port} is in use, and not by one of the node's services.`,
         `Stop the program that holds it, which "ss -ltnp sport = :${port}" names, or change ports in ${spec.file}.`,
       ),
     );

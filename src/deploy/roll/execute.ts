@@ -3,6 +3,7 @@ import { sleep } from "../../host/wait.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
 import { joined, multiline, type Printable } from "../../lib/printable.ts";
+import { attemptAction } from "../kraft/actions.ts";
 import { SERVICES, STEP_SECONDS_MAX } from "../layout.ts";
 import { actionText, stageHeading, stepTitle } from "../plan/describe.ts";
 import { absence, nextInRoll, obstacle } from "../plan/gate.ts";
@@ -73,6 +74,8 @@ export class Executor {
       case "retire":
         if (step.gate !== undefined) await this.#pass(step.gate);
         return this.#change(step.place, "stopping", dismissScript(spec, step.services));
+      case "quorum":
+        return this.#askControllers(step);
       case "protect":
         return closeZnodes(this.#site, this.#options.timeoutMs);
       case "check":
@@ -170,9 +173,22 @@ export class Executor {
     });
   }
 
+  async #askControllers(step: Step & { readonly kind: "quorum" }): Promise<void> {
+    const voters = step.voters?.map(({ address }) => address) ?? [];
+    const reason = await this.#wait("waiting", async () => ({
+      reason: await attemptAction(this.#site, step.action, voters),
+      isFinal: false,
+    }));
+    if (reason === undefined) return;
+    throw deployError([
+      `The step "${stepTitle(step)}" is not done: ${reason}`,
+      `Nothing further was changed. odradek logs --file ${this.#site.spec.file} shows the controllers' logs. Run the command again to go on.`,
+    ]);
+  }
+
   async #pass(gate: Gate): Promise<void> {
     const reason = await this.#wait("waiting", async () => ({
-      reason: obstacle(await this.#view([...gate.members, ...gate.brokers]), gate),
+      reason: obstacle(await this.#view([...gate.members, ...(gate.controllers ?? []), ...gate.brokers]), gate),
       isFinal: false,
     }));
     if (reason === undefined) return;

@@ -17,6 +17,7 @@ import {
   unitPath,
   workplace,
 } from "../layout.ts";
+import { formatScript } from "../kraft/format.ts";
 import { serviceDirectories, type NodeFile } from "../node-files/files.ts";
 import { isReversible, type Update } from "../plan/steps.ts";
 import type { Place } from "../remote/fleet.ts";
@@ -110,7 +111,7 @@ const EXCHANGE_PROGRAMS = bash`
   for entry in ${TAKEN_AWAY}; do rm -rf "$install/$entry"; done
   for sample in "$staged"/config/*; do
     name=$(basename "$sample")
-    case $name in server.properties | zookeeper.properties | '*') continue ;; esac
+    case $name in server.properties | zookeeper.properties | controller.properties | '*') continue ;; esac
     [ -L "$install/config/$name" ] || [ -e "$install/config/$name" ] || cp -a "$sample" "$install/config/"
   done
   for entry in ${PUT_IN}; do [ ! -e "$staged/$entry" ] || cp -al "$staged/$entry" "$install/"; done
@@ -187,6 +188,7 @@ export function updateScript(spec: ClusterSpec, update: Update): Script {
     ),
     ...files.map(({ file }) => writeFile(file, user)),
     ...reowned.map((service) => shareFiles(spec, service)),
+    ...start.map((service) => formatScript(spec, service)),
     changes && bash`systemctl daemon-reload`,
     enable.length > 0 && bash`systemctl enable --quiet ${enable}`,
     ...start.flatMap((service) => [bash`launch ${service}`, changes && bash`rm -f "$undo"/restart-${service}`]),
@@ -217,7 +219,7 @@ export function undoScript(spec: ClusterSpec, { stop, start }: Update): Script {
     bash`
       [ -d "$undo" ] || exit 0
       units=${touched.toReversed().join(" ")}
-      if [ -d "$undo/programs" ]; then units="kafka zookeeper"; fi
+      if [ -d "$undo/programs" ]; then units=${SERVICES.toReversed().join(" ")}; fi
       for unit in $units; do touch "$undo/restart-$unit"; halt $unit; done
       if [ -e "$undo/programs-saved" ]; then
         for entry in ${TAKEN_AWAY}; do rm -rf "$install/$entry"; done
@@ -292,7 +294,7 @@ export function uninstallScript(spec: ClusterSpec, doomed: readonly string[] | u
     doomed !== undefined &&
       bash`
         empty() { inside "$1" find . -mindepth 1 -maxdepth 1 ! -name lost+found -exec rm -rf --one-file-system {} +; }
-        for path in ${doomed.toSorted().toReversed()} "$install"/log/apache-{kafka,zookeeper}; do
+        for path in ${doomed.toSorted().toReversed()} "$install"/log/apache-{kafka,kafka-controller,zookeeper}; do
           inside "$path" true 2>/dev/null || continue
           empty "$path" 2>/dev/null || (take_back "$path" && empty "$path")
           inside "$(dirname "$path")" rmdir "./$(basename "$path")" 2>/dev/null || true

@@ -63,7 +63,7 @@ export async function plaintextUse(
 /** Each output has one server's established sockets, as /proc/net/tcp lists them, and its broker's log lines. */
 export function clientsIn(
   outputs: readonly string[],
-  ports: Readonly<Record<Service, number>>,
+  ports: Readonly<Record<"kafka" | "zookeeper", number>>,
   nodes: readonly string[],
 ): PlaintextClient[] {
   const socket = /^ *\d+: ([\dA-F]+):([\dA-F]{4}) ([\dA-F]+):([\dA-F]{4}) 01 /gm;

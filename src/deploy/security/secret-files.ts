@@ -1,7 +1,7 @@
 import type { KeyAndCertificate } from "../../host/tls/certificates.ts";
 import type { ClusterSecrets } from "../../secure/credentials.ts";
 import { authorityFile, identityFile, NODE_IDENTITY_FILE, nodeSecretFiles } from "../../secure/node-settings.ts";
-import type { ClusterSpec, Service } from "../cluster-file/spec.ts";
+import { CONTROLLER, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
 import { securityDirectory, SERVICES } from "../layout.ts";
 import type { NodeFile } from "../node-files/files.ts";
 import { brokerSettings, listenersOf } from "../node-files/settings.ts";
@@ -9,7 +9,7 @@ import type { Survey, Visit } from "../survey/facts.ts";
 import { currentIdentity, hasExpired, identityIn } from "./certificates.ts";
 import { overlapOf, type Rotation } from "./rotation.ts";
 
-/** By a server's address: the keys and passwords of both services, whether or not it runs both. */
+/** By a server's address: the keys and passwords of all services, whether or not it runs them. */
 export type SecretFiles = ReadonlyMap<string, readonly NodeFile[]>;
 
 interface History {
@@ -50,7 +50,7 @@ export async function secretFiles(
     const identity = await identityOf(existing, hostsOf(spec, survey, visit, service));
     const overlap = overlapOf(secrets, rotation, address);
     const files =
-      service === "kafka"
+      service !== "zookeeper"
         ? nodeSecretFiles(secrets, identity, overlap)
         : [authorityFile(secrets, overlap?.authorities), identityFile(NODE_IDENTITY_FILE, identity)];
     return files.map(({ name, text: content, mode }) => ({
@@ -62,7 +62,11 @@ export async function secretFiles(
     }));
   };
   const entries = [...survey.departed, ...survey.servers].map(async (visit) => {
-    const files = await Promise.all(SERVICES.map((service) => filesOf(visit, service)));
+    const files = await Promise.all(
+      SERVICES.filter((service) => service !== CONTROLLER || spec.kraft !== undefined).map((service) =>
+        filesOf(visit, service),
+      ),
+    );
     return [visit.place.address, files.flat()] as const;
   });
   return new Map(await Promise.all(entries));
@@ -71,7 +75,7 @@ export async function secretFiles(
 function hostsOf(spec: ClusterSpec, { servers }: Survey, { place: { address } }: Visit, service: Service): string[] {
   // Apache's members check a peer's IP address, and its brokers the name that an IP address resolves to.
   const own = [address, ...servers.flatMap(({ facts }) => facts?.resolved.get(address) ?? [])];
-  if (service === "zookeeper") return own;
+  if (service !== "kafka") return own;
   const advertised = spec.nodes
     .filter((node) => node.address === address)
     .flatMap((node) => listenersOf(brokerSettings(spec, node, []), "advertised.listeners"));

@@ -1,7 +1,7 @@
 import { usersOf } from "../../secure/credentials.ts";
 import { SECURING_STAGES, type ClusterSpec, type Securing, type SecuringStage } from "../cluster-file/spec.ts";
 import type { Stage } from "../plan/stages.ts";
-import type { Access } from "../survey/cluster-view.ts";
+import type { Access } from "../survey/reach.ts";
 import type { Survey, Visit } from "../survey/facts.ts";
 import { ROTATION_STAGES, rotationOf, type Rotation, type RotationStage } from "./rotation.ts";
 import { secretFiles, type SecretFiles } from "./secret-files.ts";

@@ -14,7 +14,7 @@ import { createReplacement, createSecrets, usersOf, type ClusterSecrets } from "
 import { authorityFile, type SecureFile } from "../../secure/node-settings.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { clientPort } from "../node-files/securing.ts";
-import type { Access } from "../survey/cluster-view.ts";
+import type { Access } from "../survey/reach.ts";
 import { certificateIn, certificatesIn, currentIdentity, isPair } from "./certificates.ts";
 
 /** What the operator keeps of a secured cluster, in a directory beside its file. */

@@ -4,12 +4,10 @@ import { formatAddress } from "../../lib/address.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import { ErrorCode } from "../../zookeeper/client/vocabulary.ts";
-import { membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
-import type { Reach } from "../survey/cluster-view.ts";
+import { membersOf } from "../cluster-file/spec.ts";
+import type { Reach } from "../survey/reach.ts";
 
 /** Brokers set ACLs only on the znodes that they create, so those from before `security: true` stay open. */
-
-type Ensemble = Reach & { readonly spec: ClusterSpec };
 
 const SESSION_MS = 10_000;
 const IN_FLIGHT = 500;
@@ -17,8 +15,8 @@ const IN_FLIGHT = 500;
 const LAST = paths.brokerIds;
 const READ_ONLY = 1;
 
-async function withClient<T>(
-  { host, spec, access }: Ensemble,
+export async function withEnsemble<T>(
+  { host, spec, access }: Reach,
   timeoutMs: number,
   work: (client: ZooKeeperClient) => Promise<T>,
 ): Promise<T> {
@@ -36,8 +34,8 @@ async function withClient<T>(
 }
 
 /** Undefined if ZooKeeper does not respond. */
-export function hasOpenZnodes(ensemble: Ensemble): Promise<boolean | undefined> {
-  return withClient(ensemble, SESSION_MS, async (client) => {
+export function hasOpenZnodes(ensemble: Reach): Promise<boolean | undefined> {
+  return withEnsemble(ensemble, SESSION_MS, async (client) => {
     const found = await client.getACL(LAST);
     if (!found.ok) return found.code === ErrorCode.noNode ? false : undefined;
     return found.value.acl.some(({ id, perms }) => id.scheme === "world" && perms !== READ_ONLY);
@@ -45,8 +43,8 @@ export function hasOpenZnodes(ensemble: Ensemble): Promise<boolean | undefined> 
 }
 
 /** Gives each of the cluster's znodes the ACL that a secured broker would have. Throws ERR_DEPLOY. */
-export function closeZnodes(ensemble: Ensemble, timeoutMs: number): Promise<void> {
-  return withClient(ensemble, timeoutMs, async (client) => {
+export function closeZnodes(ensemble: Reach, timeoutMs: number): Promise<void> {
+  return withEnsemble(ensemble, timeoutMs, async (client) => {
     const check = (path: string, outcome: { ok: true } | { ok: false; code: number }): void => {
       if (outcome.ok || outcome.code === ErrorCode.noNode) return;
       throw new OperationalError(

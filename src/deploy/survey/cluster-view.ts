@@ -1,34 +1,20 @@
 import { takeSnapshot } from "../../admin/health/snapshot.ts";
 import { listQuotas } from "../../admin/quotas.ts";
-import type { Host } from "../../host/host.ts";
 import { ClusterAdmin, type ConfigResult } from "../../kafka/client/cluster-admin.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
-import type { ClientSecurity } from "../../kafka/client/security.ts";
 import type { Address } from "../../lib/address.ts";
 import { memberState } from "../../zookeeper/client/four-letter-word.ts";
-import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
-import type { PortsSpec } from "../cluster-file/spec.ts";
 import type { StoredSettings } from "../engine/problems.ts";
+import { viewControllers } from "../kraft/controllers.ts";
 import { commonView, type BrokerView, type ClusterView } from "./facts.ts";
+import type { Reach } from "./reach.ts";
 
 const RESPONSE_MS_MAX = 5000;
 
-/** How the deployer connects to the cluster. */
-export interface Reach {
-  readonly host: Host;
-  readonly spec: { readonly ports: PortsSpec };
-  /** Undefined for plaintext. */
-  readonly access: Access | undefined;
-}
-
-export interface Access {
-  readonly kafka: ClientSecurity;
-  readonly zookeeper: ZooKeeperSecurity;
-}
-
 /** Asks the member and the broker at each address once, in ways that both engines understand. Never rejects. */
 export async function viewCluster(reach: Reach, addresses: readonly string[]): Promise<ClusterView> {
-  const { ports } = reach.spec;
+  const { ports, kraft } = reach.spec;
+  const controllers = kraft && viewControllers(reach, addresses);
   const responses = await Promise.all(
     [...new Set(addresses)].map(async (address) => {
       const [member, broker] = await Promise.all([
@@ -39,6 +25,7 @@ export async function viewCluster(reach: Reach, addresses: readonly string[]): P
     }),
   );
   return {
+    ...(controllers && { controllers: await controllers }),
     members: new Map(responses.map(({ address, member }) => [address, member])),
     brokers: new Map(responses.flatMap(({ address, broker }) => (broker === undefined ? [] : [[address, broker]]))),
   };
@@ -54,8 +41,10 @@ async function brokerView(reach: Reach, at: Address): Promise<BrokerView | undef
   try {
     const { controllerId, brokers, topics } = await takeSnapshot(client);
     if (brokers.length === 0) return undefined;
+    const lowestId = Math.min(...brokers.map(({ nodeId }) => nodeId));
     return {
-      controllerId,
+      // Under KRaft a broker names one at random. The gates ask the real controllers.
+      controllerId: reach.spec.kraft !== undefined && controllerId >= 0 ? lowestId : controllerId,
       brokers: brokers.map(({ nodeId: id, host: address }) => ({ id, address })).toSorted((a, b) => a.id - b.id),
       topics: topics.map(({ name, partitions }) => ({ name, minInsyncReplicas: undefined, partitions })),
     };

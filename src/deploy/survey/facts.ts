@@ -1,7 +1,8 @@
 import type { DirectoryFacts } from "../../admin/doctor/facts.ts";
 import type { PortFacts, TopicFacts } from "../../admin/health/facts.ts";
+import type { Quorum } from "../../admin/health/quorum.ts";
 import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
-import type { Engine, MemberSpec, PortsSpec, Service } from "../cluster-file/spec.ts";
+import { CONTROLLER, type Engine, type MemberSpec, type PortsSpec, type Service } from "../cluster-file/spec.ts";
 import type { StoredSettings } from "../engine/problems.ts";
 import type { Place } from "../remote/fleet.ts";
 
@@ -16,6 +17,13 @@ export interface Survey {
   readonly stored: StoredSettings | undefined;
   /** Whether a secured cluster may have znodes from a time without security. */
   readonly hasOpenZnodes?: boolean;
+  /** Only with `kraft: true`. */
+  readonly kraft?: {
+    /** Whether ZooKeeper says that controllers have copied its metadata. */
+    readonly isCopied: boolean;
+    /** Only while Kafka 3 runs. */
+    readonly stored: StoredSettings | undefined;
+  };
 }
 
 export interface Visit {
@@ -102,8 +110,10 @@ export interface ServerDirectory extends Omit<DirectoryFacts, "key" | "deniedUse
   readonly entries: readonly string[];
   /** Replicas that are moving between log directories or are under repair. */
   readonly unsettled: readonly string[];
-  /** From meta.properties. */
-  readonly owner: { readonly brokerId: number; readonly clusterId: string | undefined } | undefined;
+  /** From meta.properties. A controller's directory has the id of its host's broker. */
+  readonly owner:
+    | { readonly brokerId: number; readonly clusterId: string | undefined; readonly directoryId?: string | undefined }
+    | undefined;
 }
 
 export interface ClusterView {
@@ -111,6 +121,18 @@ export interface ClusterView {
   readonly members: ReadonlyMap<string, MemberState>;
   /** By address, for the brokers that respond and have heard from a controller. */
   readonly brokers: ReadonlyMap<string, BrokerView>;
+  /** By address, for the KRaft controllers that respond. */
+  readonly controllers?: ReadonlyMap<string, ControllerView>;
+}
+
+export interface ControllerView {
+  /** Only the leader has it. */
+  readonly quorum: Quorum | undefined;
+  readonly metadataLevel: number | undefined;
+}
+
+export function quorumIn({ controllers }: ClusterView): Quorum | undefined {
+  return [...(controllers?.values() ?? [])].find(({ quorum }) => quorum !== undefined)?.quorum;
 }
 
 /** What one broker says about the cluster. */
@@ -126,7 +148,7 @@ export function isStarted({ state }: UnitState): boolean {
 
 /** Whether the service has stored anything, where its existing settings point. */
 export function hasData({ setup, directories }: ServerFacts, service: Service): boolean {
-  const mark = service === "kafka" ? "meta.properties" : "version-2";
+  const mark = service === "zookeeper" ? "version-2" : "meta.properties";
   return directories.some(({ path, entries }) => setup.directories[service].includes(path) && entries.includes(mark));
 }
 
@@ -152,6 +174,8 @@ export function isServing({ members }: ClusterView, { address }: MemberSpec): bo
  * merely slow to respond counts as running.
  */
 export function isRunning(cluster: ClusterView, { place, facts }: Visit, service: Service): boolean {
+  if (service === CONTROLLER)
+    return cluster.controllers?.has(place.address) === true && (facts === undefined || isStarted(facts.units[service]));
   if (facts === undefined) return service === "kafka" ? cluster.brokers.has(place.address) : isServing(cluster, place);
   if (!isStarted(facts.units[service])) return false;
   if (service === "zookeeper")

@@ -5,8 +5,9 @@ import { isLoopback, type Address } from "../../lib/address.ts";
 import { BUILD_FILE, buildIn } from "../../lib/build.ts";
 import { nodeVersionIn } from "../bare-server.ts";
 import { isHost } from "../cluster-file/schema.ts";
-import { ENGINES, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
+import { CONTROLLER, ENGINES, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
 import { javaProgram } from "../engine/problems.ts";
+import { hostIdOf } from "../kraft/settings.ts";
 import {
   dataDirectories,
   FILE_BYTES_MAX,
@@ -198,7 +199,7 @@ function unitsOf(answers: Answers): Record<Service, UnitState> {
       command: /argv\[\]=(.*?) ; ignore_errors=/.exec(value("ExecStart"))?.[1] ?? "",
     };
   };
-  return { kafka: unit("kafka"), zookeeper: unit("zookeeper") };
+  return { kafka: unit("kafka"), zookeeper: unit("zookeeper"), [CONTROLLER]: unit(CONTROLLER) };
 }
 
 interface ReleaseTraces {
@@ -298,6 +299,8 @@ async function surveyDirectories(ssh: Ssh, spec: ClusterSpec, paths: readonly st
     const text = (key: string): string | undefined => textOf(answers, key + index);
     const [free, total, block, type] = text("space")?.split(" ") ?? [];
     const meta = (key: string): string | undefined => new RegExp(`^${key}=(\\S+)`, "m").exec(text("meta") ?? "")?.[1];
+    const nodeId = meta("node.id");
+    const brokerId = nodeId === undefined ? meta("broker.id") : hostIdOf(Number(nodeId));
     return {
       path,
       exists: text("entries") !== undefined,
@@ -313,9 +316,9 @@ async function surveyDirectories(ssh: Ssh, spec: ClusterSpec, paths: readonly st
       entries: [...new Set(text("entries")?.match(/.+/g))],
       unsettled: (text("unsettled")?.match(/.+/g) ?? []).map((name) => `${path}/${name}`),
       owner:
-        meta("broker.id") === undefined
+        brokerId === undefined
           ? undefined
-          : { brokerId: Number(meta("broker.id")), clusterId: meta("cluster.id") },
+          : { brokerId: Number(brokerId), clusterId: meta("cluster.id"), directoryId: meta("directory.id") },
     };
   });
 }

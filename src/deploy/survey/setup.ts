@@ -1,7 +1,7 @@
 import { posix } from "node:path";
 import { OperationalError } from "../../lib/error.ts";
 import { decodeProperties, type Properties } from "../../lib/properties.ts";
-import type { ClusterSpec, Service } from "../cluster-file/spec.ts";
+import { CONTROLLER, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
 import { securityDirectory, settingsPath } from "../layout.ts";
 import { SECURED_LATER } from "../node-files/securing.ts";
 import type { Setup } from "./facts.ts";
@@ -20,7 +20,7 @@ export function setupOf(spec: ClusterSpec, files: ReadonlyMap<string, Buffer>): 
       return undefined;
     }
   };
-  const [broker, member] = [read("kafka"), read("zookeeper")];
+  const [broker, member, controller] = [read("kafka"), read("zookeeper"), read(CONTROLLER)];
   const value = (properties: Properties | undefined, key: string): string | undefined =>
     properties?.get(key)?.value.trim();
   const servers = [...(member?.values() ?? [])].flatMap(({ key, value: line }) => {
@@ -44,6 +44,9 @@ export function setupOf(spec: ClusterSpec, files: ReadonlyMap<string, Buffer>): 
     zookeeper: (isSecured ? value(member, "secureClientPort") : undefined) ?? value(member, "clientPort"),
     quorum: servers[0]?.quorum,
     election: servers[0]?.election,
+    controller: /:(\d+)$/.exec(
+      value(broker, "controller.quorum.bootstrap.servers") ?? value(controller, "listeners") ?? "",
+    )?.[1],
     metrics: value(broker, "odradek.metrics.port"),
     zookeeperMetrics: value(member, "metricsProvider.httpPort"),
   });
@@ -53,6 +56,7 @@ export function setupOf(spec: ClusterSpec, files: ReadonlyMap<string, Buffer>): 
     directories: {
       kafka: absolute(logDirs?.split(",") ?? []),
       zookeeper: absolute([value(member, "dataDir"), value(member, "dataLogDir")]),
+      [CONTROLLER]: absolute([value(controller, "log.dirs")]),
     },
     members: member && servers.map(({ id, address }) => ({ id, address })),
     ports: Object.fromEntries(ports.flatMap(([name, port]) => (port === undefined ? [] : [[name, Number(port)]]))),

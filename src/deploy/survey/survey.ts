@@ -1,12 +1,14 @@
 import type { Address } from "../../lib/address.ts";
-import { errorCode, OperationalError } from "../../lib/error.ts";
+import { errorCode, ignoreOperational, OperationalError } from "../../lib/error.ts";
 import { isHost } from "../cluster-file/schema.ts";
 import type { ClusterSpec, MemberSpec, NodeSpec } from "../cluster-file/spec.ts";
+import { isCopied } from "../kraft/actions.ts";
+import { hasZooKeeper } from "../kraft/versions.ts";
 import { SERVICES, settingsPath } from "../layout.ts";
 import type { Fleet, Place } from "../remote/fleet.ts";
 import { asFound, type SecurityState } from "../security/stages.ts";
 import { hasOpenZnodes } from "../security/znodes.ts";
-import { storedSettings, viewCluster, type Reach } from "./cluster-view.ts";
+import { storedSettings, viewCluster } from "./cluster-view.ts";
 import {
   changesEngine,
   commonView,
@@ -19,6 +21,7 @@ import {
   type Survey,
   type Visit,
 } from "./facts.ts";
+import type { Reach } from "./reach.ts";
 import { awaitLastStep, missingTools, probePorts, surveyServer } from "./server.ts";
 
 /** What every part of a command needs to reach the servers. The host's network is the fleet's. */
@@ -52,7 +55,26 @@ export async function surveySite(given: Site, { locks }: { readonly locks: boole
   const addresses = [...servers, ...former].map(({ place }) => place.address);
   const cluster = former.length === 0 ? listedView : await viewCluster(site, addresses);
   const stored = changesEngine(spec.engine, servers) ? await storedSettings(site, cluster) : undefined;
-  return { servers, departed, cluster, stored, hasOpenZnodes: await mayHaveOpenZnodes(site, servers, cluster) };
+  return {
+    servers,
+    departed,
+    cluster,
+    stored,
+    hasOpenZnodes: await mayHaveOpenZnodes(site, servers, cluster),
+    ...(spec.kraft && { kraft: await surveyKraft(site, servers, cluster) }),
+  };
+}
+
+async function surveyKraft(
+  site: Site,
+  servers: readonly Visit[],
+  cluster: ClusterView,
+): Promise<NonNullable<Survey["kraft"]>> {
+  const runsKafka3 = servers.some(({ facts }) => facts?.release !== undefined && hasZooKeeper(facts.release.version));
+  return {
+    isCopied: servers.some(({ place }) => isServing(cluster, place)) && (await isCopied(site)),
+    stored: runsKafka3 ? await storedSettings(site, cluster).catch(ignoreOperational) : undefined,
+  };
 }
 
 /** Reads the listed servers, whose files tell on which ports and with which secrets the cluster is reached. */
@@ -78,7 +100,7 @@ export async function visitServers(
 }
 
 async function mayHaveOpenZnodes(site: Site, servers: readonly Visit[], cluster: ClusterView): Promise<boolean> {
-  if (!site.spec.security) return false;
+  if (!site.spec.security || site.spec.kraft !== undefined) return false;
   const found = servers.some(({ place }) => isServing(cluster, place)) ? await hasOpenZnodes(site) : undefined;
   return found ?? servers.some(({ facts }) => facts?.directories.some(({ entries }) => entries.includes("version-2")));
 }
@@ -86,6 +108,7 @@ async function mayHaveOpenZnodes(site: Site, servers: readonly Visit[], cluster:
 function portsOf({ ports, securing }: ClusterSpec, from: NodeSpec, to: NodeSpec): Address[] {
   const numbers = [
     ...new Set([ports.kafka, securing?.securePort ?? ports.kafka]),
+    ...(to.isController ? [ports.controller] : []),
     ...(to.isMember ? [ports.zookeeper] : []),
     ...(to.isMember && from.isMember ? [ports.quorum, ports.election] : []),
   ];

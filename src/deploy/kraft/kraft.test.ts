@@ -1,0 +1,229 @@
+import { describe, expect, test } from "vitest";
+import { KraftWorld } from "../../../test/support/kraft-world.ts";
+import { RELEASE, specOf, UNITS } from "../../../test/support/surveys.ts";
+import { CONTROLLER, type ClusterSpec } from "../cluster-file/spec.ts";
+import { nodeFiles } from "../node-files/files.ts";
+import { planDeploy } from "../plan/plan.ts";
+import { planRestart } from "../plan/restart.ts";
+import { preflight } from "../preflight/preflight.ts";
+import type { Release } from "../survey/facts.ts";
+import { checkUpgrade, pointOfNoReturn } from "./preflight.ts";
+import { withKraft } from "./stages.ts";
+
+const THREE = "1=a 2=b 3=c";
+const RAISED = 'settings: { inter.broker.protocol.version: "3.9" }';
+
+interface Wish {
+  readonly spec: ClusterSpec;
+  readonly release: Release;
+}
+
+const apache = (version: string, more = "", hosts = THREE): Wish => ({
+  spec: specOf(hosts, `engine: apache\ntarball: kafka.tgz\n${more}`),
+  release: { engine: "apache", version, build: undefined, fingerprint: version },
+});
+const four = (hosts: string): Wish => apache("4.4.0", "kraft: true", hosts);
+
+const WAY = {
+  odradek: { spec: specOf(THREE), release: RELEASE },
+  swapped: apache("3.9.2"),
+  raised: apache("3.9.2", RAISED),
+  migrated: apache("3.9.2", `${RAISED}\nkraft: true`),
+  upgraded: four(THREE),
+  final: apache("4.4.0", 'kraft: true\nmetadataVersion: "4.4"'),
+};
+type StageName = keyof typeof WAY;
+const NAMES = Object.keys(WAY) as StageName[];
+
+function findings(world: KraftWorld, { spec, release }: Wish, severity = "problem"): string[] {
+  const survey = world.survey(spec);
+  const offer = { release, architecture: undefined, unpackedBytes: 0 };
+  const general = preflight({ spec, units: UNITS }, survey, { offer, findings: [] }).flatMap((check) => check.findings);
+  return [...checkUpgrade(spec, survey, release, false), ...general]
+    .filter((finding) => finding.severity === severity)
+    .map(({ code, message, fix }) => `${code}: ${message} ${fix}`);
+}
+
+function plan(world: KraftWorld, { spec, release }: Wish) {
+  const survey = world.survey(spec);
+  const stages = withKraft([{ title: undefined, spec, secretFiles: undefined, access: undefined }], survey, "one");
+  return planDeploy({ spec, units: UNITS, release, stages }, survey);
+}
+
+/** Returns what was done, or undefined if the run was cut off. */
+function deploy(world: KraftWorld, wish: Wish, limit?: number): string[] | undefined {
+  expect(findings(world, wish)).toEqual([]);
+  const before = world.done.length;
+  return world.run(wish.spec, plan(world, wish), limit) ? world.done.slice(before) : undefined;
+}
+
+function worldAt(stage: StageName): KraftWorld {
+  const world = new KraftWorld();
+  const last = NAMES.indexOf(stage);
+  for (const name of NAMES.slice(Math.min(last, NAMES.indexOf("raised")), last + 1)) deploy(world, WAY[name]);
+  return world;
+}
+
+/** Cuts the deploy off after each thing that it does, and runs it again. */
+function expectResumable(start: () => KraftWorld, wish: Wish): void {
+  const state = ({ servers, voters, registered, level }: KraftWorld) => ({
+    servers: [...servers.values()].map(({ running, release }) => [[...running].toSorted(), release]),
+    voters: [...voters.keys()].toSorted((a, b) => a - b),
+    registered,
+    level,
+  });
+  const whole = start();
+  const count = deploy(whole, wish)?.length ?? 0;
+  for (let limit = 1; limit <= count; limit++) {
+    const world = start();
+    deploy(world, wish, limit);
+    deploy(world, wish);
+    expect(state(world)).toEqual(state(whole));
+    expect(plan(world, wish)).toEqual([]);
+  }
+}
+
+describe("the way to Kafka 4", () => {
+  test("writes protocol 2.7 into the files of the swap, since a later Kafka would take its own", () => {
+    const world = worldAt("odradek");
+    deploy(world, WAY.swapped);
+    expect(world.has("a", "kafka", "inter.broker.protocol.version=2.7\n")).toBe(true);
+    expect(deploy(world, WAY.odradek)).toHaveLength(3);
+  });
+
+  test("migrates in Apache's order", () => {
+    const brokers = ["b: kafka", "c: kafka", "a: kafka"];
+    expect(deploy(worldAt("raised"), WAY.migrated)).toEqual([
+      ...["a", "b", "c"].map((address) => `${address}: ${CONTROLLER}`),
+      ...brokers,
+      "await-copy",
+      ...brokers,
+      ...["a", "b", "c"].map((address) => `${address}: ${CONTROLLER}`),
+      ...["a", "b", "c"].map((address) => `${address}: retire zookeeper`),
+    ]);
+  });
+
+  test.each(NAMES.slice(1))("reaches %s after any interruption", (name) => {
+    expect.hasAssertions();
+    expectResumable(() => worldAt(NAMES[NAMES.indexOf(name) - 1] ?? name), WAY[name]);
+  });
+
+  test("asks before each point of no return, and not afterwards", () => {
+    const world = worldAt("odradek");
+    const asked = NAMES.map((name) => {
+      const { spec } = WAY[name];
+      const before = pointOfNoReturn(spec, world.survey(spec));
+      deploy(world, WAY[name]);
+      expect(pointOfNoReturn(spec, world.survey(spec))).toBeUndefined();
+      return /never again \w+ \w+/.exec(before ?? "")?.[0];
+    });
+    expect(asked).toEqual([
+      undefined,
+      undefined,
+      "never again run Odradek",
+      "never again use ZooKeeper",
+      undefined,
+      "never again run an",
+    ]);
+  });
+
+  test.each<[StageName, StageName | Wish, RegExp]>([
+    ["odradek", "raised", /^stage-skipped.*"engine: apache" and "tarball: kafka_2.13-3.9.2.tgz"/],
+    ["odradek", "final", /^stage-skipped.*"engine: apache"/],
+    ["swapped", "migrated", /^stage-skipped.*protocol.version: "3.9"/],
+    ["raised", "upgraded", /^stage-skipped.*"kraft: true"/],
+    ["raised", apache("4.4.0"), /^stage-skipped.*has no ZooKeeper.*"kraft: true"/],
+    ["raised", apache("3.9.2", "kraft: true", `${THREE} 4=d`), /^migration-and-change.*hosts/],
+    ["migrated", "final", /^stage-skipped.*tarball of 4.4/],
+    ["raised", "odradek", /^no-way-back/],
+    ["raised", "swapped", /^no-way-back/],
+    ["migrated", "raised", /^no-way-back/],
+    ["final", "migrated", /^no-way-back.*4\.4/],
+    [
+      "migrated",
+      apache("4.4.0", "kraft: true\nsettings: { log.message.timestamp.difference.max.ms: 5 }"),
+      /ignores this from 4.0/,
+    ],
+  ])("from %s refuses case %#", (from, to, pattern) => {
+    expect(findings(worldAt(from), typeof to === "string" ? WAY[to] : to)[0] ?? "").toMatch(pattern);
+  });
+
+  test("refuses a migration over the marks of an earlier one", () => {
+    const world = worldAt("raised");
+    world.isCopied = true;
+    expect(findings(world, WAY.migrated)).toEqual([expect.stringMatching(/^stale-migration/)]);
+  });
+
+  test("secures the controllers' listener with their own files, and switches the authorizer", () => {
+    const { spec } = apache("4.4.0", "kraft: true\nsecurity: true");
+    const [controller, broker] = nodeFiles(spec, spec.nodes[0]!, UNITS).filter(({ role }) => role === "settings");
+    for (const { content } of [controller!, broker!]) {
+      expect(content).toMatch(/CONTROLLER:SASL_SSL/);
+      expect(content).toMatch(/StandardAuthorizer/);
+      expect(content).not.toMatch(/zookeeper|password\.encoder/);
+    }
+    expect(controller?.content).not.toContain("security/kafka/");
+  });
+
+  test.each([
+    ["kraft: true", /needs engine: apache/],
+    ['engine: apache\ntarball: k.tgz\nmetadataVersion: "4.4"', /needs kraft: true/],
+    ["engine: apache\ntarball: k.tgz\nkraft: true\nsettings: { node.id: 7 }", /follows from/],
+    ["engine: apache\ntarball: k.tgz\nkraft: true\nports: { kafka: 9094 }", /9094 is also/],
+    [
+      "engine: apache\ntarball: k.tgz\nkraft: true\nsettings: { authorizer.class.name: kafka.security.authorizer.AclAuthorizer }",
+      /ANONYMOUS/,
+    ],
+    [RAISED, /up to 2.7/],
+  ])("refuses the cluster file %j", (more, pattern) => {
+    expect(() => specOf(THREE, more)).toThrow(pattern);
+  });
+});
+
+describe("a KRaft cluster", () => {
+  function running(...dead: string[]): KraftWorld {
+    const world = new KraftWorld();
+    deploy(world, four(THREE));
+    for (const address of dead) world.dead.add(address);
+    return world;
+  }
+
+  test("restarts its leading controller last, each time behind a gate on all of them", () => {
+    const [world, { spec }] = [running(), four(THREE)];
+    const steps = planRestart(spec, world.survey(spec), [1, 2, 3]);
+    world.run(spec, steps);
+    expect(world.done.slice(-3)).toEqual(["b", "c", "a"].map((address) => `${address}: ${CONTROLLER},kafka`));
+    world.servers.get("b")?.running.delete(CONTROLLER);
+    expect(() => world.run(spec, steps)).toThrow(/controller 1002/);
+  });
+
+  test("unregisters a broker that leaves", () => {
+    const world = running();
+    expect(deploy(world, four(`${THREE} 4=d`))).toEqual(["d: kafka"]);
+    expect(deploy(world, four(THREE))).toEqual(["d: retire kafka", "unregister 4"]);
+  });
+
+  test.each<[string, string, ...string[]]>([
+    ["replaces a running server", "1=a 2=b 3=d"],
+    ["replaces two running servers", "1=a 2=e 3=d"],
+    ["replaces a dead server", "1=a 2=b 3=d", "c"],
+    ["moves a controller to a new id", "1=a 2=b 4=d"],
+    ["gives up a dead controller", "1=a 2=b 4=d", "c"],
+  ])("%s, after any interruption", (_, hosts, ...dead) => {
+    expect.hasAssertions();
+    expectResumable(() => running(...dead), four(hosts));
+  });
+
+  test("gives a controller that has lost its data a new vote", () => {
+    const world = running();
+    world.servers.get("c")?.running.delete(CONTROLLER);
+    world.servers.get("c")?.data.delete(CONTROLLER);
+    expect(deploy(world, four(THREE))).toEqual(["remove-voter 3", `c: ${CONTROLLER}`, "add-voter c"]);
+  });
+
+  test("is refused without a majority of its controllers", () => {
+    expect(findings(running("b", "c"), four("1=a 2=d 3=e"))).toContainEqual(
+      expect.stringMatching(/^quorum-lost: Only 1 of 3/),
+    );
+  });
+});
