@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
@@ -65,20 +66,46 @@ export async function waitForBrokers(network: TestNetwork, address: string, coun
   await eventually(`${address} lists ${count} brokers`, isReached, FAILOVER_MS_MAX);
 }
 
+/** For a secure listener. */
+export interface Login {
+  readonly user: string;
+  readonly password: string;
+  readonly caFile: string;
+}
+
+function kafkajsLogin({ user: username, password, caFile }: Login): string {
+  const sasl = { mechanism: "scram-sha-256", username, password };
+  return JSON.stringify({ ssl: { ca: [readFileSync(caFile, "utf8")] }, sasl });
+}
+
+function kcatLogin(login: Login | undefined): string[] {
+  if (login === undefined) return [];
+  return [
+    "security.protocol=SASL_SSL",
+    "sasl.mechanism=SCRAM-SHA-256",
+    `sasl.username=${login.user}`,
+    `sasl.password=${login.password}`,
+    `ssl.ca.location=${login.caFile}`,
+  ].flatMap((setting) => ["-X", setting]);
+}
+
 /** A kafkajs producer with acks=all, which writes numbered records to every partition until it is killed. */
 export class Producer {
   readonly #network: TestNetwork;
   readonly #topic: string;
   readonly #bootstrap: string;
+  readonly #login: Login | undefined;
   readonly #process: ServerProcess;
   /** By partition: `PARTITION OFFSET NUMBER`, as acknowledged. */
   readonly #acknowledged: string[][] = Array.from({ length: PARTITIONS }, () => []);
 
-  constructor(network: TestNetwork, topic: string, bootstrap = BOOTSTRAP) {
+  constructor(network: TestNetwork, topic: string, bootstrap = BOOTSTRAP, login?: Login) {
     this.#bootstrap = bootstrap;
+    this.#login = login;
     this.#network = network;
     this.#topic = topic;
     const command = [process.execPath, join(import.meta.dirname, "producer.js"), bootstrap, topic, String(PARTITIONS)];
+    if (login !== undefined) command.push(kafkajsLogin(login));
     const [program, ...args] = network.admin("setpriv", "--pdeathsig", "KILL", ...command);
     this.#process = new ServerProcess(program, args, {
       onLine: (line) => {
@@ -103,12 +130,12 @@ export class Producer {
   }
 
   /** Stops producing, and checks that every acknowledged record is stored at the offset that was acknowledged. */
-  async expectNothingLost(): Promise<void> {
+  async expectNothingLost(earlier: readonly string[] = []): Promise<void> {
     await this.kill();
     const read = ["kcat", "-C", "-b", this.#bootstrap, "-t", this.#topic, "-e", "-q", "-f", "%p %o %s\\n"];
-    const stored = new Set((await succeed(this.#network.admin(...read))).split("\n"));
+    const stored = new Set((await succeed(this.#network.admin(...read, ...kcatLogin(this.#login)))).split("\n"));
     expect(this.#acknowledged.flat().length).toBeGreaterThan(100);
-    expect(this.#acknowledged.flat().filter((record) => !stored.has(record))).toEqual([]);
+    expect([...earlier, ...this.acknowledged].filter((record) => !stored.has(record))).toEqual([]);
   }
 
   async kill(): Promise<void> {
@@ -121,7 +148,7 @@ export class GroupConsumer {
   readonly #process: ServerProcess;
   readonly #received = new Set<string>();
 
-  constructor(network: TestNetwork, topic: string, bootstrap = BOOTSTRAP) {
+  constructor(network: TestNetwork, topic: string, bootstrap = BOOTSTRAP, login?: Login) {
     const settings = [
       "auto.offset.reset=earliest",
       "socket.timeout.ms=5000",
@@ -134,11 +161,20 @@ export class GroupConsumer {
       "KILL",
       "kcat",
       ...options,
+      ...kcatLogin(login),
       "-G",
       "readers",
       topic,
     );
     this.#process = new ServerProcess(program, args, { onLine: (line) => this.#received.add(line) });
+  }
+
+  /** Leaves the group to a new member, which counts what this one has received. */
+  async handOver(...successor: ConstructorParameters<typeof GroupConsumer>): Promise<GroupConsumer> {
+    await this.#process.stop("SIGTERM");
+    const next = new GroupConsumer(...successor);
+    for (const line of this.#received) next.#received.add(line);
+    return next;
   }
 
   /** Waits until the group has received everything that has been acknowledged so far. */

@@ -1,6 +1,7 @@
-import { existsSync, readFileSync, renameSync, statSync } from "node:fs";
+import { cpSync, existsSync, readFileSync, renameSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { packageRoot } from "../support/package-root.ts";
 import { run } from "../support/processes.ts";
 import { reportSkipped } from "../support/skipped.ts";
 import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
@@ -84,6 +85,34 @@ describe.runIf(missing === undefined)("a cluster with security: true", { timeout
     renameSync(`${deployment().path}/elsewhere`, vault());
   });
 
+  test("replaces its authority and passwords, and serves the old ones until it is told to finish", async () => {
+    const site = deployment();
+    const stored = "listener.name.spare.ssl.key.password";
+    const configs = `${join(packageRoot, "bin/kafka-configs.sh")} --bootstrap-server ${BOOTSTRAP} ${AS_ADMIN.join(" ")} --broker 1`;
+    expect(await shell(`${configs} --alter --add-config ${stored}=kept`)).toMatchObject({ code: 0 });
+    cpSync(vault(), join(site.path, "old"), { recursive: true });
+    const asOld = (more: string) => shell(`kcat -F old/admin.librdkafka.properties -L -m 5 ${more}`);
+    expect(JSON.parse(await site.succeed("deploy", "--rotate-secrets", "--yes", "--json"))).toMatchObject({
+      rotating: true,
+    });
+    expect(await asOld("-X ssl.ca.location=old/ca.pem")).toMatchObject({ code: 0 });
+    await expectRecords("one\n");
+    await site.expectNoChange();
+    expect(await site.succeed("status", "-f", "cluster.yaml")).toContain("--finish-rotation");
+
+    await site.succeed("deploy", "--finish-rotation", "--yes");
+    await expectRecords("one\n");
+    const [oldPassword, oldAuthority] = await Promise.all([
+      asOld(""),
+      shell(`${KCAT} -X ssl.ca.location=old/ca.pem -L -m 3`),
+    ]);
+    expect(oldPassword.stderr).toMatch(/authentication (error|failed)/i);
+    expect(oldAuthority.stderr).toMatch(/certificate verify failed/);
+    expect(await site.deploy()).toMatchObject({ changed: false, rotating: false });
+    expect((await shell(`${configs} --describe`)).stdout).toContain(stored);
+    expect(await shell(`${configs} --alter --delete-config ${stored}`)).toMatchObject({ code: 0 });
+  });
+
   test("gets its former keys back on a node that does not start", async () => {
     const site = deployment();
     const keys = () => Promise.all(site.network.servers.map((server) => server.succeed(`cat ${KEYS}/kafka/* | cksum`)));
@@ -125,21 +154,28 @@ describe.runIf(missing === undefined)("a cluster with security: true", { timeout
     await expectStrangersRefused();
   });
 
+  test("goes on under Apache Kafka after its secrets were lost", async () => {
+    const site = deployment();
+    rmSync(vault(), { recursive: true });
+    await site.succeed("deploy", "--rotate-secrets", "--finish-rotation", "--yes");
+    await site.expectNoChange();
+    await expectRecords("one\ntwo\n");
+  });
+
   test("leaves no key when it is destroyed with its data", async () => {
     await deployment().succeed("destroy", "--data", "--yes");
     expect((await deployment().server(1).run(`ls ${KEYS}`)).code).not.toBe(0);
   });
 
-  test("is converted from a plain cluster after a full stop, and its znodes are protected", async () => {
+  test("gets TLS on its own port if it was stopped, and its znodes are protected", async () => {
     const site = deployment();
     const plain = { engine: undefined, tarball: undefined, environment: undefined, security: undefined };
     site.edit((file) => Object.assign(file, plain));
     await site.deploy();
     expect(await shell(`echo old | kcat -b ${ADDRESSES[0]} -P -t orders -X acks=all`)).toMatchObject({ code: 0 });
     site.edit((file) => (file.security = true));
-    const refused = { code: 1, stdout: expect.stringContaining("odradek destroy") };
-    expect(await site.odradek("deploy", "--yes")).toMatchObject(refused);
-    await site.succeed("destroy", "--yes");
+    for (const unit of ["kafka", "zookeeper"])
+      await Promise.all([1, 2].map((number) => site.server(number).succeed(`systemctl stop ${unit}`)));
     expect((await site.deploy()).steps).toContainEqual({ kind: "protect" });
     await site.expectNoChange();
     await expectRecords("old\n");

@@ -1,12 +1,18 @@
-// producer.js BROKERS TOPIC PARTITIONS: writes 0, 1, 2, ... to every partition with acks=all, until it is killed.
-// Prints `ack PARTITION OFFSET NUMBER` for each acknowledged record.
+// producer.js BROKERS TOPIC PARTITIONS [OPTIONS]: writes 0, 1, 2, ... to every partition with acks=all, until it is
+// killed. OPTIONS are those of kafkajs, in JSON. Prints `ack PARTITION OFFSET NUMBER` for each acknowledged record.
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 import kafkajs from "kafkajs";
 
-const [brokers, topic, partitions] = process.argv.slice(2);
+const [brokers, topic, partitions, options = "{}"] = process.argv.slice(2);
 // Short timeouts, because a dead server does not respond at all.
-const settings = { brokers: brokers.split(","), logLevel: 0, connectionTimeout: 1000, requestTimeout: 3000 };
+const settings = {
+  brokers: brokers.split(","),
+  logLevel: 0,
+  connectionTimeout: 1000,
+  requestTimeout: 3000,
+  ...JSON.parse(options),
+};
 
 async function write(partition) {
   for (let number = 0; ;) {
