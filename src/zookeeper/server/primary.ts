@@ -147,6 +147,10 @@ export class Primary implements Role {
     return applied;
   }
 
+  sessionExpiries(): ReturnType<SessionTracker["expiries"]> {
+    return this.#tracker.expiries();
+  }
+
   describeSessions(): string[] {
     return describeBuckets("Session", this.#host.clock, this.#tracker.expiries(), (id) => `0x${toHex(id)}`);
   }
