@@ -37,6 +37,7 @@ const projects = [
   { ...parallel, name: "exhaustive", include: EXHAUSTIVE },
   { ...serial, name: "e2e", include: ["test/e2e/*.test.ts"] },
   { ...serial, name: "system", include: ["test/system/*.test.ts"] },
+  { ...serial, name: "monitoring", include: ["test/monitoring/*.test.ts"] },
   { ...serial, name: "console-smoke", include: [CONSOLE_SMOKE] },
   { ...serial, name: "console", include: ["test/console/*.test.ts"], exclude: [CONSOLE_SMOKE] },
   { ...parallel, name: "install", include: ["test/install/*.test.ts"], testTimeout: 300_000, hookTimeout: 300_000 },

@@ -13,6 +13,8 @@ export interface Family {
   readonly type: FamilyType;
   /** One sentence. */
   readonly help: string;
+  /** Fetches values that take waiting, for a bounded time. A scrape awaits it before it reads any family. */
+  prepare?(): Promise<unknown>;
   /** The samples as lines without newlines. Read once per scrape, possibly across several event loop turns. */
   lines(): Iterable<string>;
 }
@@ -241,6 +243,10 @@ function and(label: string, more: string): string {
 
 /** What `renderMetrics` writes. */
 export const METRICS_CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8";
+
+export async function prepareMetrics(families: readonly Family[]): Promise<void> {
+  await Promise.all(families.flatMap((each) => each.prepare?.() ?? []));
+}
 
 /** A chunk is written in well under a millisecond. */
 const CHUNK_CHARS = 16 * 1024;

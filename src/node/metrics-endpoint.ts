@@ -2,7 +2,7 @@ import type { RealHost } from "../host/real/host.ts";
 import { serveHttp, type HttpServer, type Page } from "../host/real/http.ts";
 import { loopFamilies, processFamilies } from "../host/real/process-metrics.ts";
 import { OperationalError, toError } from "../lib/error.ts";
-import { METRICS_CONTENT_TYPE, renderMetrics, type Family } from "../lib/metrics.ts";
+import { family, labels, METRICS_CONTENT_TYPE, prepareMetrics, renderMetrics, type Family } from "../lib/metrics.ts";
 import { printable } from "../lib/printable.ts";
 
 /** The readiness and metrics of one component (broker or member) at one moment. */
@@ -47,19 +47,24 @@ export function observed(host: RealHost, name: "broker" | "member", current: () 
 export async function serveMetrics(
   { host, port, setting }: EndpointAddress,
   components: readonly Observed[],
+  disks: readonly Family[],
 ): Promise<HttpServer> {
-  const own = processFamilies();
+  const own = [...disks, ...processFamilies()];
   const observeAll = (): Promise<readonly { readonly name: string; readonly observation: Observation }[]> =>
     Promise.all(
       components.map(async (component) => ({ name: component.name, observation: await component.observe() })),
     );
   const metrics = async (): Promise<Page> => {
     const observations = await observeAll();
-    return {
-      status: 200,
-      contentType: METRICS_CONTENT_TYPE,
-      chunks: renderMetrics([...observations.flatMap(({ observation }) => observation.families), ...own]),
-    };
+    const readiness = family("gauge", "odradek_ready", "1 if the component is ready, as /ready reports it", () =>
+      observations.map(({ name, observation }) => [
+        labels({ component: name }),
+        Number(observation.unready === undefined),
+      ]),
+    );
+    const families = [...observations.flatMap(({ observation }) => observation.families), readiness, ...own];
+    await prepareMetrics(families);
+    return { status: 200, contentType: METRICS_CONTENT_TYPE, chunks: renderMetrics(families) };
   };
   const ready = async (): Promise<Page> => {
     const reasons = (await observeAll()).flatMap(({ name, observation: { unready } }) =>

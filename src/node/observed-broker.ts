@@ -1,3 +1,4 @@
+import { diskFamilies } from "../host/real/disk-metrics.ts";
 import type { HttpServer } from "../host/real/http.ts";
 import type { RealHost } from "../host/real/host.ts";
 import type { Broker, BrokerOptions } from "../kafka/broker/broker.ts";
@@ -33,10 +34,11 @@ export class ObservedBroker {
     const endpoint =
       metricsAddress === undefined
         ? undefined
-        : await serveMetrics({ ...metricsAddress, setting: "odradek.metrics.port" }, [
-            observed(host, "broker", () => broker),
-            ...otherComponents,
-          ]);
+        : await serveMetrics(
+            { ...metricsAddress, setting: "odradek.metrics.port" },
+            [observed(host, "broker", () => broker), ...otherComponents],
+            diskFamilies(host.timers, loaded.config.logDirs),
+          );
     try {
       broker = await startLoadedBroker(host, loaded, signal, wrapRoutes);
       return new ObservedBroker(broker, endpoint);

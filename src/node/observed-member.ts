@@ -1,3 +1,4 @@
+import { diskFamilies } from "../host/real/disk-metrics.ts";
 import type { HttpServer } from "../host/real/http.ts";
 import type { RealHost } from "../host/real/host.ts";
 import type { Properties } from "../lib/properties.ts";
@@ -32,9 +33,11 @@ export class ObservedMember {
     let member: ZooKeeperMember | undefined;
     const endpoint =
       metricsProviderClassName === PROMETHEUS_PROVIDER
-        ? await serveMetrics({ host: metricsProviderHttpHost, port, setting: "metricsProvider.httpPort" }, [
-            observed(host, "member", () => member),
-          ])
+        ? await serveMetrics(
+            { host: metricsProviderHttpHost, port, setting: "metricsProvider.httpPort" },
+            [observed(host, "member", () => member)],
+            diskFamilies(host.timers, [loaded.config.dataDir, loaded.config.dataLogDir]),
+          )
         : undefined;
     const endpoints = [endpoint];
     try {

@@ -49,6 +49,7 @@ interface Derived {
   readonly topicDefaults: TopicConfig;
   /** Where /metrics and /ready are served; undefined if disabled. */
   readonly metricsAddress: { readonly host: string | undefined; readonly port: number } | undefined;
+  readonly metricsGroupOffsetsMax: number;
   readonly fastFailoverEnable: boolean;
   /** Undefined if it is disabled. */
   readonly scrubber: { readonly periodMs: number; readonly bytesPerSecond: number } | undefined;
@@ -154,6 +155,7 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
       own.values.odradekMetricsPort === undefined
         ? undefined
         : { host: own.values.odradekMetricsHost, port: own.values.odradekMetricsPort },
+    metricsGroupOffsetsMax: own.values.odradekMetricsGroupOffsetsMax,
     fastFailoverEnable: own.values.odradekFastFailoverEnable,
     scrubber: own.values.odradekScrubberEnable
       ? { periodMs: own.values.odradekScrubberPeriodMs, bytesPerSecond: own.values.odradekScrubberIoMaxBytesPerSecond }

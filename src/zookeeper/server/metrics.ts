@@ -1,3 +1,4 @@
+import { certificateExpiryFamily } from "../../host/tls/expiry-metric.ts";
 import { family, labels, single, summary, type Family, type Histogram } from "../../lib/metrics.ts";
 import { voters } from "../config/ensemble.ts";
 import type { Database } from "../store/database.ts";
@@ -150,6 +151,10 @@ export function memberFamilies(server: ClientServer, database: Database): readon
     family("gauge", "odradek_member_state", "1 for the member's current state, otherwise 0", () =>
       MODES.map((state) => [labels({ state }), Number(server.role?.mode === state)]),
     ),
+    certificateExpiryFamily(() => [
+      ["ZooKeeper clients", server.security.clientTls?.credentials.current],
+      ["ZooKeeper quorum", server.security.quorum?.tls?.credentials.current],
+    ]),
     ...counters.map(([name, help, read]) => single("counter", name, help, read)),
     ...summaries.map(([name, help, observed]) => summary(name, help, options, () => [["", observed]])),
   ];

@@ -109,6 +109,10 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
     return this.#serving?.role;
   }
 
+  get security(): MemberSecurity {
+    return this.#security;
+  }
+
   get outstandingRequests(): number {
     return this.#serving?.pipeline.outstanding ?? 0;
   }

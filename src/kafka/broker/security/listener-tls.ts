@@ -83,6 +83,11 @@ export class BrokerTls {
     return this.#view(listenerName);
   }
 
+  /** The credentials in use, by listener name. */
+  *credentials(): Iterable<readonly [listenerName: string, credentials: ListenerTls["credentials"]]> {
+    for (const [listenerName, { current }] of this.#listeners) yield [listenerName, current.credentials];
+  }
+
   close(): void {
     for (const reloader of this.#listeners.values()) reloader.close();
   }

@@ -1,4 +1,5 @@
 import type { Host } from "../../../host/host.ts";
+import { certificateExpiryFamily } from "../../../host/tls/expiry-metric.ts";
 import { formatAddress } from "../../../lib/address.ts";
 import { BUILD } from "../../../lib/build.ts";
 import type { JaasFile } from "../../../lib/jaas-file.ts";
@@ -26,6 +27,7 @@ import type { Membership, StartupContext } from "./context.ts";
 import { createController } from "./controller.ts";
 import { createCoordinators } from "./coordinators.ts";
 import { createFastFailover } from "./failover.ts";
+import { createGroupLag } from "./group-lag.ts";
 import { resolveIdentity } from "./identity.ts";
 import { bindListeners } from "./listeners.ts";
 import { createQuotas } from "./quotas.ts";
@@ -169,6 +171,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   // These close before the listeners do, so that waiting requests still get their error responses.
   shutdown.add(() => coordinators.close());
   shutdown.add(() => logs.work.close());
+  const groupLag = createGroupLag(context, replicas, groups, shutdown);
 
   listeners.start(() => advertiser.update());
   log.info("Broker started", {
@@ -209,6 +212,11 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   }).concat(
     replication.families,
     quotas.families,
+    groupLag,
+    certificateExpiryFamily(() => [
+      ...context.tls.credentials(),
+      ["broker to ZooKeeper", options.zookeeperSecurity?.tls?.credentials],
+    ]),
     transactionFamilies({
       clock: host.clock,
       transactions,

@@ -14,6 +14,10 @@ export const ownKeys = {
   "odradek.metrics.host": string(null, {
     doc: "Host name or address to bind odradek.metrics.port to; all interfaces if unset",
   }),
+  "odradek.metrics.group.offsets.max": int(10_000, {
+    min: 0,
+    doc: "Most committed offsets (one per group and partition) whose lag this broker's /metrics reports; 0 reports none",
+  }),
   "odradek.replication.auto": boolean(false, {
     doc: "Whether unset replication factors and minimum ISR sizes follow the number of servers in zookeeper.connect, up to 3 and 2",
   }),

@@ -29,6 +29,11 @@ export class GroupOffsets {
   readonly transactional = new Map<number, Map<string, LoadedOffset>>();
   #size = 0;
 
+  /** The number of entries. */
+  get size(): number {
+    return this.#size;
+  }
+
   get isEmpty(): boolean {
     return this.#size === 0 && this.transactional.size === 0;
   }

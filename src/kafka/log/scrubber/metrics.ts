@@ -16,6 +16,7 @@ export function scrubberFamilies(scrubber: Scrubber | undefined, clock: Clock): 
     counter("damage", "Times that the scrubber has found damage and begun to repair it", () => counts.damaged),
     gauge("unrepaired_segments", "Segments that the scrubber cannot read or repair", () => findings.unrepaired.length),
     gauge("remaining_bytes", "What the current pass has yet to read", () => scrubber.pass?.remainingCost ?? 0),
+    gauge("period_seconds", "The value of odradek.scrubber.period.ms", () => scrubber.periodMs / 1000),
     gauge("age_seconds", "Time since the start of the last complete pass; no byte has gone unread for longer", () =>
       scrubber.verifiedSinceMs === undefined
         ? undefined

@@ -90,6 +90,10 @@ export class Scrubber {
     for (const condition of [this.#tooSlow, this.#unrepaired, this.#unsaved]) condition.close();
   }
 
+  get periodMs(): number {
+    return this.#options.config.periodMs;
+  }
+
   get #nowMs(): number {
     return this.#options.host.clock.monotonicMs();
   }

@@ -1,0 +1,249 @@
+# Alert rules for Odradek. docs/alerts.md has the remedy for each.
+# They select the jobs whose names start with "odradek", and tell clusters apart by the label "cluster".
+groups:
+  - name: odradek-nodes
+    rules:
+      - alert: OdradekNodeDown
+        expr: up{job=~"odradek.*"} == 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} does not respond to scrapes"
+          runbook: docs/alerts.md#odradeknodedown
+      - alert: OdradekNodeNotReady
+        expr: odradek_ready{job=~"odradek.*"} == 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The {{ $labels.component }} on {{ $labels.instance }} is not ready"
+          runbook: docs/alerts.md#odradeknodenotready
+      - alert: OdradekMixedBuilds
+        expr: count by (cluster) (count by (cluster, build) (odradek_build_info{job=~"odradek.*"})) > 1
+        for: 2h
+        labels:
+          severity: warning
+        annotations:
+          summary: "The nodes run {{ $value }} different builds"
+          runbook: docs/alerts.md#odradekmixedbuilds
+      - alert: OdradekEventLoopLag
+        expr: avg_over_time(nodejs_eventloop_lag_p99_seconds{job=~"odradek.*"}[5m]) > 0.1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The event loop of the {{ $labels.loop }} on {{ $labels.instance }} lags by {{ $value | humanizeDuration }}"
+          runbook: docs/alerts.md#odradekeventlooplag
+      - alert: OdradekOpenFilesHigh
+        expr: |
+          process_open_fds{job=~"odradek.*"}
+          / process_max_fds{job=~"odradek.*"} > 0.5
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its open-file limit"
+          runbook: docs/alerts.md#odradekopenfileshigh
+      - alert: OdradekCertificateExpiring
+        expr: odradek_certificate_expiry_timestamp_seconds{job=~"odradek.*"} - time() < 21 * 86400
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "A certificate for {{ $labels.use }} on {{ $labels.instance }} expires within 21 days"
+          runbook: docs/alerts.md#odradekcertificateexpiring
+      - alert: OdradekCertificateAboutToExpire
+        expr: odradek_certificate_expiry_timestamp_seconds{job=~"odradek.*"} - time() < 3 * 86400
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A certificate for {{ $labels.use }} on {{ $labels.instance }} expires within 3 days, or has expired"
+          runbook: docs/alerts.md#odradekcertificateabouttoexpire
+  - name: odradek-zookeeper
+    rules:
+      - alert: OdradekZooKeeperNoQuorum
+        expr: sum by (cluster) (odradek_member_state{job=~"odradek.*", state=~"leader|follower|standalone"}) == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "No ZooKeeper member is part of a quorum"
+          runbook: docs/alerts.md#odradekzookeepernoquorum
+      - alert: OdradekZooKeeperFollowerMissing
+        expr: |
+          synced_followers{job=~"odradek.*"}
+          < quorum_size{job=~"odradek.*"} - 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The ZooKeeper leader {{ $labels.instance }} lacks a follower"
+          runbook: docs/alerts.md#odradekzookeeperfollowermissing
+  - name: odradek-partitions
+    rules:
+      - alert: OdradekNoSingleController
+        expr: sum by (cluster) (kafka_controller_kafkacontroller_activecontrollercount{job=~"odradek.*"}) != 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The cluster has {{ $value }} controllers"
+          runbook: docs/alerts.md#odradeknosinglecontroller
+      - alert: OdradekPartitionsOffline
+        expr: kafka_controller_kafkacontroller_offlinepartitionscount{job=~"odradek.*"} > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} partitions have no leader"
+          runbook: docs/alerts.md#odradekpartitionsoffline
+      - alert: OdradekPartitionsUnderMinIsr
+        expr: kafka_server_replicamanager_underminisrpartitioncount{job=~"odradek.*"} > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} partitions on {{ $labels.instance }} refuse writes with acks=all"
+          runbook: docs/alerts.md#odradekpartitionsunderminisr
+      - alert: OdradekPartitionsUnderReplicated
+        expr: kafka_server_replicamanager_underreplicatedpartitions{job=~"odradek.*"} > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} partitions on {{ $labels.instance }} have a replica out of sync"
+          runbook: docs/alerts.md#odradekpartitionsunderreplicated
+      - alert: OdradekTransactionHanging
+        expr: kafka_server_replicamanager_partitionswithlatetransactionscount{job=~"odradek.*"} > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} partitions on {{ $labels.instance }} have a hanging transaction"
+          runbook: docs/alerts.md#odradektransactionhanging
+  - name: odradek-storage
+    rules:
+      - alert: OdradekDiskSpaceLow
+        expr: |
+          odradek_disk_available_bytes{job=~"odradek.*"}
+          / odradek_disk_size_bytes{job=~"odradek.*"} < 0.15
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.directory }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} free"
+          runbook: docs/alerts.md#odradekdiskspacelow
+      - alert: OdradekDiskAlmostFull
+        expr: |
+          odradek_disk_available_bytes{job=~"odradek.*"}
+          / odradek_disk_size_bytes{job=~"odradek.*"} < 0.05
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.directory }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} free"
+          runbook: docs/alerts.md#odradekdiskalmostfull
+      - alert: OdradekLogDirectoryOffline
+        expr: kafka_log_logmanager_offlinelogdirectorycount{job=~"odradek.*"} > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A log directory on {{ $labels.instance }} is offline"
+          runbook: docs/alerts.md#odradeklogdirectoryoffline
+      - alert: OdradekReplicaDamaged
+        expr: odradek_damaged_replicas{job=~"odradek.*"} > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} replicas on {{ $labels.instance }} wait for a repair"
+          runbook: docs/alerts.md#odradekreplicadamaged
+      - alert: OdradekRecordsLost
+        expr: |
+          odradek_repair_losses_total{job=~"odradek.*"} > 0
+          unless odradek_repair_losses_total{job=~"odradek.*"} == odradek_repair_losses_total{job=~"odradek.*"} offset 1d
+        labels:
+          severity: critical
+        annotations:
+          summary: "A repair on {{ $labels.instance }} gave up records"
+          runbook: docs/alerts.md#odradekrecordslost
+      - alert: OdradekRecordsSetAside
+        expr: odradek_set_aside_logs{job=~"odradek.*"} > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has set aside {{ $value }} logs"
+          runbook: docs/alerts.md#odradekrecordssetaside
+      - alert: OdradekScrubberFoundDamage
+        expr: |
+          odradek_scrubber_damage_total{job=~"odradek.*"} > 0
+          unless odradek_scrubber_damage_total{job=~"odradek.*"} == odradek_scrubber_damage_total{job=~"odradek.*"} offset 1d
+        labels:
+          severity: warning
+        annotations:
+          summary: "The scrubber on {{ $labels.instance }} found damaged segments"
+          runbook: docs/alerts.md#odradekscrubberfounddamage
+      - alert: OdradekScrubberCannotRepair
+        expr: odradek_scrubber_unrepaired_segments{job=~"odradek.*"} > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} segments on {{ $labels.instance }} cannot be read or repaired"
+          runbook: docs/alerts.md#odradekscrubbercannotrepair
+      - alert: OdradekScrubberBehind
+        expr: |
+          odradek_scrubber_age_seconds{job=~"odradek.*"}
+          > odradek_scrubber_period_seconds{job=~"odradek.*"}
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "The scrubber on {{ $labels.instance }} has missed its period"
+          runbook: docs/alerts.md#odradekscrubberbehind
+      - alert: OdradekCompactionFailed
+        expr: kafka_log_logcleanermanager_uncleanable_partitions_count{job=~"odradek.*"} > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} logs on {{ $labels.instance }} cannot be compacted"
+          runbook: docs/alerts.md#odradekcompactionfailed
+  - name: odradek-groups
+    rules:
+      - alert: OdradekGroupFallingBehind
+        expr: |
+          max without (instance) (kafka_consumergroup_lag_sum{job=~"odradek.*"}) > 10000
+          and max without (instance) (kafka_consumergroup_lag_sum{job=~"odradek.*"})
+          > max without (instance) (kafka_consumergroup_lag_sum{job=~"odradek.*"} offset 10m)
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Group {{ $labels.consumergroup }} is {{ $value | humanize }} records behind on {{ $labels.topic }}, and losing ground"
+          runbook: docs/alerts.md#odradekgroupfallingbehind
+      - alert: OdradekGroupStalled
+        expr: |
+          kafka_consumergroup_lag{job=~"odradek.*"} > 100
+          and changes(kafka_consumergroup_current_offset{job=~"odradek.*"}[5m]) == 0
+          and on (cluster, consumergroup) kafka_consumergroup_members{job=~"odradek.*"} > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Group {{ $labels.consumergroup }} has stopped committing on {{ $labels.topic }}-{{ $labels.partition }}"
+          runbook: docs/alerts.md#odradekgroupstalled
+      - alert: OdradekGroupLagIncomplete
+        expr: |
+          odradek_group_lag_omitted_groups{job=~"odradek.*"}
+          + odradek_group_lag_unknown_offsets{job=~"odradek.*"} > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} does not report the lag of all its groups"
+          runbook: docs/alerts.md#odradekgrouplagincomplete

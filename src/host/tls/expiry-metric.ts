@@ -1,0 +1,21 @@
+import { family, labels, type Family } from "../../lib/metrics.ts";
+import type { TlsCredentials } from "../tls.ts";
+import { subjectOf } from "./peer-certificate.ts";
+import { parseCertificates, pathOf } from "./trust.ts";
+
+/**
+ * When the credentials in use stop working: the earliest expiry of the own certificate and its issuers. `uses` names
+ * each port or connection that may have credentials.
+ */
+export function certificateExpiryFamily(
+  uses: () => Iterable<readonly [use: string, credentials: TlsCredentials | undefined]>,
+): Family {
+  const help = "Earliest expiry of a certificate in use and its issuers, in seconds since the Unix epoch";
+  return family("gauge", "odradek_certificate_expiry_timestamp_seconds", help, function* () {
+    for (const [use, credentials] of uses()) {
+      const { path } = pathOf(parseCertificates(credentials?.identity?.chain), parseCertificates(credentials?.trusted));
+      const [first] = path.toSorted((a, b) => Date.parse(a.validTo) - Date.parse(b.validTo));
+      if (first !== undefined) yield [labels({ use, subject: subjectOf(first) }), Date.parse(first.validTo) / 1000];
+    }
+  });
+}

@@ -1,0 +1,133 @@
+import { family, labels, single, type Family, type Sample } from "../../lib/metrics.ts";
+import type { Group } from "../coordinators/group/group.ts";
+import type { MetadataCache, PartitionMetadata } from "./metadata/metadata-cache.ts";
+import { partitionKey, type PartitionEnds } from "./partition-ends.ts";
+
+export interface GroupLagSources {
+  /** The groups that this broker coordinates. */
+  groups(): Iterable<Group>;
+  readonly metadata: Pick<MetadataCache, "partition">;
+  readonly ends: Pick<PartitionEnds, "find">;
+  /** odradek.metrics.group.offsets.max */
+  readonly offsetsMax: number;
+}
+
+/** The id is repeated in every series of its group, and clients choose it. */
+const GROUP_ID_CHARS_MAX = 512;
+
+interface Commit {
+  readonly partition: PartitionMetadata;
+  readonly offset: number;
+}
+
+interface GroupCommits {
+  /** The `consumergroup` label. */
+  readonly label: string;
+  readonly members: number;
+  readonly commits: readonly Commit[];
+}
+
+interface Report {
+  readonly groups: readonly GroupCommits[];
+  readonly omitted: number;
+  readonly ends: ReadonlyMap<string, number>;
+}
+
+/**
+ * The lag of the groups that this broker coordinates, under the names of danielqsj/kafka_exporter, which common
+ * dashboards query. Each scrape computes it anew, and nothing runs between scrapes.
+ */
+export function groupLagFamilies(sources: GroupLagSources): Family[] {
+  if (sources.offsetsMax === 0) return [];
+  let report: Report = { groups: [], omitted: 0, ends: new Map() };
+  let preparing: Promise<void> | undefined;
+  const refresh = async (): Promise<void> => {
+    // Commits are read first, so that none is beyond the end that it is compared with.
+    const { groups, omitted } = readCommits(sources);
+    const partitions = new Set(groups.flatMap(({ commits }) => commits.map(({ partition }) => partition)));
+    report = { groups, omitted, ends: await sources.ends.find(partitions) };
+  };
+  const gauge = (
+    name: string,
+    help: string,
+    samples: (group: GroupCommits, report: Report) => Iterable<Sample>,
+  ): Family =>
+    family("gauge", `kafka_consumergroup_${name}`, help, function* () {
+      const current = report;
+      for (const group of current.groups) yield* samples(group, current);
+    });
+  return [
+    {
+      ...gauge("lag", "High watermark minus the group's committed offset", partitionLags),
+      prepare: () => (preparing ??= refresh().finally(() => (preparing = undefined))),
+    },
+    gauge("lag_sum", "The group's lag on all partitions of a topic; absent if one of them is unknown", topicLags),
+    gauge("current_offset", "The group's committed offset", ({ label, commits }) =>
+      commits.map((commit) => [commitLabels(label, commit), commit.offset]),
+    ),
+    gauge("members", "Members of the group", ({ label, members }) => [[label, members]]),
+    single(
+      "gauge",
+      "odradek_group_lag_unknown_offsets",
+      "Committed offsets without a lag, because the partition's leader is missing or did not respond",
+      () =>
+        report.groups.flatMap(({ commits }) => commits.filter((commit) => lagOf(commit, report) === undefined)).length,
+    ),
+    single(
+      "gauge",
+      "odradek_group_lag_omitted_groups",
+      "Groups that are not reported, because of odradek.metrics.group.offsets.max or an overlong id",
+      () => report.omitted,
+    ),
+  ];
+}
+
+/** Takes whole groups up to the limit. Those with members come first, so that abandoned ones cannot displace them. */
+function readCommits(sources: GroupLagSources): Pick<Report, "groups" | "omitted"> {
+  const taken = new Map<string, GroupCommits>();
+  let [room, omitted] = [sources.offsetsMax, 0];
+  for (const isEmpty of [false, true])
+    for (const { id, members, offsets } of sources.groups()) {
+      if (offsets.size === 0 || (members.size === 0) !== isEmpty) continue;
+      const label = offsets.size > room || id.length > GROUP_ID_CHARS_MAX ? undefined : labels({ consumergroup: id });
+      // Two ids can have the same label if one spells out the other's control characters.
+      if (label === undefined || taken.has(label)) {
+        omitted += 1;
+        continue;
+      }
+      room -= offsets.size;
+      const commits: Commit[] = [];
+      for (const { topic, partition: index, committed } of offsets.entries()) {
+        const partition = sources.metadata.partition(topic, index);
+        if (partition !== undefined && committed !== undefined && committed.offset >= 0)
+          commits.push({ partition, offset: Number(committed.offset) });
+      }
+      taken.set(label, { label, members: members.size, commits });
+    }
+  return { groups: [...taken.values()], omitted };
+}
+
+function lagOf({ partition, offset }: Commit, { ends }: Report): number | undefined {
+  const end = ends.get(partitionKey(partition));
+  return end === undefined ? undefined : Math.max(0, end - offset);
+}
+
+function commitLabels(group: string, { partition: { topic, partition } }: Commit): string {
+  return `${group},${labels({ partition, topic })}`;
+}
+
+function* partitionLags({ label, commits }: GroupCommits, report: Report): Iterable<Sample> {
+  for (const commit of commits) {
+    const lag = lagOf(commit, report);
+    if (lag !== undefined) yield [commitLabels(label, commit), lag];
+  }
+}
+
+function* topicLags({ label, commits }: GroupCommits, report: Report): Iterable<Sample> {
+  const sums = new Map<string, number>();
+  for (const commit of commits) {
+    const { topic } = commit.partition;
+    sums.set(topic, (sums.get(topic) ?? 0) + (lagOf(commit, report) ?? Number.NaN));
+  }
+  for (const [topic, sum] of sums) if (!Number.isNaN(sum)) yield [`${label},${labels({ topic })}`, sum];
+}

@@ -1,0 +1,20 @@
+import type { Family } from "../../../lib/metrics.ts";
+import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
+import type { ReplicaManager } from "../../replication/replica-manager.ts";
+import { groupLagFamilies } from "../group-lag.ts";
+import { PartitionEnds } from "../partition-ends.ts";
+import type { StartupContext } from "./context.ts";
+import type { ShutdownSteps } from "./shutdown-steps.ts";
+
+/** Creates the metrics of consumer lag, which do nothing until they are scraped. */
+export function createGroupLag(
+  { host, brokerId, config, metadata, interBrokerSecurity: security }: StartupContext,
+  replicas: ReplicaManager,
+  groups: GroupCoordinator,
+  shutdown: ShutdownSteps,
+): Family[] {
+  const { requestTimeoutMs, interBrokerListenerName: listenerName, metricsGroupOffsetsMax: offsetsMax } = config;
+  const ends = new PartitionEnds({ host, brokerId, metadata, listenerName, requestTimeoutMs, security }, replicas);
+  shutdown.add(() => ends.close());
+  return groupLagFamilies({ groups: () => groups.core.groups(), metadata, ends, offsetsMax });
+}

@@ -1,0 +1,34 @@
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { packageRoot } from "../support/package-root.ts";
+import { shippedRules } from "../support/prometheus.ts";
+
+const read = (page: string): string => readFileSync(join(packageRoot, "docs", page), "utf8");
+const manual = read("alerts.md");
+
+test("the manual has each alert's severity and remedy, where the alert points", () => {
+  const sections = manual.split(/^### /m).slice(1);
+  const rules = shippedRules();
+  expect(sections.map((section) => section.split("\n")[0])).toEqual(rules.map(({ alert }) => alert));
+  for (const [index, { alert, labels, annotations }] of rules.entries()) {
+    expect(sections[index]).toMatch(
+      new RegExp(`^${alert}\n\n${labels.severity}\\. .+\n\n\\*\\*Remedy:\\*\\* \\S`, "is"),
+    );
+    expect(annotations.runbook).toBe(`docs/alerts.md#${alert.toLowerCase()}`);
+  }
+});
+
+test("the remedies link to sections that exist", () => {
+  const anchorsOf = (page: string): string[] =>
+    Array.from(read(page).matchAll(/^#+ (.+)$/gm), ([, title = ""]) =>
+      title
+        .toLowerCase()
+        .replaceAll(/[^\w -]/g, "")
+        .replaceAll(" ", "-"),
+    );
+  const broken = Array.from(manual.matchAll(/\]\(([\w-]+\.md)#([\w-]+)\)/g)).filter(
+    ([, page = "", anchor = ""]) => !existsSync(join(packageRoot, "docs", page)) || !anchorsOf(page).includes(anchor),
+  );
+  expect(broken.map(([link]) => link)).toEqual([]);
+});

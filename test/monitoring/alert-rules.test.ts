@@ -1,0 +1,176 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, describe, expect, test } from "vitest";
+import { run, temporaryDirectory } from "../support/processes.ts";
+import { MONITORING, prometheusProgram, shippedRules } from "../support/prometheus.ts";
+
+/** Runs promtool's unit tests on the shipped rules. */
+
+const promtool = prometheusProgram("promtool");
+const RULES = shippedRules();
+
+/** Values by series, one a minute, in promtool's notation: `1+2x3` is 1 3 5 7. A lone number lasts the whole test. */
+type Series = Readonly<Record<string, string | number>>;
+
+interface Case {
+  /** The minute at which `fires` fires, and no earlier. Each of `quiet` must not fire until then. */
+  readonly minute: number;
+  readonly fires: Series;
+  readonly quiet: readonly Series[];
+}
+
+/** For a gauge whose healthy value is 0. It may be above that for a little less than the rule waits. */
+function aboveZero(metric: string, minute: number): Case {
+  return { minute, fires: { [metric]: 1 }, quiet: [{ [metric]: 0 }, { [metric]: `1x${minute - 1} 0` }] };
+}
+
+const DAY_S = 86_400;
+const LAG = 'kafka_consumergroup_lag{consumergroup="g",topic="t",partition="0"}';
+const LAG_SUM = 'kafka_consumergroup_lag_sum{consumergroup="g",topic="t"}';
+const OFFSET = 'kafka_consumergroup_current_offset{consumergroup="g",topic="t",partition="0"}';
+const MEMBERS = 'kafka_consumergroup_members{consumergroup="g"}';
+const EXPIRY = "odradek_certificate_expiry_timestamp_seconds";
+
+const controllers = (a: number, b: number, cluster = "main"): Series => ({
+  kafka_controller_kafkacontroller_activecontrollercount: a,
+  [`kafka_controller_kafkacontroller_activecontrollercount{instance="b",cluster="${cluster}"}`]: b,
+});
+const builds = (build: string, cluster = "main"): Series => ({
+  'odradek_build_info{build="1"}': 1,
+  [`odradek_build_info{build="${build}",instance="b",cluster="${cluster}"}`]: 1,
+});
+const states = (state: string): Series =>
+  Object.fromEntries(
+    ["standalone", "leader", "follower", "observer", "read-only"].map((each) => [
+      `odradek_member_state{state="${each}"}`,
+      Number(each === state),
+    ]),
+  );
+const disk = (percent: number): Series => ({ odradek_disk_available_bytes: percent, odradek_disk_size_bytes: 100 });
+const files = (open: number): Series => ({ process_open_fds: open, process_max_fds: 1000 });
+const scrubbed = (age: number): Series => ({ odradek_scrubber_age_seconds: age, odradek_scrubber_period_seconds: 100 });
+const lagReport = (omitted: number, unknown: number | string): Series => ({
+  odradek_group_lag_omitted_groups: omitted,
+  odradek_group_lag_unknown_offsets: unknown,
+});
+const event = (metric: string): Case => ({ minute: 3, fires: { [metric]: "0 0 0 1" }, quiet: [{ [metric]: 0 }] });
+
+const CASES: Readonly<Record<string, Case>> = {
+  NodeDown: { minute: 2, fires: { up: 0 }, quiet: [{ up: 1 }, { up: "0 0 1" }, { 'up{job="other"}': 0 }] },
+  NodeNotReady: { minute: 10, fires: { odradek_ready: 0 }, quiet: [{ odradek_ready: 1 }, { odradek_ready: "0x9 1" }] },
+  MixedBuilds: { minute: 120, fires: builds("2"), quiet: [builds("1"), builds("2", "other")] },
+  EventLoopLag: {
+    minute: 10,
+    fires: { nodejs_eventloop_lag_p99_seconds: 0.2 },
+    quiet: [{ nodejs_eventloop_lag_p99_seconds: 0.05 }, { nodejs_eventloop_lag_p99_seconds: "5 0x10" }],
+  },
+  OpenFilesHigh: { minute: 15, fires: files(600), quiet: [files(400)] },
+  CertificateExpiring: { minute: 60, fires: { [EXPIRY]: 20 * DAY_S }, quiet: [{ [EXPIRY]: 22 * DAY_S }] },
+  CertificateAboutToExpire: { minute: 5, fires: { [EXPIRY]: 1 }, quiet: [{ [EXPIRY]: 4 * DAY_S }] },
+  ZooKeeperNoQuorum: { minute: 1, fires: states("read-only"), quiet: ["leader", "follower", "standalone"].map(states) },
+  ZooKeeperFollowerMissing: {
+    minute: 5,
+    fires: { synced_followers: 1, quorum_size: 3 },
+    quiet: [{ synced_followers: 2, quorum_size: 3 }, { quorum_size: 3 }],
+  },
+  NoSingleController: { minute: 2, fires: controllers(0, 0), quiet: [controllers(1, 0), controllers(1, 1, "other")] },
+  PartitionsOffline: aboveZero("kafka_controller_kafkacontroller_offlinepartitionscount", 1),
+  PartitionsUnderMinIsr: aboveZero("kafka_server_replicamanager_underminisrpartitioncount", 2),
+  PartitionsUnderReplicated: aboveZero("kafka_server_replicamanager_underreplicatedpartitions", 15),
+  TransactionHanging: aboveZero("kafka_server_replicamanager_partitionswithlatetransactionscount", 5),
+  DiskSpaceLow: { minute: 15, fires: disk(14), quiet: [disk(16)] },
+  DiskAlmostFull: { minute: 2, fires: disk(4), quiet: [disk(6)] },
+  LogDirectoryOffline: aboveZero("kafka_log_logmanager_offlinelogdirectorycount", 1),
+  ReplicaDamaged: aboveZero("odradek_damaged_replicas", 15),
+  RecordsLost: event("odradek_repair_losses_total"),
+  RecordsSetAside: aboveZero("odradek_set_aside_logs", 5),
+  ScrubberFoundDamage: event("odradek_scrubber_damage_total"),
+  ScrubberCannotRepair: aboveZero("odradek_scrubber_unrepaired_segments", 5),
+  ScrubberBehind: { minute: 60, fires: scrubbed(101), quiet: [scrubbed(99)] },
+  CompactionFailed: aboveZero("kafka_log_logcleanermanager_uncleanable_partitions_count", 15),
+  GroupFallingBehind: {
+    minute: 25,
+    // The group's coordinator moves in between.
+    fires: { [LAG_SUM]: "20000+100x14 stale", [LAG_SUM.replace("}", ',instance="b"}')]: "_x15 21500+100x15" },
+    quiet: [{ [LAG_SUM]: 20_000 }, { [LAG_SUM]: "90000-100x30" }, { [LAG_SUM]: "0+100x30" }],
+  },
+  GroupStalled: {
+    minute: 15,
+    fires: { [LAG]: 500, [OFFSET]: 7, [MEMBERS]: 1 },
+    quiet: [
+      { [LAG]: 500, [OFFSET]: "7+1x20", [MEMBERS]: 1 },
+      { [LAG]: 500, [OFFSET]: 7, [MEMBERS]: 0 },
+      // A transaction marker at the end of the partition.
+      { [LAG]: 1, [OFFSET]: 7, [MEMBERS]: 1 },
+    ],
+  },
+  GroupLagIncomplete: { minute: 30, fires: lagReport(1, 0), quiet: [lagReport(0, 0), lagReport(0, "3x20 0x10")] },
+};
+
+/** Whether the alert fires, by minute. */
+type Firing = Readonly<Record<number, boolean>>;
+
+/** One of promtool's test groups. */
+function group(series: Series, firing: Firing): unknown {
+  const length = Math.max(...Object.keys(firing).map(Number));
+  return {
+    interval: "1m",
+    input_series: Object.entries(series).map(([selector, values]) => {
+      const [, name, own = ""] = /^(\w+)(?:\{(.*)\})?$/.exec(selector) ?? [];
+      const target = ['job="odradek-brokers"', 'cluster="main"', 'instance="a"'];
+      const labels = [own, ...target.filter((label) => !own.includes(label.replace(/".*/, "")))].filter(Boolean);
+      return {
+        series: `${name}{${labels.join(",")}}`,
+        values: typeof values === "number" ? `${values}x${length}` : values,
+      };
+    }),
+    promql_expr_test: Object.entries(firing).map(([minute, fires]) => ({
+      expr: 'count(ALERTS{alertstate="firing"})',
+      eval_time: `${minute}m`,
+      exp_samples: fires ? [{ labels: "{}", value: 1 }] : [],
+    })),
+  };
+}
+
+test("every rule has a case", () => {
+  expect(Object.keys(CASES).map((name) => `Odradek${name}`)).toEqual(RULES.map(({ alert }) => alert));
+});
+
+describe.runIf(promtool !== undefined)("promtool", () => {
+  const directory = temporaryDirectory();
+  afterAll(() => directory.remove());
+
+  async function passes(...args: readonly string[]): Promise<void> {
+    const { code, stdout, stderr } = await run(promtool ?? "", args);
+    expect({ code, output: stdout + stderr }).toEqual({
+      code: 0,
+      output: expect.stringContaining("SUCCESS") as string,
+    });
+  }
+
+  /** Loads only this rule, because promtool evaluates all that it has at every minute. */
+  function passesTests(alert: string, ...timelines: readonly (readonly [Series, Firing])[]): Promise<void> {
+    const [rulesFile, testsFile] = [join(directory.path, "rules.json"), join(directory.path, "tests.json")];
+    const rules = RULES.filter((rule) => rule.alert === `Odradek${alert}`);
+    const tests = timelines.map(([series, firing]) => group(series, firing));
+    writeFileSync(rulesFile, JSON.stringify({ groups: [{ name: alert, rules }] }));
+    writeFileSync(testsFile, JSON.stringify({ rule_files: [rulesFile], evaluation_interval: "1m", tests }));
+    return passes("test", "rules", testsFile);
+  }
+
+  test("accepts the sample configuration and its rules", () =>
+    passes("check", "config", "--lint-fatal", join(MONITORING, "prometheus.yml")));
+
+  test.each(Object.entries(CASES))("%s fires when it should, and only then", (alert, { minute, fires, quiet }) =>
+    passesTests(
+      alert,
+      [fires, { [minute - 1]: false, [minute]: true }],
+      ...quiet.map((series) => [series, { [minute]: false }] as const),
+    ),
+  );
+
+  test("two controllers fire like none", () => passesTests("NoSingleController", [controllers(1, 1), { 2: true }]));
+
+  test("a loss before the first scrape fires too, and ends after a day", () =>
+    passesTests("RecordsLost", [{ odradek_repair_losses_total: 1 }, { 0: true, 1439: true, 1441: false }]));
+});
