@@ -1,0 +1,113 @@
+import { randomBytes } from "node:crypto";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import process from "node:process";
+import { parseArgs } from "node:util";
+import { packageRoot } from "../test/support/package-root.ts";
+import { run, ServerProcess, temporaryDirectory } from "../test/support/processes.ts";
+import { runAlone } from "./alone.ts";
+import type { Case, Figure, Measured } from "./case.ts";
+import type { Contestant } from "./contestants/contestant.ts";
+import { ownCpuSeconds } from "./processes.ts";
+import { createTopic, deleteTopic } from "./topics.ts";
+
+/**
+ * Measures `odradek backup` beside kcat's consumer writing to a file, and `odradek restore` beside kcat's producer, on
+ * the same records. It needs twice --gigabytes of disk.
+ */
+
+const { values } = parseArgs({
+  options: {
+    gigabytes: { type: "string", default: "1" },
+    partitions: { type: "string", default: "6" },
+    "record-bytes": { type: "string", default: "1000" },
+    "batch-bytes": { type: "string", default: "1000000" },
+    codec: { type: "string", default: "none" },
+    rounds: { type: "string", default: "1" },
+  },
+});
+
+const TOPIC = "archive";
+/** The input is this block of lines, repeated. */
+const BLOCK_BYTES = 20e6;
+const RECORD_BYTES = Number(values["record-bytes"]);
+const BLOCKS = Math.ceil((Number(values.gigabytes) * 1e9) / BLOCK_BYTES);
+const BLOCK_RECORDS = Math.floor(BLOCK_BYTES / RECORD_BYTES);
+const BYTES = BLOCKS * BLOCK_RECORDS * RECORD_BYTES;
+const SAMPLE_MS = 50;
+
+/** Runs a program, and returns its rate, its CPU time for each GB and its peak memory, with `name` in their keys. */
+async function measure(name: string, command: string, args: readonly string[]): Promise<[Measured, string]> {
+  await run("sync", [], { timeoutMs: 600_000 });
+  const [cpuBefore, began] = [ownCpuSeconds(), performance.now()];
+  const program = new ServerProcess(command, args);
+  let kilobytes = 0;
+  const timer = setInterval(() => {
+    if (!program.running) return;
+    const status = readFileSync(`/proc/${program.child.pid}/status`, "utf8");
+    kilobytes = Number(/VmHWM:\s+(\d+)/.exec(status)?.[1] ?? kilobytes);
+  }, SAMPLE_MS);
+  const code = await program.ended().finally(() => clearInterval(timer));
+  if (code !== 0) throw new Error(`${name} ended with ${code}: ${program.output.slice(-2000)}`);
+  const measured = {
+    [name]: BYTES / 1e3 / (performance.now() - began),
+    [`${name}Cpu`]: (ownCpuSeconds() - cpuBefore) / (BYTES / 1e9),
+    [`${name}Memory`]: kilobytes / 1000,
+  };
+  return [measured, program.output];
+}
+
+async function round(cluster: Contestant, directory: string): Promise<Measured> {
+  const block = join(directory, "block");
+  const [consumed, backup] = [join(directory, "consumed"), join(directory, "backup")];
+  // Hexadecimal digits compress to about half.
+  const line = (): string => `${randomBytes(RECORD_BYTES).toString("hex").slice(0, RECORD_BYTES)}\n`;
+  writeFileSync(block, Array.from({ length: BLOCK_RECORDS }, line).join(""));
+  const kcat = `kcat -q -b ${cluster.bootstrap} -t ${TOPIC}`;
+  const shell = async (name: string, script: string, path: string): Promise<Measured> =>
+    (await measure(name, "bash", ["-o", "pipefail", "-c", script, path]))[0];
+  const odradek = async (name: "backup" | "restore"): Promise<Measured> => {
+    const args = [join(packageRoot, "bin/odradek"), name, backup, "--bootstrap", cluster.bootstrap, "--json"];
+    const [measured, output] = await measure(name, process.execPath, args);
+    const records = Number(/"records":(\d+)/.exec(output)?.[1]);
+    if (!(records >= BLOCKS * BLOCK_RECORDS)) throw new Error(`${name} copied only ${records} records`);
+    return measured;
+  };
+
+  await createTopic(cluster, TOPIC, Number(values.partitions));
+  const producer = `${kcat} -P -z ${values.codec} -X acks=all -X batch.size=${values["batch-bytes"]}`;
+  const produce = await shell("produce", `for _ in $(seq ${BLOCKS}); do cat "$0"; done | ${producer}`, block);
+  // By default kcat pauses for a second whenever its queue is full, and waits at each partition's end.
+  const prompt = "-X fetch.wait.max.ms=10 -X queued.min.messages=10000000 -X queued.max.messages.kbytes=1000000";
+  const consume = await shell("consume", `${kcat} -C -e -o beginning ${prompt} >"$0"`, consumed);
+  rmSync(consumed);
+  const saved = await odradek("backup");
+  await deleteTopic(cluster, TOPIC);
+  const restored = await odradek("restore");
+  await deleteTopic(cluster, TOPIC);
+  rmSync(backup, { recursive: true });
+  return { ...produce, ...consume, ...saved, ...restored };
+}
+
+function figuresOf(name: string, peer: string): Figure[] {
+  const against = (suffix: string) => ({ against: { key: peer + suffix, title: "kcat" } });
+  return [
+    { key: name, title: name, unit: "MB/s", better: "more", goal: 0.5, ...against("") },
+    { key: `${name}Cpu`, title: `${name}, the client's CPU`, unit: "s/GB", better: "less", ...against("Cpu") },
+    { key: `${name}Memory`, title: `${name}, peak memory`, unit: "MB", better: "less", alone: true },
+  ];
+}
+
+const backupCase: Case = {
+  id: "backup",
+  title: `${BYTES / 1e9} GB in ${values.partitions} partitions, ${RECORD_BYTES} B records, codec ${values.codec}`,
+  topology: "one",
+  rounds: Number(values.rounds),
+  figures: [...figuresOf("backup", "consume"), ...figuresOf("restore", "produce")],
+  run: (cluster) => {
+    const directory = temporaryDirectory();
+    return round(cluster, directory.path).finally(() => directory.remove());
+  },
+};
+
+process.exit(await runAlone([backupCase]));

@@ -1,0 +1,139 @@
+import type { Host } from "../host/host.ts";
+import { declaredBatchSize } from "../kafka/records/batch.ts";
+import { OperationalError } from "../lib/error.ts";
+import { forEach } from "../lib/for-each.ts";
+import { someOf } from "../lib/wording.ts";
+import {
+  DamagedFile,
+  MANIFEST,
+  partitionDirectory,
+  readCredentials,
+  recordFilePath,
+  requireManifest,
+  type Manifest,
+  type TopicCopy,
+} from "./format/manifest.ts";
+import { readRecordFile } from "./format/record-files.ts";
+import { Meter, type TransferOptions } from "./transfer.ts";
+
+/** Reads a backup from end to end, without a cluster. */
+
+export interface FileProblem {
+  readonly kind: "damaged" | "incomplete";
+  readonly file: string;
+  readonly problem: string;
+}
+
+/** Records and bytes include the earlier copies of topics; the other counts do not. */
+export type Contents = Readonly<
+  Record<"topics" | "partitions" | "records" | "bytes" | "groups" | "users" | "acls" | "quotas", number>
+>;
+
+export interface CheckResult {
+  /** Missing if the manifest is damaged. */
+  readonly backup?: { readonly clusterId: string | null; readonly time: string; readonly contents: Contents };
+  readonly problems: readonly FileProblem[];
+}
+
+export type BatchVisitor = (buffer: Buffer, at: number, size: number) => void;
+
+type CheckOptions = Pick<TransferOptions, "directory" | "topics" | "onProgress">;
+
+const FILES_AT_ONCE = 3;
+
+export async function checkBackup(host: Host, options: CheckOptions): Promise<CheckResult> {
+  const problems: FileProblem[] = [];
+  const manifest = await requireManifest(host.disk, options.directory).catch(noteDamage(problems));
+  if (manifest === undefined) return { problems };
+  requireTopics(manifest, options);
+  await readCredentials(host.disk, options.directory, manifest).catch(noteDamage(problems));
+  const copies = manifest.topics.filter(({ name }) => options.topics?.includes(name) ?? true);
+  return {
+    backup: {
+      clusterId: manifest.clusterId,
+      time: new Date(manifest.startedMs).toISOString(),
+      contents: contentsOf(manifest),
+    },
+    problems: [...problems, ...(await scanCopies(host, options, manifest, copies))],
+  };
+}
+
+/** Throws UNKNOWN_TOPIC_OR_PARTITION if the backup lacks a topic that the user named. */
+export function requireTopics(manifest: Manifest, { directory, topics = [] }: CheckOptions): void {
+  const unknown = topics.filter((topic) => !manifest.topics.some(({ name }) => name === topic));
+  if (unknown.length > 0)
+    throw new OperationalError(
+      "UNKNOWN_TOPIC_OR_PARTITION",
+      `--topic ${someOf(unknown)}: ${directory} has no such topic`,
+    );
+}
+
+/** Verifies the copies' files. A partition's visitor gets each of its batches in order. */
+export async function scanCopies(
+  host: Host,
+  { directory: root, onProgress }: CheckOptions,
+  manifest: Manifest,
+  copies: readonly TopicCopy[],
+  visitorOf?: (copy: TopicCopy, partition: number) => BatchVisitor,
+): Promise<FileProblem[]> {
+  const problems = manifest.problems.map((problem): FileProblem => ({
+    kind: "incomplete",
+    file: `${root}/${MANIFEST}`,
+    problem,
+  }));
+  const partitions = copies.flatMap((topic) => topic.partitions.map((copy, index) => ({ topic, copy, index })));
+  const total = partitions.flatMap(({ copy }) => copy.files).reduce((sum, { bytes }) => sum + bytes, 0);
+  const meter = new Meter("checking", partitions.length, total, onProgress);
+  await forEach(partitions, FILES_AT_ONCE, async ({ topic, copy, index }) => {
+    const directory = partitionDirectory(root, topic, index);
+    const visit = visitorOf?.(topic, index);
+    for (const file of copy.files) {
+      try {
+        for await (const chunk of readRecordFile(host, directory, file)) {
+          for (let at = 0, size = 0; visit !== undefined && at < chunk.length; at += size)
+            visit(chunk, at, (size = declaredBatchSize(chunk, at, chunk.length)));
+          meter.advance(chunk.length, chunk.length);
+        }
+      } catch (error) {
+        noteDamage(problems)(error);
+      }
+    }
+    // No run can complete the copy of a topic that is gone.
+    if (!copy.complete && (topic.retiredMs === undefined || visitorOf !== undefined))
+      problems.push({
+        kind: "incomplete",
+        file: recordFilePath(directory, copy.files.at(-1) ?? { offset: 0 }),
+        problem: `the backup of ${topic.name}-${index} stopped at offset ${copy.next}, before the partition's end`,
+      });
+    meter.advance(0, 0, 1);
+  });
+  return problems.toSorted((a, b) => Number(a.file > b.file) - Number(a.file < b.file));
+}
+
+/** A `catch` handler that adds a damaged file to `problems`, and throws any other error. */
+export function noteDamage(problems: FileProblem[]): (error: unknown) => undefined {
+  return (error) => {
+    if (!(error instanceof DamagedFile)) throw error;
+    problems.push({ kind: "damaged", file: error.file, problem: error.problem });
+    return undefined;
+  };
+}
+
+export function problemLine({ kind, file, problem }: FileProblem): string {
+  return `${file} is ${kind}: ${problem}`;
+}
+
+export function contentsOf({ topics, users, acls, quotas }: Manifest): Contents {
+  const current = topics.filter(({ retiredMs }) => retiredMs === undefined);
+  const files = topics.flatMap(({ partitions }) => partitions.flatMap((copy) => copy.files));
+  return {
+    topics: current.length,
+    partitions: current.reduce((sum, { partitions }) => sum + partitions.length, 0),
+    records: files.reduce((sum, { records }) => sum + records, 0),
+    bytes: files.reduce((sum, { bytes }) => sum + bytes, 0),
+    groups: new Set(current.flatMap(({ groups }) => groups.map(({ group }) => group))).size,
+    users: users.filter(({ copied }) => copied).length,
+    acls: acls.length,
+    quotas: quotas.length,
+  };
+}

@@ -1,0 +1,184 @@
+import { createHash } from "node:crypto";
+import * as z from "zod/mini";
+import type { Disk } from "../../host/disk.ts";
+import { replaceFile } from "../../host/durable-file.ts";
+import {
+  namesOf,
+  OPERATION_CODES,
+  PATTERN_TYPE_CODES,
+  PERMISSION_CODES,
+  RESOURCE_TYPE_CODES,
+} from "../../kafka/protocol/acls.ts";
+import { QUOTA_KEYS } from "../../kafka/protocol/quotas.ts";
+import { scramMechanisms } from "../../kafka/security/sasl/mechanism.ts";
+import { errorCode, OperationalError } from "../../lib/error.ts";
+import { decodeText } from "../../lib/text-file.ts";
+
+/** The JSON files of a backup, and the names of its record files. docs/backup.md describes the format. */
+
+export const MANIFEST = "backup.json";
+export const MANIFEST_COPY = "backup.copy.json";
+export const USERS = "users.json";
+
+const FORMAT = "odradek-backup";
+const VERSION = 1;
+const JSON_BYTES_MAX = 256 * 1024 * 1024;
+/** Leaves room for the copy's number in a file name of 255 bytes. */
+const NAME_LENGTH_MAX = 200;
+
+const count = z.int().check(z.minimum(0));
+const settings = z.record(z.string(), z.string());
+const entityName = z.exactOptional(z.nullable(z.string()));
+
+const recordFile = z.object({ offset: count, bytes: count, records: count, crc32c: count });
+
+const partitionCopy = z.object({
+  /** The source's offset at which the next run goes on. */
+  next: count,
+  /** Whether the last run reached the end that the partition had when that run began. */
+  complete: z.boolean(),
+  files: z.array(recordFile),
+  last: z.optional(z.object({ offset: count, bytes: count })),
+});
+
+const groupOffset = z.object({ group: z.string(), partition: count, offset: count, metadata: z.string() });
+
+const topicCopy = z.object({
+  number: count,
+  name: z.string().check(z.regex(/^[\w.-]{1,249}$/)),
+  topicId: z.nullable(z.string()),
+  /** When the last run that found the topic began. */
+  seenMs: count,
+  /** When a run found that the topic was deleted, recreated or truncated. */
+  retiredMs: z.optional(count),
+  replicationFactor: count,
+  configs: settings,
+  /** Some of the values that the topic had from its brokers. */
+  inherited: settings,
+  partitions: z.array(partitionCopy),
+  groups: z.array(groupOffset),
+});
+
+const manifestSchema = z.object({
+  id: z.string(),
+  clusterId: z.nullable(z.string()),
+  startedMs: count,
+  /** What the last run failed to read, other than records. */
+  problems: z.array(z.string()),
+  topics: z.array(topicCopy),
+  users: z.array(z.object({ name: z.string(), copied: z.boolean() })),
+  acls: z.array(
+    z.object({
+      resourceType: z.enum(namesOf(RESOURCE_TYPE_CODES)),
+      name: z.string(),
+      patternType: z.enum(namesOf(PATTERN_TYPE_CODES)),
+      principal: z.string(),
+      host: z.string(),
+      operation: z.enum(namesOf(OPERATION_CODES)),
+      permission: z.enum(namesOf(PERMISSION_CODES)),
+    }),
+  ),
+  quotas: z.array(
+    z.object({
+      entity: z.object({ user: entityName, clientId: entityName, ip: entityName }),
+      values: z.partialRecord(z.enum(QUOTA_KEYS), z.number()),
+    }),
+  ),
+});
+
+const usersSchema = z.array(
+  z.object({ name: z.string(), credentials: z.partialRecord(z.enum(scramMechanisms), z.string()) }),
+);
+
+const envelope = z.object({ format: z.literal(FORMAT), version: z.int(), sha256: z.unknown(), content: z.unknown() });
+
+export type RecordFile = z.infer<typeof recordFile>;
+export type PartitionCopy = z.infer<typeof partitionCopy>;
+export type GroupOffset = z.infer<typeof groupOffset>;
+export type TopicCopy = z.infer<typeof topicCopy>;
+export type Manifest = z.infer<typeof manifestSchema>;
+export type UserCredentials = z.infer<typeof usersSchema>[number];
+
+/** A file of a backup that is missing or does not have the content that was written. */
+export class DamagedFile extends OperationalError {
+  readonly file: string;
+  readonly problem: string;
+
+  constructor(file: string, problem: string) {
+    super("ERR_BACKUP_DAMAGED", `${file}: ${problem}`);
+    this.file = file;
+    this.problem = problem;
+  }
+}
+
+export function partitionDirectory(root: string, { number, name }: TopicCopy, partition: number): string {
+  // The number keeps apart the copies of one topic, and names that differ only by case.
+  return `${root}/topics/${number}-${name.slice(0, NAME_LENGTH_MAX).replace(/\.$/, "_")}/${partition}`;
+}
+
+export function recordFilePath(directory: string, { offset }: Pick<RecordFile, "offset">): string {
+  return `${directory}/${String(offset).padStart(20, "0")}.log`;
+}
+
+/** Undefined if the directory has no manifest. Throws a DamagedFile, or ERR_BACKUP for a newer format. */
+export async function readManifest(disk: Disk, root: string): Promise<Manifest | undefined> {
+  const hasCopy = (await disk.stat(`${root}/${MANIFEST_COPY}`)) !== undefined;
+  try {
+    const manifest = await readJson(disk, `${root}/${MANIFEST}`, manifestSchema);
+    if (manifest === undefined && hasCopy) throw new DamagedFile(`${root}/${MANIFEST}`, "the file is missing");
+    return manifest;
+  } catch (error) {
+    if (!(error instanceof DamagedFile) || !hasCopy) throw error;
+    throw new DamagedFile(error.file, `${error.problem}. Replace it with a copy of ${MANIFEST_COPY}`);
+  }
+}
+
+/** Like `readManifest`, but throws ERR_BACKUP if there is none. */
+export async function requireManifest(disk: Disk, root: string): Promise<Manifest> {
+  const manifest = await readManifest(disk, root);
+  if (manifest !== undefined) return manifest;
+  throw new OperationalError("ERR_BACKUP", `${root} is not a backup: it has no ${MANIFEST}. Check the path`);
+}
+
+/** Throws a DamagedFile if the manifest names a copied user and the file is missing. */
+export async function readCredentials(disk: Disk, root: string, { users }: Manifest): Promise<UserCredentials[]> {
+  if (!users.some(({ copied }) => copied)) return [];
+  const found = await readJson(disk, `${root}/${USERS}`, usersSchema);
+  if (found === undefined) throw new DamagedFile(`${root}/${USERS}`, "the file is missing");
+  return found;
+}
+
+export function encodeJson(content: Manifest | readonly UserCredentials[]): Buffer {
+  const text = JSON.stringify(content);
+  return Buffer.from(`{"format":"${FORMAT}","version":${VERSION},"sha256":"${sha256(text)}","content":${text}}\n`);
+}
+
+export function writeJson(disk: Disk, root: string, name: string, encoded: Buffer): Promise<void> {
+  return replaceFile(disk, root, name, [encoded], "private");
+}
+
+async function readJson<T>(disk: Disk, path: string, schema: z.ZodMiniType<T>): Promise<T | undefined> {
+  let json: unknown;
+  try {
+    json = JSON.parse(decodeText(await disk.readFile(path, JSON_BYTES_MAX)));
+  } catch (error) {
+    if (errorCode(error) === "ENOENT") return undefined;
+    throw error instanceof SyntaxError ? new DamagedFile(path, "the file is not valid JSON") : error;
+  }
+  const { data: sealed } = envelope.safeParse(json);
+  if (sealed === undefined) throw new DamagedFile(path, "the file was not written by odradek backup");
+  if (sealed.version !== VERSION)
+    throw new OperationalError(
+      "ERR_BACKUP",
+      `${path} has format version ${sealed.version}, and this program reads version ${VERSION}. Use a newer Odradek`,
+    );
+  if (sealed.sha256 !== sha256(JSON.stringify(sealed.content ?? null)))
+    throw new DamagedFile(path, "the checksum does not match");
+  const parsed = schema.safeParse(sealed.content);
+  if (!parsed.success) throw new DamagedFile(path, `invalid value at ${parsed.error.issues[0]?.path.join(".")}`);
+  return parsed.data;
+}
+
+function sha256(text: string): string {
+  return createHash("sha256").update(text).digest("hex");
+}

@@ -1,0 +1,88 @@
+import type { File } from "../../host/disk.ts";
+import type { Host } from "../../host/host.ts";
+import {
+  BATCH_PREFIX_BYTES,
+  batchMagic,
+  declaredBatchSize,
+  isBatchChecksumValid,
+  wholeBatchSize,
+} from "../../kafka/records/batch.ts";
+import { extendCrc32c } from "../../kafka/records/crc.ts";
+import { isSystemError, plainMessage, toError } from "../../lib/error.ts";
+import { DamagedFile, recordFilePath, type PartitionCopy, type RecordFile } from "./manifest.ts";
+
+const CHUNK_BYTES = 4 * 1024 * 1024;
+/** The limit on a batch's decompressed size; the same as the consumer's. */
+export const DECOMPRESSED_BYTES_MAX = 0x4000_0000;
+
+/**
+ * Yields a file's batches, in chunks of whole batches with valid checksums. A chunk is a pooled buffer that is released
+ * when the next one is requested. Throws a DamagedFile; for the checksum of the whole file, after the last chunk.
+ */
+export async function* readRecordFile(host: Host, directory: string, entry: RecordFile): AsyncGenerator<Buffer> {
+  const path = recordFilePath(directory, entry);
+  await requireSize(host, directory, entry);
+  const file = await host.disk.open(path, "read").catch(unreadable(path));
+  try {
+    let crc = 0;
+    for (let position = 0; position < entry.bytes;) {
+      const chunk = await readBatches(host, file, position, entry.bytes);
+      crc = extendCrc32c(crc, chunk);
+      position += chunk.length;
+      yield chunk;
+      host.buffers.release(chunk);
+    }
+    if (crc !== entry.crc32c) throw new DamagedFile(path, "the checksum does not match");
+  } finally {
+    await file.close();
+  }
+}
+
+/** Undefined if the partition has no records. Throws a DamagedFile. */
+export async function readLastBatch(host: Host, directory: string, copy: PartitionCopy): Promise<Buffer | undefined> {
+  const entry = copy.files.at(-1);
+  if (entry === undefined || copy.last === undefined) return undefined;
+  const path = recordFilePath(directory, entry);
+  const file = await host.disk.open(path, "read").catch(unreadable(path));
+  try {
+    return await readBatches(host, file, entry.bytes - copy.last.bytes, entry.bytes);
+  } finally {
+    await file.close();
+  }
+}
+
+/** A longer file is fine: an interrupted run leaves bytes that the manifest does not count. */
+export async function requireSize({ disk }: Host, directory: string, entry: RecordFile): Promise<void> {
+  const path = recordFilePath(directory, entry);
+  const stat = await disk.stat(path).catch(unreadable(path));
+  if (stat?.kind !== "file") throw new DamagedFile(path, "the file is missing");
+  if (stat.size < entry.bytes) throw new DamagedFile(path, `the file has only ${stat.size} of ${entry.bytes} bytes`);
+}
+
+async function readBatches({ buffers }: Host, file: File, position: number, end: number): Promise<Buffer> {
+  const corrupt = (at: number): Error => new DamagedFile(file.path, `the batch at byte ${position + at} is corrupt`);
+  const read = async (bytes: number): Promise<Buffer> => {
+    if (bytes < BATCH_PREFIX_BYTES || bytes > end - position) throw corrupt(0);
+    const into = buffers.take(bytes);
+    if ((await file.read(into, position).catch(unreadable(file.path))) < bytes) throw corrupt(0);
+    return into;
+  };
+  let chunk = await read(Math.min(CHUNK_BYTES, end - position));
+  const firstSize = declaredBatchSize(chunk, 0, chunk.length);
+  if (firstSize > chunk.length) {
+    buffers.release(chunk);
+    chunk = await read(firstSize);
+  }
+  for (let at = 0; ;) {
+    const size = wholeBatchSize(chunk, at, chunk.length);
+    if (size === 0 && at > 0) return chunk.subarray(0, at);
+    if (size <= 0 || batchMagic(chunk, at) !== 2 || !isBatchChecksumValid(chunk, at, size)) throw corrupt(at);
+    at += size;
+  }
+}
+
+function unreadable(path: string): (error: unknown) => never {
+  return (error) => {
+    throw isSystemError(error) ? new DamagedFile(path, plainMessage(toError(error))) : error;
+  };
+}

@@ -1,0 +1,125 @@
+import { aclsThroughBrokers, listAcls } from "../../admin/acls.ts";
+import { alterQuotas, listQuotas } from "../../admin/quotas.ts";
+import { describeScramUsers } from "../../kafka/client/scram-users.ts";
+import { entryKey, patternKey, type Acl } from "../../kafka/protocol/acls.ts";
+import { ENTITY_PARTS, isQuotaKey, type QuotaEntity } from "../../kafka/protocol/quotas.ts";
+import { isScram } from "../../kafka/security/sasl/mechanism.ts";
+import { changeConfig } from "../../kafka/znodes/operations.ts";
+import type { Step } from "../../kafka/znodes/requests.ts";
+import { userEntity } from "../../kafka/znodes/users.ts";
+import { errorCode, isOperational, toError } from "../../lib/error.ts";
+import { counted } from "../../lib/wording.ts";
+import { inCluster } from "../cluster-reads.ts";
+import type { UserCredentials } from "../format/manifest.ts";
+import type { Transfer } from "../transfer.ts";
+import type { RestorePlan } from "./plan.ts";
+
+/** Adds the users, quotas and ACLs that the cluster lacks. With `--topic`, only the ACLs that name those topics. */
+export async function restoreAccess(
+  transfer: Transfer,
+  plan: RestorePlan,
+  clusterId: string | null,
+): Promise<Record<"users" | "quotas" | "acls", number>> {
+  const { topics } = transfer.options;
+  const attempt = (what: string, work: Promise<number>): Promise<number> =>
+    work.catch((error: unknown) => {
+      if (!isOperational(error)) throw error;
+      transfer.problems.push(`The ${what} were not all restored: ${toError(error).message}.`);
+      return 0;
+    });
+  const acls = plan.manifest.acls.filter(
+    ({ resourceType, patternType, name }) =>
+      topics === undefined || (resourceType === "Topic" && patternType === "Literal" && topics.includes(name)),
+  );
+  return {
+    users: topics === undefined ? await attempt("users", restoreUsers(transfer, plan, clusterId)) : 0,
+    quotas: topics === undefined ? await attempt("quotas", restoreQuotas(transfer, plan)) : 0,
+    // Last, because they may take rights from this client.
+    acls: await attempt("ACLs", restoreAcls(transfer, acls)),
+  };
+}
+
+async function restoreUsers(transfer: Transfer, plan: RestorePlan, clusterId: string | null): Promise<number> {
+  const { admin, options } = transfer;
+  const { users } = plan.manifest;
+  if (users.length === 0) return 0;
+  const existing = new Set((await describeScramUsers(admin.client)).map(({ user }) => user));
+  const stored = new Map(plan.credentials.map((user) => [user.name, user]));
+  const tell = (names: readonly { readonly name: string }[], text: string): void => {
+    if (names.length > 0) transfer.notice(`${text}: ${names.map(({ name }) => name).join(", ")}.`);
+  };
+  const missing = users.filter(({ name }) => !existing.has(name));
+  const restorable = missing.flatMap(({ name, copied }) => (copied ? (stored.get(name) ?? []) : []));
+  tell(
+    users.filter(({ name }) => existing.has(name)),
+    "These users exist already, and keep their passwords",
+  );
+  tell(
+    missing.filter(({ name, copied }) => !copied || !stored.has(name)),
+    "The backup has no passwords for these users, so create them with odradek users create",
+  );
+  if (restorable.length === 0) return 0;
+  if (options.zookeeper !== undefined) return options.zookeeper.run(inCluster(clusterId, addUsers(restorable)));
+  tell(restorable, "Passwords can only be restored through ZooKeeper. Add --zookeeper, or create these users again");
+  return 0;
+}
+
+function* addUsers(users: readonly UserCredentials[]): Step<number> {
+  for (const { name, credentials } of users)
+    yield* changeConfig(userEntity(name), (current) =>
+      [...current().keys()].some(isScram) ? undefined : new Map([...current(), ...Object.entries(credentials)]),
+    );
+  return users.length;
+}
+
+async function restoreQuotas(transfer: Transfer, { manifest }: RestorePlan): Promise<number> {
+  if (manifest.quotas.length === 0) return 0;
+  const { client } = transfer.admin;
+  const existing = new Map((await listQuotas(client)).map(({ entity, values }) => [entityKey(entity), values]));
+  let restored = 0;
+  for (const { entity, values } of manifest.quotas) {
+    const current = existing.get(entityKey(entity)) ?? {};
+    const changes = new Map<string, number>();
+    for (const [key, value] of Object.entries(values)) {
+      const found = isQuotaKey(key) ? current[key] : undefined;
+      if (found === undefined) changes.set(key, value);
+      else if (found !== value)
+        transfer.notice(`The quota ${key} of ${entityKey(entity)} stays ${found}, not ${value}.`);
+    }
+    if (changes.size === 0) continue;
+    try {
+      await alterQuotas(client, entity, changes);
+      restored++;
+    } catch (error) {
+      if (errorCode(error) !== "INVALID_REQUEST") throw error;
+      transfer.notice(`This cluster does not support the quota of ${entityKey(entity)}: ${toError(error).message}.`);
+    }
+  }
+  return restored;
+}
+
+function entityKey(entity: QuotaEntity): string {
+  const parts = ENTITY_PARTS.filter((part) => entity[part] !== undefined);
+  return parts.map((part) => `${part} ${entity[part] === null ? "default" : JSON.stringify(entity[part])}`).join(", ");
+}
+
+async function restoreAcls(transfer: Transfer, acls: readonly Acl[]): Promise<number> {
+  if (acls.length === 0) return 0;
+  const admin = aclsThroughBrokers(transfer.admin.client);
+  const keyOf = (acl: Acl): string => `${patternKey(acl)}\0${entryKey(acl)}`;
+  try {
+    const existing = new Set((await listAcls(admin, [{}])).map(keyOf));
+    const missing = acls.filter((acl) => !existing.has(keyOf(acl)));
+    for (let at = 0; at < missing.length; at += ACLS_PER_REQUEST)
+      await admin.add(missing.slice(at, at + ACLS_PER_REQUEST));
+    return missing.length;
+  } catch (error) {
+    if (errorCode(error) !== "SECURITY_DISABLED") throw error;
+    transfer.notice(
+      `This cluster has no authorizer, so it is open to everyone: ${counted(acls.length, "ACL")} left out.`,
+    );
+    return 0;
+  }
+}
+
+const ACLS_PER_REQUEST = 1000;

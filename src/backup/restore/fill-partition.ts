@@ -1,0 +1,183 @@
+import { brokerError, isLeaderMoving, type KafkaClient } from "../../kafka/client/kafka-client.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { produce } from "../../kafka/protocol/messages/produce.ts";
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
+import {
+  addToSequence,
+  batchBaseOffset,
+  batchBaseSequence,
+  batchProducerId,
+  batchRecordCount,
+  wholeBatchSize,
+} from "../../kafka/records/batch.ts";
+import { must } from "../../lib/assert.ts";
+import { OperationalError, toError } from "../../lib/error.ts";
+import { fetchPartition, readBounds, type Bounds } from "../cluster-reads.ts";
+import type { RecordFile } from "../format/manifest.ts";
+import { readRecordFile } from "../format/record-files.ts";
+import type { Meter, Transfer } from "../transfer.ts";
+import { Rebatcher } from "./rebatcher.ts";
+
+/**
+ * Writes a partition's records exactly once, with no state but the partition itself. Every restore of a copy uses one
+ * producer ID, and gives each record its target offset as sequence number. So the broker appends a batch only at the
+ * right place, even if it comes from a run that was killed, and the partition's end says where to go on.
+ */
+
+export interface TargetPartition extends TopicPartition {
+  readonly producerId: number;
+  readonly directory: string;
+  readonly files: readonly RecordFile[];
+  /** The end offset when all is restored. */
+  readonly records: number;
+  readonly mergedBytesMax: number;
+}
+
+/** Brokers recognize a duplicate among a producer's last five batches. */
+const IN_FLIGHT_MAX = 5;
+const RETRY_MS = 100;
+/** How long the leader waits for its followers. */
+const BROKER_TIMEOUT_MS = 30_000;
+/** The first version with v2 batches. */
+const PRODUCE_VERSIONS = { first: 3 } as const;
+/** The partition's end is not where the batch belongs. */
+const MISPLACED = new Set<number>([
+  ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
+  ErrorCode.DUPLICATE_SEQUENCE_NUMBER,
+  ErrorCode.UNKNOWN_PRODUCER_ID,
+]);
+
+/** Who wrote a partition's records. If the last batch is this restore's and in its place, so are all before it. */
+export async function writerOf(
+  client: KafkaClient,
+  { topic, partition, producerId }: TargetPartition,
+  { start, end }: Bounds,
+  channel: string,
+): Promise<"restore" | "other" | "unknown"> {
+  if (end === 0) return "restore";
+  if (start === end) return "unknown";
+  const query = { topic, partition, offset: end - 1, bytesMax: 1, readCommitted: false, channel };
+  const { bytes } = await fetchPartition(client, query);
+  if (bytes === undefined || wholeBatchSize(bytes, 0, bytes.length) <= 0) return "unknown";
+  const isOurs =
+    batchProducerId(bytes, 0) === producerId &&
+    batchBaseSequence(bytes, 0) === addToSequence(0, batchBaseOffset(bytes, 0));
+  client.host.buffers.release(bytes);
+  return isOurs ? "restore" : "other";
+}
+
+export async function fillPartition(
+  transfer: Transfer,
+  target: TargetPartition,
+  { from, channel, meter }: { readonly from: number; readonly channel: string; readonly meter: Meter },
+): Promise<void> {
+  const { admin, options } = transfer;
+  const { client } = admin;
+  const { clock } = client.host;
+  const name = `${target.topic}-${target.partition}`;
+  let position = from;
+  let progressMs = clock.monotonicMs();
+  const reached = (offset: number, bytes: number): void => {
+    if (offset > position) progressMs = clock.monotonicMs();
+    meter.advance(offset - position, bytes);
+    position = offset;
+  };
+  while (position < target.records) {
+    const failure = await send(transfer, target, position, channel, reached);
+    if (failure === undefined) return;
+    await client.pause(RETRY_MS);
+    const bounds = must((await readBounds(admin, [target], { readCommitted: false }))[0], "the partition's offsets");
+    if (bounds.code !== ErrorCode.NONE) throw brokerError(`failed to find the end of ${name}`, bounds.code);
+    if ((await writerOf(client, target, bounds, channel)) === "other")
+      throw new OperationalError(
+        "ERR_RESTORE",
+        `another producer wrote to ${name} during the restore. Stop it, delete the topic and restore again`,
+      );
+    reached(bounds.end, 0);
+    if (clock.monotonicMs() - progressMs >= options.timeoutMs) throw failure;
+  }
+}
+
+/** Sends the records from `from` on. Returns the first failure that a retry may get past, and throws any other. */
+async function send(
+  transfer: Transfer,
+  target: TargetPartition,
+  from: number,
+  channel: string,
+  reached: (offset: number, bytes: number) => void,
+): Promise<Error | undefined> {
+  const { client } = transfer.admin;
+  const inFlight: Promise<Failure | undefined>[] = [];
+  let failure: Failure | undefined;
+  let next = from;
+  for await (const batch of batchesOf(transfer, target, from)) {
+    await transfer.pace(batch.length);
+    const offset = next;
+    const end = (next += batchRecordCount(batch, 0));
+    client.host.buffers.retain(batch);
+    const sending = produceAt(client, target, batch, offset, channel).then((failed) => {
+      // After a failure the connection may still hold the buffer.
+      if (failed !== undefined) return failed;
+      client.host.buffers.release(batch);
+      reached(end, batch.length);
+      return undefined;
+    });
+    inFlight.push(sending);
+    // A broker accepts any sequence number from a producer that it does not know, so the first batch goes alone.
+    if (offset === from || inFlight.length === IN_FLIGHT_MAX) failure = await inFlight.shift();
+    if (failure !== undefined) break;
+  }
+  for (const failed of await Promise.all(inFlight)) failure ??= failed;
+  if (failure?.retriable === false) throw failure.error;
+  return failure?.error;
+}
+
+async function* batchesOf(transfer: Transfer, target: TargetPartition, from: number): AsyncGenerator<Buffer> {
+  const { producerId, directory, files, records: to } = target;
+  let position = 0;
+  const remaining = files.toReversed();
+  while (position + (remaining.at(-1)?.records ?? Infinity) <= from) position += remaining.pop()?.records ?? 0;
+  const mergedBytesMax = Math.min(target.mergedBytesMax, transfer.requestBytes);
+  const rebatcher = new Rebatcher({ producerId, position, from, to, mergedBytesMax });
+  for (let file = remaining.pop(); file !== undefined && !rebatcher.done; file = remaining.pop()) {
+    for await (const chunk of readRecordFile(transfer.admin.client.host, directory, file)) {
+      yield* rebatcher.push(chunk);
+      if (rebatcher.done) break;
+    }
+  }
+  yield* rebatcher.flush();
+}
+
+interface Failure {
+  readonly error: Error;
+  readonly retriable: boolean;
+}
+
+async function produceAt(
+  client: KafkaClient,
+  target: TargetPartition,
+  batch: Buffer,
+  offset: number,
+  channel: string,
+): Promise<Failure | undefined> {
+  const { topic, partition } = target;
+  const what = `failed to write offset ${offset} of ${topic}-${partition}`;
+  const request = {
+    transactionalId: null,
+    acks: -1,
+    timeoutMs: BROKER_TIMEOUT_MS,
+    topicData: [{ name: topic, partitionData: [{ index: partition, records: [batch] }] }],
+  };
+  try {
+    const leader = client.partition(target)?.leader ?? -1;
+    const { response } = await client.send(leader, produce, () => request, { channel, versions: PRODUCE_VERSIONS });
+    const result = must(response.responses[0]?.partitionResponses[0], "the result for the partition");
+    const { errorCode: code, baseOffset, errorMessage } = result;
+    if (code === ErrorCode.NONE && baseOffset === offset) return undefined;
+    if (code === ErrorCode.NONE)
+      return { error: new OperationalError("ERR_RESTORE", `${what}: it got offset ${baseOffset}`), retriable: true };
+    return { error: brokerError(what, code, errorMessage), retriable: isLeaderMoving(code) || MISPLACED.has(code) };
+  } catch (error) {
+    return { error: toError(error), retriable: client.isRetriable(error) };
+  }
+}

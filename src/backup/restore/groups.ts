@@ -1,0 +1,54 @@
+import type { OffsetToCommit } from "../../kafka/client/group-offsets.ts";
+import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
+import { errorCode, isOperational, toError } from "../../lib/error.ts";
+import { forEach } from "../../lib/for-each.ts";
+import { someOf } from "../../lib/wording.ts";
+import { REQUESTS_AT_ONCE, type Transfer } from "../transfer.ts";
+import type { TopicPlan } from "./plan.ts";
+
+/** Commits each translated offset that the group does not have yet. Returns the number of groups that got one. */
+export async function restoreGroups(transfer: Transfer, topics: readonly TopicPlan[]): Promise<number> {
+  const byGroup = new Map<string, OffsetToCommit[]>();
+  for (const { copy, partitions } of topics) {
+    for (const { group, partition, offset, metadata } of partitions.flatMap(({ groups }) => groups)) {
+      const offsets = byGroup.get(group) ?? [];
+      byGroup.set(group, offsets);
+      offsets.push({ topic: copy.name, partition, offset, metadata });
+    }
+  }
+  let restored = 0;
+  await forEach([...byGroup], REQUESTS_AT_ONCE, async ([group, offsets]) => {
+    try {
+      if (await restoreGroup(transfer, group, offsets)) restored++;
+    } catch (error) {
+      if (!isOperational(error)) throw error;
+      transfer.problems.push(`Group ${group} was not restored: ${toError(error).message}.`);
+    }
+  });
+  return restored;
+}
+
+async function restoreGroup(transfer: Transfer, group: string, offsets: readonly OffsetToCommit[]): Promise<boolean> {
+  const { groups, client } = transfer.admin;
+  const nameOf = ({ topic, partition }: OffsetToCommit): string => `${topic}-${partition}`;
+  const committed = await groups.offsets(group).catch((error: unknown) => {
+    if (errorCode(error) !== "GROUP_ID_NOT_FOUND") throw error;
+    return [];
+  });
+  const existing = new Map(committed.filter(({ offset }) => offset >= 0).map((one) => [nameOf(one), one.offset]));
+  const kept = offsets.filter((one) => (existing.get(nameOf(one)) ?? one.offset) !== one.offset);
+  if (kept.length > 0)
+    transfer.notice(`Group ${group} already has other offsets for ${someOf(kept.map(nameOf))}, and keeps them.`);
+  const missing = offsets.filter((one) => !existing.has(nameOf(one)));
+  if (missing.length === 0) return false;
+  // The coordinator may not know a new topic yet.
+  const codes = await client.retry({ again: (found) => found.includes(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) }, () =>
+    groups.resetOffsets(group, missing),
+  );
+  const code = codes.find((one) => one !== ErrorCode.NONE);
+  if (code === undefined) return true;
+  const hasMembers = code === ErrorCode.UNKNOWN_MEMBER_ID || code === ErrorCode.REBALANCE_IN_PROGRESS;
+  const reason = hasMembers ? "it has members. Stop its consumers" : `the broker returned ${errorName(code)}`;
+  transfer.problems.push(`Group ${group} was not restored: ${reason}.`);
+  return false;
+}

@@ -1,0 +1,117 @@
+import { createHash } from "node:crypto";
+import { must } from "../../lib/assert.ts";
+import { OperationalError } from "../../lib/error.ts";
+import { joined } from "../../lib/printable.ts";
+import { someOf } from "../../lib/wording.ts";
+import { noteDamage, problemLine, requireTopics, scanCopies, type FileProblem } from "../check.ts";
+import {
+  readCredentials,
+  requireManifest,
+  type GroupOffset,
+  type Manifest,
+  type TopicCopy,
+  type UserCredentials,
+} from "../format/manifest.ts";
+import type { Transfer, TransferOptions } from "../transfer.ts";
+import { PartitionPlan } from "./partition-plan.ts";
+
+export interface RestoreOptions extends TransferOptions {
+  /** Each partition ends before its first record with a later timestamp. */
+  readonly untilMs?: number | undefined;
+  readonly allowIncomplete?: boolean | undefined;
+  /** Leaves the restored topics without retention limits. */
+  readonly keepRecords?: boolean | undefined;
+}
+
+export interface TopicPlan {
+  readonly copy: TopicCopy;
+  /** The same in every restore of this copy. It is even, and far above the IDs that brokers give out. */
+  readonly producerId: number;
+  readonly partitions: readonly PartitionPlan[];
+}
+
+export interface RestorePlan {
+  readonly manifest: Manifest;
+  readonly topics: readonly TopicPlan[];
+  readonly credentials: readonly UserCredentials[];
+}
+
+/** Reads and verifies everything that will be restored. Throws ERR_BACKUP_DAMAGED or ERR_BACKUP_INCOMPLETE. */
+export async function planRestore(transfer: Transfer, options: RestoreOptions): Promise<RestorePlan> {
+  const { host } = transfer.admin.client;
+  const manifest = await requireManifest(host.disk, options.directory);
+  requireTopics(manifest, options);
+  const plans = new Map(
+    chooseCopies(transfer, manifest, options).map((copy) => [copy, planOf(manifest, copy, options)]),
+  );
+  const problems = await scanCopies(
+    host,
+    options,
+    manifest,
+    [...plans.keys()],
+    (copy, index) => must(plans.get(copy)?.partitions[index], "the partition's plan").visit,
+  );
+  const credentials =
+    options.topics === undefined
+      ? await readCredentials(host.disk, options.directory, manifest).catch(noteDamage(problems))
+      : [];
+  judge(transfer, problems, options);
+  const topics = [...plans.values()];
+  const late = topics.flatMap(({ copy, partitions }) =>
+    partitions.flatMap(({ hasLateRecords }, index) => (hasLateRecords ? `${copy.name}-${index}` : [])),
+  );
+  if (late.length > 0)
+    transfer.notice(
+      `The timestamps of ${someOf(late)} are out of order. A partition ends before its first record after --until, ` +
+        "so some older records behind that one are left out.",
+    );
+  return { manifest, topics, credentials: credentials ?? [] };
+}
+
+/** Of each topic, the copy that was current at the time to restore. */
+function chooseCopies(transfer: Transfer, manifest: Manifest, options: RestoreOptions): TopicCopy[] {
+  const { untilMs = Number.MAX_VALUE, topics } = options;
+  const isCurrent = ({ retiredMs = Infinity }: TopicCopy): boolean => retiredMs > untilMs;
+  const chosen = new Map<string, TopicCopy>();
+  for (const copy of manifest.topics) {
+    const earlier = chosen.get(copy.name);
+    if ((topics?.includes(copy.name) ?? true) && (earlier === undefined || !isCurrent(earlier)))
+      chosen.set(copy.name, copy);
+  }
+  return [...chosen.values()].filter((copy) => {
+    if (copy.retiredMs === undefined) return true;
+    const isRestored = topics !== undefined || isCurrent(copy);
+    const time = new Date(copy.retiredMs).toISOString();
+    transfer.notice(
+      isRestored
+        ? `Topic ${copy.name} is restored as it was before the backup of ${time} found it deleted or changed.`
+        : `Topic ${copy.name} is left out: it had been deleted by ${time}. --topic ${copy.name} restores it.`,
+    );
+    return isRestored;
+  });
+}
+
+function planOf({ id }: Manifest, copy: TopicCopy, { untilMs }: RestoreOptions): TopicPlan {
+  const groups = copy.partitions.map((): GroupOffset[] => []);
+  for (const group of copy.groups) groups[group.partition]?.push(group);
+  const hash = createHash("sha256").update(`${id} ${copy.number}`).digest().readUIntBE(0, 6);
+  return { copy, producerId: 2 ** 52 + 2 * hash, partitions: groups.map((ofOne) => new PartitionPlan(ofOne, untilMs)) };
+}
+
+function judge(transfer: Transfer, problems: readonly FileProblem[], { allowIncomplete }: RestoreOptions): void {
+  const refuse = (code: "ERR_BACKUP_DAMAGED" | "ERR_BACKUP_INCOMPLETE", summary: string): never => {
+    throw new OperationalError(code, joined([summary, ...problems.map(problemLine)], "\n  "));
+  };
+  if (problems.some(({ kind }) => kind === "damaged"))
+    refuse(
+      "ERR_BACKUP_DAMAGED",
+      "nothing was restored, because the backup is damaged. Replace these files, or restore other topics with --topic:",
+    );
+  if (problems.length > 0 && allowIncomplete !== true)
+    refuse(
+      "ERR_BACKUP_INCOMPLETE",
+      "nothing was restored, because the last backup did not finish. Run it again, or restore what it holds with " +
+        "--allow-incomplete:",
+    );
+  for (const problem of problems) transfer.notice(problemLine(problem));
+}

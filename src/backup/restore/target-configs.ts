@@ -1,0 +1,255 @@
+import { outcomeText, type ConfigChange, type Outcome } from "../../kafka/client/cluster-admin.ts";
+import { brokerError } from "../../kafka/client/kafka-client.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { must } from "../../lib/assert.ts";
+import { errorCode, OperationalError } from "../../lib/error.ts";
+import { forEach } from "../../lib/for-each.ts";
+import { sizeText } from "../../lib/wording.ts";
+import { readSettings, type TopicSettings } from "../cluster-reads.ts";
+import { REQUESTS_AT_ONCE, type Transfer } from "../transfer.ts";
+import type { RestoreOptions, TopicPlan } from "./plan.ts";
+import { MERGED_BYTES_MAX } from "./rebatcher.ts";
+import { markOf, type TargetTopic } from "./target-topics.ts";
+
+/**
+ * While a topic is filled, it has configs under which the broker accepts every record and deletes none. Its own configs
+ * follow at the end: the backup's, or for a topic that was there before, those that it had. These wait meanwhile in the
+ * metadata of a group's offsets, so that a run which is killed loses nothing.
+ */
+
+type Configs = Readonly<Record<string, string>>;
+
+/** They name the source's brokers, or would turn the restored batches into an old format. */
+const NEVER_RESTORED = /^((leader|follower)\.replication\.throttled\.replicas|message\.format\.version)$/;
+/** Kafka 3.6 added the last two, and 4.0 removed the first. */
+const TIME_LIMITS = ["difference", "before", "after"].map((name) => `message.timestamp.${name}.max.ms`);
+const LONG_MAX = "9223372036854775807";
+const INT_MAX = 0x7fff_ffff;
+const SEGMENT_BYTES_DEFAULT = 1024 ** 3;
+/** Brokers apply a changed config a moment after they report it. */
+const APPLY_MS = 1000;
+
+export class TargetConfigs {
+  readonly #transfer: Transfer;
+  readonly #options: RestoreOptions;
+  /** Holds the configs of topics that were there before. */
+  readonly #group: string;
+  readonly #brokers: number;
+  /** By the configs that were offered, the reason for each that the cluster refuses. */
+  readonly #refused = new Map<string, Promise<Map<string, string>>>();
+
+  constructor(transfer: Transfer, options: RestoreOptions, backupId: string, brokers: number) {
+    this.#transfer = transfer;
+    this.#options = options;
+    this.#group = `odradek-restore-${backupId}`;
+    this.#brokers = brokers;
+  }
+
+  /** Creates the missing topics and partitions, and gives every topic that needs records the configs for a restore. */
+  async prepare(topics: readonly TargetTopic[]): Promise<void> {
+    const { cluster, client } = this.#transfer.admin;
+    const unfinished = topics.filter(({ existing, needsRecords }) => existing === undefined || needsRecords);
+    await forEach(topics, REQUESTS_AT_ONCE, async (topic) => {
+      const { existing, plan, needsRecords } = topic;
+      if (existing === undefined) return this.#create(plan);
+      if (needsRecords) await this.#suspend(plan, existing.settings, existing.replicationFactor);
+      const wanted = { topic: plan.copy.name, count: plan.partitions.length };
+      if (existing.partitions < wanted.count)
+        requireDone(`add partitions to ${wanted.topic}`, await cluster.createPartitions(wanted));
+    });
+    await this.#settled(unfinished, true);
+    if (unfinished.some(({ existing }) => existing !== undefined)) await client.pause(APPLY_MS);
+  }
+
+  /** Gives the topics their own configs, and warns of what those will do to the restored records. */
+  async finish(topics: readonly TargetTopic[]): Promise<void> {
+    const { admin } = this.#transfer;
+    const current = await readSettings(admin, topics.map(nameOf));
+    const marked = topics.flatMap((topic) => {
+      const settings = must(current.get(nameOf(topic)), "the topic's configs");
+      const mark = markOf(topic.plan, settings);
+      return mark === undefined ? [] : { ...topic, settings, mark };
+    });
+    const hasSaved = marked.some(({ mark }) => mark === "existing");
+    const saved = hasSaved ? await admin.groups.offsets(this.#group) : [];
+    await forEach(marked, REQUESTS_AT_ONCE, async ({ plan, settings, mark, existing }) => {
+      const { name } = plan.copy;
+      const text = mark === "existing" ? saved.find(({ topic }) => topic === name)?.metadata : undefined;
+      const replicas = existing?.replicationFactor ?? this.#replicasOf(plan);
+      const own: Configs = {
+        ...(text === undefined ? ownConfigs(plan, replicas) : (JSON.parse(text) as Configs)),
+        ...(this.#options.keepRecords === true && { "retention.ms": "-1", "retention.bytes": "-1" }),
+      };
+      const keys = Object.keys(temporaryConfigs(plan, replicas, TIME_LIMITS)).filter(
+        (key) => key in settings.overrides,
+      );
+      const changes = keys.map((key): ConfigChange => {
+        const value = own[key];
+        return value === undefined ? { kind: "delete", name: key } : { kind: "set", name: key, value };
+      });
+      requireDone(`set the configs of ${name}`, await this.#alter(name, changes));
+    });
+    const final = await this.#settled(marked, false);
+    if (hasSaved) await this.#forget(saved.filter(({ topic }) => final.has(topic)));
+    for (const { plan, mark, existing } of marked) {
+      const { effective } = must(final.get(plan.copy.name), "the topic's configs");
+      this.#warn(plan, effective, existing?.replicationFactor ?? this.#replicasOf(plan), mark === "created");
+    }
+  }
+
+  #replicasOf({ copy }: TopicPlan): number {
+    return Math.min(copy.replicationFactor, this.#brokers);
+  }
+
+  async #create(plan: TopicPlan): Promise<void> {
+    const { name, replicationFactor: before } = plan.copy;
+    const replicationFactor = this.#replicasOf(plan);
+    const own = ownConfigs(plan, replicationFactor);
+    const refused = await this.#refusedOf(name, own);
+    for (const [key, reason] of refused)
+      this.#transfer.notice(
+        `Topic ${name} is restored without ${key}=${own[key]}, which this cluster refuses: ${reason}`,
+      );
+    if (replicationFactor < before)
+      this.#transfer.notice(
+        `Topic ${name} gets a replication factor of ${replicationFactor} instead of ${before}, because there are no ` +
+          `more brokers. Raise it later with odradek topics alter ${name} --replication-factor ${before}.`,
+      );
+    const unknown = await this.#refusedOf(name, Object.fromEntries(TIME_LIMITS.map((key) => [key, LONG_MAX])));
+    const timeLimits = TIME_LIMITS.filter((key) => !unknown.has(key));
+    const configs = new Map([
+      ...Object.entries(own).filter(([key]) => !refused.has(key)),
+      ...Object.entries(temporaryConfigs(plan, replicationFactor, timeLimits)),
+    ]);
+    const topic = { name, partitions: plan.partitions.length, replicationFactor, configs };
+    const outcome = await this.#transfer.admin.cluster.createTopic(topic);
+    // An earlier request may have created it. `#settled` finds out whose it is.
+    if (outcome.code !== ErrorCode.TOPIC_ALREADY_EXISTS) requireDone(`create topic ${name}`, outcome);
+  }
+
+  async #suspend(plan: TopicPlan, settings: TopicSettings, replicas: number): Promise<void> {
+    const { name } = plan.copy;
+    const timeLimits = TIME_LIMITS.filter((key) => key in settings.effective);
+    const configs = temporaryConfigs(plan, replicas, timeLimits);
+    const mark = markOf(plan, settings);
+    if (mark === undefined) {
+      const own = Object.entries(settings.overrides).filter(([key]) => key in configs);
+      const offset = { topic: name, partition: 0, offset: 0, metadata: JSON.stringify(Object.fromEntries(own)) };
+      const [code = ErrorCode.NONE] = await this.#transfer.admin.groups.resetOffsets(this.#group, [offset]);
+      requireDone(`save the configs of ${name} in group ${this.#group}`, { code, message: null });
+    }
+    if (mark !== "created") configs["retention.bytes"] = String(plan.producerId + 1);
+    const changes = Object.entries(configs).map(([key, value]): ConfigChange => ({ kind: "set", name: key, value }));
+    requireDone(`prepare topic ${name}`, await this.#alter(name, changes));
+  }
+
+  #alter(name: string, changes: readonly ConfigChange[]): Promise<Outcome> {
+    return this.#transfer.admin.cluster.alterConfigs({ type: "topic", name }, changes);
+  }
+
+  /** Deletes the saved configs. The group goes with the last of them. */
+  async #forget(saved: readonly { readonly topic: string; readonly partition: number }[]): Promise<void> {
+    const { groups } = this.#transfer.admin;
+    try {
+      await groups.deleteOffsets(this.#group, saved);
+      if ((await groups.offsets(this.#group)).length === 0) await groups.delete([this.#group]);
+    } catch (error) {
+      if (errorCode(error) !== "GROUP_ID_NOT_FOUND") throw error;
+    }
+  }
+
+  #refusedOf(name: string, configs: Configs): Promise<Map<string, string>> {
+    const validate = async (entries: readonly (readonly [string, string])[]): Promise<string | undefined> => {
+      const topic = { name, partitions: 1, replicationFactor: 1, configs: new Map(entries) };
+      const outcome = await this.#transfer.admin.cluster.createTopic(topic, { validateOnly: true });
+      // Any other error is not about the configs, and comes again when the topic is created.
+      return outcome.code === ErrorCode.INVALID_CONFIG ? outcomeText(outcome) : undefined;
+    };
+    const find = async (): Promise<Map<string, string>> => {
+      const refused = new Map<string, string>();
+      const entries = Object.entries(configs);
+      if (entries.length === 0 || (await validate(entries)) === undefined) return refused;
+      for (const entry of entries) {
+        const reason = await validate([entry]);
+        if (reason !== undefined) refused.set(entry[0], reason);
+      }
+      return refused;
+    };
+    const key = JSON.stringify(configs);
+    const found = this.#refused.get(key) ?? find();
+    this.#refused.set(key, found);
+    return found;
+  }
+
+  /** Waits until the brokers report the topics with the mark of this restore, or without it. */
+  async #settled(topics: readonly TargetTopic[], marked: boolean): Promise<Map<string, TopicSettings>> {
+    const { admin } = this.#transfer;
+    const lagging = (found: ReadonlyMap<string, TopicSettings>): TargetTopic | undefined =>
+      topics.find((topic) => {
+        const settings = must(found.get(nameOf(topic)), "the topic's configs");
+        return settings.code !== ErrorCode.NONE || (markOf(topic.plan, settings) !== undefined) !== marked;
+      });
+    const found = await admin.client.retry({ again: (result) => lagging(result) !== undefined }, () =>
+      readSettings(admin, topics.map(nameOf)),
+    );
+    const other = lagging(found);
+    if (other === undefined) return found;
+    throw new OperationalError(
+      "ERR_RESTORE",
+      `topic ${nameOf(other)} was created, changed or deleted by another client during the restore. Run it again`,
+    );
+  }
+
+  #warn({ copy, partitions }: TopicPlan, effective: Configs, replicas: number, isCreated: boolean): void {
+    const notice = (text: string): void => this.#transfer.notice(`Topic ${copy.name}: ${text}`);
+    for (const [key, value] of isCreated ? Object.entries(copy.inherited) : []) {
+      const isKept = this.#options.keepRecords === true && key.startsWith("retention.");
+      if (!isKept && value !== (effective[key] ?? value))
+        notice(`${key} is ${effective[key]} by this cluster's default, and was ${value} by the source's.`);
+    }
+    const inSyncMin = Number(effective["min.insync.replicas"]);
+    if (inSyncMin > replicas)
+      notice(`min.insync.replicas=${inSyncMin} exceeds its ${replicas} replicas, so writes with acks=all will fail.`);
+    if (effective["cleanup.policy"]?.includes("delete") !== true) return;
+    const [ms, bytes] = [Number(effective["retention.ms"]), Number(effective["retention.bytes"])];
+    const nowMs = this.#transfer.admin.client.host.clock.wallMs();
+    const advice = "Raise it now to keep them, or delete the topic and restore with --keep-records.";
+    if (ms >= 0 && partitions.some(({ oldestMs }) => nowMs - oldestMs > ms))
+      notice(`retention.ms=${ms} will delete restored records that are older than that. ${advice}`);
+    else if (bytes >= 0 && partitions.some((partition) => partition.bytes > bytes))
+      notice(`retention.bytes=${bytes} will delete restored records beyond ${sizeText(bytes)} a partition. ${advice}`);
+  }
+}
+
+function ownConfigs({ copy }: TopicPlan, replicas: number): Configs {
+  const own = Object.fromEntries(Object.entries(copy.configs).filter(([key]) => !NEVER_RESTORED.test(key)));
+  if (replicas < copy.replicationFactor && Number(own["min.insync.replicas"]) > replicas)
+    own["min.insync.replicas"] = String(replicas);
+  return own;
+}
+
+function temporaryConfigs(plan: TopicPlan, replicas: number, timeLimits: readonly string[]): Record<string, string> {
+  const largest = plan.partitions.reduce((most, { largestBatchBytes }) => Math.max(most, largestBatchBytes), 0);
+  // A batch that is compressed again can grow.
+  const batchBytesMax = Math.min(INT_MAX, 2 * (largest + MERGED_BYTES_MAX));
+  const segmentBytes = Number(plan.copy.configs["segment.bytes"] ?? SEGMENT_BYTES_DEFAULT);
+  return {
+    "cleanup.policy": "delete",
+    "retention.ms": "-1",
+    "retention.bytes": String(plan.producerId),
+    "message.timestamp.type": "CreateTime",
+    ...Object.fromEntries(timeLimits.map((key) => [key, LONG_MAX])),
+    "compression.type": "producer",
+    "max.message.bytes": String(batchBytesMax),
+    "segment.bytes": String(Math.max(segmentBytes, batchBytesMax)),
+    "min.insync.replicas": replicas > 2 ? "2" : "1",
+  };
+}
+
+function nameOf({ plan }: TargetTopic): string {
+  return plan.copy.name;
+}
+
+function requireDone(what: string, { code, message }: Outcome): void {
+  if (code !== ErrorCode.NONE) throw brokerError(`failed to ${what}`, code, message);
+}

@@ -1,0 +1,103 @@
+import { brokerError } from "../../kafka/client/kafka-client.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { must } from "../../lib/assert.ts";
+import { OperationalError } from "../../lib/error.ts";
+import { joined } from "../../lib/printable.ts";
+import { readBounds, readSettings, type Bounds, type TopicSettings } from "../cluster-reads.ts";
+import { partitionDirectory } from "../format/manifest.ts";
+import type { Transfer } from "../transfer.ts";
+import { writerOf, type TargetPartition } from "./fill-partition.ts";
+import type { TopicPlan } from "./plan.ts";
+import { MERGED_BYTES_MAX } from "./rebatcher.ts";
+
+/** Finds what the target cluster has of the topics to restore, and refuses if any of it is not from this backup. */
+
+export interface TargetTopic {
+  readonly plan: TopicPlan;
+  readonly existing:
+    | { readonly partitions: number; readonly replicationFactor: number; readonly settings: TopicSettings }
+    | undefined;
+  readonly needsRecords: boolean;
+}
+
+export interface Placed {
+  readonly target: TargetPartition;
+  readonly bounds: Bounds;
+}
+
+/**
+ * Whether a restore of this copy has begun and not finished. The mark is a `retention.bytes` of petabytes, which comes
+ * and goes in one step with the other temporary configs. It also says whether the restore created the topic.
+ */
+export function markOf({ producerId }: TopicPlan, { overrides }: TopicSettings): "created" | "existing" | undefined {
+  return (["created", "existing"] as const)[Number(overrides["retention.bytes"]) - producerId];
+}
+
+/** Changes nothing. Throws ERR_RESTORE, naming every topic that is in the way. */
+export async function surveyTarget(
+  transfer: Transfer,
+  plans: readonly TopicPlan[],
+  isSource: boolean,
+): Promise<TargetTopic[]> {
+  const { admin } = transfer;
+  const listed = new Map((await admin.cluster.topics({ internal: true })).map((topic) => [topic.name, topic]));
+  const names = plans.map(({ copy }) => copy.name).filter((name) => listed.has(name));
+  const allSettings = await readSettings(admin, names);
+  const conflicts = new Map<string, string>();
+  const topics = plans.map((plan) => {
+    const { name } = plan.copy;
+    const [found, settings] = [listed.get(name), allSettings.get(name)];
+    if (found === undefined || settings === undefined) return { plan, existing: undefined, needsRecords: true };
+    if (settings.code !== ErrorCode.NONE) throw brokerError(`failed to describe topic ${name}`, settings.code);
+    const partitions = found.partitions.length;
+    if (partitions > plan.partitions.length)
+      conflicts.set(name, `${name} has ${partitions} partitions, and ${plan.partitions.length} in the backup`);
+    const existing = { partitions, replicationFactor: found.partitions[0]?.replicas.length ?? 1, settings };
+    return { plan, existing, needsRecords: plan.partitions.slice(partitions).some(({ records }) => records > 0) };
+  });
+  const byName = new Map(topics.map((topic) => [topic.plan.copy.name, topic]));
+  const present = topics.flatMap(({ plan, existing }) => targetsOf(transfer, plan).slice(0, existing?.partitions ?? 0));
+  await transfer.inLanes(await locate(transfer, present), async ({ target, bounds }, channel) => {
+    const topic = must(byName.get(target.topic), "the partition's topic");
+    const name = `${target.topic}-${target.partition}`;
+    const isMarked = markOf(topic.plan, must(topic.existing, "the topic").settings) !== undefined;
+    const writer = await writerOf(admin.client, target, bounds, channel);
+    if (writer === "other") conflicts.set(target.topic, `${name} holds records that are not from this backup`);
+    else if (writer === "unknown" && !isMarked) {
+      if (isSource || bounds.end !== target.records) conflicts.set(target.topic, `${name} has held records before`);
+      else
+        transfer.notice(`${name} was restored before, and its records have been deleted since. It is left as it is.`);
+    } else if (bounds.end > target.records)
+      conflicts.set(
+        target.topic,
+        `${name} holds ${bounds.end} restored records, and only ${target.records} are selected`,
+      );
+    topic.needsRecords ||= bounds.end < target.records;
+  });
+  if (conflicts.size === 0) return topics;
+  const summary =
+    "nothing was restored, because a restore never overwrites. Delete these topics, or choose others with --topic:";
+  throw new OperationalError("ERR_RESTORE", joined([summary, ...[...conflicts.values()].toSorted()], "\n  "));
+}
+
+export function targetsOf({ options }: Transfer, { copy, partitions, producerId }: TopicPlan): TargetPartition[] {
+  const batchBytesMax = Number(copy.configs["max.message.bytes"] ?? copy.inherited["max.message.bytes"] ?? Infinity);
+  return partitions.map(({ records }, partition) => ({
+    topic: copy.name,
+    partition,
+    producerId,
+    directory: partitionDirectory(options.directory, copy, partition),
+    files: must(copy.partitions[partition], "the partition's copy").files,
+    records,
+    mergedBytesMax: Math.min(MERGED_BYTES_MAX, batchBytesMax / 2),
+  }));
+}
+
+/** Waits for each partition's leader, and reads its offsets. */
+export async function locate({ admin }: Transfer, targets: readonly TargetPartition[]): Promise<Placed[]> {
+  return (await readBounds(admin, targets, { readCommitted: false })).map((bounds, index) => {
+    const target = must(targets[index], "the partition");
+    if (bounds.code === ErrorCode.NONE) return { target, bounds };
+    throw brokerError(`failed to find the end of ${target.topic}-${target.partition}`, bounds.code);
+  });
+}

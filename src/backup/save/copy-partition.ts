@@ -1,0 +1,160 @@
+import { isDeepStrictEqual } from "node:util";
+import { readFetched } from "../../kafka/client/fetched-batches.ts";
+import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
+import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
+import { must } from "../../lib/assert.ts";
+import { isOperational, toError } from "../../lib/error.ts";
+import { fetchPartition, readBounds, type Fetched } from "../cluster-reads.ts";
+import { DamagedFile, type PartitionCopy } from "../format/manifest.ts";
+import { readLastBatch } from "../format/record-files.ts";
+import type { Meter, Transfer } from "../transfer.ts";
+import { committedBatches } from "./committed-batches.ts";
+import type { PartitionWriter, Store } from "./store.ts";
+
+export interface SourcePartition extends TopicPartition {
+  readonly directory: string;
+  readonly copy: PartitionCopy;
+  readonly compacted: boolean;
+  /** The leader's epoch when the run compared the partition with its copy. */
+  readonly leaderEpoch: number | undefined;
+}
+
+export type Continuity = "same" | "different" | "unknown";
+
+/** Whether the partition still has the last record of its copy. It is unknown after retention or compaction. */
+export async function compareLastRecord(
+  client: KafkaClient,
+  { topic, partition, directory, copy, compacted }: SourcePartition,
+  channel: string,
+): Promise<Continuity> {
+  const { buffers } = client.host;
+  const stored = await readLastBatch(client.host, directory, copy);
+  if (stored === undefined) return "unknown";
+  const recordsOf = (bytes: Buffer, from: number) => readFetched({ topic, partition, bytes, from, aborted: undefined });
+  const ours = must(recordsOf(stored, 0).records.at(-1), "the last record of a stored batch");
+  const query = { topic, partition, offset: ours.offset, bytesMax: 1, readCommitted: false, channel };
+  const { bytes } = await fetchPartition(client, query);
+  if (bytes === undefined) return "unknown";
+  const { records, problem } = recordsOf(bytes, ours.offset);
+  const [theirs] = records;
+  let result: Continuity = compacted || problem !== undefined ? "unknown" : "different";
+  if (theirs?.offset === ours.offset) {
+    const fields = ["timestamp", "key", "value", "headers"] as const;
+    result = fields.every((field) => isDeepStrictEqual(ours[field], theirs[field])) ? "same" : "different";
+  }
+  buffers.release(stored);
+  buffers.release(bytes);
+  return result;
+}
+
+/** After one partition has timed out, the others get this long, so that a dead broker costs one timeout. */
+const SHORT_TIMEOUT_MS = 1000;
+const RETRY_MS = 200;
+const CHANGED = "the partition was truncated or recreated during this run";
+
+/** Copies partitions from the cluster to the store. */
+export class Copier {
+  records = 0;
+  readonly #transfer: Transfer;
+  readonly #store: Store;
+  readonly #meter: Meter;
+  #timeoutMs: number;
+
+  constructor(transfer: Transfer, store: Store, meter: Meter) {
+    this.#transfer = transfer;
+    this.#store = store;
+    this.#meter = meter;
+    this.#timeoutMs = transfer.options.timeoutMs;
+  }
+
+  /** Returns why the cluster did not deliver the records before `end`, if so. Rejects if the store fails. */
+  async copy(source: SourcePartition, end: number, channel: string): Promise<string | undefined> {
+    const writer = this.#store.writerFor(source.directory, source.copy);
+    try {
+      const problem = await this.#copy(source, end, channel, writer);
+      source.copy.complete = problem === undefined;
+      return problem;
+    } finally {
+      await writer.close();
+    }
+  }
+
+  async #copy(
+    source: SourcePartition,
+    end: number,
+    channel: string,
+    writer: PartitionWriter,
+  ): Promise<string | undefined> {
+    const { topic, partition, copy } = source;
+    const { admin, requestBytes: bytesMax } = this.#transfer;
+    const { client } = admin;
+    const { clock, buffers } = client.host;
+    const read = (offset: number): Promise<Fetched | string> => {
+      const query = { topic, partition, offset, bytesMax, readCommitted: true, channel };
+      return this.#orProblem(fetchPartition(client, { ...query, retryTimeoutMs: this.#timeoutMs }));
+    };
+    let { leaderEpoch } = source;
+    let progressMs = clock.monotonicMs();
+    let reading: Promise<Fetched | string> | undefined;
+    while (copy.next < end) {
+      const from = copy.next;
+      const fetched = await (reading ?? read(from));
+      reading = undefined;
+      if (typeof fetched === "string") return fetched;
+      if (fetched.leaderEpoch !== leaderEpoch) {
+        // The new leader may have been out of sync, and have other records at the offsets that are copied.
+        const continuity = await this.#orProblem(compareLastRecord(client, source, channel));
+        if (continuity !== "same" && continuity !== "unknown") return continuity === "different" ? CHANGED : continuity;
+        leaderEpoch = fetched.leaderEpoch;
+      }
+      if (fetched.bytes === undefined) {
+        const found = await this.#orProblem(readBounds(admin, [source], { readCommitted: false }));
+        if (typeof found === "string") return found;
+        const bounds = must(found[0], "the partition's offsets");
+        if (bounds.code !== ErrorCode.NONE) return errorName(bounds.code);
+        if (bounds.end < from) return CHANGED;
+        skipDeleted(this.#transfer, source, bounds.start);
+      } else if (fetched.bytes.length === 0) {
+        // Compaction has removed the rest.
+        if (fetched.lastStableOffset >= end) copy.next = end;
+      } else {
+        const batches = committedBatches(fetched.bytes, fetched.aborted, { from, end });
+        await this.#transfer.pace(fetched.bytes.length);
+        if (batches.next < end && batches.problem === undefined) reading = read(batches.next);
+        // A failed write abandons this request.
+        reading?.catch(() => undefined);
+        await writer.append(batches);
+        buffers.release(fetched.bytes);
+        this.records += batches.records;
+        this.#meter.advance(Math.min(batches.next, end) - from, batches.bytes);
+        if (batches.problem !== undefined)
+          return `the broker's batch at offset ${batches.next} is corrupt (${batches.problem})`;
+      }
+      if (copy.next > from) progressMs = clock.monotonicMs();
+      else if (clock.monotonicMs() - progressMs >= this.#timeoutMs) return `the broker returns no records at ${from}`;
+      else await client.pause(RETRY_MS);
+    }
+    return undefined;
+  }
+
+  async #orProblem<T>(request: Promise<T>): Promise<T | string> {
+    try {
+      return await request;
+    } catch (error) {
+      if (!isOperational(error) || error instanceof DamagedFile) throw error;
+      if (this.#transfer.admin.client.isRetriable(error)) this.#timeoutMs = Math.min(this.#timeoutMs, SHORT_TIMEOUT_MS);
+      return toError(error).message;
+    }
+  }
+}
+
+/** Moves on to the partition's start, and says which offsets the backup has missed. */
+export function skipDeleted(transfer: Transfer, { topic, partition, copy }: SourcePartition, start: number): void {
+  if (start <= copy.next) return;
+  transfer.notice(
+    `${topic}-${partition}: offsets ${copy.next} to ${start - 1} were deleted before they were backed up. ` +
+      "Back up more often, or raise the topic's retention.",
+  );
+  copy.next = start;
+}

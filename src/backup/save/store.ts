@@ -1,0 +1,170 @@
+import { posix } from "node:path";
+import type { File, FileLock } from "../../host/disk.ts";
+import { makeDirectoryDurably } from "../../host/durable-directory.ts";
+import { syncFile } from "../../host/durable-file.ts";
+import type { Host } from "../../host/host.ts";
+import { extendCrc32c } from "../../kafka/records/crc.ts";
+import { OperationalError } from "../../lib/error.ts";
+import { forEach } from "../../lib/for-each.ts";
+import {
+  encodeJson,
+  MANIFEST,
+  MANIFEST_COPY,
+  readManifest,
+  recordFilePath,
+  USERS,
+  writeJson,
+  type Manifest,
+  type PartitionCopy,
+} from "../format/manifest.ts";
+import type { CommittedBatches } from "./committed-batches.ts";
+
+const LOCK = "backup.lock";
+/** What a directory without a manifest may hold: a file system's own entry, and what a first run writes before it. */
+const BEFORE_MANIFEST = new Set(["lost+found", LOCK, `${MANIFEST}.tmp`, USERS, `${USERS}.tmp`]);
+const FILE_BYTES = 128 * 1024 * 1024;
+const CHECKPOINT_INTERVAL_MS = 5000;
+const SYNCS_AT_ONCE = 8;
+
+/**
+ * A backup directory that is locked for writing. `manifest` counts only bytes that have been written, and a checkpoint
+ * stores it only after they are on the disk. So the stored manifest is true whenever the process or machine stops.
+ */
+export class Store {
+  readonly root: string;
+  readonly manifest: Manifest;
+  readonly #host: Host;
+  readonly #lock: FileLock;
+  #unsyncedFiles = new Set<string>();
+  #unsyncedDirectories = new Set<string>();
+  /** Stays rejected after a failure, because a second fsync could hide the loss of the first. */
+  #checkpoints: Promise<void> = Promise.resolve();
+  #failure: { readonly error: unknown } | undefined;
+  #dueMs = Infinity;
+
+  private constructor(host: Host, root: string, manifest: Manifest, lock: FileLock) {
+    this.#host = host;
+    this.root = root;
+    this.manifest = manifest;
+    this.#lock = lock;
+  }
+
+  /** Throws ERR_BACKUP if the directory is in use, or holds other files or another cluster's backup. */
+  static async open(host: Host, root: string, clusterId: string | null): Promise<Store> {
+    const { disk } = host;
+    await makeDirectoryDurably(disk, root);
+    const names = (await disk.readDirectory(root)).map(({ name }) => name);
+    const other = names.find((name) => !BEFORE_MANIFEST.has(name));
+    if (other !== undefined && !names.includes(MANIFEST) && !names.includes(MANIFEST_COPY))
+      throw refusal(`${root} holds ${other}, but no ${MANIFEST}. Choose a new or empty directory`);
+    const lock = await disk.lock(`${root}/${LOCK}`);
+    if (lock === undefined) throw refusal(`another backup is writing to ${root}. Wait for it to finish`);
+    try {
+      const manifest = (await readManifest(disk, root)) ?? emptyManifest(host, clusterId);
+      if (manifest.clusterId !== clusterId)
+        throw refusal(
+          `${root} is a backup of cluster ${manifest.clusterId}, and this is cluster ${clusterId}. Choose another directory`,
+        );
+      return new Store(host, root, manifest, lock);
+    } catch (error) {
+      await lock.release();
+      throw error;
+    }
+  }
+
+  writerFor(directory: string, copy: PartitionCopy): PartitionWriter {
+    return new PartitionWriter(this.#host, directory, copy, (path, isNew) => this.#written(path, isNew));
+  }
+
+  checkpoint(): Promise<void> {
+    this.#dueMs = Infinity;
+    return (this.#checkpoints = this.#checkpoints.then(() => this.#save()));
+  }
+
+  async close(): Promise<void> {
+    await this.#checkpoints.catch(() => undefined);
+    await this.#lock.release();
+  }
+
+  #written(path: string, isNew: boolean): void {
+    if (this.#failure !== undefined) throw this.#failure.error;
+    this.#unsyncedFiles.add(path);
+    for (let at = path; isNew && at.length > this.root.length;) this.#unsyncedDirectories.add((at = posix.dirname(at)));
+    if (this.#host.clock.monotonicMs() >= this.#dueMs)
+      this.checkpoint().catch((error: unknown) => void (this.#failure = { error }));
+  }
+
+  async #save(): Promise<void> {
+    const { disk, clock } = this.#host;
+    const encoded = encodeJson(this.manifest);
+    const [files, directories] = [[...this.#unsyncedFiles], [...this.#unsyncedDirectories]];
+    this.#unsyncedFiles = new Set();
+    this.#unsyncedDirectories = new Set();
+    await forEach(files, SYNCS_AT_ONCE, (path) => syncFile(disk, path));
+    await forEach(directories, SYNCS_AT_ONCE, (path) => disk.syncDirectory(path));
+    for (const name of [MANIFEST, MANIFEST_COPY]) await writeJson(disk, this.root, name, encoded);
+    this.#dueMs = clock.monotonicMs() + CHECKPOINT_INTERVAL_MS;
+  }
+}
+
+/** Appends to one partition's files. One call at a time. */
+export class PartitionWriter {
+  readonly #host: Host;
+  readonly #directory: string;
+  readonly #copy: PartitionCopy;
+  readonly #onWritten: (path: string, isNew: boolean) => void;
+  #file: File | undefined;
+
+  constructor(host: Host, directory: string, copy: PartitionCopy, onWritten: (path: string, isNew: boolean) => void) {
+    this.#host = host;
+    this.#directory = directory;
+    this.#copy = copy;
+    this.#onWritten = onWritten;
+  }
+
+  async append({ chunks, bytes, records, last, next }: CommittedBatches): Promise<void> {
+    const copy = this.#copy;
+    if (last !== undefined) {
+      const current = copy.files.at(-1);
+      const isNew = current === undefined || current.bytes >= FILE_BYTES;
+      // The name depends only on the manifest, so a file that an interrupted run began is used again.
+      const entry = isNew ? { offset: (copy.last?.offset ?? -1) + 1, bytes: 0, records: 0, crc32c: 0 } : current;
+      const path = recordFilePath(this.#directory, entry);
+      const file = this.#file?.path === path ? this.#file : await this.#open(path, entry.bytes);
+      const writing = file.write(chunks, entry.bytes);
+      const crc = chunks.reduce((sum, chunk) => extendCrc32c(sum, chunk), entry.crc32c);
+      await writing;
+      this.#onWritten(path, isNew);
+      entry.crc32c = crc;
+      entry.bytes += bytes;
+      entry.records += records;
+      if (isNew) copy.files.push(entry);
+      copy.last = last;
+    }
+    copy.next = next;
+  }
+
+  async close(): Promise<void> {
+    const file = this.#file;
+    this.#file = undefined;
+    await file?.close();
+  }
+
+  async #open(path: string, bytes: number): Promise<File> {
+    const { disk } = this.#host;
+    await this.close();
+    if (bytes === 0) await disk.makeDirectory(this.#directory);
+    this.#file = await disk.open(path, bytes === 0 ? "private" : "update");
+    if (this.#file.sizeSync() > bytes) await this.#file.truncate(bytes);
+    return this.#file;
+  }
+}
+
+function emptyManifest({ random }: Host, clusterId: string | null): Manifest {
+  const id = random.bytes(16).toString("hex");
+  return { id, clusterId, startedMs: 0, problems: [], topics: [], users: [], acls: [], quotas: [] };
+}
+
+function refusal(message: string): OperationalError {
+  return new OperationalError("ERR_BACKUP", message);
+}

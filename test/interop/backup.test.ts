@@ -1,0 +1,194 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Kafka, logLevel } from "kafkajs";
+import { expect, onTestFinished, test } from "vitest";
+import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
+import { jvm } from "../support/jvm.ts";
+import { KafkaCluster, type BrokerKind } from "../support/kafka-cluster.ts";
+import { ODRADEK, odradek } from "../support/local-cluster.ts";
+import { eventually, freePort, run, ServerProcess, temporaryDirectory } from "../support/processes.ts";
+
+const NEWEST = "4.4.0";
+const classPath = await apacheKafkaClassPath("2.7.1");
+const newestClassPath = await apacheKafkaClassPath(NEWEST);
+
+const SETTINGS = {
+  "min.insync.replicas": 1,
+  "offsets.topic.replication.factor": 1,
+  "offsets.topic.num.partitions": 1,
+  "transaction.state.log.replication.factor": 1,
+  "transaction.state.log.min.isr": 1,
+  "transaction.state.log.num.partitions": 1,
+  "group.initial.rebalance.delay.ms": 0,
+  "log.cleaner.backoff.ms": 200,
+  "log.retention.ms": -1,
+  "super.users": "User:ANONYMOUS",
+};
+const TOPICS = ["transactions", "compacted", "stamped", "format0", "format1", "bulk"];
+/** A JVM takes many times its usual 5 s on a busy machine. */
+const JVM_MS_MAX = 120_000;
+
+interface Cluster {
+  readonly bootstrap: string;
+  /** The options that name the cluster, with its ZooKeeper if it has one. */
+  readonly options: readonly string[];
+  close(): Promise<unknown>;
+}
+
+function closing(cluster: Cluster): Cluster {
+  let closed: Promise<unknown> | undefined;
+  const close = () => (closed ??= cluster.close());
+  onTestFinished(async () => void (await close()));
+  return { ...cluster, close };
+}
+
+async function startWithZooKeeper(kind: BrokerKind): Promise<Cluster> {
+  const settings = { ...SETTINGS, "authorizer.class.name": "kafka.security.authorizer.AclAuthorizer" };
+  const planned = await KafkaCluster.plan([kind], classPath ?? "", { settings });
+  const { bootstrap } = planned.broker(1);
+  const options = ["--bootstrap", bootstrap, "--zookeeper", planned.zookeeper];
+  const cluster = closing({ bootstrap, options, close: () => planned.close() });
+  await planned.broker(1).start();
+  return cluster;
+}
+
+async function startNewest(directory: string): Promise<Cluster> {
+  const [bootstrap, controller] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
+  const file = join(directory, "server.properties");
+  const settings = {
+    ...SETTINGS,
+    "process.roles": "broker,controller",
+    "node.id": 1,
+    listeners: `PLAINTEXT://${bootstrap},CONTROLLER://${controller}`,
+    "controller.listener.names": "CONTROLLER",
+    "controller.quorum.voters": `1@${controller}`,
+    "log.dirs": join(directory, "logs"),
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+  };
+  writeFileSync(
+    file,
+    Object.entries(settings)
+      .map((entry) => `${entry.join("=")}\n`)
+      .join(""),
+  );
+  const java = (name: string): string[] => jvm(newestClassPath ?? "", name, ["-Xmx512m"]);
+  const format = [...java("kafka.tools.StorageTool"), "format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c", file];
+  expect(await run("java", format, { timeoutMs: JVM_MS_MAX })).toMatchObject({ code: 0 });
+  const server = new ServerProcess("java", [...java("kafka.Kafka"), file]);
+  const cluster = closing({ bootstrap, options: ["--bootstrap", bootstrap], close: () => server.stop("SIGKILL") });
+  await succeed(cluster, `topics list --timeout ${JVM_MS_MAX}`);
+  return cluster;
+}
+
+async function succeed({ options }: Cluster, line: string): Promise<string> {
+  const named = /^(backup|restore)/.test(line) ? options : options.slice(0, 2);
+  const { code, stdout, stderr } = await odradek([...line.split(" "), ...named]);
+  expect(code, `${line}\n${stdout}${stderr}`).toBe(0);
+  return stdout + stderr;
+}
+
+async function kcat({ bootstrap }: Cluster, args: readonly string[], input = ""): Promise<string> {
+  const { code, stdout, stderr } = await run("kcat", ["-q", "-b", bootstrap, ...args], { input, timeoutMs: 60_000 });
+  expect(code, stderr).toBe(0);
+  return stdout;
+}
+
+/** What clients see, without the offsets. The group does not commit what it reads. */
+async function contentOf(cluster: Cluster): Promise<Record<string, string>> {
+  const format = ["-e", "-Z", "-X", "fetch.wait.max.ms=10", "-f", "%T %k %s %h\\n"];
+  const content: Record<string, string> = {};
+  for (const topic of TOPICS) content[topic] = await kcat(cluster, ["-C", "-t", topic, ...format]);
+  content["group"] = await kcat(cluster, [
+    ...format,
+    "-X",
+    "enable.auto.offset.store=false",
+    "-G",
+    "g",
+    "transactions",
+  ]);
+  for (const what of ["acls", "quotas"]) content[what] = await succeed(cluster, `${what} list --json`);
+  return content;
+}
+
+async function fill(cluster: Cluster): Promise<void> {
+  const configs = {
+    compacted: "cleanup.policy=compact --config segment.bytes=1000 --config min.cleanable.dirty.ratio=0.01",
+    stamped: "message.timestamp.type=LogAppendTime",
+    format0: "message.format.version=0.9.0",
+    format1: "message.format.version=0.10.2",
+  };
+  for (const topic of TOPICS)
+    await succeed(cluster, `topics create ${topic} --partitions 1 --config ${configs[topic] ?? "flush.ms=100000"}`);
+  const kafka = new Kafka({ brokers: [cluster.bootstrap], logLevel: logLevel.NOTHING, retry: { retries: 10 } });
+  const producer = kafka.producer({ transactionalId: "id", maxInFlightRequests: 1 });
+  await producer.connect();
+  for (let round = 0; round < 12; round++) {
+    const transaction = await producer.transaction();
+    const messages = [
+      {
+        key: `own-${round}`,
+        value: round === 4 ? null : "v",
+        headers: { round: `${round}` },
+        timestamp: `${round + 1}`,
+      },
+      { key: "shared", value: "v".repeat(300) },
+    ];
+    for (const topic of ["transactions", "compacted"]) await transaction.send({ topic, messages });
+    await (round % 3 === 0 ? transaction.abort() : transaction.commit());
+  }
+  await producer.disconnect();
+  for (const topic of ["stamped", "format0", "format1"])
+    for (const codec of ["none", "gzip", "lz4"])
+      await kcat(cluster, ["-P", "-t", topic, "-z", codec], `${codec.repeat(100)}\n`.repeat(3));
+  for (const codec of ["zstd", "snappy", "none"])
+    await kcat(cluster, ["-P", "-t", "bulk", "-z", codec], Array.from({ length: 20_000 }, (_, n) => `${n}\n`).join(""));
+  const admin = kafka.admin();
+  await admin.connect();
+  await admin.fetchTopicOffsets("bulk");
+  await admin.deleteTopicRecords({ topic: "bulk", partitions: [{ partition: 0, offset: "5" }] });
+  await admin.setOffsets({ groupId: "g", topic: "transactions", partitions: [{ partition: 0, offset: "13" }] });
+  await admin.disconnect();
+  await succeed(cluster, "acls add --principal alice --consumer --topic bulk --group g");
+  await succeed(cluster, "quotas set --user alice producer_byte_rate=1000");
+  const password = ["users", "create", "alice", "--bootstrap", cluster.bootstrap];
+  expect(await run(ODRADEK, password, { input: "wonderland\n" })).toMatchObject({ code: 0 });
+  await eventually(
+    "compaction",
+    async () => (await kcat(cluster, ["-C", "-e", "-t", "compacted"])).length < 1500,
+    60_000,
+  );
+  // No further compaction may change what is compared.
+  await succeed(cluster, "topics alter compacted --set min.compaction.lag.ms=9000000000000");
+}
+
+test.runIf(classPath !== undefined && newestClassPath !== undefined)(
+  "a cluster goes from Apache 2.7.1 to Odradek, to the newest Kafka, and back to 2.7.1",
+  { timeout: 500_000 },
+  async () => {
+    const directory = temporaryDirectory();
+    onTestFinished(() => directory.remove());
+    let source = await startWithZooKeeper("apache");
+    await fill(source);
+    const content = await contentOf(source);
+    expect(content["transactions"]?.match(/^\d+ own/gm)).toHaveLength(8);
+    expect(content["group"]?.match(/^\d+ own/gm)).toHaveLength(5);
+
+    const steps = [
+      [() => startWithZooKeeper("odradek"), "1 group, 1 user, 1 ACL and 1 quota"],
+      [() => startNewest(directory.path), "create these users again: alice"],
+      [() => startWithZooKeeper("apache"), "1 group, 0 users, 1 ACL and 1 quota"],
+    ] as const;
+    for (const [index, [start, said]] of steps.entries()) {
+      const backup = join(directory.path, `backup-${index}`);
+      await succeed(source, `backup ${backup}`);
+      expect(await succeed(source, `backup ${backup}`)).toMatch(/^Copied 0 new records.*\n.* holds 6 topics.*\n$/);
+      await source.close();
+      const target = await start();
+      await succeed(target, `restore ${backup} --topic bulk --until 2001-01-01T00:00`);
+      expect(await succeed(target, `restore ${backup}`)).toContain(said);
+      expect(await succeed(target, `restore ${backup}`)).toContain("6 topics, 0 records");
+      expect(await contentOf(target)).toEqual(content);
+      source = target;
+    }
+  },
+);
