@@ -3,6 +3,7 @@ import { checkUpgrade, pointOfNoReturn } from "../../deploy/kraft/preflight.ts";
 import { withKraft } from "../../deploy/kraft/stages.ts";
 import { readUnitTemplates } from "../../deploy/node-files/units.ts";
 import { planDeploy } from "../../deploy/plan/plan.ts";
+import { withSafeMinIsr } from "../../deploy/plan/replicas.ts";
 import { preflight } from "../../deploy/preflight/preflight.ts";
 import type { FetchOptions } from "../../deploy/registry/fetch.ts";
 import { sourceOf } from "../../deploy/roll/source.ts";
@@ -29,17 +30,19 @@ export async function prepareDeploy(
   given: Site,
   { locks, downloads, ...goal }: SecurityOptions & { readonly locks: boolean; readonly downloads?: FetchOptions },
 ): Promise<Prepared> {
-  const { spec, host } = given;
+  const { host } = given;
   const packageRoot = installationDirectory();
   const [survey, units] = await Promise.all([surveySite(given, { locks }), readUnitTemplates(host.disk, packageRoot)]);
+  const spec = withSafeMinIsr(given.spec, survey);
   const source = await sourceOf(spec, packageRoot, survey, downloads);
-  const { site, findings, security } = await prepareSecurity(given, survey, goal);
+  const { site, findings, security } = await prepareSecurity({ ...given, spec }, survey, goal);
   const plain = [{ title: undefined, spec, secretFiles: undefined, access: undefined }];
   // Kafka's tools would take an id that begins with a dash for an option.
   const newClusterId = Buffer.concat([Buffer.of(0), randomBytes(15)]).toString("base64url");
   const stages = spec.kraft ? withKraft(security?.stages ?? plain, survey, newClusterId) : security?.stages;
   const target = { spec: security?.checkedSpec ?? spec, units, stages };
-  const release = survey.servers.every(({ facts }) => facts !== undefined) ? source.offer?.release : undefined;
+  const isRead = survey.servers.every(({ facts, failure }) => facts !== undefined || failure?.kind === "skipped");
+  const release = isRead ? source.offer?.release : undefined;
   const upgrade = release && checkUpgrade(site.spec, survey, release, site.rotation !== undefined);
   return {
     site,

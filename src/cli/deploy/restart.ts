@@ -3,6 +3,7 @@ import { planRestart } from "../../deploy/plan/restart.ts";
 import { checkResponse } from "../../deploy/preflight/changes.ts";
 import { checkSecurity } from "../../deploy/preflight/security.ts";
 import { checkAccess, on, servicesOf } from "../../deploy/preflight/servers.ts";
+import { checkSkipped } from "../../deploy/preflight/skip.ts";
 import { asFound } from "../../deploy/security/stages.ts";
 import { surveySite } from "../../deploy/survey/survey.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
@@ -28,7 +29,7 @@ export function restart(name: string | undefined, options: PlanOptions, io: Admi
       {
         name: "installation",
         title: "Existing installation",
-        findings: [...undeployed, ...security, ...checkResponse(spec, survey)],
+        findings: [...undeployed, ...security, ...checkResponse(spec, survey), ...checkSkipped(spec, survey)],
       },
     ].map((check) => ({ ...check, skipped: undefined }));
     return { site, survey, checks, source: undefined, plan: () => planRestart(spec, survey, ids) };

@@ -1,9 +1,9 @@
-import type { CheckResult } from "../../admin/finding.ts";
-import { readLayout } from "../../admin/rebalance/survey.ts";
+import { warning, type CheckResult } from "../../admin/finding.ts";
 import { clientPort } from "../../deploy/node-files/securing.ts";
 import { installedJson, installedLines, planJson, planLines } from "../../deploy/plan/describe.ts";
-import type { Step } from "../../deploy/plan/steps.ts";
-import { checkAvailability } from "../../deploy/preflight/changes.ts";
+import type { ReplicaStep, Step } from "../../deploy/plan/steps.ts";
+import { checkAvailability } from "../../deploy/preflight/replicas.ts";
+import { checkDowntime } from "../../deploy/preflight/skip.ts";
 import { Executor } from "../../deploy/roll/execute.ts";
 import type { Source } from "../../deploy/roll/source.ts";
 import { vaultDirectory } from "../../deploy/security/vault.ts";
@@ -12,10 +12,11 @@ import type { Site } from "../../deploy/survey/survey.ts";
 import { formatAddress } from "../../lib/address.ts";
 import { isOperational, toError } from "../../lib/error.ts";
 import { clientPaths } from "../../secure/client-files.ts";
-import { withAdmin, type AdminIo } from "../connection/admin-session.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
 import { reportLines } from "../doctor/report.ts";
 import { ExitCode } from "../io/command-io.ts";
-import { reachGoal, type MoveOptions } from "../odradek/moves.ts";
+import type { MoveOptions } from "../odradek/moves.ts";
+import { moveReplicas } from "./move-replicas.ts";
 import type { SecurityOptions, SecurityPlan } from "./security.ts";
 import { findingsOf, hasProblem, humanOutput, requireConsent, withSite, type SiteOptions } from "./session.ts";
 
@@ -24,6 +25,8 @@ import { findingsOf, hasProblem, humanOutput, requireConsent, withSite, type Sit
 export interface PlanOptions extends SiteOptions, SecurityOptions, Pick<MoveOptions, "throttle" | "ignoreRacks"> {
   readonly plan?: boolean;
   readonly yes?: boolean;
+  readonly acceptDataLoss?: boolean;
+  readonly allowDowntime?: boolean;
   readonly acceptIrreversible?: boolean;
   readonly timeout: number;
 }
@@ -41,8 +44,6 @@ export interface Prepared {
   readonly irreversible?: string | undefined;
 }
 
-const REQUEST_TIMEOUT_MS = 30_000;
-
 export function runPlan(
   options: PlanOptions,
   io: AdminIo,
@@ -59,13 +60,16 @@ export function runPlan(
     let report = security?.report;
     const { spec, host } = site;
     const clients = spec.security ? clientPaths(vaultDirectory(spec)) : undefined;
-    const steps = hasProblem(found) ? [] : plan();
+    const steps = hasProblem(accepting(options, found)) ? [] : plan();
     const irreversible = steps.length === 0 ? undefined : warned;
-    const findings = checkAvailability(survey, steps);
-    const checks = [
+    const findings = [
+      ...checkDowntime(spec, survey, steps, irreversible !== undefined),
+      ...checkAvailability(spec, survey, steps),
+    ];
+    const checks = accepting(options, [
       ...found,
       ...(findings.length > 0 ? [{ name: "availability", title: "Availability", skipped: undefined, findings }] : []),
-    ];
+    ]);
     const bootstrap = spec.nodes
       .map(({ address }) => formatAddress({ host: address, port: clientPort(spec) }))
       .join(",");
@@ -111,8 +115,8 @@ export function runPlan(
         );
       security?.begin();
       hasBegun = true;
-      const drain = (brokers: readonly number[]): Promise<void> => drainBrokers(site, brokers, options, io);
-      await new Executor(site, { timeoutMs: options.timeout, source, drain, say }).run(steps);
+      const move = (current: Site, step: ReplicaStep): Promise<void> => moveReplicas(current, step, options, io);
+      await new Executor(site, { timeoutMs: options.timeout, source, moveReplicas: move, say }).run(steps);
       report = await security?.finish();
     } catch (error) {
       if (isOperational(error)) result(false, toError(error).message);
@@ -131,27 +135,11 @@ export function runPlan(
   return withSite(options, io, work, onInterrupt);
 }
 
-async function drainBrokers(
-  { spec, host, access }: Site,
-  brokers: readonly number[],
-  options: PlanOptions,
-  io: AdminIo,
-): Promise<void> {
-  const tunnelled = { ...io, host };
-  const session = {
-    bootstrap: spec.nodes.map(({ address }) => ({ host: address, port: spec.ports.kafka })),
-    security: access?.kafka,
-    clientId: "odradek-deploy",
-    requestTimeoutMs: REQUEST_TIMEOUT_MS,
-    totalTimeoutMs: REQUEST_TIMEOUT_MS,
-  };
-  await withAdmin(tunnelled, session, async (admin) => {
-    const { partitions, brokers: live } = await readLayout(admin.client);
-    // A broker that is down and holds nothing is unknown to the cluster.
-    const known = brokers.filter(
-      (id) => live.some((one) => one.id === id) || partitions.some(({ replicas }) => replicas.includes(id)),
-    );
-    const moveOptions = { ...options, dir: "", timeout: REQUEST_TIMEOUT_MS };
-    if (known.length > 0) await reachGoal(admin, { kind: "drain", brokers: known }, moveOptions, tunnelled);
-  });
+/** Turns the problems that a flag accepts into warnings. */
+function accepting({ acceptDataLoss, allowDowntime }: PlanOptions, checks: readonly CheckResult[]): CheckResult[] {
+  const codes = [acceptDataLoss === true && "only-replica", allowDowntime === true && "skip-downtime"];
+  return checks.map((check) => ({
+    ...check,
+    findings: check.findings.map((one) => (codes.includes(one.code) ? warning(one.code, one.message, "") : one)),
+  }));
 }

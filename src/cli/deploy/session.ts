@@ -17,6 +17,7 @@ export interface SiteOptions {
   readonly file: string;
   readonly sshOption?: readonly string[];
   readonly sudoPasswordFile?: string;
+  readonly skip?: readonly string[];
   readonly json?: boolean;
 }
 
@@ -24,12 +25,14 @@ const INTERRUPTS = { SIGINT: 130, SIGTERM: 143 } as const;
 
 /** Runs `work` with the cluster file's servers at hand. An interrupt ends the process, after `onInterrupt`. */
 export async function withSite<T>(
-  { file, sshOption = [], sudoPasswordFile }: SiteOptions,
+  { file, sshOption = [], sudoPasswordFile, skip = [] }: SiteOptions,
   io: AdminIo,
   work: (site: Site) => Promise<T>,
   onInterrupt: () => number | undefined = () => undefined,
 ): Promise<T> {
   const spec = await loadClusterFile(io.host.disk, file);
+  const skipped = skip.flatMap((name) => chosenNodes(spec, name));
+  if (spec.nodes.every((node) => skipped.includes(node))) throw new UsageError("--skip leaves no node to work on");
   const vault = spec.security ? await readVault(io.host, spec) : undefined;
   const fleet = new Fleet(
     { ...spec.ssh, options: [...sshOption, ...spec.ssh.options] },
@@ -42,7 +45,7 @@ export async function withSite<T>(
   for (const signal of Object.keys(INTERRUPTS)) process.on(signal, interrupt);
   try {
     const host = { ...io.host, net: fleet.network, tls: tunnelledTls(io.host.tls) };
-    return await work({ spec, fleet, host, vault, access: vault && accessOf(vault) });
+    return await work({ spec, fleet, skipped, host, vault, access: vault && accessOf(vault) });
   } finally {
     for (const signal of Object.keys(INTERRUPTS)) process.off(signal, interrupt);
     fleet.close();

@@ -24,11 +24,18 @@ function addSshOption(command: Command): Command {
   return command.option("--ssh-option <key=value>", "an option for ssh -o; may be repeated", collect);
 }
 
+function addSudoOption(command: Command): Command {
+  return command.option(
+    "--sudo-password-file <file>",
+    "a file whose first line is the password for sudo on the servers",
+  );
+}
+
 /** For a command that also works without a cluster file. */
 export function addFileOptions(command: Command, flags = "-f, --file <file>"): Command {
   const others = ["dir", "bootstrap", "bootstrapServer", "zookeeper", "serverConfig", "zookeeperConfig"];
   return addSshOption(
-    command.addOption(new Option(flags, "the servers of a cluster file, over ssh").conflicts(others)),
+    addSudoOption(command).addOption(new Option(flags, "the servers of a cluster file, over ssh").conflicts(others)),
   );
 }
 
@@ -46,7 +53,9 @@ export function addDeployCommands(program: Command, run: RunAdmin): void {
       program.command(usage).description(description).option("-f, --file <file>", "the cluster file", CLUSTER_FILE),
     );
   const planning = (usage: string, description: string): Command =>
-    command(usage, description)
+    addSudoOption(command(usage, description))
+      .option("--skip <node>", "leave out a node that is down; may be repeated", collect)
+      .option("--allow-downtime", "with --skip, restart nodes even if that interrupts the cluster")
       .option("--plan", "only check the servers and print the plan")
       .option("--timeout <ms>", "how long to wait for a node, or for the cluster to be healthy", positive, WAIT_MS)
       .option("--json", "print one JSON object, and the progress on the standard error");
@@ -68,13 +77,16 @@ export function addDeployCommands(program: Command, run: RunAdmin): void {
     .option("--rotate-secrets", "add a new authority and passwords beside the old ones, or beside lost ones")
     .option("--finish-rotation", "use the new authority and passwords, and drop the old ones")
     .option("--accept-irreversible", "do not ask before a stage on the way to Kafka 4 that can't be undone")
+    .option("--accept-data-loss", "give up the partitions whose only copy is on a lost or replaced server")
     .option("-y, --yes", "do not ask")
     .action((options: PlanOptions) => run((io) => withDeployer(({ deploy }) => deploy(options, io))));
-  planning("restart [node]", "restart the servers' nodes one at a time, or one node").action(
-    (node: string | undefined, options: PlanOptions) =>
+  planning("restart [node]", "restart the servers' nodes one at a time, or one node")
+    .option("-y, --yes", "has no effect, since restart does not ask")
+    .action((node: string | undefined, options: PlanOptions) =>
       run((io) => withDeployer(({ restart }) => restart(node, options, io))),
-  );
-  command("destroy", "stop the servers' cluster and remove its programs; keeps the data unless told")
+    );
+  addSudoOption(command("destroy", "stop the servers' cluster and remove its programs; keeps the data unless told"))
+    .option("--plan", "only print what would be removed")
     .option("--data", "also delete the data and the settings")
     .option("-y, --yes", "do not ask")
     .option("--json", "print one JSON object")

@@ -1,10 +1,10 @@
-import { someOf } from "../../lib/wording.ts";
+import { counted, someOf } from "../../lib/wording.ts";
 import type { Service } from "../cluster-file/spec.ts";
 import { controllerId } from "../kraft/settings.ts";
 import type { Change } from "../node-files/changes.ts";
 import { placeText } from "../remote/fleet.ts";
 import type { Release, Visit } from "../survey/facts.ts";
-import type { QuorumAction, Step, Update } from "./steps.ts";
+import type { QuorumAction, ReplicaChange, Step, Update } from "./steps.ts";
 
 /** A plan for people and for programs. Neither has a file's content, which may hold secrets. */
 
@@ -50,6 +50,11 @@ function quorumTitle(action: QuorumAction): string {
   }
 }
 
+function replicaText({ topic, factor, minIsr }: ReplicaChange): string {
+  const parts = [factor && counted(factor, "replica"), minIsr && `min.insync.replicas=${minIsr}`];
+  return `${topic} to ${parts.filter(Boolean).join(" and ")}`;
+}
+
 export function stepTitle(step: Step): string | undefined {
   switch (step.kind) {
     case "stage":
@@ -60,6 +65,10 @@ export function stepTitle(step: Step): string | undefined {
       return "Restart one node at a time, each when the cluster is healthy";
     case "drain":
       return `Move all replicas off broker ${someOf(step.brokers)}`;
+    case "replicate":
+      return `Change ${step.topics.map(replicaText).join(", ")}`;
+    case "abandon":
+      return `Give up what broker ${someOf(step.brokers)} had of ${counted(step.partitions.length, "partition")}`;
     case "retire":
       return `Stop and remove ${listed(step.services)} on ${placeText(step.place)}, and keep the data`;
     case "check":
@@ -143,6 +152,7 @@ export function planJson(steps: readonly Step[]): object[] {
     if (kind === "begin") return step.stage.title === undefined ? [] : [{ kind, title: step.stage.title }];
     if (kind === "check" || kind === "protect") return [{ kind }];
     if (kind === "quorum") return [{ kind, action: step.action.name, title: stepTitle(step) }];
+    if (kind === "replicate" || kind === "abandon") return [step];
     if (kind === "drain") return [{ kind, brokers: step.brokers }];
     if (kind === "stage") return [{ kind, nodes: step.places.map(({ id, address }) => ({ id, address })) }];
     if (kind !== "retire") return [{ kind, nodes: step.updates.map(updateJson) }];

@@ -187,7 +187,7 @@ function check(kinds: readonly string[]): void {
   const members = membersOf(running);
   const dead = running.nodes.filter(({ id }) => kinds[id - 1]?.[1] === "x");
   const surviving = members.filter((member) => !dead.some(({ id }) => id === member.id));
-  const memberKinds = kinds.filter((kind) => kind.includes("m"));
+  const memberKinds = kinds.filter((kind) => kind[2] === "m" || /^m[^x]/.test(kind));
   const refusal =
     2 * surviving.length < members.length ? ["quorum-lost"] : memberKinds.join() === "m>m" ? ["only-member"] : [];
   const seen = new Set<string>();

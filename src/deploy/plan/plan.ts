@@ -1,4 +1,4 @@
-import { must } from "../../lib/assert.ts";
+import { assert, must } from "../../lib/assert.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import {
   CONTROLLER,
@@ -13,11 +13,14 @@ import { SERVICES, settingsPath } from "../layout.ts";
 import { nodeFiles, type NodeFile } from "../node-files/files.ts";
 import type { UnitTemplates } from "../node-files/units.ts";
 import type { SecretFiles } from "../security/secret-files.ts";
-import { commonView, isSameNode, type Release, type Survey } from "../survey/facts.ts";
+import { commonView, isSameNode, skippedIds, type Release, type Survey } from "../survey/facts.ts";
 import { differingIds, ensembleOf, isEstablished, leavers, type Ensemble } from "./ensemble.ts";
 import { inRollOrder } from "./gate.ts";
 import { isAmong, isMajority, type MemberChange } from "./member-change.ts";
+import { onlyCopies } from "./only-copies.ts";
 import { isSameRelease, PlannedServer, serverOf } from "./planned-server.ts";
+import { canMoveReplicas, narrowings, tooWide, widenings } from "./replicas.ts";
+import { withoutNodes } from "./skip.ts";
 import type { Stage } from "./stages.ts";
 import { restartOf, updatesOf, type Gate, type Step, type Update } from "./steps.ts";
 
@@ -33,7 +36,7 @@ export interface Target {
 
 /** The steps from what is surveyed to the target, without I/O. Preflight must have found no problem. */
 export function planDeploy(target: Target, survey: Survey): Step[] {
-  return new Planner({ ...target, ...target.stages?.[0] }, survey).plan();
+  return withoutNodes(new Planner({ ...target, ...target.stages?.[0] }, survey).plan(), skippedIds(survey));
 }
 
 class Planner {
@@ -70,6 +73,7 @@ class Planner {
     this.#regainQuorum();
     const replaced = nodes.map(({ id }) => id).filter((id) => this.#formerServers(id).length > 0);
     const moving = [...new Set([...differingIds(this.#members, wanted), ...replaced])];
+    this.#abandon(moving);
     this.#repair(moving);
     this.#changeVoters();
 
@@ -85,7 +89,12 @@ class Planner {
     const lateness = (id: number): number => (!isSeated(id) ? 0 : isWanted(id) ? 1 : 2);
     for (const id of late.toSorted((a, b) => lateness(a) - lateness(b))) this.#move(id);
 
-    this.#roll();
+    // Apache refuses writes to a topic with fewer replicas than the min.insync.replicas that the roll may bring.
+    const topics = widenings(this.#spec, this.#survey);
+    const isEarly = canMoveReplicas(this.#survey);
+    if (!isEarly) this.#roll();
+    if (topics.length > 0) this.#steps.push({ kind: "check", gate: this.#whole() }, { kind: "replicate", topics });
+    if (isEarly) this.#roll();
     this.#rollStages();
     if (this.#survey.hasOpenZnodes === true) this.#steps.push({ kind: "protect" });
     return this.#framed();
@@ -152,8 +161,21 @@ class Planner {
     this.#steps.push({ kind: "check", gate });
   }
 
+  /** Comes before any empty broker starts in the place of one that had a partition's only copy. */
+  #abandon(moving: readonly number[]): void {
+    const lost = onlyCopies(this.#spec, this.#survey).filter(({ isOffline }) => isOffline);
+    if (lost.length === 0) return;
+    const brokers = [...new Set(lost.flatMap(({ holders }) => holders))].toSorted((a, b) => a - b);
+    this.#repair(moving, brokers);
+    this.#steps.push({
+      kind: "abandon",
+      brokers,
+      partitions: lost.map(({ topic, partition }) => ({ topic, partition })),
+    });
+  }
+
   /** Starts what should run and does not, which includes all of a new cluster. */
-  #repair(moving: readonly number[]): void {
+  #repair(moving: readonly number[], heldBrokers: readonly number[] = []): void {
     const gate = this.#whole();
     const updates = this.#spec.nodes.map((node) => {
       const server = serverOf(this.#listed, node.id);
@@ -161,7 +183,11 @@ class Planner {
       const isArriving =
         !server.running.has("kafka") &&
         (this.#formerServers(node.id).length > 0 || (moving.includes(node.id) && !this.#isMember(node)));
-      const isDue = { kafka: !isArriving, zookeeper: isMember, [CONTROLLER]: this.#voters.has(node) };
+      const isDue = {
+        kafka: !isArriving && !heldBrokers.includes(node.id),
+        zookeeper: isMember,
+        [CONTROLLER]: this.#voters.has(node),
+      };
       const services = SERVICES.filter((service) => isDue[service]);
       const down = services.filter((service) => !server.running.has(service));
       if (down.length === 0) return undefined;
@@ -213,6 +239,7 @@ class Planner {
     const from = this.#members;
     const staying = from.filter((one) => one.id !== id);
     const to = [...staying, ...(member === undefined ? [] : [member])].toSorted((a, b) => a.id - b.id);
+    assert(staying.length > 0, "a member stays and keeps the data");
     const [leaver, joiner] = [this.#formerMember(id), member && this.#serverAt(member)];
     const running = (): MemberSpec[] =>
       [...from, ...(member === undefined ? [] : [member])].filter((one) => this.#runsMember(one));
@@ -284,6 +311,13 @@ class Planner {
     const holders = topics.flatMap(({ partitions }) => partitions.flatMap(({ replicas }) => replicas));
     const ids = [...holders, ...removed.filter(({ installed }) => installed.has("kafka")).map(({ place }) => place.id)];
     const brokers = [...new Set(ids)].filter((id) => !isListed(id)).toSorted((a, b) => a - b);
+    if (tooWide(this.#spec, this.#survey).length > 0) {
+      const lowered = narrowings(this.#spec, this.#survey);
+      if (lowered.length > 0) this.#steps.push({ kind: "replicate", topics: lowered });
+      // The brokers get the smaller cluster's settings while there are still replicas to spare.
+      if (brokers.every((id) => this.#formerServers(id).some(({ running }) => running.has("kafka"))))
+        this.#rollBrokers(this.#listed);
+    }
     if (brokers.length > 0) this.#steps.push({ kind: "drain", brokers });
     for (const server of removed) this.#retire(server, ["kafka"], this.#asItRuns(false));
     // KRaft would go on placing replicas on them, and keep metadata.version from being raised.

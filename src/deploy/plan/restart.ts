@@ -1,11 +1,13 @@
 import { controllersOf, membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
 import { SERVICES } from "../layout.ts";
-import { isRunning, type Survey } from "../survey/facts.ts";
+import { isRunning, skippedIds, type Survey } from "../survey/facts.ts";
 import { inRollOrder } from "./gate.ts";
-import type { Step, Update } from "./steps.ts";
+import { withoutNodes } from "./skip.ts";
+import { restartOf, type Step, type Update } from "./steps.ts";
 
 /** Restarts the nodes with these ids as they are. What is down goes first, and needs no gate. */
-export function planRestart(spec: ClusterSpec, { servers, cluster }: Survey, ids: readonly number[]): Step[] {
+export function planRestart(spec: ClusterSpec, survey: Survey, ids: readonly number[]): Step[] {
+  const { servers, cluster } = survey;
   const gate = { members: membersOf(spec), controllers: controllersOf(spec), brokers: spec.nodes, excused: [] };
   const updates = (running: boolean): Update[] =>
     servers
@@ -14,13 +16,15 @@ export function planRestart(spec: ClusterSpec, { servers, cluster }: Survey, ids
         const services = SERVICES.filter(
           (service) => visit.facts?.units[service].isLoaded === true && isRunning(cluster, visit, service) === running,
         );
-        const unchanged = { release: undefined, files: [], enable: [], resumes: false, joins: false };
-        return { place: visit.place, stop: services, start: services, gate: running ? gate : undefined, ...unchanged };
+        return { ...restartOf(visit.place, services), gate: running ? gate : undefined };
       })
       .filter(({ start }) => start.length > 0);
   const steps = [
     { kind: "start", updates: updates(false) },
     { kind: "roll", updates: inRollOrder(cluster, updates(true)) },
   ] as const;
-  return [...steps.filter((step) => step.updates.length > 0), { kind: "check", gate }];
+  return withoutNodes(
+    [...steps.filter((step) => step.updates.length > 0), { kind: "check", gate }],
+    skippedIds(survey),
+  );
 }

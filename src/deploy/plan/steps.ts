@@ -1,3 +1,4 @@
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import type { ClusterSpec, MemberSpec, Service } from "../cluster-file/spec.ts";
 import type { MetadataVersion } from "../kraft/versions.ts";
 import type { Change } from "../node-files/changes.ts";
@@ -54,11 +55,24 @@ export type QuorumAction =
   | { readonly name: "remove-voter" | "unregister"; readonly id: number }
   | { readonly name: "raise-version"; readonly version: MetadataVersion };
 
+export type ReplicaStep =
+  | { readonly kind: "drain"; readonly brokers: readonly number[] }
+  | { readonly kind: "replicate"; readonly topics: readonly ReplicaChange[] }
+  /** Lets these partitions go on without their in-sync replicas, which were on these brokers. */
+  | { readonly kind: "abandon"; readonly brokers: readonly number[]; readonly partitions: readonly TopicPartition[] };
+
+/** Of one topic. The factor is changed first. */
+export interface ReplicaChange {
+  readonly topic: string;
+  readonly factor?: number;
+  readonly minIsr?: number;
+}
+
 export type Step =
   /** Uploads and unpacks the tarball beside the running programs. */
   | { readonly kind: "stage"; readonly places: readonly Place[] }
   /** Leaves the list of nodes on every server. */
-  | { readonly kind: "record"; readonly roster: readonly Place[] }
+  | { readonly kind: "record"; readonly roster: readonly Place[]; readonly skipped?: readonly number[] }
   /** The steps that follow belong to this stage, and reach the cluster in its way. */
   | {
       readonly kind: "begin";
@@ -72,7 +86,7 @@ export type Step =
   | { readonly kind: "start"; readonly updates: readonly Update[] }
   /** One at a time. Which node is last is decided again before each. */
   | { readonly kind: "roll"; readonly updates: readonly Update[] }
-  | { readonly kind: "drain"; readonly brokers: readonly number[] }
+  | ReplicaStep
   /** Stops services for good. Their data stays. */
   | {
       readonly kind: "retire";

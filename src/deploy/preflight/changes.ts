@@ -1,22 +1,13 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
-import { partitionsWhere } from "../../admin/health/predicates.ts";
 import { counted, someOf } from "../../lib/wording.ts";
 import { membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
 import { SERVICES } from "../layout.ts";
 import { differingIds, ensembleOf, isEstablished, leavers } from "../plan/ensemble.ts";
 import { isAmong } from "../plan/member-change.ts";
-import { updatesOf, type Step } from "../plan/steps.ts";
-import {
-  changesEngine,
-  commonView,
-  hasZnodes,
-  isRunning,
-  isServing,
-  quorumIn,
-  type Survey,
-  type Visit,
-} from "../survey/facts.ts";
+import { changesEngine, hasZnodes, isRunning, isServing, quorumIn, type Survey, type Visit } from "../survey/facts.ts";
+import { checkOnlyCopies, checkRoom } from "./replicas.ts";
 import { on } from "./servers.ts";
+import { checkSkipped } from "./skip.ts";
 
 /** The checks of whether the cluster can get from what it is to what the file says. They need every listed server. */
 
@@ -25,6 +16,8 @@ export function checkChanges(spec: ClusterSpec, survey: Survey): Finding[] {
     ...checkResponse(spec, survey),
     ...checkEnsemble(spec, survey),
     ...leavers(survey).flatMap((visit) => on(visit.place, checkLeaver(spec, survey, visit))),
+    ...checkSkipped(spec, survey),
+    ...checkOnlyCopies(spec, survey),
     ...checkRoom(spec, survey),
   ];
 }
@@ -69,12 +62,13 @@ function checkEnsemble(spec: ClusterSpec, survey: Survey): Finding[] {
         'Bring another member back, or restore a backup. To begin a new cluster instead, run "odradek destroy --data".',
       ),
     );
-  const [only, ...others] = new Set([...members, ...membersOf(spec)].map(({ id }) => id));
-  if (keepers.length > 0 && others.length === 0 && differingIds(members, membersOf(spec)).length > 0)
+  const [only, ...others] = new Set([...keepers.map(({ place }) => place), ...membersOf(spec)].map(({ id }) => id));
+  const isReplaced = keepers.some(({ place }) => !isAmong(membersOf(spec), place));
+  if (findings.length === 0 && others.length === 0 && isReplaced && membersOf(spec).length > 0)
     findings.push(
       problem(
         "only-member",
-        `Node ${only} is the only ZooKeeper member, so its replacement would have nobody to copy the data from.`,
+        `Node ${only} is the only ZooKeeper member that is left, so its replacement would have nobody to copy the data from.`,
         `Give the new server an id of its own, or set "zookeeper: true" for another host as well in ${spec.file}.`,
       ),
     );
@@ -93,12 +87,8 @@ function checkEnsemble(spec: ClusterSpec, survey: Survey): Finding[] {
 }
 
 function checkLeaver(spec: ClusterSpec, { cluster }: Survey, visit: Visit): Finding[] {
-  const { place, failure } = visit;
-  const isReplaced = spec.nodes.some(({ id }) => id === place.id);
+  const { failure } = visit;
   const isAlive = SERVICES.some((service) => isRunning(cluster, visit, service));
-  const topics = commonView(cluster)?.topics ?? [];
-  const onlyHere = partitionsWhere(topics, ({ isr }) => isr.length === 1 && isr[0] === place.id);
-  const only = `${counted(onlyHere.length, "partition")} (${someOf(onlyHere)})`;
   if (failure !== undefined && isAlive)
     return [
       problem(
@@ -107,68 +97,12 @@ function checkLeaver(spec: ClusterSpec, { cluster }: Survey, visit: Visit): Find
         "Make it reachable with ssh, stop its two services by hand, or put it back in the file.",
       ),
     ];
-  if (failure === undefined)
-    return isReplaced && onlyHere.length > 0 && visit.facts?.units.kafka.isLoaded === true
-      ? [
-          problem(
-            "only-replica",
-            `it has the only in-sync replica of ${only}, which its replacement could not copy.`,
-            'Give the new server an id of its own, so that this one is drained. Or add replicas first, with "odradek topics alter TOPIC --replication-factor 3".',
-          ),
-        ]
-      : [];
-  const lost = warning(
-    "former-node-lost",
-    `it is taken for lost: ${failure.kind === "reused" ? "that address now has another broker's data" : failure.detail}`,
-    "If the server ever comes back, disable kafka.service and zookeeper.service on it.",
-  );
-  if (onlyHere.length === 0) return [lost];
-  return [
-    lost,
-    (isReplaced ? warning : problem)(
-      "only-replica",
-      `it had the only in-sync replica of ${only}. Records that no other replica has are lost with it.`,
-      "Bring the server back to keep them. Otherwise delete those topics.",
-    ),
-  ];
-}
-
-function checkRoom({ nodes, file }: ClusterSpec, { cluster }: Survey): Finding[] {
-  const isGone = (id: number): boolean => !nodes.some((node) => node.id === id);
-  const view = commonView(cluster);
-  // A partition that is being drained lists its old and its new replicas.
-  const tooWide = (view?.topics ?? []).filter(
-    ({ partitions }) =>
-      partitions.length > 0 &&
-      partitions.every(
-        ({ replicas, isr }) =>
-          isr.length + replicas.filter((id) => isGone(id) && !isr.includes(id)).length > nodes.length,
-      ),
-  );
-  if (tooWide.length === 0) return [];
-  return [
-    problem(
-      "too-few-brokers",
-      `${counted(nodes.length, "broker")} would remain, too few for the replicas of ${someOf(tooWide.map(({ name }) => name))}.`,
-      `Add a host to ${file}, or run "odradek topics alter TOPIC --replication-factor ${nodes.length}" first.`,
-    ),
-  ];
-}
-
-/** What clients will notice of these steps. */
-export function checkAvailability({ cluster }: Survey, steps: readonly Step[]): Finding[] {
-  const restarted = updatesOf(steps)
-    .filter(({ gate, stop }) => gate !== undefined && stop.includes("kafka"))
-    .map(({ place }) => place.id);
-  const single = (commonView(cluster)?.topics ?? []).filter(({ partitions }) =>
-    partitions.some(({ replicas }) => replicas.length === 1 && replicas.some((id) => restarted.includes(id))),
-  );
-  if (single.length === 0) return [];
+  if (failure === undefined) return [];
   return [
     warning(
-      "single-replica",
-      `A partition with one replica is unavailable while its broker restarts: ${someOf(single.map(({ name }) => name))}.`,
-      'To avoid that, run "odradek topics alter TOPIC --replication-factor 3" first.',
+      "former-node-lost",
+      `it is taken for lost: ${failure.kind === "reused" ? "that address now has another broker's data" : failure.detail}`,
+      "If the server ever comes back, disable kafka.service and zookeeper.service on it.",
     ),
   ];
 }

@@ -4,7 +4,7 @@ import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { planDestroy } from "../plan/destroy.ts";
 import { planDeploy } from "../plan/plan.ts";
 import type { ServerFacts } from "../survey/facts.ts";
-import { checkAvailability } from "./changes.ts";
+import { checkAvailability } from "./replicas.ts";
 import { preflight } from "./preflight.ts";
 import type { Offer } from "./release.ts";
 
@@ -75,9 +75,9 @@ test.each<[string[], ClusterSpec, Situation]>([
   [["cluster-id-mismatch"], THREE, { facts: { b: withLogDir(RUNNING, { owner: { brokerId: 2, clusterId: "two" } }) } }],
   [["members-disagree"], THREE, { facts: { b: { setup: { ...RUNNING.setup, members: [] } } } }],
   [["ssh"], THREE, { dead: ["c"] }],
-  [["too-few-brokers"], specOf("1=a 2=b"), {}],
+  [["(too-few-brokers)"], specOf("1=a 2=b"), {}],
   [["only-replica"], specOf("1=a 2=b 3=d"), { replicas: [3] }],
-  [["(former-node-lost)", "(only-replica)"], specOf("1=a 2=b 3=d"), { replicas: [3], dead: ["c"] }],
+  [["(former-node-lost)", "only-replica"], specOf("1=a 2=b 3=d"), { replicas: [3], dead: ["c"] }],
   [["quorum-lost", "(former-node-lost)"], specOf("1=a 2=d 3=e"), { dead: ["b", "c"], replicas: [2, 3] }],
 ])("a running cluster is reported with %j", (expected, spec, situation) => {
   expect(codes(spec, { running: THREE, ...situation })).toEqual(expect.arrayContaining(expected));
@@ -87,7 +87,7 @@ test("the plan says that a topic with one replica will be unavailable", () => {
   const spec = specOf("1=a 2=b 3=c", "settings: { log.retention.hours: 1 }");
   const warnings = (replicas: number[]) => {
     const survey = surveyOf(spec, { running: THREE, replicas });
-    return checkAvailability(survey, planDeploy({ spec, units: UNITS, release: RELEASE }, survey));
+    return checkAvailability(spec, survey, planDeploy({ spec, units: UNITS, release: RELEASE }, survey));
   };
   expect(warnings([2])).toMatchObject([{ code: "single-replica", message: expect.stringContaining("orders") }]);
   expect(warnings([2, 3])).toEqual([]);

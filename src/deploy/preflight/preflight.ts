@@ -1,7 +1,7 @@
 import { warning, type CheckResult, type Finding } from "../../admin/finding.ts";
 import { engineProblems } from "../engine/problems.ts";
 import type { Target } from "../plan/plan.ts";
-import type { Survey } from "../survey/facts.ts";
+import { skippedIds, type Survey } from "../survey/facts.ts";
 import { checkChanges } from "./changes.ts";
 import { checkClusterIds, checkInstallation } from "./installation.ts";
 import { checkRelease, engineFindings, type Offer } from "./release.ts";
@@ -39,7 +39,7 @@ export function preflight(
     findings: findings.toSorted((a, b) => a.severity.localeCompare(b.severity)),
   });
   const needsOne = servers.length === 0 ? "no server can be read" : undefined;
-  const needsAll = servers.length < spec.nodes.length ? "needs every server" : undefined;
+  const needsAll = servers.length + skippedIds(survey).length < spec.nodes.length ? "needs every server" : undefined;
   return [
     result("settings", "Cluster file", [
       ...spec.warnings.map((message) => warning("config-warning", message, "")),

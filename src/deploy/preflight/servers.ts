@@ -27,10 +27,12 @@ export function servicesOf({ isMember, isController }: NodeSpec): readonly Servi
 }
 
 export function checkAccess(spec: ClusterSpec, visits: readonly Visit[]): Finding[] {
-  return visits.flatMap(({ place, failure }) => (failure ? on(place, [accessProblem(spec, place, failure)]) : []));
+  return visits.flatMap(({ place, failure }) =>
+    failure && failure.kind !== "skipped" ? on(place, [accessProblem(spec, place, failure)]) : [],
+  );
 }
 
-function accessProblem({ file }: ClusterSpec, { sshHost }: Place, { kind, detail }: Failure): Finding {
+function accessProblem({ file }: ClusterSpec, { id, sshHost }: Place, { kind, detail }: Failure): Finding {
   switch (kind) {
     case "ssh":
       return problem(
@@ -40,7 +42,7 @@ function accessProblem({ file }: ClusterSpec, { sshHost }: Place, { kind, detail
           ? `Compare the server's host key, and accept it with "ssh ${shellWord(sshHost)}". To accept the keys of new servers unseen, give "--ssh-option StrictHostKeyChecking=accept-new".`
           : /Permission denied/.test(detail)
             ? `Correct the user and key under ssh in ${file}. A key with a passphrase must be in the ssh agent.`
-            : `Check that the server is up and that its address is right. If it is lost, give the node a new server's address in ${file}.`,
+            : `Check that the server is up and that its address is right. To go on without it, add --skip ${id}. If it is lost, give the node a new server's address in ${file}.`,
       );
     case "sudo":
       return problem(
@@ -66,6 +68,7 @@ function accessProblem({ file }: ClusterSpec, { sshHost }: Place, { kind, detail
       );
     case "survey":
     case "reused":
+    case "skipped":
       return problem("survey", `the server can't be read: ${detail}`, "Correct that, and run the command again.");
   }
 }

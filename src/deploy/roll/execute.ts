@@ -7,7 +7,7 @@ import { attemptAction } from "../kraft/actions.ts";
 import { SERVICES, STEP_SECONDS_MAX } from "../layout.ts";
 import { actionText, stageHeading, stepTitle } from "../plan/describe.ts";
 import { absence, nextInRoll, obstacle } from "../plan/gate.ts";
-import { isReversible, type Gate, type Step, type Update } from "../plan/steps.ts";
+import { isReversible, type Gate, type ReplicaStep, type Step, type Update } from "../plan/steps.ts";
 import { placeText, type Place } from "../remote/fleet.ts";
 import type { Script } from "../remote/script.ts";
 import type { RunOptions } from "../remote/ssh.ts";
@@ -24,7 +24,7 @@ export interface ExecuteOptions {
   /** For each wait: a node coming back, or the cluster becoming healthy. */
   readonly timeoutMs: number;
   readonly source: Source | undefined;
-  readonly drain: (brokers: readonly number[]) => Promise<void>;
+  readonly moveReplicas: (site: Site, step: ReplicaStep) => Promise<void>;
   readonly say: (line: string) => void;
 }
 
@@ -60,7 +60,9 @@ export class Executor {
         return this.#stage(step.places);
       case "record":
         return all(
-          spec.nodes.map((node) => this.#change(node, "writing the list of nodes", recordScript(spec, step.roster))),
+          spec.nodes
+            .filter(({ id }) => step.skipped?.includes(id) !== true)
+            .map((node) => this.#change(node, "writing the list of nodes", recordScript(spec, step.roster))),
         );
       case "begin":
         this.#site = { ...this.#site, spec: step.stage.spec, access: step.stage.access };
@@ -70,7 +72,9 @@ export class Executor {
       case "roll":
         return this.#roll(step.updates);
       case "drain":
-        return this.#options.drain(step.brokers);
+      case "replicate":
+      case "abandon":
+        return this.#options.moveReplicas(this.#site, step);
       case "retire":
         if (step.gate !== undefined) await this.#pass(step.gate);
         return this.#change(step.place, "stopping", dismissScript(spec, step.services));

@@ -3,6 +3,7 @@ import { listQuotas } from "../../admin/quotas.ts";
 import { ClusterAdmin, type ConfigResult } from "../../kafka/client/cluster-admin.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import type { Address } from "../../lib/address.ts";
+import { ignoreOperational } from "../../lib/error.ts";
 import { memberState } from "../../zookeeper/client/four-letter-word.ts";
 import type { StoredSettings } from "../engine/problems.ts";
 import { viewControllers } from "../kraft/controllers.ts";
@@ -53,6 +54,31 @@ async function brokerView(reach: Reach, at: Address): Promise<BrokerView | undef
   } finally {
     await client.close();
   }
+}
+
+/** Empty if no broker responds. */
+export async function topicMinIsr(reach: Reach, cluster: ClusterView): Promise<Map<string, number>> {
+  const topics = commonView(cluster)?.topics.map(({ name }) => ({ type: "topic" as const, name })) ?? [];
+  // A request can go to a broker that has just died and is still in the metadata.
+  for (const address of topics.length === 0 ? [] : cluster.brokers.keys()) {
+    const client = clientOf(reach, [{ host: address, port: reach.spec.ports.kafka }], 0);
+    try {
+      const described = await new ClusterAdmin(client)
+        .describeConfigs(topics, { synonyms: false })
+        .catch(ignoreOperational);
+      if (described === undefined) continue;
+      return new Map(
+        described.flatMap(({ resource, entries }) =>
+          entries
+            .filter(({ name, source }) => name === "min.insync.replicas" && source.startsWith("DYNAMIC_"))
+            .map(({ value }) => [resource.name, Number(value)] as const),
+        ),
+      );
+    } finally {
+      await client.close();
+    }
+  }
+  return new Map();
 }
 
 /** The configs that the cluster keeps in ZooKeeper. None are known if no broker responds. */

@@ -15,6 +15,8 @@ export interface Survey {
   readonly cluster: ClusterView;
   /** Only if a running cluster is to change its engine. */
   readonly stored: StoredSettings | undefined;
+  /** By topic, min.insync.replicas where it does not come from the brokers' files. */
+  readonly topicMinIsr?: ReadonlyMap<string, number>;
   /** Whether a secured cluster may have znodes from a time without security. */
   readonly hasOpenZnodes?: boolean;
   /** Only with `kraft: true`. */
@@ -34,7 +36,7 @@ export interface Visit {
 }
 
 export interface Failure {
-  readonly kind: "ssh" | "sudo" | "tools" | "locked" | "tunnels" | "survey" | "reused";
+  readonly kind: "ssh" | "sudo" | "tools" | "locked" | "tunnels" | "survey" | "reused" | "skipped";
   readonly detail: string;
 }
 
@@ -181,6 +183,10 @@ export function isRunning(cluster: ClusterView, { place, facts }: Visit, service
   if (service === "zookeeper")
     return isServing(cluster, place) || cluster.members.get(place.address)?.kind === "silent";
   return commonView(cluster)?.brokers.some(({ id }) => id === place.id) === true;
+}
+
+export function skippedIds({ servers }: Survey): number[] {
+  return servers.filter(({ failure }) => failure?.kind === "skipped").map(({ place }) => place.id);
 }
 
 export function isSameNode(a: MemberSpec, b: MemberSpec): boolean {

@@ -8,7 +8,7 @@ import { SERVICES, settingsPath } from "../layout.ts";
 import type { Fleet, Place } from "../remote/fleet.ts";
 import { asFound, type SecurityState } from "../security/stages.ts";
 import { hasOpenZnodes } from "../security/znodes.ts";
-import { storedSettings, viewCluster } from "./cluster-view.ts";
+import { storedSettings, topicMinIsr, viewCluster } from "./cluster-view.ts";
 import {
   changesEngine,
   commonView,
@@ -28,6 +28,8 @@ import { awaitLastStep, missingTools, probePorts, surveyServer } from "./server.
 export interface Site extends Reach, SecurityState {
   readonly spec: ClusterSpec;
   readonly fleet: Fleet;
+  /** The nodes that are neither read nor changed. */
+  readonly skipped?: readonly MemberSpec[];
 }
 
 /** Reads all servers in parallel, then the cluster. With `locks`, no other run can change them afterwards. */
@@ -60,6 +62,7 @@ export async function surveySite(given: Site, { locks }: { readonly locks: boole
     departed,
     cluster,
     stored,
+    topicMinIsr: await topicMinIsr(site, cluster),
     hasOpenZnodes: await mayHaveOpenZnodes(site, servers, cluster),
     ...(spec.kraft && { kraft: await surveyKraft(site, servers, cluster) }),
   };
@@ -120,10 +123,11 @@ function failed(place: Place, kind: Failure["kind"], detail = ""): Visit {
 }
 
 async function visit(
-  { spec, fleet, host }: Site,
+  { spec, fleet, host, skipped = [] }: Site,
   place: Place,
   { locks, peers }: { readonly locks: boolean; readonly peers: readonly Address[] },
 ): Promise<Visit> {
+  if (skipped.some((node) => isSameNode(node, place))) return failed(place, "skipped");
   let stage: Failure["kind"] = "sudo";
   try {
     const ssh = await fleet.login(place);

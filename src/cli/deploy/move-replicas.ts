@@ -1,0 +1,98 @@
+import type { Admin } from "../../admin/admin.ts";
+import { alterConfigs } from "../../admin/configs.ts";
+import { electPartitionLeaders, partitionName } from "../../admin/partitions.ts";
+import { readLayout } from "../../admin/rebalance/survey.ts";
+import { MIN_ISR } from "../../deploy/plan/replicas.ts";
+import type { ReplicaStep } from "../../deploy/plan/steps.ts";
+import type { Site } from "../../deploy/survey/survey.ts";
+import { alterReassignments } from "../../kafka/client/reassignments.ts";
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
+import { OperationalError } from "../../lib/error.ts";
+import { someOf } from "../../lib/wording.ts";
+import { withAdmin, type AdminIo } from "../connection/admin-session.ts";
+import { reachGoal, type MoveOptions } from "../odradek/moves.ts";
+
+const REQUEST_TIMEOUT_MS = 30_000;
+const POLL_MS = 400;
+
+/** Carries out the steps that work through the brokers, and not on the servers. */
+export function moveReplicas(
+  { spec, host, access }: Site,
+  step: ReplicaStep,
+  options: Pick<MoveOptions, "throttle" | "ignoreRacks" | "timeout">,
+  io: AdminIo,
+): Promise<void> {
+  const tunnelled = { ...io, host };
+  const moveOptions = { ...options, dir: "", timeout: REQUEST_TIMEOUT_MS };
+  const session = {
+    bootstrap: spec.nodes.map(({ address }) => ({ host: address, port: spec.ports.kafka })),
+    security: access?.kafka,
+    clientId: "odradek-deploy",
+    requestTimeoutMs: REQUEST_TIMEOUT_MS,
+    totalTimeoutMs: REQUEST_TIMEOUT_MS,
+  };
+  return withAdmin(tunnelled, session, async (admin) => {
+    if (step.kind === "abandon") {
+      const deadlineMs = host.clock.monotonicMs() + options.timeout;
+      const staying = spec.nodes.map(({ id }) => id);
+      for (let left; (left = await revive(admin, step.partitions, step.brokers, staying)).length > 0;) {
+        if (host.clock.monotonicMs() > deadlineMs)
+          throw new OperationalError(
+            "ERR_DEPLOY",
+            `${someOf(left.map(partitionName))} got no new leader. Check that broker ${someOf(step.brokers)} is down, and run the command again.`,
+          );
+        await admin.client.pause(POLL_MS);
+      }
+    } else if (step.kind === "replicate") {
+      for (const { topic, factor, minIsr } of step.topics) {
+        if (factor !== undefined)
+          await reachGoal(admin, { kind: "replication-factor", topic, factor }, moveOptions, tunnelled);
+        if (minIsr === undefined) continue;
+        await alterConfigs(
+          admin.cluster,
+          { type: "topic", name: topic },
+          { set: new Map([[MIN_ISR, String(minIsr)]]), unset: [] },
+        );
+      }
+    } else {
+      const { partitions, brokers: live } = await readLayout(admin.client);
+      // A broker that is down and holds nothing is unknown to the cluster.
+      const brokers = step.brokers.filter(
+        (id) => live.some((one) => one.id === id) || partitions.some(({ replicas }) => replicas.includes(id)),
+      );
+      const goal = { kind: "drain", brokers, factorMax: spec.nodes.length } as const;
+      if (brokers.length > 0) await reachGoal(admin, goal, moveOptions, tunnelled);
+    }
+  });
+}
+
+/**
+ * Makes a replica that is out of sync the leader, since it would otherwise copy an empty replacement and lose its own
+ * records too. A partition that has none, and no replacement to wait for, gets an empty one. Returns those still to do.
+ */
+async function revive(
+  { client }: Admin,
+  wanted: readonly TopicPartition[],
+  lost: readonly number[],
+  staying: readonly number[],
+): Promise<TopicPartition[]> {
+  const { partitions, brokers } = await readLayout(client);
+  const live = brokers.map(({ id }) => id);
+  const names = new Set(wanted.map(partitionName));
+  const left = partitions.filter(
+    (one) => names.has(partitionName(one)) && (one.leader < 0 || lost.includes(one.leader)),
+  );
+  if (lost.some((id) => live.includes(id))) return left;
+  const electable = left.filter(({ replicas }) => replicas.some((id) => live.includes(id)));
+  const stranded = left.filter(
+    (one) =>
+      !electable.includes(one) && !(one.isr.length > 0 ? one.isr : one.replicas).some((id) => staying.includes(id)),
+  );
+  const targets = stranded.map(({ topic, partition, replicas }, index) => {
+    const kept = replicas.filter((id) => staying.includes(id));
+    return { topic, partition, replicas: [live[index % live.length] ?? -1, ...kept] };
+  });
+  if (targets.length > 0) await alterReassignments(client, targets, REQUEST_TIMEOUT_MS);
+  if (electable.length > 0) await electPartitionLeaders(client, "UNCLEAN", electable, REQUEST_TIMEOUT_MS);
+  return [...electable, ...stranded];
+}

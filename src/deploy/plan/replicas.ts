@@ -1,0 +1,112 @@
+import type { TopicFacts } from "../../admin/health/facts.ts";
+import { replicationFactor } from "../../admin/health/predicates.ts";
+import { withReplicationDefaults } from "../../kafka/config/replication-defaults.ts";
+import { formatAddress } from "../../lib/address.ts";
+import { must } from "../../lib/assert.ts";
+import { OperationalError } from "../../lib/error.ts";
+import { decodeProperties } from "../../lib/properties.ts";
+import { someOf } from "../../lib/wording.ts";
+import { membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
+import { settingsPath } from "../layout.ts";
+import { brokerSettings } from "../node-files/settings.ts";
+import { commonView, hasData, skippedIds, type Survey } from "../survey/facts.ts";
+import type { ReplicaChange } from "./steps.ts";
+
+/** Keeps the topics' replicas and min.insync.replicas in step with the number of hosts. */
+
+export const MIN_ISR = "min.insync.replicas";
+
+const INTERNAL_TOPICS = [
+  { topic: "__consumer_offsets", factorKey: "offsets.topic.replication.factor", minKey: undefined },
+  {
+    topic: "__transaction_state",
+    factorKey: "transaction.state.log.replication.factor",
+    minKey: "transaction.state.log.min.isr",
+  },
+] as const;
+
+const topicsOf = ({ cluster }: Survey): readonly TopicFacts[] => commonView(cluster)?.topics ?? [];
+const isNarrower = ({ partitions }: TopicFacts, factor: number): boolean =>
+  partitions.some((partition) => replicationFactor(partition) < factor);
+
+function valuesOf(spec: ClusterSpec, key: string): number[] {
+  return spec.nodes.map((node) => Number(brokerSettings(spec, node, membersOf(spec)).get(key)?.value ?? 1));
+}
+
+/** The internal topics that were created when there were fewer brokers. */
+export function widenings(spec: ClusterSpec, survey: Survey): ReplicaChange[] {
+  if (skippedIds(survey).length > 0) return [];
+  return INTERNAL_TOPICS.flatMap(({ topic, factorKey, minKey }) => {
+    const found = topicsOf(survey).find(({ name }) => name === topic);
+    if (found === undefined) return [];
+    const factor = Math.min(spec.nodes.length, ...valuesOf(spec, factorKey));
+    if (!isNarrower(found, factor)) return [];
+    const minIsr = minKey && Math.min(factor, ...valuesOf(spec, minKey));
+    return { topic, factor, ...(minIsr !== undefined && minIsr > (survey.topicMinIsr?.get(topic) ?? 1) && { minIsr }) };
+  });
+}
+
+/** The topics that have more replicas than there will be hosts. */
+export function tooWide({ nodes }: ClusterSpec, survey: Survey): string[] {
+  return topicsOf(survey)
+    .filter(({ partitions }) => partitions.some((partition) => replicationFactor(partition) > nodes.length))
+    .map(({ name }) => name);
+}
+
+/** Lets those topics take writes with the replicas that remain, and while one of them restarts. */
+export function narrowings(spec: ClusterSpec, survey: Survey): ReplicaChange[] {
+  const minIsr = Math.max(1, spec.nodes.length - 1);
+  return tooWide(spec, survey)
+    .filter((topic) => (survey.topicMinIsr?.get(topic) ?? 0) > minIsr)
+    .map((topic) => ({ topic, minIsr }));
+}
+
+/** The highest min.insync.replicas in the files of the brokers that have run; undefined if none has. */
+export function presentMinIsr(spec: ClusterSpec, { servers }: Survey): number | undefined {
+  const path = settingsPath(spec, "kafka");
+  const values = servers.flatMap(({ facts }) => {
+    const bytes = facts && hasData(facts, "kafka") ? facts.files.get(path) : undefined;
+    try {
+      return bytes ? Number(withReplicationDefaults(decodeProperties(bytes, path)).get(MIN_ISR)?.value ?? 1) : [];
+    } catch (error) {
+      if (!(error instanceof OperationalError)) throw error;
+      return [];
+    }
+  });
+  return values.length === 0 ? undefined : Math.max(...values);
+}
+
+/** The default of min.insync.replicas rises with the hosts only when every topic has a replica to spare for it. */
+export function withSafeMinIsr(spec: ClusterSpec, survey: Survey): ClusterSpec {
+  const present = presentMinIsr(spec, survey);
+  if (present === undefined || spec.nodes.some(({ settings }) => settings.has(MIN_ISR))) return spec;
+  const wanted = Math.max(...valuesOf(spec, MIN_ISR));
+  if (!(wanted > present)) return spec;
+  const widened = widenings(spec, survey).filter(({ factor = 0 }) => factor > wanted);
+  const narrow = topicsOf(survey)
+    .filter((topic) => isNarrower(topic, wanted + 1) && survey.topicMinIsr?.has(topic.name) !== true)
+    .map(({ name }) => name)
+    .filter((name) => !widened.some(({ topic }) => topic === name));
+  if (narrow.length === 0 && survey.cluster.brokers.size > 0) return spec;
+  const reason =
+    narrow.length === 0
+      ? "no broker responds, so the topics are unknown. Deploy again to raise it."
+      : `some topics have fewer than ${wanted + 1} replicas: ${someOf(narrow)}. After this deploy, run "${alterCommand(spec)}" for each, and deploy again.`;
+  const property = { key: MIN_ISR, value: String(present), origin: spec.file, line: undefined };
+  return {
+    ...spec,
+    nodes: spec.nodes.map((node) => ({ ...node, settings: new Map([...node.settings, [MIN_ISR, property]]) })),
+    warnings: [...spec.warnings, `${spec.file}: ${MIN_ISR} stays ${present}, because ${reason}`],
+  };
+}
+
+/** It names a broker, because servers with Apache's engine have no odradek command. */
+export function alterCommand({ nodes, ports }: ClusterSpec): string {
+  const bootstrap = formatAddress({ host: must(nodes[0], "node").address, port: ports.kafka });
+  return `odradek topics alter TOPIC --replication-factor ${Math.min(3, nodes.length)} --bootstrap ${bootstrap}`;
+}
+
+/** Early builds of Odradek 0.1.0 have no reassignment, and can't be told from later ones. */
+export function canMoveReplicas({ servers }: Survey): boolean {
+  return !servers.some(({ facts }) => facts?.release?.engine === "odradek" && facts.release.build === undefined);
+}

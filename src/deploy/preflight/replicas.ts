@@ -1,0 +1,80 @@
+import { problem, warning, type Finding } from "../../admin/finding.ts";
+import { partitionName } from "../../admin/partitions.ts";
+import { counted, someOf } from "../../lib/wording.ts";
+import type { ClusterSpec } from "../cluster-file/spec.ts";
+import { isEstablished, leavers } from "../plan/ensemble.ts";
+import { isLost, onlyCopies } from "../plan/only-copies.ts";
+import { alterCommand, canMoveReplicas, tooWide, widenings } from "../plan/replicas.ts";
+import { updatesOf, type Step } from "../plan/steps.ts";
+import { placeText } from "../remote/fleet.ts";
+import { commonView, type Survey } from "../survey/facts.ts";
+
+/** The checks of what a plan does to the partitions. */
+
+const ACCEPT = "To give them up, add --accept-data-loss.";
+
+export function checkOnlyCopies(spec: ClusterSpec, survey: Survey): Finding[] {
+  const nameOf = (id: number): string => {
+    const visit = [...leavers(survey), ...survey.servers].find(({ place }) => place.id === id);
+    return visit === undefined ? `broker ${id}` : placeText(visit.place);
+  };
+  if (survey.cluster.brokers.size === 0) {
+    const lost = leavers(survey).filter(({ place }) => isEstablished(survey) && isLost(spec, survey, place.id));
+    return lost.map(({ place }) =>
+      problem(
+        "only-replica",
+        `${placeText(place)}: no broker responds, so it is unknown whether it has the only copy of any partitions.`,
+        `Run "systemctl start zookeeper kafka" on the other servers to find out. ${ACCEPT}`,
+      ),
+    );
+  }
+  const copies = onlyCopies(spec, survey).map((copy) => ({ ...copy, where: copy.holders.map(nameOf).join(" and ") }));
+  return [...new Set(copies.map(({ where }) => where))].map((where) => {
+    const here = copies.filter((copy) => copy.where === where);
+    return problem(
+      "only-replica",
+      `${where}: the plan gives up the only in-sync copy of ${counted(here.length, "partition")}, and the records that no other replica has: ${here.map(partitionName).join(", ")}.`,
+      here.some(({ isOffline }) => isOffline)
+        ? `To keep the records, bring that broker back with its data. ${ACCEPT}`
+        : `To keep the records, give the new server an id of its own, so that this one is drained. ${ACCEPT}`,
+    );
+  });
+}
+
+export function checkRoom(spec: ClusterSpec, survey: Survey): Finding[] {
+  const topics = tooWide(spec, survey);
+  if (topics.length === 0) return [];
+  const { length } = spec.nodes;
+  return [
+    warning(
+      "too-few-brokers",
+      `${counted(length, "broker")} will remain, so these topics will have only ${counted(length, "replica")}: ${topics.join(", ")}.`,
+      `To keep their replicas, add a host to ${spec.file}.`,
+    ),
+  ];
+}
+
+/** What clients will notice of these steps. */
+export function checkAvailability(spec: ClusterSpec, survey: Survey, steps: readonly Step[]): Finding[] {
+  const restarted = updatesOf(steps)
+    .filter(({ gate, stop }) => gate !== undefined && stop.includes("kafka"))
+    .map(({ place }) => place.id);
+  const single = (commonView(survey.cluster)?.topics ?? [])
+    .filter(({ partitions }) =>
+      partitions.some(({ replicas }) => replicas.length === 1 && replicas.some((id) => restarted.includes(id))),
+    )
+    .map(({ name }) => name)
+    .filter((name) => !canMoveReplicas(survey) || !widenings(spec, survey).some(({ topic }) => topic === name));
+  if (single.length === 0) return [];
+  const isPossible = canMoveReplicas(survey) && survey.cluster.brokers.size > 1;
+  const advice = isPossible
+    ? `To avoid that, first run "${alterCommand(spec)}".`
+    : `To avoid that next time, run "${alterCommand(spec)}" after this deploy.`;
+  return [
+    warning(
+      "single-replica",
+      `A partition with one replica is unavailable while its broker restarts: ${someOf(single)}.`,
+      spec.nodes.length > 1 ? advice : "",
+    ),
+  ];
+}
