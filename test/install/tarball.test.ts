@@ -1,19 +1,27 @@
 import { randomBytes } from "node:crypto";
-import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { checkBinary } from "../../src/deploy/bare-server.ts";
+import { NODE_VERSION } from "../../src/deploy/registry/pins.ts";
 import { expectConsoleServes } from "../support/console.ts";
 import { freePlace } from "../support/local-cluster.ts";
 import { packageRoot } from "../support/package-root.ts";
-import { run, temporaryDirectory } from "../support/processes.ts";
+import { cachedRuntime, DOWNLOADS_ENV } from "../support/pinned-runtime.ts";
+import { eventually, freePort, run, ServerProcess, temporaryDirectory } from "../support/processes.ts";
+import { reportSkipped } from "../support/skipped.ts";
 import { brokenLinks } from "./links.ts";
+import { MockRegistry, packageFile, type Behaviour } from "./mock-registry.ts";
 
 const manifest = JSON.parse(readFileSync(join(packageRoot, "package.json"), "utf8"));
 const place = temporaryDirectory();
 afterAll(() => place.remove());
 
 const [X64, ARM64] = [62, 183];
+const OTHER_ARCHITECTURE = process.arch === "x64" ? "arm64" : "x64";
+const ARM64_LIBRARIES = "/usr/aarch64-linux-gnu";
+const canEmulate = ["/usr/bin/qemu-aarch64", `${ARM64_LIBRARIES}/lib/libstdc++.so.6`].every(existsSync);
+if (!canEmulate) reportSkipped("the arm64 tarball: it needs qemu-user, libc6-arm64-cross and libstdc++6-arm64-cross");
 
 /** The headers of a shared library: one loaded segment with the whole file, and its dynamic section. */
 function elf(machine: number, libraries: readonly string[]): Buffer {
@@ -59,7 +67,15 @@ async function nodeArchive(file: string, binary: Buffer): Promise<string> {
   return join(directory, file);
 }
 
-async function dist(...args: readonly string[]) {
+const dist = (...args: readonly string[]) => distWith(DOWNLOADS_ENV, ...args);
+
+/** An empty cache, and a registry on loopback. */
+async function mocked(behaviour: Behaviour): Promise<Record<string, string>> {
+  const [registry, home] = [await MockRegistry.start(behaviour), newDirectory()];
+  return { ...registry.environment(home), npm_config_registry: registry.url, XDG_CACHE_HOME: home };
+}
+
+async function distWith(env: Readonly<Record<string, string>>, ...args: readonly string[]) {
   const out = newDirectory();
   const finished = await run(
     "sh",
@@ -67,7 +83,7 @@ async function dist(...args: readonly string[]) {
     {
       cwd: packageRoot,
       timeoutMs: 280_000,
-      env: { NODE_EXTRA_CA_CERTS: process.env["NODE_EXTRA_CA_CERTS"], npm_config_update_notifier: "false" },
+      env: { NODE_EXTRA_CA_CERTS: process.env["NODE_EXTRA_CA_CERTS"], npm_config_update_notifier: "false", ...env },
     },
   );
   return { ...finished, out };
@@ -90,13 +106,14 @@ async function unpack(out: string, architecture: string) {
   return { root, files };
 }
 
-test("the tarball has the running Node.js, its code cache and all licences, and needs no node on the PATH", async () => {
-  const { out, ...finished } = await dist();
-  expect(finished).toMatchObject({ code: 0, stderr: "" });
+test("the tarball has the pinned Node.js from the registry and all licences, and needs no node on the PATH", async () => {
+  const { out, ...finished } = await distWith({ XDG_CACHE_HOME: newDirectory() });
+  expect(finished).toMatchObject({ code: 0, stderr: expect.stringMatching(/^Downloading .*\n(Downloaded .*\n)+$/) });
   const { root, files } = await unpack(out, process.arch);
   expect(files).toEqual(expect.arrayContaining(["systemd/kafka.service", "zookeeper", "docs/servers.md", "LICENSE"]));
-  expect(files.filter((path) => path.endsWith(".compiled"))).not.toEqual([]);
-  const licensed = Object.entries({ ...manifest.dependencies, node: process.versions.node }).map(
+  expect(await shell("runtime/bin/node -p process.versions.node", root)).toBe(`${NODE_VERSION}\n`);
+  expect(readFileSync(join(root, `licenses/node-${NODE_VERSION}.txt`), "utf8")).toMatch(/^Node.js is licensed/);
+  const licensed = Object.entries({ ...manifest.dependencies, node: NODE_VERSION }).map(
     ([name, version]) => `licenses/${name.replace("@", "").replace("/", "-")}-${String(version)}.txt`,
   );
   expect(files).toEqual(expect.arrayContaining([...licensed, "licenses/bundled-libraries.txt"]));
@@ -119,13 +136,105 @@ test("the tarball has the running Node.js, its code cache and all licences, and 
   await expectConsoleServes(JSON.parse(started.stdout).console);
 });
 
+test.runIf(canEmulate)("the arm64 tarball runs a member and a broker, with every codec", async () => {
+  const { out, ...finished } = await dist("--arch", "arm64");
+  expect(finished).toMatchObject({ code: 0 });
+  const { root } = await unpack(out, "arm64");
+  const node = join(root, "runtime/bin/node");
+  renameSync(node, `${node}.arm64`);
+  writeFileSync(node, `#!/bin/sh\nexec qemu-aarch64 -L ${ARM64_LIBRARIES} "$0.arm64" "$@"\n`, { mode: 0o755 });
+
+  const [zookeeperPort, bootstrap] = [await freePort(), `127.0.0.1:${await freePort()}`];
+  const start = (service: string, ...settings: string[]): ServerProcess => {
+    writeFileSync(join(out, `${service}.properties`), settings.join("\n"));
+    const server = new ServerProcess(join(root, `bin/${service}-server-start.sh`), [`${service}.properties`], {
+      cwd: out,
+    });
+    onTestFinished(async () => void (await server.stop("SIGKILL")));
+    return server;
+  };
+  const servers = [
+    start(
+      "zookeeper",
+      "dataDir=zookeeper",
+      `clientPort=${zookeeperPort}`,
+      "clientPortAddress=127.0.0.1",
+      "admin.enableServer=false",
+    ),
+    start(
+      "kafka",
+      "broker.id=1",
+      "log.dirs=logs",
+      `listeners=PLAINTEXT://${bootstrap}`,
+      `zookeeper.connect=127.0.0.1:${zookeeperPort}`,
+      "zookeeper.connection.timeout.ms=120000",
+    ),
+  ];
+  const odradek = (args: string, input = "") =>
+    run(join(packageRoot, "bin/odradek"), [...args.split(" "), "--bootstrap", bootstrap], { input, timeoutMs: 60_000 });
+  const isUp = async (): Promise<boolean> => {
+    for (const server of servers) if (!server.running) throw new Error(server.output);
+    return (await odradek("topics list")).code === 0;
+  };
+  // Emulated servers start slowly.
+  await eventually("the broker responds", isUp, 150_000);
+
+  // Each topic has another codec than its producer, so the broker both decompresses and compresses.
+  const codecs = ["gzip", "snappy", "lz4", "zstd"];
+  const lines = Array.from({ length: 1000 }, (_, index) => `record ${index}\n`).join("");
+  for (const [index, codec] of codecs.entries()) {
+    expect(await odradek(`topics create ${codec} --config compression.type=${codec}`)).toMatchObject({ code: 0 });
+    expect(await odradek(`produce ${codec} --compression ${codecs.at(index - 1)}`, lines)).toMatchObject({ code: 0 });
+    expect(await odradek(`consume ${codec} --from-beginning --max 1000`)).toMatchObject({
+      code: 0,
+      stdout: lines,
+    });
+    const attributes = readFileSync(join(out, `logs/${codec}-0/${"0".repeat(20)}.log`)).readInt16BE(21);
+    expect(attributes & 7).toBe(index + 1);
+  }
+  for (const server of servers.toReversed()) expect(await server.stop()).toBe(0);
+});
+
+test("a filled cache is enough for another architecture, without npm, tar or any other program", async () => {
+  await cachedRuntime(OTHER_ARCHITECTURE);
+  const out = newDirectory();
+  const args = [join(packageRoot, "scripts/dist.js"), "--arch", OTHER_ARCHITECTURE, "--out", out];
+  const finished = await run(process.execPath, args, { env: { ...DOWNLOADS_ENV, PATH: out }, timeoutMs: 120_000 });
+  expect(finished).toMatchObject({ code: 0, stderr: "" });
+  await unpack(out, OTHER_ARCHITECTURE);
+});
+
+test("without a registry, the tarball has the running Node.js and its code cache, and the build says so", async () => {
+  const { out, ...finished } = await distWith(await mocked({}));
+  const notice = `Packing this machine's Node.js ${process.versions.node} instead`;
+  expect(finished).toMatchObject({ code: 0, stderr: expect.stringContaining(notice) });
+  const { files } = await unpack(out, process.arch);
+  expect(files).toContain(`licenses/node-${process.versions.node}.txt`);
+  expect(files.filter((path) => path.endsWith(".compiled"))).not.toEqual([]);
+});
+
+test.each<[string, Behaviour, string[]]>([
+  ["does not have the hash", { file: (name, version) => packageFile(name, version, Buffer.of()) }, []],
+  [`npm pack node-linux-${OTHER_ARCHITECTURE}@`, {}, ["--arch", OTHER_ARCHITECTURE]],
+  ["is not available", {}, ["--no-fallback"]],
+])("does not fall back, and writes nothing: %s", async (message, behaviour, args) => {
+  const { code, stderr, out } = await distWith(await mocked(behaviour), ...args);
+  expect([code, stderr, readdirSync(out)]).toEqual([1, expect.stringContaining(message), []]);
+});
+
+test("--arch must agree with --node", async () => {
+  const archive = await nodeArchive("node-v22.1.0-linux-x64.tar", elf(X64, []));
+  const finished = await dist("--arch", "arm64", "--node", archive);
+  expect(finished).toMatchObject({ code: 1, stderr: expect.stringContaining("is for x64, not arm64") });
+});
+
 test.each([
   ["node-v22.1.0-linux-arm64.tar.xz", "arm64", ARM64],
   ["node-v22.1.0-linux-x64.tar.gz", "x64", X64],
 ])("--node %s gives that runtime, its native modules and no code cache", async (file, architecture, machine) => {
   const binary = elf(machine, ["libstdc++.so.6", "libc.so.6"]);
   const { out, ...finished } = await dist("--node", await nodeArchive(file, binary));
-  expect(finished).toMatchObject({ code: 0, stderr: "" });
+  expect(finished).toMatchObject({ code: 0, stderr: expect.stringMatching(/^(Download.*\n)*$/) });
   const { root, files } = await unpack(out, architecture);
   expect(readFileSync(join(root, "runtime/bin/node"))).toEqual(binary);
   expect(readFileSync(join(root, "licenses/node-22.1.0.txt"), "utf8")).toBe("The licence of this Node.js");
