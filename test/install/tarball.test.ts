@@ -3,13 +3,16 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, symlinkSy
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { checkBinary } from "../../src/deploy/bare-server.ts";
+import { inspectTarball } from "../../src/deploy/engine/inspect-tarball.ts";
 import { NODE_VERSION } from "../../src/deploy/registry/pins.ts";
+import { sourceOf } from "../../src/deploy/roll/source.ts";
 import { expectConsoleServes } from "../support/console.ts";
 import { freePlace } from "../support/local-cluster.ts";
 import { packageRoot } from "../support/package-root.ts";
-import { cachedRuntime, DOWNLOADS_ENV } from "../support/pinned-runtime.ts";
+import { cachedRuntime, DOWNLOADS, DOWNLOADS_ENV } from "../support/pinned-runtime.ts";
 import { eventually, freePort, run, ServerProcess, temporaryDirectory } from "../support/processes.ts";
 import { reportSkipped } from "../support/skipped.ts";
+import { specOf, surveyOf } from "../support/surveys.ts";
 import { brokenLinks } from "./links.ts";
 import { MockRegistry, packageFile, type Behaviour } from "./mock-registry.ts";
 
@@ -202,6 +205,20 @@ test("a filled cache is enough for another architecture, without npm, tar or any
   const finished = await run(process.execPath, args, { env: { ...DOWNLOADS_ENV, PATH: out }, timeoutMs: 120_000 });
   expect(finished).toMatchObject({ code: 0, stderr: "" });
   await unpack(out, OTHER_ARCHITECTURE);
+});
+
+test("deploy gives each server the tarball of its architecture", async () => {
+  const spec = specOf("1=a 2=b 3=c");
+  const source = await sourceOf(spec, packageRoot, surveyOf(spec, { facts: { b: { machine: "aarch64" } } }), DOWNLOADS);
+  const uploads: unknown[] = [];
+  await source.withArchives(spec.nodes, async ({ path }, places) => {
+    const { architecture, runtime } = await inspectTarball(path);
+    uploads.push([architecture, runtime, places.map(({ id }) => id)]);
+  });
+  expect(uploads).toEqual([
+    ["x64", NODE_VERSION, [1, 3]],
+    ["arm64", NODE_VERSION, [2]],
+  ]);
 });
 
 test("without a registry, the tarball has the running Node.js and its code cache, and the build says so", async () => {

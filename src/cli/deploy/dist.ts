@@ -17,10 +17,7 @@ export interface DistOptions {
   readonly out: string;
 }
 
-/**
- * `npm run dist`. Throws ERR_TARBALL.
- * @public scripts/dist.js imports it from dist/.
- */
+/** `npm run dist`, for scripts/dist.js. Throws ERR_TARBALL. */
 export async function dist(options: DistOptions, io: AdminIo): Promise<void> {
   const { packageRoot, node, out } = options;
   const downloads = userDownloads(io);
