@@ -8,8 +8,6 @@ const missing = await TestNetwork.missingRequirement(["kcat", "jlink"]);
 if (missing !== undefined) reportSkipped(`the way to Kafka 4 on bare servers: it needs ${missing}`);
 
 const environment = { kafka: SMALL_JVM, zookeeper: SMALL_JVM, controller: SMALL_JVM };
-/** A restarted broker waits until the controllers have given up its former session. */
-const SHORT_SESSIONS = { "broker.heartbeat.interval.ms": "500", "broker.session.timeout.ms": "6000" };
 
 describe.runIf(missing === undefined)("the way to Kafka 4, under load", { timeout: 600_000 }, () => {
   const [fourth] = SPARE_ADDRESSES;
@@ -60,7 +58,7 @@ describe.runIf(missing === undefined)("the way to Kafka 4, under load", { timeou
 
   test("migrates to KRaft, and resumes after an interruption", async () => {
     const site = deployment();
-    site.edit((file) => Object.assign(file, { kraft: true, settings: { ...file.settings, ...SHORT_SESSIONS } }));
+    site.edit((file) => (file.kraft = true));
     const interrupted = site.start(...CONSENT);
     const isHalfway = () =>
       !interrupted.running || /\] Wait until the controllers have copied.*: restart kafka/s.test(interrupted.output);

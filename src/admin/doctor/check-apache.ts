@@ -5,11 +5,11 @@ import { isUp, type ClusterFacts } from "../health/facts.ts";
 
 /** The checks of a cluster that has gone on to a later Apache Kafka. */
 
-export function checkProtocol({ brokers }: ClusterFacts): Finding[] {
+export function checkProtocol({ brokers, kraft }: ClusterFacts): Finding[] {
   const newer = brokers.find(({ protocol = "" }) => /^(?:2\.8|3\.\d)/.test(protocol));
   // One that has never heard from the controller does not know itself, and so can't be asked for its build.
   const behind = brokers.filter((broker) => isUp(broker) && broker.build !== null).map(({ id }) => id);
-  if (newer === undefined || behind.length === 0) return [];
+  if (kraft !== undefined || newer === undefined || behind.length === 0) return [];
   return [
     problem(
       "newer-protocol",

@@ -74,6 +74,7 @@ ports:
 
 # To run Apache Kafka on the same data, set both of these. The servers then need Java.
 #engine: apache
-#tarball: kafka_2.13-2.7.1.tgz
+#tarball: kafka_2.13-3.9.2.tgz
+# docs/kafka-4.md leads on from there to KRaft and Kafka 4.
 `;
 }
