@@ -73,7 +73,9 @@ describe.runIf(missing === undefined)("a cluster that was set up by hand", { tim
     const site = deployment();
     const tarball = await writeApacheTarball(site.path, "3.9.2");
     await installJava(site.network.servers);
-    site.edit((file) => Object.assign(file, { engine: "apache", tarball, environment: { kafka: SMALL_JVM, zookeeper: SMALL_JVM } }));
+    site.edit((file) =>
+      Object.assign(file, { engine: "apache", tarball, environment: { kafka: SMALL_JVM, zookeeper: SMALL_JVM } }),
+    );
     await site.deploy();
     expect(await programs()).toEqual(["java"]);
     await site.expectClientProgress();

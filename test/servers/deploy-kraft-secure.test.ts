@@ -82,6 +82,8 @@ describe.runIf(missing === undefined)("a secured cluster on its way to Kafka 4",
     const tarball = await writeApacheTarball(site.path, "4.4.0");
     site.edit((file) => Object.assign(file, { tarball }));
     await site.deploy();
+    site.edit((file) => (file.metadataVersion = "4.4"));
+    await site.succeed(...CONSENT);
     await expectUserAndAcls();
   });
 
@@ -90,9 +92,10 @@ describe.runIf(missing === undefined)("a secured cluster on its way to Kafka 4",
     site.edit((file) => (file.hosts[0].controller = false));
     await site.deploy();
     expect(await controllerIds()).toEqual([1002]);
+    expect(await site.server(2).succeed("journalctl -u kafka-controller | grep -i unregister")).toContain("1001");
     await site.succeed("destroy", "--yes");
     expect(await site.server(2).succeed("ls /etc/systemd/system")).not.toContain("kafka");
-    await site.deploy();
+    await site.succeed(...CONSENT);
     await expectUserAndAcls();
     await site.expectNoChange();
   });

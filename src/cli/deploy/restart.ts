@@ -20,7 +20,9 @@ export function restart(name: string | undefined, options: PlanOptions, io: Admi
     const undeployed = spec.nodes.flatMap((node, index) => {
       const facts = survey.servers[index]?.facts;
       if (facts === undefined) return [];
-      const isDeployed = facts.unfinished === undefined && servicesOf(node).every((one) => facts.units[one].isLoaded);
+      const isMigrating = spec.kraft !== undefined && facts.units.zookeeper.isLoaded;
+      const isDeployed =
+        !isMigrating && facts.unfinished === undefined && servicesOf(node).every((one) => facts.units[one].isLoaded);
       return isDeployed ? [] : on(node, [problem("not-deployed", "it is not fully deployed.", "Run odradek deploy.")]);
     });
     const security = checkSecurity(spec, survey, site.vault, site.host.clock.wallMs());

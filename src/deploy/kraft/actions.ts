@@ -5,6 +5,7 @@ import {
   addRaftVoter,
   removeRaftVoter,
   unregisterBroker,
+  unregisterController,
   updateFeatures,
 } from "../../kafka/protocol/messages/kraft-admin.ts";
 import { decodeJson } from "../../kafka/znodes/json.ts";
@@ -82,6 +83,18 @@ async function askLeader(
     case "unregister": {
       const { response } = await leader.send(unregisterBroker, () => ({ brokerId: action.id }), options);
       return response.errorCode === ErrorCode.BROKER_ID_NOT_REGISTERED ? undefined : refusal(response);
+    }
+    case "unregister-controller": {
+      if (!leader.served.has(unregisterController.key)) return undefined;
+      const { response } = await leader.send(
+        unregisterController,
+        () => ({ controllerId: controllerId(action.id) }),
+        options,
+      );
+      // It may be unknown, or metadata.version may be too low for this.
+      const isPassing =
+        response.errorCode === ErrorCode.NOT_CONTROLLER || response.errorCode === ErrorCode.REQUEST_TIMED_OUT;
+      return isPassing ? refusal(response) : undefined;
     }
     case "raise-version": {
       const featureUpdates = [{ feature: METADATA_FEATURE, maxVersionLevel: levelOf(action.version) }];

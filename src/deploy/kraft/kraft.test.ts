@@ -221,6 +221,15 @@ describe("a KRaft cluster", () => {
     expect(deploy(world, four(THREE))).toEqual(["remove-voter 3", `c: ${CONTROLLER}`, "add-voter c"]);
   });
 
+  test("leaves a skipped controller its vote", () => {
+    const [world, { spec, release }] = [running("c"), four(THREE)];
+    const found = world.survey(spec);
+    const servers = found.servers.map((one) =>
+      one.facts ? one : { ...one, failure: { kind: "skipped", detail: "" } as const },
+    );
+    expect(planDeploy({ spec, units: UNITS, release }, { ...found, servers })).toEqual([]);
+  });
+
   test("is refused without a majority of its controllers", () => {
     expect(findings(running("b", "c"), four("1=a 2=d 3=e"))).toContainEqual(
       expect.stringMatching(/^quorum-lost: Only 1 of 3/),

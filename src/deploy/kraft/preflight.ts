@@ -283,12 +283,12 @@ function checkControllers({ spec, survey, progress }: Subject): Finding[] {
   const gone = [...voters.lost, ...voters.current.map(({ id }) => id)].filter(
     (id) => !wanted.some((one) => one.id === id),
   );
-  if (gone.length === 0 || quorumIn(survey.cluster) === undefined) return [];
+  if (gone.length === 0 || (progress.metadataLevel ?? Infinity) >= levelOf("4.4")) return [];
   return [
     warning(
       "controller-registration",
       `Controller ${someOf(gone.map(controllerId))} stays registered with its present release, which can keep metadata.version from being raised beyond it.`,
-      "Upgrade first, or give the new controller's host the same id.",
+      'Reach metadataVersion "4.4" first, or give the new controller\'s host the same id.',
     ),
   ];
 }

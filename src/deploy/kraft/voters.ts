@@ -29,7 +29,8 @@ export class Voters {
     const quorum = quorumIn(survey.cluster);
     const visits = [...survey.servers, ...leavers(survey)];
     const votes = (visit: Visit): boolean => {
-      const { place, facts } = visit;
+      const { place, facts, failure } = visit;
+      if (failure?.kind === "skipped") return this.#isWanted(place);
       const owner = controllerOwner(spec, facts);
       if (owner === undefined || !(this.#isWanted(place) || isRunning(survey.cluster, visit, CONTROLLER))) return false;
       const voter = quorum?.voters.find(({ id }) => id === controllerId(place.id));
@@ -72,6 +73,9 @@ export class Voters {
       const successor = successorOf(server);
       if (successor !== undefined) join(successor);
     }
+    for (const id of [...this.lost, ...voting.map(({ place }) => place.id)])
+      if (!this.#wanted.some((one) => one.id === id))
+        push({ kind: "quorum", action: { name: "unregister-controller", id } });
   }
 
   #isWanted(node: MemberSpec): boolean {

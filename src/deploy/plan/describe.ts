@@ -45,6 +45,8 @@ function quorumTitle(action: QuorumAction): string {
       return `Take away the vote of controller ${controllerId(action.id)}`;
     case "unregister":
       return `Unregister broker ${action.id}`;
+    case "unregister-controller":
+      return `Unregister controller ${controllerId(action.id)}, if the release can`;
     case "raise-version":
       return `Raise metadata.version to ${action.version}`;
   }

@@ -52,7 +52,7 @@ export interface Update {
 export type QuorumAction =
   | { readonly name: "await-copy" }
   | { readonly name: "add-voter"; readonly node: MemberSpec }
-  | { readonly name: "remove-voter" | "unregister"; readonly id: number }
+  | { readonly name: "remove-voter" | "unregister" | "unregister-controller"; readonly id: number }
   | { readonly name: "raise-version"; readonly version: MetadataVersion };
 
 export type ReplicaStep =

@@ -81,6 +81,14 @@ export const unregisterBroker = api({
   response: message("UnregisterBrokerResponse", only(0), throttledOutcome),
 });
 
+/** From Kafka 4.4 on. */
+export const unregisterController = api({
+  key: 94,
+  name: "UnregisterController",
+  request: message("UnregisterControllerRequest", only(0), { controllerId: int32("0+") }),
+  response: message("UnregisterControllerResponse", only(0), throttledOutcome),
+});
+
 const clusterId = string("0+", { nullable: "0+" });
 const voter = { voterId: int32("0+"), voterDirectoryId: uuid("0+") };
 
