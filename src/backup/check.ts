@@ -90,8 +90,9 @@ export async function scanCopies(
     for (const file of copy.files) {
       try {
         for await (const chunk of readRecordFile(host, directory, file)) {
-          for (let at = 0, size = 0; visit !== undefined && at < chunk.length; at += size)
-            visit(chunk, at, (size = declaredBatchSize(chunk, at, chunk.length)));
+          if (visit !== undefined)
+            for (let at = 0, size = 0; at < chunk.length; at += size)
+              visit(chunk, at, (size = declaredBatchSize(chunk, at, chunk.length)));
           meter.advance(chunk.length, chunk.length);
         }
       } catch (error) {

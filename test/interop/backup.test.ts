@@ -89,7 +89,7 @@ async function succeed({ options }: Cluster, line: string): Promise<string> {
 
 async function kcat({ bootstrap }: Cluster, args: readonly string[], input = ""): Promise<string> {
   const { code, stdout, stderr } = await run("kcat", ["-q", "-b", bootstrap, ...args], { input, timeoutMs: 60_000 });
-  expect(code, stderr).toBe(0);
+  expect(code, `kcat ${args.join(" ")}\n${stderr}`).toBe(0);
   return stdout;
 }
 

@@ -89,7 +89,8 @@ export class Store {
   #written(path: string, isNew: boolean): void {
     if (this.#failure !== undefined) throw this.#failure.error;
     this.#unsyncedFiles.add(path);
-    for (let at = path; isNew && at.length > this.root.length;) this.#unsyncedDirectories.add((at = posix.dirname(at)));
+    if (isNew)
+      for (let at = path; at.length > this.root.length;) this.#unsyncedDirectories.add((at = posix.dirname(at)));
     if (this.#host.clock.monotonicMs() >= this.#dueMs)
       this.checkpoint().catch((error: unknown) => void (this.#failure = { error }));
   }
