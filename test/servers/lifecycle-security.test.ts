@@ -68,6 +68,7 @@ describe.runIf(missing === undefined)("security is turned on under clients", { t
     const { findings } = JSON.parse(await site.succeed("deploy", "--close-plaintext", "--plan", "--json"));
     expect(findings).toContainEqual(expect.objectContaining({ code: "plaintext-clients" }));
     expect(await srvr(ADDRESSES[0])).toContain("Mode");
+    await site.server(1).succeed("odradek status");
   });
 
   test("the clients move", async () => {

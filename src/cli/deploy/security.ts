@@ -13,7 +13,7 @@ import {
   type SecurityState,
 } from "../../deploy/security/stages.ts";
 import { newVault, rotatedVault, vaultDirectory, writeVault } from "../../deploy/security/vault.ts";
-import type { Survey } from "../../deploy/survey/facts.ts";
+import { skippedIds, type Survey } from "../../deploy/survey/facts.ts";
 import type { Site } from "../../deploy/survey/survey.ts";
 import { UsageError } from "../../lib/error.ts";
 import { someOf } from "../../lib/wording.ts";
@@ -72,7 +72,8 @@ export async function prepareSecurity(
   const site = asFound({ ...given, vault }, survey.servers);
   const { spec } = site;
   const path = securityPath(site, goal);
-  const left = asLeft(path.at(-1) ?? site);
+  // A skipped node may still have only the old secrets.
+  const left = skippedIds(survey).length > 0 ? site : asLeft(path.at(-1) ?? site);
   const use = await plaintextUse(site, survey.servers);
   const directory = vaultDirectory(spec);
   const backUp = `Back up ${directory}: later runs need it. To log in, give --command-config ${clientPaths(directory).java}`;
@@ -87,7 +88,7 @@ export async function prepareSecurity(
     report: securityReport(site, use),
     begin: () => writeVault(spec, site.vault ?? vault, site.rotation?.isAccepted),
     async finish() {
-      writeVault(spec, left.vault ?? vault);
+      writeVault(spec, left.vault ?? vault, left.rotation?.isAccepted);
       const report = securityReport(left, await plaintextUse({ ...site, ...left }, survey.servers));
       return { ...report, lines: [...(vault.isNew ? [backUp] : []), ...report.lines] };
     },

@@ -66,12 +66,12 @@ function checkSecuring(spec: ClusterSpec, securing: Securing, { servers }: Surve
   });
 }
 
-export function clientText({ address, service, connections, clientIds }: PlaintextClient): string {
+function clientText({ address, service, connections, clientIds }: PlaintextClient): string {
   const what = service === "kafka" ? counted(connections, "connection") : "to ZooKeeper, with or without TLS";
   return `${address} (${what}${clientIds.length > 0 ? `, client id ${someOf(clientIds)}` : ""})`;
 }
 
-export function useText({ clients, unread }: PlaintextUse): string {
+function useText({ clients, unread }: PlaintextUse): string {
   const unknown = unread.length > 0 ? ` The clients of node ${someOf(unread)} are unknown.` : "";
   return clients.length === 0
     ? `No client is connected in plaintext now.${unknown}`
@@ -79,6 +79,12 @@ export function useText({ clients, unread }: PlaintextUse): string {
 }
 
 export function stillOpen({ ports, securing }: ClusterSpec, use: PlaintextUse): Finding {
+  if (securing !== undefined && !hasReached(securing, "moved"))
+    return warning(
+      "plaintext-open",
+      `The cluster is still open, and stays so for its clients until you close port ${use.port}.`,
+      `odradek deploy adds the secure listener on port ${securing.securePort}, and says what to do next.`,
+    );
   return warning(
     "plaintext-open",
     `The cluster is still open: anyone who reaches port ${use.port} may do everything, and ZooKeeper's port ${ports.zookeeper} takes plaintext too. ${useText(use)}`,

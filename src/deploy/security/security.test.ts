@@ -11,7 +11,7 @@ import { updatesOf } from "../plan/steps.ts";
 import { checkSecurity } from "../preflight/security.ts";
 import { certificateIn, currentIdentity } from "./certificates.ts";
 import { secretFiles } from "./secret-files.ts";
-import { newVault, readVault, writeVault } from "./vault.ts";
+import { newVault, readVault, rotatedVault, writeVault } from "./vault.ts";
 
 const NOW = Date.UTC(2030, 0);
 const NEAR_EXPIRY = NOW + 800 * 24 * 60 * 60 * 1000;
@@ -145,6 +145,13 @@ test("the operator's directory is private, and is read back", async () => {
   expect(readFileSync(path(".gitignore"), "utf8")).toBe("*\n");
   const readable = ["", ...readdirSync(path())].filter((name) => (statSync(path(name)).mode & 0o077) !== 0);
   expect([".gitignore", "ca.pem"]).toEqual(expect.arrayContaining(readable));
+  const [rotated, login] = [await rotatedVault(vault, NOW), () => readFileSync(path("admin.properties"), "utf8")];
+  writeVault(spec, rotated, false);
+  expect(await readVault(host, spec)).toMatchObject({ secrets: rotated.secrets, previous: rotated.previous });
+  expect(readFileSync(path("ca.pem"), "utf8").match(/BEGIN/g)).toHaveLength(2);
+  expect(login()).toContain(vault.secrets.adminPassword);
+  writeVault(spec, rotated);
+  expect(login()).toContain(rotated.secrets.adminPassword);
   writeFileSync(path("secrets.json"), '{ "adminPassword": hunter2 }');
   await expect(readVault(host, spec)).rejects.toThrow(/^(?!.*hunter2).*secrets.json is damaged/);
 });
