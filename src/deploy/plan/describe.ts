@@ -76,7 +76,7 @@ export function stepTitle(step: Step): string | undefined {
     case "check":
       return step.gate.vacant === undefined
         ? "Check the cluster's health"
-        : `Wait until the former broker ${step.gate.vacant} is gone`;
+        : `Wait until broker ${step.gate.vacant} is no longer registered`;
     case "quorum":
       return quorumTitle(step.action);
     case "protect":

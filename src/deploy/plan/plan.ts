@@ -13,14 +13,14 @@ import { SERVICES, settingsPath } from "../layout.ts";
 import { nodeFiles, type NodeFile } from "../node-files/files.ts";
 import type { UnitTemplates } from "../node-files/units.ts";
 import type { SecretFiles } from "../security/secret-files.ts";
-import { commonView, isSameNode, skippedIds, type Release, type Survey } from "../survey/facts.ts";
+import { commonView, isSameNode, type Release, type Survey } from "../survey/facts.ts";
 import { differingIds, ensembleOf, isEstablished, leavers, type Ensemble } from "./ensemble.ts";
 import { inRollOrder } from "./gate.ts";
 import { isAmong, isMajority, type MemberChange } from "./member-change.ts";
 import { onlyCopies } from "./only-copies.ts";
 import { isSameRelease, PlannedServer, serverOf } from "./planned-server.ts";
 import { canMoveReplicas, narrowings, tooWide, widenings } from "./replicas.ts";
-import { withoutNodes } from "./skip.ts";
+import { withoutSkipped } from "./skip.ts";
 import type { Stage } from "./stages.ts";
 import { restartOf, updatesOf, type Gate, type Step, type Update } from "./steps.ts";
 
@@ -36,7 +36,7 @@ export interface Target {
 
 /** The steps from what is surveyed to the target, without I/O. Preflight must have found no problem. */
 export function planDeploy(target: Target, survey: Survey): Step[] {
-  return withoutNodes(new Planner({ ...target, ...target.stages?.[0] }, survey).plan(), skippedIds(survey));
+  return withoutSkipped(new Planner({ ...target, ...target.stages?.[0] }, survey).plan(), survey);
 }
 
 class Planner {

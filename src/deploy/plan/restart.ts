@@ -1,8 +1,8 @@
 import { controllersOf, membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
 import { SERVICES } from "../layout.ts";
-import { isRunning, skippedIds, type Survey } from "../survey/facts.ts";
+import { isRunning, type Survey } from "../survey/facts.ts";
 import { inRollOrder } from "./gate.ts";
-import { withoutNodes } from "./skip.ts";
+import { withoutSkipped } from "./skip.ts";
 import { restartOf, type Step, type Update } from "./steps.ts";
 
 /** Restarts the nodes with these ids as they are. What is down goes first, and needs no gate. */
@@ -23,8 +23,5 @@ export function planRestart(spec: ClusterSpec, survey: Survey, ids: readonly num
     { kind: "start", updates: updates(false) },
     { kind: "roll", updates: inRollOrder(cluster, updates(true)) },
   ] as const;
-  return withoutNodes(
-    [...steps.filter((step) => step.updates.length > 0), { kind: "check", gate }],
-    skippedIds(survey),
-  );
+  return withoutSkipped([...steps.filter((step) => step.updates.length > 0), { kind: "check", gate }], survey);
 }

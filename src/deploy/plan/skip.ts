@@ -1,8 +1,10 @@
 import type { MemberSpec } from "../cluster-file/spec.ts";
+import { commonView, skippedIds, type Survey } from "../survey/facts.ts";
 import type { Gate, Step } from "./steps.ts";
 
-/** The same steps, which neither touch the nodes with these ids nor wait for them. */
-export function withoutNodes(steps: readonly Step[], ids: readonly number[]): Step[] {
+/** The same steps, which neither touch the skipped nodes nor wait for them. */
+export function withoutSkipped(steps: readonly Step[], survey: Survey): Step[] {
+  const ids = skippedIds(survey);
   if (ids.length === 0) return [...steps];
   const isKept = ({ id }: MemberSpec): boolean => !ids.includes(id);
   const relaxed = (gate: Gate): Gate => ({
@@ -22,5 +24,16 @@ export function withoutNodes(steps: readonly Step[], ids: readonly number[]): St
       .map((update) => ({ ...update, gate: update.gate && relaxed(update.gate) }));
     return updates.length === 0 ? [] : { ...step, updates };
   });
-  return kept.every(({ kind }) => ["record", "check", "begin"].includes(kind)) ? [] : kept;
+  if (kept.every(({ kind }) => ["record", "check", "begin"].includes(kind))) return [];
+  // A broker that has only just died could be left as the last in-sync replica of one that restarts.
+  const { cluster, servers } = survey;
+  const brokers = servers.map(({ place }) => place).filter(({ address }) => cluster.brokers.has(address));
+  const waits = (commonView(cluster)?.brokers ?? [])
+    .filter(({ id }) => ids.includes(id) && !brokers.some((broker) => broker.id === id))
+    .map(({ id }): Step => ({
+      kind: "check",
+      gate: { ...relaxed({ members: [], brokers, excused: [] }), vacant: id },
+    }));
+  const first = kept.findIndex(({ kind }) => kind === "roll");
+  return first < 0 ? kept : kept.toSpliced(first, 0, ...waits);
 }

@@ -161,6 +161,16 @@ describe("--skip", () => {
     ).toEqual([]);
   });
 
+  test("restarts nothing while the dead broker is still registered", () => {
+    const found = skipping(THREE, THREE, {});
+    const brokers = new Map(
+      [...found.cluster.brokers].map(([address, view]) => [address, { ...view, brokers: THREE.nodes }]),
+    );
+    expect(planRestart(THREE, found, [1])[0]?.kind).toBe("roll");
+    const early = { ...found, cluster: { ...found.cluster, brokers } };
+    expect(planRestart(THREE, early, [1])[0]).toMatchObject({ kind: "check", gate: { vacant: 3 } });
+  });
+
   test("adds a broker, but moves no node", () => {
     const codes = (hosts: string) =>
       checkSkipped(specOf(hosts), skipping(specOf(hosts), THREE, {})).map(({ code }) => code);

@@ -54,8 +54,11 @@ export async function surveySite(given: Site, { locks }: { readonly locks: boole
   );
   // One that can't be logged in to is asked through another server, since it may still be running.
   const former = departed.filter(({ failure }) => failure?.kind !== "reused");
+  const registered = commonView(listedView)?.brokers ?? [];
+  const isUnsure = ({ place, failure }: Visit): boolean =>
+    failure?.kind === "skipped" && registered.some(({ id }) => id === place.id);
   const addresses = [...servers, ...former].map(({ place }) => place.address);
-  const cluster = former.length === 0 ? listedView : await viewCluster(site, addresses);
+  const cluster = former.length === 0 && !servers.some(isUnsure) ? listedView : await viewCluster(site, addresses);
   const stored = changesEngine(spec.engine, servers) ? await storedSettings(site, cluster) : undefined;
   return {
     servers,
