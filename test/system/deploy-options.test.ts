@@ -1,0 +1,44 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { packageRoot } from "../support/package-root.ts";
+import { run } from "../support/processes.ts";
+
+const PAGE = readFileSync(join(packageRoot, "docs/deploy.md"), "utf8");
+const flagsIn = (text: string): string[] => text.match(/(?<![\w-])--?[a-z][a-z-]*/g) ?? [];
+
+function rowsUnder(heading: string): string[][] {
+  const [, , ...lines] =
+    PAGE.slice(PAGE.indexOf(`| ${heading} |`))
+      .split("\n\n", 1)[0]
+      ?.split("\n") ?? [];
+  return lines.map((line) =>
+    line
+      .split("|")
+      .slice(1)
+      .map((cell) => cell.trim()),
+  );
+}
+
+const COMMANDS = rowsUnder("Command").map(([usage = "", meaning = ""]) => ({
+  name: /^`odradek ([a-z]+)/.exec(usage)?.[1] ?? usage,
+  own: flagsIn(`${usage} ${meaning}`),
+}));
+const OPTIONS = rowsUnder("Option").map(([flags = "", commands = ""]) => ({
+  flags: flagsIn(flags),
+  commands: commands === "All" ? COMMANDS.map(({ name }) => name) : commands.replaceAll("`", "").split(", "),
+}));
+
+test("each option in deploy.md names its commands", () => {
+  const names = COMMANDS.map(({ name }) => name);
+  expect(names).toEqual(expect.arrayContaining(["deploy", "restart", "status", "doctor", "logs", "destroy"]));
+  expect(new Set(OPTIONS.flatMap(({ commands }) => commands))).toEqual(new Set(names));
+});
+
+test.each(COMMANDS)("odradek $name takes the options that deploy.md lists for it", async ({ name, own }) => {
+  const { stdout } = await run(process.execPath, [join(packageRoot, "bin/odradek"), name, "--help"]);
+  const taken = flagsIn(stdout.match(/^ {2}-\S+( --\S+)?/gm)?.join(" ") ?? "");
+  const listed = [...own, ...OPTIONS.filter(({ commands }) => commands.includes(name)).flatMap(({ flags }) => flags)];
+  expect(listed).toContain("--json");
+  expect(listed.filter((flag) => !taken.includes(flag))).toEqual([]);
+});
