@@ -70,6 +70,7 @@ export const MUTATIONS: readonly Mutation[] = [
     find: "return electorate.isQuorum(this.#counted);",
     replace: "return electorate.isCurrentQuorum(this.#counted);",
     by: "ensemble",
+    firstSeed: 24,
   },
   {
     name: "a reconfig commits without a quorum of the old config",
@@ -77,13 +78,14 @@ export const MUTATIONS: readonly Mutation[] = [
     find: "isQuorum(current, ids) && (newer === undefined || isQuorum(newer, ids))",
     replace: "isQuorum(newer ?? current, ids)",
     by: "ensemble",
+    firstSeed: 2,
   },
   {
     name: "a reconfig is not written to the config files",
     file: "zookeeper/server/membership.ts",
     find: "await files.writeCommitted(ensemble, self);",
     replace: "",
-    by: "ensemble",
+    by: { file: "reconfig-scenarios", title: "a reconfig replaces every member" },
   },
   {
     name: "a pending reconfig is forgotten at a restart",

@@ -116,6 +116,12 @@ describe.skipIf(!hasKazoo).each(COMPOSITIONS)("an ensemble of %s", (_name, kinds
         moved.filter((text) => !text.includes("observer")),
       );
 
+      const input = `addauth digest ${SUPER}\nreconfig -add ${moved.join()}\n`;
+      const added = await run(SHELL, [ensemble.connect(...sameKind)], { input });
+      config = /^Committed new configuration:\n(.*^version=\w+)/ms.exec(added.stdout)?.[1] ?? added.stderr;
+      expect(config).toContain(moved.join("\n"));
+      await everyoneHas(config);
+
       await load.stop();
       for (const { id } of ensemble.members) {
         await withClient(ensemble.connect(id), async (client) => {

@@ -336,6 +336,17 @@ describe("the electorate", () => {
     expect(member.hear(3, "looking", voteFor(3))).toContain("3← looking 3/10 r1 e1");
   });
 
+  test("takes up the higher round of a joining member, which has no candidate", () => {
+    const member = new Script(1, {
+      electorate: electorateOf(ensembleOf([1, 2]), ensembleOf([1, 5], { version: 9 })),
+    });
+    member.start();
+    expect(member.hear(5, "looking", { leader: NO_VOTE, zxid: NO_VOTE, round: 4, peerEpoch: NO_VOTE })).toEqual([
+      "2← looking 1/10 r4 e1",
+      "5← looking 1/10 r4 e1",
+    ]);
+  });
+
   test("never elects a voter with weight 0 in a hierarchical quorum", () => {
     const groups = { members: new Map([[1, [1, 2, 3]]]), weights: new Map([[3, 0]]) };
     const member = new Script(2, { electorate: electorateOf(ensembleOf([1, 2, 3], { groups })) });

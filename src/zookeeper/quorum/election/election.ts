@@ -182,7 +182,9 @@ export class Election {
       this.#finalizing = false;
     }
     this.#deadlineMs = now + this.#timeoutMs;
-    if (!this.#electorate.voters.has(vote.leader)) return;
+    // A joining member has no candidate, and adopts none of an earlier round, so its round must be taken up.
+    const raisesRound = state === "looking" && vote.leader === NO_VOTE && vote.round > this.#round;
+    if (!this.#electorate.voters.has(vote.leader) && !raisesRound) return;
     switch (state) {
       case "looking":
         this.#handleVote(now, from, vote);

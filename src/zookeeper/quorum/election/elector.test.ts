@@ -198,6 +198,21 @@ describe("over the wire", () => {
       expect(texts.length).toBe(1);
     }));
 
+  test("a removed member responds to another non-voter only to tell it of the newer config", () =>
+    play(async ({ world, begin, speakAs }) => {
+      const before = ensembleOf(4);
+      const after = { ...before, members: before.members.slice(1, 3), version: 9 };
+      const elector = await begin(1, before);
+      elector.reconfigure(after);
+      elector.elect(own).catch(() => undefined);
+      const four = await speakAs(4, 1);
+      for (const config of [before, after]) {
+        four.say("looking", [4, 10, 1, 1], formatEnsemble(config));
+        await world.run({ forMs: 100 });
+        expect(four.heard.map((notification) => notification.config)).toEqual([formatEnsemble(after)]);
+      }
+    }));
+
   test("unreachable members are retried and sent the vote", () =>
     play(async ({ world, nodes, begin }) => {
       const elector = await begin(2, ensembleOf(3));

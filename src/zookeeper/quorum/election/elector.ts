@@ -7,7 +7,7 @@ import { TaskGroup } from "../../../lib/task-group.ts";
 import { formatEnsemble, type Ensemble, type Member } from "../../config/ensemble.ts";
 import { Connections, type ConnectionsOptions } from "./connections.ts";
 import { Election, type Candidacy, type DecidedState } from "./election.ts";
-import { electorateOf } from "./electorate.ts";
+import { electorateOf, type Electorate } from "./electorate.ts";
 import { decodeNotification, encodeNotification, type PeerState, type Vote } from "./notification.ts";
 
 export interface ElectorOptions {
@@ -52,6 +52,7 @@ export class Elector {
   #connections: Connections;
   #self: Member;
   #ensemble: Ensemble;
+  #electorate: Electorate;
   #addresses: ReadonlyMap<number, Address>;
   #nextAddresses: ReadonlyMap<number, Address> | undefined;
   #config: Buffer;
@@ -78,7 +79,8 @@ export class Elector {
       this.#perform();
     });
     this.#tasks = new TaskGroup((error) => host.fail(error));
-    this.#election = new Election({ id, role: this.#self.role, electorate: electorateOf(ensemble) });
+    this.#electorate = electorateOf(ensemble);
+    this.#election = new Election({ id, role: this.#self.role, electorate: this.#electorate });
     this.#connections = this.#newConnections(options.bindTries);
   }
 
@@ -145,7 +147,8 @@ export class Elector {
     this.#nextAddresses = next && addressesOf(next);
     this.#addresses = new Map([...(this.#nextAddresses ?? []), ...addressesOf(ensemble)]);
     this.#config = Buffer.from(formatEnsemble(ensemble));
-    this.#election.reconfigure(electorateOf(ensemble, next), self.role);
+    this.#electorate = electorateOf(ensemble, next);
+    this.#election.reconfigure(this.#electorate, self.role);
     if (moved && !this.#closed) this.#rebind();
     if (this.#looking !== undefined) this.#begin(this.#looking.candidacy);
   }
@@ -206,6 +209,10 @@ export class Elector {
     host.log.debug("Received election notification", { from, state, ...vote });
     if (config !== undefined && this.#looking !== undefined && versionOf(config) > this.#ensemble.version)
       onNewerConfig?.(config);
+    // Two members that a reconfig has removed would respond to each other forever.
+    const { voters: all, currentVoters } = this.#electorate;
+    const isBehind = versionOf(config ?? "") < this.#ensemble.version;
+    if (!currentVoters.has(this.#self.id) && !all.has(from) && !isBehind) return;
     this.#election.receive(host.clock.monotonicMs(), from, notification);
     this.#perform();
   }
