@@ -13,7 +13,7 @@ const EXHAUSTIVE = [
   "src/kafka/log/{cleaner/cleaner,cleaner/crash,recovery/corruption}.test.ts",
   "src/zookeeper/{quorum/election/simulation,store/store,server/request-bounds}.test.ts",
   "src/deploy/plan/member-change.test.ts",
-  "src/{admin/rebalance/plan,cli/odradek/rebalance-faults}.test.ts",
+  "src/{admin/rebalance/plan,backup/faults,cli/odradek/rebalance-faults}.test.ts",
   "src/deploy/security/stages.test.ts",
 ];
 /** Unit tests that use this machine or replace modules. The others share their workers, which halves their time. */
