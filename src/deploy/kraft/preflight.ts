@@ -172,7 +172,7 @@ function checkKraftMode(subject: Subject, hasOtherStages: boolean): Finding[] {
       problem(
         "security-change",
         "A running KRaft cluster can't be secured in stages, because its controllers have only one listener.",
-        'Stop the cluster with "odradek destroy", which keeps the data, and deploy again. Every client then needs TLS, a user and ACLs.',
+        'Run "systemctl stop kafka kafka-controller" on every server, and deploy again. Every client then needs TLS, a user and ACLs.',
       ),
     ];
   if (isOlder(version, BRIDGE))

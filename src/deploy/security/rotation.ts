@@ -45,8 +45,8 @@ export interface BrokerSecrets {
 }
 
 export function authoritiesOn(spec: ClusterSpec, facts: ServerFacts, service: Service): string[] {
-  // No deploy touches the files of a former member.
-  if (service === "zookeeper" && !facts.units.zookeeper.isLoaded) return [];
+  // No deploy touches the files of a former member or controller.
+  if (service !== "kafka" && !facts.units[service].isLoaded) return [];
   return certificatesIn(facts.files.get(`${securityDirectory(spec, service)}/${AUTHORITY_FILE}`));
 }
 
