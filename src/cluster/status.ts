@@ -1,4 +1,5 @@
 import { healthLevel, isOffline, isUnderReplicated, partitionsWhere } from "../admin/health/predicates.ts";
+import { BrokerProbes } from "../admin/health/survey-brokers.ts";
 import { takeSnapshot, type ClusterSnapshot } from "../admin/health/snapshot.ts";
 import type { Host } from "../host/host.ts";
 import { KafkaClient } from "../kafka/client/kafka-client.ts";
@@ -12,7 +13,7 @@ export interface NodeStatus {
   readonly pid: number | undefined;
   /** Its ZooKeeper member's role; undefined if it does not respond or has no quorum. */
   readonly member: MemberMode | undefined;
-  /** Whether its broker is in the cluster's metadata. */
+  /** Whether its broker is in the cluster's metadata, and responds. */
   readonly broker: boolean;
   readonly controller: boolean;
   /** As its member reports it, which runs in the same process as its broker. */
@@ -43,7 +44,9 @@ export async function clusterStatus(
   timeoutMs = TIMEOUT_MS,
   { security, zookeeperSecurity }: AdminAccess = {},
 ): Promise<ClusterStatus> {
-  const [members, cluster] = await Promise.all([
+  const probes = new BrokerProbes(host, timeoutMs, security);
+  const [responses, members, cluster] = await Promise.all([
+    Promise.all(nodes.map(({ kafka }) => probes.ask(kafka))),
     Promise.all(nodes.map(({ zookeeper }) => memberState(host, zookeeper, timeoutMs, zookeeperSecurity))),
     snapshotFrom(host, { bootstrap: nodes.map(({ kafka }) => kafka), security }, timeoutMs),
   ]);
@@ -55,7 +58,7 @@ export async function clusterStatus(
       id,
       pid: pids[id],
       member: member?.kind === "serving" ? member.mode : undefined,
-      broker: broker !== undefined,
+      broker: broker !== undefined && responses[at]?.error === undefined,
       controller: broker !== undefined && broker.nodeId === cluster?.controllerId,
       build: member?.kind === "serving" ? member.build : undefined,
     };
@@ -79,6 +82,7 @@ async function snapshotFrom(host: Host, target: Brokers, timeoutMs: number): Pro
     ...target,
     clientId: "odradek",
     requestTimeoutMs: timeoutMs,
+    keepsBroker: true,
     random: host.random,
   });
   try {

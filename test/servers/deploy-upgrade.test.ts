@@ -50,7 +50,7 @@ describe.runIf(missing === undefined).each(["5b67834", "75a75f0"])(
       });
       await site.startClients();
       await site.init();
-      expect(await builds()).toEqual({ members: ["0.1.0", "0.1.0", "0.1.0"], brokers: [null, null, null] });
+      expect(await builds()).toEqual({ members: ["0.1.0", "0.1.0", "0.1.0"], brokers: ["0.1.0", "0.1.0", "0.1.0"] });
       expect(await site.succeed("deploy", "--plan")).toContain(`replace Odradek 0.1.0 with Odradek ${build}`);
     });
 
@@ -65,7 +65,7 @@ describe.runIf(missing === undefined).each(["5b67834", "75a75f0"])(
       await Promise.all([deployed, watch()]);
       const mixed = {
         members: expect.arrayContaining(["0.1.0", build]),
-        brokers: expect.arrayContaining([null, build]),
+        brokers: expect.arrayContaining(["0.1.0", build]),
       };
       expect(seen).toContainEqual(mixed);
       expect(await builds()).toEqual({ members: [build, build, build], brokers: [build, build, build] });

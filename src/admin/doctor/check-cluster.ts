@@ -3,7 +3,14 @@ import { shellWord } from "../../lib/shell-word.ts";
 import { counted, someOf } from "../../lib/wording.ts";
 import { portFix, problem, warning, type Finding } from "../finding.ts";
 import { buildLines, isMixed, serviceBuilds } from "../health/builds.ts";
-import { isRunning, type BrokerFacts, type ClusterFacts, type MemberFacts, type TopicFacts } from "../health/facts.ts";
+import {
+  isRunning,
+  isUp,
+  type BrokerFacts,
+  type ClusterFacts,
+  type MemberFacts,
+  type TopicFacts,
+} from "../health/facts.ts";
 import {
   isUnderMinIsr,
   neededBrokers,
@@ -215,7 +222,12 @@ export function checkPartitions({ cluster }: Facts): Finding[] {
       topic.partitions.filter((one) => holds(one, topic)).flatMap(neededBrokers),
     );
     const missing = [...new Set(needed)].toSorted((a, b) => a - b);
-    const fix = `Start ${missing.length === 1 ? "broker" : "brokers"} ${missing.join(", ")}. A broker that has just started needs time to catch up; if it does not, run the doctor on its server.`;
+    const running = missing.filter((id) => cluster?.brokers.some((broker) => broker.id === id && isUp(broker)));
+    const stopped = missing.filter((id) => !running.includes(id));
+    const named = (ids: number[]): string => `${ids.length === 1 ? "broker" : "brokers"} ${ids.join(", ")}`;
+    const fix =
+      (stopped.length > 0 ? `Start ${named(stopped)}. ` : `Wait for ${named(running)}, which can be reached. `) +
+      "A broker that has just started, or receives a partition, needs time to catch up; if it does not, run the doctor on its server.";
     return [problem(code, `${counted(names.length, "partition")} ${what}: ${someOf(names)}.`, fix)];
   };
   return [

@@ -220,10 +220,10 @@ test.each<[string, string, Change]>([
   ],
   [
     "problem offline-partitions",
-    "Start broker 2.",
+    "Wait for broker 2,",
     (s) => Object.assign(s.cluster.topics![0]!.partitions[0]!, { leader: -1, isr: [2] }),
   ],
-  ["problem below-min-isr", "Start brokers 2, 3.", (s) => (s.cluster.topics![0]!.partitions[0]!.isr = [1])],
+  ["problem below-min-isr", "Wait for brokers 2, 3,", (s) => (s.cluster.topics![0]!.partitions[0]!.isr = [1])],
   [
     "problem replication-factor-too-high",
     "Start 1 more broker",

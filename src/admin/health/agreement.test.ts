@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { PrintedIo } from "../../../test/support/admin-io.ts";
 import { movingCluster } from "../../../test/support/moving-cluster.ts";
 import { specOf } from "../../../test/support/surveys.ts";
+import { withAdmin } from "../../cli/connection/admin-session.ts";
 import { doctor } from "../../cli/odradek/doctor.ts";
 import { status } from "../../cli/odradek/status.ts";
 import { clusterStatus } from "../../cluster/status.ts";
@@ -12,6 +13,7 @@ import { topicSummaries, topicView } from "../../console/views/topics.ts";
 import { obstacle } from "../../deploy/plan/gate.ts";
 import { viewCluster } from "../../deploy/survey/cluster-view.ts";
 import { alterReassignments } from "../../kafka/client/reassignments.ts";
+import { describeTopics } from "../topics.ts";
 import { isUnderReplicated, partitionsWhere } from "./predicates.ts";
 import { withMoves } from "./snapshot.ts";
 
@@ -93,4 +95,28 @@ test("a move that ends between the metadata and the list of moves is not taken f
   await world.run({ forMs: 100 });
   const { topics } = await world.settle(withMoves(admin.client, during));
   expect(partitionsWhere(topics, isUnderReplicated)).toEqual([]);
+});
+
+test("a controller that hangs delays topics describe by seconds, and the local status shows it as down", async () => {
+  const { brokers, world, operator, admin, create } = await movingCluster(3);
+  const { host } = operator;
+  await create("orders", "1:2:3");
+  const { controllerId } = await world.settle(admin.client.metadata([]));
+  const nodes = brokers.ids.map((id) => {
+    return { id, kafka: { host: `kafka${id}`, port: 9092 }, zookeeper: { host: "zookeeper", port: 2181 } };
+  });
+  const healthy = nodes.filter(({ id }) => id !== controllerId);
+  brokers.node(controllerId).pause();
+
+  const startMs = host.clock.monotonicMs();
+  const session = { bootstrap: [healthy[0].kafka], clientId: "test", requestTimeoutMs: 30_000, totalTimeoutMs: 30_000 };
+  const described = withAdmin(new PrintedIo(host), session, async ({ cluster }) => {
+    const topics = await cluster.topics({ internal: false });
+    return Promise.all(Array.from({ length: 10 }, () => describeTopics(cluster, topics)));
+  });
+  expect((await world.settle(described)).flat()).toHaveLength(10);
+  expect(host.clock.monotonicMs() - startMs).toBeLessThan(4000);
+
+  const local = await world.settle(clusterStatus(host, nodes, {}, 300));
+  expect(local.nodes.filter(({ broker }) => broker).map(({ id }) => id)).toEqual(healthy.map(({ id }) => id));
 });

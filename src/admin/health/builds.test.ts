@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { memberBuild } from "../../zookeeper/client/four-letter-word.ts";
-import { buildLines, isMixed } from "./builds.ts";
+import { brokerBuild, buildLines, isMixed } from "./builds.ts";
 
 const [NEW, NEWER] = ["0.2.0-1a2b3c4", "0.2.0-5d6e7f8"];
 const cluster = (members: (string | null)[], brokers: (string | null)[]) => [
@@ -10,7 +10,8 @@ const cluster = (members: (string | null)[], brokers: (string | null)[]) => [
 
 test.each([
   ["one build", false, [NEW, NEW], [NEW, NEW]],
-  ["0.1.0 throughout", false, ["0.1.0", "0.1.0"], [null, null]],
+  ["0.1.0 throughout", false, ["0.1.0", "0.1.0"], ["0.1.0", "0.1.0"]],
+  ["brokers of 0.1.0 on upgraded members", true, [NEW, NEW], ["0.1.0", "0.1.0"]],
   ["our brokers on Apache's ensemble", false, [null, null], [NEW, NEW]],
   ["two commits of one version", true, [NEW, NEW], [NEW, NEWER]],
   ["a broker that reports no build among others", true, [NEW, NEW], [NEW, null]],
@@ -20,11 +21,20 @@ test.each([
   expect(isMixed(cluster(members, brokers))).toBe(expected);
 });
 
+test.each([
+  [NEW, "odradek.build", NEW, "DEFAULT_CONFIG"],
+  ["0.1.0", "odradek.metrics.port", null, "DEFAULT_CONFIG"],
+  [null, "odradek.metrics.port", null, "STATIC_BROKER_CONFIG"],
+  [null, "num.io.threads", "8", "DEFAULT_CONFIG"],
+] as const)("a broker's build is %s if it lists %s=%s as %s", (build, name, value, source) => {
+  expect(brokerBuild([{ name, value, source }])).toBe(build);
+});
+
 test("lists the services of each build", () => {
   expect(buildLines(cluster([NEW, NEW, "0.1.0"], [NEW, null]))).toEqual([
     `${NEW} on members 1, 2 and broker 1`,
     "0.1.0 on member 3",
-    "none reported (Apache's, or Odradek 0.1.0) on broker 2",
+    "Apache's on broker 2",
   ]);
 });
 

@@ -1,12 +1,20 @@
+import type { DescribedConfig } from "../../kafka/client/cluster-admin.ts";
 import { formatAddress } from "../../lib/address.ts";
+import { BUILD_CONFIG, validBuild } from "../../lib/build.ts";
 import type { ClusterFacts } from "./facts.ts";
 
 export interface ServiceBuild {
   readonly service: "member" | "broker";
   /** Its id, or else its address. */
   readonly name: string;
-  /** Null for Apache's servers, and for brokers of Odradek 0.1.0, which report none. */
+  /** Null for Apache's servers. */
   readonly build: string | null;
+}
+
+/** Odradek 0.1.0 names no build, but lists keys that Apache lists only if its file sets them. */
+export function brokerBuild(configs: readonly Pick<DescribedConfig, "name" | "value" | "source">[]): string | null {
+  const isOurs = configs.some(({ name, source }) => name.startsWith("odradek.") && source === "DEFAULT_CONFIG");
+  return validBuild(configs.find(({ name }) => name === BUILD_CONFIG)?.value) ?? (isOurs ? "0.1.0" : null);
 }
 
 /** Of the services that could be asked. */
@@ -41,6 +49,6 @@ export function buildLines(services: readonly ServiceBuild[]): string[] {
       const names = services.filter((one) => one.build === build && one.service === service).map(({ name }) => name);
       return names.length === 0 ? [] : `${service}${names.length === 1 ? "" : "s"} ${names.join(", ")}`;
     });
-    return `${build ?? "none reported (Apache's, or Odradek 0.1.0)"} on ${groups.join(" and ")}`;
+    return `${build ?? "Apache's"} on ${groups.join(" and ")}`;
   });
 }

@@ -53,12 +53,15 @@ export interface Observed {
   /** For each member, whether it serves, and for each broker, whether it is up. */
   readonly services: readonly boolean[];
   readonly hasController: boolean;
+  /** Brokers that do not respond. The cluster names them as leaders until their sessions expire. */
+  readonly unresponsive?: readonly number[];
   /** Undefined if no broker responds. */
   readonly partitions: readonly PartitionState[] | undefined;
 }
 
-export function healthLevel({ services, hasController, partitions }: Observed): HealthLevel {
+export function healthLevel({ services, hasController, unresponsive = [], partitions }: Observed): HealthLevel {
   if (partitions === undefined) return "unreachable";
-  if (partitions.some(isOffline)) return "unavailable";
+  if (partitions.some((partition) => isOffline(partition) || unresponsive.includes(partition.leader)))
+    return "unavailable";
   return hasController && !services.includes(false) && !partitions.some(isUnderReplicated) ? "healthy" : "degraded";
 }

@@ -1,6 +1,6 @@
 import { describedTopics, type TopicDescription } from "../../kafka/client/cluster-admin.ts";
 import type { ClusterMetadata, KafkaClient } from "../../kafka/client/kafka-client.ts";
-import { listReassignments, type Reassignment } from "../../kafka/client/reassignments.ts";
+import { CONTROLLER_PATIENCE_MS, movesInProgress, type Reassignment } from "../../kafka/client/reassignments.ts";
 import { metadata as metadataApi } from "../../kafka/protocol/messages/metadata.ts";
 import { ignoreOperational } from "../../lib/error.ts";
 import { isUnderReplicated } from "./predicates.ts";
@@ -14,9 +14,6 @@ export interface ClusterSnapshot {
   /** Sorted by name. */
   readonly topics: readonly TopicDescription[];
 }
-
-/** A controller that is down or hangs must not keep the state of its cluster from being shown. */
-const ONE_ATTEMPT = { timeoutMs: 2000, retryTimeoutMs: 0 };
 
 export function snapshotOf(metadata: ClusterMetadata, moves: readonly Reassignment[] = []): ClusterSnapshot {
   return { controllerId: metadata.controllerId, brokers: metadata.brokers, topics: describedTopics(metadata, moves) };
@@ -37,7 +34,7 @@ export async function withMoves(client: KafkaClient, metadata: ClusterMetadata):
   const short = shortTopics(snapshot);
   if (short.length === 0) return snapshot;
   // A move that ended between the two responses is in neither, but has changed its partition's replicas.
-  const later = await metadataFrom(client, "controller", short, ONE_ATTEMPT.timeoutMs).catch(ignoreOperational);
+  const later = await metadataFrom(client, "controller", short, CONTROLLER_PATIENCE_MS).catch(ignoreOperational);
   const now = new Map((later ? describedTopics(later, moves) : []).map(({ name, partitions }) => [name, partitions]));
   const topics = snapshot.topics.map((topic) => ({
     ...topic,
@@ -47,11 +44,6 @@ export async function withMoves(client: KafkaClient, metadata: ClusterMetadata):
     }),
   }));
   return { ...snapshot, topics };
-}
-
-/** Undefined if the controller does not respond, or the user may not describe the cluster. */
-export function movesInProgress(client: KafkaClient): Promise<Reassignment[] | undefined> {
-  return listReassignments(client, ONE_ATTEMPT.timeoutMs, ONE_ATTEMPT).catch(ignoreOperational);
 }
 
 /** Asks one broker, and leaves the client's cache as it is. Null stands for all topics. */

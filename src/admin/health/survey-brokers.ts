@@ -115,6 +115,7 @@ export class BrokerProbes {
       clientId: "odradek",
       requestTimeoutMs: this.#timeoutMs,
       retryTimeoutMs: this.#timeoutMs,
+      keepsBroker: true,
       random: this.#host.random,
     });
     try {

@@ -3,10 +3,10 @@ import type { ClusterMetadata } from "../../kafka/client/kafka-client.ts";
 import { protocolOf } from "../../kafka/client/security.ts";
 import type { BrokerRegistration } from "../../kafka/znodes/broker.ts";
 import { formatAddress, isLoopback, sameAddress, type Address } from "../../lib/address.ts";
-import { BUILD_CONFIG, validBuild } from "../../lib/build.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
 import { memberState } from "../../zookeeper/client/four-letter-word.ts";
+import { brokerBuild } from "./builds.ts";
 import type { BrokerFacts, ClusterFacts, MemberFacts, PortFacts, ServerLine } from "./facts.ts";
 import { BrokerProbes, probePort, replicationSettings, type BrokerResponse } from "./survey-brokers.ts";
 import { notingCertificates, plaintextPorts } from "./survey-security.ts";
@@ -185,8 +185,7 @@ async function surveyBroker(id: number, { probes, probe, metadata, znodes }: Bro
     registered: (znodes === undefined ? listed : registration) !== undefined,
     advertised,
     otherListeners,
-    build:
-      configs.length === 0 ? undefined : (validBuild(configs.find(({ name }) => name === BUILD_CONFIG)?.value) ?? null),
+    build: configs.length === 0 ? undefined : brokerBuild(configs),
     protocol: configs.find(({ name }) => name === "inter.broker.protocol.version")?.value ?? undefined,
     settings: replicationSettings(configs),
     dynamicSettings: replicationSettings(configs.filter(({ source }) => source.startsWith("DYNAMIC_"))),

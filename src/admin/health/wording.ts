@@ -7,6 +7,7 @@ const ERROR_TEXTS: Readonly<Record<string, string>> = {
   ENETUNREACH: "no route to the network",
   ENOTFOUND: "unknown host name",
   EAI_AGAIN: "the host name cannot be resolved",
+  EINVAL: "the address is invalid",
   ERR_NOT_A_BROKER: "the port is open, but no broker responds",
   ERR_TLS_PLAINTEXT: "only one side uses TLS: check security.protocol in --command-config",
   ERR_TLS_UNTRUSTED: "a TLS certificate is not trusted",

@@ -39,6 +39,7 @@ export async function withAdmin<T>(
     requestTimeoutMs,
     retryTimeoutMs: totalTimeoutMs,
     poolResponses,
+    keepsBroker: true,
     random: io.host.random,
   });
   try {

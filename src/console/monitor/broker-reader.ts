@@ -1,9 +1,9 @@
-import { metadataFrom, movesInProgress } from "../../admin/health/snapshot.ts";
+import { metadataFrom } from "../../admin/health/snapshot.ts";
 import { partitionName } from "../../admin/partitions.ts";
 import { perTopic } from "../../kafka/client/group-offsets.ts";
 import type { ClusterMetadata, KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { logDirsOf } from "../../kafka/client/log-dirs.ts";
-import type { Reassignment } from "../../kafka/client/reassignments.ts";
+import { movesInProgress, type Reassignment } from "../../kafka/client/reassignments.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { listOffsets } from "../../kafka/protocol/messages/list-offsets.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";

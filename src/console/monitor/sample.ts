@@ -75,15 +75,13 @@ export function leads({ role }: MemberSample): boolean {
   return role === "leader" || role === "standalone";
 }
 
-/** A leader that does not respond counts as none, although the cluster names it until its session expires. */
-export function healthOf({ brokers, members, partitions: listed, controller }: Sample): Health {
-  const up = new Set(brokers.filter(responds).map(({ id }) => id));
-  const partitions = listed.map((partition) => (up.has(partition.leader) ? partition : { ...partition, leader: -1 }));
+export function healthOf({ brokers, members, partitions, controller }: Sample): Health {
   return {
     level: healthLevel({
       services: [...members.map(({ stats }) => stats !== null), ...brokers.map(({ state }) => state === "up")],
       hasController: controller !== null,
-      partitions: up.size === 0 ? undefined : partitions,
+      unresponsive: brokers.filter((broker) => !responds(broker)).map(({ id }) => id),
+      partitions: brokers.some(responds) ? partitions : undefined,
     }),
     underReplicated: partitions.filter(isUnderReplicated).length,
     offline: partitions.filter(isOffline).length,

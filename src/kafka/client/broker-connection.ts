@@ -30,6 +30,8 @@ export interface BrokerConnectionOptions {
   readonly security?: ClientSecurity | undefined;
   /** Read large responses into the host's pooled buffers. The caller may release a buffer through any view of it. */
   readonly poolResponses?: boolean;
+  /** Receives a function that ends the attempt to connect, at each step that waits for the broker. */
+  readonly onHandshake?: (abort: () => void) => void;
 }
 
 interface InFlightRequest {
@@ -93,10 +95,12 @@ export class BrokerConnection {
     let connection = await host.net.connect({ host: options.host, port: options.port, timeoutMs });
     if (tls !== undefined) {
       const { credentials, verifiesHostName } = tls;
-      const serverName = options.host;
+      const [serverName, plain] = [options.host, connection];
+      options.onHandshake?.(() => plain.destroy());
       ({ connection } = await host.tls.connect(connection, { credentials, serverName, verifiesHostName, timeoutMs }));
     }
     const opened = new BrokerConnection(host, options, connection);
+    options.onHandshake?.(() => opened.close());
     try {
       if (sasl !== undefined) await opened.#authenticate(options.requestTimeoutMs);
       return opened;

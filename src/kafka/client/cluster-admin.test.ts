@@ -67,7 +67,7 @@ test("lists sorted topics and partitions with reassignments, and internal topics
   ]);
 });
 
-test("reports no reassignments if unsupported or unauthorized, and follows a moved controller", async () => {
+test("reports no reassignments if they cannot be listed, and follows a moved controller", async () => {
   const { cluster, admin } = await stage();
   cluster.topics = [topicLedBy("a", [3])];
   const refuse = (code: number) => ({ throttleTimeMs: 0, errorCode: code, errorMessage: null, topics: [] });
@@ -85,7 +85,7 @@ test("reports no reassignments if unsupported or unauthorized, and follows a mov
     "2: ListPartitionReassignments 0",
   ]);
   cluster.on(2, listPartitionReassignments, () => refuse(ErrorCode.UNKNOWN_SERVER_ERROR));
-  expect(await cluster.world.settle(codeOf(admin.topics({ internal: false })))).toBe("UNKNOWN_SERVER_ERROR");
+  expect(await cluster.world.settle(codeOf(admin.topics({ internal: false })))).toBeUndefined();
   cluster.serve(listPartitionReassignments, 1, 0);
   expect(await cluster.world.settle(new ClusterAdmin(cluster.client()).topics({ internal: false }))).toHaveLength(1);
 });

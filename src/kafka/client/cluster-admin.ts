@@ -1,7 +1,6 @@
 import { ZERO_UUID } from "../../codec/model.ts";
 import type { Decoded, Input } from "../../codec/schema.ts";
 import { must } from "../../lib/assert.ts";
-import { errorCode } from "../../lib/error.ts";
 import type { Api } from "../protocol/api.ts";
 import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import { toBrokerId } from "../protocol/ids.ts";
@@ -14,7 +13,7 @@ import type { TopicPartition } from "../protocol/topic-partition.ts";
 import type { VersionBounds } from "./api-negotiation.ts";
 import type { ClusterMetadata, KafkaClient } from "./kafka-client.ts";
 import { partitionOffsets, type OffsetOptions, type OffsetSpec, type OffsetResult } from "./partition-offsets.ts";
-import { listReassignments, type Reassignment } from "./reassignments.ts";
+import { movesInProgress, type Reassignment } from "./reassignments.ts";
 
 export interface ClusterDescription {
   /** Null if the broker does not report one. */
@@ -163,8 +162,8 @@ export class ClusterAdmin {
 
   /** All topics, sorted by name. */
   async topics({ internal }: { readonly internal: boolean }): Promise<TopicDescription[]> {
-    const [metadata, moves] = await Promise.all([this.#client.metadata(null), this.#reassignments()]);
-    return describedTopics(metadata, moves).filter((topic) => internal || !topic.internal);
+    const [metadata, moves] = await Promise.all([this.#client.metadata(null), movesInProgress(this.#client)]);
+    return describedTopics(metadata, moves ?? []).filter((topic) => internal || !topic.internal);
   }
 
   async createTopic(
@@ -306,17 +305,6 @@ export class ClusterAdmin {
       partitions.map(({ topic, partition }) => ({ topic, partition, at })),
       options,
     );
-  }
-
-  /** Reassignments in progress, keyed by `topic-partition`. Empty if the request is unsupported or unauthorized. */
-  async #reassignments(): Promise<readonly Reassignment[]> {
-    try {
-      return await listReassignments(this.#client, this.#timeoutMs);
-    } catch (error) {
-      const code = errorCode(error);
-      if (code !== "ERR_UNSUPPORTED_VERSION" && code !== "CLUSTER_AUTHORIZATION_FAILED") throw error;
-      return [];
-    }
   }
 
   /** Sends a request to the controller, and retries after a former controller or a mutation quota refused a topic. */

@@ -27,6 +27,8 @@ export interface KafkaClientOptions {
   readonly security?: ClientSecurity | undefined;
   /** Reads large responses into the host's pooled buffers, which the caller may release. */
   readonly poolResponses?: boolean | undefined;
+  /** Until the next pause, prefers the broker that last responded, so that one that hangs does not delay a command. */
+  readonly keepsBroker?: boolean;
   /** Used to pick a broker when any will do. */
   readonly random: { below(bound: number): number };
 }
@@ -122,6 +124,7 @@ export class KafkaClient {
   /** Callbacks that abort pending connection attempts and pauses. */
   readonly #waiting = new Set<(error: Error) => void>();
   #controllerId = -1;
+  #lastResponder: Address | undefined;
   #hasMetadata = false;
   #closed = false;
 
@@ -317,6 +320,7 @@ export class KafkaClient {
   /** Rejects (ECONNABORTED) when the client is closed. */
   async pause(ms: number): Promise<void> {
     if (this.#closed) throw closedError();
+    this.#lastResponder = undefined;
     const sleeper = new Sleeper(this.host.timers);
     const abort = (): void => sleeper.wake();
     this.#waiting.add(abort);
@@ -357,6 +361,7 @@ export class KafkaClient {
     // Discover the other brokers first, so that the client does not depend on a single bootstrap address.
     if (!this.#hasMetadata && (api as Api) !== metadataApi) await this.metadata([]);
     const endpoints = [...this.#shuffled([...this.#brokers.values()]), ...this.#shuffled(this.#options.bootstrap)];
+    if (this.#lastResponder !== undefined) endpoints.unshift(this.#lastResponder);
     const tried = new Set<string>();
     let failure: unknown;
     for (const endpoint of endpoints) {
@@ -364,7 +369,9 @@ export class KafkaClient {
       if (tried.has(name)) continue;
       tried.add(name);
       try {
-        return await this.#exchange(endpoint, api, request, options);
+        const response = await this.#exchange(endpoint, api, request, options);
+        if (this.#options.keepsBroker === true) this.#lastResponder = endpoint;
+        return response;
       } catch (error) {
         if (!this.isRetriable(error)) throw error;
         failure = error;
@@ -396,6 +403,8 @@ export class KafkaClient {
       if (this.#connections.get(name) === existing) this.#connections.delete(name);
     }
     const { clientId, requestTimeoutMs, security, poolResponses = false } = this.#options;
+    // A broker that hangs accepts the connection, and would delay close() until the handshake timed out.
+    let abortHandshake: (() => void) | undefined;
     const opening = NegotiatedConnection.connect(this.host, {
       host: endpoint.host,
       port: endpoint.port,
@@ -404,6 +413,7 @@ export class KafkaClient {
       poolResponses,
       connectTimeoutMs: requestTimeoutMs,
       requestTimeoutMs,
+      onHandshake: (abort) => (this.#closed ? abort() : (abortHandshake = abort)),
     });
     this.#connections.set(name, opening);
     try {
@@ -411,6 +421,7 @@ export class KafkaClient {
     } catch (error) {
       if (this.#connections.get(name) === opening) this.#connections.delete(name);
       this.#unreachable.add(formatAddress(endpoint));
+      if (this.#closed) abortHandshake?.();
       throw error;
     }
   }

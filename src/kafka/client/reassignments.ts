@@ -1,3 +1,5 @@
+import { within } from "../../host/wait.ts";
+import { ignoreOperational } from "../../lib/error.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { toBrokerId } from "../protocol/ids.ts";
 import { alterPartitionReassignments } from "../protocol/messages/alter-partition-reassignments.ts";
@@ -27,6 +29,17 @@ export interface ReassignmentFailure extends TopicPartition {
 
 /** Added to the operation's timeout to get the request timeout. */
 const GRACE_MS = 5000;
+
+/** A controller that is down or hangs must not keep the state of its cluster from being shown. */
+export const CONTROLLER_PATIENCE_MS = 3000;
+
+/** Undefined if the controller does not respond soon, or the user may not describe the cluster. */
+export function movesInProgress(client: KafkaClient): Promise<Reassignment[] | undefined> {
+  const moves = listReassignments(client, CONTROLLER_PATIENCE_MS, { retryTimeoutMs: CONTROLLER_PATIENCE_MS }).catch(
+    ignoreOperational,
+  );
+  return within(client.host.timers, CONTROLLER_PATIENCE_MS, moves);
+}
 
 export async function listReassignments(
   client: KafkaClient,

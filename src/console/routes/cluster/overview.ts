@@ -21,7 +21,7 @@ export const overviewRoutes = {
       const { monitor, checkup } = context.shared(services);
       const { atMs, findings, members } = await checkup.resultFor((await monitor.observe()).sample);
       // The doctor finds the members that --zookeeper leaves out.
-      if (context.target.zookeeper !== undefined) monitor.useMembers(members.map(({ address }) => address));
+      monitor.useMembers(members.map(({ address }) => address));
       return { atMs, findings };
     },
   }),
