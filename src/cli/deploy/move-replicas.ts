@@ -17,7 +17,7 @@ const POLL_MS = 400;
 
 /** Carries out the steps that work through the brokers, and not on the servers. */
 export function moveReplicas(
-  { spec, host, access }: Site,
+  { spec, host, access }: Pick<Site, "spec" | "host" | "access">,
   step: ReplicaStep,
   options: Pick<MoveOptions, "throttle" | "ignoreRacks" | "timeout">,
   io: AdminIo,
