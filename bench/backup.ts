@@ -9,7 +9,7 @@ import { runAlone } from "./alone.ts";
 import type { Case, Figure, Measured } from "./case.ts";
 import type { Contestant } from "./contestants/contestant.ts";
 import { ownCpuSeconds } from "./processes.ts";
-import { createTopic, deleteTopic } from "./topics.ts";
+import { deleteTopic, untilEveryPartition } from "./topics.ts";
 
 /**
  * Measures `odradek backup` beside kcat's consumer writing to a file, and `odradek restore` beside kcat's producer, on
@@ -35,6 +35,7 @@ const BLOCKS = Math.ceil((Number(values.gigabytes) * 1e9) / BLOCK_BYTES);
 const BLOCK_RECORDS = Math.floor(BLOCK_BYTES / RECORD_BYTES);
 const BYTES = BLOCKS * BLOCK_RECORDS * RECORD_BYTES;
 const SAMPLE_MS = 50;
+const CREATION_MS_MAX = 120_000;
 
 /** Runs a program, and returns its rate, its CPU time for each GB and its peak memory, with `name` in their keys. */
 async function measure(name: string, command: string, args: readonly string[]): Promise<[Measured, string]> {
@@ -70,11 +71,13 @@ async function round(cluster: Contestant, directory: string): Promise<Measured> 
     const args = [join(packageRoot, "bin/odradek"), name, backup, "--bootstrap", cluster.bootstrap, "--json"];
     const [measured, output] = await measure(name, process.execPath, args);
     const records = Number(/"records":(\d+)/.exec(output)?.[1]);
-    if (!(records >= BLOCKS * BLOCK_RECORDS)) throw new Error(`${name} copied only ${records} records`);
+    if (records !== BLOCKS * BLOCK_RECORDS) throw new Error(`${name} copied only ${records} records`);
     return measured;
   };
 
-  await createTopic(cluster, TOPIC, Number(values.partitions));
+  const partitions = Number(values.partitions);
+  await cluster.adminWithin(CREATION_MS_MAX).createTopic({ name: TOPIC, partitions, replicationFactor: 1 });
+  await untilEveryPartition([cluster.bootstrap], TOPIC, partitions, "has a leader", ({ leaderId }) => leaderId >= 0);
   const producer = `${kcat} -P -z ${values.codec} -X acks=all -X batch.size=${values["batch-bytes"]}`;
   const produce = await shell("produce", `for _ in $(seq ${BLOCKS}); do cat "$0"; done | ${producer}`, block);
   // By default kcat pauses for a second whenever its queue is full, and waits at each partition's end.

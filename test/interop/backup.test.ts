@@ -98,6 +98,8 @@ async function contentOf(cluster: Cluster): Promise<Record<string, string>> {
   const format = ["-e", "-Z", "-X", "fetch.wait.max.ms=10", "-f", "%T %k %s %h\\n"];
   const content: Record<string, string> = {};
   for (const topic of TOPICS) content[topic] = await kcat(cluster, ["-C", "-t", topic, ...format]);
+  // kcat prints a missing timestamp as 0 in format 0, and as -1 in later ones.
+  content["format0"] = content["format0"].replace(/^0 /gm, "-1 ");
   content["group"] = await kcat(cluster, [
     ...format,
     "-X",
