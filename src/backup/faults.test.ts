@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { backupClusters } from "../../test/support/backup-clusters.ts";
 import { Codec } from "../kafka/records/batch.ts";
+import { encodeJson, requireManifest } from "./format/manifest.ts";
 
 type Clusters = Awaited<ReturnType<typeof backupClusters>>;
 
@@ -246,4 +247,18 @@ test("a backup warns when compaction may have removed a tombstone since the last
   }
   expect((await source.records("c")).map(({ key }) => key).join("")).toBe("bcdef");
   expect((await source.succeed("backup /b")).stderr).toContain("tombstones may have been missed");
+});
+
+test("a restore leaves out the configs that the cluster refuses, and names defaults that differ", async () => {
+  const { source, target, world, operator, put } = await backupClusters({ targetSettings: ["log.retention.ms=-1"] });
+  await source.succeed("topics create t --partitions 1 --config flush.ms=5 --config cleanup.policy=compact");
+  await source.write("t", "a");
+  await source.succeed("backup /b");
+  const manifest = await world.settle(requireManifest(operator.host.disk, "/b"));
+  Object.assign(manifest.topics[0].configs, { "remote.storage.enable": "true", "segment.bytes": "1" });
+  put("/b/backup.json", encodeJson(manifest));
+  const { stderr } = await target.succeed("restore /b");
+  expect(stderr).toMatch(/without remote.storage.enable=true.*\n.*without segment.bytes=1/);
+  expect(stderr).toContain("retention.ms is -1 by this cluster's default, and was 604800000 by the source's");
+  expect(await target.configs("t")).toEqual({ "flush.ms": "5", "cleanup.policy": "compact" });
 });

@@ -87,7 +87,9 @@ export class TargetConfigs {
         const value = own[key];
         return value === undefined ? { kind: "delete", name: key } : { kind: "set", name: key, value };
       });
-      requireDone(`set the configs of ${name}`, await this.#alter(name, changes));
+      let outcome = await this.#alter(name, changes);
+      if (outcome.code !== ErrorCode.NONE) outcome = await this.#alter(name, await this.#acceptable(name, changes));
+      requireDone(`set the configs of ${name}`, outcome);
     });
     const final = await this.#settled(marked, false);
     if (hasSaved) await this.#forget(saved.filter(({ topic }) => final.has(topic)));
@@ -145,6 +147,18 @@ export class TargetConfigs {
 
   #alter(name: string, changes: readonly ConfigChange[]): Promise<Outcome> {
     return this.#transfer.admin.cluster.alterConfigs({ type: "topic", name }, changes);
+  }
+
+  /** Resets each config whose value the cluster refuses. The user was told when the topic was created. */
+  #acceptable(name: string, changes: readonly ConfigChange[]): Promise<ConfigChange[]> {
+    const { cluster } = this.#transfer.admin;
+    return Promise.all(
+      changes.map(async (change): Promise<ConfigChange> => {
+        const { code } = await cluster.alterConfigs({ type: "topic", name }, [change], { validateOnly: true });
+        const isRefused = code === ErrorCode.INVALID_CONFIG || code === ErrorCode.INVALID_REQUEST;
+        return isRefused ? { kind: "delete", name: change.name } : change;
+      }),
+    );
   }
 
   /** Deletes the saved configs. The group goes with the last of them. */
