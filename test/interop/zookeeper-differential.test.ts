@@ -348,12 +348,24 @@ async function play(port: number, scenes: Readonly<Record<string, readonly Ask[]
           `op ${type}: xid ${answered} zxid ${zxid} err ${err} ${masked(answer, wire.connected?.sessionId ?? 0n)}`,
         );
     }
-    await sleep(50);
+    const replies = wire.replies.length;
+    if (!wire.closed) wire.request(-2, OpCode.ping);
+    await eventually("a response to a ping, or a close", () => wire.closed || wire.replies.length > replies);
     transcript.push(wire.closed ? "closed" : "open");
     wire.destroy();
+    await endSession(port, wire);
     transcripts[name] = transcript;
   }
   return transcripts;
+}
+
+/** A session that expired during a later scenario would take a zxid at a time that differs between the servers. */
+async function endSession(port: number, { connected }: Wire): Promise<void> {
+  const wire = await Wire.open(host.net, "127.0.0.1", port);
+  wire.connect({ sessionId: connected?.sessionId, passwd: connected?.passwd });
+  await eventually("the session again", () => wire.closed || wire.connected !== undefined);
+  if (!wire.closed) wire.request(0, OpCode.closeSession);
+  await eventually("the end of the session", () => wire.closed);
 }
 
 /**
