@@ -65,6 +65,16 @@ const CHANGES = [...multisets([], [...UNCHANGED, ...EDITS])]
   .filter((kinds) => kinds.some((kind) => kind[1] === "=") && kinds.some((kind) => EDITS.includes(kind)))
   .map((kinds, index) => (index % 2 === 0 ? kinds : kinds.toReversed()));
 
+/** Always checked, since their edits affect each other. */
+const COMBINED = [
+  "mx- m>m b=b",
+  "b=b m>m mxb",
+  "m=m m>- mxm mxm",
+  "m=m m>m mxm mxm",
+  "m>- ->m ->m m=m",
+  "m=m m=m ->m mxm mxm",
+];
+
 function specOf(kinds: readonly string[], side: 0 | 2): ClusterSpec {
   const hosts = kinds.flatMap((kind, index) => {
     const address = `${side === 2 && kind[1] !== "=" ? "new" : "old"}${index + 1}`;
@@ -165,7 +175,11 @@ class Run {
 
   #keepingQuorum(act: () => void): void {
     const model = this.#model;
-    const isConnected = ({ connect }: ModelServer) => model.members.some(({ address }) => connect?.includes(address));
+    const isConnected = ({ connect }: ModelServer) =>
+      model.all.some(
+        ({ address, isDead, unfinished, list }) =>
+          !isDead && (list ?? unfinished) !== undefined && connect?.includes(address),
+      );
     const [hadQuorum, connected] = [
       model.serving.length > 0,
       model.all.filter(({ connect }) => model.serving.some(({ address }) => connect?.includes(address))),
@@ -218,7 +232,9 @@ function check(kinds: readonly string[]): void {
 }
 
 describe("a change of hosts keeps one quorum with the data, and can be resumed after any step", () => {
-  test.each(CHANGES.map((kinds) => kinds.join(" ")))("%s", (kinds) => check(kinds.split(" ")));
+  test.each([...new Set([...CHANGES.map((kinds) => kinds.join(" ")), ...COMBINED])])("%s", (kinds) =>
+    check(kinds.split(" ")),
+  );
 });
 
 test("members that have lost their data start after those that have it", () => {

@@ -274,6 +274,7 @@ class Planner {
       const behind = running().filter((one) => !isAmong(ahead, one));
       const change: MemberChange = { from, to, running: running(), behind };
       this.#add(updates.map((update) => update && { ...update, joins, change }));
+      ahead.push(...servers.map(({ place }) => place));
     };
     const others = staying.flatMap((one) => this.#serverAt(one) ?? []).filter(({ isReachable }) => isReachable);
     const down = others.filter((server) => !server.running.has("zookeeper"));
@@ -281,6 +282,8 @@ class Planner {
     // An empty member with a known id votes at once. Together with one that is behind, it could outvote the rest.
     const isReplacing = joiner?.running.has("zookeeper") === false && from.length === to.length;
     if (isReplacing && (!isChecked || down.length > 0) && isMajority(running(), to)) check(members());
+    // Without a quorum there is none to lose, and the one that the new member brings then lasts.
+    if (isReplacing && !isMajority(running(), to)) restart(others);
     if (joiner !== undefined) restart([joiner]);
     restart(others);
     if (leaver !== undefined) this.#retire(leaver, ["zookeeper"], undefined);
