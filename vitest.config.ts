@@ -13,6 +13,7 @@ const EXHAUSTIVE = [
   "src/kafka/log/{cleaner/cleaner,cleaner/crash,recovery/corruption}.test.ts",
   "src/zookeeper/{quorum/election/simulation,store/store,server/request-bounds}.test.ts",
   "src/deploy/plan/member-change.test.ts",
+  "src/deploy/kraft/kraft.test.ts",
   "src/{admin/rebalance/plan,backup/faults,cli/odradek/rebalance-faults}.test.ts",
   "src/deploy/security/stages.test.ts",
 ];
