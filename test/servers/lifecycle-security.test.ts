@@ -48,7 +48,7 @@ describe.runIf(missing === undefined)("security is turned on under clients", { t
     const first = site.start("deploy", "--yes");
     const isMoving = () => /Stage: move[^]*Stage: move[^]*: up\n/.test(first.output);
     await eventually("one node has moved to TLS", () => isMoving() || !first.running, 200_000);
-    expect(first.running, first.output).toBe(true);
+    if (!first.running) throw new Error(`the deploy has ended:\n${first.output}`);
     await first.stop("SIGKILL");
     await expectProgress();
     const result = await site.deploy();

@@ -30,9 +30,8 @@ export function checkSecurityStages(
 function checkSecuring(spec: ClusterSpec, securing: Securing, { servers }: Survey): Finding[] {
   const { securePort, plaintextPort } = securing;
   const elsewhere = `Name another port as ports.secure in ${spec.file}.`;
-  const [taken] = Object.entries({ ...spec.ports, kafka: plaintextPort }).filter(
-    ([name, port]) => name !== "secure" && port === securePort,
-  );
+  const others = { ...spec.ports, kafka: plaintextPort, secure: undefined, controller: undefined };
+  const [taken] = Object.entries(others).filter(([, port]) => port === securePort);
   if (taken !== undefined || securePort > 65_535) {
     const why = taken === undefined ? "is no port" : `is ports.${taken[0]}`;
     return [problem("port-in-use", `The secure listener would be on ${securePort}, which ${why}.`, elsewhere)];
