@@ -38,7 +38,10 @@ export async function surveyCluster(on: Host, target: ClusterTarget, options: Su
   const askZooKeeper = async (connect: ConnectString | undefined): Promise<Znodes | undefined> => {
     const serving = (await askMembers(connect?.servers ?? [])).filter(({ state }) => state.kind === "serving");
     const addresses = serving.map(({ address }) => address);
-    return readZnodes(host, addresses, { chroot: connect?.chroot ?? "", timeoutMs, security });
+    const found = await readZnodes(host, addresses, { chroot: connect?.chroot ?? "", timeoutMs, security });
+    // The last member of a former ensemble still has that ensemble's lines in its snapshot.
+    const isStandalone = serving.every(({ state }) => state.kind === "serving" && state.mode === "standalone");
+    return found && isStandalone ? { ...found, servers: [] } : found;
   };
   const askBrokers = (addresses: readonly Address[]): Promise<BrokerResponse[]> =>
     Promise.all(addresses.map((address) => probes.ask(address)));

@@ -101,9 +101,9 @@ export function withSafeMinIsr(spec: ClusterSpec, survey: Survey): ClusterSpec {
 }
 
 /** It names a broker, because servers with Apache's engine have no odradek command. */
-export function alterCommand({ nodes, ports }: ClusterSpec): string {
+export function alterCommand({ nodes, ports }: ClusterSpec, brokers: number = nodes.length): string {
   const bootstrap = formatAddress({ host: must(nodes[0], "node").address, port: ports.kafka });
-  return `odradek topics alter TOPIC --replication-factor ${Math.min(3, nodes.length)} --bootstrap ${bootstrap}`;
+  return `odradek topics alter TOPIC --replication-factor ${Math.min(3, nodes.length, brokers)} --bootstrap ${bootstrap}`;
 }
 
 /** Early builds of Odradek 0.1.0 have no reassignment, and can't be told from later ones. */

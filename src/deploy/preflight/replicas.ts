@@ -68,7 +68,7 @@ export function checkAvailability(spec: ClusterSpec, survey: Survey, steps: read
   if (single.length === 0) return [];
   const isPossible = canMoveReplicas(survey) && survey.cluster.brokers.size > 1;
   const advice = isPossible
-    ? `To avoid that, first run "${alterCommand(spec)}".`
+    ? `To avoid that, first run "${alterCommand(spec, survey.cluster.brokers.size)}".`
     : `To avoid that next time, run "${alterCommand(spec)}" after this deploy.`;
   return [
     warning(
