@@ -18,6 +18,7 @@ import {
   workplace,
 } from "../layout.ts";
 import { formatScript } from "../kraft/format.ts";
+import { hideSetAside } from "../kraft/set-aside.ts";
 import { serviceDirectories, type NodeFile } from "../node-files/files.ts";
 import { isReversible, type Update } from "../plan/steps.ts";
 import type { Place } from "../remote/fleet.ts";
@@ -188,6 +189,7 @@ export function updateScript(spec: ClusterSpec, update: Update): Script {
     ),
     ...files.map(({ file }) => writeFile(file, user)),
     ...reowned.map((service) => shareFiles(spec, service)),
+    start.includes("kafka") && hideSetAside(spec),
     ...start.map((service) => formatScript(spec, service)),
     changes && bash`systemctl daemon-reload`,
     enable.length > 0 && bash`systemctl enable --quiet ${enable}`,
