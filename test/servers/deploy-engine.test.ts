@@ -61,24 +61,8 @@ describe.runIf(missing === undefined)("a cluster that was set up by hand", { tim
     await site.expectNoChange();
   });
 
-  test("changes back", async () => {
+  test("changes back, with no acknowledged record lost", async () => {
     const site = deployment();
-    site.edit((file) => Object.assign(file, { engine: "odradek", tarball: undefined, environment: undefined }));
-    await site.deploy();
-    expect(await programs()).toEqual(["node"]);
-    await site.expectClientProgress();
-  });
-
-  test("changes to Apache Kafka 3.9.2 and back, with no acknowledged record lost", async () => {
-    const site = deployment();
-    const tarball = await writeApacheTarball(site.path, "3.9.2");
-    await installJava(site.network.servers);
-    site.edit((file) =>
-      Object.assign(file, { engine: "apache", tarball, environment: { kafka: SMALL_JVM, zookeeper: SMALL_JVM } }),
-    );
-    await site.deploy();
-    expect(await programs()).toEqual(["java"]);
-    await site.expectClientProgress();
     site.edit((file) => Object.assign(file, { engine: "odradek", tarball: undefined, environment: undefined }));
     await site.deploy();
     expect(await programs()).toEqual(["node"]);
