@@ -27,7 +27,7 @@ function unbundled(): Build {
   return { version, commit: null, build: `${version}-src`, date: "1970-01-01T00:00:00.000Z" };
 }
 
-export const BUILD: Build = typeof BUNDLED_BUILD === "object" ? BUNDLED_BUILD : unbundled();
+export const BUILD: Build = typeof BUNDLED_BUILD === "object" ? BUNDLED_BUILD : /* @__PURE__ */ unbundled();
 
 /** Returns `text` if it can be a build's name. Names come from other machines, and are printed. */
 export function validBuild(text: string | null | undefined): string | undefined {
