@@ -422,6 +422,7 @@ export class ReplicaManager {
       const isDamaged = this.repairs.has(name);
       await this.#drop(name);
       followers.closeIdle();
+      if (this.#isClosed) return;
       if ("reason" in verdict || isDamaged) {
         await logs.assignments.setAside(name, "reason" in verdict ? verdict.reason : "unassigned");
         return;

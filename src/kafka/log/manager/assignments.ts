@@ -40,9 +40,10 @@ export class Assignments {
     return this.#identities.get(log);
   }
 
-  /** Takes the partition's logs out of service, and keeps the records. Resolves with false if the disk failed. */
+  /** Takes the partition's logs out of service, and keeps the records. False if the disk failed or they are closing. */
   async setAside(name: string, reason: SetAsideReason): Promise<boolean> {
     while (this.#store.busy.has(name)) await this.#store.busy.get(name);
+    if (this.#store.state === "closed") return false;
     const { current, future } = this.#store.take(name);
     if (future !== undefined)
       await (current === undefined ? this.setAsideLog(future, reason) : this.#store.discard(future));

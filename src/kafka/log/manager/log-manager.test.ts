@@ -268,6 +268,15 @@ describe("creating and deleting logs", () => {
     expect([...(await machine.open()).logs]).toHaveLength(20);
   });
 
+  test("logs are neither deleted nor set aside once the shutdown has begun", async () => {
+    const machine = new Machine();
+    const manager = await machine.open();
+    for (const partition of [0, 1]) append(await machine.create(manager, "t", partition), 10);
+    const results = [manager.close(), manager.delete("t", 0), manager.assignments.setAside("t-1", "unassigned")];
+    expect(await machine.settle(Promise.all(results))).toEqual([undefined, false, false]);
+    expect([...(await machine.open()).logs].map((log) => log.endOffset)).toEqual([10, 10]);
+  });
+
   test("a recreated log does not inherit the start offset of one whose deletion a kill interrupted", async () => {
     const machine = new Machine();
     const before = await machine.open();

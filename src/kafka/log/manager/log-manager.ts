@@ -121,12 +121,13 @@ export class LogManager {
 
   /**
    * Takes the partition's logs out of service immediately; their files are removed later. Resolves once the deletion is
-   * durable and no checkpoint lists the partition. Resolves with false if the disk failed, in which case a log may
-   * reappear at the next startup.
+   * durable and no checkpoint lists the partition. Resolves with false if the disk failed or the logs are being
+   * closed, in which case a log may reappear at the next startup.
    */
   async delete(topic: string, partition: number): Promise<boolean> {
     const name = partitionName(topic, partition);
     while (this.#store.busy.has(name)) await this.#store.busy.get(name);
+    if (this.#store.state === "closed") return false;
     const { future, current } = this.#store.take(name);
     const found = [future, current].filter((log) => log !== undefined);
     return (await Promise.all(found.map((log) => this.#store.discard(log)))).every(Boolean);
