@@ -103,6 +103,7 @@ export class Deployment {
     const file = join(this.path, "cluster.yaml");
     const before = readFileSync(file, "utf8");
     const content = parse(before);
+    content.settings ??= {};
     change(content);
     writeFileSync(file, stringify(content, { nullStr: "" }));
     return () => writeFileSync(file, before);
@@ -126,9 +127,11 @@ export class Deployment {
     return Promise.all(this.network.servers.map((server) => server.succeed(`systemctl show -p InvocationID ${unit}`)));
   }
 
-  async startClients(): Promise<void> {
-    const bootstrap = this.network.servers.map(({ address }) => `${address}:9092`).join();
-    const topic = ["orders", "--partitions", String(PARTITIONS), "--replication-factor", "3"];
+  /** On a topic with a replica on each of the first servers. */
+  async startClients(replicas = 3): Promise<void> {
+    const servers = replicas < 3 ? this.network.servers.slice(0, replicas) : this.network.servers;
+    const bootstrap = servers.map(({ address }) => `${address}:9092`).join();
+    const topic = ["orders", "--partitions", String(PARTITIONS), "--replication-factor", String(replicas)];
     await this.succeed("topics", "create", ...topic, "--bootstrap", bootstrap);
     this.#clients = {
       producer: new Producer(this.network, "orders", bootstrap),

@@ -31,7 +31,7 @@ ${hosts.map((address, index) => `  - id: ${index + 1}\n    address: ${scalar(add
     #settings:                    # for this host alone
     #  num.replica.fetchers: 2
 
-# How to log in. The user must be root, or able to use sudo without a password.
+# How to log in. The user must be root, or able to use sudo.
 # Your ssh agent, ~/.ssh/config and known_hosts apply as usual.
 ssh:
   ${line("user", sshUser && scalar(sshUser), "ubuntu")}
@@ -46,8 +46,9 @@ ${security === true ? "" : "#"}security: true
 # Lines for server.properties. docs/config.md lists them all.
 settings:
   # ${replicas < 3 ? "With fewer than three hosts, the cluster can't take writes after the loss of just any one." : "Three copies of each record, and two before a write with acks=all succeeds: one server may be down."}
-  ${replicas < 3 ? "#" : ""}default.replication.factor: ${replicas}
-  ${replicas < 3 ? "#min.insync.replicas: 1" : "min.insync.replicas: 2"}
+  # Unless you set these two, they follow the number of hosts.
+  #default.replication.factor: ${replicas}
+  #min.insync.replicas: ${replicas < 3 ? 1 : 2}
   #log.retention.hours: 168
 
 # Lines for zookeeper.properties.

@@ -100,6 +100,20 @@ export function withSafeMinIsr(spec: ClusterSpec, survey: Survey): ClusterSpec {
   };
 }
 
+/** The topics that the cluster file's own min.insync.replicas would newly exceed. */
+export function belowMinIsr(spec: ClusterSpec, survey: Survey): string[] {
+  const topics = topicsOf(survey).filter(({ name }) => survey.topicMinIsr?.has(name) !== true);
+  if (topics.length === 0) return [];
+  const wanted = Math.max(...valuesOf(spec, MIN_ISR));
+  const rises = wanted > (presentMinIsr(spec, survey) ?? wanted);
+  const widened = widenings(spec, survey).filter(({ factor = 0 }) => factor >= wanted);
+  const narrowed = wanted > spec.nodes.length ? tooWide(spec, survey) : [];
+  return topics
+    .filter((topic) => (rises && isNarrower(topic, wanted)) || narrowed.includes(topic.name))
+    .map(({ name }) => name)
+    .filter((name) => !widened.some(({ topic }) => topic === name));
+}
+
 /** It names a broker, because servers with Apache's engine have no odradek command. */
 export function alterCommand({ nodes, ports }: ClusterSpec, brokers: number = nodes.length): string {
   const bootstrap = formatAddress({ host: must(nodes[0], "node").address, port: ports.kafka });

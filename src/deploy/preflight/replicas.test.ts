@@ -58,6 +58,17 @@ describe("replication", () => {
     expect(plan(THREE, survey(THREE, { running: THREE }, { orders: "1" }))).toEqual([]);
   });
 
+  test("a min.insync.replicas of the cluster file's own is refused where it would exceed a topic's replicas", () => {
+    const problems = (hosts: string, running: ClusterSpec, layout: Record<string, string>) => {
+      const spec = specOf(hosts, "settings: { min.insync.replicas: 2 }");
+      return checkRoom(spec, survey(spec, { running }, layout)).map(({ code }) => code);
+    };
+    expect(problems("1=a 2=b 3=c", ONE, { orders: "1" })).toEqual(["min-isr-too-high"]);
+    expect(problems("1=a", THREE, { orders: "123" })).toEqual(["min-isr-too-high"]);
+    expect(problems("1=a 2=b 3=c", ONE, { [OFFSETS]: "1" })).toEqual([]);
+    expect(problems("1=a 2=b 3=c", THREE, { orders: "1" })).toEqual([]);
+  });
+
   test("programs that may lack reassignment are replaced first, and no advice depends on them", () => {
     const running = specOf("1=a 2=b 3=c", "settings: { min.insync.replicas: 1 }");
     const old = { release: { ...RELEASE, version: "0.1.0", build: undefined, fingerprint: undefined } };

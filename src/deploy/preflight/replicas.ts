@@ -4,7 +4,7 @@ import { counted, someOf } from "../../lib/wording.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { isEstablished, leavers } from "../plan/ensemble.ts";
 import { isLost, onlyCopies } from "../plan/only-copies.ts";
-import { alterCommand, canMoveReplicas, tooWide, widenings } from "../plan/replicas.ts";
+import { alterCommand, belowMinIsr, canMoveReplicas, tooWide, widenings } from "../plan/replicas.ts";
 import { updatesOf, type Step } from "../plan/steps.ts";
 import { placeText } from "../remote/fleet.ts";
 import { commonView, type Survey } from "../survey/facts.ts";
@@ -42,6 +42,15 @@ export function checkOnlyCopies(spec: ClusterSpec, survey: Survey): Finding[] {
 }
 
 export function checkRoom(spec: ClusterSpec, survey: Survey): Finding[] {
+  const short = belowMinIsr(spec, survey);
+  if (short.length > 0)
+    return [
+      problem(
+        "min-isr-too-high",
+        `min.insync.replicas would be more than the replicas of ${someOf(short)}.`,
+        `Remove it from ${spec.file}. Its default rises only when every topic has enough replicas.`,
+      ),
+    ];
   const topics = tooWide(spec, survey);
   if (topics.length === 0) return [];
   const { length } = spec.nodes;
