@@ -43,5 +43,9 @@ test("a flipped bit in the leader's active segment loses nothing, although that 
   const admin = kafka.admin();
   await admin.connect();
   onTestFinished(() => admin.disconnect());
-  expect(await admin.fetchTopicOffsets("t")).toMatchObject([{ low: "0", high: String(BATCHES * RECORDS_PER_BATCH) }]);
+  // Metadata can name a leader before it has taken over, and kafkajs does not retry this request.
+  const offsets = await eventually("the leader responds", () =>
+    admin.fetchTopicOffsets("t").catch((error) => (error.retriable ? undefined : Promise.reject(error))),
+  );
+  expect(offsets).toMatchObject([{ low: "0", high: String(BATCHES * RECORDS_PER_BATCH) }]);
 });

@@ -51,8 +51,15 @@ function server() {
   onTestFinished(() => expect(victim()).toBe(before));
   const specOf = (user: string) => {
     const data = { zookeeperData: `${install}/zookeeper`, zookeeperLog: `${install}/log/zookeeper` };
-    const paths = { install, logDirs: [`${install}/logs`], chroot: "", ...data };
-    return { ...parseClusterFile("hosts: [a]", "c.yaml"), user, paths };
+    const paths = {
+      install,
+      logDirs: [`${install}/logs`],
+      chroot: "",
+      controllerData: `${install}/controller`,
+      ...data,
+    };
+    const spec = parseClusterFile("hosts: [a]", "c.yaml");
+    return { ...spec, user, paths: { ...spec.paths, ...paths } };
   };
   const updateOf = (user: string, id = 1) => {
     const spec = specOf(user);

@@ -255,7 +255,7 @@ export class Database {
    * first ones may precede it.
    */
   async *readLog(from: Zxid, until: Zxid): AsyncGenerator<readonly Transaction[], void> {
-    const files = await this.#logFilesFrom(from);
+    const files = (await this.#logFilesFrom(from)).filter(({ zxid }) => zxid <= until);
     for (const index of files.keys()) {
       const reader = await this.#openLog(files, index, until);
       try {

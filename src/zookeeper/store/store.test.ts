@@ -440,6 +440,11 @@ describe("a database", () => {
       await settle(database.logBytesFrom(zxid(1), 100)),
     );
     expect(await settle(database.logBytesFrom(zxid(1), 1))).toBe(Infinity);
+    // Opening the later files would keep a learner waiting without a packet.
+    const paths = new Set<string>();
+    node.disk.inject = ({ path }) => void paths.add(path);
+    await settle(read(1, 2));
+    expect([...paths].filter((path) => /\/log\.\w+$/.test(path))).toHaveLength(1);
   });
 
   test("stops the member if the log cannot be written", async () => {
