@@ -182,8 +182,8 @@ export class Consumer {
     const positions = await this.#begin(assignment);
     this.assignment = assignment;
     const heartbeats = this.#heartbeatLoop(assignment);
-    // A rejection is rethrown below, after reading has ended.
-    heartbeats.catch(() => undefined);
+    // A rejection ends the reading, and is rethrown below.
+    heartbeats.catch(() => (this.#rejoins ||= this.assignment === assignment));
     try {
       await this.#work(assignment, positions);
     } finally {
