@@ -42,6 +42,9 @@ test("create a topic, produce, tail, reset a group, kill a node and see its lead
   expect(await admin.groups.offsets("billing")).toMatchObject([{ partition: 0, offset: 0 }]);
 
   await page.getByRole("link", { name: "Overview" }).click();
+  // The timeline shows changes between samples, so one must have seen the broker lead.
+  const leaders = async () => (await (await fetch(`${url}/api/overview`)).json()).nodes[1]?.broker?.leaders ?? 0;
+  await expect.poll(leaders, { timeout: 20_000 }).toBeGreaterThan(0);
   await press("Kill node 2");
   await confirm("Kill");
   await expectAccessible(page);
