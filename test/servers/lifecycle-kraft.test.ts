@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { eventually } from "../support/processes.ts";
 import { reportSkipped } from "../support/skipped.ts";
 import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
 import { Deployment } from "./deployment.ts";
@@ -7,6 +8,7 @@ import { ADDRESSES, SPARE_ADDRESSES, TestNetwork } from "./test-network.ts";
 const missing = await TestNetwork.missingRequirement(["kcat", "jlink"]);
 if (missing !== undefined) reportSkipped(`the way to Kafka 4 on bare servers: it needs ${missing}`);
 
+const SET_ASIDE = "/opt/kafka/logs/@set-aside-7";
 const environment = { kafka: SMALL_JVM, zookeeper: SMALL_JVM, controller: SMALL_JVM };
 
 describe.runIf(missing === undefined)("the way to Kafka 4, under load", { timeout: 600_000 }, () => {
@@ -27,13 +29,24 @@ describe.runIf(missing === undefined)("the way to Kafka 4, under load", { timeou
     expect([code, stdout]).toEqual([1, expect.stringContaining(text)]);
   }
 
-  test("swaps Odradek for Apache Kafka 3.9.2, which keeps protocol 2.7", async () => {
+  test("swaps Odradek for Apache Kafka 3.9.2, back again, and once more", async () => {
     const site = deployment();
     await site.init();
     const [tarball] = await Promise.all([writeApacheTarball(site.path, "3.9.2"), installJava(site.network.servers)]);
     await site.deploy();
     await site.startClients();
-    site.edit((file) => Object.assign(file, { engine: "apache", tarball, environment }));
+    const swap = () => site.edit((file) => Object.assign(file, { engine: "apache", tarball, environment }));
+    const revert = swap();
+    await site.deploy();
+    await site.expectClientProgress();
+    revert();
+    await site.deploy();
+    expect(await site.status()).toMatchObject({
+      healthy: true,
+      brokers: ADDRESSES.map(() => ({ build: expect.any(String) })),
+    });
+    await site.expectClientProgress();
+    swap();
     await site.deploy();
     expect(await site.server(1).succeed("cat /opt/kafka/config/server.properties")).toContain("protocol.version=2.7\n");
     await site.expectClientProgress();
@@ -58,11 +71,15 @@ describe.runIf(missing === undefined)("the way to Kafka 4, under load", { timeou
 
   test("migrates to KRaft, and resumes after an interruption", async () => {
     const site = deployment();
+    // Odradek leaves such a directory after a failover. Apache loads it as a log at its next start.
+    await site
+      .server(2)
+      .succeed(`runuser -u kafka -- sh -c 'mkdir -p ${SET_ASIDE}/entry; echo kept >${SET_ASIDE}/entry/note'`);
     site.edit((file) => (file.kraft = true));
-    const interrupted = site.start(...CONSENT);
+    const interrupted = site.start(...CONSENT, "--timeout", "120000");
     const isHalfway = () =>
       !interrupted.running || /\] Wait until the controllers have copied.*: restart kafka/s.test(interrupted.output);
-    await expect.poll(isHalfway, { timeout: 300_000 }).toBe(true);
+    await eventually("the brokers begin to leave ZooKeeper", isHalfway, 400_000);
     expect(interrupted.running ? "running" : interrupted.output).toBe("running");
     await interrupted.stop("SIGKILL");
     await site.succeed(...CONSENT);
@@ -107,5 +124,6 @@ describe.runIf(missing === undefined)("the way to Kafka 4, under load", { timeou
     expect(await site.status()).toMatchObject({ healthy: true, brokers: { length: 3 } });
     await site.expectClientProgress();
     await site.expectNothingLost();
+    expect(await site.server(2).succeed(`cat ${SET_ASIDE}.odradek-stray/entry/note`)).toBe("kept\n");
   });
 });
