@@ -146,6 +146,8 @@ class Run {
     await world.run({ untilMs: RUN_MS_MIN });
     await convergence.quiet();
     await checkEveryReplica(this.#harness);
+    // The final checks read the files, and the cleaner may have begun to swap some meanwhile.
+    await convergence.quiet();
     return this.#finalChecks(rounds);
   }
 
