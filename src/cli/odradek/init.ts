@@ -70,7 +70,9 @@ const KEY: Question = {
   },
 };
 
-const SECURE = { message: "Secure the cluster with TLS, passwords and ACLs? Doing so later means moving every client." };
+const SECURE = {
+  message: "Secure the cluster with TLS, passwords and ACLs? Doing so later means moving every client.",
+};
 
 /** Writes a commented cluster file. Without --hosts it asks on `terminal` for what the options do not say. */
 export async function init(options: InitOptions, io: CommandIo, terminal: Terminal | undefined): Promise<number> {
