@@ -45,7 +45,9 @@ test("a flipped bit in the leader's active segment loses nothing, although that 
   onTestFinished(() => admin.disconnect());
   // Metadata can name a leader before it has taken over, and kafkajs does not retry this request.
   const offsets = await eventually("the leader responds", () =>
-    admin.fetchTopicOffsets("t").catch((error) => (error.retriable ? undefined : Promise.reject(error))),
+    admin.fetchTopicOffsets("t").catch((error) => {
+      if (!error.retriable) throw error;
+    }),
   );
   expect(offsets).toMatchObject([{ low: "0", high: String(BATCHES * RECORDS_PER_BATCH) }]);
 });
