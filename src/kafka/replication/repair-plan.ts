@@ -52,7 +52,7 @@ async function fromLeader(inputs: RepairInputs): Promise<RepairPlan> {
   if (fills.length > 0) return { kind: "step", step: { kind: "fill", fills }, lost: [] };
   if (silent.length > 0 || !(await isLeading())) return wait;
   const cutAt = holes.find((hole) => !continued.has(hole))?.from ?? OPEN_END;
-  return { kind: "step", step: { kind: "end", cutAt }, lost: [] };
+  return { kind: "step", step: { kind: "end", cutAt, shared: [...continued] }, lost: [] };
 }
 
 /**
@@ -88,7 +88,7 @@ async function asLastInSync(inputs: RepairInputs): Promise<RepairPlan> {
   const isIntact = isUnproven && silent.length === 0 && holes.length === 1;
   const lost = isIntact ? [] : [...gone, ...(torn ? [{ from: cutAt, to: OPEN_END }] : [])];
   const lastInSync = { leaderEpoch: assignment.leaderEpoch, isEndLost: !isIntact && gone.at(-1)?.to === OPEN_END };
-  return { kind: "step", step: { kind: "end", cutAt, lastInSync }, lost };
+  return { kind: "step", step: { kind: "end", cutAt, lastInSync, shared: [...continued] }, lost };
 }
 
 type BrokerLogEnd = LogEnd & { readonly broker: number };

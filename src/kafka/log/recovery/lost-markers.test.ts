@@ -14,8 +14,8 @@ const UNKNOWN = "Aborted a transaction whose outcome was lost";
  * Producer 1 writes offsets 0-1 and ends at 4, producer 2 writes 2-3 and 5-6 and commits at 7, and producer 1 writes 8-9
  * and ends the other way at 10. `damage` changes the file, and the repair then finds no other replica.
  */
-async function repaired(committed, damage) {
-  const fixture = new LogFixture();
+async function repaired(committed, damage, { cleanupPolicy = ["delete"], shared = [] } = {}) {
+  const fixture = new LogFixture({ cleanupPolicy });
   const write = (producerId, baseSequence) =>
     fixture.append({ count: 2, producerId, producerEpoch: 0, baseSequence, transactional: true });
   const end = (producerId, commit) =>
@@ -44,6 +44,7 @@ async function repaired(committed, damage) {
       kind: "end",
       cutAt: OPEN_END,
       lastInSync: { leaderEpoch: 1, isEndLost: true },
+      shared,
     }),
   );
   await fixture.reopen({ clean: true, onDamage: () => expect.unreachable("the repair has ended") });
@@ -86,6 +87,17 @@ test("a damaged data batch ends no transaction", async () => {
       byte,
       outcomes(false),
     ]);
+});
+
+test("in a compacted log, a gap that another replica has too aborts only what the index names", async () => {
+  const wipe = (start, bytes) => (file) => file.fill(0, start, start + bytes);
+  const data = wipe(2 * DATA_BYTES + MARKER_BYTES, DATA_BYTES);
+  const [cleanupPolicy, shared] = [["compact"], [{ from: 5, to: 7 }]];
+  expect(await repaired(true, data, { cleanupPolicy, shared })).toEqual(outcomes(true));
+  expect(await repaired(true, data, { cleanupPolicy })).toMatchObject({ unknown: 1 });
+  expect(await repaired(true, data, { shared })).toMatchObject({ unknown: 1 });
+  const marker = wipe(2 * DATA_BYTES, MARKER_BYTES);
+  expect(await repaired(false, marker, { cleanupPolicy, shared: [{ from: 4, to: 5 }] })).toEqual(outcomes(false));
 });
 
 test("an unreadable marker is an abort if the index has it, and otherwise becomes one with an error in the log", async () => {

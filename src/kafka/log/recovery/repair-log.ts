@@ -4,6 +4,7 @@ import { batchBaseOffset, batchLastOffset } from "../../records/batch.ts";
 import { formatLeaderEpochs, readLeaderEpochs } from "../files/checkpoint.ts";
 import { LEADER_EPOCH_FILE } from "../files/names.ts";
 import { fitsSegment } from "../indexes/offset-index.ts";
+import type { LogConfig } from "../log-config.ts";
 import type { LogContext } from "../log-context.ts";
 import { scanBatches } from "../segments/scan.ts";
 import { OPEN_END, markSuspect, readDamageFile, writeDamageFile, type OffsetRange } from "./damage-file.ts";
@@ -21,7 +22,15 @@ export type LogRepair =
   /** Insert batches from another replica: for each hole that gets any, single batches in ascending order. */
   | { readonly kind: "fill"; readonly fills: readonly (readonly Buffer[])[] }
   /** End the repair. The log is truncated at `cutAt`, and the holes below that stay as gaps. */
-  | { readonly kind: "end"; readonly cutAt: number; readonly lastInSync?: LastInSync };
+  | EndOfRepair;
+
+interface EndOfRepair {
+  readonly kind: "end";
+  readonly cutAt: number;
+  readonly lastInSync?: LastInSync;
+  /** The holes that another replica has too, with the same records after them. */
+  readonly shared?: readonly OffsetRange[];
+}
 
 /** The partition goes on from the end of this log, instead of from another replica's. */
 interface LastInSync {
@@ -33,7 +42,7 @@ interface LastInSync {
 /** Applies the step to the files of a closed log that ends at `endOffset`. After a crash it can be applied again. */
 export async function repairLog(
   context: LogContext,
-  log: { readonly directory: string; readonly endOffset: number },
+  log: { readonly directory: string; readonly endOffset: number; readonly config: Pick<LogConfig, "cleanupPolicy"> },
   repair: LogRepair,
 ): Promise<void> {
   const files = new SegmentFiles(context.disk, log.directory);
@@ -52,7 +61,11 @@ export async function repairLog(
       for (const batches of repair.fills) await fill(files, batches);
       return;
     case "end":
-      return end(context, files, repair.cutAt < log.endOffset ? repair.cutAt : undefined, repair.lastInSync);
+      return end(context, files, {
+        cutAt: repair.cutAt < log.endOffset ? repair.cutAt : undefined,
+        lastInSync: repair.lastInSync,
+        cleaned: log.config.cleanupPolicy.includes("compact") ? (repair.shared ?? []) : [],
+      });
     default:
       return assertNever(repair);
   }
@@ -87,11 +100,17 @@ async function fill(files: SegmentFiles, batches: readonly Buffer[]): Promise<vo
   }
 }
 
+interface EndOptions {
+  readonly cutAt: number | undefined;
+  readonly lastInSync: LastInSync | undefined;
+  /** The holes that compaction explains, unless a marker is known to have been in them. */
+  readonly cleaned: readonly OffsetRange[];
+}
+
 async function end(
   context: LogContext,
   files: SegmentFiles,
-  cutAt: number | undefined,
-  lastInSync: LastInSync | undefined,
+  { cutAt, lastInSync, cleaned }: EndOptions,
 ): Promise<void> {
   const { disk, directory } = files;
   const { damage, missing } = await readDamageFile(disk, directory);
@@ -101,7 +120,10 @@ async function end(
     cutAt === undefined &&
     lastInSync !== undefined &&
     (lastInSync.isEndLost || markersIn(damage, hole)?.markers[0] !== undefined);
-  const holes = damage.holes.filter((hole) => isKept(hole) || endsLog(hole));
+  // A transaction may span such a gap, and be committed after it.
+  const isCleaned = (hole: OffsetRange): boolean =>
+    cleaned.some(({ from, to }) => from === hole.from && to === hole.to) && !markersIn(damage, hole)?.markers[0];
+  const holes = damage.holes.filter((hole) => (isKept(hole) || endsLog(hole)) && !isCleaned(hole));
   const markers = await replacementMarkers(context, files, {
     damage,
     holes,
