@@ -71,9 +71,13 @@ test("moves a replica to another log directory, and cancels that", async () => {
   await world.run({ forMs: 3000 });
   expect((await script(`--verify ${FILE}`, onSecond)).stdout).toContain("replica t-0-2 completed successfully.\n");
 
-  const onFirst = to([2], { log_dirs: ["/a"] });
-  const { stdout } = await script(`--execute ${FILE} --replica-alter-log-dirs-throttle 1`, onFirst);
+  // A broker applies a throttle a moment after it has stored it, and this move would be over by then.
+  const { stdout } = await script(`--execute ${FILE} --replica-alter-log-dirs-throttle 1`, onSecond);
   expect(stdout).toContain("The replica-alter-dir throttle limit was set to 1 B/s\n");
+  await world.run({ forMs: 1000 });
+  const onFirst = to([2], { log_dirs: ["/a"] });
+  await script(`--execute ${FILE}`, onFirst);
+  await world.run({ forMs: 3000 });
   expect((await script(`--verify ${FILE}`, onFirst)).stdout).toMatch(/replica t-0-2 is still in progress.\n$/);
   expect(await script(`--cancel ${FILE}`, onFirst)).toMatchObject({ code: 0 });
   expect((await script(`--verify ${FILE}`, onFirst)).stdout).toContain("is not being moved from log dir /b to /a.\n");
