@@ -41,7 +41,7 @@ describe.runIf(missing === undefined).each(["5b67834", "75a75f0"])(
       return { members: ofEach(members), brokers: ofEach(brokers) };
     }
 
-    test("that was set up by hand reports no build", async () => {
+    test("that was set up by hand is shown as 0.1.0", async () => {
       const site = deployment();
       const [installation, node] = [await installationOf(commit, site.path), readFileSync(process.execPath)];
       await site.setUpByHand(async (server) => {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { memberBuild } from "../../zookeeper/client/four-letter-word.ts";
-import { brokerBuild, buildLines, isMixed } from "./builds.ts";
+import { buildLines, isMixed, unnamedBuild } from "./builds.ts";
 
 const [NEW, NEWER] = ["0.2.0-1a2b3c4", "0.2.0-5d6e7f8"];
 const cluster = (members: (string | null)[], brokers: (string | null)[]) => [
@@ -22,12 +22,13 @@ test.each([
 });
 
 test.each([
-  [NEW, "odradek.build", NEW, "DEFAULT_CONFIG"],
-  ["0.1.0", "odradek.metrics.port", null, "DEFAULT_CONFIG"],
-  [null, "odradek.metrics.port", null, "STATIC_BROKER_CONFIG"],
-  [null, "num.io.threads", "8", "DEFAULT_CONFIG"],
-] as const)("a broker's build is %s if it lists %s=%s as %s", (build, name, value, source) => {
-  expect(brokerBuild([{ name, value, source }])).toBe(build);
+  ["Odradek 0.1.0", { 3: 12, 4: 4 }, "0.1.0"],
+  ["Apache Kafka 2.7.1", { 3: 9, 4: 4 }, null],
+  ["Apache Kafka 3.9", { 3: 12, 4: 7 }, null],
+  ["Apache Kafka under KRaft", { 3: 12 }, null],
+])("recognizes %s by its API versions", (_name, versions, build) => {
+  const apis = Object.entries(versions).map(([key, maxVersion]) => ({ apiKey: Number(key), maxVersion }));
+  expect(unnamedBuild(apis)).toBe(build);
 });
 
 test("lists the services of each build", () => {

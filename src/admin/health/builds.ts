@@ -1,6 +1,7 @@
-import type { DescribedConfig } from "../../kafka/client/cluster-admin.ts";
+import type { Api } from "../../kafka/protocol/api.ts";
+import { leaderAndIsr } from "../../kafka/protocol/messages/leader-and-isr.ts";
+import { metadata } from "../../kafka/protocol/messages/metadata.ts";
 import { formatAddress } from "../../lib/address.ts";
-import { BUILD_CONFIG, validBuild } from "../../lib/build.ts";
 import type { ClusterFacts } from "./facts.ts";
 
 export interface ServiceBuild {
@@ -11,10 +12,10 @@ export interface ServiceBuild {
   readonly build: string | null;
 }
 
-/** Odradek 0.1.0 names no build, but lists keys that Apache lists only if its file sets them. */
-export function brokerBuild(configs: readonly Pick<DescribedConfig, "name" | "value" | "source">[]): string | null {
-  const isOurs = configs.some(({ name, source }) => name.startsWith("odradek.") && source === "DEFAULT_CONFIG");
-  return validBuild(configs.find(({ name }) => name === BUILD_CONFIG)?.value) ?? (isOurs ? "0.1.0" : null);
+/** Odradek 0.1.0 names no build, but no release of Apache's has its LeaderAndIsr 4 beside Metadata 12. */
+export function unnamedBuild(apis: readonly { readonly apiKey: number; readonly maxVersion: number }[]): string | null {
+  const newest = ({ key }: Api): number | undefined => apis.find(({ apiKey }) => apiKey === key)?.maxVersion;
+  return newest(leaderAndIsr) === 4 && newest(metadata) === 12 ? "0.1.0" : null;
 }
 
 /** Of the services that could be asked. */

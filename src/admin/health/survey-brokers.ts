@@ -2,9 +2,12 @@ import type { Host } from "../../host/host.ts";
 import { ClusterAdmin, type DescribedConfig } from "../../kafka/client/cluster-admin.ts";
 import { KafkaClient, type ClusterMetadata } from "../../kafka/client/kafka-client.ts";
 import { isSecurityError, type ClientSecurity } from "../../kafka/client/security.ts";
+import { apiVersions } from "../../kafka/protocol/messages/api-versions.ts";
 import { describeQuorum } from "../../kafka/protocol/messages/kraft-admin.ts";
 import { formatAddress, sameAddress, type Address } from "../../lib/address.ts";
+import { BUILD_CONFIG, validBuild } from "../../lib/build.ts";
 import { errorCode } from "../../lib/error.ts";
+import { unnamedBuild } from "./builds.ts";
 import {
   REPLICATION_KEYS,
   type ClusterFacts,
@@ -61,6 +64,16 @@ export class BrokerProbes {
       ).then((results) => results?.[0]?.entries ?? []);
     this.#configs.set(id, configs);
     return configs;
+  }
+
+  /** Null for Apache's brokers. */
+  async build(at: Address, id: number): Promise<string | null | undefined> {
+    const named = validBuild((await this.configs(at, id)).find(({ name }) => name === BUILD_CONFIG)?.value);
+    if (named !== undefined) return named;
+    const request = { clientSoftwareName: "odradek", clientSoftwareVersion: "unknown" };
+    return this.#with(at, async (client) =>
+      unnamedBuild((await client.send(id, apiVersions, () => request)).response.apiKeys),
+    );
   }
 
   topics(at: Address, { withConfigs }: { readonly withConfigs: boolean }): Promise<TopicFacts[] | undefined> {

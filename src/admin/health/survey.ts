@@ -6,7 +6,6 @@ import { formatAddress, isLoopback, sameAddress, type Address } from "../../lib/
 import { OperationalError } from "../../lib/error.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
 import { memberState } from "../../zookeeper/client/four-letter-word.ts";
-import { brokerBuild } from "./builds.ts";
 import type { BrokerFacts, ClusterFacts, MemberFacts, PortFacts, ServerLine } from "./facts.ts";
 import { BrokerProbes, probePort, replicationSettings, type BrokerResponse } from "./survey-brokers.ts";
 import { notingCertificates, plaintextPorts } from "./survey-security.ts";
@@ -188,7 +187,7 @@ async function surveyBroker(id: number, { probes, probe, metadata, znodes }: Bro
     registered: (znodes === undefined ? listed : registration) !== undefined,
     advertised,
     otherListeners,
-    build: configs.length === 0 ? undefined : brokerBuild(configs),
+    build: usable === undefined || configs.length === 0 ? undefined : await probes.build(usable, id),
     protocol: configs.find(({ name }) => name === "inter.broker.protocol.version")?.value ?? undefined,
     settings: replicationSettings(configs),
     dynamicSettings: replicationSettings(configs.filter(({ source }) => source.startsWith("DYNAMIC_"))),
