@@ -58,9 +58,8 @@ describe.runIf(missing === undefined)("odradek deploy", () => {
     const site = deployment();
     const older = site.program;
     site.program = checkout;
-    expect(await site.succeed("deploy", "--yes")).toContain(
-      `replace Odradek 0.0.1 (Node.js ${NODE_VERSION}) with Odradek`,
-    );
+    // Only the installed package's version number was lowered, so the plan names the same build.
+    expect(await site.succeed("deploy", "--yes")).toContain(`(Node.js ${NODE_VERSION}) with another copy`);
     expect(await site.server(1).succeed("odradek --version")).toBe(await site.succeed("--version"));
     await site.expectClientProgress();
     site.program = older;
