@@ -276,8 +276,7 @@ export const MUTATIONS: readonly Mutation[] = [
     name: "a kill at a roll leaves a gap, and recovery takes it for compaction",
     file: "kafka/log/append/log-appender.ts",
     find: 'old.stage === "live" && old.writtenBytes === old.sizeBytes; if (isWritten) old.trim();',
-    // The trim fails if the log has been closed meanwhile, which is not the fault to catch.
-    replace: "true; this.queue.afterWritten(old, () => { try { old.trim(); } catch {} });",
+    replace: "true; this.queue.afterWritten(old, (error) => error ?? old.trim());",
     also: { file: "kafka/log/recovery/known-gaps.ts", find: "to <= this.#compactedBelow", replace: "true" },
     by: "nodes",
   },
