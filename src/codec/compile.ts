@@ -173,7 +173,7 @@ class Generator {
         return nullable ? `${read}if (${length} === -1) ${target} = null; else {\n${fill}}\n` : `${read}${fill}`;
       }
       case "struct":
-        return `${target} = ${this.#call("read", type.fields)}(r);\n`;
+        return `${target} = ${nullable ? "r.int8() < 0 ? null : " : ""}${this.#call("read", type.fields)}(r);\n`;
       default:
         return `${target} = r.${scalarMethod(type.kind)}();\n`;
     }
@@ -216,8 +216,10 @@ class Generator {
             `${this.#write(element, elementField(field), type.element)}${this.#step("w")}}\n`,
         );
       }
-      case "struct":
-        return `${this.#call("write", type.fields)}(w, ${value});\n`;
+      case "struct": {
+        const write = `${this.#call("write", type.fields)}(w, ${value});\n`;
+        return nullable ? `if (${value} === null) w.int8(-1); else {\nw.int8(1);\n${write}}\n` : write;
+      }
       default:
         return `w.${scalarMethod(type.kind)}(${value});\n`;
     }

@@ -74,7 +74,7 @@ function readValue(context: ReadContext, field: Field, type: Type, nullable: boo
   const { shape, version, reader } = context;
   switch (type.kind) {
     case "struct":
-      return readStruct(context, type.fields);
+      return isNullable(field, version) && reader.int8() < 0 ? null : readStruct(context, type.fields);
     case "string":
     case "bytes":
     case "records": {
@@ -131,7 +131,10 @@ function writeStruct(context: WriteContext, fields: Fields, values: Values): voi
 
 function writeValue(context: WriteContext, field: Field, type: Type, value: unknown): void {
   const { shape, version, writer } = context;
-  if (type.kind === "struct") return writeStruct(context, type.fields, value as Values);
+  if (type.kind === "struct") {
+    if (isNullable(field, version)) writer.int8(value === null ? -1 : 1);
+    return value === null ? undefined : writeStruct(context, type.fields, value as Values);
+  }
   const encoding = lengthEncoding(shape, field, version, type.kind === "string" ? "string" : "other");
   if (value === null) return writeLength(writer, encoding, -1);
   switch (type.kind) {
@@ -161,4 +164,9 @@ function writeLength(writer: Writer, encoding: LengthEncoding, length: number): 
   if (encoding === "uvarint+1") writer.uvarint(length + 1);
   else if (encoding === "int16") writer.stringLength(length);
   else writer.int32(length);
+}
+
+/** For a struct. The elements of a nullable list are never null. */
+function isNullable(field: Field, version: number): boolean {
+  return field.type.kind === "struct" && covers(field.nullable, version);
 }

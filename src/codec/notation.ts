@@ -75,7 +75,7 @@ export function struct<F extends Fields, const O extends FieldOptions<never>>(
   name: string,
   fields: F,
   options?: O,
-): Field<DecodedOf<F>, InputOf<F>, Optional<O>> {
+): Field<DecodedOf<F> | NullIf<O>, InputOf<F> | NullIf<O>, Optional<O>> {
   return field({ kind: "struct", name, fields }, versions, options);
 }
 
