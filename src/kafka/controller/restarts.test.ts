@@ -32,7 +32,7 @@ test("keeps the state if the leader registered before it, is gone or is -1", () 
   expect(after({ 2: 200 }, { leader: -1, isr: [2] })).toBeUndefined();
 });
 
-test("replaces a restarted leader with an in-sync replica that stayed, preferably the controller, keeping the ISR", () => {
+test("replaces a restarted leader with an in-sync replica that stayed, preferably the controller", () => {
   expect(after({ 1: 200, 2: 20, 3: 30 }, { leader: 1, isr: [1, 3, 2] })).toEqual({
     leader: 2,
     leaderEpoch: 8,
@@ -44,6 +44,13 @@ test("replaces a restarted leader with an in-sync replica that stayed, preferabl
     leaderEpoch: 8,
   });
   expect(after({ 1: 200, 2: 20, 3: 30 }, { leader: 1, isr: [1, 3] }, 2)).toMatchObject({ leader: 3, leaderEpoch: 8 });
+});
+
+test("restarted replicas leave the ISR if the controller's own replica is in it and stayed", () => {
+  const state = { leader: 1, isr: [1, 3, 2] };
+  expect(after({ 1: 200, 2: 20, 3: 30 }, state, 3)).toMatchObject({ leader: 3, isr: [3, 2] });
+  expect(after({ 1: 10, 2: 200, 3: 30 }, state, 3)).toMatchObject({ leader: 1, leaderEpoch: 8, isr: [1, 3] });
+  expect(after({ 1: 200, 2: 20, 3: 300 }, state, 3)).toMatchObject({ leader: 2, isr: [1, 3, 2] });
 });
 
 test("keeps a restarted leader in a new epoch if no in-sync replica stayed", () => {

@@ -39,8 +39,8 @@ export interface Registrations {
 
 /**
  * Returns the partition's new state, or undefined if it needs none. `self` is the controller's broker, which is
- * preferred because it is certainly alive. Late brokers may have lost their data, and leave the ISR if another
- * member is online.
+ * preferred because it is certainly alive. Restarted brokers may have lost records. They leave the ISR if `self` is in
+ * it and did not restart, and late ones also if any other member is online.
  */
 export function afterRestarts(
   context: ControllerContext,
@@ -58,11 +58,12 @@ export function afterRestarts(
   const early = partition.assignment.replicas.filter(
     (replica) => leadership.isr.includes(replica) && !isLate(replica) && context.isOnline(partition, replica),
   );
-  // Other restarted replicas stay: a dead broker is registered until its session expires, so the rest may be dead too.
-  const isr = early.length === 0 ? leadership.isr : leadership.isr.filter((replica) => !isLate(replica));
+  const stayed = early.filter((replica) => !hasRestarted(replica));
+  // A dead broker is registered until its session expires, so any replica but this one may only seem to have stayed.
+  const leaves = stayed.includes(self) ? hasRestarted : isLate;
+  const isr = early.length === 0 ? leadership.isr : leadership.isr.filter((replica) => !leaves(replica));
   if (!hasRestarted(leadership.leader))
     return isr.length === leadership.isr.length ? undefined : nextLeadership(leadership, leadership.leader, isr);
-  const stayed = early.filter((replica) => !hasRestarted(replica));
   const fallback = isLate(leadership.leader) ? early[0] : undefined;
   return nextLeadership(leadership, stayed.includes(self) ? self : (stayed[0] ?? fallback ?? leadership.leader), isr);
 }
