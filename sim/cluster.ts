@@ -59,6 +59,7 @@ async function run(seed: string, options: RunOptions<FaultKind>): Promise<Outcom
   await work.stop();
   await convergence.quiet();
   await checkEveryReplica(harness);
+  await convergence.quiet();
 
   // Stop all brokers cleanly, and check their disks against everything that clients observed.
   const [starts, znodes] = [convergence.starts(), convergence.znodes()];

@@ -56,6 +56,7 @@ async function run(seed: string, options: RunOptions<FaultKind>): Promise<Outcom
   await work.leave();
   await convergence.quiet();
   await checkEveryReplica(harness);
+  await convergence.quiet();
 
   const [starts, znodes] = [convergence.starts(), convergence.znodes()];
   convergence.checkLogs(znodes, starts);
