@@ -23,6 +23,8 @@ const ISOLATED = [
   "src/kafka/{broker/request-bounds,log/real-disk,log/work/record-work,network/server}.test.ts",
 ];
 const CONSOLE_SMOKE = "test/console/smoke.test.ts";
+const LIFECYCLE = ["test/servers/lifecycle-*.test.ts", "test/interop/zookeeper-reconfig.test.ts"];
+const onServers = { testTimeout: 180_000, hookTimeout: 600_000 };
 const SEEDS = "sim/{nodes,cluster,groups,ensemble}.test.ts";
 
 /** docs/testing.md says what each project needs and which check runs it. */
@@ -44,9 +46,11 @@ const projects = [
   { ...serial, name: "console", include: ["test/console/*.test.ts"], exclude: [CONSOLE_SMOKE] },
   { ...parallel, name: "install", include: ["test/install/*.test.ts"], testTimeout: 300_000, hookTimeout: 300_000 },
   // Two files at a time: half of their time is spent waiting for sessions to expire.
-  { ...shared, name: "interop", include: ["test/interop/*.test.ts"], maxWorkers: 2 },
+  { ...shared, name: "interop", include: ["test/interop/*.test.ts"], exclude: LIFECYCLE, maxWorkers: 2 },
   { ...serial, name: "nemesis", include: ["test/nemesis/*.test.ts"] },
-  { ...serial, name: "servers", include: ["test/servers/*.test.ts"], testTimeout: 180_000, hookTimeout: 600_000 },
+  { ...serial, ...onServers, name: "servers", include: ["test/servers/*.test.ts"], exclude: LIFECYCLE },
+  // The way to Kafka 4 takes as long as the other files together.
+  { ...shared, ...onServers, name: "lifecycle", include: LIFECYCLE, maxWorkers: 2 },
   { ...parallel, name: "scenarios", include: ["sim/**/*.test.ts"], exclude: [SEEDS], testTimeout: 600_000 },
   { ...parallel, name: "seeds", include: [SEEDS], testTimeout: 600_000 },
 ];

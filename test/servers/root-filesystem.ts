@@ -17,6 +17,8 @@ export async function rootFilesystem(): Promise<string> {
   // debootstrap mounts /proc in its target; in a mount namespace of its own, no mount outlives it.
   await succeed(["unshare", "--mount", "debootstrap", ...RECIPE, partial], { timeoutMs: 500_000 });
   rmSync(join(partial, "var/cache/apt/archives"), { recursive: true });
-  renameSync(partial, path);
+  // Another test file may have built it meanwhile.
+  if (existsSync(path)) rmSync(partial, { recursive: true });
+  else renameSync(partial, path);
   return path;
 }
