@@ -17,6 +17,7 @@ async function bundlePrograms() {
     "cluster/member-worker.ts",
     "kafka/log/work/record-jobs.ts",
     "kafka/security/sasl/salt-password.ts",
+    "schemas/schema-jobs.ts",
   ];
   const { metafile } = await build({
     ...nodeOptions,

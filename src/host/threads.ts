@@ -26,3 +26,16 @@ export interface Threads {
     input: Input,
   ): Promise<Output>;
 }
+
+export interface ThreadLimits {
+  /** For one call, without the time that it waits for its turn or for the program to load. */
+  readonly timeMs: number;
+  readonly heapMb: number;
+}
+
+/** One thread for a program whose input is not trusted to let it finish. Calls run in their order. */
+export interface BoundedThread {
+  /** Rejects with ERR_THREAD_LIMIT if the call exceeds a limit. The next call then gets a new thread. */
+  run(input: object): Promise<object>;
+  close(): void;
+}

@@ -34,6 +34,7 @@ export const ERROR_CODES = {
     ERR_SET_ASIDE: "Records that were set aside could not be restored. They are unchanged.",
     ERR_RECORD_WORK: "Validating, converting or compacting records failed unexpectedly.",
     ERR_THREAD: "A worker thread failed.",
+    ERR_THREAD_LIMIT: "A worker thread exceeded its time or memory, and was stopped.",
     ERR_STOPPING: "The broker is shutting down. Clients retry on the next leader.",
     ERR_NOT_FOLLOWER: "A truncation was dropped because the partition's leadership changed.",
     ERR_TEXT_TOO_LONG: "A string is too long for this version of a message.",
@@ -122,6 +123,12 @@ export const ERROR_CODES = {
     ERR_REMOTE: "A command failed on a server. Fix the cause and [deploy again](deploy.md#what-a-run-does).",
     ERR_DEPLOY: "A step of `odradek deploy` failed. Fix the cause and [run it again](deploy.md#what-a-run-does).",
     ERR_TARBALL: "The server tarball cannot be built or used.",
+  },
+  Schemas: {
+    ERR_SCHEMA: "A schema is invalid, or exceeds a limit. Correct the place that the message names.",
+    ERR_SCHEMA_DATA: "A record or a JSON line does not match its schema.",
+    ERR_SCHEMA_BUSY: "Too many schemas are waiting to be parsed. Try again later.",
+    ERR_SCHEMA_REGISTRY: "A schema registry cannot be reached, or rejected a request.",
   },
   "The console": {
     ERR_TOKEN: "The request lacks the console's token.",

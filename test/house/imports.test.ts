@@ -101,6 +101,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "zookeeper/client",
   ],
 
+  schemas: ["lib", "host"],
   admin: [
     "lib",
     "host",
@@ -134,6 +135,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "zookeeper/protocol",
     "zookeeper/client",
     "admin",
+    "schemas",
   ],
 
   secure: ["lib", "host", "kafka/security"],
@@ -164,6 +166,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "cluster",
     "deploy",
     "console",
+    "schemas",
     "secure",
   ],
 };

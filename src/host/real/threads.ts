@@ -2,8 +2,8 @@ import { availableParallelism } from "node:os";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { SHARE_ENV, Worker } from "node:worker_threads";
-import { OperationalError } from "../../lib/error.ts";
-import type { ThreadProgram, Threads } from "../threads.ts";
+import { errorCode, OperationalError } from "../../lib/error.ts";
+import type { BoundedThread, ThreadLimits, ThreadProgram, Threads } from "../threads.ts";
 
 /** A thread that is idle for this long exits. That frees its memory, but the next one must compile its code again. */
 const IDLE_MS = 60_000;
@@ -44,7 +44,7 @@ load().then(({ program }) => parentPort.on("message", (input) => {
     copies.push(copy.buffer);
     return copy;
   }), copies);
-}));
+})).then(() => parentPort.postMessage("loaded"));
 `;
 
 /** Starts threads on demand and reuses them. An idle thread does not keep the process alive. */
@@ -67,31 +67,70 @@ export function realThreads(): Threads {
   };
 }
 
+/** The thread starts at the first call, and does not keep the process alive while it is idle. */
+export function boundedThread(module: URL, limits: ThreadLimits): BoundedThread {
+  let thread: Thread | undefined;
+  let last: Promise<unknown> = Promise.resolve();
+  let isClosed = false;
+  const forget = (ended: Thread): void => {
+    if (thread === ended) thread = undefined;
+  };
+  return {
+    run(input) {
+      const result = last.then(() => {
+        if (isClosed) throw new OperationalError("ERR_THREAD", "the worker thread was stopped");
+        thread ??= new Thread(module, forget, limits);
+        return thread.run(input);
+      });
+      last = result.catch(() => undefined);
+      return result;
+    },
+    close() {
+      isClosed = true;
+      thread?.stop();
+    },
+  };
+}
+
 class Thread {
   readonly url: string;
   readonly #worker: Worker;
   readonly #idleTimer: NodeJS.Timeout;
+  readonly #limits: ThreadLimits | undefined;
+  readonly #onEnd: (thread: Thread) => void;
+  #deadline: NodeJS.Timeout | undefined;
+  #isLoaded = false;
   #call: { resolve(output: object): void; reject(error: Error): void } | undefined;
 
-  constructor(module: URL, onEnd: (thread: Thread) => void) {
+  constructor(module: URL, onEnd: (thread: Thread) => void, limits?: ThreadLimits) {
     this.url = module.href;
+    this.#limits = limits;
+    this.#onEnd = onEnd;
     this.#worker = new Worker(MAIN, {
       eval: true,
       env: SHARE_ENV,
       execArgv: [],
+      ...(limits && { resourceLimits: { maxOldGenerationSizeMb: limits.heapMb } }),
       workerData: { path: fileURLToPath(module.href), url: module.href },
     });
     this.#idleTimer = setTimeout(() => {
-      if (!this.isIdle) return;
-      onEnd(this);
-      void this.#worker.terminate();
+      if (this.isIdle) this.stop();
     }, IDLE_MS).unref();
     const fail = (cause: Error): void => {
       onEnd(this);
       clearTimeout(this.#idleTimer);
-      this.#call?.reject(new OperationalError("ERR_THREAD", `a worker thread failed: ${cause.message}`, { cause }));
+      clearTimeout(this.#deadline);
+      this.#call?.reject(
+        limits !== undefined && errorCode(cause) === "ERR_WORKER_OUT_OF_MEMORY"
+          ? new OperationalError("ERR_THREAD_LIMIT", `the work needs more than ${limits.heapMb} MiB of memory`)
+          : new OperationalError("ERR_THREAD", `a worker thread failed: ${cause.message}`, { cause }),
+      );
     };
-    this.#worker.on("message", (output: object) => this.#finish(output));
+    this.#worker.on("message", (output: object | "loaded") => {
+      if (output !== "loaded") return this.#finish(output);
+      this.#isLoaded = true;
+      if (!this.isIdle) this.#startDeadline();
+    });
     this.#worker.on("error", fail);
     this.#worker.on("exit", (code) => fail(new Error(`exit code ${code}`)));
   }
@@ -112,10 +151,26 @@ class Thread {
       this.#worker.postMessage(message, copies);
       this.#worker.ref();
       this.#call = { resolve, reject };
+      if (this.#isLoaded) this.#startDeadline();
     });
   }
 
+  stop(): void {
+    this.#onEnd(this);
+    void this.#worker.terminate();
+  }
+
+  #startDeadline(): void {
+    if (this.#limits === undefined) return;
+    const { timeMs } = this.#limits;
+    this.#deadline = setTimeout(() => {
+      this.stop();
+      this.#call?.reject(new OperationalError("ERR_THREAD_LIMIT", `the work takes more than ${timeMs / 1000} s`));
+    }, timeMs);
+  }
+
   #finish(output: object): void {
+    clearTimeout(this.#deadline);
     this.#call?.resolve(mapBytes(output, (bytes) => Buffer.from(bytes.buffer, 0, bytes.length)));
     this.#call = undefined;
     this.#worker.unref();

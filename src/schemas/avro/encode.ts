@@ -1,0 +1,162 @@
+import { BinaryWriter } from "@bufbuild/protobuf/wire";
+import { OperationalError } from "../../lib/error.ts";
+import { someOf } from "../../lib/wording.ts";
+import { parseDecimal, rescale, twosComplement } from "../decimal.ts";
+import { digitsOf, excerpt, isObject, own, type Json } from "../exact-json.ts";
+import { invalidData, SCHEMA_LIMITS } from "../types.ts";
+import { typeName, type AvroOf, type AvroType } from "./model.ts";
+import { decimalOf } from "./values.ts";
+
+interface Place {
+  readonly path: string;
+  readonly depth: number;
+  /** The value is a default from the schema, where bytes and decimals are written one byte to a character. */
+  readonly isDefault: boolean;
+}
+
+export function encodeAvro(root: AvroType, value: Json): Buffer {
+  const top = { path: "", depth: 0, isDefault: false };
+  if (root.kind === "bytes" && decimalOf(root) === undefined) return bytesOf(root, value, top);
+  return Buffer.from(encode(root, value, top));
+}
+
+function encode(type: AvroType, value: Json, at: Place): Uint8Array {
+  const writer = new BinaryWriter();
+  write(writer, type, value, at);
+  return writer.finish();
+}
+
+function inside({ path, depth, isDefault }: Place, step: string | number): Place {
+  if (depth >= SCHEMA_LIMITS.depth / 2)
+    throw invalidData("", `the record is nested more than ${SCHEMA_LIMITS.depth / 2} levels deep`);
+  return { path: `${path}/${step}`, depth: depth + 1, isDefault };
+}
+
+function mismatch(at: Place, expected: string, value: Json): Error {
+  return invalidData(at.path, `expected ${expected}, not ${excerpt(value)}`);
+}
+
+function writeBytes(writer: BinaryWriter, bytes: Buffer): BinaryWriter {
+  return writer.sint32(bytes.length).raw(bytes);
+}
+
+function write(writer: BinaryWriter, type: AvroType, value: Json, at: Place): BinaryWriter {
+  switch (type.kind) {
+    case "null":
+      if (value !== null) throw mismatch(at, "null", value);
+      return writer;
+    case "boolean":
+      if (typeof value !== "boolean") throw mismatch(at, "true or false", value);
+      return writer.bool(value);
+    case "int":
+    case "long": {
+      const bits = type.kind === "int" ? 32 : 64;
+      const decimal = parseDecimal(digitsOf(value) ?? "");
+      const whole = decimal && rescale(decimal, 0);
+      if (whole === undefined || BigInt.asIntN(bits, whole) !== whole)
+        throw mismatch(at, `a whole number of ${bits} bits`, value);
+      return writer.sint64(whole);
+    }
+    case "float":
+    case "double": {
+      const isSpecial = value === "NaN" || value === "Infinity" || value === "-Infinity";
+      const exact = Number(isSpecial ? value : digitsOf(value));
+      const number = type.kind === "float" ? Math.fround(exact) : exact;
+      if (!isSpecial && !Number.isFinite(number)) throw mismatch(at, `a ${type.kind}`, value);
+      return type.kind === "float" ? writer.float(number) : writer.double(number);
+    }
+    case "string":
+      if (typeof value !== "string" || /\p{Surrogate}/u.test(value)) throw mismatch(at, "a string", value);
+      return writeBytes(writer, Buffer.from(value));
+    case "bytes":
+      return writeBytes(writer, bytesOf(type, value, at));
+    case "fixed": {
+      const bytes = bytesOf(type, value, at);
+      if (bytes.length !== type.size) throw mismatch(at, `a value of ${type.size} bytes`, value);
+      return writer.raw(bytes);
+    }
+    case "enum":
+      if (typeof value !== "string" || !type.symbols.includes(value))
+        throw mismatch(at, `one of ${someOf(type.symbols)}`, value);
+      return writer.sint32(type.symbols.indexOf(value));
+    case "array":
+      if (!Array.isArray(value)) throw mismatch(at, "an array", value);
+      if (value.length > 0) writer.sint32(value.length);
+      for (const [index, item] of value.entries()) write(writer, type.element, item, inside(at, index));
+      return writer.sint32(0);
+    case "map": {
+      if (!isObject(value)) throw mismatch(at, "an object", value);
+      const entries = Object.entries(value);
+      if (entries.length > 0) writer.sint32(entries.length);
+      for (const [key, item] of entries)
+        write(writeBytes(writer, Buffer.from(key)), type.element, item, inside(at, key));
+      return writer.sint32(0);
+    }
+    case "record":
+      return writeRecord(writer, type, value, at);
+    case "union":
+      return writeUnion(writer, type, value, at);
+  }
+}
+
+function writeRecord(writer: BinaryWriter, type: AvroOf<"record">, value: Json, at: Place): BinaryWriter {
+  if (!isObject(value)) throw mismatch(at, `an object for ${type.name}`, value);
+  const names = new Set(type.fields.map((field) => field.name));
+  const unknown = Object.keys(value).find((key) => !names.has(key));
+  if (unknown !== undefined && !at.isDefault)
+    throw invalidData(at.path, `${type.name} has no field ${excerpt(unknown)}`);
+  for (const field of type.fields) {
+    const place = inside(at, field.name);
+    const given = own(value, field.name);
+    const fallback = field.json["default"];
+    if (given !== undefined) write(writer, field.type, given, place);
+    else if (fallback !== undefined) write(writer, field.type, fallback, { ...place, isDefault: true });
+    else throw invalidData(place.path, "the field is missing, and has no default");
+  }
+  return writer;
+}
+
+/** The value is `{"branch": value}`, or the plain value of the first branch that takes it. */
+function writeUnion(writer: BinaryWriter, { branches }: AvroOf<"union">, value: Json, at: Place): BinaryWriter {
+  const plain = branches
+    .map((branch) => ({ branch, item: value }))
+    .filter(({ branch }) => branch.kind !== "null" || value === null);
+  const [entry, second] = isObject(value) && !at.isDefault ? Object.entries(value) : [];
+  const tagged = branches
+    .filter((branch) => second === undefined && typeName(branch) === entry?.[0])
+    .map((branch) => ({ branch, item: entry?.[1] ?? null }));
+  // The order follows what `decodeAvro` prints, in case a value fits both ways.
+  const attempts = plain.length > 1 ? [...tagged, ...plain] : [...plain, ...tagged];
+  const errors: OperationalError[] = [];
+  for (const { branch, item } of attempts) {
+    try {
+      const bytes = encode(branch, item, at);
+      return writer.sint32(branches.indexOf(branch)).raw(bytes);
+    } catch (error) {
+      if (!(error instanceof OperationalError)) throw error;
+      errors.push(error);
+    }
+  }
+  if (errors[0] !== undefined && (plain.length === 1 || tagged.length === 1)) throw errors[0];
+  throw mismatch(at, `one of ${someOf(branches.map(typeName))}`, value);
+}
+
+function bytesOf(type: AvroType, value: Json, at: Place): Buffer {
+  if (at.isDefault && typeof value === "string") return Buffer.from(value, "latin1");
+  const decimal = decimalOf(type);
+  if (decimal === undefined) {
+    const bytes = Buffer.from(typeof value === "string" ? value : "", "base64");
+    if (bytes.toString("base64") !== value) throw mismatch(at, "bytes in base64", value);
+    return bytes;
+  }
+  const { precision, scale } = decimal;
+  const parsed = parseDecimal(typeof value === "string" ? value : (digitsOf(value) ?? ""));
+  const unscaled = parsed && rescale(parsed, scale);
+  if (unscaled === undefined || String(unscaled).replace("-", "").length > precision)
+    throw mismatch(
+      at,
+      `a decimal of at most ${precision - scale} digits before the point and ${scale} after it`,
+      value,
+    );
+  return twosComplement(unscaled, type.kind === "fixed" ? Math.min(type.size, 1000) : 1);
+}

@@ -1,0 +1,98 @@
+import avsc from "avsc/etc/browser/avsc-types.js";
+import { toError } from "../../lib/error.ts";
+import { digitsOf, excerpt, isObject, own, type Json } from "../exact-json.ts";
+import { invalidSchema } from "../types.ts";
+import { typeName, type AvroType, type NamedType } from "./model.ts";
+
+/**
+ * Checks a new schema against the specification. avsc gets each declaration alone, so that an error has a place. It
+ * does not get the defaults, because it rounds long ones and allows only a union's first branch.
+ */
+export function validateAvro(root: AvroType, known: Iterable<NamedType>): void {
+  const seen = new Set<AvroType>(known);
+
+  function visit(type: AvroType, outer: string): void {
+    if (seen.has(type)) return;
+    seen.add(type);
+    const place = "name" in type ? `${type.kind} ${type.name}` : outer;
+    if ("name" in type) check(place, declaration(type));
+    if ("element" in type) visit(type.element, place);
+    if (type.kind === "union") {
+      const names = new Set<string>();
+      for (const branch of type.branches) {
+        if (branch.kind === "union") throw invalidSchema(place, "a union cannot directly contain a union");
+        if (names.has(typeName(branch))) throw invalidSchema(place, `the union has ${typeName(branch)} twice`);
+        names.add(typeName(branch));
+        visit(branch, place);
+      }
+    }
+    if (type.kind !== "record") return;
+    for (const { name, type: inner, json } of type.fields) {
+      const at = `field ${type.name}.${name}`;
+      visit(inner, at);
+      if (json["default"] !== undefined && !isDefault(inner, json["default"]))
+        throw invalidSchema(at, `the default ${excerpt(json["default"])} is not a valid ${typeName(inner)}`);
+    }
+  }
+
+  visit(root, "the top level");
+}
+
+function declaration(type: NamedType): object {
+  const { name } = type;
+  if (type.kind === "fixed") return { type: "fixed", name, size: type.size };
+  if (type.kind === "enum") return { type: "enum", name, symbols: type.symbols, default: type.json["default"] };
+  const fields = type.fields.map(({ name: field, json: { order } }) => ({
+    name: field,
+    type: "null",
+    order: typeof order === "string" ? order.toLowerCase() : undefined,
+  }));
+  return { type: "record", name, fields };
+}
+
+function check(place: string, schema: object): void {
+  try {
+    avsc.Type.forSchema(schema, { registry: Object.create(null) as object });
+  } catch (error) {
+    throw invalidSchema(place, toError(error).message.slice(0, 200));
+  }
+}
+
+function isDefault(type: AvroType, value: Json): boolean {
+  switch (type.kind) {
+    case "null":
+      return value === null;
+    case "boolean":
+      return typeof value === "boolean";
+    case "int":
+    case "long": {
+      const digits = digitsOf(value) ?? "";
+      return (
+        /^-?\d{1,19}$/.test(digits) && BigInt.asIntN(type.kind === "int" ? 32 : 64, BigInt(digits)) === BigInt(digits)
+      );
+    }
+    case "float":
+    case "double":
+      return digitsOf(value) !== undefined || value === "NaN" || value === "Infinity" || value === "-Infinity";
+    case "string":
+    case "bytes":
+    case "fixed":
+      return typeof value === "string";
+    case "enum":
+      return typeof value === "string" && type.symbols.includes(value);
+    case "array":
+      return Array.isArray(value) && value.every((item) => isDefault(type.element, item));
+    case "map":
+      return isObject(value) && Object.values(value).every((item) => isDefault(type.element, item));
+    case "union":
+      return type.branches.some((branch) => isDefault(branch, value));
+    case "record":
+      return (
+        isObject(value) &&
+        type.fields.every((field) => {
+          const item = own(value, field.name);
+          return item === undefined ? field.json["default"] !== undefined : isDefault(field.type, item);
+        })
+      );
+  }
+}

@@ -1,0 +1,38 @@
+/** Decimals as Avro and Confluent's Protobuf type store them: a big-endian two's complement integer, and a scale. */
+
+/** Conversions between bases take quadratic time. */
+export const DECIMAL_DIGITS_MAX = 1000;
+
+export function decimalText(bytes: Uint8Array, scale: number): string {
+  const hex = Buffer.from(bytes).toString("hex");
+  const unscaled = hex === "" ? 0n : BigInt.asIntN(bytes.length * 8, BigInt(`0x${hex}`));
+  if (scale <= 0) return scale === 0 ? String(unscaled) : `${unscaled}e${-scale}`;
+  const digits = String(unscaled < 0n ? -unscaled : unscaled).padStart(scale + 1, "0");
+  return `${unscaled < 0n ? "-" : ""}${digits.slice(0, -scale)}.${digits.slice(-scale)}`;
+}
+
+export interface Decimal {
+  readonly unscaled: bigint;
+  readonly scale: number;
+}
+
+export function parseDecimal(text: string): Decimal | undefined {
+  if (text.length > DECIMAL_DIGITS_MAX + 10) return undefined;
+  const [, whole, fraction = "", exponent = "0"] = /^(-?\d+)(?:\.(\d+))?(?:e([-+]?\d{1,3}))?$/i.exec(text) ?? [];
+  if (whole === undefined) return undefined;
+  return { unscaled: BigInt(whole + fraction), scale: fraction.length - Number(exponent) };
+}
+
+/** The unscaled value at another scale, or undefined if that would round. */
+export function rescale({ unscaled, scale }: Decimal, wanted: number): bigint | undefined {
+  const factor = 10n ** BigInt(Math.abs(wanted - scale));
+  if (wanted >= scale) return unscaled * factor;
+  return unscaled % factor === 0n ? unscaled / factor : undefined;
+}
+
+/** As few bytes as hold the value, but at least `size`. */
+export function twosComplement(value: bigint, size = 1): Buffer {
+  const length = Math.max(size, Math.floor((value < 0n ? ~value : value).toString(2).length / 8) + 1);
+  const hex = BigInt.asUintN(length * 8, value).toString(16);
+  return Buffer.from(hex.padStart(length * 2, "0"), "hex");
+}

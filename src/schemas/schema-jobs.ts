@@ -1,0 +1,60 @@
+import type { ThreadProgram } from "../host/threads.ts";
+import { OperationalError } from "../lib/error.ts";
+import type { Converted, SchemaJobs } from "./jobs.ts";
+import { levelReasons } from "./levels.ts";
+import { parseSchema } from "./parse.ts";
+import type { ParsedSchema, SchemaSource } from "./types.ts";
+
+const CACHED_CHARACTERS_MAX = 2 * 1024 ** 2;
+const cache = new Map<string, ParsedSchema>();
+let cachedCharacters = 0;
+
+function cached(source: SchemaSource): ParsedSchema {
+  const key = JSON.stringify(source);
+  let schema = cache.get(key);
+  if (schema !== undefined) return schema;
+  if (cachedCharacters > CACHED_CHARACTERS_MAX) {
+    cache.clear();
+    cachedCharacters = 0;
+  }
+  schema = parseSchema(source, false);
+  cache.set(key, schema);
+  cachedCharacters += key.length;
+  return schema;
+}
+
+function attempt<T>(work: () => T): Converted<T> {
+  try {
+    return { value: work() };
+  } catch (error) {
+    if (error instanceof OperationalError) return { problem: error.message };
+    // Named types and references can form a chain of any length without being nested in the text.
+    if (error instanceof RangeError && error.message.includes("call stack"))
+      return { problem: "the schema's types or references are nested too deeply, or refer only to each other" };
+    throw error;
+  }
+}
+
+const JOBS: SchemaJobs = {
+  parse({ source, isNew }) {
+    const schema = parseSchema(source, isNew);
+    return { canonical: schema.canonical(), normalized: schema.normalized() };
+  },
+  serialized: ({ source }) => cached(source).serialized(),
+  check: ({ level, candidate, earlier }) => levelReasons(level, candidate, earlier),
+  decode({ source, payloads }) {
+    const schema = cached(source);
+    return payloads.map((payload) => attempt(() => schema.decode(payload)));
+  },
+  encode({ source, lines, message }) {
+    const schema = cached(source);
+    // Copied, since a small Buffer would take its whole pool along to the other thread.
+    return lines.map((line) => attempt(() => new Uint8Array(schema.encode(line, message))));
+  },
+};
+
+/** The only way into the parsers. `SchemaWorker` runs it. */
+export const program: ThreadProgram<{ job: keyof SchemaJobs }, Converted<unknown>> = {
+  module: new URL("./schema-jobs.js", import.meta.url),
+  run: (input) => attempt(() => JOBS[input.job](input as never)),
+};

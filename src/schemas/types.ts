@@ -1,0 +1,93 @@
+import { OperationalError } from "../lib/error.ts";
+
+export const SCHEMA_TYPES = ["AVRO", "PROTOBUF", "JSON"] as const;
+export type SchemaType = (typeof SCHEMA_TYPES)[number];
+
+export const COMPATIBILITY_LEVELS = [
+  "NONE",
+  "BACKWARD",
+  "BACKWARD_TRANSITIVE",
+  "FORWARD",
+  "FORWARD_TRANSITIVE",
+  "FULL",
+  "FULL_TRANSITIVE",
+] as const;
+export type CompatibilityLevel = (typeof COMPATIBILITY_LEVELS)[number];
+
+export const SCHEMA_LIMITS = {
+  /** Of one schema's text. */
+  bytes: 1024 ** 2,
+  /** Levels of brackets in a schema, and of values in a record. */
+  depth: 200,
+  /** The schemas that one refers to, directly or not. */
+  dependencies: 200,
+  dependencyBytes: 8 * 1024 ** 2,
+  /** Values in one record. Some take no bytes, so the record's size does not bound them. */
+  values: 1_000_000,
+  reasons: 50,
+} as const;
+
+export interface SchemaReference {
+  /** What the schema calls it: an Avro type's full name, a Protobuf import, or a JSON Schema `$ref`. */
+  readonly name: string;
+  readonly subject: string;
+  readonly version: number;
+}
+
+export interface SchemaDependency {
+  readonly name: string;
+  readonly text: string;
+}
+
+/** Everything that is needed to parse a schema. */
+export interface SchemaSource {
+  readonly type: SchemaType;
+  readonly text: string;
+  /** Direct and indirect references. Each comes after those that it needs. */
+  readonly dependencies: readonly SchemaDependency[];
+}
+
+export interface VersionedSource {
+  readonly version: number;
+  readonly source: SchemaSource;
+}
+
+/** What each format implements. All of it may run long or run generated code, so it belongs in a `SchemaWorker`. */
+export interface ParsedSchema {
+  /** The text to store. It does not depend on the layout of the original. */
+  canonical(): string;
+  /** The canonical text, with names qualified and whatever has no order sorted. */
+  normalized(): string;
+  /** Protobuf: the file descriptor in base64. Otherwise the canonical text. */
+  serialized(): string;
+  /** Why this schema cannot read all data of `writer`, which has the same format. Empty if it can. */
+  reasons(writer: this): Incompatibility[];
+  /** The JSON text of a record's bytes after the schema id. Throws ERR_SCHEMA_DATA. */
+  decode(payload: Buffer): string;
+  /** The inverse of `decode`. `message` names a Protobuf message, by default the file's first. */
+  encode(json: string, message?: string): Buffer;
+}
+
+export interface Incompatibility {
+  /** A constant such as TYPE_MISMATCH, which docs/schemas.md explains. */
+  readonly rule: string;
+  readonly path: string;
+  readonly detail: string;
+}
+
+export function invalidSchema(place: string, problem: string): OperationalError {
+  return new OperationalError("ERR_SCHEMA", place === "" ? problem : `${place}: ${problem}`);
+}
+
+export function invalidData(place: string, problem: string): OperationalError {
+  return new OperationalError("ERR_SCHEMA_DATA", place === "" ? problem : `${place}: ${problem}`);
+}
+
+/** Runs `parse`, and names the reference in its error. */
+export function inDependency<T>({ name }: SchemaDependency, parse: () => T): T {
+  try {
+    return parse();
+  } catch (error) {
+    throw error instanceof OperationalError ? invalidSchema(`reference ${name}`, error.message) : error;
+  }
+}

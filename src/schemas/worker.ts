@@ -1,0 +1,69 @@
+import type { BoundedThread, ThreadLimits } from "../host/threads.ts";
+import { errorCode, OperationalError, toError } from "../lib/error.ts";
+import type { Converted, SchemaJobs } from "./jobs.ts";
+import { invalidSchema, type CompatibilityLevel, type SchemaSource, type VersionedSource } from "./types.ts";
+
+const LIMITS: ThreadLimits = { timeMs: 5000, heapMb: 256 };
+const WAITING_MAX = 1000;
+
+/**
+ * Parses, compares, decodes and encodes on a thread whose time and memory are limited, one job at a time. This file
+ * loads no parser. Rejects with ERR_SCHEMA if a schema is invalid or exceeds a limit, and with ERR_SCHEMA_BUSY.
+ */
+export class SchemaWorker {
+  readonly #thread: BoundedThread;
+  #waiting = 0;
+
+  constructor(createThread: (module: URL, limits: ThreadLimits) => BoundedThread, limits = LIMITS) {
+    this.#thread = createThread(new URL("./schema-jobs.js", import.meta.url), limits);
+  }
+
+  /** With `isNew` false, it accepts what some registries have accepted, such as an Avro default of the wrong type. */
+  parse(source: SchemaSource, isNew = true): Promise<{ canonical: string; normalized: string }> {
+    return this.#run("parse", { source, isNew });
+  }
+
+  serialized(source: SchemaSource): Promise<string> {
+    return this.#run("serialized", { source });
+  }
+
+  /** Why `candidate` may not follow the `earlier` versions, which come oldest first. Empty if it may. */
+  check(level: CompatibilityLevel, candidate: SchemaSource, earlier: readonly VersionedSource[]): Promise<string[]> {
+    return this.#run("check", {
+      level,
+      candidate,
+      earlier: level.endsWith("_TRANSITIVE") ? earlier : earlier.slice(-1),
+    });
+  }
+
+  decode(source: SchemaSource, payloads: readonly Buffer[]): Promise<Converted<string>[]> {
+    return this.#run("decode", { source, payloads });
+  }
+
+  encode(source: SchemaSource, lines: readonly string[], message?: string): Promise<Converted<Uint8Array>[]> {
+    return this.#run("encode", { source, lines, message });
+  }
+
+  close(): void {
+    this.#thread.close();
+  }
+
+  async #run<Job extends keyof SchemaJobs>(
+    job: Job,
+    input: Parameters<SchemaJobs[Job]>[0],
+  ): Promise<ReturnType<SchemaJobs[Job]>> {
+    if (this.#waiting >= WAITING_MAX)
+      throw new OperationalError("ERR_SCHEMA_BUSY", `${WAITING_MAX} schema operations are waiting. Try again later`);
+    this.#waiting++;
+    try {
+      const output = (await this.#thread.run({ job, ...input })) as Converted<ReturnType<SchemaJobs[Job]>>;
+      if ("problem" in output) throw invalidSchema("", output.problem);
+      return output.value;
+    } catch (error) {
+      if (errorCode(error) !== "ERR_THREAD_LIMIT") throw error;
+      throw invalidSchema("", `the schema is too complex: ${toError(error).message}`);
+    } finally {
+      this.#waiting--;
+    }
+  }
+}
