@@ -27,7 +27,7 @@ let brokerStopped: Promise<void> | undefined;
 let memberStopped: Promise<void> | undefined;
 /** The supervisor is stopping the nodes one by one. */
 let commanded = false;
-/** Only in a node of `startCluster()`. */
+/** Only in a node of `startCluster()` or `odradek up --faults`. */
 let faults: NodeFaults<RealHost> | undefined;
 /** Settles when the last `set faults` has been handled. */
 let faultsSet: Promise<void> | undefined;

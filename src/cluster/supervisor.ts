@@ -21,7 +21,7 @@ export interface SupervisorOptions {
   /** Whether a node that dies is restarted. */
   readonly restarts: boolean;
   onEvent(event: SupervisorEvent): void;
-  /** A node's current faults. Only `startCluster()` gives this; without it, nodes have no hooks for faults. */
+  /** A node's current faults. Without it, nodes have no hooks for faults. */
   readonly faultsOf?: (node: number) => FaultState;
 }
 

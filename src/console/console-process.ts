@@ -4,12 +4,11 @@ import { fileURLToPath } from "node:url";
 import { createAdaptorServer } from "@hono/node-server";
 import { realHost } from "../host/real/host.ts";
 import { OperationalError, relayed, toError } from "../lib/error.ts";
-import type { ConsoleSettings, FromConsole, ToConsole } from "./messages.ts";
+import type { ConsoleSettings, Controls, FromConsole, ToConsole } from "./messages.ts";
 import { routes } from "./routes/index.ts";
 import { createApp } from "./server/app.ts";
 import { readAssets } from "./server/assets.ts";
 import { openContext } from "./server/context.ts";
-import type { NodeControl } from "./server/node-control.ts";
 import { loadSecurity } from "./server/security.ts";
 
 /** The console's process. It serves the connections that its parent accepts (listener.ts), and ends with it. */
@@ -19,29 +18,49 @@ const calls = new Map<number, { resolve(value: unknown): void; reject(error: Err
 let lastId = 0;
 let served: ReturnType<typeof serve> | undefined;
 
-function call<T>(method: FromConsole["method"], node = 0): Promise<T> {
-  return new Promise((resolve, reject) => {
-    calls.set(++lastId, { resolve, reject });
-    process.send?.({ id: lastId, method, node } satisfies FromConsole, undefined, undefined, () => undefined);
-  });
+/** Returns a function that calls a method of the parent's control. */
+function remote<T>(control: keyof Controls, method: string): (...args: readonly unknown[]) => Promise<T> {
+  return (...args) =>
+    new Promise((resolve, reject) => {
+      calls.set(++lastId, { resolve, reject });
+      process.send?.(
+        { id: lastId, control, method, args } satisfies FromConsole,
+        undefined,
+        undefined,
+        () => undefined,
+      );
+    });
 }
 
-const parentsNodes: NodeControl = {
-  list: () => call("list"),
-  stop: (node) => call("stop", node),
-  kill: (node) => call("kill", node),
-  start: (node) => call("start", node),
+const parentsControls: Controls = {
+  nodes: {
+    list: remote("nodes", "list"),
+    stop: remote("nodes", "stop"),
+    kill: remote("nodes", "kill"),
+    start: remote("nodes", "start"),
+  },
+  faults: {
+    report: remote("faults", "report"),
+    node: remote("faults", "node"),
+    heal: remote("faults", "heal"),
+    inject: remote("faults", "inject"),
+    removeInjection: remote("faults", "removeInjection"),
+    reset: remote("faults", "reset"),
+    leaderOf: remote("faults", "leaderOf"),
+    waitUntilHealthy: remote("faults", "waitUntilHealthy"),
+  },
 };
 
 function serve(
   settings: ConsoleSettings,
-  nodes: NodeControl | undefined,
+  offered: readonly (keyof Controls)[],
 ): { accept(socket: Socket): void; close(): Promise<void> } {
   const host = realHost({ logLevel: "error" });
   const assets = readAssets(fileURLToPath(new URL("./console", import.meta.url)));
+  const controls: Controls = Object.fromEntries(offered.map((name) => [name, parentsControls[name]]));
   const opened = loadSecurity(host, settings.credentials).then(
     (security) => {
-      const context = openContext(host, { ...settings, ...security, nodes });
+      const context = openContext(host, { ...settings, ...security, ...controls });
       return { context, app: createApp(context, { ...settings, routes, assets }) };
     },
     (error: unknown) => {
@@ -58,7 +77,7 @@ function serve(
 }
 
 process.on("message", (message: ToConsole, socket) => {
-  if (message.kind === "start") served = serve(message.settings, message.controlsNodes ? parentsNodes : undefined);
+  if (message.kind === "start") served = serve(message.settings, message.controls);
   else if (message.kind === "stop") stop();
   else if (message.kind === "connection") {
     if (socket !== undefined) served?.accept(socket as Socket);

@@ -3,8 +3,7 @@ import { createServer, type AddressInfo, type Server, type Socket } from "node:n
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { errorCode, toError } from "../lib/error.ts";
-import type { ConsoleSettings, FromConsole, ToConsole } from "./messages.ts";
-import type { NodeControl } from "./server/node-control.ts";
+import type { ConsoleSettings, Controls, FromConsole, ToConsole } from "./messages.ts";
 
 export interface ListenerOptions {
   /** An IP address. */
@@ -12,7 +11,7 @@ export interface ListenerOptions {
   /** The first free one is taken. 0 lets the system choose. */
   readonly ports: readonly number[];
   readonly settings: ConsoleSettings;
-  readonly nodes: NodeControl | undefined;
+  readonly controls: Controls;
   readonly warn: (line: string) => void;
 }
 
@@ -73,7 +72,7 @@ export class ConsoleListener {
   }
 
   #spawn(): ChildProcess {
-    const { settings, nodes, warn } = this.#options;
+    const { settings, controls, warn } = this.#options;
     const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => INHERITED.test(name)));
     const entry = fileURLToPath(new URL("./console-process.js", import.meta.url));
     // Its own process group keeps Ctrl-C from it. Its log goes to standard error, which is never parsed as JSON.
@@ -85,17 +84,20 @@ export class ConsoleListener {
     };
     child.on("error", (error) => ended(error.message));
     child.once("exit", (code, signal) => ended(signal ?? `exit code ${code}`));
-    child.on("message", ({ id, method, node }: FromConsole) => {
-      nodes?.[method](node).then(
+    child.on("message", ({ id, control, method, args }: FromConsole) => {
+      (controls[control] as Methods | undefined)?.[method]?.(...args).then(
         (value) => send(child, { kind: "result", id, value }),
         (error: unknown) =>
           send(child, { kind: "failure", id, code: errorCode(error) ?? "ERR_NODE", message: toError(error).message }),
       );
     });
-    send(child, { kind: "start", settings, controlsNodes: nodes !== undefined });
+    const offered = (["nodes", "faults"] as const).filter((control) => controls[control] !== undefined);
+    send(child, { kind: "start", settings, controls: offered });
     return child;
   }
 }
+
+type Methods = Readonly<Record<string, (...args: readonly unknown[]) => Promise<unknown>>>;
 
 const CLOSE_MS_MAX = 1000;
 

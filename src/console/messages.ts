@@ -1,5 +1,6 @@
 import type { Address } from "../lib/address.ts";
 import type { Environment } from "../lib/java-options.ts";
+import type { FaultControl } from "./server/fault-control.ts";
 import type { NodeControl } from "./server/node-control.ts";
 
 /** How the console secures its connections to the cluster. */
@@ -20,17 +21,24 @@ export interface ConsoleSettings {
   readonly token: string | undefined;
 }
 
+/** What the console's parent does for it. Only `odradek up` has nodes, and faults only with --faults. */
+export interface Controls {
+  readonly nodes?: NodeControl | undefined;
+  readonly faults?: FaultControl | undefined;
+}
+
 /** To the console's process. A `connection` comes with its socket. */
 export type ToConsole =
-  | { readonly kind: "start"; readonly settings: ConsoleSettings; readonly controlsNodes: boolean }
+  | { readonly kind: "start"; readonly settings: ConsoleSettings; readonly controls: readonly (keyof Controls)[] }
   | { readonly kind: "connection" }
   | { readonly kind: "stop" }
   | { readonly kind: "result"; readonly id: number; readonly value: unknown }
   | { readonly kind: "failure"; readonly id: number; readonly code: string; readonly message: string };
 
-/** From the console's process: a call of a method of NodeControl. */
+/** From the console's process: a call of a method of one of the controls. */
 export interface FromConsole {
   readonly id: number;
-  readonly method: keyof NodeControl;
-  readonly node: number;
+  readonly control: keyof Controls;
+  readonly method: string;
+  readonly args: readonly unknown[];
 }

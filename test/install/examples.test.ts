@@ -1,5 +1,5 @@
 import { cpSync, readdirSync } from "node:fs";
-import { basename, join } from "node:path";
+import { basename, delimiter, join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { packageRoot } from "../support/package-root.ts";
 import { Project } from "./project.ts";
@@ -9,9 +9,19 @@ import { Project } from "./project.ts";
 const EXAMPLES = join(packageRoot, "examples");
 const PASSED: Readonly<Record<string, RegExp>> = {
   "exactly-once": /pass 1\n/,
+  "go-failover": /--- PASS: TestNoOrderIsLost/,
   "jest-kafkajs": /3 passed, 3 total/,
+  "junit-failover": /Tests run: 1, Failures: 0, Errors: 0, Skipped: 0/,
+  "pytest-failover": /2 passed/,
   "vitest-failover": /Tests +1 passed/,
 };
+/** The commands in examples/README.md, where they are not `npm test`. */
+const COMMANDS: Readonly<Record<string, string>> = {
+  "go-failover": "go test -v -count=1",
+  "junit-failover": "mvn --batch-mode test",
+  "pytest-failover": "python3 -m venv .venv && .venv/bin/pip install -q -r requirements.txt && .venv/bin/pytest",
+};
+const BUILT = ["node_modules", ".venv", "target"];
 
 const packed = new Project();
 let tarball: string;
@@ -23,8 +33,9 @@ afterAll(() => packed.remove());
 test.each(readdirSync(EXAMPLES).filter((name) => name !== "README.md"))("examples/%s passes", async (name) => {
   const project = new Project();
   onTestFinished(() => project.remove());
-  cpSync(join(EXAMPLES, name), project.path, { recursive: true, filter: (path) => basename(path) !== "node_modules" });
+  cpSync(join(EXAMPLES, name), project.path, { recursive: true, filter: (path) => !BUILT.includes(basename(path)) });
   await project.install("--save-dev", tarball);
-  const { code, stdout, stderr } = await project.run("npm", ["test"], { NO_COLOR: "1" });
+  const env = { NO_COLOR: "1", PATH: join(project.path, "node_modules/.bin") + delimiter + process.env["PATH"] };
+  const { code, stdout, stderr } = await project.run("sh", ["-c", COMMANDS[name] ?? "npm test"], env);
   expect({ code, output: stdout + stderr }).toEqual({ code: 0, output: expect.stringMatching(PASSED[name] ?? name) });
 });

@@ -1,5 +1,5 @@
 import process from "node:process";
-import { Command, CommanderError, InvalidArgumentError } from "commander";
+import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
 import { realHost } from "../../host/real/host.ts";
 import { BUILD } from "../../lib/build.ts";
 import { errorCode, errorText, toError } from "../../lib/error.ts";
@@ -15,6 +15,7 @@ import { addConsume } from "../odradek/consume.ts";
 import { addDeployCommands, addFileOptions, withDeployer, withLogsFile } from "../odradek/deploy-commands.ts";
 import { doctor } from "../odradek/doctor.ts";
 import { down } from "../odradek/down.ts";
+import { addFault } from "../odradek/fault.ts";
 import { fresh } from "../odradek/fresh.ts";
 import { addGroups } from "../odradek/groups.ts";
 import { ExitCode } from "../io/command-io.ts";
@@ -82,8 +83,19 @@ const upCommand = program
   .option("--advertise <host>", "address that clients connect to (default: --host)")
   .option("--secure", "create the cluster with TLS, logins and ACLs on every port, and write client files")
   .option("-d, --detach", "run in the background")
+  .addOption(
+    new Option(
+      "--ephemeral",
+      "for tests: use free ports and a temporary directory, and stop when standard input closes",
+    ).conflicts(["dir", "detach"]),
+  )
+  .addOption(
+    new Option("--faults", "for tests: allow faults and resets through the console and odradek fault").conflicts(
+      "console",
+    ),
+  )
   .option("--json", "print one JSON object when the cluster is ready")
-  .action((options: UpOptions) =>
+  .action(async (options: UpOptions) =>
     setExitCode(
       options.detach === true
         ? upDetached(
@@ -91,7 +103,9 @@ const upCommand = program
             process.argv.slice(1).filter((arg) => arg !== "--detach" && arg !== "-d"),
             io,
           )
-        : up(options, io),
+        : options.ephemeral === true
+          ? (await import("../odradek/ephemeral.ts")).upEphemeral(options, io)
+          : up(options, io),
     ),
   );
 addConsoleOptions(upCommand, "console-").option("--no-console", "serve no web console");
@@ -149,6 +163,7 @@ addProduce(program, DEFAULT_DIRECTORY, streaming);
 addConsume(program, DEFAULT_DIRECTORY, streaming);
 
 addConsole(program, DEFAULT_DIRECTORY, administering);
+addFault(program, DEFAULT_DIRECTORY, administering);
 addTopics(program, DEFAULT_DIRECTORY, administering);
 addRebalance(program, DEFAULT_DIRECTORY, administering);
 addVerify(program, DEFAULT_DIRECTORY, administering);

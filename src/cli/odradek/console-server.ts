@@ -4,15 +4,14 @@ import fs from "node:fs";
 import { hostname } from "node:os";
 import process from "node:process";
 import { ConsoleListener } from "../../console/listener.ts";
-import type { NodeControl } from "../../console/server/node-control.ts";
+import type { Controls } from "../../console/messages.ts";
 import { formatAddress, type Address } from "../../lib/address.ts";
 import { UsageError } from "../../lib/error.ts";
 import type { SecurityOptions } from "../connection/client-security.ts";
 
-export interface ConsoleServerOptions extends SecurityOptions {
+export interface ConsoleServerOptions extends SecurityOptions, Controls {
   readonly bootstrap: readonly Address[];
   readonly zookeeper: string | undefined;
-  readonly nodes?: NodeControl;
   readonly host: string | undefined;
   readonly port: number | undefined;
   readonly allowHost: readonly string[] | undefined;
@@ -52,7 +51,7 @@ export async function serveConsole(options: ConsoleServerOptions): Promise<Conso
   const listener = await ConsoleListener.open({
     address,
     ports,
-    nodes: options.nodes,
+    controls: { nodes: options.nodes, faults: options.faults },
     warn: options.warn,
     settings: {
       bootstrap: options.bootstrap,

@@ -11,7 +11,7 @@ import { describeTaken, takenPorts } from "../../cluster/ports.ts";
 import { describeExit, type ProcessExit } from "../../cluster/process-exit.ts";
 import { whenInSync, whenReady } from "../../cluster/readiness.ts";
 import { adminAccess, adminConfigOf, refreshCredentials } from "../../cluster/security.ts";
-import { Supervisor, type SupervisorEvent } from "../../cluster/supervisor.ts";
+import { Supervisor, type SupervisorEvent, type SupervisorOptions } from "../../cluster/supervisor.ts";
 import { checkSystem } from "../../cluster/system.ts";
 import { realHost, type RealHost } from "../../host/real/host.ts";
 import { formatAddress, type Address } from "../../lib/address.ts";
@@ -20,8 +20,10 @@ import { OperationalError, plainMessage, toError } from "../../lib/error.ts";
 import { formatted, joined, multiline, type Printable } from "../../lib/printable.ts";
 import { shellWord } from "../../lib/shell-word.ts";
 import { clientPaths } from "../../secure/client-files.ts";
+import type { SupervisedFaults } from "./console-faults.ts";
 import { SupervisedNodes } from "./console-nodes.ts";
 import { consoleLine, serveConsole, type ConsoleServer } from "./console-server.ts";
+import { publishFaultAddress, removeFaultAddress } from "./fault-address.ts";
 import { ExitCode, type CommandIo } from "../io/command-io.ts";
 
 /** The flags; undefined if not given. */
@@ -43,12 +45,18 @@ export interface UpOptions {
   readonly consoleReadOnly?: boolean;
   readonly detach?: boolean;
   readonly json?: boolean;
+  readonly ephemeral?: boolean;
+  readonly faults?: boolean;
+  /** Not a flag: stops the cluster, as a signal does. */
+  readonly until?: AbortSignal;
 }
 
 /** What `up --json` prints, and what a detached supervisor sends to its parent. */
 export interface ReadyReport {
   readonly readyMs: number;
   readonly build: string;
+  /** For the --dir of other commands. */
+  readonly directory: string;
   readonly kafka: readonly string[];
   readonly zookeeper: readonly string[];
   /** The console's URL, or null if there is none. */
@@ -95,7 +103,7 @@ async function supervise(cluster: Cluster, { startedMs, host, lock, options, io 
   const givenUp = new Set<number>();
   let fail: (error: Error) => void;
   const failed = new Promise<never>((_, reject) => (fail = reject));
-  const supervisor = new Supervisor({
+  const supervision: SupervisorOptions = {
     nodes,
     restarts: true,
     onEvent: (event) => {
@@ -116,11 +124,15 @@ async function supervise(cluster: Cluster, { startedMs, host, lock, options, io 
           ),
         );
     },
-  });
+  };
+  const isDisposable = options.ephemeral === true;
+  const kit = options.faults === true ? await import("./console-faults.ts") : undefined;
+  const faults = kit && new kit.SupervisedFaults(supervision, { host, cluster, security, topics: [], isDisposable });
+  const supervisor = faults?.supervisor ?? new Supervisor(supervision);
   const control = new SupervisedNodes(nodes, supervisor, io.err);
   let webConsole: ConsoleServer | undefined;
   const stopping = new AbortController();
-  const asked = Promise.race([stopRequests(stopping, () => void supervisor.kill()), failed]);
+  const asked = Promise.race([stopRequests(stopping, options.until, () => void supervisor.kill()), failed]);
   const brokers = { bootstrap: nodes.map(({ kafka }) => kafka), security };
   say(`starting ${nodes.length} nodes in ${directory}`);
   try {
@@ -131,13 +143,15 @@ async function supervise(cluster: Cluster, { startedMs, host, lock, options, io 
     ]);
     await Promise.race([whenInSync(host, brokers, stopping.signal), asked]);
     if (controller !== undefined && !stopping.signal.aborted) {
-      if (options.console !== false) webConsole = await openConsole(cluster, control, options, io);
+      if (options.console !== false) webConsole = await openConsole(cluster, control, faults, options, io);
+      if (faults !== undefined && webConsole !== undefined) publishFaultAddress(directory, webConsole);
       announceReady(report(cluster, supervisor, webConsole, performance.now() - startedMs), options, io);
     }
     await asked;
     say("stopping");
     // First, so that it starts no node from here on.
     await webConsole?.close();
+    await Promise.all([faults?.close(), isDisposable && supervisor.kill()]);
     // The controller stops last, so that it can serve the others' controlled shutdowns.
     await supervisor.stop(async () => {
       const last = await whenReady(host, brokers, AbortSignal.timeout(CONTROLLER_LOOKUP_MS));
@@ -147,17 +161,19 @@ async function supervise(cluster: Cluster, { startedMs, host, lock, options, io 
     return ExitCode.ok;
   } catch (error) {
     await webConsole?.close();
-    await supervisor.kill();
+    await Promise.all([faults?.close(), supervisor.kill()]);
     throw error;
   } finally {
+    if (faults !== undefined) removeFaultAddress(directory);
     stopping.abort();
   }
 }
 
-/** The cluster runs without a console rather than not at all. */
+/** The cluster runs without a console rather than not at all, unless its faults need one. */
 async function openConsole(
   { directory, nodes, isSecure }: Cluster,
   control: SupervisedNodes,
+  faults: SupervisedFaults | undefined,
   options: UpOptions,
   io: CommandIo,
 ): Promise<ConsoleServer | undefined> {
@@ -167,6 +183,7 @@ async function openConsole(
       zookeeper: nodes.map(({ zookeeper }) => formatAddress(zookeeper)).join(","),
       commandConfig: isSecure ? adminConfigOf(directory) : undefined,
       nodes: control,
+      faults,
       host: options.consoleHost,
       port: options.consolePort,
       allowHost: options.consoleAllowHost,
@@ -175,12 +192,19 @@ async function openConsole(
       warn: io.err,
     });
   } catch (error) {
-    const line = `running without the console (${toError(error).message}): see the --console options in odradek up --help`;
+    if (faults !== undefined)
+      throw new OperationalError(
+        "ERR_CONSOLE",
+        `--faults needs the console (${toError(error).message}): ${CONSOLE_ADVICE}`,
+      );
+    const line = `running without the console (${toError(error).message}): ${CONSOLE_ADVICE}`;
     io.err(line);
     sendToParent(line);
     return undefined;
   }
 }
+
+const CONSOLE_ADVICE = "see the --console options in odradek up --help";
 
 async function expectFree(listens: readonly Listen[]): Promise<void> {
   const taken = await takenPorts(listens);
@@ -188,10 +212,10 @@ async function expectFree(listens: readonly Listen[]): Promise<void> {
 }
 
 /**
- * Resolves at the first signal to stop. A second Ctrl-C kills everything. A second SIGTERM does not, so that a second
+ * Resolves at the first signal to stop, or at `until`. A second Ctrl-C kills everything. A second SIGTERM does not, so that a second
  * `odradek down` just waits.
  */
-function stopRequests(stopping: AbortController, kill: () => void): Promise<void> {
+function stopRequests(stopping: AbortController, until: AbortSignal | undefined, kill: () => void): Promise<void> {
   let firstMs: number | undefined;
   return new Promise((done) => {
     const onSignal = (signal: NodeJS.Signals): void => {
@@ -206,6 +230,8 @@ function stopRequests(stopping: AbortController, kill: () => void): Promise<void
       }
     };
     for (const signal of STOP_SIGNALS) process.on(signal, onSignal);
+    if (until?.aborted === true) onSignal("SIGTERM");
+    until?.addEventListener("abort", () => onSignal("SIGTERM"));
   });
 }
 
@@ -227,6 +253,7 @@ function report(
   return {
     readyMs: Math.round(readyMs),
     build: BUILD.build,
+    directory: cluster.directory,
     kafka: cluster.nodes.map(({ kafka }) => formatAddress(kafka)),
     zookeeper: cluster.nodes.map(({ zookeeper }) => formatAddress(zookeeper)),
     console: webConsole?.url ?? null,
@@ -253,15 +280,16 @@ function sendToParent(said: ReadyReport | string): void {
   if (process.connected) process.send?.(said, undefined, undefined, () => undefined);
 }
 
-function printReady(ready: ReadyReport, { json, dir }: UpOptions, io: CommandIo): void {
+function printReady(ready: ReadyReport, { json, dir, faults }: UpOptions, io: CommandIo): void {
   if (json === true) return io.out(JSON.stringify(ready));
   io.out(
     `ready in ${(ready.readyMs / 1000).toFixed(1)} s  kafka ${ready.kafka.join(",")}  zookeeper ${ready.zookeeper.join(",")}`,
   );
   if (ready.console !== null) io.out(consoleLine(ready.console, ready.consoleTokenFile));
+  const where = `--dir ${shellWord(dir)}`;
+  if (faults === true) io.out(`faults are enabled: odradek fault list ${where}`);
   if (ready.clientFiles === undefined) return;
   const { java, librdkafka, kafkajs, ca } = ready.clientFiles;
-  const where = `--dir ${shellWord(dir)}`;
   io.out("secure: clients need TLS and a login. These files log in as admin, who may do everything:");
   io.out(`  Java, Kafka's scripts  ${java}`);
   io.out(`  librdkafka, kcat -F    ${librdkafka}`);

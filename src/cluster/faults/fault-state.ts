@@ -1,4 +1,4 @@
-/** What `startCluster()` tells a node to do wrong. A node gets it only from the process that started it. */
+/** What the test kit tells a node to do wrong. A node gets it only from the process that started it. */
 export interface FaultState {
   readonly node: number;
   readonly host: HostFaults;

@@ -23,6 +23,10 @@ export function processNodes(
         );
     },
   });
+  return nodesOf(supervisor, nodes);
+}
+
+export function nodesOf(supervisor: Supervisor, nodes: readonly NodePaths[]): Nodes {
   return {
     start: () => supervisor.start(),
     isRunning: (id) => supervisor.pids.has(id),

@@ -3,6 +3,7 @@ import { formatAddress } from "../../lib/address.ts";
 import { NO_INPUT, route, type Routes } from "../server/route.ts";
 import { clusterRoutes } from "./cluster/index.ts";
 import { dataRoutes } from "./data/index.ts";
+import { faultRoutes } from "./faults.ts";
 import { securityRoutes } from "./security/index.ts";
 
 export const routes = {
@@ -21,4 +22,5 @@ export const routes = {
   ...clusterRoutes,
   ...dataRoutes,
   ...securityRoutes,
+  ...faultRoutes,
 } satisfies Routes;

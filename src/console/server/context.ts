@@ -4,6 +4,7 @@ import type { Host } from "../../host/host.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import type { Address } from "../../lib/address.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
+import type { FaultControl } from "./fault-control.ts";
 import type { NodeControl } from "./node-control.ts";
 import type { Security } from "./security.ts";
 
@@ -15,6 +16,8 @@ export interface ConsoleContext {
   readonly target: ClusterTarget;
   /** Undefined unless the console belongs to `odradek up`. */
   readonly nodes: NodeControl | undefined;
+  /** Undefined unless it belongs to `odradek up --faults`. */
+  readonly faults: FaultControl | undefined;
   readonly readOnly: boolean;
   /** Aborted when the console closes. */
   readonly closed: AbortSignal;
@@ -29,6 +32,7 @@ export interface ContextOptions extends Security {
   /** `host:port,host:port/chroot` */
   readonly zookeeper?: string | undefined;
   readonly nodes?: NodeControl | undefined;
+  readonly faults?: FaultControl | undefined;
   readonly readOnly?: boolean;
 }
 
@@ -58,6 +62,7 @@ export function openContext(host: Host, options: ContextOptions): ConsoleContext
       zookeeperSecurity,
     },
     nodes: options.nodes,
+    faults: options.faults,
     readOnly: options.readOnly ?? false,
     closed: closing.signal,
     newClient,

@@ -1,0 +1,77 @@
+import { z } from "zod";
+import { OperationalError } from "../../lib/error.ts";
+import type { ConsoleContext } from "../server/context.ts";
+import { NODE_FAULTS, type FaultControl, type InjectionRequest } from "../server/fault-control.ts";
+import { NO_INPUT, route, type Routes } from "../server/route.ts";
+import { brokerId } from "./cluster/inputs.ts";
+import { partitionNumber, topicName } from "./data/schemas.ts";
+
+const WAIT_MS = 30_000;
+const WAIT_MS_MAX = 240_000;
+
+const name = z.string().max(249);
+
+function faultsOf({ faults }: ConsoleContext): FaultControl {
+  if (faults !== undefined) return faults;
+  throw new OperationalError("ERR_FAULTS_DISABLED", "faults are disabled: start the cluster with odradek up --faults");
+}
+
+const done = (): object => ({});
+
+export const faultRoutes = {
+  "GET /faults": route({
+    summary: "Each node's state, and the injections with their counts. All fault routes need `odradek up --faults`.",
+    changes: false,
+    input: NO_INPUT,
+    handle: (_input, context) => faultsOf(context).report(),
+  }),
+  "POST /faults/nodes/:id/:action": route({
+    summary: "Kills, stops, starts, pauses, resumes or isolates a node, and responds when that is done.",
+    changes: true,
+    input: z.object({ id: brokerId, action: z.enum(NODE_FAULTS) }),
+    handle: ({ id, action }, context) => faultsOf(context).node(action, id).then(done),
+  }),
+  "POST /faults/heal": route({
+    summary: "Ends every isolation.",
+    changes: true,
+    input: NO_INPUT,
+    handle: (_input, context) => faultsOf(context).heal().then(done),
+  }),
+  "POST /faults/injections": route({
+    summary: "Makes clients' requests fail, slow down or lose their connection. Returns the injection's `id`.",
+    changes: true,
+    input: z.object({
+      api: name,
+      error: z.union([name, z.int()]).optional(),
+      disconnect: z.boolean().optional(),
+      delayMs: z.int().optional(),
+      topic: topicName.optional(),
+      times: z.int().optional(),
+    }),
+    handle: (input, context) => faultsOf(context).inject(input as InjectionRequest),
+  }),
+  "DELETE /faults/injections/:id": route({
+    summary: "Removes an injection, and returns the `count` of requests that it has hit.",
+    changes: true,
+    input: z.object({ id: z.int().min(1) }),
+    handle: ({ id }, context) => faultsOf(context).removeInjection(id),
+  }),
+  "POST /faults/reset": route({
+    summary: "Ends all faults, starts all nodes, and deletes all transactions, groups and topics.",
+    changes: true,
+    input: NO_INPUT,
+    handle: (_input, context) => faultsOf(context).reset().then(done),
+  }),
+  "GET /faults/leader": route({
+    summary: "The node that is a partition's `leader`. Waits for a failover that is due.",
+    changes: false,
+    input: z.object({ topic: topicName, partition: partitionNumber.default(0) }),
+    handle: async ({ topic, partition }, context) => ({ leader: await faultsOf(context).leaderOf(topic, partition) }),
+  }),
+  "GET /faults/healthy": route({
+    summary: "Waits until the nodes without a fault lead all partitions and make up their ISRs.",
+    changes: false,
+    input: z.object({ timeoutMs: z.int().min(1).max(WAIT_MS_MAX).default(WAIT_MS) }),
+    handle: ({ timeoutMs }, context) => faultsOf(context).waitUntilHealthy(timeoutMs).then(done),
+  }),
+} satisfies Routes;
