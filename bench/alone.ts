@@ -17,7 +17,7 @@ export async function runAlone(cases: readonly Case[]): Promise<number> {
   for (const each of cases) {
     say(each.title);
     const clusters = new Clusters(each.topology, { casesOf: () => [], warmUpSecondsMax: 0, say });
-    const options = { rounds: each.rounds, repeats: 0, seconds: () => Infinity, profile: false, say };
+    const options = { rounds: each.rounds, repeats: 0, hasTime: () => true, profile: false, say };
     results.push(await runCase(each, clusters, { sides: ["odradek"], ...options }));
     await discardAll();
   }

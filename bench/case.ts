@@ -25,12 +25,14 @@ export interface Figure {
 
 /**
  * Runs the measured work and adds to its result: `clientShare` and `compilerShare` (the fractions of the machine that
- * the drivers and the JVMs' compilers used), `memory` (peak MB of all servers) if the case has that figure, and `cpu`
- * (CPU seconds of all servers per 10^9 bytes) if the result has `bytes`. `cluster` is for a case that starts its own.
+ * the drivers and the JVMs' compilers used), `memory` (peak MB of all servers) if the case has that figure, and `cpu`,
+ * `userCpu`, `kernelCpu` and `mainCpu` (of all servers, per unit of `workOf`). `cluster` is for a case that starts its own.
  */
 export type Meter = (driven: () => Promise<Measured>, cluster?: Contestant) => Promise<Measured>;
 
 export type Load = (contestant: Contestant) => Promise<unknown>;
+
+export const CORE_ROUNDS = 5;
 
 /** One benchmark: what each contestant runs in a round. */
 export interface Case {
@@ -38,16 +40,17 @@ export interface Case {
   readonly title: string;
   /** `none`: the case gets `plain` clusters that are not started, and nothing else runs meanwhile. */
   readonly topology: Topology | "none";
-  /**
-   * Makes it a core case, and estimates its share of the run's time. Rounds after the first start only if
-   * they fit.
-   */
-  readonly seconds?: number;
+  /** Part of `npm run bench` and of the published table, with at least `CORE_ROUNDS` rounds. */
+  readonly core?: boolean;
   /** By default Apache 2.7.1 and the newest Kafka. */
   readonly peers?: readonly ContestantName[];
   readonly rounds: number;
   /** The run uses up what was prepared, so `--rounds` does not apply. */
   readonly once?: true;
+  /** The peers in a core run, if it has no time for all. */
+  readonly corePeers?: readonly ContestantName[];
+  /** A step of the case may take this long, instead of a minute. */
+  readonly stepSecondsMax?: number;
   /** Rounds that run first and are not counted. */
   readonly warmups?: number;
   /** Short loads that use the same server code as the case. They are repeated to warm up a new cluster. */
@@ -73,6 +76,10 @@ export function throughput(goal?: number): Figure {
 
 export function cpuPerGigabyte(goal?: number): Figure {
   return { key: "cpu", title: "CPU", unit: "s/GB", better: "less", ...(goal === undefined ? {} : { goal }) };
+}
+
+export function cpuPerRecord(goal?: number): Figure {
+  return { ...cpuPerGigabyte(goal), unit: "µs/record" };
 }
 
 export function milliseconds(key: string, title: string, limit?: number): Figure {

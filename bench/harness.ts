@@ -13,19 +13,18 @@ export interface RunOptions {
   readonly rounds: number;
   /** How many more rounds may replace those in which a JVM was compiling. */
   readonly repeats: number;
-  /** The time that the case may take. It is read when its clusters are up and warm. */
-  readonly seconds: () => number;
+  /** Whether there is time for such a round. */
+  readonly hasTime: () => boolean;
   readonly profile: boolean;
   readonly say: (line: string) => void;
 }
 
 /** A step is abandoned after this long, so that a server that hangs costs only its own case. */
-const STEP_SECONDS_MAX = { core: 45, full: 900 } as const;
+const STEP_SECONDS_MAX = { core: 60, full: 900 } as const;
 
 interface Side {
   readonly cluster: Contestant;
   readonly rounds: Measured[];
-  lastRoundMs: number;
 }
 
 /** Runs a case, alternating between the sides. A side that fails leaves the case, and the others go on. */
@@ -38,8 +37,7 @@ export async function runCase(what: Case, clusters: Clusters, options: RunOption
     failures.push(`${name}, ${at}: ${String(error)}`);
     say(`  FAILED: ${failures.at(-1)}`);
   };
-  const limit =
-    what.seconds === undefined ? STEP_SECONDS_MAX.full : Math.max(STEP_SECONDS_MAX.core, 1.5 * what.seconds);
+  const limit = what.stepSecondsMax ?? STEP_SECONDS_MAX[what.core === true ? "core" : "full"];
   const step = async (cluster: Contestant, at: string, task: () => Promise<unknown> | undefined): Promise<void> => {
     try {
       await within(limit, task());
@@ -56,20 +54,18 @@ export async function runCase(what: Case, clusters: Clusters, options: RunOption
   for (const name of options.sides.toReversed()) await clusters.get(name).catch(() => undefined);
   for (const name of options.sides) {
     await clusters.get(name).then(
-      (cluster) => sides.set(name, { cluster, rounds: [], lastRoundMs: 0 }),
+      (cluster) => sides.set(name, { cluster, rounds: [] }),
       (error: unknown) => fail(name, "start", error),
     );
   }
   const all = [...sides.values()];
   const began = performance.now();
-  const deadline = began + options.seconds() * 1000;
   for (const { cluster } of all) await step(cluster, "preparation", () => what.prepare?.(cluster));
   // Flush what the preparation wrote, so that writeback does not slow a round.
   if (what.prepare !== undefined) await run("sync", [], { timeoutMs: limit * 1000 });
 
-  const isDue = ({ rounds, lastRoundMs }: Side): boolean =>
-    !rounds.some(isWarm) ||
-    (rounds.filter(isWarm).length < options.rounds && performance.now() + lastRoundMs < deadline);
+  const isDue = ({ rounds }: Side): boolean =>
+    rounds.length < options.rounds || (rounds.filter(isWarm).length < options.rounds && options.hasTime());
   for (let round = 1 - (what.warmups ?? 0); round <= options.rounds + options.repeats; round++) {
     // Rotate which side goes first.
     const first = Math.max(0, round - 1) % Math.max(1, all.length);
@@ -81,9 +77,9 @@ export async function runCase(what: Case, clusters: Clusters, options: RunOption
       await step(cluster, at, async () => {
         const roundBegan = performance.now();
         const measured = await what.run(cluster, meterOf(what, cluster, onProfile));
-        side.lastRoundMs = performance.now() - roundBegan;
+        const seconds = (performance.now() - roundBegan) / 1000;
         if (round >= 1) side.rounds.push(measured);
-        say(`  ${at}, ${cluster.name}: ${summaryOf(what, measured)} (${digits(side.lastRoundMs / 1000)} s)`);
+        say(`  ${at}, ${cluster.name}: ${summaryOf(what, measured)} (${digits(seconds)} s)`);
       });
     }
   }

@@ -2,7 +2,7 @@ import { availableParallelism } from "node:os";
 import type { Case, Measured, Meter } from "./case.ts";
 import type { Contestant } from "./contestants/contestant.ts";
 import { drive } from "./drivers/run.ts";
-import { compilerTimes, cpuSecondsBetween, cpuTimes, MemoryWatch, ownCpuSeconds } from "./processes.ts";
+import { compilerTimes, cpuSecondsBetween, cpuUse, MemoryWatch, ownCpuSeconds } from "./processes.ts";
 import { profiled, type Profile } from "./profile.ts";
 import { scaled } from "./scale.ts";
 
@@ -27,19 +27,31 @@ export function meterOf(what: Case, side: Contestant, onProfile?: (profile: Prof
 }
 
 export async function withCosts(cluster: Contestant, driven: () => Promise<Measured>): Promise<Measured> {
-  const before = { servers: cpuTimes(cluster.roots), compilers: compilerTimes(cluster.roots), own: ownCpuSeconds() };
+  const before = { servers: cpuUse(cluster.roots), compilers: compilerTimes(cluster.roots), own: ownCpuSeconds() };
   const began = performance.now();
   const measured = await driven();
   const machineSeconds = ((performance.now() - began) / 1000) * availableParallelism();
   const clientSeconds = ownCpuSeconds() - before.own;
-  const serverSeconds = cpuSecondsBetween(before.servers, cpuTimes(cluster.roots));
-  const { bytes } = measured;
+  const after = cpuUse(cluster.roots);
+  const total = cpuSecondsBetween(before.servers.total, after.total);
+  const kernel = Math.min(total, cpuSecondsBetween(before.servers.kernel, after.kernel));
+  const { amount } = workOf(measured);
   return {
     ...measured,
     clientShare: clientSeconds / machineSeconds,
     compilerShare: cpuSecondsBetween(before.compilers, compilerTimes(cluster.roots)) / machineSeconds,
-    ...(bytes === undefined ? {} : { cpu: serverSeconds / (bytes / 1e9) }),
+    cpu: total / amount,
+    userCpu: (total - kernel) / amount,
+    kernelCpu: kernel / amount,
+    mainCpu: cpuSecondsBetween(before.servers.main, after.main) / amount,
   };
+}
+
+/** The amount of work by which a run's CPU seconds are divided, and the unit that results. */
+export function workOf({ bytes, records, count }: Measured): { readonly amount: number; readonly unit: string } {
+  if (bytes !== undefined) return { amount: bytes / 1e9, unit: "s/GB" };
+  if (records !== undefined) return { amount: records / 1e6, unit: "µs/record" };
+  return count === undefined ? { amount: 1, unit: "s" } : { amount: count / 1e6, unit: "µs/request" };
 }
 
 async function withMemory(cluster: Contestant, driven: () => Promise<Measured>): Promise<Measured> {

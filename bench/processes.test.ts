@@ -7,6 +7,7 @@ test("a process is read from its stat line, whatever its name", () => {
     state: "S",
     parent: 7,
     cpuSeconds: 2,
+    kernelSeconds: 0.5,
     childCpuSeconds: 0.3,
   });
 });

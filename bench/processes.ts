@@ -9,6 +9,8 @@ interface Stat {
   readonly state: string;
   readonly parent: number;
   readonly cpuSeconds: number;
+  /** The part of it that was spent in the kernel. */
+  readonly kernelSeconds: number;
   /** The CPU time of its reaped children. */
   readonly childCpuSeconds: number;
 }
@@ -35,6 +37,7 @@ export function parseStat(line: string): Stat {
     state: fields[0] ?? "",
     parent: Number(fields[1]),
     cpuSeconds: (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND,
+    kernelSeconds: Number(fields[12]) / TICKS_PER_SECOND,
     childCpuSeconds: (Number(fields[13]) + Number(fields[14])) / TICKS_PER_SECOND,
   };
 }
@@ -73,13 +76,42 @@ export function cpuTimes(roots: readonly number[]): CpuTimes {
   return new Map(processTree(roots).map((pid) => [pid, stat(pid)?.cpuSeconds ?? 0]));
 }
 
+/** CPU times in seconds. Linux counts `total` and `main` exactly, and estimates `kernel` from clock ticks. */
+export interface CpuUse {
+  /** By thread id. */
+  readonly total: CpuTimes;
+  /** Of each process's first thread, which runs a broker's event loop. */
+  readonly main: CpuTimes;
+  /** By process id. */
+  readonly kernel: CpuTimes;
+}
+
+export function cpuUse(roots: readonly number[]): CpuUse {
+  const use = { total: new Map<number, number>(), main: new Map<number, number>(), kernel: new Map<number, number>() };
+  for (const pid of processTree(roots)) {
+    use.kernel.set(pid, stat(pid)?.kernelSeconds ?? 0);
+    for (const thread of threadsOf(pid)) {
+      const line = ifStillThere(() => readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8"));
+      if (line === undefined) continue;
+      const seconds = Number.parseInt(line, 10) / 1e9;
+      use.total.set(thread, seconds);
+      if (thread === pid) use.main.set(thread, seconds);
+    }
+  }
+  return use;
+}
+
+function threadsOf(pid: number): number[] {
+  return (ifStillThere(() => readdirSync(`/proc/${pid}/task`)) ?? []).map(Number);
+}
+
 /** The CPU time of the JIT compiler threads of these JVMs, by thread id. */
 export function compilerTimes(pids: readonly number[]): CpuTimes {
   const times = new Map<number, number>();
   for (const pid of pids) {
-    for (const thread of ifStillThere(() => readdirSync(`/proc/${pid}/task`)) ?? []) {
+    for (const thread of threadsOf(pid)) {
       const line = ifStillThere(() => readFileSync(`/proc/${pid}/task/${thread}/stat`, "utf8")) ?? "";
-      if (/^\d+ \(C[12] Compiler/.test(line)) times.set(Number(thread), parseStat(line).cpuSeconds);
+      if (/^\d+ \(C[12] Compiler/.test(line)) times.set(thread, parseStat(line).cpuSeconds);
     }
   }
   return times;

@@ -16,7 +16,9 @@ export interface Run {
   readonly results: readonly Result[];
 }
 
-export async function aboutThisRun(): Promise<Pick<Run, "time" | "commit" | "machine">> {
+export async function aboutThisRun(
+  nodeVersion = process.versions.node,
+): Promise<Pick<Run, "time" | "commit" | "machine">> {
   const git = async (...args: readonly string[]): Promise<string> =>
     (await runCommand("git", ["-C", packageRoot, ...args])).stdout.trim();
   const commit = (await git("rev-parse", "--short", "HEAD")) || "unknown";
@@ -25,7 +27,7 @@ export async function aboutThisRun(): Promise<Pick<Run, "time" | "commit" | "mac
   return {
     time: new Date().toISOString(),
     commit: changed ? `${commit} with changes` : commit,
-    machine: `${availableParallelism()} cores (${cpus()[0]?.model}), ${Math.round(totalmem() / 1e9)} GB and Node.js ${process.versions.node}`,
+    machine: `${availableParallelism()} cores (${cpus()[0]?.model}), ${Math.round(totalmem() / 1e9)} GB and Node.js ${nodeVersion}`,
   };
 }
 
@@ -36,7 +38,6 @@ const PEER_NAMES: Readonly<Record<string, string>> = {
   kraft: versions.kraft,
   zookeeper: versions.zookeeper,
   open: "no authorizer",
-  other: "other build",
 };
 
 /** The results in Markdown, including failed cases. The manual leaves out the goals. */
@@ -54,7 +55,7 @@ export function table({ commit, machine, minutes, results }: Run, { goals = true
     row(COLUMNS),
     row(COLUMNS.map(() => "---")),
     ...lines,
-    ...(compiling ? ["", "† The JVMs were still compiling in every round."] : []),
+    ...(compiling ? ["", "† The JVMs were still compiling in half of the rounds or more."] : []),
     "",
   ].join("\n");
 }
@@ -80,8 +81,9 @@ function cellsOf({ title, figure, ours, peers, ratio, met, clientShare }: Row, i
   ];
 }
 
-function valueText({ median, min, max, rounds, compiling }: Value): string {
-  return `${digits(median)}${rounds > 1 ? ` (${digits(min)}–${digits(max)})` : ""}${compiling ? " †" : ""}`;
+function valueText({ median, min, max, rounds, compiling, kernel }: Value): string {
+  const range = rounds > 1 ? ` (${digits(min)}–${digits(max)})` : "";
+  return `${digits(median)}${range}${kernel === undefined ? "" : `, kernel ${digits(kernel)}`}${compiling ? " †" : ""}`;
 }
 
 /** Where the time went, one line per case and side; empty if nothing was profiled. */

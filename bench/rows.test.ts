@@ -24,8 +24,8 @@ test("compares each figure with the peer that is best at it", () => {
     kraft: [{ megabytesPerSecond: 100, cpu: 8 }],
   });
   const text = table(runOf({ rows: found }));
-  expect(text).toContain("| Example | MB/s | 200 (100–300) | 4.3.1: 100 | 2× | ≥ 2× | met | 2.7.1: 80 | 8 % |");
-  expect(text).toContain("| Example: CPU | s/GB | 2 (2–2) | 2.7.1: 4 | 0.5× | ≤ 0.4× | **missed** | 4.3.1: 8 | 8 % |");
+  expect(text).toContain("| Example | MB/s | 200 (100–300) | 4.4.0: 100 | 2× | ≥ 2× | met | 2.7.1: 80 | 8 % |");
+  expect(text).toContain("| Example: CPU | s/GB | 2 (2–2) | 2.7.1: 4 | 0.5× | ≤ 0.4× | **missed** | 4.4.0: 8 | 8 % |");
   expect(text).not.toContain("†");
 });
 
@@ -34,21 +34,26 @@ test("needs no peer's value for a figure that is Odradek's alone", () => {
   expect(found).toMatchObject([{ ours: { median: 200 }, peers: [], ratio: undefined }]);
 });
 
-test("ignores the rounds in which a JVM was compiling", () => {
-  const apache = [
-    { megabytesPerSecond: 10, compilerShare: 0.3 },
-    { megabytesPerSecond: 150, compilerShare: 0.01 },
-  ];
+test("replaces the rounds in which a JVM compiled most by its additional ones", () => {
+  const apache = [0.3, 0.1, 0.01, 0.02].map((compilerShare) => ({
+    megabytesPerSecond: 3 / compilerShare,
+    compilerShare,
+  }));
   expect(rows([throughput(2)], { odradek, apache })).toMatchObject([
-    { met: false, peers: [{ median: 150, rounds: 1, compiling: false }] },
+    { met: false, peers: [{ median: 150, min: 30, rounds: 3, compiling: false }] },
   ]);
 });
 
-test("uses the later rounds, and marks the value, if the JVMs never stopped compiling", () => {
-  const apache = [10, 50].map((megabytesPerSecond) => ({ megabytesPerSecond, compilerShare: 0.2 }));
+test("marks the value if the JVMs compiled in most rounds", () => {
+  const apache = [0.2, 0.2, 0].map((compilerShare) => ({ megabytesPerSecond: 50, compilerShare }));
   const text = table(runOf({ rows: rows([throughput(2)], { odradek, apache }) }));
-  expect(text).toContain("| 2.7.1: 50 † |");
+  expect(text).toContain("| 2.7.1: 50 (50–50) † |");
   expect(text).toContain("† The JVMs were still compiling");
+});
+
+test("shows the kernel's part of CPU time", () => {
+  const found = rows([cpuPerGigabyte()], { odradek: [{ cpu: 2, kernelCpu: 0.75 }] });
+  expect(table(runOf({ rows: found }))).toContain("| 2, kernel 0.75 |");
 });
 
 test("judges a limit without a peer, and a ratio with another of Odradek's own values", () => {

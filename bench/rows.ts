@@ -22,8 +22,10 @@ export interface Value extends Spread {
   /** A contestant's name, or the title of a figure's `against`. */
   readonly side: string;
   readonly rounds: number;
-  /** Whether its JVMs were compiling in every round. */
+  /** Whether its JVMs were compiling in half of the rounds or more. */
   readonly compiling: boolean;
+  /** For CPU time: the median of the part that was spent in the kernel. */
+  readonly kernel: number | undefined;
 }
 
 export interface Row {
@@ -43,11 +45,20 @@ export interface Row {
 export function rowsOf(what: Case, { odradek = [], ...others }: Rounds): Row[] {
   if (odradek.length === 0) return [];
   const valueOf = (side: string, key: string, rounds: readonly Measured[]): Value => {
-    const warm = rounds.filter(isWarm);
-    const counted = warm.length > 0 ? warm : rounds.slice(Math.floor(rounds.length / 2));
+    // Rounds that a side ran in addition replace those in which its JVMs compiled most.
+    const counted = rounds
+      .toSorted((a, b) => (a["compilerShare"] ?? 0) - (b["compilerShare"] ?? 0))
+      .slice(0, odradek.length);
     const values = counted.map((measured) => measured[key] ?? Number.NaN);
     if (!values.every(Number.isFinite)) throw new RangeError(`${what.id} gives no ${key} for ${side}`);
-    return { side, ...spread(values), rounds: counted.length, compiling: warm.length === 0 };
+    const kernel = key === "cpu" ? counted.flatMap(({ kernelCpu }) => kernelCpu ?? []) : [];
+    return {
+      side,
+      ...spread(values),
+      rounds: counted.length,
+      compiling: 2 * counted.filter(isWarm).length <= counted.length,
+      kernel: kernel.length === 0 ? undefined : quantile(kernel, 0.5),
+    };
   };
   const shares = odradek.flatMap(({ clientShare }) => clientShare ?? []);
   return what.figures.map((figure) => {
@@ -66,8 +77,7 @@ export function rowsOf(what: Case, { odradek = [], ...others }: Rounds): Row[] {
       figure,
       ours,
       peers,
-      // A goal does not apply to the ratio with another build.
-      met: verdictOf(figure, ours.median, peers[0]?.side === "other" ? undefined : ratio),
+      met: verdictOf(figure, ours.median, ratio),
       ratio,
       clientShare: shares.length === 0 ? undefined : quantile(shares, 0.5),
     };

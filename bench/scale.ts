@@ -1,8 +1,12 @@
-/** Multiplies the size of a run. Use `--scale 0.1` to check the harness, never to measure. */
+/** Multiplies the size of a run. Published figures use 1. */
 let factor = 1;
 
 export function setScale(scale: number): void {
   factor = scale;
+}
+
+export function scaledSeconds(seconds: number): number {
+  return Math.max(0.1, seconds * factor);
 }
 
 /** At least 1. */

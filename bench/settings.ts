@@ -73,7 +73,7 @@ export const jvmOptions = {
   member: ["-Xmx512M", "-Xms512M", ...JVM_PERFORMANCE],
 } as const;
 
-export const versions = { apache: "2.7.1", zookeeper: "3.5.9", kraft: "4.3.1" } as const;
+export const versions = { apache: "2.7.1", zookeeper: "3.5.9", kraft: "4.4.0" } as const;
 
 export function properties(settings: Settings): string {
   return Object.entries(settings)

@@ -24,3 +24,10 @@ export function quantile(values: readonly number[], share: number): number {
 export function reaches(value: number, goal: number, better: Better): boolean {
   return better === "more" ? value >= goal : value <= goal;
 }
+
+/** By what share the median of the last third of a series exceeds that of its middle third. Needs three values. */
+export function lateGrowth(series: readonly number[]): number {
+  const third = Math.floor(series.length / 3);
+  if (third === 0) throw new RangeError("fewer than three values");
+  return quantile(series.slice(-third), 0.5) / quantile(series.slice(-2 * third, -third), 0.5) - 1;
+}

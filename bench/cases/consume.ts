@@ -4,9 +4,10 @@ import { run } from "../../test/support/processes.ts";
 import { cpuPerGigabyte, throughput, type Case, type Load } from "../case.ts";
 import type { Contestant } from "../contestants/contestant.ts";
 import { drive, startDriver, type Arguments, type Printed } from "../drivers/run.ts";
-import { scaled } from "../scale.ts";
+import { scaled, scaledSeconds } from "../scale.ts";
 import { createTopic, withTopic } from "../topics.ts";
 import { WARM_TOPIC } from "../warm-up.ts";
+import { prepareLiveTopic, singleRecords, startLiveTraffic } from "./latency.ts";
 import { smallBatches, smallRequests } from "./produce.ts";
 
 const PARTITIONS = 12;
@@ -35,20 +36,22 @@ async function fill(contestant: Contestant): Promise<void> {
   filled.set(contestant, (await drive("replay", given))["records"] ?? 0);
 }
 
-/** Reads the segments into the page cache, from which the kernel may evict pages idle for a minute (DAMON). */
-async function readThrough(contestant: Contestant): Promise<void> {
+/** Runs a shell script with the filled topic's segments as its arguments. */
+async function withSegments(contestant: Contestant, script: string): Promise<void> {
   const segments = contestant.logDirs.flatMap((directory) =>
     readdirSync(directory)
       .filter((name) => name.startsWith(`${FILLED_TOPIC}-`))
       .flatMap((partition) => readdirSync(join(directory, partition)).map((name) => join(directory, partition, name))),
   );
-  const { code, stderr } = await run(
-    "sh",
-    ["-c", 'cat "$@" > /dev/null', "cat", ...segments.filter((path) => path.endsWith(".log"))],
-    { timeoutMs: 600_000 },
-  );
+  const args = ["-ec", script, "sh", ...segments.filter((path) => path.endsWith(".log"))];
+  const { code, stderr } = await run("sh", args, { timeoutMs: 600_000 });
   if (code !== 0) throw new Error(`the segments of ${FILLED_TOPIC} can't be read: ${stderr}`);
 }
+
+/** The kernel may evict pages that are idle for a minute (DAMON). */
+const READ_INTO_CACHE = 'cat "$@" > /dev/null';
+/** It drops only pages that have been synced, which the harness does after the preparation. */
+const DROP_FROM_CACHE = 'for file; do dd if="$file" iflag=nocache count=0 status=none; done';
 
 const smallFetches: Load = ({ bootstrap }) =>
   drive("replay", { op: "fetch", bootstrap, topic: WARM_TOPIC, partitionBytes: 65_536, seconds: 1 });
@@ -64,7 +67,7 @@ export function fromPageCache(
     fillsGigabytes: 0.5,
     prepare: fill,
     run: async (contestant, meter) => {
-      await readThrough(contestant);
+      await withSegments(contestant, READ_INTO_CACHE);
       return meter(() => consume(contestant, filled.get(contestant) ?? 0));
     },
   };
@@ -81,16 +84,17 @@ const cached: readonly Case[] = [
     ...fromPageCache((contestant, records) => consumeFilled(contestant, { records })),
     id: "consume-rdkafka",
     title: "Consume from the page cache, librdkafka",
-    seconds: 24,
-    figures: [throughput(1.1), cpuPerGigabyte(1)],
+    core: true,
+    figures: [throughput(1.05), cpuPerGigabyte(1)],
   },
   {
-    ...fromPageCache(({ bootstrap }) => drive("replay", { op: "fetch", bootstrap, topic: FILLED_TOPIC, seconds: 1 })),
+    ...fromPageCache(({ bootstrap }) =>
+      drive("replay", { op: "fetch", bootstrap, topic: FILLED_TOPIC, seconds: scaledSeconds(1) }),
+    ),
     id: "consume-replay",
     title: "Consume from the page cache, replay",
-    seconds: 10,
-    // A client that never reads the bytes leaves a server with sendfile almost nothing to do.
-    figures: informational,
+    core: true,
+    figures: [throughput(1), cpuPerGigabyte(1)],
   },
   {
     ...fromPageCache((contestant, records) => consumeFilled(contestant, { records, consumers: 3 })),
@@ -127,4 +131,33 @@ function tail(consumers: number): Case {
   };
 }
 
-export const consumeCases: readonly Case[] = [...cached, tail(1), tail(3)];
+/** One consumer reads the filled topic from the disk, while records arrive in another at a steady rate. */
+const catchUp: Case = {
+  id: "consume-catch-up",
+  title: "Catch up from the disk beside 500 live records/s",
+  topology: "three",
+  core: true,
+  rounds: 3,
+  warmWith: [smallRequests.none, smallFetches, singleRecords],
+  fillsGigabytes: 1,
+  figures: [throughput(1), { key: "p99Ms", title: "live p99", unit: "ms", better: "less", goal: 1 }],
+  prepare: async (contestant) => {
+    await fill(contestant);
+    await prepareLiveTopic(contestant);
+  },
+  run: async (contestant, meter) => {
+    await withSegments(contestant, DROP_FROM_CACHE);
+    const live = await startLiveTraffic(contestant, 500, 60);
+    try {
+      await live.ready;
+      const given = { op: "fetch", bootstrap: contestant.bootstrap, topic: FILLED_TOPIC, once: 1 };
+      const read = await meter(() => drive("replay", { ...given, seconds: scaledSeconds(1.5) }));
+      live.finish();
+      return { ...read, p99Ms: (await live.result)["p99Ms"] ?? Number.NaN };
+    } finally {
+      await live.stop();
+    }
+  },
+};
+
+export const consumeCases: readonly Case[] = [...cached, catchUp, tail(1), tail(3)];

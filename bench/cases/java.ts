@@ -12,12 +12,11 @@ export const javaProduceCase: Case = {
   id: "produce-java",
   title: "Produce 1 KB, Java client",
   topology: "three",
-  seconds: 24,
   peers: ["apache"],
   rounds: 3,
   warmWith: [smallRequests.none, smallBatches],
   fillsGigabytes: 1,
-  figures: [throughput(2), cpuPerGigabyte(0.4)],
+  figures: [throughput(1), cpuPerGigabyte(1)],
   prepare: async () => void (await toolsClassPath()),
   run: (contestant, meter) =>
     withTopic(contestant, 12, (topic) =>

@@ -1,18 +1,18 @@
 import { cpuPerGigabyte, throughput, type Case, type Figure, type Load } from "../case.ts";
 import type { Contestant } from "../contestants/contestant.ts";
 import { drive, type Arguments, type Printed } from "../drivers/run.ts";
-import { scaled } from "../scale.ts";
+import { scaled, scaledSeconds } from "../scale.ts";
 import { withTopic } from "../topics.ts";
 import { WARM_TOPIC } from "../warm-up.ts";
 
 /** What a burst fills on three replicas: too little to trigger writeback on a 24 GB machine. */
-export const BURST_FILLS_GIGABYTES = 2;
+export const BURST_FILLS_GIGABYTES = 1;
 
 function burstOf({ bootstrap }: Contestant, topic: string, size: number): Arguments {
-  return { bootstrap, topic, size, records: scaled(0.6e9 / size), seconds: scaled(2), acks: "all" };
+  return { bootstrap, topic, size, records: scaled(0.3e9 / size), seconds: scaledSeconds(1.5), acks: "all" };
 }
 
-/** Produces 0.6 GB with acks=all at full speed, for at most 2 s, with librdkafka. */
+/** Produces 0.3 GB with acks=all at full speed, for at most 1.5 s, with librdkafka. */
 export function burst(contestant: Contestant, topic: string, size: number, more: Arguments = {}): Promise<Printed> {
   return drive("produce", { ...burstOf(contestant, topic, size), linger: 5, ...more });
 }
@@ -64,14 +64,13 @@ function titleOf(size: number, codec: Codec, client: string): string {
 }
 
 const usual = { topology: "three", rounds: 3, fillsGigabytes: BURST_FILLS_GIGABYTES } as const;
-const CORE_SECONDS = 22;
 
 function replayed(size: number, codec: Codec, figures: readonly Figure[]): Case {
   return {
     ...usual,
     id: `produce-replay-${size}-${codec}`,
     title: titleOf(size, codec, "replay"),
-    seconds: CORE_SECONDS,
+    core: codec !== "zstd",
     warmWith: [shortRound, smallRequests[codec], largeRequests[codec]],
     figures,
     run: (contestant, meter) =>
@@ -98,24 +97,38 @@ const oneBroker: Case = {
   id: "produce-one-broker",
   title: titleOf(1024, "none", "one broker, acks=1, librdkafka"),
   topology: "one",
+  fillsGigabytes: 2,
   run: (contestant, meter) =>
     withTopic(contestant, 12, (topic) =>
       meter(() => burst(contestant, topic, 1024, { acks: "1", records: scaled(1_500_000) })),
     ),
 };
 
+/** Shows what the main thread costs, which limits a broker on any number of cores. */
+const oneBrokerReplayed: Case = {
+  ...replayed(1024, "none", [
+    ...informational,
+    { ...cpuPerGigabyte(), key: "mainCpu", title: "main thread", alone: true },
+  ]),
+  id: "produce-one-broker-replay",
+  title: titleOf(1024, "none", "one broker, replay"),
+  topology: "one",
+  core: false,
+};
+
 export const produceCases: readonly Case[] = [
   // The first case after the warm-up, whose small requests do not reach the code for large ones.
-  { ...replayed(1024, "none", [throughput(2.5), cpuPerGigabyte(0.4)]), warmups: 1, seconds: CORE_SECONDS + 12 },
+  { ...replayed(1024, "none", [throughput(2.5), cpuPerGigabyte(0.4)]), warmups: 1 },
   replayed(100, "none", [throughput(2.5), cpuPerGigabyte(0.4)]),
-  ...(["lz4", "zstd"] as const).map((codec) => replayed(1024, codec, [throughput(1.3), cpuPerGigabyte()])),
+  ...(["lz4", "zstd"] as const).map((codec) => replayed(1024, codec, [throughput(1.5), cpuPerGigabyte(1)])),
   ...[1024, 100].map((size) => ({
-    ...librdkafka(size, "none", [throughput(2), cpuPerGigabyte(0.4)]),
-    seconds: CORE_SECONDS,
+    ...librdkafka(size, "none", [throughput(1), cpuPerGigabyte(1)]),
+    core: size === 100,
   })),
   librdkafka(1024, "lz4", informational),
   librdkafka(100, "lz4", informational),
   librdkafka(1024, "zstd", informational),
   librdkafka(1024, "none", informational, 1),
   oneBroker,
+  oneBrokerReplayed,
 ];

@@ -21,33 +21,33 @@ export const tlsProduceCase: Case = {
   id: "tls-produce",
   title: "Produce 1 KB over TLS, librdkafka",
   topology: "three",
-  seconds: 16,
-  peers: ["apache"],
+  core: true,
   rounds: 3,
   warmWith: [smallBatchesOverTls],
   fillsGigabytes: BURST_FILLS_GIGABYTES,
-  figures: [throughput(1.2), cpuPerGigabyte()],
+  figures: [throughput(1.2), cpuPerGigabyte(1)],
   run: (contestant, meter) =>
     withTopic(contestant, 12, (topic) => meter(() => burst(contestant, topic, 1024, contestant.overTls))),
 };
 
-const { seconds: _seconds, ...tlsProduceInFull } = tlsProduceCase;
-
 export const tlsReplicationCase: Case = {
-  ...tlsProduceInFull,
+  ...tlsProduceCase,
+  core: false,
+  peers: ["apache"],
   id: "tls-replication",
   title: "Produce 1 KB with TLS between brokers too, librdkafka",
   topology: "tls",
 };
 
 export const tlsConsumeCase: Case = {
-  ...fromPageCache((contestant, records) => consumeFilled(contestant, { records, ...contestant.overTls })),
+  ...fromPageCache((contestant, records) =>
+    consumeFilled(contestant, { records: Math.floor(records / 2), ...contestant.overTls }),
+  ),
   id: "tls-consume",
   title: "Consume over TLS, librdkafka",
-  seconds: 16,
-  peers: ["apache"],
+  core: true,
   warmWith: [smallBatchesOverTls],
-  figures: [throughput(1.2), cpuPerGigabyte()],
+  figures: [throughput(1.2), cpuPerGigabyte(1)],
 };
 
 const ACLS = 10_000;

@@ -12,7 +12,6 @@ export const sessionCase: Case = {
   id: "fetch-session-10000",
   title: "Incremental fetch, 10,000 idle partitions",
   topology: "one",
-  seconds: 25,
   peers: [],
   rounds: 5,
   warmups: 1,

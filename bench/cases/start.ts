@@ -6,36 +6,28 @@ import { plan } from "../contestants/plan.ts";
 import { startDriver } from "../drivers/run.ts";
 import { memoryMegabytes } from "../processes.ts";
 import { scaled } from "../scale.ts";
-import { quantile } from "../statistics.ts";
 
-/** How long the cluster idles before its memory is measured. */
+/** How long Odradek idles before its memory is measured, because V8 shrinks its heaps. A JVM's memory only grows. */
 const IDLE_MS = 10_000;
-/** A start shorter than this is repeated, because the idle time allows only one round. */
-const SHORT_SECONDS = 2;
-const REPEATS = 4;
 
 /** Seconds from the start command on empty directories to the first acks=all record, and the memory soon after. */
 export const startCase: Case = {
   id: "start",
   title: "New cluster",
   topology: "none",
-  seconds: 36,
-  rounds: 1,
+  core: true,
+  corePeers: ["apache"],
+  rounds: 3,
   figures: [
     { key: "seconds", title: "start to first record", unit: "s", better: "less", goal: 0.1 },
     { key: "idle", title: "idle memory", unit: "MB", better: "less", goal: 0.1 },
   ],
-  run: async ({ name }) => {
-    const { seconds = Number.NaN, idle = Number.NaN } = await startOnce(name, scaled(IDLE_MS));
-    const times = [seconds];
-    if (seconds < SHORT_SECONDS)
-      for (let count = 0; count < REPEATS; count++) times.push((await startOnce(name, 0))["seconds"] ?? Number.NaN);
-    return { seconds: quantile(times, 0.5), idle };
-  },
+  run: ({ name }) => startOnce(name, name === "apache" || name === "kraft" ? 0 : scaled(IDLE_MS)),
 };
 
 async function startOnce(name: ContestantName, idleMs: number): Promise<Measured> {
-  const contestant = await plan(name, "plain");
+  // On the Node.js that made the build's code cache, as `odradek up` runs.
+  const contestant = await plan(name, "plain", { env: {} });
   const probe = await startDriver("usable", { bootstrap: contestant.bootstrap, topic: "usable", replicas: 3 });
   try {
     // On the clock that the drivers use.

@@ -20,12 +20,11 @@ const warming: Load = (contestant) =>
   transact(contestant, (load) => load(), { producers: 48, records: 30, seconds: 3 });
 
 /** With one producer the clients' pauses after CONCURRENT_TRANSACTIONS count in full; with many, the brokers' work does. */
-function transactions(producers: number, core: boolean): Case {
+function transactions(producers: number): Case {
   return {
     id: `transactions-${producers}`,
     title: `Transactions, ${producers} producer${producers === 1 ? "" : "s"}`,
     topology: "three",
-    ...(core ? { seconds: 22, peers: ["apache"] } : {}),
     rounds: 3,
     warmWith: [warming],
     figures: [
@@ -36,4 +35,4 @@ function transactions(producers: number, core: boolean): Case {
   };
 }
 
-export const transactionCases: readonly Case[] = [transactions(16, true), transactions(1, false)];
+export const transactionCases: readonly Case[] = [transactions(16), transactions(1)];

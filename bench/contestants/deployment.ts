@@ -63,6 +63,7 @@ interface Plan {
   readonly ports: readonly NodePorts[];
   /** In the order of their start; `killNode(i)` is the i-th. */
   readonly commands: readonly Command[];
+  readonly env?: Readonly<Record<string, string>>;
 }
 
 interface NodePorts {
@@ -75,17 +76,18 @@ interface NodePorts {
 
 const host = realHost({ logLevel: "silent" });
 
-interface OdradekOptions {
+export interface OdradekOptions {
   readonly name?: ContestantName;
   readonly checkout?: string;
   /** Adds to a node's server.properties. */
   readonly settings?: (index: number) => Settings;
+  readonly env?: Readonly<Record<string, string>>;
 }
 
 /** Odradek: `odradek up`, or Kafka's scripts where members and brokers are separate processes. */
 export async function planOdradek(
   topology: Topology,
-  { name = "odradek", checkout = packageRoot, settings }: OdradekOptions = {},
+  { name = "odradek", checkout = packageRoot, settings, env = {} }: OdradekOptions = {},
 ): Promise<Contestant> {
   const { directory, ports } = await layOut(name, topology, settings);
   writeFileSync(join(directory, "odradek.json"), `${JSON.stringify({ version: 1, nodes: ports.length })}\n`);
@@ -109,7 +111,7 @@ export async function planOdradek(
     apart,
     tls: apart,
   };
-  return new Deployment({ name, topology, directory, ports, commands: commands[topology] });
+  return new Deployment({ name, topology, directory, ports, commands: commands[topology], env });
 }
 
 /** Apache Kafka 2.7.1: one JVM for each member and one for each broker. */
@@ -331,7 +333,7 @@ class Deployment implements Contestant {
     const command = this.#plan.commands[index];
     if (command === undefined) throw new RangeError(`${this.name} has no process ${index}`);
     if (!planned.has(this)) throw new Error(`${this.name} was discarded`);
-    this.#processes[index] = new ServerProcess(command.program, command.args);
+    this.#processes[index] = new ServerProcess(command.program, command.args, { env: this.#plan.env ?? {} });
   }
 
   async serving(): Promise<void> {

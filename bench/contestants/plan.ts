@@ -1,28 +1,31 @@
-import { must } from "../../src/lib/assert.ts";
 import { apacheKafkaClassPath } from "../../test/support/apache-kafka.ts";
 import { versions, type Settings, type Topology } from "../settings.ts";
 import type { Contestant, ContestantName } from "./contestant.ts";
-import { planApache, planKraft, planOdradek } from "./deployment.ts";
+import { planApache, planKraft, planOdradek, type OdradekOptions } from "./deployment.ts";
 
-let otherCheckout: string | undefined;
-let ownSettings: Settings = {};
+type OwnSide = Exclude<ContestantName, "apache" | "kraft">;
 
-export function setOtherCheckout(directory: string): void {
-  otherCheckout = directory;
+const configured: Partial<Record<OwnSide, OdradekOptions>> = {};
+
+/** Applies to the side's clusters that are planned afterwards. */
+export function configure(name: OwnSide, options: OdradekOptions): void {
+  configured[name] = options;
 }
 
-/** `lines` are KEY=VALUE, for this checkout's brokers only. */
-export function setOwnSettings(lines: readonly string[]): void {
-  ownSettings = Object.fromEntries(
-    lines.map((line) => [line.slice(0, line.indexOf("=")), line.slice(line.indexOf("=") + 1)]),
-  );
+export function isSetting(line: string): boolean {
+  return /^[\w.]+=.*$/.test(line);
+}
+
+/** `lines` are KEY=VALUE. */
+export function settingsOf(lines: readonly string[]): () => Settings {
+  return () =>
+    Object.fromEntries(lines.map((line) => [line.slice(0, line.indexOf("=")), line.slice(line.indexOf("=") + 1)]));
 }
 
 /** Plans a new cluster. Throws if this machine cannot run it. */
-export async function plan(name: ContestantName, topology: Topology): Promise<Contestant> {
-  if (name === "odradek") return planOdradek(topology, { settings: () => ownSettings });
-  if (name === "open") return planOdradek("three", { name });
-  if (name === "other") return planOdradek(topology, { name, checkout: must(otherCheckout, "--against") });
+export async function plan(name: ContestantName, topology: Topology, more: OdradekOptions = {}): Promise<Contestant> {
+  if (name !== "apache" && name !== "kraft")
+    return planOdradek(name === "open" ? "three" : topology, { name, ...configured[name], ...more });
   const version = versions[name];
   const classPath = await apacheKafkaClassPath(version);
   if (classPath === undefined)

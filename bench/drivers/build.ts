@@ -36,7 +36,7 @@ const NEEDED: readonly (readonly [path: string, aptPackage: string])[] = [
   ["/usr/bin/mvn", "maven"],
 ];
 
-/** The command that installs the missing packages; undefined if none is missing. */
+/** Says how to install the missing packages; undefined if none is missing. */
 export function whatIsMissing(): string | undefined {
   const onPath = (path: string): boolean =>
     existsSync(path) ||
@@ -45,7 +45,9 @@ export function whatIsMissing(): string | undefined {
         .split(":")
         .some((directory) => existsSync(join(directory, path.slice("/usr/bin/".length)))));
   const packages = NEEDED.filter(([path]) => !onPath(path)).map(([, aptPackage]) => aptPackage);
-  return packages.length === 0 ? undefined : `apt-get install -y ${packages.join(" ")}`;
+  return packages.length === 0
+    ? undefined
+    : `packages are missing. Install them:\n\n    apt-get install -y ${packages.join(" ")}\n`;
 }
 
 /** Call it before measuring, or the compiler's time counts as a client's. */

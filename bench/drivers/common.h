@@ -55,6 +55,15 @@ static inline long long number_or(const char *key, long long otherwise) {
   return value;
 }
 
+// seconds= may have a fraction.
+static inline uint64_t duration_us(const char *key, double otherwise) {
+  const char *found = text_or(key, NULL);
+  char *end;
+  double seconds = found == NULL ? otherwise : strtod(found, &end);
+  if (found != NULL && (*end != '\0' || end == found || !(seconds >= 0 && seconds <= 86400))) fail("%s=%s: expected 0 to 86400", key, found);
+  return (uint64_t)(seconds * 1e6);
+}
+
 // Microseconds on a clock that all processes of the machine share.
 static inline uint64_t now_us(void) {
   struct timespec at;

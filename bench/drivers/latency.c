@@ -1,11 +1,13 @@
 // Measures end-to-end latency at a fixed rate, with a producer and a consumer in one process. The first
-// warmup= seconds are not counted.
+// warmup= seconds are not counted; then it prints "ready". SIGUSR1 ends the run early.
 #include "kafka.h"
 #include <pthread.h>
 #include <sys/prctl.h>
 
 static atomic_ullong received;
-static unsigned long long wanted, skipped;
+static atomic_ullong wanted;
+static unsigned long long skipped;
+static volatile sig_atomic_t is_finishing;
 static struct samples delays;
 
 static void *consume(void *client) {
@@ -13,7 +15,7 @@ static void *consume(void *client) {
   while (received < wanted) {
     rd_kafka_message_t *message = rd_kafka_consumer_poll(client, 100);
     if (message == NULL) {
-      if (now_us() - heard > 20000000) fail("%llu of %llu records came, then none for 20 s", (unsigned long long)received, wanted);
+      if (now_us() - heard > 20000000) fail("%llu of %llu records came, then none for 20 s", (unsigned long long)received, (unsigned long long)wanted);
       continue;
     }
     heard = now_us();
@@ -33,12 +35,18 @@ static void on_delivery(rd_kafka_t *client, const rd_kafka_message_t *message, v
   if (message->err) fail("record not acknowledged: %s", rd_kafka_err2str(message->err));
 }
 
+static void finish(int signal) {
+  (void)signal;
+  is_finishing = 1;
+}
+
 int main(int count, char **values) {
   read_arguments(count, values);
   unsigned long long rate = (unsigned long long)number_or("rate", 1000);
   size_t size = (size_t)number_or("size", 1024);
-  skipped = rate * (unsigned long long)number_or("warmup", 2);
-  wanted = skipped + rate * (unsigned long long)number_or("seconds", 10);
+  skipped = rate * duration_us("warmup", 2) / 1000000;
+  wanted = skipped + rate * duration_us("seconds", 10) / 1000000;
+  signal(SIGUSR1, finish);
   if (size < 16) fail("size=%zu: at least 16", size);
 
   rd_kafka_conf_t *conf = configuration();
@@ -67,6 +75,8 @@ int main(int count, char **values) {
   prctl(PR_SET_TIMERSLACK, 1000);
   uint64_t began = now_us();
   for (uint64_t number = 0; number < wanted; number++) {
+    if (number == skipped) fprintf(stderr, "ready\n");
+    if (is_finishing && number > skipped) wanted = number + 1;
     uint64_t due = began + number * 1000000 / rate, now;
     while ((now = now_us()) < due) {
       rd_kafka_poll(producer, 0);
@@ -80,7 +90,7 @@ int main(int count, char **values) {
   if (rd_kafka_flush(producer, 120000)) fail("not all records were acknowledged");
   pthread_join(thread, NULL);
   sort_samples(&delays);
-  printf("{\"count\":%zu,\"p50Ms\":%.3f,\"p99Ms\":%.3f,\"p999Ms\":%.3f,\"maxMs\":%.3f}\n", delays.count, percentile(&delays, 0.5), percentile(&delays, 0.99), percentile(&delays, 0.999), percentile(&delays, 1));
+  printf("{\"records\":%llu,\"count\":%zu,\"p50Ms\":%.3f,\"p99Ms\":%.3f,\"p999Ms\":%.3f,\"maxMs\":%.3f}\n", (unsigned long long)wanted, delays.count, percentile(&delays, 0.5), percentile(&delays, 0.99), percentile(&delays, 0.999), percentile(&delays, 1));
   fflush(stdout);
   _exit(0);
 }

@@ -19,9 +19,10 @@ static void on_delivery(rd_kafka_t *client, const rd_kafka_message_t *message, v
 
 int main(int count, char **values) {
   read_arguments(count, values);
-  long long records = number_or("records", 0), seconds = number_or("seconds", 0), rate = number_or("rate", 0);
+  long long records = number_or("records", 0), rate = number_or("rate", 0);
+  uint64_t duration = duration_us("seconds", 0);
   size_t size = (size_t)number_or("size", 1024), text_bytes = 4 << 20;
-  if (records == 0 && seconds == 0) fail("records= or seconds= is wanted");
+  if (records == 0 && duration == 0) fail("records= or seconds= is wanted");
 
   rd_kafka_conf_t *conf = configuration();
   set(conf, "acks", text_or("acks", "all"));
@@ -38,8 +39,8 @@ int main(int count, char **values) {
   char *text = make_text(text_bytes + size);
 
   uint32_t state = 88172645u;
-  uint64_t sent = 0, began = now_us(), until = began + (uint64_t)seconds * 1000000;
-  while ((records == 0 || sent < (uint64_t)records) && (seconds == 0 || sent % 64 != 0 || now_us() < until)) {
+  uint64_t sent = 0, began = now_us(), until = began + duration;
+  while ((records == 0 || sent < (uint64_t)records) && (duration == 0 || sent % 64 != 0 || now_us() < until)) {
     // Send all records that are due together: waiting for each one separately would take a whole core.
     if (rate > 0 && now_us() < began + sent * 1000000 / (uint64_t)rate) {
       rd_kafka_poll(client, 1);

@@ -115,10 +115,10 @@ static void open_lanes(size_t read_ahead) {
 }
 
 static void run_lanes(void *(*task)(void *)) {
-  long long seconds = number_within("seconds", 0, 0, 86400);
+  uint64_t duration = duration_us("seconds", 0);
   double cpu = cpu_seconds();
   uint64_t began = now_us();
-  if (seconds > 0) until_us = began + (uint64_t)seconds * 1000000;
+  if (duration > 0) until_us = began + duration;
   for (int i = 0; i < lanes_count; i++) start_thread(task, &lanes[i]);
   join_threads();
   double took = seconds_since(began);
@@ -182,7 +182,7 @@ static void *produce_lane(void *argument) {
 }
 
 static void replay_produce(void) {
-  if (number_or("records", 0) == 0 && number_or("seconds", 0) == 0) fail("records= or seconds= is missing");
+  if (number_or("records", 0) == 0 && duration_us("seconds", 0) == 0) fail("records= or seconds= is missing");
   records_wanted = (unsigned long long)number_within("records", INT64_MAX, 1, INT64_MAX);
   record_size = (size_t)number_within("size", 1024, 1, 1 << 24);
   size_t batch = (size_t)number_within("batch", 1 << 16, 1, 1 << 24);
@@ -285,7 +285,7 @@ static struct fetched fetch_once(struct lane *lane, int64_t after_end) {
 }
 
 static void *fetch_lane(void *argument) {
-  int64_t after_end = until_us == UINT64_MAX ? FINISHED : 0;
+  int64_t after_end = until_us == UINT64_MAX || number_or("once", 0) != 0 ? FINISHED : 0;
   for (int named; now_us() < until_us && (named = prepare_fetch(argument, 0, NO_SESSION)) > 0;)
     if (fetch_once(argument, after_end).partitions != named) fail("a fetch response without all partitions");
   return NULL;

@@ -1,6 +1,6 @@
 // Replays prepared requests and discards the responses, so that the servers get nearly the whole machine. It checks
 // every error code and length. bench/README.md lists the arguments.
-#include "replay-kafka.h"
+#include "replay-singles.h"
 #include "replay-zookeeper.h"
 
 static const struct {
@@ -8,6 +8,7 @@ static const struct {
   void (*run)(void);
 } operations[] = {
     {"produce", replay_produce},
+    {"singles", replay_singles},
     {"fetch", replay_fetch},
     {"session", replay_session},
     {"get", replay_get},

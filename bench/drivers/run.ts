@@ -17,6 +17,8 @@ export interface Running {
   readonly firstLine: Promise<Readonly<Record<string, unknown>>>;
   /** The last line of JSON, after the driver exits. Rejects with its output if it failed. */
   readonly result: Promise<Printed>;
+  /** Asks the latency driver to finish early. */
+  finish(): void;
   stop(): Promise<void>;
 }
 
@@ -77,5 +79,9 @@ export function startProgram(command: string, args: readonly string[], { name }:
   };
   // A caller that awaits one of these sees the failure there. One that awaits none has stopped the driver.
   for (const promise of Object.values(running)) promise.catch(() => undefined);
-  return { ...running, stop: async () => void (await server.stop("SIGKILL")) };
+  return {
+    ...running,
+    finish: () => void server.child.kill("SIGUSR1"),
+    stop: async () => void (await server.stop("SIGKILL")),
+  };
 }

@@ -1,0 +1,135 @@
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import process from "node:process";
+import { parseArgs } from "node:util";
+import { OperationalError, toError } from "../../src/lib/error.ts";
+import { packageRoot } from "../../test/support/package-root.ts";
+import { run } from "../../test/support/processes.ts";
+import type { Case, Measured } from "../case.ts";
+import { allCases } from "../cases/all.ts";
+import { Clusters } from "../clusters.ts";
+import type { Contestant } from "../contestants/contestant.ts";
+import { discardAll, leftBehind } from "../contestants/deployment.ts";
+import { configure, isSetting, settingsOf } from "../contestants/plan.ts";
+import { shippedNode } from "../../test/support/shipped-node.ts";
+import { buildDrivers, whatIsMissing } from "../drivers/build.ts";
+import { meterOf } from "../meter.ts";
+import { loadAverage } from "../processes.ts";
+import { setScale } from "../scale.ts";
+import { builtCheckout } from "./builds.ts";
+import { comparison, type Pair } from "./comparison.ts";
+
+const USAGE = `npm run bench:ab -- ROW [COMMIT] [OPTIONS]
+Compares this checkout with another build. ROW is a case from npm run bench -- --list.
+COMMIT is HEAD by default. It can also be the directory of a built checkout, such as "." for this one.
+  --seconds S      take about S seconds (default 120)
+  --starts N       spread the pairs over N starts of both clusters (default 3)
+  --scale S        multiply the size of a round by S (default 0.4)
+  --set KEY=VALUE  add a config to this checkout's brokers
+  --plant P        add P percent to this checkout's CPU time, to check the comparison
+The pairs are saved in .cache/bench/ab.json.`;
+
+/** The first pairs of a start do not count, because V8 is still compiling. */
+const WARM_UP_SHARE = 0.3;
+
+const say = (line: string): void => console.log(line);
+
+const onSignal = (): void => void discardAll().finally(() => process.exit(130));
+process.on("SIGINT", onSignal).on("SIGTERM", onSignal);
+try {
+  await main();
+} catch (error) {
+  console.error(`The comparison failed: ${toError(error).message}`);
+  process.exitCode = 1;
+} finally {
+  await discardAll();
+}
+process.exit();
+
+async function main(): Promise<void> {
+  const { values, positionals } = parseArgs({
+    allowPositionals: true,
+    options: {
+      seconds: { type: "string", default: "120" },
+      starts: { type: "string", default: "3" },
+      scale: { type: "string", default: "0.4" },
+      set: { type: "string", multiple: true, default: [] },
+      plant: { type: "string" },
+      help: { type: "boolean" },
+    },
+  });
+  if (values.help === true) return say(USAGE);
+  const [row, other = "HEAD", ...rest] = positionals;
+  const what = allCases.find(({ id }) => id === row);
+  if (what === undefined || rest.length > 0) throw invalid(`expected a case and at most one commit\n\n${USAGE}`);
+  if (!values.set.every(isSetting)) throw invalid("--set must be KEY=VALUE");
+  const seconds = numberOf("seconds", values.seconds, 1, 3600);
+  const starts = Math.round(numberOf("starts", values.starts, 1, 100));
+  const plant = values.plant === undefined ? undefined : numberOf("plant", values.plant, 0, 100);
+  setScale(numberOf("scale", values.scale, 0.01, 10));
+  const obstacle = whatIsMissing() ?? leftBehind();
+  if (obstacle !== undefined) throw invalid(obstacle);
+
+  const checkout = await builtCheckout(other, say);
+  const node = await shippedNode();
+  // Both sides get the timer, so that only the planted work differs.
+  const envWith = (percent: number | undefined): Record<string, string> =>
+    percent === undefined
+      ? node.env
+      : {
+          ...node.env,
+          NODE_OPTIONS: `--import=${import.meta.resolve("./plant.js")}`,
+          ODRADEK_BENCH_PLANT: `${percent}`,
+        };
+  configure("odradek", { settings: settingsOf(values.set), env: envWith(plant) });
+  configure("other", { checkout, env: envWith(plant === undefined ? undefined : 0) });
+  await buildDrivers();
+
+  const byStart: Pair[][] = [];
+  const deadline = performance.now() + 1000 * seconds;
+  for (let start = 0; start < starts; start++) {
+    byStart.push(await measurePairs(what, (deadline - performance.now()) / (starts - start), start));
+    await discardAll();
+    say(`  start ${start + 1} of ${starts}: ${byStart.at(-1)?.length} pairs`);
+  }
+  const pairs = byStart.flat();
+  say(
+    `\n${what.title}: ${pairs.length} pairs against ${other}, on Node.js ${node.version}, at load ${loadAverage()}\n`,
+  );
+  say(comparison(what.figures, pairs));
+  mkdirSync(join(packageRoot, ".cache/bench"), { recursive: true });
+  writeFileSync(join(packageRoot, ".cache/bench/ab.json"), `${JSON.stringify({ row, other, byStart })}\n`);
+}
+
+/** Starts both clusters anew, because two processes of the same build differ in what V8 has made of their code. */
+async function measurePairs(what: Case, withinMs: number, start: number): Promise<Pair[]> {
+  const deadline = performance.now() + withinMs;
+  const clusters = new Clusters(what.topology, { casesOf: () => [], warmUpSecondsMax: 0, say: () => undefined });
+  const [ours, other] = await Promise.all([clusters.get("odradek"), clusters.get("other")]);
+  for (const cluster of [ours, other]) await what.prepare?.(cluster);
+  if (what.prepare !== undefined) await run("sync", [], { timeoutMs: 600_000 });
+  const round = (cluster: Contestant): Promise<Measured> =>
+    what.run(cluster, meterOf(what, cluster)).catch((error: unknown) => {
+      throw new Error(`${cluster.name}: ${String(error)}\n${cluster.recentOutput()}`, { cause: error });
+    });
+  const pairs: Pair[] = [];
+  do {
+    if ((pairs.length + start) % 2 === 0) pairs.push([await round(ours), await round(other)]);
+    else {
+      const first = await round(other);
+      pairs.push([await round(ours), first]);
+    }
+  } while (performance.now() < deadline);
+  // A case that starts its own processes has nothing to warm up.
+  return what.topology === "none" ? pairs : pairs.slice(Math.round(WARM_UP_SHARE * pairs.length));
+}
+
+function numberOf(option: string, text: string, min: number, max: number): number {
+  const value = text.trim() === "" ? Number.NaN : Number(text);
+  if (!(value >= min && value <= max)) throw invalid(`--${option} must be ${min} to ${max}`);
+  return value;
+}
+
+function invalid(message: string): Error {
+  return new OperationalError("EINVAL", message);
+}
