@@ -29,8 +29,11 @@ export function licenseNotices(base, files) {
     const file = readdirSync(directory).find((each) => /^licen[cs]e/i.test(each));
     // The Unlicense puts a work in the public domain, and asks for no notice.
     if (file === undefined && license === "Unlicense") return `${name} ${version} (${license})\n`;
-    if (file === undefined) throw new Error(`${name} is bundled, but has no licence file`);
-    return `${name} ${version} (${license})\n\n${read(file).trim()}\n`;
+    const kept = join(import.meta.dirname, "licenses", `${name.replace("@", "").replace("/", "-")}.txt`);
+    if (file === undefined && !existsSync(kept))
+      throw new Error(`${name} is bundled, but has no licence file. Put its licence into ${kept}`);
+    const text = file === undefined ? readFileSync(kept, "utf8") : read(file);
+    return `${name} ${version} (${license})\n\n${text.trim()}\n`;
   });
   return notices.toSorted().join(`\n${"-".repeat(80)}\n\n`);
 }
