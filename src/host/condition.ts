@@ -16,6 +16,8 @@ export interface ConditionOptions {
   readonly graceMs?: number;
   /** For a state that may last for days while the node does its other work: the repeats slow down to one an hour. */
   readonly lasting?: boolean;
+  /** For an event instead of a state: a report is repeated only once `holds` has been called again. */
+  readonly recurring?: boolean;
   readonly level?: "warn" | "error";
 }
 
@@ -30,6 +32,10 @@ interface Episode {
   subject: string;
   reported: boolean;
   timer: Timer | undefined;
+  /** Whether `holds` was called since the last report. */
+  renewed: boolean;
+  /** Set while a repeat waits for `holds`: the interval that follows it. */
+  dueNextMs: number | undefined;
 }
 
 /**
@@ -60,7 +66,9 @@ export class Condition {
       const changed = this.#episode.reported && this.#episode.subject !== subject;
       this.#episode.describe = describe;
       this.#episode.subject = subject;
-      if (changed) this.#report(this.#episode, REPEAT_MS_FIRST);
+      this.#episode.renewed = true;
+      const nextMs = changed ? REPEAT_MS_FIRST : this.#episode.dueNextMs;
+      if (nextMs !== undefined) this.#report(this.#episode, nextMs);
       return;
     }
     const episode: Episode = {
@@ -70,6 +78,8 @@ export class Condition {
       subject,
       reported: false,
       timer: undefined,
+      renewed: false,
+      dueNextMs: undefined,
     };
     this.#episode = episode;
     const { graceMs } = this.#options;
@@ -95,13 +105,17 @@ export class Condition {
   }
 
   #report(episode: Episode, nextMs: number): void {
-    const { level = "warn", lasting = false } = this.#options;
+    const { level = "warn", lasting = false, recurring = false } = this.#options;
     const { message, reason, action, fields } = episode.describe();
     this.#log[level](message, { ...fields, since: new Date(episode.sinceWallMs).toISOString(), reason, action });
     episode.reported = true;
+    episode.renewed = false;
+    episode.dueNextMs = undefined;
     episode.timer?.cancel();
-    episode.timer = this.#host.timers.after(nextMs, () =>
-      this.#report(episode, Math.min(2 * nextMs, lasting ? LASTING_REPEAT_MS_MAX : REPEAT_MS_MAX)),
-    );
+    const laterMs = Math.min(2 * nextMs, lasting ? LASTING_REPEAT_MS_MAX : REPEAT_MS_MAX);
+    episode.timer = this.#host.timers.after(nextMs, () => {
+      if (recurring && !episode.renewed) episode.dueNextMs = laterMs;
+      else this.#report(episode, laterMs);
+    });
   }
 }

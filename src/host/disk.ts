@@ -23,6 +23,8 @@ export interface Disk {
   /** Returns undefined if the path does not exist. */
   stat(path: string): Promise<FileStat | undefined>;
   statSync(path: string): FileStat | undefined;
+  /** Of the file system that holds `path`. */
+  space(path: string): Promise<DiskSpace>;
   /** Creates missing parents too; an existing directory is fine. */
   makeDirectory(path: string): Promise<void>;
   makeDirectorySync(path: string): void;
@@ -63,6 +65,12 @@ export interface FileStat {
   readonly kind: "file" | "directory" | "other";
   readonly size: number;
   readonly modifiedMs: number;
+}
+
+export interface DiskSpace {
+  readonly totalBytes: number;
+  /** What a process without privileges can still write. */
+  readonly usableBytes: number;
 }
 
 export interface FileLock {

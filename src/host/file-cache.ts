@@ -53,6 +53,7 @@ export class FileCache {
       },
       removeDirectory: (path) => removing(path, () => disk.removeDirectory(path)),
       stat: (path) => disk.stat(path),
+      space: (path) => disk.space(path),
       statSync: (path) => disk.statSync(path),
       makeDirectory: (path) => disk.makeDirectory(path),
       makeDirectorySync: (path) => disk.makeDirectorySync(path),

@@ -48,6 +48,7 @@ export class LogFolder {
       warn: at("warn"),
       error: at("error"),
       child: (name) => this.over(log.child(name), `${component}/${name}`),
+      levels: log.levels,
     };
   }
 

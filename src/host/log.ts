@@ -12,4 +12,18 @@ export interface Logger {
   error(message: string, fields?: LogFields): void;
   /** Returns a logger that tags its lines with the component. */
   child(component: string): Logger;
+  /** Undefined if the levels are fixed. */
+  readonly levels?: LogLevels | undefined;
+}
+
+/** Log4j's levels, which Kafka's tools send. */
+export type LevelName = "TRACE" | "DEBUG" | "INFO" | "WARN" | "ERROR" | "FATAL";
+
+/** The level of each component of a node, which can change while it runs. One without a level has the root's. */
+export interface LogLevels {
+  /** The root, and every component that has a logger so far. */
+  names(): string[];
+  of(name: string): LevelName;
+  /** Undefined returns a component to the root's level. */
+  set(name: string, level: LevelName | undefined): void;
 }

@@ -37,7 +37,7 @@ export class ObservedBroker {
         : await serveMetrics(
             { ...metricsAddress, setting: "odradek.metrics.port" },
             [observed(host, "broker", () => broker), ...otherComponents],
-            diskFamilies(host.timers, loaded.config.logDirs),
+            diskFamilies(host, loaded.config.logDirs),
           );
     try {
       broker = await startLoadedBroker(host, loaded, signal, wrapRoutes);

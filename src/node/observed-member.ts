@@ -36,7 +36,7 @@ export class ObservedMember {
         ? await serveMetrics(
             { host: metricsProviderHttpHost, port, setting: "metricsProvider.httpPort" },
             [observed(host, "member", () => member)],
-            diskFamilies(host.timers, [loaded.config.dataDir, loaded.config.dataLogDir]),
+            diskFamilies(host, [loaded.config.dataDir, loaded.config.dataLogDir]),
           )
         : undefined;
     const endpoints = [endpoint];

@@ -113,7 +113,9 @@ export function unauthenticatedOutcomes({ api, version, request }: Row): string[
   if (api === apis.apiVersions || api === apis.saslHandshake) return ["OK", refused];
   if (api === apis.saslAuthenticate) return ["closed", "SASL_AUTHENTICATION_FAILED"];
   const namesNothing =
-    (api === apis.describeLogDirs && version < 3) || (api === apis.metadata && request["topics"] === null);
+    (api === apis.describeLogDirs && version < 3) ||
+    (api === apis.metadata && request["topics"] === null) ||
+    (api === apis.describeTopicPartitions && (request["topics"] as unknown[]).length === 0);
   return ["closed", namesNothing ? "OK" : refused];
 }
 
@@ -453,5 +455,24 @@ export const NEWER_ROWS: readonly Row[] = [
   }),
   row(apis.listTransactions, 0, { stateFilters: [], producerIdFilters: [] }, "OK", {
     "Describe TransactionalId:x": "x",
+  }),
+  row(apis.listConfigResources, 1, { resourceTypes: [4] }, CLUSTER, {
+    "Describe Cluster": CLUSTER,
+    "DescribeConfigs Cluster": "1",
+  }),
+  row(
+    apis.describeTopicPartitions,
+    0,
+    { topics: [{ name: "t" }, { name: "missing" }] },
+    `missing ${TOPIC}, t ${TOPIC}`,
+    {
+      "Describe Topic:t": `missing ${TOPIC}, t`,
+      "Describe Topic:missing": `missing ${UNKNOWN}, t`,
+    },
+  ),
+  row(apis.describeTopicPartitions, 0, { topics: [] }, "OK", { "Read Topic:u": "u" }),
+  row(apis.shareGroupHeartbeat, 1, { ...member, memberEpoch: 0 }, GROUP, { "Read Group:g": "UNSUPPORTED_VERSION" }),
+  row(apis.streamsGroupHeartbeat, 0, { ...member, memberEpoch: 0, endpointInformationEpoch: 0 }, GROUP, {
+    "Read Group:g": "UNSUPPORTED_VERSION",
   }),
 ];

@@ -55,7 +55,7 @@ export const WORST_ROWS: readonly WorstRow[] = [
   row(apis.fetch, 3, fetching),
   row(apis.fetch, 12, { ...fetching, sessionEpoch: 0 }),
   row(apis.fetch, 12, { ...fetching, sessionEpoch: 0, replicaId: 2 }),
-  row(apis.fetch, 16, fetching),
+  row(apis.fetch, 18, fetching),
   row(apis.listOffsets, 7, { replicaId: -1, timestamp: 1 }),
   row(apis.metadata, 9, { allowAutoTopicCreation: false, includeTopicAuthorizedOperations: true }),
   row(apis.metadata, 12, { allowAutoTopicCreation: false }),
@@ -119,7 +119,7 @@ export const WORST_ROWS: readonly WorstRow[] = [
   row(apis.deleteGroups, 2, { groupsNames: "gone" }),
   row(apis.electLeaders, 2),
   row(apis.incrementalAlterConfigs, 1, altering),
-  row(apis.alterPartitionReassignments, 0),
+  row(apis.alterPartitionReassignments, 1),
   row(apis.listPartitionReassignments, 0),
   row(apis.offsetDelete, 0),
   row(apis.describeClientQuotas, 1, { entityType: "user" }),
@@ -131,6 +131,10 @@ export const WORST_ROWS: readonly WorstRow[] = [
   row(apis.describeProducers, 0),
   row(apis.describeTransactions, 0),
   row(apis.listTransactions, 1),
+  row(apis.listConfigResources, 1),
+  row(apis.describeTopicPartitions, 0),
+  row(apis.shareGroupHeartbeat, 1),
+  row(apis.streamsGroupHeartbeat, 1),
 ];
 
 /**

@@ -80,6 +80,10 @@ const pathOperations: Omit<Disk, "open" | "openSync"> = {
       throw error;
     }
   },
+  async space(path) {
+    const { blocks, bavail, bsize } = await fs.promises.statfs(path);
+    return { totalBytes: blocks * bsize, usableBytes: bavail * bsize };
+  },
   statSync(path) {
     try {
       return statOf(fs.statSync(path));

@@ -4,8 +4,9 @@ import { isError, isOperational } from "../../lib/error.ts";
 import { printable } from "../../lib/printable.ts";
 import type { Timers } from "../clock.ts";
 import { LogFolder } from "../log-folder.ts";
+import { withLevels } from "../log-levels.ts";
 import { parseLogLine, PRIORITY, recordLines } from "../log-text.ts";
-import type { LogFields, Logger } from "../log.ts";
+import type { LevelName, LogFields, Logger } from "../log.ts";
 import type { LogStyle } from "./log-settings.ts";
 
 /** The default is `warn` in tests and `info` on a server. */
@@ -24,7 +25,7 @@ export function realLogger(options: RealLoggerOptions): Logger {
   const { style = { format: "json", journal: false } } = options;
   const root = pino(
     {
-      level: options.level,
+      level: options.level === "silent" ? "silent" : "debug",
       base: null,
       serializers: { error: serializeError },
       hooks: { streamWrite: (line) => `${styled(line.trimEnd(), style).join("\n")}\n` },
@@ -32,7 +33,7 @@ export function realLogger(options: RealLoggerOptions): Logger {
     // Write synchronously, so that the last lines before a crash are not lost in a buffer.
     options.destination ?? errorTolerantDestination(1),
   );
-  return wrap(root);
+  return options.level === "silent" ? wrap(root) : withLevels(wrap(root), options.level.toUpperCase() as LevelName);
 }
 
 /** Merges runs of lines about single partitions, until the process exits. */

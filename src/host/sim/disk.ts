@@ -6,6 +6,7 @@ import {
   withinLimit,
   type DirectoryEntry,
   type Disk,
+  type DiskSpace,
   type File,
   type FileLock,
   type FileStat,
@@ -178,6 +179,14 @@ export class LifeDisk implements Disk {
 
   stat(path: string): Promise<FileStat | undefined> {
     return this.later("stat", path, () => this.#stat(path));
+  }
+
+  space(path: string): Promise<DiskSpace> {
+    return this.later("stat", path, () => {
+      const { options, files } = this.#disk;
+      const totalBytes = Math.min(options.capacityBytes, 2 ** 40);
+      return { totalBytes, usableBytes: Math.max(0, totalBytes - files.usedBytes) };
+    });
   }
 
   statSync(path: string): FileStat | undefined {

@@ -1,6 +1,7 @@
 import { assert, must } from "../../lib/assert.ts";
 import { BufferPool } from "../../lib/buffer-pool.ts";
 import type { Prng } from "../../lib/prng.ts";
+import { withLevels } from "../log-levels.ts";
 import type { Host } from "../host.ts";
 import { lifeClock, MachineClock, SimTimers } from "./clock.ts";
 import { simHttpClient } from "./http-client.ts";
@@ -120,7 +121,7 @@ export class SimNode {
     }
     schedule.note(eventKinds.life, machine.index, 1);
     const files = new LifeDisk({ disk: this.disk, life });
-    const log = simLogger({ tail: this.log, life, nowUs: () => schedule.nowUs });
+    const log = withLevels(simLogger({ tail: this.log, life, nowUs: () => schedule.nowUs }), "DEBUG");
     this.#life = life;
     this.#files = files;
     const clock = lifeClock(this.clock, random.fork("clock"));

@@ -90,7 +90,8 @@ export class NegotiatedConnection {
   }
 }
 
-const NEWEST = apiVersions.request.versions.last;
+/** Later versions add nothing that this client uses, and would cost a second connection to most brokers. */
+const NEWEST = 3;
 const OLDEST = 0;
 /** What Apache's clients report when they do not know their version. */
 const SOFTWARE_VERSION = "unknown";

@@ -20,6 +20,8 @@ export interface Elected extends TopicPartition {
 export interface RequestedReassignment extends TopicPartition {
   /** Null cancels the reassignment in progress. */
   readonly replicas: readonly number[] | null;
+  /** Refuses a target with another number of replicas (KIP-860). */
+  readonly keepsFactor?: boolean;
 }
 
 export interface OngoingReassignment extends TopicPartition, ReplicaAssignment {}

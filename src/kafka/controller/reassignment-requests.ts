@@ -91,7 +91,7 @@ function isRefusal(planned: Change | Refusal): planned is Refusal {
 
 function plan(
   context: ControllerContext,
-  { topic, partition: index, replicas }: RequestedReassignment,
+  { topic, partition: index, replicas, keepsFactor }: RequestedReassignment,
   mayAdd: (broker: number) => boolean,
 ): Change | Refusal {
   const partition = context.partition(topic, index);
@@ -107,6 +107,12 @@ function plan(
     return {
       errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
       message: partition === undefined ? "the partition does not exist" : "the topic is being deleted",
+    };
+  const factor = targetReplicas(partition.assignment).length;
+  if (keepsFactor === true && replicas.length !== factor)
+    return {
+      errorCode: ErrorCode.INVALID_REPLICATION_FACTOR,
+      message: `this would change the replication factor from ${factor} to ${replicas.length}, which the request does not allow`,
     };
   const assignment = reassignTo(partition.assignment, replicas);
   const absent = assignment.adding.filter((broker) => !mayAdd(broker));

@@ -178,6 +178,10 @@ const OUTLINERS: { readonly [Name in keyof typeof apis]: Outliner<(typeof apis)[
     transactionStates: transactionalIds.map((transactionalId) => ({ transactionalId })),
   }),
   listTransactions: noItems,
+  listConfigResources: noItems,
+  describeTopicPartitions: ({ topics }) => ({ topics: topics.map(({ name }) => ({ name })) }),
+  shareGroupHeartbeat: noItems,
+  streamsGroupHeartbeat: noItems,
 };
 
 const outlinerByKey = new Map(

@@ -5,6 +5,7 @@ import type { Api } from "../protocol/api.ts";
 import type { ErrorCode } from "../protocol/error-codes.ts";
 import { requestLimitsOf, type RequestLimits } from "../protocol/request-limits.ts";
 import type { Action, AuthorizationContext } from "./authorizer.ts";
+import type { MissingFeatures } from "./missing-features.ts";
 import type { RequestMeter } from "./request-meter.ts";
 
 /** What a handler knows about a request's sender and connection. */
@@ -20,6 +21,7 @@ export interface RequestContext extends AuthorizationContext {
   readonly pace: Pace;
   /** The items that the request named more than once. Its lists now hold each of them once (`RequestLimits`). */
   readonly repeated?: ReadonlySet<unknown> | undefined;
+  readonly missingFeatures?: Pick<MissingFeatures, "report">;
   /** Undefined if no quota applies to the request. */
   meter?: RequestMeter | undefined;
 }

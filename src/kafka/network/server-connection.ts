@@ -18,6 +18,7 @@ import { IncomingRequest } from "./decode-request.ts";
 import { encodeResponse, encodeResponseInSteps } from "./encode-response.ts";
 import { errorReply } from "./error-response.ts";
 import type { LargeLogins } from "./large-logins.ts";
+import type { MissingFeatures } from "./missing-features.ts";
 import type { NewerProtocol } from "./newer-protocol.ts";
 import type { RequestMeter } from "./request-meter.ts";
 import type { ApiMetrics, RequestMetrics } from "./request-metrics.ts";
@@ -60,6 +61,7 @@ interface ConnectionOptions {
   readonly pacer: RequestPacer;
   readonly largeLogins: LargeLogins;
   readonly newerProtocol: NewerProtocol;
+  readonly missingFeatures: MissingFeatures;
   /** The transport's principal. SASL replaces it. */
   readonly principal: Principal;
   readonly sasl: ListenerSasl | undefined;
@@ -338,12 +340,15 @@ export class ServerConnection {
 
   /** Returns true if the request keeps its memory for now, and releases it later. */
   #decode(received: ReceivedRequest, receivedMs: number): boolean {
-    const { host, routes, pacer, newerProtocol, connection } = this.#options;
+    const { host, routes, pacer, newerProtocol, missingFeatures, connection } = this.#options;
     const begunMs = host.clock.monotonicMs();
     const request = IncomingRequest.open(received.frame, routes);
     const outcome = typeof request === "string" ? request : request.decode();
     if (typeof outcome === "string" || typeof request === "string") {
-      if (newerProtocol.explains(received.frame, connection.remoteHost)) this.#endAfterResponses();
+      const { frame } = received;
+      const isUnserved = frame.length >= 2 && !routes.has(frame.readInt16BE(0));
+      if ((isUnserved ? missingFeatures : newerProtocol).explains(frame, connection.remoteHost))
+        this.#endAfterResponses();
       else this.#reject(String(outcome));
       return false;
     }
@@ -413,6 +418,7 @@ export class ServerConnection {
       connectionNumber: this.#options.number,
       pace,
       repeated: request.repeated,
+      missingFeatures: this.#options.missingFeatures,
       meter: undefined,
     };
     const meter = (context.meter = this.#options.meters?.meterOf(api, body, context));

@@ -10,6 +10,7 @@ import type { ClientObserver } from "../security/plaintext-clients.ts";
 import { allowAll, ANONYMOUS, type Authorizer, type Principal } from "./authorizer.ts";
 import { DELAYED_CONNECTIONS_MAX, type Admission, type ConnectionQuotas } from "./connection-quotas.ts";
 import { LargeLogins } from "./large-logins.ts";
+import { MissingFeatures } from "./missing-features.ts";
 import { NewerProtocol } from "./newer-protocol.ts";
 import { RequestMetrics } from "./request-metrics.ts";
 import { RequestQueueLimit } from "./request-queue-limit.ts";
@@ -60,6 +61,7 @@ export class Server {
   readonly #pacer: RequestPacer;
   readonly #largeLogins = new LargeLogins();
   readonly #newerProtocol: NewerProtocol;
+  readonly #missingFeatures: MissingFeatures;
   readonly #connections = new Set<ServerConnection>();
   /** Connections in their TLS handshake. They count towards the connection limits. */
   readonly #handshaking = new Set<Connection>();
@@ -78,6 +80,7 @@ export class Server {
     this.#metrics = metrics;
     this.#pacer = new RequestPacer(host);
     this.#newerProtocol = new NewerProtocol(host, this.#log);
+    this.#missingFeatures = new MissingFeatures(host, this.#log);
     this.#budget = options.budget ?? new RequestBudget(host, { bytesMax: Infinity, stallMsMax: Infinity });
     this.#queueLimit = options.queueLimit ?? new RequestQueueLimit(Infinity);
   }
@@ -109,6 +112,7 @@ export class Server {
   async close(): Promise<void> {
     this.#idleTimer?.cancel();
     this.#newerProtocol.close();
+    this.#missingFeatures.close();
     await this.#listener?.close();
     for (const [connection, timer] of this.#delayed) {
       timer.cancel();
@@ -187,6 +191,7 @@ export class Server {
       pacer: this.#pacer,
       largeLogins: this.#largeLogins,
       newerProtocol: this.#newerProtocol,
+      missingFeatures: this.#missingFeatures,
       principal,
       sasl: this.#options.sasl,
       authorizer: this.#options.authorizer ?? allowAll,

@@ -23,6 +23,7 @@ import { describeConfigs } from "./messages/describe-configs.ts";
 import { describeGroups } from "./messages/describe-groups.ts";
 import { describeLogDirs } from "./messages/describe-log-dirs.ts";
 import { describeProducers } from "./messages/describe-producers.ts";
+import { describeTopicPartitions } from "./messages/describe-topic-partitions.ts";
 import { describeTransactions } from "./messages/describe-transactions.ts";
 import { describeUserScramCredentials } from "./messages/describe-user-scram-credentials.ts";
 import { electLeaders } from "./messages/elect-leaders.ts";
@@ -35,6 +36,7 @@ import { initProducerId } from "./messages/init-producer-id.ts";
 import { joinGroup } from "./messages/join-group.ts";
 import { leaderAndIsr } from "./messages/leader-and-isr.ts";
 import { leaveGroup } from "./messages/leave-group.ts";
+import { listConfigResources } from "./messages/list-config-resources.ts";
 import { listGroups } from "./messages/list-groups.ts";
 import { listOffsets } from "./messages/list-offsets.ts";
 import { listPartitionReassignments } from "./messages/list-partition-reassignments.ts";
@@ -45,6 +47,7 @@ import { offsetDelete } from "./messages/offset-delete.ts";
 import { offsetFetch } from "./messages/offset-fetch.ts";
 import { offsetForLeaderEpoch } from "./messages/offset-for-leader-epoch.ts";
 import { produce } from "./messages/produce.ts";
+import { shareGroupHeartbeat, streamsGroupHeartbeat } from "./messages/refused-heartbeats.ts";
 import { saslAuthenticate } from "./messages/sasl-authenticate.ts";
 import { saslHandshake } from "./messages/sasl-handshake.ts";
 import { stopReplica } from "./messages/stop-replica.ts";
@@ -108,4 +111,8 @@ export const apis = {
   describeProducers,
   describeTransactions,
   listTransactions,
+  listConfigResources,
+  describeTopicPartitions,
+  shareGroupHeartbeat,
+  streamsGroupHeartbeat,
 } as const satisfies Record<string, Api>;

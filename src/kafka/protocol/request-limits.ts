@@ -125,6 +125,10 @@ const LIMITS: { readonly [Name in keyof typeof apis]: RequestLimits } = {
   describeProducers: upTo(PARTITIONS, partitionIndexes),
   describeTransactions: upTo(PARTITIONS, by("transactionalIds")),
   listTransactions: upTo(PARTITIONS, by("stateFilters")),
+  listConfigResources: upTo(FEW_ITEMS, by("resourceTypes")),
+  describeTopicPartitions: upTo(PARTITIONS, by("topics", "name")),
+  shareGroupHeartbeat: few,
+  streamsGroupHeartbeat: few,
 };
 
 const limitsByKey = new Map(Object.entries(apis).map(([name, { key }]) => [key, LIMITS[name as keyof typeof apis]]));

@@ -1,8 +1,9 @@
 import { onCluster, onTopic, type Action } from "../../network/authorizer.ts";
+import { missingFeatureMessage } from "../../network/missing-features.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 
 /** The resource types of config requests. Source: clients/…/common/config/ConfigResource.java. */
-export const ResourceType = { topic: 2, broker: 4, brokerLogger: 8 } as const;
+export const ResourceType = { topic: 2, broker: 4, brokerLogger: 8, clientMetrics: 16, group: 32 } as const;
 
 export interface ResourceName {
   readonly resourceType: number;
@@ -19,6 +20,7 @@ export function badResource(errorMessage: string): ResourceProblem {
 }
 
 export function unsupportedResource(resourceType: number): ResourceProblem {
+  if (resourceType === ResourceType.clientMetrics) return badResource(missingFeatureMessage("clientMetrics"));
   return badResource(`resource type ${resourceType} is not supported by this request`);
 }
 

@@ -46,11 +46,12 @@ async function setUp(file = "") {
   );
   const metadata = metadataOf([{ id: ME }], { t: [ME] });
   const admin = new ConfigAdmin({ brokerId: ME, metadata, settings, zookeeper });
+  const { log } = world.addNode("loggers").host;
   const served = await Served.start(
     [
-      describeConfigsRoute({ brokerId: ME, metadata, settings, zookeeper }),
+      describeConfigsRoute({ brokerId: ME, metadata, settings, zookeeper, log }),
       alterConfigsRoute(admin),
-      incrementalAlterConfigsRoute(admin),
+      incrementalAlterConfigsRoute(admin, log),
     ],
     world,
   );
@@ -132,7 +133,7 @@ test("DescribeConfigs without keys returns all topic and broker configs, but onl
   ]);
 });
 
-test("DescribeConfigs rejects other brokers, unknown resource types and unknown topics, and lists no loggers", async () => {
+test("DescribeConfigs rejects other brokers, unknown resource types and unknown topics, and lists the loggers", async () => {
   const { describe } = await setUp();
   expect(await describe(4, BROKER, "2", null)).toMatchObject({
     errorCode: ErrorCode.INVALID_REQUEST,
@@ -143,7 +144,7 @@ test("DescribeConfigs rejects other brokers, unknown resource types and unknown 
   expect(await describe(4, TOPIC, "u", null)).toMatchObject({ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION });
   expect(await describe(4, TOPIC, "a b", null)).toMatchObject({ errorCode: ErrorCode.INVALID_TOPIC_EXCEPTION });
   expect(await describe(4, 16, "", null)).toMatchObject({ errorCode: ErrorCode.INVALID_REQUEST });
-  expect(await describe(4, BROKER_LOGGER, "1", null)).toMatchObject({ errorCode: 0, configs: [] });
+  expect(await describe(4, BROKER_LOGGER, "1", null)).toMatchObject({ errorCode: 0, configs: [{ name: "root" }] });
   expect(await describe(4, BROKER_LOGGER, "", null)).toMatchObject({ errorCode: ErrorCode.INVALID_REQUEST });
 });
 
@@ -266,8 +267,8 @@ test("IncrementalAlterConfigs rejects duplicate keys, list operations on non-lis
     errorCode: ErrorCode.INVALID_REQUEST,
   });
   expect(await change(BROKER_LOGGER, "1", [set("kafka", "DEBUG")])).toMatchObject({
-    errorCode: ErrorCode.INVALID_REQUEST,
-    errorMessage: "logger kafka does not exist",
+    errorCode: ErrorCode.INVALID_CONFIG,
+    errorMessage: "logger kafka does not exist: expected one of root",
   });
   expect(await change(16, "c", [])).toMatchObject({ errorCode: ErrorCode.INVALID_REQUEST });
   expect(stored("topics", "t")).toEqual({});

@@ -7,7 +7,7 @@ import type { MetadataCache } from "../metadata/metadata-cache.ts";
 const BROKERS = 1;
 
 /**
- * DescribeCluster, versions 0 to 1. Lists the brokers' endpoints for the request's listener. Only the broker endpoint
+ * DescribeCluster, versions 0 to 2. Lists the brokers' endpoints for the request's listener. Only the broker endpoint
  * type is supported, since there are no KRaft controllers. Source: KafkaApis.handleDescribeCluster (3.8.0).
  */
 export function describeClusterRoute(services: {
@@ -16,6 +16,7 @@ export function describeClusterRoute(services: {
 }): Route {
   return route(describeCluster, "none", (request, context) => {
     if (request.endpointType !== BROKERS) {
+      context.missingFeatures?.report("kraft", context, { request: describeCluster.name });
       return {
         throttleTimeMs: 0,
         errorCode: ErrorCode.UNSUPPORTED_ENDPOINT_TYPE,

@@ -1,5 +1,6 @@
 import { STRING_BYTES_MAX } from "../../../codec/reader.ts";
 import type { Input } from "../../../codec/schema.ts";
+import type { Logger } from "../../../host/log.ts";
 import { WAITING_ITEMS_MAX } from "../../../host/request-pacer.ts";
 import { errorCode, toError } from "../../../lib/error.ts";
 import { describeBroker, describeClusterDefaults, describeTopic, type ConfigEntry } from "../../config/describe.ts";
@@ -10,6 +11,7 @@ import { describeConfigs, type describeConfigsResponse } from "../../protocol/me
 import { readConfig } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { BrokerSettings } from "../settings/broker-settings.ts";
+import { describeLoggers } from "../settings/loggers.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import {
   configAction,
@@ -26,13 +28,14 @@ export interface DescribeConfigsServices {
   readonly metadata: MetadataCache;
   readonly settings: Pick<BrokerSettings, "layers" | "config">;
   readonly zookeeper: ZooKeeperSession;
+  readonly log: Logger;
 }
 
 type Result = Input<typeof describeConfigsResponse>["results"][number];
 
 /**
  * DescribeConfigs, versions 0 to 4. Any broker describes the cluster default and a topic's config, which it reads from
- * ZooKeeper for each request. A broker's own config is described only by that broker. The list of loggers is empty.
+ * ZooKeeper for each request. A broker's own config is described only by that broker. So are its loggers.
  * Source: KafkaApis.handleDescribeConfigsRequest, AdminManager.describeConfigs.
  */
 export function describeConfigsRoute(services: DescribeConfigsServices): Route {
@@ -120,5 +123,7 @@ async function entriesOf(
   if (resourceName === "") return badResource("the broker id is missing");
   const problem = notThisBroker(resourceName, brokerId);
   if (problem !== undefined) return problem;
-  return resourceType === ResourceType.broker ? describeBroker(settings.layers, options) : [];
+  return resourceType === ResourceType.broker
+    ? describeBroker(settings.layers, options)
+    : describeLoggers(services.log, options.keys);
 }

@@ -26,10 +26,16 @@ async function setUp() {
         ? (partitions[index] ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
         : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   };
-  return { served: await Served.start([describeLogDirsRoute({ logs, replicas })]), size: partitions[0]?.log.sizeBytes };
+  const space = {
+    of: (path: string) => Promise.resolve(path === "/data" ? { totalBytes: 9, usableBytes: 4 } : undefined),
+  };
+  return {
+    served: await Served.start([describeLogDirsRoute({ logs, replicas, space })]),
+    size: partitions[0]?.log.sizeBytes,
+  };
 }
 
-for (let version = 0; version <= 4; version++) {
+for (let version = 0; version <= 5; version++) {
   test(`DescribeLogDirs ${version}: returns each log's size and lag by directory, and an error for a failed one`, async () => {
     const { served, size } = await setUp();
     expect(size).toBeGreaterThan(0);
@@ -53,7 +59,12 @@ for (let version = 0; version <= 4; version++) {
       { errorCode: 0, logDir: "/empty", topics: [] },
       { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, logDir: "/broken", topics: [] },
     ]);
-    if (version >= 4) expect(response.results[0]).toMatchObject({ totalBytes: -1, usableBytes: -1 });
+    if (version >= 4)
+      expect(response.results.map(({ totalBytes, usableBytes }) => `${usableBytes}/${totalBytes}`)).toEqual([
+        "4/9",
+        "-1/-1",
+        "-1/-1",
+      ]);
   });
 }
 

@@ -1,4 +1,5 @@
 import type { Input } from "../../../codec/schema.ts";
+import type { SpaceProbe } from "../../../host/space-probe.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import { onCluster } from "../../network/authorizer.ts";
@@ -10,20 +11,28 @@ import type { ReplicaManager } from "../../replication/replica-manager.ts";
 export interface DescribeLogDirsServices {
   readonly logs: Pick<LogManager, "directories" | "logs" | "futureLogs">;
   readonly replicas: Pick<ReplicaManager, "find">;
+  readonly space: Pick<SpaceProbe, "of">;
 }
 
 type Result = Input<typeof describeLogDirsResponse>["results"][number];
 
+const SIZES_FROM = 4;
+
 /**
- * DescribeLogDirs, versions 0 to 4. The volume size of version 4 is reported as unknown (-1). Topics without matching
+ * DescribeLogDirs, versions 0 to 5. The size of a volume that does not respond is unknown (-1). Topics without matching
  * partitions are omitted, as in 3.8.0.
  * Source: KafkaApis.handleDescribeLogDirsRequest, ReplicaManager.describeLogDirs (2.7.1 and 3.8.0).
  */
-export function describeLogDirsRoute({ logs, replicas }: DescribeLogDirsServices): Route {
+export function describeLogDirsRoute({ logs, replicas, space }: DescribeLogDirsServices): Route {
   return route(
     describeLogDirs,
     () => [onCluster("Describe")],
-    async ({ topics }, { pace }) => {
+    async ({ topics }, { pace, apiVersion }) => {
+      const sizes = await Promise.all(
+        logs.directories.map(async ({ path, failure }) =>
+          apiVersion < SIZES_FROM || failure !== undefined ? undefined : space.of(path),
+        ),
+      );
       const requested = new Map<string, Set<number>>();
       await pace.map(topics ?? [], ({ topic, partitions }) => {
         const indexes = requested.get(topic) ?? new Set();
@@ -34,7 +43,7 @@ export function describeLogDirsRoute({ logs, replicas }: DescribeLogDirsServices
         [...describedBy(logs.logs, false), ...describedBy(logs.futureLogs, true)],
         ({ log }) => topics === null || requested.get(log.topic)?.has(log.partition) === true,
       );
-      const results = logs.directories.map(({ path, failure }): Result => {
+      const results = logs.directories.map(({ path, failure }, index): Result => {
         if (failure !== undefined) return { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, logDir: path, topics: [] };
         const byTopic = new Map<string, Result["topics"][number]["partitions"][number][]>();
         for (const { log, isFuture } of found) {
@@ -52,6 +61,7 @@ export function describeLogDirsRoute({ logs, replicas }: DescribeLogDirsServices
           errorCode: ErrorCode.NONE,
           logDir: path,
           topics: Array.from(byTopic, ([name, partitions]) => ({ name, partitions })),
+          ...sizes[index],
         };
       });
       return { throttleTimeMs: 0, results };

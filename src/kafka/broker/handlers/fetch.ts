@@ -67,7 +67,7 @@ type Request = Decoded<typeof fetch.request>;
 type TopicResponse = Input<typeof fetchResponse>["responses"][number];
 
 /**
- * Fetch, versions 0 to 16. Waits up to max_wait_ms for min_bytes. Versions up to 3 return legacy messages instead of
+ * Fetch, versions 0 to 18. Waits up to max_wait_ms for min_bytes. Versions up to 3 return legacy messages instead of
  * batches, sessions start with version 7 and topic ids with 13. Followers may use versions up to 12, the one of
  * inter.broker.protocol.version 2.7.
  * Source: KafkaApis.handleFetchRequest, ReplicaManager.fetchMessages.

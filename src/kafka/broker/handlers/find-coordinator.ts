@@ -2,6 +2,7 @@ import type { Input } from "../../../codec/schema.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { partitionForKey } from "../../coordinators/internal-topic.ts";
 import { onGroup, onTransactionalId, type Action } from "../../network/authorizer.ts";
+import { missingFeatureMessage } from "../../network/missing-features.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { findCoordinator, type findCoordinatorResponse } from "../../protocol/messages/find-coordinator.ts";
@@ -38,9 +39,10 @@ const KEYS_FROM = 4;
 const CREATION_WAIT_MS_MAX = 1000;
 const GROUP = 0;
 const TRANSACTION = 1;
+const SHARE = 2;
 
 /**
- * FindCoordinator, versions 0 to 5; from version 4 on for several keys at once (KIP-699).
+ * FindCoordinator, versions 0 to 6; from version 4 on for several keys at once (KIP-699).
  * The coordinator of a group or transactional id is the leader of its partition of the internal topic. If that topic is
  * missing, the request creates it and waits for it.
  * Source: KafkaApis.handleFindCoordinatorRequest (2.7.1 and 3.8.0).
@@ -62,6 +64,8 @@ export function findCoordinatorRoute(services: FindCoordinatorServices): Route {
     // A client that is denied every key must not cause the internal topic to be created.
     if (context.apiVersion >= KEYS_FROM && request.coordinatorKeys.length === 0)
       return { ...noCoordinator("", ErrorCode.NONE, null), coordinators: [] };
+    if (request.keyType === SHARE)
+      context.missingFeatures?.report("shareGroups", context, { request: findCoordinator.name });
     const location = await locationOf(request.keyType);
     const locate = (key: string): Coordinator => {
       if ("errorCode" in location) return noCoordinator(key, location.errorCode, location.message);
@@ -101,7 +105,10 @@ export function findCoordinatorRoute(services: FindCoordinatorServices): Route {
     }
     return {
       errorCode: ErrorCode.INVALID_REQUEST,
-      message: `key type ${keyType} is neither group (0) nor transaction (1)`,
+      message:
+        keyType === SHARE
+          ? missingFeatureMessage("shareGroups")
+          : `key type ${keyType} is neither group (0) nor transaction (1)`,
     };
   }
 

@@ -1,24 +1,25 @@
 import type { Decoded, Input } from "../../../codec/schema.ts";
+import type { Logger } from "../../../host/log.ts";
 import { changeBrokerConfigs, changeTopicConfigs } from "../../config/alter.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
-import { ErrorCode } from "../../protocol/error-codes.ts";
 import {
   incrementalAlterConfigs,
   type incrementalAlterConfigsRequest,
   type incrementalAlterConfigsResponse,
 } from "../../protocol/messages/incremental-alter-configs.ts";
 import type { ConfigAdmin } from "../settings/config-admin.ts";
-import { configAction, badResource, notThisBroker, ResourceType, type ResourceProblem } from "./config-resources.ts";
+import { changeLoggers } from "../settings/loggers.ts";
+import { configAction, notThisBroker, ResourceType, type ResourceProblem } from "./config-resources.ts";
 
 type Requested = Decoded<typeof incrementalAlterConfigsRequest>["resources"][number];
 type Result = Input<typeof incrementalAlterConfigsResponse>["responses"][number];
 
 /**
  * IncrementalAlterConfigs, versions 0 to 1 (KIP-339). Sets, deletes, appends to or subtracts from individual keys of a
- * topic, this broker or the cluster default, and keeps the other keys. There are no loggers to configure.
+ * topic, this broker or the cluster default, and keeps the other keys. Also sets this broker's log levels.
  * Source: KafkaApis.handleIncrementalAlterConfigsRequest, AdminManager.incrementalAlterConfigs.
  */
-export function incrementalAlterConfigsRoute(admin: ConfigAdmin): Route {
+export function incrementalAlterConfigsRoute(admin: ConfigAdmin, log: Logger): Route {
   return route(
     incrementalAlterConfigs,
     eachItem(incrementalAlterConfigs, {
@@ -26,16 +27,18 @@ export function incrementalAlterConfigsRoute(admin: ConfigAdmin): Route {
       results: "responses",
       actionOf: (resource) => configAction("AlterConfigs", resource),
     }),
-    async ({ resources, validateOnly }, { pace }) => {
+    async ({ resources, validateOnly }, context) => {
       const alter = async (resource: Requested): Promise<Result> => {
         const { resourceType, resourceName } = resource;
+        if (resourceType === ResourceType.clientMetrics)
+          context.missingFeatures?.report("clientMetrics", context, { request: incrementalAlterConfigs.name });
         const outcome =
           resourceType === ResourceType.brokerLogger
-            ? changeLoggers(resource, admin.brokerId)
+            ? (notThisBroker(resourceName, admin.brokerId) ?? changeLoggers(log, resource.configs, validateOnly))
             : await change(admin, resource, validateOnly);
         return { ...outcome, resourceType, resourceName };
       };
-      return { throttleTimeMs: 0, responses: await pace.map(resources, alter, 1) };
+      return { throttleTimeMs: 0, responses: await context.pace.map(resources, alter, 1) };
     },
   );
 }
@@ -51,13 +54,4 @@ function change(
     broker: (target: Parameters<typeof changeBrokerConfigs>[1]) => changeBrokerConfigs(configs, target),
   };
   return admin.change({ resourceType, resourceName }, rules, validateOnly);
-}
-
-function changeLoggers({ resourceName, configs }: Requested, brokerId: number): ResourceProblem {
-  const problem = notThisBroker(resourceName, brokerId);
-  if (problem !== undefined) return problem;
-  const [first] = configs;
-  return first === undefined
-    ? { errorCode: ErrorCode.NONE, errorMessage: null }
-    : badResource(`logger ${first.name} does not exist`);
 }

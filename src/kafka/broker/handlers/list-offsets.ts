@@ -12,6 +12,8 @@ const LATEST = -1;
 const EARLIEST = -2;
 const MAX_TIMESTAMP = -3;
 const EARLIEST_LOCAL = -4;
+const LATEST_TIERED = -5;
+const EARLIEST_PENDING_UPLOAD = -6;
 
 const CONSUMER = -1;
 const DEBUGGING = -2;
@@ -22,8 +24,9 @@ const OFFSET_NOT_AVAILABLE_FROM = 5;
 type PartitionResult = Input<typeof listOffsetsResponse>["topics"][number]["partitions"][number];
 
 /**
- * ListOffsets, versions 0 to 8. Finds the earliest or latest offset, the offset for a timestamp, or (from version 7)
- * that of the largest timestamp. Without remote storage, the earliest local offset of version 8 is the earliest offset.
+ * ListOffsets, versions 0 to 11. Finds the earliest or latest offset, the offset for a timestamp, or (from version 7)
+ * that of the largest timestamp. Without remote storage, the earliest local offset of version 8 is the earliest offset,
+ * and there is neither a tiered offset (version 9) nor one that waits for its upload (version 11).
  * Source: KafkaApis.handleListOffsetRequest, Partition.fetchOffsetForTimestamp.
  */
 export function listOffsetsRoute(replicas: ReplicaManager): Route {
@@ -119,6 +122,9 @@ async function lookUp(
     case EARLIEST:
     case EARLIEST_LOCAL:
       return { timestamp: -1, offset: log.startOffset, leaderEpoch: log.startEpoch ?? -1 };
+    case LATEST_TIERED:
+    case EARLIEST_PENDING_UPLOAD:
+      return { timestamp: -1, offset: -1, leaderEpoch: -1 };
     default: {
       const found =
         timestamp === MAX_TIMESTAMP ? await log.offsetOfMaxTimestamp() : await log.offsetForTimestamp(timestamp);

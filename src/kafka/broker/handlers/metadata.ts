@@ -30,7 +30,7 @@ type Topic = Response["topics"][number];
 type Partition = Topic["partitions"][number];
 
 /** From this version on, a missing listener has a different error than a missing leader. */
-const LISTENER_ERRORS_FROM = 6;
+export const LISTENER_ERRORS_FROM = 6;
 const TOPIC_IDS_FROM = 10;
 const LOOK_UP_BY_ID_FROM = 12;
 /** A cached response can take megabytes, and clients use few distinct versions. */
@@ -39,7 +39,7 @@ const CACHED_RESPONSES_MAX = 8;
 const AUTO_CREATIONS_MAX = 1000;
 
 /**
- * Metadata, versions 0 to 12. Returns the live brokers' endpoints for the request's listener, and topics with their
+ * Metadata, versions 0 to 13. Returns the live brokers' endpoints for the request's listener, and topics with their
  * partitions and, from version 10, their ids. A topic being created is LEADER_NOT_AVAILABLE without partitions.
  * An internal topic is created whenever it is named, even if automatic creation is off.
  * Source: KafkaApis.handleTopicMetadataRequest (2.7.1 and 3.8.0), MetadataCache.getPartitionMetadata.
@@ -185,40 +185,45 @@ export function metadataRoute(services: MetadataServices): Route {
   async function knownTopic(name: string, context: RequestContext): Promise<Topic> {
     if (!cache.hasTopic(name)) return failedTopic(name, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
     const partitions = await context.pace.map(cache.partitions(name), (partition) =>
-      describePartition(partition, context),
+      describePartition(cache, partition, context),
     );
     const id = context.apiVersion < TOPIC_IDS_FROM ? undefined : await services.topicIds.idOf(name);
     return { errorCode: ErrorCode.NONE, name, topicId: id ?? ZERO_UUID, isInternal: isInternalTopic(name), partitions };
   }
+}
 
-  function describePartition(partition: PartitionMetadata, context: RequestContext): Partition {
-    const reachable = (id: number): boolean => cache.broker(id)?.endpoints.has(context.listenerName) === true;
-    // Version 0 can report a replica on a dead broker only by omitting it and setting an error.
-    const shown = (ids: PartitionMetadata["isr"]): PartitionMetadata["isr"] =>
-      context.apiVersion === 0 ? ids.filter(reachable) : ids;
-    const { leader, leaderEpoch, replicas, isr, offlineReplicas } = partition;
-    const replicaNodes = shown(replicas);
-    const isrNodes = shown(isr);
-    let leaderId = -1;
-    let errorCode: number = ErrorCode.LEADER_NOT_AVAILABLE;
-    if (reachable(leader)) {
-      leaderId = leader;
-      errorCode =
-        replicaNodes.length < replicas.length || isrNodes.length < isr.length
-          ? ErrorCode.REPLICA_NOT_AVAILABLE
-          : ErrorCode.NONE;
-    } else if (context.apiVersion >= LISTENER_ERRORS_FROM && cache.broker(leader) !== undefined)
-      errorCode = ErrorCode.LISTENER_NOT_FOUND;
-    return {
-      errorCode,
-      partitionIndex: partition.partition,
-      leaderId,
-      leaderEpoch,
-      replicaNodes,
-      isrNodes,
-      offlineReplicas,
-    };
-  }
+/** A partition as this version of Metadata shows it on this listener. */
+export function describePartition(
+  cache: MetadataCache,
+  partition: PartitionMetadata,
+  context: Pick<RequestContext, "listenerName" | "apiVersion">,
+): Partition {
+  const reachable = (id: number): boolean => cache.broker(id)?.endpoints.has(context.listenerName) === true;
+  // Version 0 can report a replica on a dead broker only by omitting it and setting an error.
+  const shown = (ids: PartitionMetadata["isr"]): PartitionMetadata["isr"] =>
+    context.apiVersion === 0 ? ids.filter(reachable) : ids;
+  const { leader, leaderEpoch, replicas, isr, offlineReplicas } = partition;
+  const replicaNodes = shown(replicas);
+  const isrNodes = shown(isr);
+  let leaderId = -1;
+  let errorCode: number = ErrorCode.LEADER_NOT_AVAILABLE;
+  if (reachable(leader)) {
+    leaderId = leader;
+    errorCode =
+      replicaNodes.length < replicas.length || isrNodes.length < isr.length
+        ? ErrorCode.REPLICA_NOT_AVAILABLE
+        : ErrorCode.NONE;
+  } else if (context.apiVersion >= LISTENER_ERRORS_FROM && cache.broker(leader) !== undefined)
+    errorCode = ErrorCode.LISTENER_NOT_FOUND;
+  return {
+    errorCode,
+    partitionIndex: partition.partition,
+    leaderId,
+    leaderEpoch,
+    replicaNodes,
+    isrNodes,
+    offlineReplicas,
+  };
 }
 
 function failedTopic(name: string | null, errorCode: number, topicId: string = ZERO_UUID): Topic {

@@ -18,7 +18,7 @@ const NOT_CONTROLLER = {
 };
 
 /**
- * AlterPartitionReassignments 0 and ListPartitionReassignments 0, on the controller. The first responds once the
+ * AlterPartitionReassignments 0 to 1 and ListPartitionReassignments 0, on the controller. The first responds once the
  * reassignments are stored in ZooKeeper; of a partition that is listed twice, the last entry counts.
  * Source: KafkaApis.handleAlterPartitionReassignmentsRequest, handleListPartitionReassignmentsRequest.
  */
@@ -29,9 +29,15 @@ export function reassignmentRoutes(
     route(
       alterPartitionReassignments,
       () => [onCluster("Alter")],
-      async ({ topics }, { pace }) => {
+      async ({ topics, allowReplicationFactorChange }, { pace }) => {
+        const keepsFactor = !allowReplicationFactorChange;
         const requested = await pace.flatMap(topics, ({ name, partitions }) =>
-          partitions.map(({ partitionIndex, replicas }) => ({ topic: name, partition: partitionIndex, replicas })),
+          partitions.map(({ partitionIndex, replicas }) => ({
+            topic: name,
+            partition: partitionIndex,
+            replicas,
+            keepsFactor,
+          })),
         );
         let isController = true as boolean;
         const refusals = await pace.inBatches(requested, REASSIGNMENTS_AT_ONCE, async (batch) => {
@@ -47,7 +53,7 @@ export function reassignmentRoutes(
             errorMessage: refusals[index]?.message ?? null,
           })),
         );
-        return { ...ACCEPTED, responses };
+        return { ...ACCEPTED, allowReplicationFactorChange, responses };
       },
     ),
     route(

@@ -1,3 +1,4 @@
+import { SpaceProbe } from "../../../host/space-probe.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
 import { ParallelValidation } from "../../log/work/parallel-validation.ts";
 import type { Route } from "../../network/request.ts";
@@ -25,6 +26,7 @@ import { describeConfigsRoute } from "../handlers/describe-configs.ts";
 import { describeGroupsRoute } from "../handlers/describe-groups.ts";
 import { describeLogDirsRoute } from "../handlers/describe-log-dirs.ts";
 import { describeProducersRoute } from "../handlers/describe-producers.ts";
+import { describeTopicPartitionsRoute } from "../handlers/describe-topic-partitions.ts";
 import { describeTransactionsRoute } from "../handlers/describe-transactions.ts";
 import { describeUserScramCredentialsRoute } from "../handlers/describe-user-scram-credentials.ts";
 import { electLeadersRoute } from "../handlers/elect-leaders.ts";
@@ -36,6 +38,7 @@ import { incrementalAlterConfigsRoute } from "../handlers/incremental-alter-conf
 import { initProducerIdRoute } from "../handlers/init-producer-id.ts";
 import { joinGroupRoute } from "../handlers/join-group.ts";
 import { leaveGroupRoute } from "../handlers/leave-group.ts";
+import { listConfigResourcesRoute } from "../handlers/list-config-resources.ts";
 import { listGroupsRoute } from "../handlers/list-groups.ts";
 import { listOffsetsRoute } from "../handlers/list-offsets.ts";
 import { listTransactionsRoute } from "../handlers/list-transactions.ts";
@@ -46,6 +49,7 @@ import { offsetFetchRoute } from "../handlers/offset-fetch.ts";
 import { offsetForLeaderEpochRoute } from "../handlers/offset-for-leader-epoch.ts";
 import { produceRoute } from "../handlers/produce.ts";
 import { reassignmentRoutes } from "../handlers/reassignments.ts";
+import { refusedHeartbeatRoutes } from "../handlers/refused-heartbeats.ts";
 import { saslRoutes } from "../handlers/sasl.ts";
 import { syncGroupRoute } from "../handlers/sync-group.ts";
 import { txnOffsetCommitRoute } from "../handlers/txn-offset-commit.ts";
@@ -121,6 +125,7 @@ export async function createRoutes(context: StartupContext, services: RouteServi
   );
   const all: readonly Route[] = [
     apiVersionsRoute(() => all),
+    ...refusedHeartbeatRoutes(),
     ...saslRoutes(),
     ...controlRoutes(context, services, topicIds, missedDeletions),
     ...gate.routes,
@@ -178,6 +183,7 @@ function dataRoutes(context: StartupContext, services: RouteServices, topicIds: 
       transactionTopic,
     }),
     describeClusterRoute({ clusterId, metadata }),
+    describeTopicPartitionsRoute({ metadata, topicIds, partitionsMax: 2000 }),
     produceRoute({
       metadata,
       replicas,
@@ -225,13 +231,14 @@ function adminRoutes(context: StartupContext, services: RouteServices, topicIds:
     electLeadersRoute({ metadata, clock: host.clock, timers: host.timers, controller: () => membership.controller }),
     ...reassignmentRoutes(() => membership.controller),
     alterReplicaLogDirsRoute(services.replication.moves),
-    describeLogDirsRoute({ logs, replicas }),
+    describeLogDirsRoute({ logs, replicas, space: new SpaceProbe(host.timers, host.disk) }),
     describeUserScramCredentialsRoute(zookeeper),
     alterUserScramCredentialsRoute(zookeeper, isController),
-    describeConfigsRoute({ brokerId, metadata, settings, zookeeper }),
+    describeConfigsRoute({ brokerId, metadata, settings, zookeeper, log: context.log }),
+    listConfigResourcesRoute({ metadata, configuredGroups: () => [] }),
     alterConfigsRoute(configAdmin),
     ...clientQuotaRoutes(zookeeper),
-    incrementalAlterConfigsRoute(configAdmin),
+    incrementalAlterConfigsRoute(configAdmin, context.log),
     ...aclRoutes(context.acls),
   ];
 }

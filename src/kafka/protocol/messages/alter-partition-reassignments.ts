@@ -1,11 +1,12 @@
-import { array, int16, int32, list, message, short, string, text } from "../../../codec/notation.ts";
+import { array, bool, int16, int32, list, message, short, string, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 
 export const alterPartitionReassignmentsRequest = message(
   "AlterPartitionReassignmentsRequest",
-  { versions: "0", flexible: "0+" },
+  { versions: "0-1", flexible: "0+" },
   {
     timeoutMs: int32("0+", { default: 60000 }),
+    allowReplicationFactorChange: bool("1+", { default: true }),
     topics: array("0+", "ReassignableTopic", {
       name: string("0+"),
       partitions: array("0+", "ReassignablePartition", {
@@ -18,9 +19,10 @@ export const alterPartitionReassignmentsRequest = message(
 
 export const alterPartitionReassignmentsResponse = message(
   "AlterPartitionReassignmentsResponse",
-  { versions: "0", flexible: "0+" },
+  { versions: "0-1", flexible: "0+" },
   {
     throttleTimeMs: int32("0+"),
+    allowReplicationFactorChange: bool("1+", { default: true }),
     errorCode: int16("0+"),
     errorMessage: text("0+", { nullable: "0+" }),
     responses: array("0+", "ReassignableTopicResponse", {

@@ -4,16 +4,17 @@ import { brokerId } from "../ids.ts";
 
 export const describeClusterRequest = message(
   "DescribeClusterRequest",
-  { versions: "0-1", flexible: "0+" },
+  { versions: "0-2", flexible: "0+" },
   {
     includeClusterAuthorizedOperations: bool("0+"),
     endpointType: int8("1+", { default: 1 }),
+    includeFencedBrokers: bool("2+", { default: false }),
   },
 );
 
 export const describeClusterResponse = message(
   "DescribeClusterResponse",
-  { versions: "0-1", flexible: "0+" },
+  { versions: "0-2", flexible: "0+" },
   {
     throttleTimeMs: int32("0+"),
     errorCode: int16("0+"),
@@ -26,6 +27,7 @@ export const describeClusterResponse = message(
       host: string("0+"),
       port: int32("0+"),
       rack: string("0+", { nullable: "0+", default: null }),
+      isFenced: bool("2+", { default: false }),
     }),
     clusterAuthorizedOperations: int32("0+", { default: -2147483648 }),
   },

@@ -3,7 +3,7 @@ import { api } from "../api.ts";
 
 export const describeLogDirsRequest = message(
   "DescribeLogDirsRequest",
-  { versions: "0-4", flexible: "2+" },
+  { versions: "0-5", flexible: "2+" },
   {
     topics: array(
       "0+",
@@ -19,7 +19,7 @@ export const describeLogDirsRequest = message(
 
 export const describeLogDirsResponse = message(
   "DescribeLogDirsResponse",
-  { versions: "0-4", flexible: "2+" },
+  { versions: "0-5", flexible: "2+" },
   {
     throttleTimeMs: int32("0+"),
     errorCode: int16("3+", { default: 0 }),
@@ -37,6 +37,7 @@ export const describeLogDirsResponse = message(
       }),
       totalBytes: int64("4+", { default: -1 }),
       usableBytes: int64("4+", { default: -1 }),
+      isCordoned: bool("5+", { default: false }),
     }),
   },
 );

@@ -18,7 +18,7 @@ import { brokerId, leaderEpoch, offset, wantedOffset } from "../ids.ts";
 
 export const fetchRequest = message(
   "FetchRequest",
-  { versions: "0-16", flexible: "12+" },
+  { versions: "0-18", flexible: "12+" },
   {
     clusterId: string("12+", { nullable: "12+", default: null, tag: 0 }),
     replicaId: brokerId("0-14", { default: -1 }),
@@ -47,6 +47,8 @@ export const fetchRequest = message(
         lastFetchedEpoch: leaderEpoch("12+", { default: -1 }),
         logStartOffset: wantedOffset("5+", { default: -1 }),
         partitionMaxBytes: int32("0+"),
+        replicaDirectoryId: uuid("17+", { tag: 0 }),
+        highWatermark: long("18+", { default: 2n ** 63n - 1n, tag: 1 }),
       }),
     }),
     forgottenTopicsData: array("7+", "ForgottenTopic", {
@@ -60,7 +62,7 @@ export const fetchRequest = message(
 
 export const fetchResponse = message(
   "FetchResponse",
-  { versions: "0-16", flexible: "12+" },
+  { versions: "0-18", flexible: "12+" },
   {
     throttleTimeMs: int32("1+", { default: 0 }),
     errorCode: int16("7+", { default: 0 }),

@@ -4,7 +4,7 @@ import { brokerId } from "../ids.ts";
 
 export const findCoordinatorRequest = message(
   "FindCoordinatorRequest",
-  { versions: "0-5", flexible: "3+" },
+  { versions: "0-6", flexible: "3+" },
   {
     key: string("0-3"),
     keyType: int8("1+", { default: 0 }),
@@ -14,7 +14,7 @@ export const findCoordinatorRequest = message(
 
 export const findCoordinatorResponse = message(
   "FindCoordinatorResponse",
-  { versions: "0-5", flexible: "3+" },
+  { versions: "0-6", flexible: "3+" },
   {
     throttleTimeMs: int32("1+", { default: 0 }),
     errorCode: int16("0-3"),

@@ -4,7 +4,7 @@ import { brokerId, leaderEpoch, offset } from "../ids.ts";
 
 export const listOffsetsRequest = message(
   "ListOffsetsRequest",
-  { versions: "0-8", flexible: "6+" },
+  { versions: "0-11", flexible: "6+" },
   {
     replicaId: brokerId("0+"),
     isolationLevel: int8("2+"),
@@ -17,12 +17,13 @@ export const listOffsetsRequest = message(
         maxNumOffsets: int32("0", { default: 1 }),
       }),
     }),
+    timeoutMs: int32("10+", { default: 0 }),
   },
 );
 
 export const listOffsetsResponse = message(
   "ListOffsetsResponse",
-  { versions: "0-8", flexible: "6+" },
+  { versions: "0-11", flexible: "6+" },
   {
     throttleTimeMs: int32("2+", { default: 0 }),
     topics: array("0+", "ListOffsetsTopicResponse", {

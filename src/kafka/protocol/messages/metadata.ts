@@ -5,7 +5,7 @@ import { brokerId, leaderEpoch } from "../ids.ts";
 
 export const metadataRequest = message(
   "MetadataRequest",
-  { versions: "0-12", flexible: "9+" },
+  { versions: "0-13", flexible: "9+" },
   {
     topics: array(
       "0+",
@@ -24,7 +24,7 @@ export const metadataRequest = message(
 
 export const metadataResponse = message(
   "MetadataResponse",
-  { versions: "0-12", flexible: "9+" },
+  { versions: "0-13", flexible: "9+" },
   {
     throttleTimeMs: int32("3+", { default: 0 }),
     brokers: array("0+", "MetadataResponseBroker", {
@@ -52,6 +52,7 @@ export const metadataResponse = message(
       topicAuthorizedOperations: int32("8+", { default: -2147483648 }),
     }),
     clusterAuthorizedOperations: int32("8-10", { default: -2147483648 }),
+    errorCode: int16("13+", { default: 0 }),
   },
 );
 
