@@ -29,6 +29,8 @@ function unbundled(): Build {
 
 export const BUILD: Build = typeof BUNDLED_BUILD === "object" ? BUNDLED_BUILD : /* @__PURE__ */ unbundled();
 
+export const IS_BUNDLED = typeof BUNDLED_BUILD === "object";
+
 /** Returns `text` if it can be a build's name. Names come from other machines, and are printed. */
 export function validBuild(text: string | null | undefined): string | undefined {
   return /^[\w.-]{1,80}$/.exec(text ?? "")?.[0];

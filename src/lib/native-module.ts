@@ -1,5 +1,6 @@
 import { createRequire } from "node:module";
 import { arch, platform } from "node:process";
+import { IS_BUNDLED } from "./build.ts";
 import { OperationalError } from "./error.ts";
 
 export const ERR_NATIVE_MODULE = "ERR_NATIVE_MODULE";
@@ -23,4 +24,12 @@ export function nativeModule<T>(name: string, load = (require: NodeJS.Require): 
       );
     }
   };
+}
+
+/**
+ * One of the `separateLibraries` of scripts/bundle-options.js. Unlike `import()`, this loads it synchronously, which
+ * keeps the simulation deterministic.
+ */
+export function separateLibrary<T>(name: string): T {
+  return createRequire(import.meta.url)(IS_BUNDLED ? `./${name}.js` : name) as T;
 }

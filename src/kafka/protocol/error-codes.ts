@@ -3,7 +3,7 @@ import { relayed } from "../../lib/error.ts";
 
 /**
  * Every error code of the protocol up to Kafka 3.8 (clients/…/common/protocol/Errors.java at 3.8.0); 99 is unused.
- * 2.7.1 knows the codes up to 96.
+ * 2.7.1 knows the codes up to 96. Of the later codes, only those that Odradek uses are listed.
  */
 export const ErrorCode = {
   UNKNOWN_SERVER_ERROR: -1,
@@ -128,13 +128,14 @@ export const ErrorCode = {
   INVALID_REGISTRATION: 119,
   TRANSACTION_ABORTABLE: 120,
   INVALID_REGULAR_EXPRESSION: 128,
+  REBOOTSTRAP_REQUIRED: 129,
 } as const;
 
 export type ErrorCode = (typeof ErrorCode)[keyof typeof ErrorCode];
 
 const names: ReadonlyMap<number, string> = new Map(Object.entries(ErrorCode).map(([name, code]) => [code, name]));
 
-/** The protocol's name for the code, or the number itself if Kafka 3.8 does not define it. */
+/** The protocol's name for the code, or the number itself if it is not listed. */
 export function errorName(code: number): RelayedCode {
   return relayed(names.get(code) ?? String(code));
 }
