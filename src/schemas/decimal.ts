@@ -36,3 +36,12 @@ export function twosComplement(value: bigint, size = 1): Buffer {
   const hex = BigInt.asUintN(length * 8, value).toString(16);
   return Buffer.from(hex.padStart(length * 2, "0"), "hex");
 }
+
+/** 0.1 instead of 0.10000000149011612: the fewest digits that give the same float. */
+export function shortestFloat(value: number): number {
+  for (let digits = 1; digits <= 9 && value !== 0; digits++) {
+    const short = Number(value.toPrecision(digits));
+    if (Math.fround(short) === value) return short;
+  }
+  return value;
+}

@@ -59,6 +59,13 @@ export function printJson(value: Json, isSorted = false): string {
   return `{${entries.map(([key, item]) => `${JSON.stringify(key)}:${printJson(item, isSorted)}`).join(",")}}`;
 }
 
+export function plainJson(value: Json, number: (digits: string) => unknown): unknown {
+  if (value instanceof LosslessNumber) return number(value.value);
+  if (Array.isArray(value)) return value.map((item) => plainJson(item, number));
+  if (!isObject(value)) return value;
+  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, plainJson(item, number)]));
+}
+
 export function sortedEntries(object: JsonObject): [string, Json][] {
   return Object.entries(object).toSorted(([a], [b]) => (a < b ? -1 : 1));
 }

@@ -1,5 +1,5 @@
 import type { ThreadProgram } from "../host/threads.ts";
-import { OperationalError } from "../lib/error.ts";
+import { errorCode, OperationalError, toError } from "../lib/error.ts";
 import type { Converted, SchemaJobs } from "./jobs.ts";
 import { levelReasons } from "./levels.ts";
 import { parseSchema } from "./parse.ts";
@@ -23,6 +23,16 @@ function cached(source: SchemaSource): ParsedSchema {
   return schema;
 }
 
+/** A record's fault is its own, but a schema's ends the whole job. */
+function convert<T>(work: () => T): Converted<T> {
+  try {
+    return { value: work() };
+  } catch (error) {
+    if (errorCode(error) !== "ERR_SCHEMA_DATA") throw error;
+    return { problem: toError(error).message };
+  }
+}
+
 function attempt<T>(work: () => T): Converted<T> {
   try {
     return { value: work() };
@@ -44,12 +54,12 @@ const JOBS: SchemaJobs = {
   check: ({ level, candidate, earlier }) => levelReasons(level, candidate, earlier),
   decode({ source, payloads }) {
     const schema = cached(source);
-    return payloads.map((payload) => attempt(() => schema.decode(payload)));
+    return payloads.map((payload) => convert(() => schema.decode(payload)));
   },
   encode({ source, lines, message }) {
     const schema = cached(source);
     // Copied, since a small Buffer would take its whole pool along to the other thread.
-    return lines.map((line) => attempt(() => new Uint8Array(schema.encode(line, message))));
+    return lines.map((line) => convert(() => new Uint8Array(schema.encode(line, message))));
   },
 };
 

@@ -1,7 +1,7 @@
 import { isUtf8 } from "node:buffer";
 import { BinaryReader } from "@bufbuild/protobuf/wire";
 import { counted } from "../../lib/wording.ts";
-import { DECIMAL_DIGITS_MAX, decimalText } from "../decimal.ts";
+import { DECIMAL_DIGITS_MAX, decimalText, shortestFloat } from "../decimal.ts";
 import { jsonNumber, type Json } from "../exact-json.ts";
 import { invalidData, SCHEMA_LIMITS } from "../types.ts";
 import { typeName, type AvroType } from "./model.ts";
@@ -114,13 +114,4 @@ export function decodeAvro(root: AvroType, payload: Buffer): Json {
 
 function floating(value: number): Json {
   return Number.isFinite(value) ? jsonNumber(value) : String(value);
-}
-
-/** 0.1 instead of 0.10000000149011612: the fewest digits that give the same float. */
-function shortestFloat(value: number): number {
-  for (let digits = 1; digits <= 9 && value !== 0; digits++) {
-    const short = Number(value.toPrecision(digits));
-    if (Math.fround(short) === value) return short;
-  }
-  return value;
 }

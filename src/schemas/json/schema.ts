@@ -1,0 +1,65 @@
+import { isUtf8 } from "node:buffer";
+import { parseJson, plainJson, printJson, type Json } from "../exact-json.ts";
+import { invalidData, invalidSchema, type Incompatibility, type ParsedSchema, type SchemaSource } from "../types.ts";
+import { jsonSchemaReasons } from "./compatibility.ts";
+import { compileJsonSchema } from "./compile.ts";
+import { violations, type Node } from "./node.ts";
+
+export class JsonSchema implements ParsedSchema {
+  readonly #source: SchemaSource;
+  readonly #json: Json;
+  /** Compiled on demand, since records can be read without it. */
+  #compiled: Node | undefined;
+
+  constructor(source: SchemaSource, isNew: boolean) {
+    this.#source = source;
+    this.#json = parseJson(source.text, invalidSchema);
+    if (isNew) this.#root();
+  }
+
+  canonical(): string {
+    return printJson(this.#json);
+  }
+
+  normalized(): string {
+    return printJson(this.#json, true);
+  }
+
+  serialized(): string {
+    return this.canonical();
+  }
+
+  reasons(writer: this): Incompatibility[] {
+    return withPatterns(() => jsonSchemaReasons(this.#root(), writer.#root()));
+  }
+
+  decode(payload: Buffer): string {
+    if (!isUtf8(payload)) throw invalidData("", "the record is not UTF-8");
+    return printJson(parseJson(payload.toString(), invalidData));
+  }
+
+  encode(text: string): Buffer {
+    const json = parseJson(text, invalidData);
+    const errors = withPatterns(() => violations(this.#root(), plainJson(json, Number)));
+    // The list goes from the outside in. The deepest place says most, and there "false" says nothing.
+    const [error] = errors
+      .filter(({ keyword }) => keyword !== "false" || errors.length === 1)
+      .toReversed()
+      .toSorted((a, b) => b.instanceLocation.length - a.instanceLocation.length);
+    if (error !== undefined) throw invalidData(error.instanceLocation.slice(1), error.error.slice(0, 300));
+    return Buffer.from(printJson(json));
+  }
+
+  #root(): Node {
+    return (this.#compiled ??= compileJsonSchema(this.#source));
+  }
+}
+
+function withPatterns<T>(work: () => T): T {
+  try {
+    return work();
+  } catch (error) {
+    if (error instanceof URIError) throw invalidData("", "a property's name is not valid Unicode");
+    throw error instanceof SyntaxError ? invalidSchema("pattern", error.message.slice(0, 300)) : error;
+  }
+}

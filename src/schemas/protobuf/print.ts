@@ -1,0 +1,215 @@
+import { isFieldSet } from "@bufbuild/protobuf";
+import {
+  Edition,
+  FieldDescriptorProto_Label as Label,
+  FieldDescriptorProto_Type as FieldType,
+  FieldDescriptorProtoSchema,
+  SymbolVisibility,
+  type DescriptorProto,
+  type EnumDescriptorProto,
+  type FieldDescriptorProto,
+  type FileDescriptorProto,
+  type ServiceDescriptorProto,
+} from "@bufbuild/protobuf/wkt";
+import { camelCase, FIELD_NUMBER_MAX, join, mapEntryName, type OptionHolder } from "./descriptors.ts";
+import { writtenOptions } from "./options.ts";
+
+type Lines = string[];
+const VISIBILITY = {
+  [SymbolVisibility.VISIBILITY_UNSET]: "",
+  [SymbolVisibility.VISIBILITY_LOCAL]: "local ",
+  [SymbolVisibility.VISIBILITY_EXPORT]: "export ",
+};
+
+/** The .proto text of an unlinked descriptor, laid out as Confluent's registry does. Messages keep their order. */
+export function printProto(file: FileDescriptorProto, isSorted: boolean): string {
+  const isEdition = file.syntax === "editions";
+  const sorted = <T>(list: readonly T[], key: (item: T) => number | string): readonly T[] =>
+    isSorted ? list.toSorted((a, b) => Number(key(a) > key(b)) - Number(key(a) < key(b))) : list;
+
+  function assignments(holder: OptionHolder): string[] {
+    return sorted(writtenOptions(holder), ({ name }) => name).map(({ name, value }) => `${name} = ${value}`);
+  }
+
+  function optionLines(holder: OptionHolder): Lines {
+    return assignments(holder).map((option) => `option ${option};`);
+  }
+
+  function reserved({ reservedRange, reservedName }: DescriptorProto | EnumDescriptorProto, past: number): Lines {
+    return [
+      ...sorted<{ start: number; end: number }>(reservedRange, ({ start }) => start).map(
+        (one) => `reserved ${range(one, past)};`,
+      ),
+      ...sorted(reservedName, (name) => name).map((name) => `reserved ${isEdition ? name : quote(name)};`),
+    ];
+  }
+
+  /** Prints the fields of one scope, and notes the messages that they declare: map entries and groups. */
+  function fieldPrinter(scope: string, nested: readonly DescriptorProto[]) {
+    const implied = new Set<DescriptorProto>();
+    const byName = new Map(nested.map((one) => [one.name, one]));
+    const isEntry = (one: DescriptorProto): boolean => assignments(one).includes("map_entry = true");
+    const lastDeclared = nested.findLastIndex((one) => !isEntry(one));
+    // An entry before a declared message stays a message, or the indexes in records would shift.
+    const entries = new Set(nested.slice(lastDeclared + 1));
+
+    function print(field: FieldDescriptorProto): Lines {
+      const local = byName.get(field.typeName.replace(`.${scope === "" ? "" : `${scope}.`}`, ""));
+      const tail = `= ${field.number}${brackets([...pseudoOptions(field), ...assignments(field)])}`;
+      if (
+        local !== undefined &&
+        entries.has(local) &&
+        local.name === mapEntryName(field.name) &&
+        field.label === Label.REPEATED
+      ) {
+        implied.add(local);
+        return [`map<${local.field.map(typeText).join(", ")}> ${field.name} ${tail};`];
+      }
+      if (local === undefined || field.type !== FieldType.GROUP || file.syntax === "editions")
+        return [`${label(field)}${typeText(field)} ${field.name} ${tail};`];
+      implied.add(local);
+      return block(`${label(field)}group ${local.name} ${tail}`, body(local, scope));
+    }
+
+    return {
+      implied,
+      print: (fields: readonly FieldDescriptorProto[]) => sorted(fields, (one) => one.number).flatMap(print),
+    };
+  }
+
+  function label(field: FieldDescriptorProto): string {
+    if (field.label === Label.REPEATED) return "repeated ";
+    if (field.label === Label.REQUIRED) return "required ";
+    const isProto2 = file.syntax !== "proto3" && !isEdition;
+    return field.proto3Optional || (isProto2 && !isInOneof(field)) ? "optional " : "";
+  }
+
+  function extensions(fields: readonly FieldDescriptorProto[], print: (list: FieldDescriptorProto[]) => Lines): Lines {
+    return [...new Set(fields.map((one) => one.extendee))].flatMap((extendee) =>
+      block(`extend ${extendee}`, print(fields.filter((one) => one.extendee === extendee))),
+    );
+  }
+
+  function types(scope: string, messages: readonly DescriptorProto[], enums: readonly EnumDescriptorProto[]): Lines {
+    return [
+      ...messages.flatMap((one) => block(`${VISIBILITY[one.visibility]}message ${one.name}`, body(one, scope))),
+      ...enums.flatMap(enumeration),
+    ];
+  }
+
+  function body(message: DescriptorProto, outer: string): Lines {
+    const scope = join(outer, message.name);
+    const { implied, print } = fieldPrinter(scope, message.nestedType);
+    const oneofs = message.oneofDecl
+      .map((oneof, index) => ({
+        oneof,
+        fields: message.field.filter((one) => isInOneof(one) && one.oneofIndex === index),
+      }))
+      .filter(({ fields }) => fields.length > 0);
+    return sections(
+      reserved(message, 1),
+      optionLines(message),
+      print(message.field.filter((one) => !isInOneof(one))),
+      sorted(oneofs, ({ fields }) => Math.min(...fields.map((one) => one.number))).flatMap(({ oneof, fields }) =>
+        block(`oneof ${oneof.name}`, sections(optionLines(oneof), print(fields))),
+      ),
+      sorted(message.extensionRange, ({ start }) => start).map((one) => `extensions ${range(one, 1)};`),
+      extensions(message.extension, print),
+      types(
+        scope,
+        message.nestedType.filter((one) => !implied.has(one)),
+        message.enumType,
+      ),
+    );
+  }
+
+  function enumeration(type: EnumDescriptorProto): Lines {
+    // The first value is the default, so it stays first.
+    const values = [...type.value.slice(0, 1), ...sorted(type.value.slice(1), (one) => one.number)];
+    return block(`${VISIBILITY[type.visibility]}enum ${type.name}`, [
+      ...reserved(type, 0),
+      ...optionLines(type),
+      ...values.map((value) => `${value.name} = ${value.number}${brackets(assignments(value))};`),
+    ]);
+  }
+
+  function service(type: ServiceDescriptorProto): Lines {
+    const methods = type.method.flatMap((method) => {
+      const side = (isStream: boolean, name: string): string => `(${isStream ? "stream " : ""}${name})`;
+      const head = `rpc ${method.name} ${side(method.clientStreaming, method.inputType)} returns ${side(method.serverStreaming, method.outputType)}`;
+      return method.options === undefined ? [`${head};`] : block(head, optionLines(method));
+    });
+    return block(`service ${type.name}`, sections(optionLines(type), methods));
+  }
+
+  const imports = file.dependency.map((name, index) => {
+    const modifier = file.publicDependency.includes(index)
+      ? "public "
+      : file.weakDependency.includes(index)
+        ? "weak "
+        : "";
+    return `import ${modifier}${quote(name)};`;
+  });
+  const top = fieldPrinter(file.package, file.messageType);
+  const extended = extensions(file.extension, top.print);
+  const lines = sections(
+    [
+      isEdition
+        ? `edition = "${Edition[file.edition].replace("EDITION_", "")}";`
+        : `syntax = ${quote(file.syntax || "proto2")};`,
+      ...(file.package === "" ? [] : [`package ${file.package};`]),
+    ],
+    sorted(imports, (line) => line),
+    optionLines(file),
+    types(
+      file.package,
+      file.messageType.filter((one) => !top.implied.has(one)),
+      file.enumType,
+    ),
+    extended,
+    file.service.flatMap(service),
+  );
+  return `${lines.join("\n")}\n`;
+}
+
+function isInOneof(field: FieldDescriptorProto): boolean {
+  return isFieldSet(field, FieldDescriptorProtoSchema.field.oneofIndex) && !field.proto3Optional;
+}
+
+function typeText({ type, typeName }: FieldDescriptorProto): string {
+  return typeName === "" ? FieldType[type].toLowerCase() : typeName;
+}
+
+function pseudoOptions(field: FieldDescriptorProto): string[] {
+  const { type, defaultValue, jsonName } = field;
+  const literal =
+    type === FieldType.STRING ? quote(defaultValue) : type === FieldType.BYTES ? `"${defaultValue}"` : defaultValue;
+  return [
+    ...(isFieldSet(field, FieldDescriptorProtoSchema.field.defaultValue) ? [`default = ${literal}`] : []),
+    ...(jsonName === "" || jsonName === camelCase(field.name) ? [] : [`json_name = ${quote(jsonName)}`]),
+  ];
+}
+
+function quote(text: string): string {
+  return JSON.stringify(text).replace(/\\(?:u00(..)|.)/g, (escape, hex?: string) =>
+    hex === undefined ? escape : `\\x${hex}`,
+  );
+}
+
+function range({ start, end }: { start: number; end: number }, past: number): string {
+  const last = end - past;
+  if (start === last) return String(start);
+  return `${start} to ${last >= (past === 1 ? FIELD_NUMBER_MAX : 2 ** 31 - 1) ? "max" : last}`;
+}
+
+function brackets(options: readonly string[]): string {
+  return options.length === 0 ? "" : ` [${options.join(", ")}]`;
+}
+
+function block(head: string, lines: Lines): Lines {
+  return lines.length === 0 ? [`${head} {}`] : [`${head} {`, ...lines.map((line) => line && `  ${line}`), "}"];
+}
+
+function sections(...parts: (readonly string[])[]): Lines {
+  return parts.filter((part) => part.length > 0).flatMap((part, index) => (index === 0 ? part : ["", ...part]));
+}
