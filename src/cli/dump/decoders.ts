@@ -42,6 +42,12 @@ export function decodeOffsetsRecord(key: Buffer | null, value: Buffer | null): D
         key: `group_metadata::group=${record.groupId}`,
         payload: record.value === null ? DELETED : groupText(record.value),
       };
+    case "subscription":
+    case "assignment":
+      return {
+        key: `consumer_member_${record.kind}::group=${record.groupId},member=${record.memberId}`,
+        payload: record.value === null ? DELETED : JSON.stringify(record.value),
+      };
     case "offset": {
       const { groupId, topic, partition, value: committed } = record;
       const metadata = committed === null || committed.metadata === "" ? "" : `,metadata=${committed.metadata}`;

@@ -87,7 +87,9 @@ function readCommits(sources: GroupLagSources): Pick<Report, "groups" | "omitted
   const taken = new Map<string, GroupCommits>();
   let [room, omitted] = [sources.offsetsMax, 0];
   for (const isEmpty of [false, true])
-    for (const { id, members, offsets } of sources.groups()) {
+    for (const group of sources.groups()) {
+      const { id, offsets } = group;
+      const { members } = group.consumer ?? group;
       if (offsets.size === 0 || (members.size === 0) !== isEmpty) continue;
       const label = offsets.size > room || id.length > GROUP_ID_CHARS_MAX ? undefined : labels({ consumergroup: id });
       // Two ids can have the same label if one spells out the other's control characters.

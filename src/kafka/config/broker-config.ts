@@ -10,6 +10,7 @@ import type { ApiVersion } from "./api-version.ts";
 import { compareApiVersions, latestApiVersion, parseApiVersion, recordVersion } from "./api-version.ts";
 import { isAuthorizerKey, readAuthorizerConfig, type AuthorizerConfig } from "./authorizer-config.ts";
 import { brokerKeys } from "./broker-keys.ts";
+import { checkConsumerGroupKeys } from "./group-config.ts";
 import { LEADER_SELECTOR, RACK_AWARE_SELECTOR } from "./keys/log.ts";
 import { ownKeys } from "./keys/own.ts";
 import {
@@ -121,6 +122,7 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
   const listenerOverrides = readListenerOverrides(properties, reading);
   checkSasl(reading, properties, endpoints, listenerOverrides);
   checkNumbers(reading);
+  checkConsumerGroupKeys(reading);
   checkSslConfigs(properties, endpoints.listeners, reading);
   reading.expect(logDirs.length > 0, ["log.dirs", "log.dir"], "at least one log directory is required");
   reading.expect(

@@ -1,3 +1,4 @@
+import { consumerGroupKeys } from "./keys/consumer-groups.ts";
 import { groupKeys, quotaKeys, transactionKeys } from "./keys/coordinator.ts";
 import { fetchKeys, logKeys, metricKeys, replicationKeys } from "./keys/log.ts";
 import { saslKeys } from "./keys/sasl.ts";
@@ -14,6 +15,7 @@ export const brokerKeys = {
   ...logKeys,
   ...replicationKeys,
   ...groupKeys,
+  ...consumerGroupKeys,
   ...transactionKeys,
   ...fetchKeys,
   ...metricKeys,

@@ -8,6 +8,8 @@ import { Writer } from "../../codec/writer.ts";
 /** The largest length that fits an int16 prefix. */
 const STRING_BYTES_MAX = 0x7fff;
 
+const NOTHING = Buffer.alloc(0);
+
 export interface EncodedRecord {
   readonly key: Buffer;
   /** Null: a tombstone. */
@@ -25,15 +27,17 @@ export function encode<F extends Fields>(schema: Schema<F>, fields: Input<Schema
   return writer.finishBuffer();
 }
 
-/** Returns a description of the problem if the bytes cannot be decoded. */
+/** Returns a description of the problem if the bytes cannot be decoded. `rest` follows the last field. */
 export function decode<F extends Fields>(
   schema: Schema<F>,
   encoded: Buffer,
-): { readonly version: number; readonly fields: Decoded<Schema<F>> } | string {
+): { readonly version: number; readonly fields: Decoded<Schema<F>>; readonly rest: Buffer } | string {
   const reader = new Reader(encoded);
   const version = reader.int16();
   if (reader.bad) return "corrupt";
   if (version < schema.versions.first || version > schema.versions.last) return `of unknown version ${version}`;
   const fields = schema.read(reader, version);
-  return reader.bad ? "corrupt" : { version, fields };
+  return reader.bad
+    ? "corrupt"
+    : { version, fields, rest: reader.remaining === 0 ? NOTHING : encoded.subarray(-reader.remaining) };
 }

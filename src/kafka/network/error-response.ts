@@ -104,6 +104,8 @@ const OUTLINERS: { readonly [Name in keyof typeof apis]: Outliner<(typeof apis)[
   leaveGroup: noItems,
   syncGroup: noItems,
   describeGroups: ({ groups }) => ({ groups: groups.map((groupId) => ({ groupId })) }),
+  consumerGroupHeartbeat: () => ({ memberEpoch: 0, heartbeatIntervalMs: 0 }),
+  consumerGroupDescribe: ({ groupIds }) => ({ groups: groupIds.map((groupId) => ({ groupId })) }),
   listGroups: noItems,
   apiVersions: noItems,
   createTopics: ({ topics }) => ({ topics: topics.map(({ name }) => ({ name })) }),

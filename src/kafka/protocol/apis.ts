@@ -8,6 +8,8 @@ import { alterPartitionReassignments } from "./messages/alter-partition-reassign
 import { alterReplicaLogDirs } from "./messages/alter-replica-log-dirs.ts";
 import { alterUserScramCredentials } from "./messages/alter-user-scram-credentials.ts";
 import { apiVersions } from "./messages/api-versions.ts";
+import { consumerGroupDescribe } from "./messages/consumer-group-describe.ts";
+import { consumerGroupHeartbeat } from "./messages/consumer-group-heartbeat.ts";
 import { controlledShutdown } from "./messages/controlled-shutdown.ts";
 import { createAcls } from "./messages/create-acls.ts";
 import { createPartitions } from "./messages/create-partitions.ts";
@@ -111,6 +113,8 @@ export const apis = {
   describeProducers,
   describeTransactions,
   listTransactions,
+  consumerGroupHeartbeat,
+  consumerGroupDescribe,
   listConfigResources,
   describeTopicPartitions,
   shareGroupHeartbeat,

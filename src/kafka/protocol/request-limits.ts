@@ -9,7 +9,9 @@ export { STRING_BYTES_MAX } from "../../codec/reader.ts";
 export const FEW_ITEMS = 10_000;
 /** One entry for each of 100,000 partitions, even if each is a topic of its own. */
 const PARTITIONS = 250_000;
-/** The same, with the replicas or configs of each. */
+/** The topics and partitions of one group member, which the coordinator handles in one turn of the event loop. */
+const MEMBER_ITEMS = 50_000;
+/** 100,000 partitions, with the replicas or configs of each. */
 const PARTITION_DETAILS = 1_000_000;
 /** Twice the UpdateMetadata of 200,000 partitions with five replicas each. */
 const CLUSTER_STATE = 4_400_000;
@@ -86,6 +88,8 @@ const LIMITS: { readonly [Name in keyof typeof apis]: RequestLimits } = {
   }),
   syncGroup: upTo(PARTITIONS),
   describeGroups: upTo(PARTITIONS, by("groups")),
+  consumerGroupHeartbeat: upTo(MEMBER_ITEMS, topics("topicPartitions", "topicId", by("partitions"))),
+  consumerGroupDescribe: upTo(PARTITIONS, by("groupIds")),
   listGroups: upTo(FEW_ITEMS, by("statesFilter"), by("typesFilter")),
   saslHandshake: few,
   apiVersions: few,

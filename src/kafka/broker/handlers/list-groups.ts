@@ -5,7 +5,7 @@ import { listGroups } from "../../protocol/messages/list-groups.ts";
 
 /**
  * ListGroups, versions 0 to 5. Lists the groups that this broker coordinates and the client may describe, filtered by
- * state (from version 4) and type (from version 5; always classic). While some are still loading, the rest are returned
+ * state (from version 4) and type (from version 5). While some are still loading, the rest are returned
  * along with COORDINATOR_LOAD_IN_PROGRESS. Source: KafkaApis.handleListGroupsRequest (3.8.0).
  */
 export function listGroupsRoute(groups: Pick<GroupCoordinator, "list">): Route {
@@ -17,11 +17,11 @@ export function listGroupsRoute(groups: Pick<GroupCoordinator, "list">): Route {
     );
     return {
       errorCode: listed.error,
-      groups: visible.map(({ groupId, protocolType, state }) => ({
+      groups: visible.map(({ groupId, protocolType, state, type }) => ({
         groupId,
         protocolType,
         groupState: state,
-        groupType: "classic",
+        groupType: type,
       })),
     };
   });

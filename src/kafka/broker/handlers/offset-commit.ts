@@ -21,6 +21,8 @@ export interface OffsetCommitServices {
 
 /** Stands for a missing commit timestamp or retention time. */
 const UNSET = -1;
+/** KIP-848 */
+const MEMBER_EPOCHS_FROM = 9;
 
 /**
  * OffsetCommit, versions 0 to 9. An unknown partition gets UNKNOWN_TOPIC_OR_PARTITION without affecting the others. If
@@ -48,6 +50,7 @@ export function offsetCommitRoute(services: OffsetCommitServices): Route {
         generation: request.generationIdOrMemberEpoch,
         retentionMs: request.retentionTimeMs === UNSET ? undefined : request.retentionTimeMs,
         partitions: wanted,
+        predatesMemberEpochs: apiVersion < MEMBER_EPOCHS_FROM,
       });
     }
   });

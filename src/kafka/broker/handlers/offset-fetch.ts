@@ -38,24 +38,25 @@ export function offsetFetchRoute(services: OffsetFetchServices): Route {
     const fetchOffsets = async (
       groupId: string,
       wanted: Wanted | null,
+      member?: Parameters<GroupCoordinator["fetchOffsets"]>[3],
     ): Promise<ReturnType<GroupCoordinator["fetchOffsets"]>> => {
       if (!mayDescribe(groupId)) return { error: ErrorCode.GROUP_AUTHORIZATION_FAILED, offsets: [] };
       if (wanted === null) {
-        const { error, offsets } = services.groups.fetchOffsets(groupId, null, request.requireStable);
+        const { error, offsets } = services.groups.fetchOffsets(groupId, null, request.requireStable, member);
         return {
           error,
           offsets: await pace.filter(offsets, ({ topic }) => isAuthorized(context, onTopic("Describe", topic))),
         };
       }
       const { allowed, refused } = await authorized(wanted, context);
-      const { error, offsets } = services.groups.fetchOffsets(groupId, allowed, request.requireStable);
+      const { error, offsets } = services.groups.fetchOffsets(groupId, allowed, request.requireStable, member);
       return { error, offsets: offsets.concat(refused) };
     };
     if (apiVersion >= GROUPS_FROM) {
       const groups = await pace.map(
         request.groups,
-        async ({ groupId, topics }) => {
-          const { error, offsets } = await fetchOffsets(groupId, wantedOf(topics));
+        async ({ groupId, topics, memberId, memberEpoch }) => {
+          const { error, offsets } = await fetchOffsets(groupId, wantedOf(topics), { memberId, memberEpoch });
           return { groupId, topics: error === ErrorCode.NONE ? await topicsOf(pace, offsets) : [], errorCode: error };
         },
         1,

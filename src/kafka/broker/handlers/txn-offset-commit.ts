@@ -62,7 +62,7 @@ export function txnOffsetCommitRoute({ groups, metadata, verifier }: TxnOffsetCo
       if (verdict !== ErrorCode.NONE) return verdict;
       if (groups.partitionOf(groupId) !== home) return ErrorCode.NOT_COORDINATOR;
     }
-    return groups.commit({
+    const errors = await groups.commit({
       groupId,
       memberId: request.memberId,
       instanceId: request.groupInstanceId,
@@ -71,5 +71,7 @@ export function txnOffsetCommitRoute({ groups, metadata, verifier }: TxnOffsetCo
       partitions,
       producer,
     });
+    // Producers know only the classic protocol's error.
+    return errors.map((error) => (error === ErrorCode.STALE_MEMBER_EPOCH ? ErrorCode.ILLEGAL_GENERATION : error));
   }
 }

@@ -34,15 +34,22 @@ export class MetadataCache {
   #controllerEpoch = 0;
   readonly #waiters = new Set<() => boolean>();
   #version = 0;
+  #topicsVersion = 0;
 
   /** Increases with every change. */
   get version(): number {
     return this.#version;
   }
 
+  /** Increases whenever a topic is added or removed. */
+  get topicsVersion(): number {
+    return this.#topicsVersion;
+  }
+
   /** Call before an update that holds all topics. */
   forgetTopics(): void {
     this.#version++;
+    this.#topicsVersion++;
     this.#topics.clear();
   }
 
@@ -72,6 +79,7 @@ export class MetadataCache {
           continue;
         }
         const partitions = this.#topics.get(topic.topicName) ?? new Map<number, PartitionMetadata>();
+        if (partitions.size === 0) this.#topicsVersion++;
         this.#topics.set(topic.topicName, partitions);
         partitions.set(state.partitionIndex, {
           topic: topic.topicName,
@@ -120,6 +128,10 @@ export class MetadataCache {
     return this.#topics.has(topic);
   }
 
+  partitionCount(topic: string): number {
+    return this.#topics.get(topic)?.size ?? 0;
+  }
+
   /** Sorted by partition number; empty for an unknown topic. */
   partitions(topic: string): readonly PartitionMetadata[] {
     return [...(this.#topics.get(topic)?.values() ?? [])].toSorted((a, b) => a.partition - b.partition);
@@ -133,6 +145,8 @@ export class MetadataCache {
     this.#version++;
     const partitions = this.#topics.get(topic);
     partitions?.delete(partition);
-    if (partitions?.size === 0) this.#topics.delete(topic);
+    if (partitions?.size !== 0) return;
+    this.#topicsVersion++;
+    this.#topics.delete(topic);
   }
 }

@@ -60,6 +60,11 @@ export class TopicIds {
     await Promise.allSettled(topics.filter((topic) => !this.#ids.has(topic)).map((topic) => this.idOf(topic)));
   }
 
+  /** Undefined until `idOf` has found it. */
+  cachedIdOf(topic: string): string | undefined {
+    return this.#ids.get(topic);
+  }
+
   /** Knows only the ids that have been looked up. */
   nameOf(id: string): string | undefined {
     return this.#names.get(id);

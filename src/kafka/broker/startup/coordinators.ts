@@ -4,6 +4,8 @@ import {
   TransactionCoordinator,
   type TransactionConfig,
 } from "../../coordinators/transaction/transaction-coordinator.ts";
+import { consumerEnvironment } from "../consumer-groups/environment.ts";
+import { ProtocolSupport } from "../consumer-groups/protocol-support.ts";
 import { MarkerSender } from "../producers/marker-sender.ts";
 import { MarkerWriter } from "../producers/marker-writer.ts";
 import { PartitionVerifier } from "../producers/partition-verifier.ts";
@@ -15,6 +17,7 @@ import type { Replication } from "./replication.ts";
 
 export interface Coordinators {
   readonly groups: GroupCoordinator;
+  readonly consumerProtocol: ProtocolSupport;
   readonly offsetsTopic: CoordinatorTopic;
   readonly transactions: TransactionCoordinator;
   readonly transactionTopic: CoordinatorTopic;
@@ -37,6 +40,7 @@ export function createCoordinators(
   const groups = new GroupCoordinator({
     host,
     config: groupConfigOf(config),
+    consumers: consumerEnvironment(context),
     replicas: () => replicas,
     inSyncMin,
     partitionCount: () => offsetsTopic.partitionCount(),
@@ -69,9 +73,15 @@ export function createCoordinators(
     transactions.onRole(partition, leaderEpoch),
   );
   const verifier = new PartitionVerifier({ peers, transactions, topic: transactionTopic });
+  const consumerProtocol = new ProtocolSupport(
+    peers,
+    log,
+    config.groupCoordinatorRebalanceProtocols.includes("consumer"),
+  );
 
   return {
     groups,
+    consumerProtocol,
     offsetsTopic,
     transactions,
     transactionTopic,
@@ -86,6 +96,7 @@ export function createCoordinators(
       offsetsTopic.close();
       transactionTopic.close();
       verifier.close();
+      consumerProtocol.close();
       markerSender.close();
       await Promise.all([transactions.close(), groups.close()]);
     },

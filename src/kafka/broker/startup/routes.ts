@@ -15,6 +15,8 @@ import { alterUserScramCredentialsRoute } from "../handlers/alter-user-scram-cre
 import { apiVersionsRoute } from "../handlers/api-versions.ts";
 import { clientQuotaRoutes } from "../handlers/client-quotas.ts";
 import { clusterControlRoutes } from "../handlers/cluster-control.ts";
+import { consumerGroupDescribeRoute } from "../handlers/consumer-group-describe.ts";
+import { consumerGroupHeartbeatRoute } from "../handlers/consumer-group-heartbeat.ts";
 import { controllerRoutes } from "../handlers/controller-requests.ts";
 import { createPartitionsRoute } from "../handlers/create-partitions.ts";
 import { createTopicsRoute } from "../handlers/create-topics.ts";
@@ -244,8 +246,8 @@ function adminRoutes(context: StartupContext, services: RouteServices, topicIds:
 }
 
 function groupRoutes(
-  { zookeeper, config, metadata }: StartupContext,
-  { topics, coordinators: { groups, offsetsTopic, transactionTopic } }: RouteServices,
+  { host, zookeeper, config, metadata, topicIds }: StartupContext,
+  { topics, coordinators: { groups, consumerProtocol, offsetsTopic, transactionTopic } }: RouteServices,
 ): Route[] {
   return [
     findCoordinatorRoute({ metadata, topics, offsetsTopic, transactionTopic }),
@@ -253,6 +255,8 @@ function groupRoutes(
     syncGroupRoute(groups),
     heartbeatRoute(groups),
     leaveGroupRoute(groups),
+    consumerGroupHeartbeatRoute({ groups, metadata, topicIds, support: consumerProtocol, random: host.random }),
+    consumerGroupDescribeRoute(groups),
     offsetCommitRoute({ groups, metadata, zookeeper, offsetMetadataMax: config.offsetMetadataMaxBytes }),
     offsetFetchRoute({ groups, metadata, zookeeper }),
     offsetDeleteRoute({ groups, metadata }),

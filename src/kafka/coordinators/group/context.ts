@@ -1,6 +1,9 @@
 import type { LogFields } from "../../../host/log.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { Deadlines } from "../deadlines.ts";
+import type { ConsumerGroup } from "./consumer/consumer-group.ts";
+import type { ConsumerMember } from "./consumer/member.ts";
+import type { ConsumerEnvironment } from "./consumer/types.ts";
 import type { Group } from "./group.ts";
 import type { OffsetEntry, StagedOffset } from "./group-offsets.ts";
 import { noBytes, type Member } from "./member.ts";
@@ -31,7 +34,14 @@ export type DeadlineEvent =
   | { readonly kind: "session"; readonly group: Group; readonly member: Member }
   | { readonly kind: "pending member"; readonly group: Group; readonly memberId: string }
   | { readonly kind: "join"; readonly group: Group }
-  | { readonly kind: "sync"; readonly group: Group };
+  | { readonly kind: "sync"; readonly group: Group }
+  | { readonly kind: "consumer session"; readonly group: Group; readonly member: ConsumerMember }
+  | {
+      readonly kind: "consumer rebalance";
+      readonly group: Group;
+      readonly member: ConsumerMember;
+      readonly reason: string;
+    };
 
 /** A static member that has a new member id, and the values to restore if storing the new id fails. */
 export interface Replacement {
@@ -52,6 +62,7 @@ export interface Replacement {
 export type PendingAppend =
   | { readonly kind: "assignments"; readonly group: Group; readonly assignments: ReadonlyMap<string, Buffer> }
   | { readonly kind: "replacement"; readonly replacement: Replacement }
+  | { readonly kind: "consumer group"; readonly group: Group; readonly consumer: ConsumerGroup }
   | { readonly kind: "empty group"; readonly group: Group; readonly generation: number }
   | {
       readonly kind: "commit";
@@ -75,12 +86,14 @@ export type PendingAppend =
 /** State shared by the core's modules: the effect queue, the deadlines and the pending appends. */
 export class GroupContext {
   readonly rules: GroupRules;
+  readonly consumers: ConsumerEnvironment;
   readonly effects: GroupEffect[] = [];
   readonly deadlines = new Deadlines<DeadlineEvent>();
   readonly #appends = new Map<number, PendingAppend>();
   #nextToken = 1;
 
-  constructor(rules: GroupRules) {
+  constructor(rules: GroupRules, consumers: ConsumerEnvironment) {
+    this.consumers = consumers;
     this.rules = rules;
   }
 
@@ -155,14 +168,34 @@ export class GroupContext {
     return group.pendingMembers.delete(memberId);
   }
 
-  /** Removes the group and cancels its deadlines. The caller has already responded to all waiting requests. */
+  /** Removes the group and cancels its deadlines. The caller has already responded to its classic members. */
   dropGroup(group: Group): void {
+    this.endConsumerGroup(group, ErrorCode.NOT_COORDINATOR);
+    this.cancelDeadlines(group);
+    group.home.groups.delete(group.id);
+  }
+
+  /** Discards the group's consumer protocol state, if it has any. Held responses get `error`. */
+  endConsumerGroup(group: Group, error: ErrorCode): void {
+    const { consumer } = group;
+    if (consumer === undefined) return;
+    group.consumer = undefined;
+    for (const member of consumer.members.values()) this.cancelConsumerDeadlines(member);
+    for (const effect of consumer.unsaved.fail(error)) this.effects.push(effect);
+  }
+
+  cancelConsumerDeadlines(member: ConsumerMember): void {
+    this.deadlines.cancel(member.sessionDeadline);
+    this.deadlines.cancel(member.rebalanceDeadline);
+  }
+
+  /** Stops all that the classic protocol waits for. */
+  cancelDeadlines(group: Group): void {
     for (const member of group.members.values()) this.deadlines.cancel(member.deadline);
     for (const deadline of group.pendingMembers.values()) this.deadlines.cancel(deadline);
     this.deadlines.cancel(group.rebalance?.deadline);
     this.deadlines.cancel(group.syncDeadline);
     group.assignmentToken = undefined;
-    group.home.groups.delete(group.id);
   }
 }
 

@@ -15,6 +15,7 @@ import { produceTo, type InSyncMin } from "../../replication/produce.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { CoreDriver } from "../core-driver.ts";
 import { InternalTopic, type InternalTopicListener } from "../internal-topic.ts";
+import type { ConsumerEnvironment, ConsumerHeartbeat, ConsumerHeartbeatResult } from "./consumer/types.ts";
 import { GroupCore, type GroupRules } from "./group-core.ts";
 import { GroupLoad } from "./group-load.ts";
 import { encodeRecord } from "./group-records.ts";
@@ -47,6 +48,7 @@ export interface GroupConfig {
 export interface GroupCoordinatorOptions {
   readonly host: Host;
   readonly config: GroupConfig;
+  readonly consumers: ConsumerEnvironment;
   readonly inSyncMin: InSyncMin;
   replicas(): Pick<ReplicaManager, "find">;
   /**
@@ -63,6 +65,7 @@ const OFFSET_RECORD_BYTES_MIN = 41;
 type Waiting =
   | { readonly kind: "joined"; settle(result: JoinResult | "superseded"): void }
   | { readonly kind: "synced"; settle(result: SyncResult | "superseded"): void }
+  | { readonly kind: "heartbeat"; settle(result: ConsumerHeartbeatResult): void }
   | { readonly kind: "committed"; settle(errors: readonly ErrorCode[]): void };
 
 /**
@@ -92,7 +95,7 @@ export class GroupCoordinator {
       replicas: () => options.replicas(),
       partitionCount: () => options.partitionCount(),
     });
-    this.#core = new GroupCore({ rules: config.rules, partitionCount: 1 });
+    this.#core = new GroupCore({ rules: config.rules, consumers: options.consumers, partitionCount: 1 });
     this.#driver = new CoreDriver({ host, core: () => this.#core, apply: (effect) => this.#apply(effect) });
   }
 
@@ -131,6 +134,22 @@ export class GroupCoordinator {
     return new Promise((settle) =>
       this.#driver.submit({ kind: "synced", settle }, (ticket, now) => this.#core.sync(request, ticket, now)),
     );
+  }
+
+  consumerHeartbeat(request: ConsumerHeartbeat): Promise<ConsumerHeartbeatResult> {
+    return new Promise((settle) =>
+      this.#driver.submit({ kind: "heartbeat", settle }, (ticket, now) =>
+        this.#core.consumerHeartbeat(request, ticket, now),
+      ),
+    );
+  }
+
+  patternToMatch(...request: Parameters<GroupCore["patternToMatch"]>): string | undefined {
+    return this.#core.patternToMatch(...request);
+  }
+
+  describeConsumerGroup(groupId: string): ReturnType<GroupCore["describeConsumerGroup"]> {
+    return this.#core.describeConsumerGroup(groupId);
   }
 
   /** Resolves with one error code per partition, in request order. */
@@ -214,6 +233,7 @@ export class GroupCoordinator {
     switch (effect.kind) {
       case "joined":
       case "synced":
+      case "heartbeat":
       case "committed":
       case "superseded":
         this.#respond(effect);
@@ -231,7 +251,9 @@ export class GroupCoordinator {
 
   #respond(effect: Exclude<GroupEffect, { readonly kind: "append" | "log" }>): void {
     const waiting = this.#driver.take(effect.ticket);
-    if (effect.kind === "superseded" && waiting.kind !== "committed") waiting.settle("superseded");
+    if (effect.kind === "superseded" && (waiting.kind === "joined" || waiting.kind === "synced"))
+      waiting.settle("superseded");
+    else if (effect.kind === "heartbeat" && waiting.kind === "heartbeat") waiting.settle(effect.result);
     else if (effect.kind === "joined" && waiting.kind === "joined") waiting.settle(effect.result);
     else if (effect.kind === "synced" && waiting.kind === "synced") waiting.settle(effect.result);
     else if (effect.kind === "committed" && waiting.kind === "committed") waiting.settle(effect.errors);
@@ -301,7 +323,11 @@ export class GroupCoordinator {
   #topicListener(): InternalTopicListener<GroupLoad> {
     return {
       partitionCountKnown: (partitionCount) => {
-        this.#core = new GroupCore({ rules: this.#options.config.rules, partitionCount });
+        this.#core = new GroupCore({
+          rules: this.#options.config.rules,
+          consumers: this.#options.consumers,
+          partitionCount,
+        });
       },
       partitionCountFailed: (error) =>
         this.#log.warn(

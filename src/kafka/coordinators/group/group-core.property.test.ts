@@ -7,6 +7,7 @@ import type { Group } from "./group.ts";
 import { noBytes } from "./member.ts";
 import { foldLog } from "./testing/group-script.ts";
 import type { CommitPartition, CommittedOffset, GroupEffect, JoinResult, MemberRef, StoredRecord } from "./types.ts";
+import { testEnvironment } from "./testing/consumer-environment.ts";
 
 /**
  * Runs random clients, clocks, append outcomes and leadership changes against one core, and checks the invariants after
@@ -66,6 +67,7 @@ class World {
     this.#prng = new Prng(seed);
     const initialRebalanceDelayMs = this.#prng.pick([0, 0, 500]);
     this.#core = new GroupCore({
+      consumers: testEnvironment(),
       partitionCount: 1,
       rules: {
         minSessionTimeoutMs: 100,

@@ -3,6 +3,7 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import { GroupCore, groupPartition, type GroupRules } from "./group-core.ts";
 import { dedent, GroupScript } from "./testing/group-script.ts";
 import type { LoadedGroup, StoredMember } from "./types.ts";
+import { testEnvironment } from "./testing/consumer-environment.ts";
 
 function plays(text: string, rules: Partial<GroupRules> = {}): void {
   expect(new GroupScript(rules).play(dedent(text))).toEqual(dedent(text));
@@ -311,6 +312,7 @@ test("unloading responds to a static member whose new id is being stored", () =>
 
 test("ignores a load for another epoch, and an unload of a partition that it does not lead", () => {
   const core = new GroupCore({
+    consumers: testEnvironment(),
     partitionCount: 1,
     rules: {
       minSessionTimeoutMs: 6000,

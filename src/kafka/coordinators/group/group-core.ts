@@ -1,8 +1,16 @@
-import { assert, assertNever } from "../../../lib/assert.ts";
+import { assert, assertNever, must } from "../../../lib/assert.ts";
 import { errorName, ErrorCode } from "../../protocol/error-codes.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { partitionForKey } from "../internal-topic.ts";
 import { groupAppendError } from "./append-errors.ts";
+import { classicHeartbeat, classicJoin, classicLeave, classicSync } from "./consumer/classic-members.ts";
+import { consumerHeartbeat, notAConsumerGroup } from "./consumer/heartbeat.ts";
+import { checkConsumerFetch } from "./consumer/offset-checks.ts";
+import { fence, onChangesStored, onConsumerSessionDeadline } from "./consumer/removal.ts";
+import { scopeOf } from "./consumer/scope.ts";
+import { keepRecordFresh, restoreMembers } from "./consumer/storage.ts";
+import type { ConsumerEnvironment, ConsumerGroupDescription, ConsumerHeartbeat, Refusal } from "./consumer/types.ts";
+import { heartbeatProblem } from "./consumer/validate.ts";
 import { GroupContext, joinError, syncError, type GroupRules } from "./context.ts";
 import { Group, type GroupsPartition } from "./group.ts";
 import { joinGroup } from "./join.ts";
@@ -32,9 +40,16 @@ export function groupPartition(groupId: string, count: number): number {
   return partitionForKey(groupId, count);
 }
 
+export interface ListedGroup {
+  readonly groupId: string;
+  readonly protocolType: string;
+  readonly state: string;
+  readonly type: "classic" | "consumer";
+}
+
 export interface GroupDescription {
   readonly error: ErrorCode;
-  /** "Dead" if the group does not exist, "" if `error` is set. */
+  /** "Dead" if there is no classic group with the id, "" if `error` is set. */
   readonly state: string;
   readonly protocolType: string;
   /** Set only while the group is stable, as are the members' metadata and assignments. */
@@ -54,8 +69,8 @@ export class GroupCore {
   readonly #partitionCount: number;
   readonly #partitions = new Map<number, GroupsPartition>();
 
-  constructor(options: { rules: GroupRules; partitionCount: number }) {
-    this.#context = new GroupContext(options.rules);
+  constructor(options: { rules: GroupRules; consumers: ConsumerEnvironment; partitionCount: number }) {
+    this.#context = new GroupContext(options.rules, options.consumers);
     this.#partitionCount = options.partitionCount;
   }
 
@@ -82,7 +97,10 @@ export class GroupCore {
     if (home?.state !== "loading" || home.epoch !== epoch) return;
     home.state = "owned";
     let members = 0;
-    for (const loaded of groups) members += this.#restore(home, loaded, now).members.size;
+    for (const loaded of groups) {
+      const group = this.#restore(home, loaded, now);
+      members += (group.consumer ?? group).members.size;
+    }
     this.#context.log("info", "Loaded groups", { partition, epoch, groups: home.groups.size, members });
   }
 
@@ -102,6 +120,7 @@ export class GroupCore {
       );
     }
     home.groups.set(group.id, group);
+    restoreMembers(this.#context, group, loaded, now);
     if (group.members.size > this.#context.rules.maxSize)
       prepareRebalance(this.#context, group, "the group exceeds group.max.size", now);
     for (const member of group.members.values()) this.#context.restartSession(group, member, now);
@@ -136,6 +155,8 @@ export class GroupCore {
     if (sessionTimeoutMs < rules.minSessionTimeoutMs || sessionTimeoutMs > rules.maxSessionTimeoutMs)
       return reject(ErrorCode.INVALID_SESSION_TIMEOUT);
     const known = home.groups.get(groupId);
+    const scope = scopeOf(this.#context, known, now);
+    if (scope !== undefined && classicJoin(scope, request, ticket)) return;
     if (known === undefined && memberId !== "") return reject(ErrorCode.UNKNOWN_MEMBER_ID);
     const group = known ?? newGroup(groupId, home, now);
     joinGroup(this.#context, group, request, ticket, now);
@@ -151,7 +172,9 @@ export class GroupCore {
       return reject(home === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ? ErrorCode.REBALANCE_IN_PROGRESS : home);
     const group = home.groups.get(request.groupId);
     if (group === undefined) return reject(ErrorCode.UNKNOWN_MEMBER_ID);
-    syncGroup(this.#context, group, request, ticket, now);
+    const scope = scopeOf(this.#context, group, now);
+    if (scope === undefined) syncGroup(this.#context, group, request, ticket, now);
+    else classicSync(scope, request, ticket);
   }
 
   heartbeat(request: MemberRef, now: Now): ErrorCode {
@@ -159,7 +182,38 @@ export class GroupCore {
     // While loading, a heartbeat succeeds: the session restarts once the group is loaded.
     if (typeof home === "number") return home === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ? ErrorCode.NONE : home;
     const group = home.groups.get(request.groupId);
+    const scope = scopeOf(this.#context, group, now);
+    if (scope !== undefined) return classicHeartbeat(scope, request);
     return group === undefined ? ErrorCode.UNKNOWN_MEMBER_ID : heartbeat(this.#context, group, request, now);
+  }
+
+  consumerHeartbeat(request: ConsumerHeartbeat, ticket: number, now: Now): void {
+    const reject = (result: Refusal): void => void this.effects.push({ kind: "heartbeat", ticket, result });
+    const problem = heartbeatProblem(request, this.#context.consumers.assignors);
+    if (problem !== undefined) return reject(problem);
+    const home = this.#partitionOrError(request.groupId, "named");
+    if (typeof home === "number") return reject({ error: home, message: null });
+    consumerHeartbeat(this.#context, home, request, ticket, now);
+  }
+
+  /** The pattern that the member will have after this heartbeat, unless the group has a match of this version for it. */
+  patternToMatch(
+    request: Pick<ConsumerHeartbeat, "groupId" | "memberId" | "pattern">,
+    version: string,
+  ): string | undefined {
+    const home = this.#partitionOrError(request.groupId, "named");
+    if (typeof home === "number") return undefined;
+    const consumer = home.groups.get(request.groupId)?.consumer;
+    const pattern = request.pattern ?? consumer?.members.get(request.memberId)?.subscription.pattern ?? "";
+    return pattern === "" || consumer?.subscriptions.matchOf(pattern)?.version === version ? undefined : pattern;
+  }
+
+  describeConsumerGroup(groupId: string): ConsumerGroupDescription | Refusal {
+    const home = this.#partitionOrError(groupId, "named");
+    if (typeof home === "number") return { error: home, message: null };
+    const group = home.groups.get(groupId);
+    const description = group?.consumer?.describe(this.#context.consumers.assignors);
+    return description ?? { error: ErrorCode.GROUP_ID_NOT_FOUND, message: notAConsumerGroup(groupId, group) };
   }
 
   /** Returns one code per member in request order, or none if there is a group-level error. */
@@ -173,9 +227,11 @@ export class GroupCore {
     const group = home.groups.get(groupId);
     return {
       error: ErrorCode.NONE,
-      members: members.map((leaving) =>
-        group === undefined ? ErrorCode.UNKNOWN_MEMBER_ID : leaveGroup(this.#context, group, leaving, now),
-      ),
+      members: members.map((leaving) => {
+        const scope = scopeOf(this.#context, group, now);
+        if (scope !== undefined) return classicLeave(scope, leaving);
+        return group === undefined ? ErrorCode.UNKNOWN_MEMBER_ID : leaveGroup(this.#context, group, leaving, now);
+      }),
     };
   }
 
@@ -223,10 +279,16 @@ export class GroupCore {
     groupId: string,
     wanted: readonly { readonly topic: string; readonly partitions: readonly number[] }[] | null,
     requireStable: boolean,
+    member?: { readonly memberId: string | null; readonly memberEpoch: number },
   ): { readonly error: ErrorCode; readonly offsets: readonly FetchedOffset[] } {
     const home = this.#partitionOrError(groupId, "any");
     if (typeof home === "number") return { error: home, offsets: [] };
-    return { error: ErrorCode.NONE, offsets: fetchOffsets(home.groups.get(groupId), wanted, requireStable) };
+    const group = home.groups.get(groupId);
+    const error =
+      member && group?.consumer
+        ? checkConsumerFetch(group.consumer, member.memberId, member.memberEpoch)
+        : ErrorCode.NONE;
+    return { error, offsets: error === ErrorCode.NONE ? fetchOffsets(group, wanted, requireStable) : [] };
   }
 
   /**
@@ -238,18 +300,20 @@ export class GroupCore {
     types: readonly string[],
   ): {
     readonly error: ErrorCode;
-    readonly groups: readonly { readonly groupId: string; readonly protocolType: string; readonly state: string }[];
+    readonly groups: readonly ListedGroup[];
   } {
     let error: ErrorCode = ErrorCode.NONE;
-    const groups: { groupId: string; protocolType: string; state: string }[] = [];
+    const groups: ListedGroup[] = [];
     const wanted = new Set(states.map((state) => state.toLowerCase()));
-    const none = types.length > 0 && !types.some((type) => type.toLowerCase() === "classic");
+    const wantedTypes = new Set(types.map((type) => type.toLowerCase()));
     for (const home of this.#partitions.values()) {
       if (home.state === "loading") error = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
-      if (none) continue;
-      for (const { id, protocolType, state } of home.groups.values()) {
+      for (const group of home.groups.values()) {
+        const type = group.consumer === undefined ? "classic" : "consumer";
+        if (wantedTypes.size > 0 && !wantedTypes.has(type)) continue;
+        const { state } = group.consumer ?? group;
         if (wanted.size === 0 || wanted.has(state.toLowerCase()))
-          groups.push({ groupId: id, protocolType: protocolType ?? "", state });
+          groups.push({ groupId: group.id, protocolType: group.protocolType ?? "", state, type });
       }
     }
     return { error, groups };
@@ -260,7 +324,8 @@ export class GroupCore {
     const nothing = { protocolType: "", protocolName: "", members: [] };
     if (typeof home === "number") return { error: home, state: "", ...nothing };
     const group = home.groups.get(groupId);
-    if (group === undefined) return { error: ErrorCode.NONE, state: "Dead", ...nothing };
+    if (group === undefined || group.consumer !== undefined)
+      return { error: ErrorCode.NONE, state: "Dead", ...nothing };
     const { state, protocolType = "", protocolName = "" } = group;
     const members = [...group.members.values()];
     if (state !== "Stable")
@@ -318,6 +383,8 @@ export class GroupCore {
     assert(append !== undefined, `append ${token} is not pending`);
     if (append.kind === "commit" || append.kind === "transactional commit")
       return onCommitStored(context, append, error, baseOffset);
+    if (append.kind === "consumer group")
+      return onChangesStored({ context, group: append.group, consumer: append.consumer, now }, error);
     const { group } = append.kind === "replacement" ? append.replacement : append;
     const clientError = groupAppendError(error);
     if (error !== ErrorCode.NONE)
@@ -346,7 +413,13 @@ export class GroupCore {
    */
   expireOffsets(partition: number, now: Now): number {
     const home = this.#partitions.get(partition);
-    return home?.state === "owned" ? expireOffsets(this.#context, home, now) : 0;
+    if (home?.state !== "owned") return 0;
+    const removed = expireOffsets(this.#context, home, now);
+    for (const group of home.groups.values()) {
+      const scope = scopeOf(this.#context, group, now);
+      if (scope !== undefined) keepRecordFresh(scope);
+    }
+    return removed;
   }
 
   get ownedPartitions(): readonly number[] {
@@ -379,6 +452,12 @@ export class GroupCore {
         case "sync":
           onSyncDeadline(context, event.group, now);
           break;
+        case "consumer session":
+          onConsumerSessionDeadline(must(scopeOf(context, event.group, now), "consumer group"), event.member);
+          break;
+        case "consumer rebalance":
+          fence(must(scopeOf(context, event.group, now), "consumer group"), event.member, event.reason);
+          break;
         default:
           assertNever(event);
       }
@@ -404,7 +483,7 @@ export class GroupCore {
 
   /** A rejected request must not leave a new group behind. */
   #dropIfUnused(group: Group): void {
-    if (group.isUnused && group.generation === 0) this.#context.dropGroup(group);
+    if (group.isUnused && !group.isStored) this.#context.dropGroup(group);
   }
 }
 

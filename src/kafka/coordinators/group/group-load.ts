@@ -3,6 +3,7 @@ import { DECOMPRESSED_BYTES_MAX, type Decompressed } from "../../records/compres
 import { readEndTxnMarker } from "../../records/control.ts";
 import { RecordReader } from "../../records/record-reader.ts";
 import type { PartitionLoader } from "../internal-topic.ts";
+import type { LoadedMember, MemberRecord } from "./consumer/types.ts";
 import { decodeRecord } from "./group-records.ts";
 import type { CommittedOffset, LoadedGroup, LoadedOffset, StoredGroup } from "./types.ts";
 
@@ -14,6 +15,7 @@ interface ReplayedGroup {
   readonly offsets: Offsets;
   /** Offsets of open transactions, by producer id. */
   readonly transactional: Map<number, Offsets>;
+  members?: Map<string, LoadedMember>;
 }
 
 /**
@@ -60,6 +62,7 @@ export class GroupLoad implements PartitionLoader {
     }
     const replayed = this.#replayed(record.groupId);
     if (record.kind === "group") replayed.group = record.value ?? undefined;
+    else if (record.kind !== "offset") setMemberRecord((replayed.members ??= new Map()), record);
     else if (producerId === undefined)
       this.#set(replayed.offsets, record.topic, record.partition, record.value, baseOffset);
     else this.#set(this.#openOffsets(replayed, producerId), record.topic, record.partition, record.value, baseOffset);
@@ -126,15 +129,24 @@ export class GroupLoad implements PartitionLoader {
   /** Returns the groups that still have metadata or offsets. */
   finish(): readonly LoadedGroup[] {
     const groups: LoadedGroup[] = [];
-    for (const [groupId, { group, offsets, transactional }] of this.#groups) {
+    for (const [groupId, { group, offsets, transactional, members }] of this.#groups) {
       const open = [...transactional].flatMap(([producerId, of]) =>
         [...each(of)].map((offset) => ({ ...offset, producerId })),
       );
       const loaded = { groupId, group, offsets: [...each(offsets)], transactional: open };
-      if (group !== undefined || loaded.offsets.length > 0 || open.length > 0) groups.push(loaded);
+      if (members !== undefined && members.size > 0) groups.push({ ...loaded, members });
+      else if (group !== undefined || loaded.offsets.length > 0 || open.length > 0) groups.push(loaded);
     }
     return groups;
   }
+}
+
+function setMemberRecord(members: Map<string, LoadedMember>, record: MemberRecord): void {
+  const member = members.get(record.memberId) ?? {};
+  if (record.kind === "subscription") member.subscription = record.value ?? undefined;
+  else member.assignment = record.value ?? undefined;
+  if ((member.subscription ?? member.assignment) === undefined) members.delete(record.memberId);
+  else members.set(record.memberId, member);
 }
 
 function* each(offsets: Offsets | undefined): Generator<LoadedOffset> {

@@ -1,5 +1,12 @@
 import { array, bytes, int32, long, message, string, timestamp } from "../../../codec/notation.ts";
 import { decode, encode, fits, type EncodedRecord } from "../record-codec.ts";
+import {
+  decodeGroupSuffix,
+  decodeMemberSuffixes,
+  encodeGroupSuffix,
+  encodeMemberSuffixes,
+  memberStrings,
+} from "./consumer/records.ts";
 import type { CommittedOffset, StoredGroup, StoredRecord } from "./types.ts";
 
 /**
@@ -67,6 +74,18 @@ const GROUP_VALUE_VERSION = 3;
 const OFFSET_VALUE_VERSION = { expiring: 1, plain: 3 } as const;
 /** Marks a missing timestamp. */
 const NO_TIME = -1;
+/**
+ * How a member record looks to a coordinator without the consumer protocol, if compaction leaves it as the group's last
+ * record. It treats such a group like one without a record, so no offset expires early.
+ */
+const NO_GROUP: StoredGroup = {
+  protocolType: "",
+  generation: 0,
+  protocolName: null,
+  leaderId: null,
+  stateWallMs: undefined,
+  members: [],
+};
 
 /** Returns undefined if a string exceeds the format's limit of 32767 UTF-8 bytes, which newer requests allow. */
 export function encodeRecord(record: StoredRecord): EncodedRecord | undefined {
@@ -78,10 +97,18 @@ export function encodeRecord(record: StoredRecord): EncodedRecord | undefined {
       value: value === null ? null : encodeOffset(value),
     };
   }
-  return {
-    key: encode(groupKey, { group: record.groupId }, GROUP_KEY_VERSION),
-    value: record.value === null ? null : encodeGroup(record.value),
-  };
+  const key = encode(groupKey, { group: record.groupId }, GROUP_KEY_VERSION);
+  if (record.kind !== "group") {
+    const suffixes = encodeMemberSuffixes(record);
+    return {
+      key: Buffer.concat([key, suffixes.key]),
+      value: suffixes.value && Buffer.concat([encodeGroup(NO_GROUP), suffixes.value]),
+    };
+  }
+  if (record.value === null) return { key, value: null };
+  const { consumer } = record.value;
+  const value = encodeGroup(record.value);
+  return { key, value: consumer === undefined ? value : Buffer.concat([value, encodeGroupSuffix(consumer)]) };
 }
 
 function encodeOffset({ offset, leaderEpoch, metadata, commitWallMs, expireWallMs }: CommittedOffset): Buffer {
@@ -121,6 +148,7 @@ function encodeGroup(group: StoredGroup): Buffer {
 
 function stringsOf(record: StoredRecord): (string | null)[] {
   if (record.kind === "offset") return [record.groupId, record.topic, record.value?.metadata ?? null];
+  if (record.kind !== "group") return [record.groupId, ...memberStrings(record)];
   const { groupId, value } = record;
   if (value === null) return [groupId];
   return [
@@ -172,9 +200,14 @@ function decodeGroup(key: Buffer, value: Buffer | null): ReturnType<typeof decod
   const decodedKey = decode(groupKey, key);
   if (typeof decodedKey === "string") return unknown(`group key is ${decodedKey}`);
   const { group: groupId } = decodedKey.fields;
-  if (value === null) return { kind: "group", groupId, value: null };
-  const decoded = decode(groupValue, value);
+  const decoded = value && decode(groupValue, value);
   if (typeof decoded === "string") return unknown(`metadata value of group ${groupId} is ${decoded}`);
+  if (decodedKey.rest.length > 0) {
+    const record = decodeMemberSuffixes(groupId, decodedKey.rest, decoded?.rest ?? null);
+    return typeof record === "string" ? unknown(`member record of group ${groupId} is ${record}`) : record;
+  }
+  if (decoded === null) return { kind: "group", groupId, value: null };
+  const consumer = decodeGroupSuffix(decoded.rest);
   const { protocolType, generation, protocol: protocolName, leader: leaderId, currentStateTimestamp } = decoded.fields;
   const members = decoded.fields.members.map((member) => ({
     memberId: member.memberId,
@@ -188,7 +221,11 @@ function decodeGroup(key: Buffer, value: Buffer | null): ReturnType<typeof decod
     assignment: Buffer.from(member.assignment),
   }));
   const stateWallMs = currentStateTimestamp === NO_TIME ? undefined : currentStateTimestamp;
-  return { kind: "group", groupId, value: { protocolType, generation, protocolName, leaderId, stateWallMs, members } };
+  return {
+    kind: "group",
+    groupId,
+    value: { protocolType, generation, protocolName, leaderId, stateWallMs, members, ...(consumer && { consumer }) },
+  };
 }
 
 function unknown(reason: string): { readonly kind: "unknown"; readonly reason: string } {

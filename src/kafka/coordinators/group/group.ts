@@ -1,6 +1,7 @@
 import { assert, must } from "../../../lib/assert.ts";
 import { subscribedTopics } from "../../protocol/consumer-protocol.ts";
 import type { DeadlineHandle } from "../deadlines.ts";
+import type { ConsumerGroup } from "./consumer/consumer-group.ts";
 import { GroupOffsets } from "./group-offsets.ts";
 import type { Member } from "./member.ts";
 import type { GroupProtocol, JoinResult, StoredGroup } from "./types.ts";
@@ -47,6 +48,8 @@ export class Group {
   readonly id: string;
   readonly home: GroupsPartition;
   readonly offsets = new GroupOffsets();
+  /** Set while the group uses the consumer protocol. All but its offsets is then that of an empty classic group. */
+  consumer: ConsumerGroup | undefined;
   /** In join order, which breaks every tie: the next leader, equal protocol votes, the order of responses. */
   readonly members = new Map<string, Member>();
   readonly pendingMembers = new Map<string, DeadlineHandle>();
@@ -126,9 +129,19 @@ export class Group {
     return greatest;
   }
 
+  /** Of either protocol. */
+  get hasMembers(): boolean {
+    return this.#state !== "Empty" || (this.consumer?.members.size ?? 0) > 0;
+  }
+
+  /** Whether the log has a record of the group itself. */
+  get isStored(): boolean {
+    return this.#generation > 0 || this.consumer !== undefined;
+  }
+
   /** Whether the group has no members, pending members or offsets, and so can be removed. */
   get isUnused(): boolean {
-    return this.#state === "Empty" && this.pendingMembers.size === 0 && this.offsets.isEmpty;
+    return !this.hasMembers && this.pendingMembers.size === 0 && this.offsets.isEmpty;
   }
 
   staticMemberId(instanceId: string): string | undefined {
@@ -137,7 +150,7 @@ export class Group {
 
   /** To be safe, an unknown subscription is treated as including every topic. */
   isSubscribedTo(topic: string): boolean {
-    return this.#subscribedTopics?.has(topic) ?? true;
+    return this.consumer?.subscriptions.anyIncludes(topic) ?? this.#subscribedTopics?.has(topic) ?? true;
   }
 
   moveTo(state: GroupState, wallMs: number): void {
@@ -162,6 +175,18 @@ export class Group {
     this.#stateWallMs = stored.stateWallMs;
     this.#state = members.length === 0 ? "Empty" : "Stable";
     this.#subscribedTopics = this.#computeSubscribedTopics();
+  }
+
+  /** Forgets the classic members. Their tickets must already be settled, and their deadlines cancelled. */
+  becomeConsumerGroup(consumer: ConsumerGroup): void {
+    this.#leaderId = undefined;
+    for (const memberId of this.members.keys()) this.remove(memberId);
+    this.pendingMembers.clear();
+    this.rebalance = this.syncDeadline = this.#protocolName = this.#subscribedTopics = undefined;
+    this.#state = "Empty";
+    this.#generation = 0;
+    this.#protocolType = "consumer";
+    this.consumer = consumer;
   }
 
   /** Adds a new member with its waiting JoinGroup. */

@@ -66,7 +66,7 @@ function joinNew(
   if (!group.supports(request.protocolType, request.protocols))
     return rejected(ErrorCode.INCONSISTENT_GROUP_PROTOCOL, "");
   const { instanceId } = request;
-  const memberId = `${(instanceId ?? request.clientId).slice(0, memberPrefixLengthMax)}-${request.memberSuffix}`;
+  const memberId = newMemberId(request);
   if (instanceId === null) {
     if (!request.requireKnownMemberId) {
       add(context, group, request, memberId, ticket, now);
@@ -79,6 +79,10 @@ function joinNew(
   if (current === undefined) add(context, group, request, memberId, ticket, now);
   else replaceStaticMember(context, group, { request, oldId: current, newId: memberId, ticket }, now);
   return undefined;
+}
+
+export function newMemberId({ instanceId, clientId, memberSuffix }: JoinRequest): string {
+  return `${(instanceId ?? clientId).slice(0, memberPrefixLengthMax)}-${memberSuffix}`;
 }
 
 function rejoin(

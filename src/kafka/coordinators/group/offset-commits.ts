@@ -2,6 +2,7 @@ import { must } from "../../../lib/assert.ts";
 import { addLongs, type Long } from "../../../lib/long.ts";
 import { errorName, ErrorCode } from "../../protocol/error-codes.ts";
 import { commitAppendError } from "./append-errors.ts";
+import { checkConsumerCommit } from "./consumer/offset-checks.ts";
 import { checkMember, type PendingAppend, type GroupContext } from "./context.ts";
 import type { Group } from "./group.ts";
 import type { OffsetEntry, StagedOffset } from "./group-offsets.ts";
@@ -18,7 +19,8 @@ export function commitOffsets(
   ticket: number,
   now: Now,
 ): void {
-  const error = check(context, group, request);
+  const error =
+    group.consumer === undefined ? check(context, group, request) : checkConsumerCommit(group.consumer, request);
   if (error !== ErrorCode.NONE) {
     rejectCommit(context, request, ticket, error);
     return;

@@ -30,9 +30,9 @@ class Tombstones {
     this.#add({ kind: "offset", groupId: group.id, topic, partition, value: null });
   }
 
-  /** A group of generation 0 never had a record. */
+  /** Call before the group is dropped. */
   group(group: Group): void {
-    if (group.generation > 0) this.#add({ kind: "group", groupId: group.id, value: null });
+    if (group.isStored) this.#add({ kind: "group", groupId: group.id, value: null });
   }
 
   finish(): void {
@@ -62,13 +62,13 @@ function deleteIfUnused(context: GroupContext, group: Group, tombstones: Tombsto
     generation: group.generation,
     reason,
   });
-  context.dropGroup(group);
   tombstones.group(group);
+  context.dropGroup(group);
 }
 
 /** Handles DeleteGroups. Pending commits get tombstones too, or the next coordinator would load them. */
 export function deleteGroup(context: GroupContext, group: Group): ErrorCode {
-  if (group.state !== "Empty") return ErrorCode.NON_EMPTY_GROUP;
+  if (group.hasMembers) return ErrorCode.NON_EMPTY_GROUP;
   const tombstones = new Tombstones(context, group.home.partition);
   const removed = group.offsets.removeAll(byTopic(group.offsets.entries()));
   for (const entry of removed) tombstones.offset(group, entry);
@@ -79,8 +79,8 @@ export function deleteGroup(context: GroupContext, group: Group): ErrorCode {
     reason: "on request",
     offsets: removed.length,
   });
-  context.dropGroup(group);
   tombstones.group(group);
+  context.dropGroup(group);
   tombstones.finish();
   return ErrorCode.NONE;
 }
@@ -93,7 +93,7 @@ export function deleteOffsets(
 ): { error: ErrorCode; partitions: readonly ErrorCode[] } {
   if (group.state !== "Empty" && !group.isConsumerGroup) return { error: ErrorCode.NON_EMPTY_GROUP, partitions: [] };
   const errors = partitions.map(({ topic }) =>
-    group.state !== "Empty" && group.isSubscribedTo(topic) ? ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC : ErrorCode.NONE,
+    group.hasMembers && group.isSubscribedTo(topic) ? ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC : ErrorCode.NONE,
   );
   const tombstones = new Tombstones(context, group.home.partition);
   removeOffsets(
@@ -191,6 +191,14 @@ interface Expiry {
 function expiryOf(group: Group): Expiry | undefined {
   const { protocolType, stateWallMs, subscribedTopics } = group;
   const sinceCommit = (committed: CommittedOffset): Long => committed.commitWallMs;
+  const { consumer } = group;
+  if (consumer !== undefined) {
+    const emptyWallMs = group.hasMembers ? -Infinity : consumer.activeWallMs;
+    return {
+      sinceMs: ({ commitWallMs }) => (commitWallMs > emptyWallMs ? commitWallMs : emptyWallMs),
+      keeps: (topic) => group.isSubscribedTo(topic),
+    };
+  }
   // Simple consumers have no membership, so only their commits show that an offset is still in use.
   if (protocolType === undefined) return { sinceMs: sinceCommit, keeps: () => false };
   if (group.state === "Empty")

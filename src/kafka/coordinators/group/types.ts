@@ -2,6 +2,7 @@ import type { Long } from "../../../lib/long.ts";
 import type { LogFields } from "../../../host/log.ts";
 import type { ErrorCode } from "../../protocol/error-codes.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
+import type { ConsumerHeartbeatResult, LoadedMember, MemberRecord, StoredConsumerGroup } from "./consumer/types.ts";
 
 /** Inputs and outputs of the group coordinator's core, independent of the wire and disk formats. */
 
@@ -88,6 +89,8 @@ export interface CommitRequest extends MemberRef {
   readonly partitions: readonly CommitPartition[];
   /** Set if the offsets belong to this producer's transaction. */
   readonly producer?: OffsetProducer;
+  /** The request's version has no errors for members of the consumer protocol. */
+  readonly predatesMemberEpochs?: boolean;
 }
 
 export interface OffsetProducer {
@@ -134,10 +137,13 @@ export interface StoredGroup {
   /** When the group entered its state; undefined in old records. */
   readonly stateWallMs: number | undefined;
   readonly members: readonly StoredMember[];
+  /** Set for a group of the consumer protocol. `generation` is then its epoch, and its members have their own records. */
+  readonly consumer?: StoredConsumerGroup;
 }
 
 /** A record of `__consumer_offsets`; a null value is a tombstone. */
 export type StoredRecord =
+  | MemberRecord
   | { readonly kind: "group"; readonly groupId: string; readonly value: StoredGroup | null }
   | {
       readonly kind: "offset";
@@ -161,12 +167,15 @@ export interface LoadedGroup {
   readonly offsets: readonly LoadedOffset[];
   /** Offsets of transactions that are still open. */
   readonly transactional: readonly (LoadedOffset & { readonly producerId: number })[];
+  /** The records of consumer protocol members, by member id. */
+  readonly members?: ReadonlyMap<string, LoadedMember>;
 }
 
 /** Actions for the driver to perform, in order. A ticket identifies a waiting request, a token an append. */
 export type GroupEffect =
   | { readonly kind: "joined"; readonly ticket: number; readonly result: JoinResult }
   | { readonly kind: "synced"; readonly ticket: number; readonly result: SyncResult }
+  | { readonly kind: "heartbeat"; readonly ticket: number; readonly result: ConsumerHeartbeatResult }
   /** `errors` in the order of the request's partitions. */
   | { readonly kind: "committed"; readonly ticket: number; readonly errors: readonly ErrorCode[] }
   /** The member sent the request again on another connection. No response would be accurate, so this one gets none. */

@@ -13,6 +13,7 @@ import { GroupCoordinator, type GroupConfig, type GroupCoordinatorOptions } from
 import type { GroupRules } from "../group-core.ts";
 import { decodeRecord } from "../group-records.ts";
 import type { CommitPartition, JoinRequest, JoinResult } from "../types.ts";
+import { testEnvironment } from "./consumer-environment.ts";
 
 export const RULES: GroupRules = {
   minSessionTimeoutMs: 1,
@@ -65,6 +66,7 @@ export class CoordinatorBench {
       soon: (callback) => host.timers.soon(callback),
     };
     this.coordinator = new GroupCoordinator({
+      consumers: testEnvironment(),
       host: { ...host, timers, log: this.#logger() },
       config: { ...CONFIG, ...config },
       inSyncMin: () => this.inSyncMin,

@@ -14,6 +14,7 @@ import type {
   StoredMember,
   StoredRecord,
 } from "../types.ts";
+import { testEnvironment } from "./consumer-environment.ts";
 
 /**
  * Runs a text script against the group core. Each line is an input, and the lines indented below it are its outputs.
@@ -46,6 +47,7 @@ export class GroupScript {
 
   constructor(rules: Partial<GroupRules> = {}) {
     this.core = new GroupCore({
+      consumers: testEnvironment(),
       rules: {
         minSessionTimeoutMs: 6000,
         maxSessionTimeoutMs: 1_800_000,

@@ -1,0 +1,141 @@
+import { must } from "../../../../lib/assert.ts";
+import { decodeAssignment, decodeSubscription, encodeAssignment } from "../../../protocol/consumer-protocol.ts";
+import { ErrorCode } from "../../../protocol/error-codes.ts";
+import { joinError, syncError, type GroupContext } from "../context.ts";
+import type { Group } from "../group.ts";
+import { Member } from "../member.ts";
+import { prepareRebalance } from "../rebalance.ts";
+import type { Now } from "../types.ts";
+import { assignmentOf, nameOf, topicKey } from "./assignment.ts";
+import { ConsumerGroup } from "./consumer-group.ts";
+import type { ConsumerMember } from "./member.ts";
+import { restartSession, type Scope } from "./scope.ts";
+import { deleteMemberRecords } from "./storage.ts";
+import type { Refusal } from "./types.ts";
+
+/**
+ * Turns a classic group into a consumer group when the first member of that protocol joins, and back when the last one
+ * leaves. Source: GroupMetadataManager.convertToConsumerGroup and convertToClassicGroup at 4.3.1.
+ */
+
+/** Subscriptions and assignments are parsed in one turn of the event loop. */
+const PARSED_BYTES_MAX = 4 * 1024 * 1024;
+const CONSUMER_PROTOCOL_VERSION_MAX = 3;
+
+/** The classic group is unchanged if this returns a refusal. */
+export function upgrade(context: GroupContext, group: Group, now: Now): Scope | Refusal {
+  const consumer = new ConsumerGroup(now.wallMs, Math.max(group.generation, 1), now.wallMs);
+  const refusal = group.members.size === 0 ? undefined : copyMembers(context, group, consumer);
+  if (refusal !== undefined) return refusal;
+  if (group.members.size > 0)
+    context.log("info", "Converted group to the consumer protocol", { group: group.id, members: group.members.size });
+  for (const member of group.members.values()) {
+    context.respondToJoin(group, member, joinError(ErrorCode.REBALANCE_IN_PROGRESS, member.id));
+    context.respondToSync(member, syncError(ErrorCode.REBALANCE_IN_PROGRESS));
+  }
+  context.cancelDeadlines(group);
+  group.becomeConsumerGroup(consumer);
+  const scope = { context, group, consumer, now };
+  for (const member of consumer.members.values()) restartSession(scope, member);
+  return scope;
+}
+
+function copyMembers(context: GroupContext, group: Group, consumer: ConsumerGroup): Refusal | undefined {
+  const { migrationPolicy, maxSize, topics } = context.consumers;
+  const refused = (reason: string): Refusal => ({
+    error: ErrorCode.GROUP_ID_NOT_FOUND,
+    message: `Group ${group.id} has classic members and can't become a consumer group: ${reason}. Stop those members first, or set group.protocol=classic.`,
+  });
+  if (migrationPolicy !== "bidirectional" && migrationPolicy !== "upgrade")
+    return refused(`group.consumer.migration.policy is ${migrationPolicy}`);
+  if (!group.isConsumerGroup) return refused(`their protocol type is ${group.protocolType}`);
+  if (group.members.size > maxSize) return refused(`they exceed group.consumer.max.size (${maxSize})`);
+  const claims = [];
+  let bytesLeft = PARSED_BYTES_MAX;
+  for (const old of group.members.values()) {
+    const { metadata } = old.protocols.find(({ name }) => name === group.protocolName) ?? firstOf(old.protocols);
+    if ((bytesLeft -= metadata.length + old.assignment.length) < 0)
+      return refused(`their subscriptions and assignments exceed ${PARSED_BYTES_MAX} bytes`);
+    const subscription = decodeSubscription(metadata);
+    const assignment = old.assignment.length === 0 ? null : decodeAssignment(old.assignment);
+    if (subscription === undefined || assignment === undefined)
+      return refused(`the subscription or assignment of member ${old.id} is malformed`);
+    if ((assignment?.userData?.length ?? 0) > 0) return refused("their assignor's user data would be lost");
+    const { instanceId, clientId, clientHost, rebalanceTimeoutMs, sessionTimeoutMs, protocols } = old;
+    const details = {
+      instanceId,
+      rackId: subscription.rackId,
+      clientId,
+      clientHost,
+      rebalanceTimeoutMs,
+      assignor: null,
+    };
+    const classic = { sessionTimeoutMs, protocols };
+    const member = consumer.add(old.id, { ...details, classic }, subscription.topics, "");
+    member.epoch = member.previousEpoch = group.generation;
+    claims.push({ member, assigned: assignment?.assignedPartitions ?? [], revoking: subscription.ownedPartitions });
+  }
+  // A cooperative member may still own partitions that its latest assignment lacks.
+  for (const part of ["assigned", "revoking"] as const) {
+    for (const claim of claims) {
+      for (const { topic, partitions } of claim[part]) {
+        const found = topics.find(topic);
+        if (found === "pending") return { error: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, message: null };
+        if (found === undefined) continue;
+        const key = topicKey(found.id, topic);
+        for (const partition of partitions) consumer.acquire(claim.member[part], key, partition, group.generation);
+      }
+    }
+  }
+  for (const { member } of claims) member.target = assignmentOf(member.assigned);
+  consumer.areTargetsAssumed = true;
+  return undefined;
+}
+
+/** Whether the group can turn classic once it has `size` members, all of them classic. */
+export function mayDowngrade({ context }: Scope, size: number): boolean {
+  const { migrationPolicy } = context.consumers;
+  return (migrationPolicy === "bidirectional" || migrationPolicy === "downgrade") && size <= context.rules.maxSize;
+}
+
+/** All members must be classic. They keep their partitions until the rebalance that this starts. */
+export function downgrade({ context, group, consumer, now }: Scope): void {
+  const all = [...consumer.members.values()];
+  const protocols = all[0]?.details.classic?.protocols;
+  const protocolName = protocols?.find(({ name }) => consumer.isCommonProtocol(name))?.name ?? null;
+  const members = all.map((old) => {
+    const classic = must(old.details.classic, `classic details of member ${old.id}`);
+    const member = new Member({ ...old.details, memberId: old.id, sessionTimeoutMs: classic.sessionTimeoutMs });
+    member.protocols = classic.protocols;
+    member.assignment = classicAssignment(old);
+    return member;
+  });
+  const memberIds = new Set([...consumer.members.keys(), ...consumer.unsaved.memberIds]);
+  context.endConsumerGroup(group, ErrorCode.REBALANCE_IN_PROGRESS);
+  const generation = consumer.assignmentEpoch;
+  group.restore(
+    { protocolType: "consumer", generation, protocolName, leaderId: null, stateWallMs: now.wallMs, members: [] },
+    members,
+  );
+  const stored = group.stored((member) => member.assignment);
+  deleteMemberRecords(context, group, [...memberIds], stored);
+  if (members.length === 0) return;
+  context.log("info", "Converted group to the classic protocol", { group: group.id, members: members.length });
+  for (const member of members) context.restartSession(group, member, now);
+  prepareRebalance(context, group, "the last member of the consumer protocol left", now);
+}
+
+/** The member's assignment in the version of its subscription. */
+export function classicAssignment({ details, assigned }: ConsumerMember): Buffer {
+  const { metadata } = firstOf(details.classic?.protocols ?? []);
+  const version = metadata.length < 2 ? 0 : Math.max(0, metadata.readInt16BE(0));
+  const assignedPartitions = Array.from(assignmentOf(assigned), ([key, partitions]) => ({
+    topic: nameOf(key),
+    partitions,
+  }));
+  return encodeAssignment({ assignedPartitions }, Math.min(version, CONSUMER_PROTOCOL_VERSION_MAX));
+}
+
+export function firstOf<T>(protocols: readonly T[]): T {
+  return must(protocols[0], "protocol of a classic member");
+}

@@ -1,0 +1,67 @@
+import { errorName, ErrorCode } from "../../../protocol/error-codes.ts";
+import { groupAppendError } from "../append-errors.ts";
+import { downgrade, mayDowngrade } from "./conversion.ts";
+import type { ConsumerMember } from "./member.ts";
+import { expireAt, type Scope } from "./scope.ts";
+import { save } from "./storage.ts";
+
+/** Removes a member without a change of the group's epoch or type. */
+export function dropMember({ context, consumer, now }: Scope, member: ConsumerMember): void {
+  context.cancelConsumerDeadlines(member);
+  consumer.remove(member);
+  consumer.activeWallMs = now.wallMs;
+}
+
+/** Frees the partitions of a member that left or failed. The group may be classic afterwards. */
+function removeMember(scope: Scope, member: ConsumerMember): void {
+  const { consumer } = scope;
+  dropMember(scope, member);
+  const { size } = consumer.members;
+  if (size > 0 && consumer.classicMembers === size && mayDowngrade(scope, size)) return downgrade(scope);
+  consumer.raiseEpoch();
+  save(scope);
+}
+
+export function leave(scope: Scope, member: ConsumerMember): void {
+  const { context, group } = scope;
+  context.log("info", "Member left group", { group: group.id, member: member.id, instance: member.details.instanceId });
+  removeMember(scope, member);
+}
+
+export function fence(scope: Scope, member: ConsumerMember, reason: string): void {
+  scope.context.log("info", "Removed failed group member", { group: scope.group.id, member: member.id, reason });
+  removeMember(scope, member);
+}
+
+export function onConsumerSessionDeadline(scope: Scope, member: ConsumerMember): void {
+  if (member.expiresAtMs > scope.now.ms) expireAt(scope, member, member.expiresAtMs);
+  else fence(scope, member, "its session timed out");
+}
+
+/** `error` is the log's. After a failure, the group's next input appends the same changes again. */
+export function onChangesStored(scope: Scope, error: ErrorCode): void {
+  const { context, group, consumer } = scope;
+  const { unsaved } = consumer;
+  if (group.consumer !== consumer) return;
+  if (error === ErrorCode.NONE) {
+    for (const { effect } of unsaved.appendSucceeded()) context.effects.push(effect);
+    return save(scope);
+  }
+  const changes = (unsaved.appending ?? []).filter(({ kind }) => kind !== "group");
+  unsaved.appendFailed();
+  const isTooLarge = error === ErrorCode.MESSAGE_TOO_LARGE || error === ErrorCode.RECORD_LIST_TOO_LARGE;
+  if (isTooLarge && changes.length > 1) {
+    unsaved.isOneByOne = true;
+    return save(scope);
+  }
+  // A member whose record can never be stored would block all others.
+  const member = isTooLarge && changes[0] !== undefined ? consumer.members.get(changes[0].memberId) : undefined;
+  for (const effect of unsaved.fail(groupAppendError(error), member?.id)) context.effects.push(effect);
+  if (member !== undefined)
+    return fence(scope, member, "its subscription or assignment exceeds max.message.bytes of __consumer_offsets");
+  context.log("warn", "Failed to store group metadata", {
+    group: group.id,
+    partition: group.home.partition,
+    error: errorName(error),
+  });
+}

@@ -1,0 +1,49 @@
+import type { GroupContext } from "../context.ts";
+import type { Group } from "../group.ts";
+import type { Now } from "../types.ts";
+import type { ConsumerGroup } from "./consumer-group.ts";
+import type { ConsumerMember } from "./member.ts";
+
+/** One input to one consumer group. `group` has its id and offsets. */
+export interface Scope {
+  readonly context: GroupContext;
+  readonly group: Group;
+  readonly consumer: ConsumerGroup;
+  readonly now: Now;
+}
+
+/** Undefined if the group is classic or does not exist. */
+export function scopeOf(context: GroupContext, group: Group | undefined, now: Now): Scope | undefined {
+  return group?.consumer === undefined ? undefined : { context, group, consumer: group.consumer, now };
+}
+
+/** Gives the member a full session timeout. */
+export function restartSession(scope: Scope, member: ConsumerMember): void {
+  const { context, group, now } = scope;
+  const { sessionTimeoutMs } = member.details.classic ?? context.consumers.timingOf(group.id);
+  expireAt(scope, member, now.ms + sessionTimeoutMs);
+}
+
+export function expireAt({ context, group }: Scope, member: ConsumerMember, atMs: number): void {
+  member.expiresAtMs = atMs;
+  const deadline = member.sessionDeadline;
+  // An earlier timer can stay: when it fires, it sees the later expiry and is set again.
+  if (deadline !== undefined && !deadline.cancelled && deadline.atMs <= atMs) return;
+  context.deadlines.cancel(deadline);
+  member.sessionDeadline = context.deadlines.set(atMs, { kind: "consumer session", group, member });
+}
+
+/** Removes the member after its rebalance timeout, unless `endRebalanceTimeout` is called. A running one continues. */
+export function startRebalanceTimeout({ context, group, now }: Scope, member: ConsumerMember, reason: string): void {
+  member.rebalanceDeadline ??= context.deadlines.set(now.ms + member.details.rebalanceTimeoutMs, {
+    kind: "consumer rebalance",
+    group,
+    member,
+    reason,
+  });
+}
+
+export function endRebalanceTimeout({ context }: Scope, member: ConsumerMember): void {
+  context.deadlines.cancel(member.rebalanceDeadline);
+  member.rebalanceDeadline = undefined;
+}

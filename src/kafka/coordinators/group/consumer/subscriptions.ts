@@ -1,0 +1,120 @@
+import { topicKey } from "./assignment.ts";
+import type { Subscription } from "./member.ts";
+import type { AssignableTopic } from "./pools.ts";
+import type { PatternMatch, TopicCatalog } from "./types.ts";
+
+/** What the members of one consumer group subscribe to, and the topics that this currently means. */
+export class Subscriptions {
+  readonly #byKey = new Map<string, Subscription>();
+  /** How many distinct subscriptions have each name and each pattern. */
+  readonly #names = new Map<string, number>();
+  readonly #patterns = new Map<string, number>();
+  /** Not stored: after a failover, each pattern is matched again at the first heartbeat of a member that has it. */
+  readonly #matches = new Map<string, PatternMatch>();
+  /** The subscribed topics that exist, by name. Undefined before the first complete refresh. */
+  #topics: ReadonlyMap<string, AssignableTopic> | undefined;
+  /** The catalog's version at the last refresh; undefined if another refresh is due. */
+  #version: number | undefined;
+
+  /** Counts one more member with this subscription. */
+  acquire(names: Iterable<string>, pattern: string): Subscription {
+    const sorted = new Set([...names].toSorted());
+    const key = JSON.stringify([pattern, ...sorted]);
+    let subscription = this.#byKey.get(key);
+    if (subscription === undefined) {
+      this.#byKey.set(key, (subscription = { key, names: sorted, pattern, members: 0 }));
+      this.#count(subscription, 1);
+    }
+    subscription.members++;
+    return subscription;
+  }
+
+  release(subscription: Subscription): void {
+    if (--subscription.members > 0) return;
+    this.#byKey.delete(subscription.key);
+    this.#count(subscription, -1);
+    if (!this.#patterns.has(subscription.pattern)) this.#matches.delete(subscription.pattern);
+  }
+
+  #count({ names, pattern }: Subscription, change: 1 | -1): void {
+    for (const name of names) count(this.#names, name, change);
+    if (pattern !== "") count(this.#patterns, pattern, change);
+    this.#version = undefined;
+  }
+
+  matchOf(pattern: string): PatternMatch | undefined {
+    return this.#matches.get(pattern);
+  }
+
+  /** Returns true if the pattern used to match other topics. */
+  setMatch(match: PatternMatch): boolean {
+    if (!this.#patterns.has(match.pattern)) return false;
+    const before = this.#matches.get(match.pattern)?.topics;
+    this.#matches.set(match.pattern, match);
+    if (before?.size === match.topics.size && [...before].every((name) => match.topics.has(name))) return false;
+    this.#version = undefined;
+    return before !== undefined;
+  }
+
+  /** To be safe, a pattern that has not been matched yet includes every topic. */
+  includes({ names, pattern }: Subscription, topic: string): boolean {
+    return names.has(topic) || (pattern !== "" && this.#mayMatch(pattern, topic));
+  }
+
+  anyIncludes(topic: string): boolean {
+    return this.#names.has(topic) || [...this.#patterns.keys()].some((pattern) => this.#mayMatch(pattern, topic));
+  }
+
+  #mayMatch(pattern: string, topic: string): boolean {
+    return this.#matches.get(pattern)?.topics.has(topic) ?? true;
+  }
+
+  /**
+   * Looks up the subscribed topics. "changed" if one was created, deleted or given more partitions. "pending" if a match
+   * or an id is missing: an assignment without that topic would take its partitions from their owners.
+   */
+  refresh(catalog: TopicCatalog): "same" | "changed" | "pending" {
+    if (this.#version === catalog.version) return "same";
+    if (this.#matches.size < this.#patterns.size) return "pending";
+    const topics = new Map<string, AssignableTopic>();
+    let [isChanged, isCurrent] = [false, true];
+    for (const names of [this.#names.keys(), ...Array.from(this.#matches.values(), (match) => match.topics)]) {
+      for (const name of names) {
+        const before = this.#topics?.get(name);
+        const found = catalog.find(name);
+        if (found === "pending" && before === undefined) return "pending";
+        if (found === "pending") isCurrent = false;
+        const topic =
+          found === "pending" ? before : found && { key: topicKey(found.id, name), partitions: found.partitions };
+        if (topic !== undefined) topics.set(name, topic);
+        if (topic?.key !== before?.key || topic?.partitions !== before?.partitions) isChanged = true;
+      }
+    }
+    const isFirst = this.#topics === undefined;
+    this.#topics = topics;
+    this.#version = isCurrent ? catalog.version : undefined;
+    return isChanged && !isFirst ? "changed" : "same";
+  }
+
+  /** The topics of each subscription, as of the last refresh. */
+  resolve(): ReadonlyMap<Subscription, readonly AssignableTopic[]> {
+    const resolved = new Map<Subscription, AssignableTopic[]>();
+    for (const subscription of this.#byKey.values()) {
+      const matched = this.#matches.get(subscription.pattern)?.topics;
+      const topics: AssignableTopic[] = [];
+      for (const name of matched === undefined ? subscription.names : new Set([...subscription.names, ...matched])) {
+        const topic = this.#topics?.get(name);
+        if (topic !== undefined) topics.push(topic);
+      }
+      resolved.set(subscription, topics);
+    }
+    return resolved;
+  }
+}
+
+/** A count that reaches 0 is removed. */
+export function count(counts: Map<string, number>, key: string, change: 1 | -1): void {
+  const next = (counts.get(key) ?? 0) + change;
+  if (next === 0) counts.delete(key);
+  else counts.set(key, next);
+}

@@ -1,0 +1,36 @@
+import { ErrorCode } from "../../../protocol/error-codes.ts";
+import { fits } from "../../record-codec.ts";
+import { MemberEpoch, type ConsumerHeartbeat, type Refusal } from "./types.ts";
+
+/** Checks a heartbeat by itself. Source: GroupCoordinatorService.throwIfConsumerGroupHeartbeatRequestIsInvalid. */
+export function heartbeatProblem(request: ConsumerHeartbeat, assignors: readonly string[]): Refusal | undefined {
+  const message = invalidField(request);
+  if (message !== undefined) return { error: ErrorCode.INVALID_REQUEST, message };
+  if (request.assignor === null || assignors.includes(request.assignor)) return undefined;
+  return {
+    error: ErrorCode.UNSUPPORTED_ASSIGNOR,
+    message: `There is no assignor ${request.assignor}. Set group.remote.assignor to one of: ${assignors.join(", ")}.`,
+  };
+}
+
+function invalidField(request: ConsumerHeartbeat): string | undefined {
+  const { groupId, memberId, instanceId, rackId, memberEpoch } = request;
+  for (const [name, value] of [
+    ["MemberId", memberId],
+    ["GroupId", groupId],
+    ["InstanceId", instanceId],
+    ["RackId", rackId],
+  ] as const) {
+    if (value?.trim() === "") return `${name} can't be empty.`;
+    if (!fits(value)) return `${name} is too long to store.`;
+  }
+  if (memberEpoch < MemberEpoch.away) return `MemberEpoch ${memberEpoch} is invalid.`;
+  if (memberEpoch === MemberEpoch.away && instanceId === null)
+    return "Only a member with an InstanceId can send epoch -2.";
+  if (memberEpoch !== MemberEpoch.join) return undefined;
+  if (request.rebalanceTimeoutMs === -1) return "A member that joins must send RebalanceTimeoutMs.";
+  if (request.owned?.length !== 0) return "A member that joins must send an empty list of TopicPartitions.";
+  if (request.topicNames === null && request.pattern === null)
+    return "A member that joins must send SubscribedTopicNames or SubscribedTopicRegex.";
+  return undefined;
+}

@@ -1,0 +1,15 @@
+import type { ConsumerEnvironment } from "../consumer/types.ts";
+
+/** A cluster with these topics and partition counts. */
+export function testEnvironment(topics: Readonly<Record<string, number>> = {}): ConsumerEnvironment {
+  return {
+    maxSize: 10_000,
+    assignors: ["uniform", "range"],
+    migrationPolicy: "bidirectional",
+    topics: {
+      version: 0,
+      find: (name) => (topics[name] === undefined ? undefined : { id: name.padEnd(22, "A"), partitions: topics[name] }),
+    },
+    timingOf: () => ({ sessionTimeoutMs: 45_000, heartbeatIntervalMs: 5000, assignmentIntervalMs: 0 }),
+  };
+}
