@@ -1,4 +1,5 @@
-// Writes the console into dist/bundle: its process, and the browser's files. Run it alone to rebuild only these.
+// Writes the HTTP servers into dist/bundle: the processes of the console and the registry, and the browser's files.
+// Run it alone to rebuild only these.
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import process from "node:process";
@@ -35,14 +36,15 @@ async function bundleBrowser() {
   return Object.keys(metafile.inputs);
 }
 
-async function bundleProcess() {
-  const { metafile } = await build({ ...nodeOptions, entryPoints: ["src/console/console-process.ts"] });
+async function bundleProcesses() {
+  const entryPoints = ["src/console/console-process.ts", "src/registry/registry-process.ts"];
+  const { metafile } = await build({ ...nodeOptions, entryPoints, entryNames: "[name]" });
   return Object.keys(metafile.inputs);
 }
 
 /** Resolves with the files that went in. */
 export async function bundleConsole() {
-  return (await Promise.all([bundleBrowser(), bundleProcess()])).flat();
+  return (await Promise.all([bundleBrowser(), bundleProcesses()])).flat();
 }
 
 if (process.argv[1] === import.meta.filename) await bundleConsole();

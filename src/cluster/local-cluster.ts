@@ -27,6 +27,8 @@ export interface LocalClusterOptions {
   readonly topics?: readonly (string | TopicOptions)[];
   /** Every port needs TLS and credentials, and ACLs deny by default. Must match the cluster in `directory`, if any. */
   readonly secure?: boolean;
+  /** Also starts a schema registry with Confluent's API, in a process of its own. */
+  readonly registry?: boolean;
 }
 
 /** For `new Kafka(…)` of kafkajs. Only a secure cluster has `ssl` and `sasl`. */
@@ -139,6 +141,8 @@ export interface LocalCluster {
   readonly librdkafka: Readonly<Record<string, string>>;
   /** Undefined unless the cluster is secure. */
   readonly clientFiles: ClientFiles | undefined;
+  /** Undefined without the option `registry`. In a secure cluster it takes the CA and the login of `kafkajs`. */
+  readonly registryUrl: string | undefined;
 
   /** Resolves when every broker knows the topic's leaders. Rejects if the topic exists. */
   createTopic(topic: string | TopicOptions, options?: Omit<TopicOptions, "name">): Promise<void>;
@@ -150,7 +154,7 @@ export interface LocalCluster {
     topic: string,
     options: ConsumeOptions & { readonly encoding: "bytes" },
   ): Promise<ConsumedRecord<Uint8Array>[]>;
-  /** Ends all faults, starts all nodes, removes transactions, groups and topics, and creates the `topics` option. */
+  /** Ends all faults, starts all nodes, removes transactions, groups, topics and schemas, and creates the `topics` option. */
   reset(): Promise<void>;
   /** Resolves when the nodes that are not down, paused or isolated lead all partitions and make up their ISRs. */
   waitUntilHealthy(options?: { readonly timeoutMs?: number }): Promise<void>;

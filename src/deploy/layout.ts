@@ -39,6 +39,10 @@ export const STEP_SECONDS_MAX = 900;
 /** The most that is read of a file on a server. */
 export const FILE_BYTES_MAX = 1024 * 1024;
 
+/** Not one of the `SERVICES`: it holds no data, and follows the broker's unit. */
+export const REGISTRY_UNIT = "odradek-registry";
+export const REGISTRY_UNIT_PATH = `/etc/systemd/system/${REGISTRY_UNIT}.service`;
+
 export const COMMAND_LINK = "/usr/local/bin/odradek";
 
 export interface Workplace {

@@ -129,6 +129,9 @@ export const ERROR_CODES = {
     ERR_SCHEMA_DATA: "A record or a JSON line does not match its schema.",
     ERR_SCHEMA_BUSY: "Too many schemas are waiting to be parsed. Try again later.",
     ERR_SCHEMA_REGISTRY: "A schema registry cannot be reached, or rejected a request.",
+    ERR_REGISTRY: "The schema registry's process ended while it started. Read its output.",
+    ERR_REGISTRY_TOPIC: "The registry's topic must have one partition and `cleanup.policy=compact`.",
+    ERR_REGISTRY_REQUEST: "The registry refused a request, with one of [its error codes](registry.md#errors).",
   },
   "The console": {
     ERR_TOKEN: "The request lacks the console's token.",

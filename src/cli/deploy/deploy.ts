@@ -7,6 +7,7 @@ import { withSafeMinIsr } from "../../deploy/plan/replicas.ts";
 import { preflight } from "../../deploy/preflight/preflight.ts";
 import type { FetchOptions } from "../../deploy/registry/fetch.ts";
 import { sourceOf } from "../../deploy/roll/source.ts";
+import { withRegistries } from "../../deploy/schema-registry/plan.ts";
 import { surveySite, type Site } from "../../deploy/survey/survey.ts";
 import { must } from "../../lib/assert.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
@@ -51,6 +52,9 @@ export async function prepareDeploy(
     source,
     checks: preflight(target, survey, source, findings, upgrade),
     irreversible: pointOfNoReturn(spec, survey),
-    plan: () => planDeploy({ ...target, release: must(source.offer, "release").release }, survey),
+    plan: () => {
+      const steps = planDeploy({ ...target, release: must(source.offer, "release").release }, survey);
+      return withRegistries(steps, stages?.at(-1)?.spec ?? target.spec, units, survey);
+    },
   };
 }

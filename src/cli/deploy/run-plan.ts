@@ -6,6 +6,7 @@ import { checkAvailability } from "../../deploy/preflight/replicas.ts";
 import { checkDowntime } from "../../deploy/preflight/skip.ts";
 import { Executor } from "../../deploy/roll/execute.ts";
 import type { Source } from "../../deploy/roll/source.ts";
+import { registryUrls } from "../../deploy/schema-registry/plan.ts";
 import { vaultDirectory } from "../../deploy/security/vault.ts";
 import { commonView, hasData, type Survey } from "../../deploy/survey/facts.ts";
 import type { Site } from "../../deploy/survey/survey.ts";
@@ -73,6 +74,7 @@ export function runPlan(
     const bootstrap = spec.nodes
       .map(({ address }) => formatAddress({ host: address, port: clientPort(spec) }))
       .join(",");
+    const registry = registryUrls(spec)?.join(",");
     const result = (ok: boolean, error: string | null = null): number => {
       const outcome = { ok, changed: hasBegun, bootstrap, findings: findingsOf(checks), steps: planJson(steps), error };
       if (options.json === true)
@@ -82,6 +84,7 @@ export function runPlan(
             installed: installedJson(survey.servers),
             irreversible,
             clientFiles: clients,
+            registry,
             ...report?.json,
           }),
         );
@@ -123,6 +126,7 @@ export function runPlan(
       throw error;
     }
     say(`Done in ${Math.round((host.clock.monotonicMs() - beganAtMs) / 1000)} s. Clients connect to ${bootstrap}`);
+    if (registry !== undefined) say(`The schema registry is at ${registry}`);
     const known = [...(commonView(survey.cluster)?.brokers ?? []), ...survey.departed.map(({ place }) => place)];
     const added = survey.servers.filter(
       ({ place, facts }) => facts !== undefined && !hasData(facts, "kafka") && !known.some(({ id }) => id === place.id),

@@ -23,6 +23,7 @@ import { logs, type LogsOptions } from "../odradek/logs.ts";
 import { addProduce } from "../odradek/produce.ts";
 import { addQuotas } from "../odradek/quotas.ts";
 import { addRebalance } from "../odradek/rebalance.ts";
+import { addRegistry, addRegistryOptions } from "../odradek/registry.ts";
 import { addSetAside } from "../odradek/set-aside.ts";
 import { status } from "../odradek/status.ts";
 import { addSubjectOptions, commandConfigOption, subjectOptions } from "../odradek/subject.ts";
@@ -109,6 +110,7 @@ const upCommand = program
     ),
   );
 addConsoleOptions(upCommand, "console-").option("--no-console", "serve no web console");
+addRegistryOptions(upCommand.option("--registry", "also serve a schema registry"), "registry-");
 
 program
   .command("down")
@@ -163,6 +165,7 @@ addProduce(program, DEFAULT_DIRECTORY, streaming);
 addConsume(program, DEFAULT_DIRECTORY, streaming);
 
 addConsole(program, DEFAULT_DIRECTORY, administering);
+addRegistry(program, DEFAULT_DIRECTORY, administering);
 addFault(program, DEFAULT_DIRECTORY, administering);
 addTopics(program, DEFAULT_DIRECTORY, administering);
 addRebalance(program, DEFAULT_DIRECTORY, administering);

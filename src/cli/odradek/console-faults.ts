@@ -12,6 +12,7 @@ import type {
   NodeFault,
 } from "../../console/server/fault-control.ts";
 import { OperationalError } from "../../lib/error.ts";
+import type { RegistryListener } from "../../registry/listener.ts";
 
 interface Held {
   readonly request: InjectionRequest;
@@ -52,6 +53,10 @@ export class SupervisedFaults implements FaultControl {
       plan: this.#plan,
     });
     this.#kit = this.#running.members();
+  }
+
+  addRegistry(listen: (clientId: string) => Promise<RegistryListener>): Promise<RegistryListener> {
+    return this.#running.addRegistry(listen);
   }
 
   async report(): Promise<FaultReport> {

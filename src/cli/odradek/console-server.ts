@@ -3,8 +3,9 @@ import { lookup } from "node:dns/promises";
 import fs from "node:fs";
 import { hostname } from "node:os";
 import process from "node:process";
-import { ConsoleListener } from "../../console/listener.ts";
+import { listenForConsole } from "../../console/listener.ts";
 import type { Controls } from "../../console/messages.ts";
+import { portsToTry } from "../../host/real/served-port.ts";
 import { formatAddress, type Address } from "../../lib/address.ts";
 import { UsageError } from "../../lib/error.ts";
 import type { SecurityOptions } from "../connection/client-security.ts";
@@ -29,7 +30,6 @@ export interface ConsoleServer {
 }
 
 export const DEFAULT_CONSOLE_PORT = 8080;
-const PORTS_TRIED = 100;
 const TOKEN = /^[\x21-\x7e]{16,256}$/;
 
 /** Listens on `port`, or else on the first free port from 8080. Off loopback, or with credentials, requests need a token. */
@@ -47,10 +47,9 @@ export async function serveConsole(options: ConsoleServerOptions): Promise<Conso
   const isOpen = isLoopback && security?.holdsCredentials !== true;
   const token = given ?? (isOpen ? undefined : randomBytes(24).toString("base64url"));
   const name = address === "0.0.0.0" || address === "::" ? hostname() : host;
-  const ports = port === undefined ? Array.from({ length: PORTS_TRIED }, (_, at) => DEFAULT_CONSOLE_PORT + at) : [port];
-  const listener = await ConsoleListener.open({
+  const listener = await listenForConsole({
     address,
-    ports,
+    ports: portsToTry(port, DEFAULT_CONSOLE_PORT),
     controls: { nodes: options.nodes, faults: options.faults },
     warn: options.warn,
     settings: {

@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { InvalidArgumentError, type Command } from "commander";
+import type { ClusterTarget } from "../../admin/health/target.ts";
 import { formatAddress } from "../../lib/address.ts";
 import { errorCode, isOperational, OperationalError, toError, UsageError } from "../../lib/error.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
@@ -33,7 +34,7 @@ export function addConsoleOptions(command: Command, prefix: "" | "console-"): Co
     .option(`--${prefix}read-only`, "refuse every change from the console");
 }
 
-function port(text: string): number {
+export function port(text: string): number {
   if (!/^\d{1,5}$/.test(text) || Number(text) > 65_535)
     throw new InvalidArgumentError("expected a port up to 65535, or 0 for any free one.");
   return Number(text);
@@ -46,22 +47,34 @@ export function addConsole(program: Command, directory: string, run: RunAdmin): 
     .action(() => run((io) => serveUntilStopped(subjectOptions(command, installationDirectory()), io)));
 }
 
-async function serveUntilStopped(options: ConsoleOptions, io: AdminIo): Promise<number> {
+/** The cluster for which a command serves, and the credentials that its nodes' files hold. */
+export async function servedCluster(
+  options: SubjectOptions,
+  io: AdminIo,
+): Promise<ClusterTarget & { readonly nodeProperties: ReadonlyMap<string, string> }> {
   const subject = await subjectOf(options, io.host);
   const files =
     subject.kind === "local" ? await localNodeFiles(subject.directory) : subject.kind === "node" ? [subject.files] : [];
   const nodes = await Promise.all(files.map((of) => loadNode(io.host, of)));
   const target = subject.kind === "remote" ? subject.target : (targetOf(nodes) ?? nodes.map(requireTarget)[0]);
   if (target === undefined || target.bootstrap.length === 0) throw new UsageError("name the brokers with --bootstrap");
-  const { bootstrap, zookeeper } = target;
-  const stopped = new Promise((done) => {
+  return { ...target, nodeProperties: nodePropertiesOf(nodes) };
+}
+
+export function whenSignalled(): Promise<unknown> {
+  return new Promise((done) => {
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, done);
   });
+}
+
+async function serveUntilStopped(options: ConsoleOptions, io: AdminIo): Promise<number> {
+  const { bootstrap, zookeeper, nodeProperties } = await servedCluster(options, io);
+  const stopped = whenSignalled();
   const server = await serveConsole({
     bootstrap,
     zookeeper: zookeeper && zookeeper.servers.map(formatAddress).join(",") + zookeeper.chroot,
     commandConfig: options.commandConfig,
-    nodeProperties: nodePropertiesOf(nodes),
+    nodeProperties,
     host: options.host,
     port: options.port,
     allowHost: options.allowHost,

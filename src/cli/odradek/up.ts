@@ -19,15 +19,17 @@ import { BUILD } from "../../lib/build.ts";
 import { OperationalError, plainMessage, toError } from "../../lib/error.ts";
 import { formatted, joined, multiline, type Printable } from "../../lib/printable.ts";
 import { shellWord } from "../../lib/shell-word.ts";
+import type { RegistryListener } from "../../registry/listener.ts";
 import { clientPaths } from "../../secure/client-files.ts";
 import type { SupervisedFaults } from "./console-faults.ts";
 import { SupervisedNodes } from "./console-nodes.ts";
 import { consoleLine, serveConsole, type ConsoleServer } from "./console-server.ts";
 import { publishFaultAddress, removeFaultAddress } from "./fault-address.ts";
+import type { UpRegistryOptions } from "./up-registry.ts";
 import { ExitCode, type CommandIo } from "../io/command-io.ts";
 
 /** The flags; undefined if not given. */
-export interface UpOptions {
+export interface UpOptions extends UpRegistryOptions {
   readonly dir: string;
   readonly nodes?: number;
   readonly kafkaPort?: number;
@@ -62,6 +64,8 @@ export interface ReadyReport {
   /** The console's URL, or null if there is none. */
   readonly console: string | null;
   readonly consoleTokenFile?: string | undefined;
+  /** The schema registry's URL, or null if there is none. */
+  readonly registry: string | null;
   /** The paths of the administrator's client files and of the CA's certificate, if the cluster is secure. */
   readonly clientFiles?: ReturnType<typeof clientPaths> | undefined;
   readonly pids: { readonly up: number; readonly nodes: Readonly<Record<string, number>> };
@@ -131,26 +135,29 @@ async function supervise(cluster: Cluster, { startedMs, host, lock, options, io 
   const supervisor = faults?.supervisor ?? new Supervisor(supervision);
   const control = new SupervisedNodes(nodes, supervisor, io.err);
   let webConsole: ConsoleServer | undefined;
+  let registry: RegistryListener | undefined;
   const stopping = new AbortController();
   const asked = Promise.race([stopRequests(stopping, options.until, () => void supervisor.kill()), failed]);
   const brokers = { bootstrap: nodes.map(({ kafka }) => kafka), security };
   say(`starting ${nodes.length} nodes in ${directory}`);
   try {
+    if (options.registry === true) registry = await openRegistry(cluster, faults, options, io);
     await Promise.race([supervisor.start(), asked]);
     const controller = await Promise.race([
       whenReady(host, brokers, stopping.signal, (error) => warnUnreachable(brokers.bootstrap, error, io)),
       asked,
     ]);
     await Promise.race([whenInSync(host, brokers, stopping.signal), asked]);
+    if (!stopping.signal.aborted) await Promise.race([registry?.start(), asked]);
     if (controller !== undefined && !stopping.signal.aborted) {
       if (options.console !== false) webConsole = await openConsole(cluster, control, faults, options, io);
       if (faults !== undefined && webConsole !== undefined) publishFaultAddress(directory, webConsole);
-      announceReady(report(cluster, supervisor, webConsole, performance.now() - startedMs), options, io);
+      announceReady(report(cluster, supervisor, { webConsole, registry }, performance.now() - startedMs), options, io);
     }
     await asked;
     say("stopping");
     // First, so that it starts no node from here on.
-    await webConsole?.close();
+    await Promise.all([webConsole?.close(), registry?.close()]);
     await Promise.all([faults?.close(), isDisposable && supervisor.kill()]);
     // The controller stops last, so that it can serve the others' controlled shutdowns.
     await supervisor.stop(async () => {
@@ -160,13 +167,25 @@ async function supervise(cluster: Cluster, { startedMs, host, lock, options, io 
     say("stopped");
     return ExitCode.ok;
   } catch (error) {
-    await webConsole?.close();
+    await Promise.all([webConsole?.close(), registry?.close()]);
     await Promise.all([faults?.close(), supervisor.kill()]);
     throw error;
   } finally {
     if (faults !== undefined) removeFaultAddress(directory);
     stopping.abort();
   }
+}
+
+async function openRegistry(
+  cluster: Cluster,
+  faults: SupervisedFaults | undefined,
+  options: UpOptions,
+  io: CommandIo,
+): Promise<RegistryListener> {
+  const { listenForUpRegistry } = await import("./up-registry.ts");
+  const listen = (clientId?: string): Promise<RegistryListener> =>
+    listenForUpRegistry(cluster, options, io.err, clientId);
+  return faults?.addRegistry(listen) ?? listen();
 }
 
 /** The cluster runs without a console rather than not at all, unless its faults need one. */
@@ -247,7 +266,7 @@ const SAME_SIGNAL_MS = 500;
 function report(
   cluster: Cluster,
   supervisor: Supervisor,
-  webConsole: ConsoleServer | undefined,
+  { webConsole, registry }: { webConsole: ConsoleServer | undefined; registry: RegistryListener | undefined },
   readyMs: number,
 ): ReadyReport {
   return {
@@ -258,6 +277,7 @@ function report(
     zookeeper: cluster.nodes.map(({ zookeeper }) => formatAddress(zookeeper)),
     console: webConsole?.url ?? null,
     consoleTokenFile: webConsole?.tokenFile,
+    registry: registry?.url ?? null,
     clientFiles: cluster.isSecure ? clientPaths(clientsDirectory(cluster.directory)) : undefined,
     pids: { up: process.pid, nodes: Object.fromEntries(supervisor.pids) },
   };
@@ -286,6 +306,7 @@ function printReady(ready: ReadyReport, { json, dir, faults }: UpOptions, io: Co
     `ready in ${(ready.readyMs / 1000).toFixed(1)} s  kafka ${ready.kafka.join(",")}  zookeeper ${ready.zookeeper.join(",")}`,
   );
   if (ready.console !== null) io.out(consoleLine(ready.console, ready.consoleTokenFile));
+  if (ready.registry !== null) io.out(`registry ${ready.registry}`);
   const where = `--dir ${shellWord(dir)}`;
   if (faults === true) io.out(`faults are enabled: odradek fault list ${where}`);
   if (ready.clientFiles === undefined) return;

@@ -3,6 +3,7 @@ import type { NewTopic } from "../../kafka/client/cluster-admin.ts";
 import type { ClientSecurity } from "../../kafka/client/security.ts";
 import { formatAddress } from "../../lib/address.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
+import type { RegistryListener } from "../../registry/listener.ts";
 import { clientPaths, kafkajsOptions, librdkafkaOptions, type ClientSetup } from "../../secure/client-files.ts";
 import type { Cluster } from "../cluster.ts";
 import type { ConsumeOptions, Injection, InjectOptions, LocalCluster } from "../local-cluster.ts";
@@ -42,6 +43,7 @@ export class RunningCluster {
   readonly #parts: ClusterParts;
   readonly #ids: readonly number[];
   readonly #sessions = new Set<Session>();
+  #registry: RegistryListener | undefined;
   #closing: Promise<void> | undefined;
   /** Kept for `logs()` after the directory is gone. */
   #lastLogs: ReadonlyMap<number, readonly string[]> | undefined;
@@ -49,6 +51,11 @@ export class RunningCluster {
   constructor(parts: ClusterParts) {
     this.#parts = parts;
     this.#ids = parts.cluster.nodes.map(({ id }) => id);
+  }
+
+  /** Makes a registry part of the cluster. Injections spare the client id that `listen` gets. */
+  async addRegistry(listen: (clientId: string) => Promise<RegistryListener>): Promise<RegistryListener> {
+    return (this.#registry = await listen(this.#parts.plan.kitClientId));
   }
 
   /** Plain properties, so that a test can destructure them. */
@@ -63,6 +70,7 @@ export class RunningCluster {
       kafkajs: clients === undefined ? { brokers: [...brokers] } : kafkajsOptions(clients),
       librdkafka: clients === undefined ? { "bootstrap.servers": brokers.join(",") } : librdkafkaOptions(clients),
       clientFiles: clients && clientPaths(clients.directory),
+      registryUrl: this.#registry?.url,
       createTopic: async (topic, options = {}) => {
         checkOptions("createTopic", options, ["partitions", "replicationFactor", "config"]);
         const wanted = newTopic("createTopic", {
@@ -130,6 +138,7 @@ export class RunningCluster {
     const close = async (): Promise<void> => {
       for (const { client } of this.#sessions) void client.close();
       try {
+        await this.#registry?.close();
         if (isClean) await plan.clear(() => nodes.updateFaults());
         await (isClean && !isDisposable ? nodes.stop() : nodes.abandon());
         this.#lastLogs = new Map(this.#ids.map((id) => [id, nodes.logLines(id)]));
@@ -146,7 +155,10 @@ export class RunningCluster {
     const { nodes, plan, topics } = this.#parts;
     await plan.clear(() => nodes.updateFaults());
     await Promise.all(this.#ids.map((id) => this.#start(id)));
-    await this.call("reset()", (session) => resetData(session, topics));
+    const empty = (): Promise<void> => this.call("reset()", (session) => resetData(session, topics));
+    await (this.#registry?.whileStopped(empty) ?? empty());
+    this.#checkOpen();
+    await this.#registry?.start();
   }
 
   async #start(id: number): Promise<void> {

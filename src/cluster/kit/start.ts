@@ -1,6 +1,8 @@
 import { realHost } from "../../host/real/host.ts";
 import { must } from "../../lib/assert.ts";
+import type { RegistryListener } from "../../registry/listener.ts";
 import { ClusterLock } from "../cluster-lock.ts";
+import type { Cluster } from "../cluster.ts";
 import type { startCluster as declared } from "../local-cluster.ts";
 import { whenInSync, whenReady } from "../readiness.ts";
 import { adminAccess, refreshCredentials } from "../security.ts";
@@ -52,13 +54,14 @@ export const startCluster: typeof declared = async (options = {}) => {
       isDisposable: !!temporary,
     });
     running = started;
+    const registry = options.registry === true ? await started.addRegistry(registryOf(cluster)) : undefined;
     const ready = async (): Promise<void> => {
       await nodes.start();
       const brokers = { bootstrap: cluster.nodes.map(({ kafka }) => kafka), security };
       await whenReady(host, brokers, waiting.signal);
       if (temporary === undefined) await whenInSync(host, brokers, waiting.signal);
       await started.call("startCluster()", (session) => createTopics(session, topics, { mayExist: true }));
-      await swept;
+      await Promise.all([registry?.start(), swept]);
     };
     await Promise.race([ready(), dead]);
     return started.members();
@@ -68,3 +71,10 @@ export const startCluster: typeof declared = async (options = {}) => {
     throw error;
   }
 };
+
+function registryOf(cluster: Cluster): (clientId: string) => Promise<RegistryListener> {
+  return async (clientId) => {
+    const { listenForLocalRegistry } = await import("../registry.ts");
+    return listenForLocalRegistry(cluster, { ports: [0], clientId, logLevel: "error", warn: console.warn });
+  };
+}

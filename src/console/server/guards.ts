@@ -1,4 +1,5 @@
 import type { MiddlewareHandler } from "hono";
+import { hostHeaderCheck } from "../../lib/host-header.ts";
 import { HttpError } from "./errors.ts";
 
 const HEADERS = {
@@ -16,15 +17,11 @@ export const securityHeaders: MiddlewareHandler = async (c, next) => {
   if (!c.res.headers.has("cache-control")) c.res.headers.set("cache-control", "no-store");
 };
 
-/**
- * Refuses names that the console was not told about: the owner of a foreign name can point it at this machine, and the
- * browser would then treat the console as that site. An IP address cannot be pointed elsewhere.
- */
+/** Refuses host names that the console was not told about. */
 export function checkHost(names: readonly string[]): MiddlewareHandler {
-  const known = new Set(["localhost", ...names.map((name) => name.toLowerCase())]);
+  const isKnown = hostHeaderCheck(names);
   return (c, next) => {
-    const name = (c.req.header("host") ?? "").toLowerCase().replace(/:\d+$/, "");
-    if (known.has(name) || /^(\d{1,3}(\.\d{1,3}){3}|\[[\da-f:.]+\])$/.test(name)) return next();
+    if (isKnown(c.req.header("host"))) return next();
     throw new HttpError(
       403,
       "ERR_HOST",

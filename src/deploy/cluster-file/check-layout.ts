@@ -48,6 +48,11 @@ export function checkLayout(spec: ClusterSpec, source: YamlSource): void {
     source.addProblem(["hosts"], "no host runs a ZooKeeper member: remove zookeeper: false from at least one");
   if (spec.engine === "apache" && spec.tarball === undefined)
     source.addProblem(["engine"], `Apache's engine needs a line such as tarball: ${BRIDGE_TARBALL}`);
+  if (spec.engine === "apache" && ports.registry !== undefined)
+    source.addProblem(
+      ["registry"],
+      "Apache's engine leaves no Odradek on the servers: remove this line, and run odradek registry on another machine",
+    );
   checkDirectories(spec, source);
 }
 

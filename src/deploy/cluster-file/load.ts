@@ -48,6 +48,7 @@ export function parseClusterFile(text: string, file: string): ClusterSpec {
       controller: ports?.controller ?? 9094,
       metrics: ports?.metrics,
       zookeeperMetrics: ports?.zookeeperMetrics,
+      registry: content.registry === true ? (ports?.registry ?? 8081) : undefined,
     },
     nodes: readNodes(content, source, file),
     environment: {

@@ -105,6 +105,8 @@ export interface PortsSpec {
   /** Only Odradek's engine serves the metrics ports. */
   readonly metrics: number | undefined;
   readonly zookeeperMetrics: number | undefined;
+  /** Set exactly if the hosts run a schema registry. */
+  readonly registry?: number | undefined;
 }
 
 export interface NodeSpec {

@@ -43,6 +43,9 @@ ssh:
 # It can be turned on later while clients go on, but it can't be turned off again.
 ${security === true ? "" : "#"}security: true
 
+# A schema registry on each host, with Confluent's API. See docs/registry.md.
+#registry: true
+
 # Lines for server.properties. docs/config.md lists them all.
 settings:
   # ${replicas < 3 ? "With fewer than three hosts, the cluster can't take writes after the loss of just any one." : "Three copies of each record, and two before a write with acks=all succeeds: one server may be down."}
@@ -72,6 +75,7 @@ ports:
   #election: 3888
   #metrics: 9404                             # /metrics and /ready; closed unless set
   #zookeeperMetrics: 7000
+  #registry: 8081
 
 # To run Apache Kafka on the same data, set both of these. The servers then need Java.
 #engine: apache

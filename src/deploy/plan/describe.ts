@@ -2,7 +2,7 @@ import { counted, someOf } from "../../lib/wording.ts";
 import type { Service } from "../cluster-file/spec.ts";
 import { controllerId } from "../kraft/settings.ts";
 import type { Change } from "../node-files/changes.ts";
-import { placeText } from "../remote/fleet.ts";
+import { placeText, type Place } from "../remote/fleet.ts";
 import type { Release, Visit } from "../survey/facts.ts";
 import type { QuorumAction, ReplicaChange, Step, Update } from "./steps.ts";
 
@@ -79,6 +79,10 @@ export function stepTitle(step: Step): string | undefined {
         : `Wait until broker ${step.gate.vacant} is no longer registered`;
     case "quorum":
       return quorumTitle(step.action);
+    case "registry":
+      return `Start or restart the schema registry on ${step.instances.map(({ place }) => placeText(place)).join(", ")}`;
+    case "remove-registry":
+      return `Stop and remove the schema registry on ${step.places.map(placeText).join(", ")}, and keep the schemas`;
     case "protect":
       return "Set the ACLs of the existing znodes";
     case "begin":
@@ -135,6 +139,7 @@ export function planLines(steps: readonly Step[]): string[] {
 }
 
 export function planJson(steps: readonly Step[]): object[] {
+  const placeJson = ({ id, address }: Place) => ({ id, address });
   const updateJson = ({ place, release, files, enable, start, gate, resumes }: Update) => ({
     id: place.id,
     address: place.address,
@@ -156,7 +161,8 @@ export function planJson(steps: readonly Step[]): object[] {
     if (kind === "quorum") return [{ kind, action: step.action.name, title: stepTitle(step) }];
     if (kind === "replicate" || kind === "abandon") return [step];
     if (kind === "drain") return [{ kind, brokers: step.brokers }];
-    if (kind === "stage") return [{ kind, nodes: step.places.map(({ id, address }) => ({ id, address })) }];
+    if (kind === "stage" || kind === "remove-registry") return [{ kind, nodes: step.places.map(placeJson) }];
+    if (kind === "registry") return [{ kind, nodes: step.instances.map(({ place }) => placeJson(place)) }];
     if (kind !== "retire") return [{ kind, nodes: step.updates.map(updateJson) }];
     return [{ kind, nodes: [{ id: step.place.id, address: step.place.address, services: step.services }] }];
   });

@@ -96,6 +96,9 @@ export type Step =
     }
   /** `voters` are where the leader may be, besides the cluster file's controllers. */
   | { readonly kind: "quorum"; readonly action: QuorumAction; readonly voters?: readonly MemberSpec[] }
+  /** Installs and starts schema registries, one at a time. */
+  | { readonly kind: "registry"; readonly instances: readonly { readonly place: Place; readonly unit: string }[] }
+  | { readonly kind: "remove-registry"; readonly places: readonly Place[] }
   /** Sets the ACLs of all znodes. */
   | { readonly kind: "protect" }
   | { readonly kind: "check"; readonly gate: Gate };

@@ -91,6 +91,7 @@ export function checkFreePorts(spec: ClusterSpec, { node, facts }: Server): Find
       const opensMetrics = spec.engine === "odradek" && !(isOwn && facts.setup.ports[name] === spec.ports[name]);
       return [...(isOwn ? [] : names[service]), ...(opensMetrics ? [name] : [])];
     })
+    .concat(facts.registry?.unit.includes(` --port ${spec.ports.registry} `) === true ? [] : ["registry"])
     .map((name) => spec.ports[name])
     .filter((port) => port !== undefined && facts.listeningPorts.includes(port))
     .map((port) =>

@@ -17,7 +17,16 @@ import { isStarted, type ClusterView } from "../survey/facts.ts";
 import { unitStates } from "../survey/server.ts";
 import type { Site } from "../survey/survey.ts";
 import { journalSince, serverTime } from "./journal.ts";
-import { confirmScript, dismissScript, recordScript, stageScript, undoScript, updateScript } from "./scripts.ts";
+import {
+  confirmScript,
+  dismissScript,
+  recordScript,
+  registryScript,
+  removeRegistryScript,
+  stageScript,
+  undoScript,
+  updateScript,
+} from "./scripts.ts";
 import type { Source } from "./source.ts";
 
 export interface ExecuteOptions {
@@ -30,6 +39,7 @@ export interface ExecuteOptions {
 
 const POLL_MS = 400;
 const WAITING_LINE_MS = 5000;
+const REGISTRY_START_MS_MAX = 60_000;
 const UPLOAD_MS_MAX = 3_600_000;
 /** Apache's broker exits once or twice while it waits for ZooKeeper, or for its old session to expire. */
 const RESTARTS_MAX = 3;
@@ -80,6 +90,17 @@ export class Executor {
         return this.#change(step.place, "stopping", dismissScript(spec, step.services));
       case "quorum":
         return this.#askControllers(step);
+      case "registry":
+        for (const { place, unit } of step.instances) {
+          const script = registryScript(spec, unit, Math.min(this.#options.timeoutMs, REGISTRY_START_MS_MAX));
+          await this.#change(place, "starting the schema registry", script);
+          this.#report(place, "up");
+        }
+        return undefined;
+      case "remove-registry":
+        return all(
+          step.places.map((place) => this.#change(place, "removing the registry", removeRegistryScript(spec))),
+        );
       case "protect":
         return closeZnodes(this.#site, this.#options.timeoutMs);
       case "check":

@@ -24,6 +24,7 @@ import { isReversible, type Update } from "../plan/steps.ts";
 import type { Place } from "../remote/fleet.ts";
 import { bash, lines, type Script } from "../remote/script.ts";
 import { userPaths } from "../remote/user-paths.ts";
+import { REMOVE_REGISTRY, startRegistry } from "../schema-registry/scripts.ts";
 import type { Release } from "../survey/facts.ts";
 import { rosterText } from "../survey/server.ts";
 
@@ -265,10 +266,19 @@ export function undoScript(spec: ClusterSpec, { stop, start }: Update): Script {
 
 function retire(service: Service): Script {
   return bash`
+    ${lines([service === "kafka" && REMOVE_REGISTRY])}
     halt ${service}
     if loaded ${service}; then systemctl disable --quiet ${service}; fi
     systemctl reset-failed ${service} 2>/dev/null || true
     rm -f ${unitPath(service)}`;
+}
+
+export function registryScript(spec: ClusterSpec, unit: string, timeoutMs: number): Script {
+  return step(spec, [startRegistry(unit, Math.ceil(timeoutMs / 1000))]);
+}
+
+export function removeRegistryScript(spec: ClusterSpec): Script {
+  return step(spec, [REMOVE_REGISTRY, bash`systemctl daemon-reload`]);
 }
 
 export function retireScript(spec: ClusterSpec, service: Service): Script {

@@ -77,6 +77,8 @@ export interface ServerFacts {
   /** What root can't use without trusting the services' user: a sentence on each path, and one on what to do. */
   readonly unsafePaths?: readonly string[];
   readonly units: Readonly<Record<Service, UnitState>>;
+  /** The schema registry's unit file, if there is one, and whether it is enabled and runs. */
+  readonly registry?: { readonly unit: string; readonly isUp: boolean } | undefined;
   readonly setup: Setup;
   /** Those of the cluster file, those of the existing settings, and the installation directory. */
   readonly directories: readonly ServerDirectory[];

@@ -13,6 +13,8 @@ import {
   FILE_BYTES_MAX,
   managedPaths,
   PROGRAM_ENTRIES,
+  REGISTRY_UNIT,
+  REGISTRY_UNIT_PATH,
   RELEASE_FILE,
   SERVICES,
   STEP_LOCK,
@@ -106,6 +108,9 @@ export async function surveyServer(
         say undo inside ${undo} ls
         say epoch read_file ${`${spec.paths.zookeeperData}/version-2/currentEpoch`} ${FILE_BYTES_MAX}
         say transactions inside ${`${spec.paths.zookeeperLog}/version-2`} find . -name 'log.*' -print -quit
+        say registry read_file ${REGISTRY_UNIT_PATH} ${FILE_BYTES_MAX}
+        registry_up() { systemctl is-enabled ${REGISTRY_UNIT} && systemctl is-active ${REGISTRY_UNIT}; }
+        say registryUp registry_up
         say roster read_file ${roster} ${FILE_BYTES_MAX}`,
       ...paths.map((path, index) => bash`say ${`file${index}`} read_file ${path} ${FILE_BYTES_MAX}`),
       unsafePaths(spec),
@@ -126,6 +131,7 @@ export async function surveyServer(
     install,
     ...SERVICES.flatMap((service) => [...dataDirectories(spec, service), ...setup.directories[service]]),
   ]);
+  const registryUnit = answers.get("registry")?.toString();
   const undone = text("undo")?.split("\n");
   const [java, found, reached, resolved] = await Promise.all([
     spec.engine === "apache" ? javaVersion(ssh, spec) : undefined,
@@ -156,6 +162,7 @@ export async function surveyServer(
     files,
     unsafePaths: text("unsafe")?.match(/.+/g) ?? [],
     units: unitsOf(answers),
+    registry: registryUnit === undefined ? undefined : { unit: registryUnit, isUp: answers.has("registryUp") },
     setup,
     directories: found,
     peers: reached,

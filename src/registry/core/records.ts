@@ -1,0 +1,134 @@
+import { z } from "zod";
+import { COMPATIBILITY_LEVELS, SCHEMA_TYPES } from "../../schemas/types.ts";
+import { isInContext, MODES, type Change, type Content, type Version } from "./model.ts";
+
+/** The records of `_schemas`, as Confluent's registry writes them: JSON keys and values. */
+
+export interface TextRecord {
+  readonly key: string;
+  readonly value: string | null;
+}
+
+/**
+ * Other registries read this as their no-op key and skip the record. The spaces make it another key for compaction, so
+ * that their own no-op records do not replace it.
+ */
+const SEAL_KEY = '{"keytype": "NOOP", "magic": 0}';
+
+export function encodeKey(change: Change): string {
+  if (change.kind === "seal") return SEAL_KEY;
+  const subject = change.subject ?? undefined;
+  if (change.kind === "version")
+    return JSON.stringify({ keytype: "SCHEMA", subject, version: change.version, magic: 1 });
+  const keytype = { "delete-subject": "DELETE_SUBJECT", clear: "CLEAR_SUBJECT", config: "CONFIG", mode: "MODE" };
+  return JSON.stringify({ keytype: keytype[change.kind], subject, magic: 0 });
+}
+
+export function encodeRecord(change: Change): TextRecord {
+  const value = valueOf(change);
+  return { key: encodeKey(change), value: value === null ? null : JSON.stringify(value) };
+}
+
+function valueOf(change: Change): object | null {
+  if (change.kind === "seal") return { maxId: change.maxId, write: change.write };
+  const subject = change.subject ?? undefined;
+  switch (change.kind) {
+    case "version":
+      return change.value && { ...versionJson(change.value), deleted: change.value.deleted };
+    case "delete-subject":
+      return { subject, version: change.last };
+    case "clear":
+      return { subject };
+    case "config":
+      return change.value && { subject, ...change.value };
+    case "mode":
+      return change.value && { subject, mode: change.value };
+  }
+}
+
+/** The fields that records and responses share. */
+export function contentJson({ type, text, references, metadata, ruleSet }: Content): object {
+  return {
+    schemaType: type === "AVRO" ? undefined : type,
+    references: references.length === 0 ? undefined : references,
+    metadata,
+    ruleSet,
+    schema: text,
+  };
+}
+
+export function versionJson({ subject, version, id, content }: Version): object {
+  return { subject, version, id, ...contentJson(content) };
+}
+
+const keySchema = z.object({ keytype: z.string(), subject: z.string().nullish(), version: z.int().nullish() });
+const opaque = z.record(z.string(), z.unknown()).nullish();
+const versionSchema = z.object({
+  id: z.int().min(0),
+  schemaType: z.enum(SCHEMA_TYPES).nullish(),
+  references: z.array(z.object({ name: z.string(), subject: z.string(), version: z.int() })).nullish(),
+  metadata: opaque,
+  ruleSet: opaque,
+  schema: z.string(),
+  deleted: z.boolean().nullish(),
+});
+const configSchema = z.looseObject({
+  compatibilityLevel: z.enum(COMPATIBILITY_LEVELS).nullish(),
+  normalize: z.boolean().nullish(),
+});
+const modeSchema = z.object({ mode: z.enum(MODES) });
+const deletionSchema = z.object({ version: z.int() });
+const sealSchema = z.object({ maxId: z.int(), write: z.string() });
+
+/** Undefined for a record without an effect, and a string that says why if it can't be used. */
+export function decodeRecord(record: TextRecord): Change | string | undefined {
+  try {
+    return decode(record);
+  } catch (error) {
+    if (error instanceof SyntaxError) return "it is not JSON";
+    if (!(error instanceof z.ZodError)) throw error;
+    return error.issues.map(({ path, message }) => `${path.join(".")}: ${message}`).join("; ");
+  }
+}
+
+function decode({ key, value: text }: TextRecord): Change | string | undefined {
+  const { keytype, subject = null, version } = keySchema.parse(JSON.parse(key));
+  if (keytype === "NOOP" && key !== SEAL_KEY) return undefined;
+  if (isInContext(subject)) return "contexts are not supported";
+  const value: unknown = text === null ? null : JSON.parse(text);
+  switch (keytype) {
+    case "NOOP":
+      return value === null ? undefined : { kind: "seal", ...sealSchema.parse(value) };
+    case "SCHEMA":
+      if (subject === null || typeof version !== "number") return "the key lacks a subject or a version";
+      return { kind: "version", subject, version, value: value === null ? null : versionOf(subject, version, value) };
+    case "DELETE_SUBJECT":
+      if (value === null || subject === null) return undefined;
+      return { kind: "delete-subject", subject, last: deletionSchema.parse(value).version };
+    case "CLEAR_SUBJECT":
+      return value === null ? undefined : { kind: "clear", subject };
+    case "CONFIG": {
+      if (value === null) return { kind: "config", subject, value };
+      const settings = Object.entries(configSchema.parse(value)).filter(
+        ([name, setting]) => setting !== null && !["subject", "offset", "ts"].includes(name),
+      );
+      return { kind: "config", subject, value: Object.fromEntries(settings) };
+    }
+    case "MODE":
+      return { kind: "mode", subject, value: value === null ? null : modeSchema.parse(value).mode };
+    default:
+      return "the key's type is not supported";
+  }
+}
+
+function versionOf(subject: string, version: number, value: unknown): Version {
+  const { id, schemaType, references, metadata, ruleSet, schema, deleted } = versionSchema.parse(value);
+  const content = {
+    type: schemaType ?? "AVRO",
+    text: schema,
+    references: references ?? [],
+    metadata: metadata ?? undefined,
+    ruleSet: ruleSet ?? undefined,
+  };
+  return { subject, version, id, content, deleted: deleted === true };
+}

@@ -1,0 +1,35 @@
+import type { Address } from "../lib/address.ts";
+import type { Environment } from "../lib/java-options.ts";
+
+export const DEFAULT_REGISTRY_PORT = 8081;
+export const DEFAULT_TOPIC = "_schemas";
+
+export const ACCESS_LEVELS = ["none", "read", "write"] as const;
+export type Access = (typeof ACCESS_LEVELS)[number];
+
+/** Sent over the process's channel, because arguments and the environment would show its secrets to others. */
+export interface RegistrySettings {
+  readonly bootstrap: readonly Address[];
+  readonly clientId: string;
+  readonly logLevel: "info" | "error";
+  /** Client properties for TLS and SASL, with their variables resolved. */
+  readonly properties: readonly (readonly [key: string, value: string])[];
+  /** Its JVM options may name a login. */
+  readonly environment: Environment;
+  readonly topic: string;
+  readonly replicationFactor: number | undefined;
+  /** The server's key and certificates in PEM format. Undefined for plain HTTP. */
+  readonly identity: { readonly key: string; readonly cert: string } | undefined;
+  /** What needs no login. */
+  readonly anonymous: Access;
+  /** Undefined accepts every name in the Host header. */
+  readonly allowedHosts: readonly string[] | undefined;
+}
+
+export type ToRegistry =
+  | { readonly kind: "start"; readonly settings: RegistrySettings }
+  | { readonly kind: "connection" | "stop" };
+
+export type FromRegistry =
+  | { readonly kind: "ready" }
+  | { readonly kind: "failed"; readonly code: string; readonly message: string };

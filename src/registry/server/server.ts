@@ -1,0 +1,85 @@
+import { createServer as createHttpServer, type Server } from "node:http";
+import { createServer as createHttpsServer } from "node:https";
+import type { Socket } from "node:net";
+import { getRequestListener } from "@hono/node-server";
+import type { Host } from "../../host/host.ts";
+import { KafkaClient } from "../../kafka/client/kafka-client.ts";
+import { clientSecurityOf } from "../../kafka/client/security-properties.ts";
+import { OperationalError, toError } from "../../lib/error.ts";
+import type { RegistrySettings } from "../messages.ts";
+import { Registry, type SchemaWork } from "../registry.ts";
+import { Store } from "../store/store.ts";
+import { createApp } from "./app.ts";
+import { Logins } from "./logins.ts";
+import { routesOf } from "./routes.ts";
+
+const CONNECTIONS_MAX = 4096;
+/** Clients whose pools keep idle connections for a minute must not meet one that is being closed. */
+const TIMEOUTS = {
+  keepAliveTimeout: 75_000,
+  headersTimeout: 10_000,
+  requestTimeout: 30_000,
+  connectionsCheckingInterval: 2000,
+  handshakeTimeout: 10_000,
+};
+
+export interface RegistryServer {
+  accept(socket: Socket): void;
+  close(): Promise<void>;
+}
+
+/** Resolves when all schemas are loaded. It listens nowhere: the caller passes it connections. */
+export async function openServer(host: Host, settings: RegistrySettings, work: SchemaWork): Promise<RegistryServer> {
+  const { bootstrap, clientId, environment, topic } = settings;
+  const server = createServer(settings.identity);
+  const properties = new Map(settings.properties);
+  const security = await clientSecurityOf({ ...host, environment }, properties);
+  const client = new KafkaClient({ host, bootstrap, clientId, security, requestTimeoutMs: 5000, random: host.random });
+  try {
+    const store = await Store.open(client, settings);
+    const logins =
+      security.sasl &&
+      new Logins({
+        host,
+        topic,
+        tls: security.tls,
+        mechanism: properties.get("sasl.mechanism") ?? properties.get("sasl.mechanisms"),
+        brokers: () => [...client.brokerIds.flatMap((id) => client.endpointOf(id) ?? []), ...bootstrap],
+      });
+    const routes = routesOf(new Registry(store, work), (await client.metadata([])).clusterId);
+    const listener = getRequestListener(createApp({ ...settings, routes, logins, log: host.log }).fetch);
+    server.on("request", (request, response) => void listener(request, response));
+    // Node.js starts to enforce its header and request timeouts at this event.
+    server.emit("listening");
+    let connections = 0;
+    return {
+      accept: (socket) => {
+        if (socket.destroyed || connections >= CONNECTIONS_MAX) return void socket.destroy();
+        connections++;
+        socket.once("close", () => connections--);
+        server.emit("connection", socket);
+      },
+      close: () => {
+        server.close();
+        return store.close();
+      },
+    };
+  } catch (error) {
+    await client.close();
+    throw error;
+  }
+}
+
+function createServer(identity: RegistrySettings["identity"]): Server {
+  try {
+    const server =
+      identity === undefined ? createHttpServer(TIMEOUTS) : createHttpsServer({ ...TIMEOUTS, ...identity });
+    // Ends connections on which nothing moves, such as one whose client does not read its response.
+    return server.setTimeout(TIMEOUTS.keepAliveTimeout);
+  } catch (error) {
+    throw new OperationalError(
+      "ERR_TLS_STORE",
+      `the registry's key and certificate can't be used (${toError(error).message}): give a matching pair in PEM format, with the key unencrypted`,
+    );
+  }
+}

@@ -1,0 +1,138 @@
+import { readFetched } from "../../kafka/client/fetched-batches.ts";
+import { brokerError, type KafkaClient } from "../../kafka/client/kafka-client.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { fetch } from "../../kafka/protocol/messages/fetch.ts";
+import { listOffsets } from "../../kafka/protocol/messages/list-offsets.ts";
+import { produce } from "../../kafka/protocol/messages/produce.ts";
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
+import { addToSequence, batchLastSequence, batchProducerId, wholeBatchSize } from "../../kafka/records/batch.ts";
+import { buildBatch } from "../../kafka/records/build.ts";
+import { OperationalError } from "../../lib/error.ts";
+import type { TextRecord } from "../core/records.ts";
+
+/** All instances write as this producer. No broker allocates it, and those of a restore are higher. */
+const PRODUCER_ID = 2 ** 52 - 1;
+const FETCH_BYTES = 4 * 1024 * 1024;
+const REPLICATION_MS_MAX = 4000;
+const FIRST_BACKOFF_MS = 10;
+
+export interface Fetched {
+  readonly records: readonly (TextRecord & { readonly offset: number })[];
+  readonly next: number;
+  /** The sequence number that follows these records; undefined if no instance wrote any of them. */
+  readonly sequence: number | undefined;
+}
+
+/** The registry's partition, as a log with a conditional append. docs/design/registry.md says why that is safe. */
+export class Partition {
+  readonly #client: KafkaClient;
+  readonly #at: TopicPartition;
+
+  constructor(client: KafkaClient, topic: string) {
+    this.#client = client;
+    this.#at = { topic, partition: 0 };
+  }
+
+  /** Changes when the topic is created again, if the brokers report topic IDs. Undefined while there is no topic. */
+  async topicId(): Promise<string | undefined> {
+    const [described] = (await this.#client.metadata([this.#at.topic])).topics;
+    return described?.errorCode === ErrorCode.NONE ? described.topicId : undefined;
+  }
+
+  /** From version 5 on, a new leader does not respond until its high watermark covers all acknowledged writes. */
+  async end(): Promise<number> {
+    const { topic: name, partition: partitionIndex } = this.#at;
+    const { response } = await this.#client.sendToLeader(
+      this.#at,
+      listOffsets,
+      (_, currentLeaderEpoch) => ({
+        replicaId: -1,
+        isolationLevel: 0,
+        topics: [{ name, partitions: [{ partitionIndex, currentLeaderEpoch, timestamp: -1 }] }],
+      }),
+      ({ topics }) => codeOf(topics[0]?.partitions[0]),
+      { versions: { first: 5 }, firstBackoffMs: FIRST_BACKOFF_MS },
+    );
+    return this.#succeeded("find the end of", response.topics[0]?.partitions[0]).offset;
+  }
+
+  async read(from: number): Promise<Fetched> {
+    const { topic, partition } = this.#at;
+    const wanted = { partition, fetchOffset: from, lastFetchedEpoch: -1, partitionMaxBytes: FETCH_BYTES };
+    const { response } = await this.#client.sendToLeader(
+      this.#at,
+      fetch,
+      (_, currentLeaderEpoch) => ({
+        maxWaitMs: 100,
+        minBytes: 1,
+        maxBytes: FETCH_BYTES,
+        isolationLevel: 0,
+        topics: [{ topic, partitions: [{ ...wanted, currentLeaderEpoch }] }],
+        forgottenTopicsData: [],
+      }),
+      ({ errorCode, responses }) => errorCode || codeOf(responses[0]?.partitions[0]),
+      { versions: { first: 4, last: 12 }, firstBackoffMs: FIRST_BACKOFF_MS },
+    );
+    const bytes = Buffer.concat(this.#succeeded("read", response.responses[0]?.partitions[0]).records ?? []);
+    const { records, next, problem } = readFetched({ topic, partition, bytes, from, aborted: undefined });
+    if (problem !== undefined) throw new OperationalError("CORRUPT_MESSAGE", `failed to read ${topic}: ${problem}`);
+    return {
+      records: records.map(({ offset, key, value }) => ({
+        offset,
+        key: key?.toString() ?? "",
+        value: value?.toString() ?? null,
+      })),
+      next,
+      sequence: sequenceAfter(bytes),
+    };
+  }
+
+  /**
+   * Appends the records as one batch, unless an instance has already used this sequence number. The broker may take the
+   * batch for a duplicate of that one and report success, so only reading the partition tells which happened.
+   */
+  async append(records: readonly TextRecord[], baseSequence: number): Promise<void> {
+    const { topic: name, partition: index } = this.#at;
+    const timestamp = Math.floor(this.#client.host.clock.wallMs());
+    const batch = buildBatch(
+      records.map(({ key, value }) => ({
+        key: Buffer.from(key),
+        value: value === null ? null : Buffer.from(value),
+        timestamp,
+      })),
+      { producerId: PRODUCER_ID, producerEpoch: 0, baseSequence },
+    );
+    const { response } = await this.#client.sendToLeader(
+      this.#at,
+      produce,
+      () => ({
+        transactionalId: null,
+        acks: -1,
+        timeoutMs: REPLICATION_MS_MAX,
+        topicData: [{ name, partitionData: [{ index, records: [batch] }] }],
+      }),
+      ({ responses }) => codeOf(responses[0]?.partitionResponses[0]),
+      { channel: "write", versions: { first: 3 }, firstBackoffMs: FIRST_BACKOFF_MS },
+    );
+    const result = response.responses[0]?.partitionResponses[0];
+    if (!SEQUENCE_TAKEN.has(codeOf(result))) this.#succeeded("write to", result);
+  }
+
+  #succeeded<Result extends { readonly errorCode: number }>(action: string, result: Result | undefined): Result {
+    if (result?.errorCode === ErrorCode.NONE) return result;
+    throw brokerError(`failed to ${action} topic ${this.#at.topic}`, codeOf(result));
+  }
+}
+
+const SEQUENCE_TAKEN = new Set<number>([ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, ErrorCode.DUPLICATE_SEQUENCE_NUMBER]);
+
+function codeOf(result: { readonly errorCode: number } | undefined): number {
+  return result?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR;
+}
+
+function sequenceAfter(bytes: Buffer): number | undefined {
+  let sequence: number | undefined;
+  for (let at = 0, size; (size = wholeBatchSize(bytes, at, bytes.length)) > 0; at += size)
+    if (batchProducerId(bytes, at) === PRODUCER_ID) sequence = addToSequence(batchLastSequence(bytes, at), 1);
+  return sequence;
+}

@@ -1,0 +1,50 @@
+import type { Change } from "../core/model.ts";
+import { decodeRecord, encodeKey, encodeRecord, type TextRecord } from "../core/records.ts";
+import { RegistryState } from "../core/state.ts";
+import type { Fetched } from "./partition.ts";
+
+export interface ReplicaListener {
+  onSeal(write: string): void;
+  onIgnored(offset: number, reason: string): void;
+}
+
+/** What an instance has read of the topic, from its beginning. */
+export class Replica {
+  readonly state: RegistryState;
+  /** The offset to read next. */
+  next = 0;
+  /** The sequence number of the next write. */
+  sequence = 0;
+  /** Other spellings of our keys, as older registries wrote them. Compaction takes each for a key of its own. */
+  readonly #spellings = new Map<string, Set<string>>();
+
+  constructor(maxId = 0) {
+    this.state = new RegistryState(maxId);
+  }
+
+  apply({ records, next, sequence }: Fetched, listener: ReplicaListener): void {
+    for (const record of records) {
+      const change = decodeRecord(record);
+      const problem = typeof change === "object" ? this.state.apply(change) : change;
+      if (problem !== undefined) listener.onIgnored(record.offset, problem);
+      if (typeof change !== "object") continue;
+      if (change.kind === "seal") listener.onSeal(change.write);
+      const key = encodeKey(change);
+      if (key === record.key) continue;
+      if (record.value === null) this.#spellings.get(key)?.delete(record.key);
+      else this.#spellings.set(key, (this.#spellings.get(key) ?? new Set<string>()).add(record.key));
+    }
+    this.next = next;
+    this.sequence = sequence ?? this.sequence;
+  }
+
+  /** A record under another spelling is removed first. It would come back once our tombstone is compacted away. */
+  batchFor(changes: readonly Change[], write: string): TextRecord[] {
+    const ids = changes.map((change) => (change.kind === "version" ? (change.value?.id ?? 0) : 0));
+    const maxId = ids.reduce((a, b) => Math.max(a, b), this.state.maxId);
+    return [...changes, { kind: "seal", maxId, write } as const].map(encodeRecord).flatMap((record) => {
+      const others = [...(this.#spellings.get(record.key) ?? [])];
+      return [...others.map((key) => ({ key, value: null })), record];
+    });
+  }
+}

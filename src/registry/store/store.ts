@@ -1,0 +1,219 @@
+import { Condition } from "../../host/condition.ts";
+import type { Host } from "../../host/host.ts";
+import { Backoff, Sleeper, within } from "../../host/wait.ts";
+import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
+import { errorCode, ignoreOperational, isOperational, plainMessage, toError } from "../../lib/error.ts";
+import { Slots } from "../../lib/slots.ts";
+import { ApiError } from "../core/errors.ts";
+import type { Decision } from "../core/model.ts";
+import type { RegistryState } from "../core/state.ts";
+import { Partition } from "./partition.ts";
+import { Replica } from "./replica.ts";
+import { prepareTopic, type TopicOptions } from "./topic.ts";
+
+const POLL_MS = 1000;
+/** How long a read waits for the cluster before it uses what is in memory. */
+const READ_WAIT_MS = 1000;
+/** For a write, and for confirming that something does not exist. */
+const OPERATION_MS_MAX = 20_000;
+const WAITING_WRITES_MAX = 1000;
+const REPORTS_MAX = 20;
+/** After this long without the cluster, compaction may have removed tombstones that were not read. */
+const RELOAD_AFTER_MS = 3_600_000;
+
+/** The registry's state, kept in a topic that any number of instances share. */
+export class Store {
+  readonly #host: Host;
+  readonly #client: KafkaClient;
+  readonly #topic: string;
+  readonly #partition: Partition;
+  readonly #outage: Condition;
+  readonly #sleeper: Sleeper;
+  readonly #writer = new Slots(1);
+  /** The reasons for which records were ignored. Each is logged once. */
+  readonly #reported = new Set<string>();
+  #replica = new Replica();
+  #topicId: string | undefined;
+  #mustReload = false;
+  #readAtMs: number;
+  #isBehind = false;
+  #lastRead: Promise<void> = Promise.resolve();
+  #nextRead: Promise<void> | undefined;
+  #waitingWrites = 0;
+  /** The batches that the current write has sent, and whether each has been read back. */
+  readonly #sent = new Map<string, boolean>();
+  #isClosed = false;
+
+  private constructor(client: KafkaClient, topic: string) {
+    this.#host = client.host;
+    this.#client = client;
+    this.#topic = topic;
+    this.#partition = new Partition(client, topic);
+    this.#outage = new Condition(client.host, client.host.log);
+    this.#sleeper = new Sleeper(client.host.timers);
+    this.#readAtMs = client.host.clock.monotonicMs();
+  }
+
+  /** Resolves when the whole topic is read. The store closes the client. */
+  static async open(client: KafkaClient, options: TopicOptions): Promise<Store> {
+    await prepareTopic(client, options);
+    const store = new Store(client, options.topic);
+    await store.#poll();
+    store.#follow().catch((error: unknown) => client.host.fail(toError(error)));
+    return store;
+  }
+
+  /** May lack the last second's writes of other instances. */
+  get state(): RegistryState {
+    return this.#replica.state;
+  }
+
+  /**
+   * Runs a query on a state with every write that was acknowledged before. Without the cluster it uses what is in
+   * memory, but then never reports that something does not exist.
+   */
+  async read<T>(query: (state: RegistryState) => T | Promise<T>): Promise<T> {
+    const isCurrent = !this.#isBehind && (await this.#caughtUp(READ_WAIT_MS));
+    try {
+      return await query(this.state);
+    } catch (error) {
+      if (isCurrent || !(error instanceof ApiError)) throw error;
+    }
+    if (!(await this.#caughtUp(OPERATION_MS_MAX)))
+      throw new ApiError("store", `Topic ${this.#topic} can't be read: check that its brokers are running.`);
+    return query(this.state);
+  }
+
+  /** Stores a decision if no instance has written since the state that it was based on, and otherwise decides again. */
+  async write<T>(decide: (state: RegistryState) => Decision<T> | Promise<Decision<T>>): Promise<T> {
+    if (this.#waitingWrites >= WAITING_WRITES_MAX)
+      throw new ApiError("busy", `${WAITING_WRITES_MAX} writes are waiting: try again later.`);
+    const untilMs = this.#host.clock.monotonicMs() + OPERATION_MS_MAX;
+    this.#waitingWrites++;
+    try {
+      return await this.#writer.run(() => this.#write(decide, untilMs).finally(() => this.#sent.clear()));
+    } finally {
+      this.#waitingWrites--;
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#sleeper.close();
+    this.#outage.close();
+    await this.#client.close();
+  }
+
+  async #write<T>(decide: (state: RegistryState) => Decision<T> | Promise<Decision<T>>, untilMs: number): Promise<T> {
+    const { clock, random } = this.#host;
+    const results = new Map<string, T>();
+    const backoff = new Backoff(2, 200);
+    let cause = "other writes kept it waiting";
+    const succeeds = (work: Promise<void>): Promise<boolean> =>
+      work.then(
+        () => true,
+        (error: unknown) => {
+          cause = this.#retriableCause(error);
+          return false;
+        },
+      );
+    for (let triedAt = -1; results.size > 0 || clock.monotonicMs() < untilMs;) {
+      const isCurrent = await succeeds(this.#catchUp());
+      // An attempt that failed may still have been stored.
+      for (const [write, result] of results) if (this.#sent.get(write) === true) return result;
+      if (clock.monotonicMs() >= untilMs) break;
+      if (!isCurrent || this.#replica.next === triedAt) {
+        triedAt = -1;
+        await this.#client.pause(backoff.next());
+        continue;
+      }
+      const replica = this.#replica;
+      const { next, sequence } = replica;
+      const { changes, result } = await decide(replica.state);
+      if (replica !== this.#replica || replica.next !== next) continue;
+      if (changes.length === 0) return result;
+      const write = random.bytes(12).toString("base64url");
+      results.set(write, result);
+      this.#sent.set(write, false);
+      triedAt = next;
+      await succeeds(this.#partition.append(replica.batchFor(changes, write), sequence));
+    }
+    const outcome = results.size === 0 ? "Nothing was changed" : "It may still take effect";
+    throw new ApiError("timeout", `The write timed out after ${OPERATION_MS_MAX / 1000} s: ${cause}. ${outcome}.`);
+  }
+
+  #retriableCause(error: unknown): string {
+    if (!isOperational(error)) throw error;
+    const cause = plainMessage(toError(error));
+    if (errorCode(error) === "MESSAGE_TOO_LARGE" || errorCode(error) === "RECORD_LIST_TOO_LARGE")
+      throw new ApiError("schemaTooLarge", `The change is too large: raise max.message.bytes of topic ${this.#topic}.`);
+    if (!this.#client.isRetriable(error)) throw new ApiError("store", `The registry ${cause}.`);
+    return cause;
+  }
+
+  async #follow(): Promise<void> {
+    for (await this.#sleeper.sleep(POLL_MS); !this.#isClosed; await this.#sleeper.sleep(POLL_MS)) {
+      try {
+        await this.#poll();
+        this.#outage.end("The registry can read its topic again");
+      } catch (error) {
+        if (!isOperational(error)) throw error;
+        this.#outage.holds(() => ({
+          message: "The registry cannot read its topic: it serves known schemas and accepts no changes",
+          reason: plainMessage(toError(error)),
+          action: "Start the brokers, or restore the topic if it was deleted",
+          fields: { topic: this.#topic },
+        }));
+      }
+    }
+  }
+
+  async #poll(): Promise<void> {
+    const topicId = (await this.#partition.topicId()) ?? this.#topicId;
+    this.#mustReload ||= topicId !== (this.#topicId ?? topicId);
+    this.#topicId = topicId;
+    await this.#catchUp();
+  }
+
+  async #caughtUp(ms: number): Promise<boolean> {
+    const reading = this.#catchUp().then(() => true, ignoreOperational);
+    const isCurrent = (await within(this.#host.timers, ms, reading)) === true;
+    if (!isCurrent) this.#isBehind = true;
+    return isCurrent;
+  }
+
+  /** Callers share a read, but only one that begins after their call. */
+  #catchUp(): Promise<void> {
+    if (this.#nextRead !== undefined) return this.#nextRead;
+    this.#nextRead = this.#lastRead.then(() => {
+      this.#nextRead = undefined;
+      return this.#readToEnd();
+    });
+    this.#lastRead = this.#nextRead.catch(() => undefined);
+    return this.#nextRead;
+  }
+
+  async #readToEnd(): Promise<void> {
+    const { clock, log } = this.#host;
+    const end = await this.#partition.end();
+    const wasTruncated = end < this.#replica.next;
+    const reloads = this.#mustReload || wasTruncated || clock.monotonicMs() - this.#readAtMs > RELOAD_AFTER_MS;
+    const replica = reloads ? new Replica(this.state.maxId) : this.#replica;
+    while (replica.next < end)
+      replica.apply(await this.#partition.read(replica.next), {
+        onSeal: (write) => void (this.#sent.has(write) && this.#sent.set(write, true)),
+        onIgnored: (offset, reason) => {
+          if (this.#reported.has(reason) || this.#reported.size >= REPORTS_MAX) return;
+          this.#reported.add(reason);
+          log.warn("Ignoring records of the registry's topic", { topic: this.#topic, from: offset, reason });
+        },
+      });
+    if (reloads) {
+      log.warn("The registry has read its topic again from the beginning", { topic: this.#topic, end });
+      this.#mustReload = false;
+    }
+    this.#replica = replica;
+    this.#readAtMs = clock.monotonicMs();
+    this.#isBehind = false;
+  }
+}
