@@ -49,6 +49,7 @@ const projects = [
   { ...shared, name: "interop", include: ["test/interop/*.test.ts"], exclude: LIFECYCLE, maxWorkers: 2 },
   { ...serial, name: "nemesis", include: ["test/nemesis/*.test.ts"] },
   { ...serial, ...onServers, name: "servers", include: ["test/servers/*.test.ts"], exclude: LIFECYCLE },
+  { ...serial, ...onServers, name: "containers", include: ["test/containers/*.test.ts"] },
   // The way to Kafka 4 takes as long as the other files together.
   { ...shared, ...onServers, name: "lifecycle", include: LIFECYCLE, maxWorkers: 2 },
   { ...parallel, name: "scenarios", include: ["sim/**/*.test.ts"], exclude: [SEEDS], testTimeout: 600_000 },

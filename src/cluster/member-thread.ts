@@ -1,5 +1,6 @@
 import { Worker } from "node:worker_threads";
 import type { Logger } from "../host/log.ts";
+import type { LogStyle } from "../host/real/log-settings.ts";
 import { assert } from "../lib/assert.ts";
 import type { OperationalCode } from "../lib/error-codes.ts";
 import { OperationalError } from "../lib/error.ts";
@@ -12,6 +13,9 @@ export interface MemberThreadOptions {
   readonly zookeeperProperties: string;
   /** Without them, the member has no hooks for faults. */
   readonly faults?: HostFaults | undefined;
+  readonly logStyle?: LogStyle;
+  /** Whether the caller has already logged the warnings about the file. */
+  readonly areWarningsLogged?: boolean;
 }
 
 export type MemberCommand = "observe" | "stop" | HostFaults;

@@ -12,7 +12,7 @@ import type { MemberCommand, MemberThreadOptions, MemberReport } from "./member-
 
 /** The thread of `MemberThread`. It ends with 0 after a stop, with 1 where the member could not start or stop. */
 const port = must(parentPort, "the thread that started this one");
-const { zookeeperProperties, faults } = workerData as MemberThreadOptions;
+const { zookeeperProperties, faults, logStyle, areWarningsLogged } = workerData as MemberThreadOptions;
 
 function report(said: MemberReport): void {
   port.postMessage(said);
@@ -26,10 +26,15 @@ function fail(thrown: unknown): void {
 }
 
 async function start(): Promise<void> {
-  const real = realHost({ logLevel: logLevelOf(process.env), dedicatedSyncThread: true });
+  const real = realHost({
+    logLevel: logLevelOf(process.env),
+    ...(logStyle && { logStyle }),
+    dedicatedSyncThread: true,
+  });
   const faulty = faults && new (await import("./faults/faulty-host.ts")).FaultyHost(real, faults);
   const host = faulty?.host ?? real;
-  const member = await ObservedMember.start(host, zookeeperProperties, undefined, isNodeCountWarning);
+  const isReported = areWarningsLogged === true ? (): boolean => true : isNodeCountWarning;
+  const member = await ObservedMember.start(host, zookeeperProperties, undefined, isReported);
   let observer: Observed | undefined;
   const observe = async (): Promise<void> => {
     const { unready, families } = await (observer ??= observed(host, "member", () => member.member)).observe();

@@ -141,6 +141,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
   secure: ["lib", "host", "kafka/security"],
   node: ["lib", "host", "codec", "zookeeper", "kafka"],
   cluster: ["lib", "host", "codec", "zookeeper", "kafka", "node", "secure", "admin/health"],
+  container: ["lib", "host", "kafka", "zookeeper/config", "admin"],
   deploy: [
     "lib",
     "host",
@@ -164,6 +165,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "backup",
     "node",
     "cluster",
+    "container",
     "deploy",
     "console",
     "schemas",

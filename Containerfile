@@ -1,0 +1,44 @@
+# Odradek's image, for Docker and Podman on x64 and arm64. See docs/container.md.
+#   docker build -f Containerfile -t odradek .
+#   podman build --format docker -t odradek .
+
+# Any Debian 12.
+ARG BASE=docker.io/library/debian:bookworm-slim
+# Needs Node.js and npm, unless TARBALL is given.
+ARG BUILDER=docker.io/library/node:24-bookworm-slim
+
+FROM ${BUILDER} AS build
+# A server tarball in release/ (npm run dist) to use instead of building one.
+ARG TARBALL=
+WORKDIR /src
+COPY . .
+RUN if [ -z "$TARBALL" ]; then npm ci --no-audit --no-fund && npm run dist -- --no-fallback --out /out; fi \
+  && mkdir /odradek \
+  && tar -xzf ${TARBALL:-/out/*.tgz} -C /odradek --strip-components=1 --no-same-owner \
+  && cd /odradek && rm -r config systemd zookeeper docs/images docs/design \
+  && install -m 755 /src/container/bin/* bin/
+
+FROM ${BASE} AS root
+# Most compose files check Kafka's and ZooKeeper's health with nc. The purged packages are a third of the base, and
+# dpkg's list stays true for vulnerability scanners.
+RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends netcat-openbsd \
+  && dpkg --purge --force-depends --force-remove-essential --force-remove-protected \
+    apt libapt-pkg6.0 gpgv libgnutls30 libp11-kit0 libunistring2 libidn2-0 libnettle8 libhogweed6 e2fsprogs 2>/dev/null \
+  && dpkg --purge --force-depends --force-remove-essential perl-base 2>/dev/null \
+  && rm -rf /usr/lib/*/gconv /var/lib/apt /var/cache/* /var/lib/dpkg/*-old /var/log/*
+COPY --from=build /odradek /opt/odradek
+RUN sh /opt/odradek/bin/link-paths && rm /opt/odradek/bin/link-paths \
+  && echo 'odradek:x:1000:0::/var/lib/odradek:/bin/bash' >>/etc/passwd
+
+# A copy, because what a later layer deletes still counts.
+FROM scratch
+COPY --from=root / /
+ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+LABEL org.opencontainers.image.title="Odradek" org.opencontainers.image.licenses="Apache-2.0" \
+  org.opencontainers.image.description="A Kafka broker and a ZooKeeper member, with no JVM"
+USER 1000:0
+WORKDIR /opt/odradek
+VOLUME /var/lib/odradek
+EXPOSE 9092 8080 2181
+HEALTHCHECK --interval=5s --timeout=5s --start-period=60s CMD ["odradek-health"]
+CMD ["odradek-container"]

@@ -1,0 +1,68 @@
+import fs from "node:fs";
+import { dirname } from "node:path";
+import process from "node:process";
+import type { MemberPlan, ServerPlan } from "../../container/translate.ts";
+import { ConfigError } from "../../lib/config/read.ts";
+import { isOperational, OperationalError, toError } from "../../lib/error.ts";
+import { formatProperties, placeOf } from "../../lib/properties.ts";
+
+const COMMENTS = [" Generated from the container's environment at each start."];
+
+/** Creates a directory, or says why this user cannot write to it. */
+export function prepareDirectory(path: string, mode?: number): void {
+  try {
+    fs.mkdirSync(path, { recursive: true, mode });
+    fs.accessSync(path, fs.constants.W_OK);
+  } catch (cause) {
+    if (!isOperational(cause)) throw cause;
+    let existing = path;
+    while (!fs.existsSync(existing)) existing = dirname(existing);
+    const { uid, gid } = fs.statSync(existing);
+    throw new OperationalError(
+      "ERR_CONFIG",
+      `user ${process.getuid?.()} cannot write to ${path} (${toError(cause).message}), and ${existing} belongs to ` +
+        `${uid}:${gid}. Mount a writable volume there, change its owner, or run the container with user: "${uid}:${gid}"`,
+      { cause },
+    );
+  }
+}
+
+export function writeConfig({ path, properties, jaas }: ServerPlan): void {
+  const entries = [...properties.values()].map(({ key, value }) => [key, value] as const);
+  fs.writeFileSync(path, formatProperties(entries, COMMENTS), { mode: 0o600 });
+  if (jaas !== undefined) fs.writeFileSync(jaas.path, jaas.text, { mode: 0o600 });
+}
+
+/** A member that took another's id over its own data could vote twice. */
+export function writeMyId({ id, properties }: MemberPlan): void {
+  if (id === undefined) return;
+  const path = `${properties.get("dataDir")?.value.trim()}/myid`;
+  const stored = fs.existsSync(path) ? fs.readFileSync(path, "utf8").trim() : "";
+  if (stored === "") fs.writeFileSync(path, `${id}\n`, { flush: true });
+  else if (Number(stored) !== id)
+    throw new OperationalError(
+      "ERR_CONFIG",
+      `${path} belongs to member ${stored}, but this container is member ${id}: correct its id, or give it its own volume`,
+    );
+}
+
+/** Replaces the lines of the generated file, where a message names them, by the variables that they came from. */
+export function withVariableNames({ path, properties }: ServerPlan, message: string): string {
+  const places = [...properties.values()].map(placeOf);
+  const [first = "", ...rest] = message.split(`${path}:`);
+  const renamed = rest.map((part) =>
+    part.replace(/^\d*/, (line) => places[Number(line) - COMMENTS.length - 1] ?? `${path}:${line}`),
+  );
+  return [first, ...renamed].join("");
+}
+
+/** Loads a generated file. Its errors name the variables. */
+export async function loadConfig<Loaded>(plan: ServerPlan, load: (path: string) => Promise<Loaded>): Promise<Loaded> {
+  try {
+    return await load(plan.path);
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    const problems = error.problems.map(({ keys, message }) => ({ keys, message: withVariableNames(plan, message) }));
+    throw new ConfigError("The container's environment", problems);
+  }
+}

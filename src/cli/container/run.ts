@@ -1,0 +1,210 @@
+import { dirname } from "node:path";
+import process from "node:process";
+import { getHeapStatistics } from "node:v8";
+import { MemberThread } from "../../cluster/member-thread.ts";
+import { hostClientTest, withHostAddresses, type Network } from "../../container/host-clients.ts";
+import { HOST_LISTENER } from "../../container/listeners.ts";
+import { translate, type BrokerPlan, type ContainerPlan } from "../../container/translate.ts";
+import type { Logger } from "../../host/log.ts";
+import type { RealHost } from "../../host/real/host.ts";
+import { logStyleOf } from "../../host/real/log-settings.ts";
+import type { Broker } from "../../kafka/broker/broker.ts";
+import { loadBrokerConfig, type LoadedBroker } from "../../kafka/config/load.ts";
+import type { Address } from "../../lib/address.ts";
+import { toError } from "../../lib/error.ts";
+import type { Observed } from "../../node/metrics-endpoint.ts";
+import { ObservedBroker } from "../../node/observed-broker.ts";
+import { ObservedMember } from "../../node/observed-member.ts";
+import { loadMemberConfig } from "../../zookeeper/config/load.ts";
+import { securityOf } from "../connection/client-security.ts";
+import { ownListener } from "../doctor/node-client.ts";
+import { localAddress, nodePropertiesOf } from "../doctor/node-files.ts";
+import { serveConsole } from "../odradek/console-server.ts";
+import { fail, serverHost, type Running } from "../server/process.ts";
+import { loadConfig, prepareDirectory, withVariableNames, writeConfig, writeMyId } from "./files.ts";
+import { serveHealth } from "./health.ts";
+import { coreLimit, inspectContainer } from "./machine.ts";
+import { createTopics } from "./topics.ts";
+import { storeScramUsers } from "./users.ts";
+
+/** Starts what the container's environment asks for. `signal` aborts when the container is asked to stop. */
+export async function runContainer(signal: AbortSignal): Promise<Running> {
+  const { machine, network } = await inspectContainer();
+  const plan = translate(machine);
+  Object.assign(process.env, plan.environment);
+  const real = serverHost();
+  const host = { ...real, threads: { ...real.threads, cores: Math.min(real.threads.cores, coreLimit()) } };
+  const log = host.log.child("container");
+  log.info("Starting", {
+    roles: [plan.broker && "broker", plan.member && "member"].filter(Boolean).join(","),
+    data: plan.dataDirectories.join(","),
+    cores: host.threads.cores,
+    heapMiB: Math.round(getHeapStatistics().heap_size_limit / 2 ** 20),
+  });
+  for (const notice of plan.notices) log.info(notice);
+  for (const warning of plan.warnings) log.warn(warning);
+  const loaded = await prepare(host, plan);
+
+  const checks: Parts["checks"] = [];
+  let isStarted = false;
+  await serveHealth(`${plan.runDirectory}/${plan.broker === undefined ? "member" : "broker"}.sock`, async () => {
+    for (const check of checks) {
+      const reason = await check();
+      if (reason !== undefined) return reason;
+    }
+    return signal.aborted ? "it is stopping" : isStarted ? undefined : "it is starting";
+  });
+  const stops: Parts["stops"] = [];
+  const stop = async (): Promise<void> => {
+    for (const each of stops.splice(0).toReversed()) await each();
+    log.info("Stopped");
+  };
+  try {
+    const others = await startMember(host, plan, { checks, stops, signal });
+    if (plan.broker !== undefined && loaded !== undefined)
+      await startBroker(host, { ...plan.broker, loaded, others, network }, plan.runDirectory, {
+        checks,
+        stops,
+        signal,
+      });
+  } catch (error) {
+    await stop();
+    throw error;
+  }
+  isStarted = true;
+  return { stop };
+}
+
+interface Parts {
+  /** Each says why its part is not ready. */
+  readonly checks: (() => Promise<string | undefined> | string | undefined)[];
+  /** They run last to first. */
+  readonly stops: (() => Promise<void>)[];
+  readonly signal: AbortSignal;
+}
+
+/** Writes and checks the files before any server starts. */
+async function prepare(host: RealHost, plan: ContainerPlan): Promise<LoadedBroker | undefined> {
+  const { broker, member } = plan;
+  for (const server of [broker, member]) {
+    if (server === undefined) continue;
+    prepareDirectory(dirname(server.path), 0o700);
+    writeConfig(server);
+  }
+  const loaded = broker && (await loadConfig(broker, (path) => loadBrokerConfig(host.disk, path, [], process.env)));
+  for (const directory of plan.dataDirectories) prepareDirectory(directory);
+  if (member !== undefined) {
+    writeMyId(member);
+    const { warnings } = await loadConfig(member, (path) => loadMemberConfig(host.disk, path));
+    for (const warning of warnings) host.log.warn(withVariableNames(member, warning));
+  }
+  return loaded;
+}
+
+/** Beside a broker the member has a thread of its own, and the broker's endpoint serves its metrics. */
+async function startMember(host: RealHost, plan: ContainerPlan, { checks, stops }: Parts): Promise<Observed[]> {
+  if (plan.member === undefined) return [];
+  const explain = (reason: string | undefined): string | undefined => reason && `the member: ${reason}`;
+  if (plan.broker === undefined) {
+    const observed = await ObservedMember.start(host, plan.member.path, undefined, () => true);
+    checks.push(() => explain(observed.member.unready));
+    stops.push(() => observed.close());
+    return [];
+  }
+  const thread = await MemberThread.start(host.log, {
+    zookeeperProperties: plan.member.path,
+    logStyle: logStyleOf(process.env, 1),
+    areWarningsLogged: true,
+  });
+  let isStopping = false;
+  void thread.ended.then((code) => isStopping || process.exit(code === 0 ? 1 : code));
+  checks.push(async () => explain((await thread.observe()).unready));
+  stops.push(() => {
+    isStopping = true;
+    return thread.stop();
+  });
+  return [thread];
+}
+
+interface BrokerStart extends BrokerPlan {
+  readonly loaded: LoadedBroker;
+  readonly others: readonly Observed[];
+  readonly network: Network;
+}
+
+async function startBroker(host: RealHost, plan: BrokerStart, runDirectory: string, parts: Parts): Promise<void> {
+  const { loaded, sharedListener } = plan;
+  const { checks, stops, signal } = parts;
+  const log = host.log.child("container");
+  if (plan.scramUsers.length > 0) await storeScramUsers(host, loaded, plan.scramUsers);
+  const observed = await ObservedBroker.start(
+    { ...host, log: brokerLog(host.log, plan) },
+    plan.path,
+    [],
+    plan.others,
+    signal,
+    (routes) =>
+      sharedListener === undefined ? routes : withHostAddresses(routes, sharedListener, hostClientTest(plan.network)),
+  );
+  checks.push(() => observed.broker.unready && `the broker: ${observed.broker.unready}`);
+  stops.push(() => observed.stop({ handOver: true }));
+
+  const { bootstrap, nodeProperties } = ownAccess(loaded, observed.broker);
+  if (plan.topics.length > 0) {
+    let unready: string | undefined = "the declared topics are being created";
+    checks.push(() => unready);
+    const security = await securityOf({ nodeProperties }, { host, err: (line) => log.warn(line) });
+    createTopics(host, { bootstrap, security }, plan, signal, (reason) => (unready = reason)).catch(fail);
+  }
+  if (plan.console === undefined) return;
+  try {
+    const server = await serveConsole({
+      ...plan.console,
+      host: "0.0.0.0",
+      bootstrap,
+      nodeProperties,
+      zookeeper: loaded.config.zookeeperConnect,
+      tokenFile: () => `${runDirectory}/console.token`,
+      warn: (line) => log.warn(line),
+    });
+    stops.push(() => server.close());
+    log.info("Serving the console", { port: plan.console.port, tokenFile: server.tokenFile });
+  } catch (error) {
+    log.warn("Running without the console: see ODRADEK_CONSOLE_PORT and ODRADEK_CONSOLE_TOKEN", {
+      error: toError(error).message,
+    });
+  }
+}
+
+/** Its warnings name the variables. It omits that the broker cannot reach the host's address, which is expected. */
+function brokerLog(log: Logger, plan: BrokerPlan): Logger {
+  return {
+    debug: (message, fields) => log.debug(message, fields),
+    info: (message, fields) => log.info(message, fields),
+    warn(message, fields) {
+      const advertised = fields?.["advertised"];
+      if (typeof advertised === "string" && advertised.startsWith(`${HOST_LISTENER}:`)) return;
+      log.warn(withVariableNames(plan, message), fields);
+    },
+    error: (message, fields) => log.error(message, fields),
+    child: (component) => brokerLog(log.child(component), plan),
+  };
+}
+
+/** Through the inter-broker listener, whose addresses work inside the container. */
+function ownAccess(
+  { config, jaasFile }: LoadedBroker,
+  broker: Broker,
+): { bootstrap: Address[]; nodeProperties: ReadonlyMap<string, string> } {
+  const name = config.interBrokerListenerName;
+  const listener =
+    config.interBrokerSecurityProtocol === "PLAINTEXT"
+      ? config.listeners.find(({ listenerName }) => listenerName === name)
+      : ownListener(config);
+  const port = listener?.port || broker.ports.get(name);
+  const node = { broker: { file: "", config, jaasFile, errors: [], warnings: [] }, member: undefined };
+  return {
+    bootstrap: [localAddress({ host: listener?.host ?? "", port: port ?? 0 })],
+    nodeProperties: nodePropertiesOf([node]),
+  };
+}

@@ -1,0 +1,259 @@
+import { describe, expect, test } from "vitest";
+import { readBrokerConfig } from "../kafka/config/broker-config.ts";
+import { parseJaasFile } from "../lib/jaas.ts";
+import { readMemberConfig } from "../zookeeper/config/member-config.ts";
+import type { Machine } from "./machine.ts";
+import { translate, type ContainerPlan, type ServerPlan } from "./translate.ts";
+
+interface Container extends Partial<Machine> {
+  readonly files?: Readonly<Record<string, string>>;
+  readonly mounts?: readonly string[];
+}
+
+type Values = Readonly<Record<string, string>>;
+
+/** Also checks that the servers accept the result. */
+function plan(environment: Values, { files = {}, mounts = [], ...machine }: Container = {}) {
+  const result: ContainerPlan = translate({
+    environment,
+    hostName: "0123456789ab",
+    name: "shop-kafka-1.shop_default",
+    address: "172.18.0.2",
+    isRoutedFromHost: false,
+    memoryBytes: undefined,
+    mountPoints: new Set(mounts),
+    exists: (path) => Object.hasOwn(files, path),
+    read(path) {
+      if (files[path] === undefined) throw new Error("no such file");
+      return Buffer.from(files[path]);
+    },
+    run: (command) => `${command.replace("echo ", "")}\n`,
+    ...machine,
+  });
+  const { broker, member } = result;
+  if (broker !== undefined) readBrokerConfig(broker.properties, "broker");
+  if (member !== undefined)
+    readMemberConfig({ main: member.properties, origin: "member", myId: member.id?.toString(), dynamic: undefined });
+  return { ...result, brokerKeys: valuesOf(broker), memberKeys: valuesOf(member), said: result.warnings.join("\n") };
+}
+
+function valuesOf(server: ServerPlan | undefined): Values | undefined {
+  return server && Object.fromEntries([...server.properties].map(([key, { value }]) => [key, value]));
+}
+
+const KRAFT = {
+  KAFKA_NODE_ID: "1",
+  KAFKA_PROCESS_ROLES: "broker,controller",
+  KAFKA_CONTROLLER_QUORUM_VOTERS: "1@localhost:9093",
+  KAFKA_CONTROLLER_LISTENER_NAMES: "CONTROLLER",
+  KAFKA_LISTENERS: "PLAINTEXT://:9092,CONTROLLER://:9093",
+};
+const SASL = {
+  KAFKA_CFG_LISTENERS: "SASL_PLAINTEXT://:9092",
+  KAFKA_CLIENT_USERS: "alice",
+  KAFKA_CLIENT_PASSWORDS: 'a"b',
+};
+
+describe("roles", () => {
+  const connect = { KAFKA_ZOOKEEPER_CONNECT: "zookeeper:2181" };
+  const servers = { ODRADEK_SERVERS: "k-0.svc,k-1.svc,k-2.svc", ODRADEK_NODE_ID: "ordinal" };
+  test.for<[string, Values, Container, string]>([
+    ["no settings", {}, {}, "broker member"],
+    ["zookeeper.connect", connect, {}, "broker"],
+    ["a member's variable", { ZOOKEEPER_CLIENT_PORT: "2181", KAFKA_JMX_PORT: "1" }, {}, "member"],
+    ["a service named zookeeper", {}, { name: "shop-zookeeper-1.shop_default" }, "member"],
+    ["a project named zookeeper", {}, { name: "zookeeper-kafka-1.net" }, "broker member"],
+    ["a member's volume", {}, { mounts: ["/data", "/datalog"] }, "member"],
+    ["a shared env_file, in the broker", { ...connect, ZOO_TICK_TIME: "100" }, {}, "broker"],
+    ["a shared env_file, in the member", { ...connect, ZOO_TICK_TIME: "100" }, { hostName: "zookeeper" }, "member"],
+    ["a stated role", { ODRADEK_ROLES: "member" }, {}, "member"],
+    ["a listed pod", servers, { hostName: "k-2" }, "broker member"],
+    ["a further pod", servers, { hostName: "k-3" }, "broker"],
+    ["a KRaft controller", { ...KRAFT, KAFKA_PROCESS_ROLES: "controller" }, {}, "member"],
+  ])("%s", ([, environment, container, roles]) => {
+    const { broker, member } = plan(environment, container);
+    expect([broker && "broker", member && "member"].filter(Boolean).join(" ")).toBe(roles);
+  });
+
+  test("a node finds itself among the servers, and replicates three times", () => {
+    const { brokerKeys, memberKeys, member } = plan({ ODRADEK_SERVERS: "a,kafka,c" });
+    expect(member?.id).toBe(2);
+    expect(memberKeys).toMatchObject({ "server.3": "c:2888:3888" });
+    expect(brokerKeys).toMatchObject({
+      "broker.id": "2",
+      "zookeeper.connect": "a:2181,kafka:2181,c:2181/odradek",
+      "advertised.listeners": "PLAINTEXT://kafka:9092,ODRADEK_HOST://172.18.0.2:9092",
+      "default.replication.factor": "3",
+      "min.insync.replicas": "2",
+    });
+  });
+
+  test.for([
+    ["ZOO_SERVERS", "server.1=a:2888:3888;2181 server.2=b:2888:3888;2181", "server.2", "b:2888:3888;2181"],
+    ["ZOO_SERVERS", "a:2888:3888::1,b:2888:3888::7", "server.7", "b:2888:3888"],
+    ["ZOOKEEPER_SERVERS", "a:2888:3888;b:2888:3888", "server.2", "b:2888:3888"],
+  ] as const)("reads %s=%s", ([name, value, key, line]) => {
+    expect(plan({ [name]: value, ZOO_MY_ID: "1" }).memberKeys?.[key]).toBe(line);
+  });
+});
+
+describe("listeners", () => {
+  test.for<[Values, Container, string]>([
+    [{}, {}, "localhost:9092"],
+    [{}, { isRoutedFromHost: true }, "172.18.0.2:9092"],
+    [{ ODRADEK_HOST_PORT: "19092" }, { isRoutedFromHost: true }, "localhost:19092"],
+    [{ ODRADEK_HOST_NAME: "build-7" }, {}, "build-7:9092"],
+  ])("with %o and %o the host is directed to %s", ([environment, container, address]) => {
+    const { brokerKeys, broker } = plan(environment, container);
+    expect(brokerKeys?.["advertised.listeners"]).toBe(
+      `PLAINTEXT://shop-kafka-1.shop_default:9092,ODRADEK_HOST://${address}`,
+    );
+    expect(broker?.sharedListener).toBe("PLAINTEXT");
+  });
+
+  test("keeps stated addresses, and listens on their ports", () => {
+    const { brokerKeys, broker } = plan({ KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://[::2]:9095" });
+    expect(brokerKeys).toMatchObject({
+      listeners: "PLAINTEXT://:9095",
+      "advertised.listeners": "PLAINTEXT://[::2]:9095",
+    });
+    expect(broker?.sharedListener).toBeUndefined();
+  });
+
+  test("a broker reaches itself although it advertises a port of the host", () => {
+    const { brokerKeys } = plan({ ...KRAFT, KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://localhost:19092" });
+    expect(brokerKeys?.["inter.broker.listener.name"]).toBe("ODRADEK_SELF");
+  });
+
+  test("takes a host name from a command", () => {
+    const { brokerKeys } = plan({ HOSTNAME_COMMAND: "echo $&", KAFKA_BROKER_RACK: "_{HOSTNAME_COMMAND}" });
+    expect(brokerKeys?.["broker.rack"]).toBe("$&");
+  });
+});
+
+describe("variables", () => {
+  test("KAFKA_CFG_ wins over KAFKA_, and that over a mounted file", () => {
+    const files = {
+      "/mnt/shared/config/server.properties": "\ufeffnum.partitions=2\r\nbroker.rack=a\r\nlog.roll.ms=5\r\n",
+    };
+    const environment = { KAFKA_NUM_PARTITIONS: "3", KAFKA_CFG_NUM_PARTITIONS: "4", KAFKA_BROKER_RACK: "b" };
+    expect(plan(environment, { files }).brokerKeys).toMatchObject({
+      "num.partitions": "4",
+      "broker.rack": "b",
+      "log.roll.ms": "5",
+    });
+  });
+
+  test.for([
+    ["SASL_SSL_SCRAM___SHA___256_SASL_JAAS_CONFIG", "sasl_ssl.scram-sha-256.sasl.jaas.config"],
+    ["SASL__SSL_SCRAM-SHA-512_SASL_JAAS_CONFIG", "sasl_ssl.scram-sha-512.sasl.jaas.config"],
+    ["SSL_SSL_KEY_PASSWORD", "ssl.ssl.key.password"],
+    ["MY_HOST_SSL_KEY_PASSWORD", "my_host.ssl.key.password"],
+  ])("KAFKA_LISTENER_NAME_%s sets %s", ([name, key]) => {
+    expect(plan({ [`KAFKA_LISTENER_NAME_${name}`]: "M required;" }).brokerKeys).toHaveProperty([
+      `listener.name.${key}`,
+    ]);
+  });
+
+  test("names what it sets aside, and ignores the variables of linked services", () => {
+    const linked = {
+      KAFKA_PORT: "tcp://10.0.0.1:9092",
+      KAFKA_SERVICE_HOST: "10.0.0.1",
+      ZOOKEEPER_PORT_2181_TCP_PORT: "1",
+    };
+    expect(plan(linked)).toMatchObject({ said: "", brokerKeys: plan({}).brokerKeys });
+    const { said } = plan({ ...KRAFT, KAFKA_NUM_PARTITION: "3", KAFKA_HEAP_OPTS: "-Xmx1g", KAFKA_TLS_TYPE: "JKS" });
+    for (const part of [
+      "KAFKA_PROCESS_ROLES",
+      "did you mean KAFKA_NUM_PARTITIONS?",
+      "KAFKA_HEAP_OPTS",
+      "KAFKA_TLS_TYPE",
+    ])
+      expect(said).toContain(part);
+  });
+
+  test("a default does not replace a member's JVM option", () => {
+    const { memberKeys } = plan({ ZOO_MY_ID: "1", JVMFLAGS: "-Dzookeeper.4lw.commands.whitelist=*" });
+    expect(memberKeys?.["4lw.commands.whitelist"]).toBe("*");
+  });
+
+  test("reads topics, and sizes buffers by the memory limit", () => {
+    const { broker, brokerKeys } = plan({ KAFKA_CREATE_TOPICS: "a, b:3:1:compact" }, { memoryBytes: 2 ** 28 });
+    expect(broker?.topics).toEqual([
+      { name: "a", configs: new Map() },
+      { name: "b", partitions: 3, replicationFactor: 1, configs: new Map([["cleanup.policy", "compact"]]) },
+    ]);
+    expect(brokerKeys?.["queued.max.request.bytes"]).toBe(String(2 ** 26));
+  });
+
+  test.for<[Values, string]>([
+    [{ KAFKA_SSL_CLIENT_AUHT: "required" }, "KAFKA_SSL_CLIENT_AUHT: unknown security setting"],
+    [{ ZOO_ENABLE_KERBEROS: "yes" }, "ZOO_ENABLE_KERBEROS: unknown security setting"],
+    [{ KAFKA_SSL_KEY_PASSWORD_FILE: "/missing" }, "KAFKA_SSL_KEY_PASSWORD_FILE: cannot read /missing"],
+    [{ KAFKA_SSL_KEY_PASSWORD_FILE: "/empty" }, "/empty is empty"],
+    [{ KAFKA_BROKER_RACK: "a", KAFKA_BROKER_RACK_FILE: "/empty" }, "KAFKA_BROKER_RACK is set too"],
+    [{ ALLOW_PLAINTEXT_LISTENER: "no" }, "forbids the plaintext listener"],
+    [{ ALLOW_ANONYMOUS_LOGIN: "no" }, "forbids anonymous clients"],
+    [{ ZOO_ENABLE_AUTH: "maybe" }, "ZOO_ENABLE_AUTH: expected true or false"],
+    [{ ZOO_ENABLE_AUTH: "yes" }, "requires ZOO_SERVER_USERS"],
+    [{ KAFKA_ZOOKEEPER_PROTOCOL: "SASL" }, "requires KAFKA_ZOOKEEPER_USER"],
+    [{ ...SASL, KAFKA_CLIENT_PASSWORDS: "" }, "expected one password for each"],
+    [{ ...KRAFT, ...SASL, KAFKA_CONTROLLER_QUORUM_VOTERS: "1@a:1,2@b:1,3@c:1" }, "a secured KRaft cluster"],
+    [{ ODRADEK_SERVERS: "a,b,c" }, "is not listed: set ODRADEK_NODE_ID"],
+    [{ ODRADEK_SERVERS: "a:9092" }, "expected host names without ports"],
+    [{ ODRADEK_HOST_PORT: "70000" }, "expected a port"],
+    [{ KAFKA_CREATE_TOPICS: "a:0" }, "KAFKA_CREATE_TOPICS: expected name"],
+  ])("refuses %o", ([environment, message]) => {
+    expect(() => plan(environment, { files: { "/empty": "\n" } })).toThrow(message);
+  });
+});
+
+describe("security", () => {
+  test("a secured broker opens no other way in", () => {
+    const { broker, brokerKeys, memberKeys } = plan({
+      ...KRAFT,
+      KAFKA_CONTROLLER_QUORUM_VOTERS: "1@kafka:9093",
+      ...SASL,
+    });
+    expect(brokerKeys?.["listeners"]).toBe("SASL_PLAINTEXT://:9092");
+    expect(memberKeys?.["clientPortAddress"]).toBe("127.0.0.1");
+    expect(broker?.console).toBeUndefined();
+    expect(broker?.scramUsers).toEqual([{ name: "alice", password: 'a"b' }]);
+    expect(brokerKeys?.["listener.name.sasl_plaintext.plain.sasl.jaas.config"]).toContain(
+      String.raw`user_alice="a\"b";`,
+    );
+  });
+
+  test("a member takes its users from files, and requires a login", () => {
+    const environment = { ZOO_ENABLE_AUTH: "yes", ZOO_SERVER_USERS: "a,b", ZOO_SERVER_PASSWORDS_FILE: "/secret" };
+    const { member, memberKeys } = plan(environment, { files: { "/secret": "x,y\r\n" } });
+    const [module] = parseJaasFile(member?.jaas?.text ?? "", "jaas").get("Server") ?? [];
+    expect(module?.options).toEqual(new Map(Object.entries({ user_a: "x", user_b: "y" })));
+    expect(memberKeys?.["sessionRequireClientSASLAuth"]).toBe("true");
+  });
+});
+
+describe("data", () => {
+  const connect = { KAFKA_ZOOKEEPER_CONNECT: "zookeeper:2181" };
+  test.for<[Values, string[], string[]]>([
+    [{}, [], ["/var/lib/odradek/kafka", "/var/lib/odradek/zookeeper"]],
+    [KRAFT, ["/var/lib/kafka/data"], ["/var/lib/kafka/data/kafka", "/var/lib/kafka/data/zookeeper"]],
+    [{ KAFKA_LOG_DIRS: "/data,/more" }, ["/data"], ["/data/kafka", "/more", "/data/zookeeper"]],
+    [connect, ["/bitnami"], ["/bitnami/kafka/data"]],
+    [{ ...connect, KAFKA_LOG_DIR: "/logs" }, [], ["/logs"]],
+    [{ ZOO_MY_ID: "1" }, ["/data", "/datalog"], ["/data", "/datalog"]],
+  ])("with %o and volumes at %o is in %o", ([environment, mounts, directories]) => {
+    expect(plan(environment, { mounts }).dataDirectories).toEqual(directories);
+  });
+
+  test("refuses data from KRaft mode, and a broker's data without its ZooKeeper", () => {
+    const volume = (version: number): Container => ({
+      mounts: ["/bitnami/kafka"],
+      files: { "/bitnami/kafka/data/meta.properties": `version=${version}\n` },
+    });
+    expect(() => plan(KRAFT, volume(1))).toThrow("Kafka wrote in KRaft mode");
+    expect(() => plan(connect, volume(1))).toThrow("Kafka wrote in KRaft mode");
+    expect(() => plan(KRAFT, volume(0))).toThrow("used a separate ZooKeeper");
+    expect(plan(connect, volume(0)).dataDirectories).toEqual(["/bitnami/kafka/data"]);
+  });
+});

@@ -1,0 +1,217 @@
+import { parseDeclaredTopic } from "../admin/declared-topics.ts";
+import type { NewTopic } from "../kafka/client/cluster-admin.ts";
+import { splitList } from "../kafka/config/listeners.ts";
+import { OperationalError } from "../lib/error.ts";
+import { JAAS_FILE_PROPERTY } from "../lib/jaas-file.ts";
+import type { Properties } from "../lib/properties.ts";
+import { readJavaOptions } from "../zookeeper/config/java-options.ts";
+import { secureBroker } from "./broker-security.ts";
+import { brokerVariableNear, readBrokerVariables } from "./broker-variables.ts";
+import { setMemberDefaults, setMemoryDefaults, setReplicationDefaults, setZooKeeperConnect } from "./defaults.ts";
+import { placeData, refuseKraftData } from "./directories.ts";
+import type { Given, Roles } from "./given.ts";
+import { replaceKraft, type Kraft } from "./kraft.ts";
+import { completeListeners, isSecured } from "./listeners.ts";
+import type { Login } from "./logins.ts";
+import type { Machine } from "./machine.ts";
+import { secureMember } from "./member-security.ts";
+import { memberVariableNear, readMemberVariables } from "./member-variables.ts";
+import { decideRoles } from "./roles.ts";
+import { Variables } from "./variables.ts";
+
+/** What a container runs. */
+export interface ContainerPlan {
+  /** For generated files. It is in memory, so it is writable under a read-only root and keeps secrets off the disk. */
+  readonly runDirectory: string;
+  readonly dataDirectories: readonly string[];
+  readonly broker: BrokerPlan | undefined;
+  readonly member: MemberPlan | undefined;
+  /** Variables to set before the servers start. */
+  readonly environment: Readonly<Record<string, string>>;
+  readonly notices: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+export interface ServerPlan {
+  readonly path: string;
+  readonly properties: Properties;
+  readonly jaas: { readonly path: string; readonly text: string } | undefined;
+}
+
+export interface MemberPlan extends ServerPlan {
+  /** Undefined leaves the myid file as it is. */
+  readonly id: number | undefined;
+}
+
+export interface BrokerPlan extends ServerPlan {
+  /** The listener that serves both the host and other containers. */
+  readonly sharedListener: string | undefined;
+  /** Whether it is the only broker, as far as the settings tell. */
+  readonly isAlone: boolean;
+  readonly scramUsers: readonly Login[];
+  readonly topics: readonly NewTopic[];
+  readonly console: { readonly port: number; readonly readOnly: boolean; readonly allowHost: string[] } | undefined;
+}
+
+const MEMBER_VARIABLE = /^(ZOO_|ZOOKEEPER_|ALLOW_ANONYMOUS_LOGIN$)/;
+const BROKER_VARIABLE = /^(KAFKA_|ODRADEK_(HOST|CONSOLE|REGISTRY)|ALLOW_PLAINTEXT_LISTENER$|CLUSTER_ID$|\w+_COMMAND$)/;
+const ONLY_JAVA = /^(KAFKA|ZOO|ZOOKEEPER)_\w*(JMX|LOG4J|JVM|HEAP|GC_LOG)|^(JMX_PORT|ZOO_LOG_DIR)$/;
+/** The servers and commands read these themselves. */
+const PASSED_ON = /^(KAFKA_OPTS|JVMFLAGS|ODRADEK_(LOG_LEVEL|LOG_FORMAT|CONSOLE_TOKEN|COMMAND_CONFIG|JAVA_OPTIONS))$/;
+
+/** Translates a container's environment into configuration. Throws ERR_CONFIG, which lists every variable at fault. */
+export function translate(machine: Machine): ContainerPlan {
+  const variables = new Variables(machine);
+  const runDirectory = variables.take("ODRADEK_RUN_DIR")?.value ?? "/dev/shm/odradek";
+  const environment = readProcessVariables(variables);
+  const [hasBrokerVariable, hasMemberVariable] = [BROKER_VARIABLE, MEMBER_VARIABLE].map(
+    (pattern) => variables.unused(pattern).length > 0,
+  );
+  const [broker, member] = [readBrokerVariables(variables), readMemberVariables(variables)];
+  const given: Given = {
+    variables,
+    broker,
+    member,
+    namesBroker: hasBrokerVariable === true || broker.properties.size > 0,
+    namesMember: hasMemberVariable === true || member.properties.size > 0,
+  };
+  const metadataDirectory = broker.get("metadata.log.dir");
+  if (metadataDirectory !== undefined)
+    refuseKraftData(variables, broker.originOf("metadata.log.dir"), metadataDirectory);
+  const kraft = replaceKraft(given);
+  const roles = decideRoles(given, kraft);
+  const dataDirectories = placeData(given, roles);
+  const context = { ...given, roles, kraft, environment, directory: `${runDirectory}/config` };
+  const memberPlan = roles.hasMember ? planMember(context) : undefined;
+  const brokerPlan = roles.hasBroker ? planBroker(context) : undefined;
+
+  for (const [role, runs, settings, pattern] of [
+    ["broker", roles.hasBroker, broker, BROKER_VARIABLE],
+    ["member", roles.hasMember, member, MEMBER_VARIABLE],
+  ] as const) {
+    if (runs) continue;
+    const origins = [...settings.properties.values()].map(({ origin }) => origin).filter((each) => pattern.test(each));
+    const names = [...origins, ...variables.takeAll(pattern).map(({ name }) => name)];
+    const ownNames = role === "member" ? names.filter((name) => !name.endsWith("_SERVERS")) : names;
+    variables.setAside(ownNames, `this container runs no ${role} (see ODRADEK_ROLES)`);
+  }
+  variables.reportUnused((name) => brokerVariableNear(name) ?? memberVariableNear(name));
+  if (machine.mountPoints.has("/docker-entrypoint-initdb.d"))
+    variables.setAside(["/docker-entrypoint-initdb.d"], "its scripts are not run; run them from another container");
+  variables.throwIfRefused();
+  const { notices, warnings } = variables;
+  return { runDirectory, dataDirectories, broker: brokerPlan, member: memberPlan, environment, notices, warnings };
+}
+
+function readProcessVariables(variables: Variables): Record<string, string> {
+  const environment = Object.fromEntries(variables.takeAll(PASSED_ON).map(({ name, value }) => [name, value]));
+  const level = variables.take("KAFKA_LOG4J_ROOT_LOGLEVEL", "ZOOKEEPER_LOG4J_ROOT_LOGLEVEL", "ZOO_LOG_LEVEL");
+  const levels: Record<string, string> = { trace: "debug", all: "debug", fatal: "error", off: "error" };
+  const word = level?.value.trim().toLowerCase() ?? "";
+  if (/^(debug|info|warn|error)$/.test(word) || Object.hasOwn(levels, word))
+    environment["ODRADEK_LOG_LEVEL"] ??= levels[word] ?? word;
+  else if (level !== undefined) variables.setAside([level.name], "expected DEBUG, INFO, WARN or ERROR");
+  environment["ODRADEK_LOG_FORMAT"] ??= "text";
+  const setAside = (pattern: RegExp, reason: string): void =>
+    variables.setAside(
+      variables.takeAll(pattern).map(({ name }) => name),
+      reason,
+    );
+  setAside(ONLY_JAVA, "there is no JVM here, and memory follows the container's limit");
+  setAside(/^KAFKA_CONFLUENT_(?!.*(AUTHORIZER|SECURITY|METADATA_SERVER))/, "these configure Confluent's additions");
+  return environment;
+}
+
+interface Context extends Given {
+  readonly roles: Roles;
+  readonly kraft: Kraft | undefined;
+  readonly environment: Record<string, string>;
+  /** For the generated files. */
+  readonly directory: string;
+}
+
+function planMember({ variables, member, roles, kraft, namesBroker, environment, directory }: Context): MemberPlan {
+  // With an embedded member, the JVM options are the broker's.
+  const options = roles.isEmbedded ? [] : readJavaOptions({ ...variables.machine.environment, ...environment });
+  for (const [key, { value, origin }] of options) member.setDefault(key, value, origin);
+  const jaasPath = `${directory}/member.jaas`;
+  const text = secureMember(variables, member, jaasPath);
+  const isStandalone = roles.servers.length <= 1;
+  // A container without settings may stand in for a ZooKeeper image, so only a broker's settings hide the member.
+  const isPrivate = roles.isEmbedded && roles.servers.length === 0 && namesBroker && kraft?.isShared !== true;
+  if (isStandalone && /^(ODRADEK|KAFKA)_/.test(member.originOf("server.1"))) member.remove("server.1");
+  setMemberDefaults(member, { isPrivate });
+  return {
+    path: `${directory}/zookeeper.properties`,
+    properties: member.properties,
+    jaas: text === undefined ? undefined : { path: jaasPath, text },
+    id: roles.memberId,
+  };
+}
+
+function planBroker(context: Context): BrokerPlan {
+  const { variables, broker, roles, kraft, environment, directory } = context;
+  const { machine } = variables;
+  const isAlone = roles.hasMember && roles.servers.length <= 1;
+  // Only cp-kafka starts without listeners, and its users count on three replicas.
+  const isConfluent = !broker.has("listeners") && broker.has("advertised.listeners");
+  const ownServer = roles.hasMember ? roles.servers.find(({ id }) => id === roles.memberId) : undefined;
+  const name = ownServer === undefined || ownServer.host === "0.0.0.0" ? machine.name : ownServer.host;
+  const sharedListener = completeListeners(variables, broker, { name, isAlone });
+  const security = secureBroker(variables, broker, { ...machine.environment, ...environment });
+  const jaas =
+    security.jaasText === undefined ? undefined : { path: `${directory}/broker.jaas`, text: security.jaasText };
+  const jaasPath = jaas?.path ?? security.jaasPath;
+  if (jaasPath !== undefined)
+    environment["ODRADEK_JAVA_OPTIONS"] =
+      `${environment["ODRADEK_JAVA_OPTIONS"] ?? ""} "-D${JAAS_FILE_PROPERTY}=${jaasPath}"`;
+
+  setZooKeeperConnect(context, roles);
+  const hasOwnMembers = roles.hasMember || roles.servers.length > 0;
+  const isCpCluster = isConfluent || machine.mountPoints.has("/var/lib/kafka/data");
+  const isSizeKnown = kraft === undefined ? hasOwnMembers : roles.hasMember;
+  const brokers = isSizeKnown ? Math.max(roles.servers.length, 1) : isCpCluster ? 3 : undefined;
+  setReplicationDefaults(context, brokers, hasOwnMembers && kraft === undefined);
+  if (roles.servers.length > 0 && isSecured(broker) && !context.namesMember)
+    variables.warnings.push(
+      "The brokers are secured, but their members accept anyone who reaches port 2181: secure them with ZOOKEEPER_* variables",
+    );
+  // Engines kill after 10 s. With the usual 5 s, the last node of a cluster that stops all at once would take longer.
+  broker.setDefault("controlled.shutdown.retry.backoff.ms", 1000);
+  if (isAlone) broker.setDefault("group.initial.rebalance.delay.ms", 0);
+  if (hasOwnMembers) broker.setDefault("zookeeper.session.timeout.ms", 6000);
+  if (machine.memoryBytes !== undefined) setMemoryDefaults(broker, machine.memoryBytes);
+  return {
+    path: `${directory}/server.properties`,
+    properties: broker.properties,
+    jaas,
+    sharedListener,
+    isAlone,
+    scramUsers: security.scramUsers,
+    topics: readTopics(variables),
+    console: readConsole(context),
+  };
+}
+
+function readTopics(variables: Variables): NewTopic[] {
+  const separator = variables.take("KAFKA_CREATE_TOPICS_SEPARATOR")?.value.replace(/^\$?'\\n'$|^\\n$/, "\n") ?? ",";
+  const declared = (variables.take("KAFKA_CREATE_TOPICS")?.value ?? "").split(separator);
+  return declared.flatMap((text) => {
+    try {
+      return text.trim() === "" ? [] : [parseDeclaredTopic(text.trim())];
+    } catch (error) {
+      if (!(error instanceof OperationalError)) throw error;
+      return variables.refuse("KAFKA_CREATE_TOPICS", error.message) ?? [];
+    }
+  });
+}
+
+/** It acts with the broker's own rights, so a secured broker has one only on request. */
+function readConsole({ variables, broker }: Context): BrokerPlan["console"] {
+  const settings = {
+    port: variables.port("ODRADEK_CONSOLE_PORT") ?? 8080,
+    readOnly: variables.flag("ODRADEK_CONSOLE_READ_ONLY") === true,
+    allowHost: splitList(variables.take("ODRADEK_CONSOLE_ALLOW_HOSTS")?.value ?? ""),
+  };
+  return (variables.flag("ODRADEK_CONSOLE") ?? !isSecured(broker)) ? settings : undefined;
+}
