@@ -55,12 +55,13 @@ test.each([1, 2])("three instances under kills, pauses and partitions, seed %i",
   const pick = <T>(items: readonly T[]): T => must(items[random.below(items.length)], "an item");
   const given = new Map<number, string>();
   const kept: { subject: string; id: number }[] = [];
-  let [count, isRunning] = [0, true];
+  const stopping = new AbortController();
+  let count = 0;
 
   const work = async (host: Host): Promise<void> => {
     let registry;
     while (registry === undefined) registry = await openRegistry(host, brokers.ids).catch(ignoreOperational);
-    while (isRunning) {
+    while (!stopping.signal.aborted) {
       const isTemporary = random.below(4) === 0;
       const subject = isTemporary ? `temporary-${++count}` : `shared-${random.below(8)}`;
       const text = avroRecord("R", [`f${++count}`]);
@@ -107,7 +108,7 @@ test.each([1, 2])("three instances under kills, pauses and partitions, seed %i",
   }
   const before = kept.length;
   await world.run({ until: () => kept.length > before + 10, withinMs: 60_000 });
-  isRunning = false;
+  stopping.abort();
   await world.run({ forMs: 45_000 });
 
   const { store } = await world.settle(openRegistry(brokers.clientNode.host, brokers.ids));

@@ -106,7 +106,7 @@ describe("subjects and versions", () => {
       "GET /subjects?deleted=maybe": 400,
       "GET /nothing": 404,
     };
-    for (const [line, code] of Object.entries(lines)) expect(await call(line), line).toBe(`error ${code}`);
+    for (const [line, code] of Object.entries(lines)) expect([line, await call(line)]).toEqual([line, `error ${code}`]);
     expect(await call("POST /subjects/a", { schema: B })).toBe("error 40403");
     expect(await call("POST /subjects/b", { schema: B })).toBe("error 40401");
   });
@@ -239,7 +239,7 @@ test("modes: READONLY changes nothing, and IMPORT keeps ids but overwrites none"
     "DELETE /subjects/a/versions/1",
     "DELETE /config",
   ])
-    expect(await call(line, line.startsWith("POST") ? { schema: B } : undefined), line).toBe("error 42205");
+    expect([line, await call(line, line.startsWith("POST") ? { schema: B } : undefined)]).toEqual([line, "error 42205"]);
   await call("PUT /mode/c", { mode: "READWRITE" });
   expect(await register("c", B)).toEqual({ id: 50 });
   await call("PUT /mode", { mode: "READONLY_OVERRIDE" });
@@ -349,6 +349,6 @@ test("refuses web pages, unknown host names, and writes that anonymous users may
     "DELETE /config/a",
     "PUT /mode/a",
   ])
-    expect(await call(line), line).toBe("error 40301");
+    expect([line, await call(line)]).toEqual([line, "error 40301"]);
   expect(await call("POST /compatibility/subjects/a/versions", { schema: A1 })).toEqual({ is_compatible: true });
 });

@@ -70,9 +70,9 @@ export function createApp(options: AppOptions): Hono<{ Bindings: HttpBindings }>
 
 function after<T, Result>(
   value: T | Promise<T>,
-  next: (value: T) => Result | Promise<Result>,
+  use: (value: T) => Result | Promise<Result>,
 ): Result | Promise<Result> {
-  return value instanceof Promise ? value.then(next) : next(value);
+  return value instanceof Promise ? value.then(use) : use(value);
 }
 
 function apiErrorOf(error: Error): ApiError {
