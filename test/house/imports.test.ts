@@ -102,6 +102,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
   ],
 
   schemas: ["lib", "host"],
+  registry: ["lib", "host", "kafka/protocol", "kafka/records", "kafka/client", "kafka/security/sasl", "schemas"],
   admin: [
     "lib",
     "host",
@@ -140,7 +141,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
 
   secure: ["lib", "host", "kafka/security"],
   node: ["lib", "host", "codec", "zookeeper", "kafka"],
-  cluster: ["lib", "host", "codec", "zookeeper", "kafka", "node", "secure", "admin/health"],
+  cluster: ["lib", "host", "codec", "zookeeper", "kafka", "node", "secure", "registry", "admin/health"],
   container: ["lib", "host", "kafka", "zookeeper/config", "admin"],
   deploy: [
     "lib",
@@ -168,13 +169,14 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "container",
     "deploy",
     "console",
+    "registry",
     "schemas",
     "secure",
   ],
 };
 
 /** The only folders that may import the real host. */
-const REAL_HOST_FROM = ["node", "cluster", "cli", "console", "host/real"];
+const REAL_HOST_FROM = ["node", "cluster", "cli", "console", "registry", "host/real"];
 
 const SRC = resolve(import.meta.dirname, "../../src");
 

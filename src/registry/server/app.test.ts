@@ -239,7 +239,10 @@ test("modes: READONLY changes nothing, and IMPORT keeps ids but overwrites none"
     "DELETE /subjects/a/versions/1",
     "DELETE /config",
   ])
-    expect([line, await call(line, line.startsWith("POST") ? { schema: B } : undefined)]).toEqual([line, "error 42205"]);
+    expect([line, await call(line, line.startsWith("POST") ? { schema: B } : undefined)]).toEqual([
+      line,
+      "error 42205",
+    ]);
   await call("PUT /mode/c", { mode: "READWRITE" });
   expect(await register("c", B)).toEqual({ id: 50 });
   await call("PUT /mode", { mode: "READONLY_OVERRIDE" });
