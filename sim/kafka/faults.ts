@@ -180,11 +180,18 @@ export class BrokerFaultInjector extends FaultInjector {
       case "power":
       case "bounce": {
         const up = victims.filter((node) => node.up);
+        // As a pod does, the node returns under a new address, of which the DNS learns late.
+        const moves = fault.kind === "kill" && die(5, 4) === 0;
         for (const [index, node] of up.entries()) {
           if (fault.kind === "power") node.powerLoss();
           else node.kill();
+          if (moves) {
+            world.net.misname(node, die(index, 2) === 0 ? node.address : undefined);
+            world.net.move(node);
+          }
           after(1 + (fault.forMs * (1 + die(index, 4))) / 4, () => cluster.restart(node));
         }
+        if (moves) after(fault.forMs * 1.5, () => world.net.heal());
         return up.length > 0;
       }
       case "stop":

@@ -58,7 +58,7 @@ describe("an ephemeral cluster", () => {
 
   test("leaves nothing when its input closes during the start, or when it cannot start", async () => {
     const temporary = temporaryDirectory();
-    onTestFinished(temporary.remove);
+    onTestFinished(() => temporary.remove());
     const env = { TMPDIR: temporary.path };
     expect(await run(ODRADEK, ["up", "--ephemeral", "--json"], { env })).toEqual({ code: 0, stdout: "", stderr: "" });
     expect(await run(ODRADEK, ["up", "--ephemeral", "--nodes", "9000"], { env })).toMatchObject({ code: 2 });

@@ -1,7 +1,7 @@
 import fs from "node:fs";
 import process from "node:process";
 import { isatty } from "node:tty";
-import { reservePorts } from "../../cluster/kit/free-ports.ts";
+import { reservePorts, type ReservedPorts } from "../../cluster/kit/free-ports.ts";
 import { removeAbandonedDirectories, TemporaryDirectory } from "../../cluster/kit/temporary-directory.ts";
 import { checkSystem } from "../../cluster/system.ts";
 import type { CommandIo } from "../io/command-io.ts";
@@ -13,13 +13,14 @@ export async function upEphemeral(options: UpOptions, io: CommandIo): Promise<nu
   const swept = removeAbandonedDirectories();
   const directory = new TemporaryDirectory();
   const input = watchInput(io);
+  let ports: ReservedPorts | undefined;
   try {
-    const ports = await reservePorts(options.nodes);
+    ports = await reservePorts(options.nodes);
     const placed = { ...ports.flags, consolePort: 0, ...options, dir: directory.path, until: input.closed };
-    return await up(placed, io).finally(ports.release);
+    return await up(placed, io);
   } finally {
     input.stop();
-    await Promise.all([directory.remove(), swept]);
+    await Promise.all([ports?.release(), directory.remove(), swept]);
   }
 }
 

@@ -35,7 +35,7 @@ export async function callFaults<T>(target: FaultTarget, method: string, path: s
   }
   const result = objectIn(text);
   if (result !== undefined && status === 200) return result as T;
-  throw failure(url, status, (result as Partial<ErrorBody> | undefined)?.error);
+  throw failure(url, status, result?.error);
 }
 
 async function tokenOf(file: string | undefined): Promise<string> {
@@ -45,7 +45,7 @@ async function tokenOf(file: string | undefined): Promise<string> {
   throw new UsageError(`${file ?? "ODRADEK_CONSOLE_TOKEN"} does not hold a console's token`);
 }
 
-function objectIn(text: string): object | undefined {
+function objectIn(text: string): Partial<ErrorBody> | undefined {
   try {
     const parsed: unknown = JSON.parse(text);
     return typeof parsed === "object" && parsed !== null ? parsed : undefined;

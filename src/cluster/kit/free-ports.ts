@@ -24,7 +24,8 @@ export async function openOnFreePorts(
 ): Promise<Cluster> {
   if (await holdsCluster(directory)) return openCluster(directory, { nodes, secure });
   const ports = await reservePorts(nodes);
-  const cluster = await openCluster(directory, { ...ports.flags, nodes, secure }).finally(ports.release);
+  await ports.release();
+  const cluster = await openCluster(directory, { ...ports.flags, nodes, secure });
   const lines = Object.entries(settings)
     .map(([key, value]) => `${key}=${value}\n`)
     .join("");
@@ -48,7 +49,9 @@ export async function reservePorts(nodes = DEFAULT_NODES): Promise<ReservedPorts
     const block = PORT_MIN + BLOCK_PORTS * randomInt(Math.floor((PORT_MAX - PORT_MIN - count) / BLOCK_PORTS));
     const marker = await realNetwork
       .listen({ host: "localhost", port: block }, (connection) => connection.destroy())
-      .catch((error: unknown) => (errorCode(error) === "EADDRINUSE" ? undefined : Promise.reject(error)));
+      .catch((error: unknown) => {
+        if (errorCode(error) !== "EADDRINUSE") throw error;
+      });
     if (marker === undefined) continue;
     const first = block + 1;
     const listens = Array.from({ length: count }, (_, at) => ({ flag: "", host: "localhost", port: first + at }));

@@ -16,7 +16,7 @@ function faultsOf({ faults }: ConsoleContext): FaultControl {
   throw new OperationalError("ERR_FAULTS_DISABLED", "faults are disabled: start the cluster with odradek up --faults");
 }
 
-const done = (): object => ({});
+const emptyResult = (): object => ({});
 
 export const faultRoutes = {
   "GET /faults": route({
@@ -29,13 +29,13 @@ export const faultRoutes = {
     summary: "Kills, stops, starts, pauses, resumes or isolates a node, and responds when that is done.",
     changes: true,
     input: z.object({ id: brokerId, action: z.enum(NODE_FAULTS) }),
-    handle: ({ id, action }, context) => faultsOf(context).node(action, id).then(done),
+    handle: ({ id, action }, context) => faultsOf(context).node(action, id).then(emptyResult),
   }),
   "POST /faults/heal": route({
     summary: "Ends every isolation.",
     changes: true,
     input: NO_INPUT,
-    handle: (_input, context) => faultsOf(context).heal().then(done),
+    handle: (_input, context) => faultsOf(context).heal().then(emptyResult),
   }),
   "POST /faults/injections": route({
     summary: "Makes clients' requests fail, slow down or lose their connection. Returns the injection's `id`.",
@@ -60,7 +60,7 @@ export const faultRoutes = {
     summary: "Ends all faults, starts all nodes, and deletes all transactions, groups and topics.",
     changes: true,
     input: NO_INPUT,
-    handle: (_input, context) => faultsOf(context).reset().then(done),
+    handle: (_input, context) => faultsOf(context).reset().then(emptyResult),
   }),
   "GET /faults/leader": route({
     summary: "The node that is a partition's `leader`. Waits for a failover that is due.",
@@ -72,6 +72,6 @@ export const faultRoutes = {
     summary: "Waits until the nodes without a fault lead all partitions and make up their ISRs.",
     changes: false,
     input: z.object({ timeoutMs: z.int().min(1).max(WAIT_MS_MAX).default(WAIT_MS) }),
-    handle: ({ timeoutMs }, context) => faultsOf(context).waitUntilHealthy(timeoutMs).then(done),
+    handle: ({ timeoutMs }, context) => faultsOf(context).waitUntilHealthy(timeoutMs).then(emptyResult),
   }),
 } satisfies Routes;

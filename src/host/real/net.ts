@@ -13,6 +13,7 @@ import {
   type Network,
 } from "../net.ts";
 import { ConnectionLimit } from "./descriptors.ts";
+import { sharedLookup } from "./lookup.ts";
 import { decryptInto } from "./tls-read.ts";
 import { writeLargeBuffersAlone } from "./tls-write.ts";
 
@@ -71,6 +72,7 @@ export function createNetwork(enter: () => void, limit = new ConnectionLimit()):
         const socket = connect({
           host: options.host,
           port: options.port,
+          lookup: sharedLookup,
           noDelay: true,
           ...KEEP_ALIVE,
           allowHalfOpen: true,

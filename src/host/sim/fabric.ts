@@ -9,8 +9,8 @@ import { eventKinds, type Schedule } from "./schedule.ts";
 export interface Machine {
   readonly index: number;
   readonly name: string;
-  /** IPv4 address in dotted form. */
-  readonly address: string;
+  /** IPv4 address in dotted form. Only `Fabric.move` changes it. */
+  address: string;
   /** False after a power loss: the machine does not respond, not even with a reset. */
   on: boolean;
   /** Boot count. Unsent data from an earlier boot is discarded. */
@@ -61,6 +61,9 @@ export class Fabric {
   readonly #latencies: Prng;
   readonly #byName = new Map<string, Machine>();
   readonly #byAddress = new Map<string, Machine>();
+  /** The wrong addresses that names resolve to; undefined if a name does not resolve. */
+  readonly #misnamed = new Map<Machine, string | undefined>();
+  #moves = 0;
   readonly #blocked = new Set<number>();
   readonly #rejected = new Set<string>();
   readonly #cloggedUntilUs = new Map<number, number>();
@@ -89,6 +92,11 @@ export class Fabric {
     if (host === "localhost" || host === "0.0.0.0" || host === "::1" || host === "::" || host.startsWith("127."))
       return { address: "127.0.0.1", machine: from };
     const named = this.#byName.get(host);
+    // A machine finds its own name in /etc/hosts.
+    if (named !== undefined && named !== from && this.#misnamed.has(named)) {
+      const address = this.#misnamed.get(named);
+      return address === undefined ? undefined : { address, machine: this.#byAddress.get(address) };
+    }
     if (named !== undefined) return { address: named.address, machine: named };
     if (/^\d+\.\d+\.\d+\.\d+$/.test(host)) return { address: host, machine: this.#byAddress.get(host) };
     return undefined;
@@ -156,8 +164,24 @@ export class Fabric {
     return this.#rejected.has(portKey(from, to, port));
   }
 
-  /** Restores every link. Stalled data is retransmitted. */
+  /** Gives a node that is down another address, by default an unused one. Its old connections fall silent for good. */
+  move(node: Named, address?: string): void {
+    const machine = this.#machine(node);
+    this.#moves++;
+    this.#byAddress.delete(machine.address);
+    machine.address = address ?? `10.1.${this.#moves >> 8}.${this.#moves & 0xff}`;
+    this.#byAddress.set(machine.address, machine);
+    machine.boots++;
+  }
+
+  /** As a DNS cache that lags: until `heal`, other nodes get this address for the node's name, or none. */
+  misname(node: Named, address: string | undefined): void {
+    this.#misnamed.set(this.#machine(node), address);
+  }
+
+  /** Restores every link and name. Stalled data is retransmitted. */
   heal(): void {
+    this.#misnamed.clear();
     this.#blocked.clear();
     this.#rejected.clear();
     this.#cloggedUntilUs.clear();

@@ -20,6 +20,8 @@ const UNDEFINED = -1;
 const BACKOFF_MS_MIN = 10;
 /** Back off after this many consecutive discarded responses. */
 const DISCARDED_MAX = 3;
+/** Reconnect each time that the leader has denied its leadership of a partition this often in a row. */
+const DENIALS_MAX = 10;
 const EMPTY = Buffer.alloc(0);
 /**
  * Errors from a leader that has not yet received its LeaderAndIsr request. The controller notifies all replicas at the
@@ -125,6 +127,8 @@ function sameParams(a: FetchParams, b: FetchParams): boolean {
 export class FetcherCore {
   /** Log messages, drained by the driver. */
   readonly messages: FetcherMessage[] = [];
+  /** The leader's name may have led to another broker. The driver resets this, and disconnects. */
+  shouldReconnect = false;
   readonly #rules: FetcherConfig;
   readonly #backoffMs: number;
   readonly #session = new FetchSessionClient<FetchParams>(sameParams);
@@ -556,10 +560,8 @@ export class FetcherCore {
       this.#log("info", "Follower fenced by a newer leader epoch", followed, { leaderEpoch: followed.leaderEpoch });
       this.unfollow(followed.name);
     } else {
-      const pauseMs =
-        result !== undefined && NOT_YET_LEADER.has(result.errorCode)
-          ? Math.min(BACKOFF_MS_MIN * 2 ** followed.errorCount, this.#backoffMs)
-          : this.#backoffMs;
+      const isDenial = result !== undefined && NOT_YET_LEADER.has(result.errorCode);
+      const pauseMs = isDenial ? Math.min(BACKOFF_MS_MIN * 2 ** followed.errorCount, this.#backoffMs) : this.#backoffMs;
       const error = result === undefined ? "missing from the response" : errorName(result.errorCode);
       if (pauseMs === this.#backoffMs)
         this.#log("warn", "Leader returned an error for the partition, retrying", followed, {
@@ -567,6 +569,7 @@ export class FetcherCore {
           error,
         });
       followed.errorCount++;
+      if (isDenial && followed.errorCount % DENIALS_MAX === 0) this.shouldReconnect = true;
       this.#delay(followed, nowMs, pauseMs);
     }
     return false;

@@ -5,7 +5,7 @@ import type { Logger } from "../../host/log.ts";
 import { Sleeper } from "../../host/wait.ts";
 import { AssertionFailure } from "../../lib/assert.ts";
 import { isOperational, toError } from "../../lib/error.ts";
-import type { Link } from "../client/peer-link.ts";
+import type { Link, PeerLink } from "../client/peer-link.ts";
 import type { Api } from "../protocol/api.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { fetch } from "../protocol/messages/fetch.ts";
@@ -32,7 +32,7 @@ export interface ReplicaFetcherOptions {
   readonly host: Host;
   readonly leader: number;
   readonly rules: FetcherConfig;
-  readonly link: Link;
+  readonly link: Link & Pick<PeerLink, "disconnect">;
 }
 
 /**
@@ -113,6 +113,8 @@ export class ReplicaFetcher {
         this.#flushLog();
         await this.#execute(step);
         this.#flushLog();
+        if (this.#core.shouldReconnect) this.#options.link.disconnect();
+        this.#core.shouldReconnect = false;
       }
     } finally {
       this.#end();

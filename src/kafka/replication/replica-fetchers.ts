@@ -1,11 +1,10 @@
 import type { Host } from "../../host/host.ts";
 import { javaAbs, javaHash } from "../../lib/java-hash.ts";
 import type { TaskGroup } from "../../lib/task-group.ts";
-import type { Link } from "../client/peer-link.ts";
 import { partitionName } from "../log/files/names.ts";
 import type { FetcherConfig, Followed } from "./fetcher-core.ts";
 import type { FollowedReplica, Followers } from "./ports.ts";
-import { ReplicaFetcher } from "./replica-fetcher.ts";
+import { ReplicaFetcher, type ReplicaFetcherOptions } from "./replica-fetcher.ts";
 
 export interface FetcherOptions {
   readonly host: Host;
@@ -14,7 +13,7 @@ export interface FetcherOptions {
   /** num.replica.fetchers */
   readonly fetchersPerLeader: number;
   /** Opens one fetcher's link, which follows the leader's address. */
-  open(leader: number, fetcher: number): Link;
+  open(leader: number, fetcher: number): ReplicaFetcherOptions["link"];
 }
 
 /** The ID of the fetcher that replicates a partition. Source: AbstractFetcherManager.getFetcherId. */

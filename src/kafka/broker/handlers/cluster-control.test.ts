@@ -32,6 +32,7 @@ function setUp(
   onGone: (what: unknown) => void = () => undefined,
   metadata = new MetadataCache(),
   onRegistrationSeen: () => void = () => undefined,
+  ownEpoch = () => BROKER_EPOCH,
 ) {
   const replicas = {
     acceptsController: () => true,
@@ -41,7 +42,7 @@ function setUp(
   const routes = clusterControlRoutes({
     metadata,
     replicas,
-    brokerEpoch: () => BROKER_EPOCH,
+    brokerEpoch: ownEpoch,
     onRegistrationSeen,
     onUpdatesResumed: () => undefined,
     onTopicGone: onGone,
@@ -88,6 +89,14 @@ test("ignores a controller request that arrives on a connection older than the n
   }
 });
 
+test("closes the connection on a request for a later epoch, which may be another broker's", async () => {
+  const ask = setUp();
+  for (const api of [leaderAndIsr, stopReplica, updateMetadata]) {
+    expect(await ask(api, 1, 9, "INTERNAL", [], BROKER_EPOCH + 1)).toBe(closeConnection);
+    expect(await ask(api, 1, 5, "INTERNAL", [], BROKER_EPOCH)).toMatchObject({ errorCode: 0 });
+  }
+});
+
 test("tracks connections separately for each controller and listener", async () => {
   const ask = setUp();
   expect(await ask(updateMetadata, 1, 7)).toMatchObject({ errorCode: 0 });
@@ -112,17 +121,20 @@ test("reports deleted partitions together, and a topic when its last partition i
 
 test("the first update after a registration replaces the cached topics without deleting committed offsets", async () => {
   const seen: unknown[] = [];
+  let ownEpoch = 10;
   const metadata = new MetadataCache();
   const ask = setUp(
     (what) => seen.push(what),
     metadata,
     () => seen.push("registration"),
+    () => ownEpoch,
   );
   const tell = (topicStates: unknown[], brokerEpoch: number) =>
     ask(updateMetadata, 1, 5, "INTERNAL", topicStates, brokerEpoch);
   await tell([...led("gone", 1, 0), ...led("made again", 1, 0, 1)], 10);
   await tell(led("other", 1, 0), 10);
   expect(metadata.topics).toEqual(["gone", "made again", "other"]);
+  ownEpoch = 12;
   await tell([...led("made again", 2, 0), ...led("other", 1, 0)], 12);
   expect([metadata.topics, metadata.partitions("made again").map(({ leader }) => leader)]).toEqual([
     ["made again", "other"],

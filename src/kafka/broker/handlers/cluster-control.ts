@@ -19,7 +19,7 @@ export interface ClusterControlServices {
   onTopicGone(topic: string): void;
   /** Called with deleted partitions, whether or not their topic has others left. */
   onPartitionsGone(partitions: readonly { readonly topic: string; readonly partition: number }[]): void;
-  /** The czxid of this broker's registration. Requests for an earlier epoch are rejected. */
+  /** The czxid of this broker's registration. Requests for another epoch are rejected. */
   brokerEpoch(): number;
 }
 
@@ -38,13 +38,16 @@ export function clusterControlRoutes(services: ClusterControlServices): Route[] 
   let seenEpoch = UNKNOWN_BROKER_EPOCH;
   let seenControllerEpoch = 0;
   const isStale = (epoch: number): boolean => epoch !== UNKNOWN_BROKER_EPOCH && epoch < services.brokerEpoch();
+  // The request is for a registration that this broker has yet to hear of, or for another broker whose name still
+  // resolves to this address. Either way the controller connects again and repeats it.
+  const isEarly = (epoch: number): boolean => epoch > services.brokerEpoch();
 
   return [
     route(
       leaderAndIsr,
       () => [onCluster("ClusterAction")],
       async (request, context) => {
-        if (connections.isLate(request.controllerId, context)) return closeConnection;
+        if (isEarly(request.brokerEpoch) || connections.isLate(request.controllerId, context)) return closeConnection;
         if (isStale(request.brokerEpoch)) return { errorCode: ErrorCode.STALE_BROKER_EPOCH, partitionErrors: [] };
         const outcome = await replicas.becomeLeaderOrFollower(request);
         if (typeof outcome === "number") return { errorCode: outcome, partitionErrors: [] };
@@ -56,7 +59,7 @@ export function clusterControlRoutes(services: ClusterControlServices): Route[] 
       stopReplica,
       () => [onCluster("ClusterAction")],
       async (request, context) => {
-        if (connections.isLate(request.controllerId, context)) return closeConnection;
+        if (isEarly(request.brokerEpoch) || connections.isLate(request.controllerId, context)) return closeConnection;
         if (isStale(request.brokerEpoch)) return { errorCode: ErrorCode.STALE_BROKER_EPOCH, partitionErrors: [] };
         const outcome = await replicas.stopReplicas(request);
         if (typeof outcome === "number") return { errorCode: outcome, partitionErrors: [] };
@@ -68,7 +71,7 @@ export function clusterControlRoutes(services: ClusterControlServices): Route[] 
       updateMetadata,
       () => [onCluster("ClusterAction")],
       (request, context) => {
-        if (connections.isLate(request.controllerId, context)) return closeConnection;
+        if (isEarly(request.brokerEpoch) || connections.isLate(request.controllerId, context)) return closeConnection;
         if (isStale(request.brokerEpoch)) return { errorCode: ErrorCode.STALE_BROKER_EPOCH };
         if (!replicas.acceptsController(request.controllerEpoch))
           return { errorCode: ErrorCode.STALE_CONTROLLER_EPOCH };

@@ -25,6 +25,8 @@ interface Item {
 /** By partition name. */
 type Errors = ReadonlyMap<string, ErrorCode>;
 
+const NOT_LEADER = new Set<ErrorCode>([ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]);
+
 /** Takes a coordinator's markers to the leaders of their partitions. Source: TransactionMarkerChannelManager. */
 export class MarkerSender {
   readonly #options: MarkerSenderOptions;
@@ -35,6 +37,7 @@ export class MarkerSender {
     this.#requests = new PeerRequests(options.peers, {
       name: "txn-marker-sender",
       keyOf: ({ marker }) => marker.producerId,
+      isDenial: (errors) => [...errors.values()].every((error) => NOT_LEADER.has(error)),
       exchange: (connection, items) => this.#exchange(connection, items),
     });
   }

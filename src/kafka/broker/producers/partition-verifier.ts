@@ -53,6 +53,7 @@ export class PartitionVerifier {
     this.#requests = new PeerRequests(options.peers, {
       name: "txn-verifier",
       keyOf: ({ transactionalId }) => transactionalId,
+      isDenial: (errors) => [...errors.values()].every((error) => error === ErrorCode.NOT_COORDINATOR),
       exchange: (connection, items) => this.#exchange(connection, items),
     });
   }

@@ -24,6 +24,8 @@ export interface PeerProtocol<Item, Result> {
   readonly name: string;
   /** Responses identify items by this key, so a request holds at most one item with each. */
   keyOf(item: Item): string | number;
+  /** Whether a broker other than the intended one would give this result. A missing result counts as one. */
+  readonly isDenial?: (result: Result) => boolean;
   /** Sends one request. Resolves with the results by key. */
   exchange(connection: NegotiatedConnection, items: readonly Item[]): Promise<ReadonlyMap<string | number, Result>>;
 }
@@ -106,6 +108,8 @@ export class PeerRequests<Item, Result> {
         const items = this.#take(peer);
         const results = await this.#protocol.exchange(connection, items);
         for (const { item, settle } of peer.sending.splice(0)) settle(results.get(this.#protocol.keyOf(item)));
+        // The peer's name may have led to another broker, so the next request looks it up again.
+        if ([...results.values()].every((result) => this.#protocol.isDenial?.(result) === true)) peer.link.disconnect();
       }
     } catch (error) {
       if (!isOperational(error)) throw error;

@@ -1,7 +1,9 @@
+import { OperationalError } from "../../../lib/error.ts";
 import type { LiveBroker } from "../../controller/context.ts";
 import { Controller } from "../../controller/controller.ts";
 import type { BrokerLink } from "../../controller/ports.ts";
 import type { Endpoint } from "../../protocol/endpoint.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
 import type { Advertiser } from "../lifecycle/advertiser.ts";
 import type { Membership, StartupContext } from "./context.ts";
 import { openControlLink } from "./links.ts";
@@ -59,10 +61,20 @@ function followingLink(context: StartupContext, broker: LiveBroker, current: () 
     if (now?.epoch === broker.epoch) latest = now;
     return latest.endpoints.find((each) => each.listenerName === listenerName);
   };
-  return openControlLink(
+  const link = openControlLink(
     context,
     address,
     `broker ${broker.id} has no listener ${listenerName}, which is this broker's inter-broker listener: ` +
       "check listeners and inter.broker.listener.name on both brokers",
   );
+  return {
+    async send(api, version, request) {
+      const response = await link.send(api, version, request);
+      if ((response as { errorCode?: number }).errorCode !== ErrorCode.STALE_BROKER_EPOCH) return response;
+      // Either the broker has registered again, which soon ends this link, or its name has led to another broker.
+      link.disconnect();
+      throw new OperationalError("BROKER_NOT_AVAILABLE", "the broker at its address has a later registration");
+    },
+    close: () => link.close(),
+  };
 }

@@ -178,12 +178,12 @@ describe("a round", () => {
   });
 });
 
-test("on timeout resends, or reconnects if nothing was delivered, backing off from 200 ms to 60 s", () => {
+test("on timeout resends, or reconnects if nothing was delivered, backing off from 200 ms to 3.2 s", () => {
   const member = new Script(1);
   member.start();
   let at = 200;
   for (let timeoutMs = 200, silences = 0; silences < 12; silences++) {
-    timeoutMs = Math.min(2 * timeoutMs, 60_000);
+    timeoutMs = Math.min(2 * timeoutMs, 3200);
     const delivered = silences % 2 === 0;
     expect(member.pass(at - member.now - 1, delivered)).toEqual([`timer ${at}`]);
     at += timeoutMs;

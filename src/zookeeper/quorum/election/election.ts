@@ -22,8 +22,11 @@ import { beats, NO_VOTE, type Notification, type PeerState, type Vote } from "./
 
 /** How long to wait for a better vote once a quorum agrees. */
 export const FINALIZE_MS = 200;
-/** The timeout for resending notifications doubles from FINALIZE_MS up to this. */
-export const NOTIFICATION_TIMEOUT_MAX_MS = 60_000;
+/**
+ * The timeout for resending notifications doubles from FINALIZE_MS up to this. With 3.5.9's 60 s, members whose names
+ * begin to resolve would stay without a quorum for up to a minute.
+ */
+export const NOTIFICATION_TIMEOUT_MAX_MS = 3200;
 
 export type DecidedState = Exclude<PeerState, "looking">;
 
