@@ -1,5 +1,6 @@
 import type { Address } from "../lib/address.ts";
 import type { Environment } from "../lib/java-options.ts";
+import type { RegistryAddress } from "../schemas/client.ts";
 import type { FaultControl } from "./server/fault-control.ts";
 import type { NodeControl } from "./server/node-control.ts";
 
@@ -16,6 +17,7 @@ export interface ConsoleSettings {
   readonly bootstrap: readonly Address[];
   readonly zookeeper: string | undefined;
   readonly credentials: SecuritySettings | undefined;
+  readonly registry?: RegistryAddress | undefined;
   readonly readOnly: boolean;
   readonly allowedHosts: readonly string[];
   readonly token: string | undefined;

@@ -1,8 +1,12 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 import type { ConsumedRecord, ConsumerSource } from "../../kafka/client/consumer.ts";
 import { UsageError } from "../../lib/error.ts";
+import { printable } from "../../lib/printable.ts";
+import type { RecordDecoder } from "../../schemas/record-decoder.ts";
 import { bootstrapOf, type BootstrapOptions } from "../connection/bootstrap.ts";
 import { securityOf } from "../connection/client-security.ts";
+import { addRegistryOptions, registryOf, type RegistryOptions } from "../connection/registry-address.ts";
+import { recordDecoder } from "../records/schema-records.ts";
 import { consume } from "../records/consume.ts";
 import { DEFAULT_FORMAT, formatRecord, type RecordFormat } from "../print/records.ts";
 import { interruptExitCode, type ToolIo, type ToolRun } from "../io/tool-io.ts";
@@ -10,7 +14,8 @@ import { addBootstrapOptions } from "./bootstrap-options.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { milliseconds } from "./produce.ts";
 
-export interface ConsumeOptions extends BootstrapOptions {
+export interface ConsumeOptions extends BootstrapOptions, Pick<RegistryOptions, "registry" | "registryCa"> {
+  readonly raw?: boolean;
   readonly group?: string;
   readonly fromBeginning?: boolean;
   readonly partition?: number;
@@ -31,6 +36,8 @@ export type Field = (typeof FIELDS)[number];
  * 1 only on failure: reaching --timeout is a normal end.
  */
 export async function consumeCommand(topics: readonly string[], options: ConsumeOptions, io: ToolIo): Promise<number> {
+  const registry = options.raw === true ? undefined : await registryOf(options, io.host.disk);
+  const decoder = registry && recordDecoder(registry, io.host);
   const { ended, count } = await consume(
     {
       bootstrap: await bootstrapOf(options),
@@ -49,7 +56,8 @@ export async function consumeCommand(topics: readonly string[], options: Consume
       },
       recordsMax: options.max ?? Infinity,
       idleMs: options.timeout,
-      format: options.json === true ? jsonLine : formatter(options),
+      prepare: decoder && ((records) => decoder.decode(records)),
+      format: options.json === true ? (record) => jsonLine(record, decoder) : formatter(options, decoder),
       skipErrors: false,
     },
     io,
@@ -89,11 +97,21 @@ function sourceOf(
   };
 }
 
-function formatter({ print, separator }: ConsumeOptions): (record: ConsumedRecord) => Buffer {
+function formatter(
+  { print, separator }: ConsumeOptions,
+  decoder: RecordDecoder | undefined,
+): (record: ConsumedRecord) => Buffer {
+  const show = (bytes: Buffer): Buffer => {
+    const decoded = decoder?.get(bytes);
+    if (decoded === undefined) return bytes;
+    return Buffer.from("json" in decoded ? printable(decoded.json) : jsonPart(bytes, decoder));
+  };
   const format: RecordFormat = {
     ...DEFAULT_FORMAT,
     ...Object.fromEntries(FIELDS.map((field) => [field, print.includes(field)])),
     keySeparator: Buffer.from(separator),
+    showKey: show,
+    showValue: show,
   };
   return (record) => formatRecord(record, format);
 }
@@ -105,16 +123,28 @@ function jsonBytes(bytes: Buffer | null): string | null | { readonly base64: str
   return Buffer.from(text).equals(bytes) ? text : { base64: bytes.toString("base64") };
 }
 
-function jsonLine({ topic, partition, offset, timestamp, timestampType, key, value, headers }: ConsumedRecord): Buffer {
+/** The JSON text of a key or value. Decoded JSON is put in as it is, so that its numbers keep their digits. */
+function jsonPart(bytes: Buffer | null, decoder: RecordDecoder | undefined): string {
+  const decoded = decoder?.get(bytes);
+  if (decoded === undefined) return JSON.stringify(jsonBytes(bytes));
+  const { schemaId } = decoded;
+  if ("json" in decoded) return `{"schemaId":${schemaId},"json":${printable(decoded.json)}}`;
+  return printable(JSON.stringify({ base64: bytes?.toString("base64"), schemaId, error: decoded.problem }));
+}
+
+function jsonLine(
+  { topic, partition, offset, timestamp, timestampType, key, value, headers }: ConsumedRecord,
+  decoder: RecordDecoder | undefined,
+): Buffer {
   const place = JSON.stringify({ topic, partition, offset });
-  const content = JSON.stringify({
-    timestampType,
-    key: jsonBytes(key),
-    value: jsonBytes(value),
-    headers: headers.map((header) => ({ key: header.key, value: jsonBytes(header.value) })),
-  });
+  const content = [
+    `"timestampType":${JSON.stringify(timestampType)}`,
+    `"key":${jsonPart(key, decoder)}`,
+    `"value":${jsonPart(value, decoder)}`,
+    `"headers":${JSON.stringify(headers.map((header) => ({ key: header.key, value: jsonBytes(header.value) })))}`,
+  ].join(",");
   // JSON.stringify cannot write a timestamp that is a bigint.
-  return Buffer.from(`${place.slice(0, -1)},"timestamp":${timestamp < 0 ? null : timestamp},${content.slice(1)}\n`);
+  return Buffer.from(`${place.slice(0, -1)},"timestamp":${timestamp < 0 ? null : timestamp},${content}}\n`);
 }
 
 export function wholeNumber(text: string): number {
@@ -135,7 +165,8 @@ function fields(text: string): Field[] {
 /** `run` provides the command's streams and exits the process with its exit code. */
 export function addConsume(program: Command, directory: string, run: (command: ToolRun) => Promise<void>): void {
   const command = program.command("consume <topics...>").description("print records as they arrive; Ctrl-C stops it");
-  addBootstrapOptions(command, directory)
+  addRegistryOptions(addBootstrapOptions(command, directory))
+    .option("--raw", "do not decode records with the schema registry")
     .option("--group <id>", "join this consumer group and commit the offsets of printed records")
     .option("--from-beginning", "start at the earliest offset, unless the group has a committed one")
     .option("--partition <n>", "read only this partition", wholeNumber)

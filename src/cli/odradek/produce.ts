@@ -2,13 +2,16 @@ import { InvalidArgumentError, Option, type Command } from "commander";
 import { UsageError } from "../../lib/error.ts";
 import { bootstrapOf, type BootstrapOptions } from "../connection/bootstrap.ts";
 import { securityOf } from "../connection/client-security.ts";
+import { addRegistryOptions, requireRegistry, type RegistryOptions } from "../connection/registry-address.ts";
+import { lineEncoder, type Subjects } from "../records/schema-records.ts";
+import { positive } from "./cluster-command.ts";
 import { CODECS, produce, type ProduceRequest } from "../records/produce.ts";
 import { DEFAULT_LINE_RULES, type LineRules } from "../records/record-line.ts";
 import { interruptExitCode, type ToolIo, type ToolRun } from "../io/tool-io.ts";
 import { addBootstrapOptions } from "./bootstrap-options.ts";
 import { ExitCode } from "../io/command-io.ts";
 
-export interface ProduceOptions extends BootstrapOptions {
+export interface ProduceOptions extends BootstrapOptions, Pick<RegistryOptions, "registry" | "registryCa">, Subjects {
   readonly timeout: number;
   readonly keySeparator?: string;
   readonly headers?: boolean;
@@ -35,6 +38,7 @@ export async function produceCommand(topic: string, options: ProduceOptions, io:
       clientId: "odradek-produce",
       topic,
       rules,
+      encode: await encoderOf(options, io),
       sync,
       transaction,
       producer: {
@@ -56,6 +60,16 @@ export async function produceCommand(topic: string, options: ProduceOptions, io:
   );
   if (ended === "interrupt") return interruptExitCode(io.interrupt);
   return ended === "failure" || failed > 0 ? ExitCode.failed : ExitCode.ok;
+}
+
+async function encoderOf(options: ProduceOptions, { host }: ToolIo): Promise<ProduceRequest["encode"]> {
+  const { subject, keySubject, schemaVersion, message, keySeparator } = options;
+  if (subject === undefined && (schemaVersion ?? message) !== undefined)
+    throw new UsageError("--schema-version and --message require --subject");
+  if (keySubject !== undefined && keySeparator === undefined)
+    throw new UsageError("--key-subject requires --key-separator");
+  if ((subject ?? keySubject) === undefined) return undefined;
+  return lineEncoder(await requireRegistry(options, host.disk), options);
 }
 
 function transactionOf({ transactionalId, transactionTimeout, acks }: ProduceOptions): ProduceRequest["transaction"] {
@@ -107,7 +121,11 @@ export function milliseconds(text: string): number {
 /** `run` provides the command's streams and exits the process with its exit code. */
 export function addProduce(program: Command, directory: string, run: (command: ToolRun) => Promise<void>): void {
   const command = program.command("produce <topic>").description("send each line of standard input as a record");
-  addBootstrapOptions(command, directory)
+  addRegistryOptions(addBootstrapOptions(command, directory))
+    .option("--subject <subject>", "each value is JSON, to be encoded with this subject's schema")
+    .option("--schema-version <n>", "the version of --subject (default: the latest)", positive)
+    .option("--message <name>", "the Protobuf message of --subject (default: the first)")
+    .option("--key-subject <subject>", "each key is JSON, to be encoded with this subject's latest schema")
     .option("--timeout <ms>", "how long to wait for a broker's response", milliseconds, 30_000)
     .option("--key-separator <text>", "split each line into key and value at the first occurrence of this text")
     .option("--headers", "each line starts with headers (a:1,b:2) followed by a tab")

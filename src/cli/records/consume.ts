@@ -17,6 +17,8 @@ export interface ConsumeRequest {
   readonly recordsMax: number;
   /** Stop if no record arrives for this long; undefined to wait forever. */
   readonly idleMs: number | undefined;
+  /** Runs before these records are formatted. */
+  readonly prepare?: ((records: readonly ConsumedRecord[]) => Promise<void>) | undefined;
   /** Returns the bytes to print. Throws ERR_FORMAT if the record can't be formatted. */
   readonly format: (record: ConsumedRecord) => Buffer;
   /** Report and skip records that can't be formatted, instead of stopping. */
@@ -95,7 +97,11 @@ class Printer {
 
   /** Prints records of one partition. Returns the reason to stop, or undefined to continue. */
   async print(records: readonly ConsumedRecord[]): Promise<ConsumeOutcome["ended"] | undefined> {
-    const { recordsMax, format, skipErrors } = this.#request;
+    const { recordsMax, prepare, format, skipErrors } = this.#request;
+    if (prepare !== undefined) {
+      await unlessAborted(prepare(records.slice(0, recordsMax - this.count)), this.#io.interrupt);
+      if (this.#io.interrupt.aborted) return "interrupt";
+    }
     for (const record of records) {
       if (this.count >= recordsMax) break;
       this.count++;

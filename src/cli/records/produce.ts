@@ -18,6 +18,8 @@ export interface ProduceRequest {
   readonly clientId: string;
   readonly topic: string;
   readonly rules: LineRules;
+  /** Converts each line's record, or throws ERR_LINE. Blank lines are then skipped. */
+  readonly encode?: ((record: LineRecord, number: number) => Promise<LineRecord>) | undefined;
   /** Wait for each record's acknowledgement before sending the next, and stop at the first failure. */
   readonly sync: boolean;
   /** `metadataTimeoutMs` also limits the wait for the first broker to respond. */
@@ -88,7 +90,7 @@ export async function produce(request: ProduceRequest, io: ToolIo): Promise<Prod
 /** Resolves when it stops reading. The result's `failed` goes on counting until all records have completed. */
 async function sendLines(
   producer: Pick<Producer, "send" | "bufferFull" | "drained">,
-  { topic, rules, sync, transaction }: ProduceRequest,
+  { topic, rules, encode, sync, transaction }: ProduceRequest,
   io: ToolIo,
 ): Promise<ProduceOutcome> {
   const { interrupt, err } = io;
@@ -112,9 +114,12 @@ async function sendLines(
     if (number === 0) warnOfWideText(line, err);
     let record: LineRecord;
     try {
-      record = parseLine(line, ++number, rules);
+      number++;
+      if (encode !== undefined && line.length === 0 && rules.nullMarker !== "") continue;
+      record = parseLine(line, number, rules);
+      if (encode !== undefined) record = await encode(record, number);
     } catch (error) {
-      if (errorCode(error) !== "ERR_LINE") throw error;
+      if (errorCode(error) !== "ERR_LINE" && errorCode(error) !== "ERR_SCHEMA") throw error;
       err(toError(error).message);
       outcome.ended = "failure";
       break;

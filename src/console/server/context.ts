@@ -3,6 +3,7 @@ import type { ClusterTarget } from "../../admin/health/target.ts";
 import type { Host } from "../../host/host.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import type { Address } from "../../lib/address.ts";
+import type { RegistryAddress } from "../../schemas/client.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import type { FaultControl } from "./fault-control.ts";
 import type { NodeControl } from "./node-control.ts";
@@ -18,6 +19,7 @@ export interface ConsoleContext {
   readonly nodes: NodeControl | undefined;
   /** Undefined unless it belongs to `odradek up --faults`. */
   readonly faults: FaultControl | undefined;
+  readonly registry: RegistryAddress | undefined;
   readonly readOnly: boolean;
   /** Aborted when the console closes. */
   readonly closed: AbortSignal;
@@ -33,6 +35,7 @@ export interface ContextOptions extends Security {
   readonly zookeeper?: string | undefined;
   readonly nodes?: NodeControl | undefined;
   readonly faults?: FaultControl | undefined;
+  readonly registry?: RegistryAddress | undefined;
   readonly readOnly?: boolean;
 }
 
@@ -63,6 +66,7 @@ export function openContext(host: Host, options: ContextOptions): ConsoleContext
     },
     nodes: options.nodes,
     faults: options.faults,
+    registry: options.registry,
     readOnly: options.readOnly ?? false,
     closed: closing.signal,
     newClient,

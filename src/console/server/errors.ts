@@ -1,5 +1,6 @@
 import type { OperationalCode } from "../../lib/error-codes.ts";
 import { errorCode, isOperational, OperationalError, plainMessage, toError } from "../../lib/error.ts";
+import { RegistryError } from "../../schemas/client.ts";
 
 /** The body of every response that is not a success, and the data of a stream's `error` event. */
 export interface ErrorBody {
@@ -29,6 +30,9 @@ export function describeError(thrown: unknown): { readonly status: number; reado
   const error = toError(thrown);
   if (!isOperational(error)) return { status: 500, body: { error: { code: "ERR_INTERNAL", message: error.message } } };
   const code = errorCode(error) ?? "ERR_INTERNAL";
-  const status = error instanceof HttpError ? error.status : STATUSES.find(([codes]) => codes.test(code))?.[1];
+  // The registry's 401 must not make the browser ask for the console's token.
+  const isPassedOn = error instanceof RegistryError && [403, 404, 409, 413, 422].includes(error.status ?? 0);
+  const status =
+    error instanceof HttpError || isPassedOn ? error.status : STATUSES.find(([codes]) => codes.test(code))?.[1];
   return { status: status ?? 502, body: { error: { code, message: plainMessage(error) } } };
 }

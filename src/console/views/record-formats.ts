@@ -3,6 +3,8 @@ import { formatCsv, spreadsheetText } from "../../admin/csv.ts";
 import type { ConsumedRecord } from "../../kafka/client/fetched-batches.ts";
 import type { Long } from "../../lib/long.ts";
 import { printable } from "../../lib/printable.ts";
+import type { RecordDecoder } from "../../schemas/record-decoder.ts";
+import type { SchemaType } from "../../schemas/types.ts";
 
 /** Records as JSON values and as files. */
 
@@ -12,6 +14,10 @@ export interface Payload {
   readonly encoding: "utf8" | "base64";
   readonly data: string;
   readonly truncated: boolean;
+  /** For data that names a schema: its JSON, or why there is none. */
+  readonly schema?:
+    | { readonly id: number; readonly type: SchemaType; readonly json: Payload }
+    | { readonly id: number; readonly problem: string };
 }
 
 export interface RecordView {
@@ -39,15 +45,33 @@ export function exactLong(value: Long): number | string {
   return typeof value === "bigint" ? String(value) : value;
 }
 
-export function recordView(record: ConsumedRecord, limits: ViewLimits): RecordView {
+export async function recordViews(
+  records: readonly ConsumedRecord[],
+  limits: ViewLimits,
+  decoder: RecordDecoder | undefined,
+): Promise<RecordView[]> {
+  await decoder?.decode(records);
+  return records.map((record) => recordView(record, limits, decoder));
+}
+
+export function recordView(record: ConsumedRecord, limits: ViewLimits, decoder?: RecordDecoder): RecordView {
   const { payloadBytesMax, headerBytesMax, headersMax } = limits;
+  const decodedPayload = (bytes: Buffer | null): Payload | null => {
+    const payload = payloadOf(bytes, payloadBytesMax);
+    const decoded = decoder?.get(bytes);
+    if (payload === null || decoded === undefined) return payload;
+    const id = decoded.schemaId;
+    if ("problem" in decoded) return { ...payload, schema: { id, problem: decoded.problem } };
+    const json = payloadOf(Buffer.from(printable(decoded.json)), payloadBytesMax) ?? payload;
+    return { ...payload, schema: { id, type: decoded.schemaType, json } };
+  };
   return {
     partition: record.partition,
     offset: record.offset,
     timestamp: exactLong(record.timestamp),
     timestampType: record.timestampType,
-    key: payloadOf(record.key, payloadBytesMax),
-    value: payloadOf(record.value, payloadBytesMax),
+    key: decodedPayload(record.key),
+    value: decodedPayload(record.value),
     headers: record.headers.slice(0, headersMax).map(({ key, value }) => ({
       name: key.length > headerBytesMax ? `${key.slice(0, headerBytesMax)}…` : key,
       value: payloadOf(value, headerBytesMax),

@@ -21,6 +21,8 @@ export interface ScanOptions {
   readonly topic: string;
   readonly backward: boolean;
   readonly readCommitted: boolean;
+  /** Runs before `matches` sees these records. */
+  readonly prepare?: ((records: readonly ConsumedRecord[]) => Promise<void>) | undefined;
   readonly matches: (record: ConsumedRecord) => boolean;
   readonly recordsMax: number;
   /** A scan stops after the round of fetches in which it passes one of these, once it has made progress. */
@@ -70,6 +72,7 @@ export async function scanRanges(
       { readCommitted, responseBytesMax: RESPONSE_BYTES_MAX },
     );
     for (const [index, result] of results.entries()) {
+      await options.prepare?.(result.records);
       must(hungry[index], "lane").receive(result);
       bytes += Math.max(result.bytes, decodedBytes(result.records));
     }

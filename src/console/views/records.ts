@@ -8,7 +8,15 @@ import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { offsetCount, scanRanges, type OffsetRange, type PartitionProblem, type Scan } from "./record-scan.ts";
+import type { RecordDecoder } from "../../schemas/record-decoder.ts";
+import {
+  offsetCount,
+  scanRanges,
+  type OffsetRange,
+  type PartitionProblem,
+  type Scan,
+  type ScanOptions,
+} from "./record-scan.ts";
 
 /** Browsing, following and writing a topic's records, without joining a group. */
 
@@ -24,6 +32,8 @@ export interface RecordSelection {
   readonly partition?: number | undefined;
   readonly filter?: RecordFilter | undefined;
   readonly readCommitted: boolean;
+  /** With one, the filter sees the JSON of the keys and values that it can decode. */
+  readonly decoder?: RecordDecoder | undefined;
 }
 
 /** "newest" reads backwards, and the others forwards. A time is in milliseconds since the epoch. */
@@ -63,7 +73,7 @@ export async function browseRecords(admin: Admin, query: RecordQuery): Promise<R
     topic,
     readCommitted,
     backward: start.kind === "newest",
-    matches: matcherOf(query.filter),
+    ...matcherOf(query),
     recordsMax: limit,
     bytesMax: PAGE_BYTES_MAX,
     durationMsMax: PAGE_MS_MAX,
@@ -125,7 +135,7 @@ export interface TailStep {
  */
 export async function* tailRecords(admin: Admin, selection: RecordSelection): AsyncGenerator<TailStep, never> {
   const { topic, readCommitted } = selection;
-  const matches = matcherOf(selection.filter);
+  const matcher = matcherOf(selection);
   const first = await logRanges(admin, selection);
   const seen = new Map(first.ranges.map(({ partition, to }) => [partition, to]));
   for (const { partition } of first.problems) seen.set(partition, Infinity);
@@ -138,7 +148,7 @@ export async function* tailRecords(admin: Admin, selection: RecordSelection): As
       topic,
       readCommitted,
       backward: true,
-      matches,
+      ...matcher,
       recordsMax: TAIL_RECORDS_MAX,
       bytesMax: TAIL_BYTES_MAX,
       durationMsMax: TAIL_INTERVAL_MS,
@@ -181,15 +191,22 @@ export async function produceRecord(admin: Admin, record: RecordToSend): Promise
   }
 }
 
-function matcherOf(filter: RecordFilter | undefined): (record: ConsumedRecord) => boolean {
-  if (filter === undefined || filter.text === "") return () => true;
+function matcherOf({ filter, decoder }: RecordSelection): Pick<ScanOptions, "prepare" | "matches"> {
+  if (filter === undefined || filter.text === "") return { matches: () => true };
   const pattern = new RegExp(filter.text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"), "iu");
-  const has = (bytes: Buffer | null): boolean => bytes !== null && pattern.test(bytes.toString());
+  const has = (bytes: Buffer | null): boolean => {
+    const decoded = decoder?.get(bytes);
+    return bytes !== null && pattern.test(decoded !== undefined && "json" in decoded ? decoded.json : bytes.toString());
+  };
   const looksAt = (field: RecordFilter["field"]): boolean => filter.field === "any" || filter.field === field;
-  return ({ key, value, headers }) =>
+  const matches = ({ key, value, headers }: ConsumedRecord): boolean =>
     (looksAt("key") && has(key)) ||
     (looksAt("value") && has(value)) ||
     (looksAt("header") && headers.some((header) => pattern.test(`${header.key}=${header.value?.toString() ?? ""}`)));
+  return {
+    matches,
+    prepare: filter.field === "header" ? undefined : decoder && ((records) => decoder.decode(records)),
+  };
 }
 
 async function logRanges(

@@ -1,7 +1,16 @@
 import { Readable } from "node:stream";
 import { z } from "zod";
+import type { ConsoleContext } from "../../server/context.ts";
 import { download, route, stream } from "../../server/route.ts";
-import { CSV_HEADER, csvLines, DETAIL, jsonLines, PREVIEW, recordView } from "../../views/record-formats.ts";
+import {
+  CSV_HEADER,
+  csvLines,
+  DETAIL,
+  jsonLines,
+  PREVIEW,
+  recordView,
+  recordViews,
+} from "../../views/record-formats.ts";
 import {
   allRecords,
   browseRecords,
@@ -12,6 +21,7 @@ import {
   type RecordQuery,
   type RecordSelection,
 } from "../../views/records.ts";
+import { recordDecoder } from "../../views/schemas.ts";
 import { offset, partitionNumber, PARTITIONS_MAX, topicName } from "./schemas.ts";
 
 const selection = z.object({
@@ -31,20 +41,17 @@ const data = z
   .union([z.string().max(PRODUCE_BYTES_MAX), z.object({ base64: z.base64().max(2 * PRODUCE_BYTES_MAX) })])
   .nullable();
 
-function selectionOf({
-  topic,
-  partition,
-  filter: text,
-  field,
-  readCommitted,
-}: z.output<typeof selection>): RecordSelection {
-  return { topic, partition, filter: { text, field }, readCommitted };
+function selectionOf(
+  { topic, partition, filter: text, field, readCommitted }: z.output<typeof selection>,
+  context: ConsoleContext,
+): RecordSelection {
+  return { topic, partition, filter: { text, field }, readCommitted, decoder: context.shared(recordDecoder) };
 }
 
-function queryOf(input: z.output<typeof query> & { readonly limit: number }): RecordQuery {
+function queryOf(input: z.output<typeof query> & { readonly limit: number }, context: ConsoleContext): RecordQuery {
   const { from: kind, at, limit } = input;
   const start = kind === "offset" ? { kind, offset: at } : kind === "time" ? { kind, time: at } : { kind };
-  return { ...selectionOf(input), start, limit };
+  return { ...selectionOf(input, context), start, limit };
 }
 
 function bytesOf(value: z.output<typeof data>): Buffer | null {
@@ -59,24 +66,28 @@ export const recordRoutes = {
       limit: z.int().min(1).max(1000).default(100),
       rest: z.array(range).max(PARTITIONS_MAX).readonly().optional(),
     }),
-    handle: async (input, { admin }) => {
-      const page = await browseRecords(admin, { ...queryOf(input), rest: input.rest });
-      return { ...page, records: page.records.map((one) => recordView(one, PREVIEW)) };
+    handle: async (input, context) => {
+      const page = await browseRecords(context.admin, { ...queryOf(input, context), rest: input.rest });
+      return { ...page, records: await recordViews(page.records, PREVIEW, context.shared(recordDecoder)) };
     },
   }),
   "GET /topics/:topic/records/tail": stream({
     summary: "New records, newest first: up to 250 four times a second. `skipped` counts the offsets left out.",
     input: selection,
-    async *handle(input, { admin }) {
-      for await (const step of tailRecords(admin, selectionOf(input)))
-        yield { ...step, records: step.records.map((one) => recordView(one, PREVIEW)) };
+    async *handle(input, context) {
+      for await (const step of tailRecords(context.admin, selectionOf(input, context)))
+        yield { ...step, records: await recordViews(step.records, PREVIEW, context.shared(recordDecoder)) };
     },
   }),
   "GET /topics/:topic/record": route({
     changes: false,
     summary: "One record, with its key and value cut to 256 KiB.",
     input: place,
-    handle: async (input, { admin }) => recordView(await readRecord(admin, input), DETAIL),
+    handle: async (input, context) => {
+      const [record, decoder] = [await readRecord(context.admin, input), context.shared(recordDecoder)];
+      await decoder?.decode([record]);
+      return recordView(record, DETAIL, decoder);
+    },
   }),
   "GET /topics/:topic/record/bytes": download({
     summary: "The bytes of one record's key or value.",
@@ -92,8 +103,8 @@ export const recordRoutes = {
       format: z.enum(["jsonl", "csv"]).default("jsonl"),
       limit: z.int().min(1).max(1_000_000).default(10_000),
     }),
-    handle: async (input, { admin }) => {
-      const pages = allRecords(admin, queryOf(input));
+    handle: async (input, context) => {
+      const pages = allRecords(context.admin, queryOf(input, context));
       // Read before the response starts, so that a missing topic is an error rather than an empty file.
       let page = await pages.next();
       async function* chunks(): AsyncGenerator<Buffer> {

@@ -31,6 +31,7 @@ export function withQuery(path: string, query: Query, base = ""): string {
 export const links = {
   topic: (topic: string): string => `/topics/${encodeURIComponent(topic)}`,
   records: (topic: string, query: Query = {}): string => withQuery("/records", { topic, ...query }),
+  subject: (subject: string, version?: number): string => withQuery("/schemas", { subject, version }),
   group: (id: string): string => withQuery("/groups", { id }),
   broker: (id: number): string => `/brokers/${id}`,
   znode: (path: string): string => withQuery("/zookeeper", { path }),

@@ -93,6 +93,7 @@ export const SessionContext = createContext<Session>({
   bootstrap: [],
   readOnly: true,
   hasZooKeeper: false,
+  hasRegistry: false,
   isSecured: false,
   controlsNodes: false,
 });

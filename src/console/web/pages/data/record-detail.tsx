@@ -1,6 +1,7 @@
 import { useMemo, useState, type ReactNode } from "react";
 import type { Payload } from "../../../views/record-formats.ts";
 import { Button, Card, DownloadLink, Loaded, Notice, Segmented, useApi, useFormat } from "../../ui/index.ts";
+import { FORMAT_NAMES } from "../schemas/schema-text.tsx";
 import { timestampText } from "./parts.tsx";
 import { bytesOf, hexDump, jsonTokens, textOf, visible } from "./payload.ts";
 import { Inline } from "./record-lists.tsx";
@@ -74,12 +75,14 @@ function PayloadView({
 }): ReactNode {
   const t = useText();
   const format = useFormat();
+  const schema = payload?.schema;
+  const readable = schema !== undefined && "json" in schema ? schema.json : payload;
   const tokens = useMemo(
-    () => (payload?.encoding === "utf8" && !payload.truncated ? jsonTokens(payload.data) : undefined),
-    [payload],
+    () => (readable?.encoding === "utf8" && !readable.truncated ? jsonTokens(readable.data) : undefined),
+    [readable],
   );
   const [view, setView] = useState(
-    payload?.encoding === "base64" ? "hex" : (tokens?.length ?? 0) > 1 ? "json" : "text",
+    readable?.encoding === "base64" ? "hex" : (tokens?.length ?? 0) > 1 ? "json" : "text",
   );
   const name = t.records[part];
   if (payload === null || payload.bytes === 0)
@@ -89,9 +92,10 @@ function PayloadView({
         <Inline payload={payload} />
       </section>
     );
+  const shown = view === "hex" ? payload : (readable ?? payload);
   const content = (): ReactNode => {
     if (view === "hex") return hexDump(bytesOf(payload));
-    if (view === "text" || tokens === undefined) return textOf(payload);
+    if (view === "text" || tokens === undefined) return textOf(shown);
     if (tokens.length > COLOURED_TOKENS_MAX) return tokens.map(({ text }) => text).join("");
     return tokens.map(({ kind, text }, index) => (
       <span key={index} className={`data-json-${kind}`}>
@@ -121,9 +125,17 @@ function PayloadView({
       <pre className={`data-payload data-payload-${view}`} tabIndex={0} role="region" aria-label={name}>
         {content()}
       </pre>
-      {payload.truncated ? (
+      {schema !== undefined &&
+        ("json" in schema ? (
+          <p className="muted small">{t.records.schema(FORMAT_NAMES[schema.type], schema.id)}</p>
+        ) : (
+          <Notice tone="warn">
+            {t.records.notDecoded(schema.id)} {schema.problem}
+          </Notice>
+        ))}
+      {shown.truncated ? (
         <Notice tone="warn">
-          {t.records.truncated(format.bytes(bytesOf(payload).length), format.bytes(payload.bytes))}
+          {t.records.truncated(format.bytes(bytesOf(shown).length), format.bytes(shown.bytes))}
         </Notice>
       ) : (
         view === "json" && tokens === undefined && <Notice tone="info">{t.records.notJson}</Notice>

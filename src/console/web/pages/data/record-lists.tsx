@@ -263,9 +263,17 @@ export function Inline({ payload }: { readonly payload: Payload | null }): React
   const t = useText();
   if (payload === null) return <span className="data-tag">null</span>;
   if (payload.bytes === 0) return <span className="data-tag">{t.records.empty}</span>;
+  const { schema } = payload;
+  if (schema !== undefined && "json" in schema)
+    return (
+      <>
+        <span className="data-tag">{schema.type.toLowerCase()}</span>
+        <Inline payload={schema.json} />
+      </>
+    );
   const binary = payload.encoding === "base64";
   return (
-    <span className="mono">
+    <span className="mono" title={schema && `${t.records.notDecoded(schema.id)} ${schema.problem}`}>
       {binary && <span className="data-tag">hex</span>}
       {binary
         ? hexOf(bytesOf(payload))

@@ -110,6 +110,8 @@ export const useText = messages({
       raw: "Download bytes",
       text: "Text",
       empty: "empty",
+      schema: (format: string, id: number) => `${format}, schema ${id}`,
+      notDecoded: (id: number) => `Could not be decoded with schema ${id}:`,
       notJson: "This is not JSON, so it is shown as text.",
       truncated: (shown: string, size: string) =>
         `Showing the first ${shown} of ${size}. Download the bytes for the rest.`,
@@ -312,6 +314,8 @@ export const useText = messages({
       raw: "下载原始字节",
       text: "文本",
       empty: "空",
+      schema: (format, id) => `${format}，schema ${id}`,
+      notDecoded: (id) => `无法用 schema ${id} 解码：`,
       notJson: "内容不是 JSON，因此以文本显示。",
       truncated: (shown, size) => `仅显示 ${size} 中的前 ${shown}。下载原始字节可查看全部。`,
       moreHeaders: (count) => `另有 ${count} 个消息头未显示。`,
