@@ -64,7 +64,7 @@ export function avroReasons(rootReader: AvroType, rootWriter: AvroType): Incompa
     const written = new Map(writer.fields.map((field) => [field.name, field]));
     return reader.fields.flatMap((field) => {
       const at = `${path}/${field.name}`;
-      const [match, second] = [...new Set([field.name, ...field.aliases])].flatMap((name) => written.get(name) ?? []);
+      const [match, second] = [field.name, ...new Set(field.aliases)].flatMap((name) => written.get(name) ?? []);
       if (match !== undefined && second !== undefined) {
         const detail = `the reader's field matches both ${match.name} and ${second.name} of the writer`;
         return [{ rule: "AMBIGUOUS_ALIAS", path: at, detail }];
