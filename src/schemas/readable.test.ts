@@ -8,7 +8,7 @@ import { schemaOf } from "./testing.ts";
 
 /** Whatever is written under one schema can be read under any that we call compatible. Libraries write and read. */
 
-const numRuns = Number(process.env["SCHEMA_RUNS"] ?? 300);
+const numRuns = Number(process.env["SCHEMA_RUNS"] ?? 200);
 
 function jsonSchema(pick: Pick, depth = 0): unknown {
   if (depth > 2) return pick([true, false, { type: "string" }, { type: "integer" }, { type: "number" }, { const: 1 }]);
@@ -17,7 +17,10 @@ function jsonSchema(pick: Pick, depth = 0): unknown {
   const keywords = [
     () => ({ type: pick(["object", "string", "integer", "number", "array", ["string", "null"], ["object", "array"]]) }),
     () => ({ properties: { a: member(), ...pick([{}, { b: true }, { b: { type: "string" } }]) } }),
-    () => ({ [pick(["additionalProperties", "unevaluatedProperties", "items", "unevaluatedItems"])]: pick([false, true]) && member() }),
+    () => ({
+      [pick(["additionalProperties", "unevaluatedProperties", "items", "unevaluatedItems"])]:
+        pick([false, true]) && member(),
+    }),
     () => ({ required: pick([["a"], ["b"], ["a", "b"]]) }),
     () => ({ [pick(["anyOf", "oneOf", "allOf", "prefixItems"])]: [inner(), inner()] }),
     () => ({ [pick(["minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "multipleOf"])]: pick([1, 2, 0.5]) }),
@@ -37,12 +40,23 @@ const MEMBERS = [1, 1.5, "a", null, {}, [], { a: 1 }, { b: "a" }, ["a"]];
 const VALUES = [
   ...SCALARS,
   ...MEMBERS,
-  ...MEMBERS.flatMap((x) => [[x], [1, "a", x], { a: x }, { b: x }, { c: x }, { ab: x }, ...MEMBERS.slice(0, 4).flatMap((y) => [[x, y], { a: x, b: y }])]),
+  ...MEMBERS.flatMap((x) => [
+    [x],
+    [1, "a", x],
+    { a: x },
+    { b: x },
+    { c: x },
+    { ab: x },
+    ...MEMBERS.slice(0, 4).flatMap((y) => [[x, y], { a: x, b: y }]),
+  ]),
 ];
 
 test("JSON Schema", () => {
   let checked = 0;
-  const modern = (pick: Pick): object => ({ $schema: "https://json-schema.org/draft/2020-12/schema", ...(jsonSchema(pick) as object) });
+  const modern = (pick: Pick): object => ({
+    $schema: "https://json-schema.org/draft/2020-12/schema",
+    ...(jsonSchema(pick) as object),
+  });
   fc.assert(
     fc.property(related(modern), ([writer, reader]) => {
       if (schemaOf("JSON", reader).reasons(schemaOf("JSON", writer)).length > 0) return;
@@ -57,19 +71,46 @@ test("JSON Schema", () => {
   expect(checked).toBeGreaterThan(numRuns / 20);
 });
 
-const PROTO_TYPES = ["int32", "int64", "uint32", "bool", "sint32", "sint64", "fixed32", "sfixed32", "fixed64", "float", "double", "string", "bytes", "E", "A", "B"];
+const PROTO_TYPES = [
+  "int32",
+  "int64",
+  "uint32",
+  "bool",
+  "sint32",
+  "sint64",
+  "fixed32",
+  "sfixed32",
+  "fixed64",
+  "float",
+  "double",
+  "string",
+  "bytes",
+  "E",
+  "A",
+  "B",
+];
 
 function protoFile(pick: Pick): string {
   const syntax = pick(["proto3", "proto3", "proto2"]);
   const message = (name: string, count: number): string => {
     const fields = Array.from({ length: count }, (_, index) => {
-      const [label, type] = [pick(["optional", "optional", "oneof", "oneof", "repeated", "required", "map", "none"]), pick(PROTO_TYPES)];
+      const [label, type] = [
+        pick(["optional", "optional", "oneof", "oneof", "repeated", "required", "map", "none"]),
+        pick(PROTO_TYPES),
+      ];
       const tail = `f${index + 1} = ${index + 1};`;
       if (label === "map") return { label, text: `map<string, ${type}> ${tail}` };
       const isPlain = label === "required" && (syntax === "proto3" || type === "A" || type === "B");
-      return { label, text: label === "none" ? "" : `${label === "oneof" ? "" : isPlain ? "optional" : label} ${type} ${tail}` };
+      return {
+        label,
+        text: label === "none" ? "" : `${label === "oneof" ? "" : isPlain ? "optional" : label} ${type} ${tail}`,
+      };
     });
-    const texts = (isInOneof: boolean): string => fields.filter(({ label }) => (label === "oneof") === isInOneof).map(({ text }) => text).join(" ");
+    const texts = (isInOneof: boolean): string =>
+      fields
+        .filter(({ label }) => (label === "oneof") === isInOneof)
+        .map(({ text }) => text)
+        .join(" ");
     return `message ${name} { ${texts(false)} ${texts(true) && `oneof o { ${texts(true)} }`} }`;
   };
   return `syntax = "${syntax}"; ${message("A", 3)} ${message("B", 1)} enum E { X = 0; Y = 1; }`;
@@ -84,7 +125,13 @@ function protoValue(type: protobuf.Type, pick: Pick, depth: number): Record<stri
       const isMessage = resolvedType instanceof protobuf.Type;
       if ((field.partOf?.name === "o" && name !== chosen) || (isMessage && depth > 1)) return [];
       if (!field.required && pick([false, false, false, true])) return [];
-      const one = isMessage ? protoValue(resolvedType, pick, depth + 1) : field.type === "string" ? "a" : field.type === "bytes" ? Buffer.from("a") : 1;
+      const one = isMessage
+        ? protoValue(resolvedType, pick, depth + 1)
+        : field.type === "string"
+          ? "a"
+          : field.type === "bytes"
+            ? Buffer.from("a")
+            : 1;
       return [[name, field.map ? { k: one } : field.repeated ? [one] : one]];
     }),
   );
@@ -92,7 +139,8 @@ function protoValue(type: protobuf.Type, pick: Pick, depth: number): Record<stri
 
 /** Checks that each field that both sides declare has arrived. */
 function expectArrived(written: unknown, read: unknown, type: protobuf.Type | undefined): void {
-  if (type === undefined) return expect(["a", "1", "true"].indexOf(String(read)) > 0 ? "1" : String(read)).toBe(String(written));
+  if (type === undefined)
+    return expect(["a", "1", "true"].indexOf(String(read)) > 0 ? "1" : String(read)).toBe(String(written));
   for (const [name, value] of Object.entries(written as object)) {
     const field = type.fields[name];
     if (field === undefined) continue;

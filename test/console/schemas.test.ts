@@ -52,7 +52,8 @@ beforeAll(async () => {
   ])
     await succeeds(`schemas register ${words}`);
   await app.admin.cluster.createTopic({ name: "events", partitions: 1, replicationFactor: 1 });
-  for (const [subject, line] of Object.entries(LINES)) await succeeds(`produce events --subject ${subject}`, `\ufeff${line}\r\n\r\n`);
+  for (const [subject, line] of Object.entries(LINES))
+    await succeeds(`produce events --subject ${subject}`, `\ufeff${line}\r\n\r\n`);
   await succeeds("produce events", Buffer.from("\0\0\0\x03\x09x\nplain\n"));
 });
 
@@ -60,16 +61,28 @@ test("the commands list, show and check schemas", async () => {
   expect(await succeeds("schemas list")).toMatch(/^orders-value +AVRO +2 +2$/m);
   expect(await succeeds("schemas show orders-value 1")).toBe(`${order()}\n`);
   const refused = await odradek("schemas check orders-value order-bad.avsc");
-  expect([refused.code, refused.stdout]).toEqual([1, expect.stringContaining("READER_FIELD_MISSING_DEFAULT_VALUE at /region")]);
+  expect([refused.code, refused.stdout]).toEqual([
+    1,
+    expect.stringContaining("READER_FIELD_MISSING_DEFAULT_VALUE at /region"),
+  ]);
   expect(await succeeds("schemas check new order-1.avsc")).toContain("is compatible");
 });
 
 test("consume prints what produce encoded, and other records as bytes", async () => {
   const lines = (await succeeds("consume events --from-beginning --max 5")).trimEnd().split("\n");
-  expect(lines).toEqual([...Object.values(LINES), expect.stringMatching(/^\{"base64":"AAAAAwl4","schemaId":777,"error":".*not found/i), "plain"]);
-  expect(await succeeds("consume events --from-beginning --max 1 --json")).toContain(`"value":{"schemaId":2,"json":${LINES["orders-value"]}}`);
+  expect(lines).toEqual([
+    ...Object.values(LINES),
+    expect.stringMatching(/^\{"base64":"AAAAAwl4","schemaId":777,"error":".*not found/i),
+    "plain",
+  ]);
+  expect(await succeeds("consume events --from-beginning --max 1 --json")).toContain(
+    `"value":{"schemaId":2,"json":${LINES["orders-value"]}}`,
+  );
   const refused = await odradek("produce events --subject orders-value", '{"id":1,"total":"0.001"}\n');
-  expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining("line 1 does not fit version 2 of orders-value: /total")]);
+  expect([refused.code, refused.stderr]).toEqual([
+    1,
+    expect.stringContaining("line 1 does not fit version 2 of orders-value: /total"),
+  ]);
 });
 
 test("the Schemas page compares versions, and checks a schema before registering it", async () => {

@@ -12,24 +12,29 @@ import { related } from "../support/schemas/related.ts";
 const PAIRS = 5000;
 const classPath = await mavenClassPath("avro-1.12.0", ["org.apache.avro:avro:1.12.0"]);
 
-test.skipIf(classPath === undefined)("verdicts and canonical forms equal those of Apache Avro's Java library", async () => {
-  const lines = fc.sample(related(avroSchema), { numRuns: 2 * PAIRS, seed: 1 })
-    .map((pair) => pair.map((schema) => JSON.stringify(schema)))
-    .filter(([reader, writer]) => reader !== writer)
-    .map((pair) => pair.join("\t"));
-  const pairs = [...new Set(lines)].slice(0, PAIRS);
-  expect(pairs).toHaveLength(PAIRS);
-  const source = join(packageRoot, "test/support/schemas/AvroVerdicts.java");
-  const java = await run("java", jvm(classPath ?? "", source), { input: pairs.join("\n"), timeoutMs: 120_000 });
-  expect(java.code, java.stderr).toBe(0);
-  const theirs = java.stdout.trimEnd().split("\n");
-  const differences = pairs.flatMap((pair, index) => {
-    const [readerText, writerText] = pair.split("\t");
-    const reader = schemaOf("AVRO", readerText);
-    const ours = `${reader.reasons(schemaOf("AVRO", writerText)).length === 0 ? "" : "IN"}COMPATIBLE\t${reader.canonical()}`;
-    return ours === theirs[index] ? [] : [{ pair, ours, theirs: theirs[index] }];
-  });
-  expect(differences.toSorted((a, b) => a.pair.length - b.pair.length).slice(0, 3)).toEqual([]);
-  const compatible = theirs.filter((line) => line.startsWith("COMPATIBLE")).length;
-  expect(Math.min(compatible, PAIRS - compatible), "both verdicts are common").toBeGreaterThan(PAIRS / 5);
-}, 180_000);
+test.skipIf(classPath === undefined)(
+  "verdicts and canonical forms equal those of Apache Avro's Java library",
+  async () => {
+    const lines = fc
+      .sample(related(avroSchema), { numRuns: 2 * PAIRS, seed: 1 })
+      .map((pair) => pair.map((schema) => JSON.stringify(schema)))
+      .filter(([reader, writer]) => reader !== writer)
+      .map((pair) => pair.join("\t"));
+    const pairs = [...new Set(lines)].slice(0, PAIRS);
+    expect(pairs).toHaveLength(PAIRS);
+    const source = join(packageRoot, "test/support/schemas/AvroVerdicts.java");
+    const java = await run("java", jvm(classPath ?? "", source), { input: pairs.join("\n"), timeoutMs: 120_000 });
+    expect(java.code, java.stderr).toBe(0);
+    const theirs = java.stdout.trimEnd().split("\n");
+    const differences = pairs.flatMap((pair, index) => {
+      const [readerText, writerText] = pair.split("\t");
+      const reader = schemaOf("AVRO", readerText);
+      const ours = `${reader.reasons(schemaOf("AVRO", writerText)).length === 0 ? "" : "IN"}COMPATIBLE\t${reader.canonical()}`;
+      return ours === theirs[index] ? [] : [{ pair, ours, theirs: theirs[index] }];
+    });
+    expect(differences.toSorted((a, b) => a.pair.length - b.pair.length).slice(0, 3)).toEqual([]);
+    const compatible = theirs.filter((line) => line.startsWith("COMPATIBLE")).length;
+    expect(Math.min(compatible, PAIRS - compatible), "both verdicts are common").toBeGreaterThan(PAIRS / 5);
+  },
+  180_000,
+);

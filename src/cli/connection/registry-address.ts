@@ -18,7 +18,7 @@ export interface RegistryOptions {
   readonly commandConfig?: string | undefined;
 }
 
-export function addRegistryOptions(command: Command): Command {
+export function addRegistryAddressOptions(command: Command): Command {
   const help =
     "a schema registry (default: that of the cluster in --dir); log in with ODRADEK_REGISTRY_LOGIN=user:password";
   return command

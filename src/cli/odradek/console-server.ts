@@ -9,10 +9,12 @@ import { portsToTry } from "../../host/real/served-port.ts";
 import { formatAddress, type Address } from "../../lib/address.ts";
 import { UsageError } from "../../lib/error.ts";
 import type { SecurityOptions } from "../connection/client-security.ts";
+import type { RegistryAddress } from "../../schemas/client.ts";
 
 export interface ConsoleServerOptions extends SecurityOptions, Controls {
   readonly bootstrap: readonly Address[];
   readonly zookeeper: string | undefined;
+  readonly registry: RegistryAddress | undefined;
   readonly host: string | undefined;
   readonly port: number | undefined;
   readonly allowHost: readonly string[] | undefined;
@@ -44,7 +46,7 @@ export async function serveConsole(options: ConsoleServerOptions): Promise<Conso
     (options.commandConfig ?? options.nodeProperties) === undefined
       ? undefined
       : await (await import("./console-security.ts")).consoleSecurityOf(options, options.warn);
-  const isOpen = isLoopback && security?.holdsCredentials !== true;
+  const isOpen = isLoopback && security?.holdsCredentials !== true && options.registry?.login === undefined;
   const token = given ?? (isOpen ? undefined : randomBytes(24).toString("base64url"));
   const name = address === "0.0.0.0" || address === "::" ? hostname() : host;
   const listener = await listenForConsole({
@@ -55,6 +57,7 @@ export async function serveConsole(options: ConsoleServerOptions): Promise<Conso
     settings: {
       bootstrap: options.bootstrap,
       zookeeper: options.zookeeper,
+      registry: options.registry,
       credentials: security?.settings,
       readOnly: options.readOnly === true,
       allowedHosts: [name, ...allowHost],

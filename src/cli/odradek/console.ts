@@ -12,8 +12,9 @@ import { collect, type RunAdmin } from "./cluster-command.ts";
 import { consoleLine, DEFAULT_CONSOLE_PORT, serveConsole } from "./console-server.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { addSubjectOptions, requireTarget, subjectOf, subjectOptions, type SubjectOptions } from "./subject.ts";
+import { addRegistryAddressOptions, registryOf, type RegistryOptions } from "../connection/registry-address.ts";
 
-interface ConsoleOptions extends SubjectOptions {
+interface ConsoleOptions extends SubjectOptions, Pick<RegistryOptions, "registry" | "registryCa"> {
   readonly host?: string;
   readonly port?: number;
   readonly allowHost?: readonly string[];
@@ -42,7 +43,7 @@ export function port(text: string): number {
 
 export function addConsole(program: Command, directory: string, run: RunAdmin): void {
   const command = program.command("console").description("serve the web console for any cluster; Ctrl-C stops it");
-  addConsoleOptions(addSubjectOptions(command, directory), "")
+  addConsoleOptions(addRegistryAddressOptions(addSubjectOptions(command, directory)), "")
     .option("--json", "print one JSON object when the console listens")
     .action(() => run((io) => serveUntilStopped(subjectOptions(command, installationDirectory()), io)));
 }
@@ -75,6 +76,7 @@ async function serveUntilStopped(options: ConsoleOptions, io: AdminIo): Promise<
     zookeeper: zookeeper && zookeeper.servers.map(formatAddress).join(",") + zookeeper.chroot,
     commandConfig: options.commandConfig,
     nodeProperties,
+    registry: await registryOf(options, io.host.disk),
     host: options.host,
     port: options.port,
     allowHost: options.allowHost,

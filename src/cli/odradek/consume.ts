@@ -5,7 +5,7 @@ import { printable } from "../../lib/printable.ts";
 import type { RecordDecoder } from "../../schemas/record-decoder.ts";
 import { bootstrapOf, type BootstrapOptions } from "../connection/bootstrap.ts";
 import { securityOf } from "../connection/client-security.ts";
-import { addRegistryOptions, registryOf, type RegistryOptions } from "../connection/registry-address.ts";
+import { addRegistryAddressOptions, registryOf, type RegistryOptions } from "../connection/registry-address.ts";
 import { recordDecoder } from "../records/schema-records.ts";
 import { consume } from "../records/consume.ts";
 import { DEFAULT_FORMAT, formatRecord, type RecordFormat } from "../print/records.ts";
@@ -165,7 +165,7 @@ function fields(text: string): Field[] {
 /** `run` provides the command's streams and exits the process with its exit code. */
 export function addConsume(program: Command, directory: string, run: (command: ToolRun) => Promise<void>): void {
   const command = program.command("consume <topics...>").description("print records as they arrive; Ctrl-C stops it");
-  addRegistryOptions(addBootstrapOptions(command, directory))
+  addRegistryAddressOptions(addBootstrapOptions(command, directory))
     .option("--raw", "do not decode records with the schema registry")
     .option("--group <id>", "join this consumer group and commit the offsets of printed records")
     .option("--from-beginning", "start at the earliest offset, unless the group has a committed one")

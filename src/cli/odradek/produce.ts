@@ -2,7 +2,7 @@ import { InvalidArgumentError, Option, type Command } from "commander";
 import { UsageError } from "../../lib/error.ts";
 import { bootstrapOf, type BootstrapOptions } from "../connection/bootstrap.ts";
 import { securityOf } from "../connection/client-security.ts";
-import { addRegistryOptions, requireRegistry, type RegistryOptions } from "../connection/registry-address.ts";
+import { addRegistryAddressOptions, requireRegistry, type RegistryOptions } from "../connection/registry-address.ts";
 import { lineEncoder, type Subjects } from "../records/schema-records.ts";
 import { positive } from "./cluster-command.ts";
 import { CODECS, produce, type ProduceRequest } from "../records/produce.ts";
@@ -121,7 +121,7 @@ export function milliseconds(text: string): number {
 /** `run` provides the command's streams and exits the process with its exit code. */
 export function addProduce(program: Command, directory: string, run: (command: ToolRun) => Promise<void>): void {
   const command = program.command("produce <topic>").description("send each line of standard input as a record");
-  addRegistryOptions(addBootstrapOptions(command, directory))
+  addRegistryAddressOptions(addBootstrapOptions(command, directory))
     .option("--subject <subject>", "each value is JSON, to be encoded with this subject's schema")
     .option("--schema-version <n>", "the version of --subject (default: the latest)", positive)
     .option("--message <name>", "the Protobuf message of --subject (default: the first)")

@@ -4,7 +4,7 @@ import { UsageError } from "../../lib/error.ts";
 import { RegistryClient, type Schema } from "../../schemas/client.ts";
 import { SCHEMA_TYPES, type SchemaReference, type SchemaType } from "../../schemas/types.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
-import { addRegistryOptions, requireRegistry, type RegistryOptions } from "../connection/registry-address.ts";
+import { addRegistryAddressOptions, requireRegistry, type RegistryOptions } from "../connection/registry-address.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { readUserText } from "../options/user-file.ts";
 import { fittedTable } from "../print/table.ts";
@@ -108,7 +108,7 @@ export function addSchemas(program: Command, directory: string, run: RunAdmin): 
     ["check <subject> <file>", "check whether a schema may be registered; exits with 1 if not", check],
     ["register <subject> <file>", "register a schema as the subject's next version", register],
   ] as const) {
-    const command = addRegistryOptions(parent.command(usage).description(description))
+    const command = addRegistryAddressOptions(parent.command(usage).description(description))
       .option("--dir <directory>", "a local cluster", directory)
       .option("--timeout <ms>", "how long to wait for each response", positive, 30_000)
       .option("--json", "print JSON");

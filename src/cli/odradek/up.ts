@@ -25,6 +25,7 @@ import type { SupervisedFaults } from "./console-faults.ts";
 import { SupervisedNodes } from "./console-nodes.ts";
 import { consoleLine, serveConsole, type ConsoleServer } from "./console-server.ts";
 import { publishFaultAddress, removeFaultAddress } from "./fault-address.ts";
+import { registryOf } from "../connection/registry-address.ts";
 import type { UpRegistryOptions } from "./up-registry.ts";
 import { ExitCode, type CommandIo } from "../io/command-io.ts";
 
@@ -201,6 +202,10 @@ async function openConsole(
       bootstrap: nodes.map(({ kafka }) => kafka),
       zookeeper: nodes.map(({ zookeeper }) => formatAddress(zookeeper)).join(","),
       commandConfig: isSecure ? adminConfigOf(directory) : undefined,
+      registry:
+        options.registry === true
+          ? await registryOf({ dir: directory }, realHost({ logLevel: "silent" }).disk)
+          : undefined,
       nodes: control,
       faults,
       host: options.consoleHost,

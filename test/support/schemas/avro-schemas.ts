@@ -35,7 +35,10 @@ export function avroSchema(pick: Pick): unknown {
   }
 
   function build(depth: number, mayBeUnion: boolean): Built {
-    const kind = depth > 3 ? "primitive" : pick(["primitive", "primitive", "union", "record", "enum", "fixed", "array", "map", "named"]);
+    const kind =
+      depth > 3
+        ? "primitive"
+        : pick(["primitive", "primitive", "union", "record", "enum", "fixed", "array", "map", "named"]);
     if (kind === "record") return record(depth);
     if (kind === "named" && defined.length > 0) {
       const name = pick(defined);
@@ -43,7 +46,11 @@ export function avroSchema(pick: Pick): unknown {
     }
     if (kind === "enum") {
       const { json, name } = named("enum", "E");
-      return { name, value: "A", json: { ...json, symbols: pick([["A"], ["A", "B"], ["C", "B", "A"]]), ...pick([{}, {}, { default: "A" }]) } };
+      return {
+        name,
+        value: "A",
+        json: { ...json, symbols: pick([["A"], ["A", "B"], ["C", "B", "A"]]), ...pick([{}, {}, { default: "A" }]) },
+      };
     }
     if (kind === "fixed") {
       const { json, name } = named("fixed", "F");
@@ -53,7 +60,9 @@ export function avroSchema(pick: Pick): unknown {
     if (kind === "map") return { name: kind, value: {}, json: { type: kind, values: build(depth + 1, true).json } };
     if (kind === "union" && mayBeUnion) {
       const first = build(depth + 1, false);
-      const others = pick([["null"], ["null", "long"], ["string", "double"], ["int"], []]).filter((one) => one !== first.name);
+      const others = pick([["null"], ["null", "long"], ["string", "double"], ["int"], []]).filter(
+        (one) => one !== first.name,
+      );
       const last = pick([false, false, true]) ? [record(depth + 1).json] : [];
       return { ...first, json: [first.json, ...others, ...last] };
     }
