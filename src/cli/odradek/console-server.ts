@@ -14,7 +14,7 @@ import type { RegistryAddress } from "../../schemas/client.ts";
 export interface ConsoleServerOptions extends SecurityOptions, Controls {
   readonly bootstrap: readonly Address[];
   readonly zookeeper: string | undefined;
-  readonly registry: RegistryAddress | undefined;
+  readonly registry?: RegistryAddress | undefined;
   readonly host: string | undefined;
   readonly port: number | undefined;
   readonly allowHost: readonly string[] | undefined;
