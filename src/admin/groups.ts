@@ -19,7 +19,15 @@ import {
 
 /** The logic of the consumer group commands. Source: core/…/admin/ConsumerGroupCommand.scala of Apache Kafka 2.7.1. */
 
-export const GROUP_STATES = ["PreparingRebalance", "CompletingRebalance", "Stable", "Dead", "Empty"] as const;
+export const GROUP_STATES = [
+  "PreparingRebalance",
+  "CompletingRebalance",
+  "Stable",
+  "Dead",
+  "Empty",
+  "Assigning",
+  "Reconciling",
+] as const;
 export type GroupState = (typeof GROUP_STATES)[number];
 
 export interface OffsetRow {
@@ -42,6 +50,9 @@ export interface MemberRow {
   readonly host: string;
   readonly clientId: string;
   readonly partitions: readonly TopicPartition[];
+  /** This and the target are undefined in a classic group. */
+  readonly epoch?: number | undefined;
+  readonly target?: readonly TopicPartition[] | undefined;
 }
 
 export interface StateRow {
@@ -51,6 +62,10 @@ export interface StateRow {
   readonly strategy: string;
   readonly state: string;
   readonly members: number;
+  /** These three are undefined for a classic group. */
+  readonly type?: "consumer";
+  readonly groupEpoch?: number;
+  readonly assignmentEpoch?: number;
 }
 
 export interface GroupView<Row> {
@@ -156,6 +171,8 @@ export async function groupMemberRows(admin: Admin, groupIds: readonly string[])
       host: member.clientHost,
       clientId: member.clientId,
       partitions: partitionsOf(member),
+      epoch: member.epoch,
+      target: member.target,
     })),
   }));
 }
@@ -163,9 +180,12 @@ export async function groupMemberRows(admin: Admin, groupIds: readonly string[])
 export async function groupStateRows(admin: Admin, groupIds: readonly string[]): Promise<StateRow[]> {
   return Promise.all(
     (await describe(admin, groupIds)).map(
-      async ({ groupId: group, groupState: state, protocolData: strategy, members }) => {
+      async ({ groupId: group, groupState: state, protocolData: strategy, members, epochs }) => {
         const { id, host, port } = await admin.groups.coordinator(group);
-        return { group, coordinator: `${host}:${port} (${id})`, strategy, state, members: members.length };
+        const row = { group, coordinator: `${host}:${port} (${id})`, strategy, state, members: members.length };
+        return epochs === undefined
+          ? row
+          : { ...row, type: "consumer" as const, groupEpoch: epochs.group, assignmentEpoch: epochs.assignment };
       },
     ),
   );

@@ -68,7 +68,8 @@ const RULES = {
   maxMessageBytes: 1e6,
   compacted: false,
   timestampType: "CreateTime",
-  timestampDifferenceMaxMs: longMax,
+  timestampBeforeMaxMs: longMax,
+  timestampAfterMaxMs: longMax,
 } as const;
 
 test("any log is restored from any position up to any time, and a group goes on at the same record", () => {

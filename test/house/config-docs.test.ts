@@ -2,6 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { brokerKeys } from "../../src/kafka/config/broker-keys.ts";
 import { authorizerKeys } from "../../src/kafka/config/keys/authorizer.ts";
+import { IGNORED_KEYS } from "../../src/kafka/config/keys/ignored.ts";
 import { ownKeys } from "../../src/kafka/config/keys/own.ts";
 import { dynamicOnlyKeys } from "../../src/kafka/config/keys/coordinator.ts";
 import { topicKeys } from "../../src/kafka/config/topic-config.ts";
@@ -26,10 +27,14 @@ function effect(key: ConfigKey<unknown>): string {
   return `**${key.effect}**: ${key.reason}`;
 }
 
+function meaning(key: ConfigKey<unknown>): string {
+  return `${key.doc}${key.since === undefined ? "" : ` (Kafka ${key.since})`}. ${effect(key)}`.trim();
+}
+
 function rows(table: ConfigTable, column: (key: ConfigKey<unknown>, name: string) => string): string {
   return Object.entries(table)
     .map(([name, key]) => {
-      const cells = [`\`${name}\``, key.type, fallback(key), column(key, name), `${key.doc}. ${effect(key)}`.trim()];
+      const cells = [`\`${name}\``, key.type, fallback(key), column(key, name), meaning(key)];
       return `| ${cells.map(cell).join(" | ")} |`;
     })
     .join("\n");
@@ -53,6 +58,8 @@ defaults are theirs too, with these exceptions:
 |---|---|---|
 | \`queued.max.request.bytes\` | 256 MiB | No limit |
 | \`sasl.server.max.receive.size\` | 64 KiB | 512 KiB, in the releases that have the key |
+| \`log.message.timestamp.after.max.ms\` | No limit, as in Kafka 3.9 | One hour in Kafka 4 |
+| \`producer.id.expiration.ms\` | \`transactional.id.expiration.ms\`, as in Kafka 2.7.1 | One day |
 | The replication factors and minimum ISR sizes | With \`odradek.replication.auto=true\`, as in the shipped \`config/server.properties\`, they follow the cluster's size | As in the table below |
 
 All errors in a file are reported together, each with file, line, key, value and the allowed values. An unknown key is
@@ -62,6 +69,11 @@ named in a warning and otherwise ignored. [Input files](input-files.md) covers e
   other than its default.
 - **refused**: the server does not start with a value other than the default, because ignoring it would be unsafe.
   A refused SASL or delegation token key only causes a warning unless a listener uses SASL.
+  A request that gives a topic such a value gets INVALID_CONFIG.
+
+The keys of later releases, up to Kafka 4.4, are known too. An Apache broker that is older than a key ignores it, in a
+file or in a znode, but refuses to change a topic's configs while the topic has it. [The deployer](deploy.md) names such
+keys before it changes the engine.
 
 ## Brokers: server.properties
 
@@ -86,6 +98,12 @@ Keys that can only be set at run time, not in the file:
 
 ${heading("Change")}
 ${rows(dynamicOnlyKeys, (key) => key.update)}
+
+Keys of later releases that are accepted with any value and a warning, and are not described:
+
+| Keys | Why they have no effect |
+|---|---|
+${IGNORED_KEYS.map(({ names, reason }) => `| ${names.map((name) => `\`${name}\``).join(", ")} | ${reason} |`).join("\n")}
 
 ## Topics
 

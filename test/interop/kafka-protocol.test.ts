@@ -6,8 +6,9 @@ import { mavenClassPath } from "../support/apache-kafka.ts";
 import { run } from "../support/processes.ts";
 
 /**
- * Compares src/kafka/protocol with the message definitions of Kafka 3.8.0 (2.7.1 for inter-broker APIs):
- * the name, order, type, versions, nullability, tag and default of every field.
+ * Compares src/kafka/protocol with the message definitions of Kafka 4.4.0 (2.7.1 for inter-broker APIs):
+ * the name, order, type, versions, nullability, tag and default of every field. Kafka 4 has dropped the oldest versions and
+ * their fields, so an API that has them is compared with 3.8.0 as well.
  */
 
 interface SpecField {
@@ -45,6 +46,7 @@ async function load(version: string): Promise<SpecMessage[]> {
 }
 
 const client = await load("3.8.0");
+const newest = await load("4.4.0");
 const broker = await load("2.7.1");
 const found = client.length > 0 && broker.length > 0;
 
@@ -121,27 +123,59 @@ function specDefaults(message: SpecMessage, fields: readonly SpecField[], declar
     if (field.default === undefined) return below;
     const shown = Array.isArray(mine.default)
       ? ""
-      : typeof mine.default === "string"
-        ? mine.default
+      : typeof mine.default === "string" || typeof mine.default === "bigint"
+        ? String(mine.default)
         : JSON.stringify(mine.default);
     const wanted = String(field.default).startsWith("0x") ? String(Number(field.default)) : String(field.default);
     return shown === wanted ? below : [`${path}${name} has default ${shown}, not ${wanted}`, ...below];
   });
 }
 
+/** The APIs whose newest versions are not served, and their last version here. docs/compat.md says why. */
+const HELD_BACK: Readonly<Record<string, number>> = {
+  Produce: 11,
+  InitProducerId: 5,
+  EndTxn: 4,
+  WriteTxnMarkers: 1,
+  TxnOffsetCommit: 4,
+  OffsetCommit: 9,
+  OffsetFetch: 9,
+};
+
+/** The fields of one version, each without its own range of versions. */
+function inVersion(lines: readonly string[], version: number): string[] {
+  const has = (text = ""): boolean => covers(specRange(text.replace(/-$/, "+")), version);
+  let absentDepth = Infinity;
+  return lines.flatMap((text) => {
+    const [, indent = "", head, versions, nullable, tag = "", tagged] =
+      /^( *)(\S+ \S+) (\S+) null (\S+)( tag \d+)?(?: in (\S+))?$/.exec(text) ?? [];
+    if (indent.length > absentDepth) return [];
+    absentDepth = has(versions) ? Infinity : indent.length;
+    return has(versions) ? [`${indent}${head}${has(nullable) ? " nullable" : ""}${has(tagged) ? tag : ""}`] : [];
+  });
+}
+
 describe.runIf(found).each(Object.values(apis) as Api[])("$name", (api) => {
-  const spec = BETWEEN_BROKERS.has(api.key) ? broker : client;
+  const specs = BETWEEN_BROKERS.has(api.key) ? [broker] : [newest, client];
   test.each(["request", "response"] as const)("its %s is declared as Kafka defines it", (type) => {
-    const wanted = spec.find((message) => message.apiKey === api.key && message.type === type);
-    if (wanted === undefined) throw new Error(`no ${type} with key ${api.key}`);
+    const defined = specs.flatMap((spec) => spec.find((one) => one.apiKey === api.key && one.type === type) ?? []);
+    const ranges = defined.map(({ validVersions }) => specRange(validVersions));
     const schema = api[type];
-    expect(range(schema.versions)).toBe(range(specRange(wanted.validVersions)));
+    expect(schema.versions).toEqual({
+      first: Math.min(...ranges.map(({ first }) => first)),
+      last: HELD_BACK[api.name] ?? ranges[0]?.last,
+    });
     for (let version = schema.versions.first; version <= schema.versions.last; version++) {
+      const wanted = defined.findLast(({ validVersions }) => covers(specRange(validVersions), version));
+      if (wanted === undefined) throw new Error(`no ${type} of version ${version}`);
       expect(schema.isFlexible(version), `flexible in version ${version}`).toBe(
         covers(specRange(wanted.flexibleVersions), version),
       );
+      expect(inVersion(declaredLines(schema.fields), version), `version ${version}`).toEqual(
+        inVersion(specLines(wanted, wanted.fields), version),
+      );
+      if (version === specRange(wanted.validVersions).last)
+        expect(specDefaults(wanted, wanted.fields, schema.fields, "")).toEqual([]);
     }
-    expect(declaredLines(schema.fields)).toEqual(specLines(wanted, wanted.fields));
-    expect(specDefaults(wanted, wanted.fields, schema.fields, "")).toEqual([]);
   });
 });

@@ -117,6 +117,9 @@ export class ScriptedCluster {
 
   #versions(): Input<typeof apiVersions.response> {
     const apiKeys = Object.values(apis).flatMap(({ key, request }: Api) => {
+      // Without a script for it, the brokers have only classic groups.
+      if (key === apis.consumerGroupDescribe.key && ![...this.#answers.values()].some((answers) => answers.has(key)))
+        return [];
       const { first, last } = this.#served.get(key) ?? request.versions;
       return first > last ? [] : [{ apiKey: key, minVersion: first, maxVersion: last }];
     });

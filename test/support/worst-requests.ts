@@ -130,7 +130,7 @@ export const WORST_ROWS: readonly WorstRow[] = [
   row(apis.describeCluster, 1),
   row(apis.describeProducers, 0),
   row(apis.describeTransactions, 0),
-  row(apis.listTransactions, 1),
+  row(apis.listTransactions, 2, { transactionalIdPattern: ".*" }),
   row(apis.listConfigResources, 1),
   row(apis.describeTopicPartitions, 0),
   row(apis.shareGroupHeartbeat, 1),

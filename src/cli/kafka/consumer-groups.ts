@@ -14,7 +14,7 @@ import {
 } from "../../admin/groups.ts";
 import { warningText, type ResetScenario } from "../../admin/reset-plan.ts";
 import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
-import { errorCode, errorText, OperationalError, toError } from "../../lib/error.ts";
+import { errorCode, errorText, OperationalError, toError, UsageError } from "../../lib/error.ts";
 import { formatted, type Formatted } from "../../lib/printable.ts";
 import { decodeText } from "../../lib/text-file.ts";
 import { printText, withAdmin, type AdminIo } from "../connection/admin-session.ts";
@@ -27,6 +27,7 @@ import {
   groupOffsets,
   groupState,
   groupStates,
+  groupTypes,
   resetRows,
   stateNotice,
 } from "../print/groups.ts";
@@ -66,6 +67,12 @@ export const GROUPS_SPECS: readonly OptionSpec[] = [
     help:
       "With --describe, show each group's state. With --list, also show states; an optional " +
       "comma-separated value lists only groups in those states.",
+  },
+  {
+    name: "type",
+    arg: "optional",
+    usedWith: ["list"],
+    help: "Also show types; an optional comma-separated value (classic, consumer) lists only groups of those.",
   },
   { name: "members", arg: "none", usedWith: ["describe"], help: "Show each group's members." },
   { name: "offsets", arg: "none", usedWith: ["describe"], help: "Show committed offsets (the default)." },
@@ -113,7 +120,6 @@ export const GROUPS_SPECS: readonly OptionSpec[] = [
   { name: "dry-run", arg: "none", help: "Print the new offsets without committing them (the default)." },
   { name: "execute", arg: "none", help: "Commit the new offsets." },
   { name: "export", arg: "none", help: "Print the new offsets as CSV." },
-  { name: "type", arg: "optional", refused: "only classic groups are supported", help: "Not supported." },
 ];
 
 function check(options: GivenOptions): string | undefined {
@@ -178,7 +184,7 @@ async function actionOf(options: GivenOptions, io: AdminIo): Promise<(admin: Adm
 }
 
 function listing(options: GivenOptions, { out }: AdminIo): (admin: Admin) => Promise<void> {
-  if (!options.has("state")) {
+  if (!options.has("state") && !options.has("type")) {
     return async (admin) => {
       for (const { groupId } of await listGroups(admin)) out(groupId);
     };
@@ -186,6 +192,22 @@ function listing(options: GivenOptions, { out }: AdminIo): (admin: Admin) => Pro
   const text = options.one("state");
   const states =
     text === undefined || text === "" ? [] : parseGroupStates(text.replace(/,+$/, "").split(","), "--state");
+  if (options.has("type")) {
+    const types = (options.one("type") ?? "")
+      .toLowerCase()
+      .split(",")
+      .map((word) => word.trim())
+      .filter((word) => word !== "");
+    const unknown = types.find((type) => type !== "classic" && type !== "consumer");
+    if (unknown !== undefined)
+      throw new UsageError(`--type: "${unknown}" is not a group type: expected classic or consumer`);
+    return async (admin) => {
+      const listed = (await listGroups(admin, { states })).filter(
+        ({ type }) => types.length === 0 || types.includes(type),
+      );
+      printText(out, groupTypes(listed, { withState: options.has("state") }));
+    };
+  }
   return async (admin) =>
     printText(
       out,

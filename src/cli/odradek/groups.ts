@@ -18,21 +18,34 @@ import { decodeText } from "../../lib/text-file.ts";
 import { exactJson } from "../../lib/long-text.ts";
 import { printText, type AdminIo } from "../connection/admin-session.ts";
 import { resetScenario, SCENARIO_FLAGS } from "../options/reset-scenario.ts";
-import { deletedOffsetRows, groupMembers, groupOffsets, groupState, groupStates, resetRows } from "../print/groups.ts";
+import {
+  deletedOffsetRows,
+  groupMembers,
+  groupOffsets,
+  groupState,
+  groupStates,
+  groupTypes,
+  resetRows,
+} from "../print/groups.ts";
 import { clusterCommand, collect, withCluster, type ClusterOptions, type RunAdmin } from "./cluster-command.ts";
 import { ExitCode } from "../io/command-io.ts";
 
 export interface ListGroupsOptions extends ClusterOptions {
   readonly state?: boolean;
+  readonly type?: boolean;
 }
 
 /** Prints consumer group ids, one per line, optionally with their states. */
 export async function listNamedGroups(options: ListGroupsOptions, io: AdminIo): Promise<number> {
   const states = options.state === true || options.json === true;
-  const rows = (await withCluster(options, io, (admin) => listGroups(admin, states ? { states: [] } : {}))).map(
-    ({ groupId: group, state }) => ({ group, state }),
-  );
+  const listed = await withCluster(options, io, (admin) => listGroups(admin, states ? { states: [] } : {}));
+  const rows = listed.map(({ groupId: group, state, type }) => ({
+    group,
+    state,
+    ...(options.type === true && { type }),
+  }));
   if (options.json === true) io.out(JSON.stringify(rows));
+  else if (options.type === true) printText(io.out, groupTypes(listed, { withState: states }));
   else if (states) printText(io.out, groupStates(rows));
   else for (const { group } of rows) io.out(group);
   return ExitCode.ok;
@@ -223,6 +236,7 @@ export function addGroups(program: Command, directory: string, run: RunAdmin): v
   const groups = program.command("groups").description("list, describe, reset or delete consumer groups");
   clusterCommand(groups, "list", "list consumer groups", directory)
     .option("--state", "also show each group's state")
+    .option("--type", "also show each group's rebalance protocol: classic or consumer")
     .action((options: ListGroupsOptions) => run((io) => listNamedGroups(options, io)));
   clusterCommand(groups, "describe <group...>", "show committed offsets and lag", directory)
     .option("--members", "show members instead of offsets")

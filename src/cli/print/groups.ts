@@ -1,11 +1,13 @@
 import type { DeletedGroup, DeletedOffset, MemberRow, OffsetRow, PlannedReset, StateRow } from "../../admin/groups.ts";
+import type { ListedGroup } from "../../kafka/client/group-admin.ts";
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { subtractLongs } from "../../lib/long.ts";
 import { formatted, joined, type Formatted, type Printable } from "../../lib/printable.ts";
 import { MISSING, tableLines, type Column } from "./table.ts";
 
 /**
  * The output of kafka-consumer-groups.sh, byte for byte. Source: core/…/admin/ConsumerGroupCommand.scala of Apache
- * Kafka 2.7.1.
+ * Kafka 2.7.1. Groups of the consumer protocol get further columns, with the titles of Kafka 4.
  */
 const grows = (title: string, width: number): Column => ({ title, width, grows: true });
 const fixed = (title: string, width: number): Column => ({ title, width });
@@ -31,6 +33,19 @@ export function groupStates(rows: readonly { readonly group: string; readonly st
   );
 }
 
+export function groupTypes(rows: readonly ListedGroup[], { withState }: { readonly withState: boolean }): Formatted {
+  return text(
+    tableLines(
+      [grows("GROUP", 15), ...(withState ? [fixed("TYPE", 15), fixed("STATE", 0)] : [fixed("TYPE", 0)])],
+      rows.map(({ groupId, type, state }) => [
+        groupId,
+        type.charAt(0).toUpperCase() + type.slice(1),
+        ...(withState ? [state] : []),
+      ]),
+    ),
+  );
+}
+
 /** The offsets table of one group. */
 export function groupOffsets(rows: readonly OffsetRow[]): Formatted {
   const cells = rows.map(({ group, topic, partition, committed, end, consumerId, host, clientId }) => {
@@ -45,6 +60,7 @@ export function groupOffsets(rows: readonly OffsetRow[]): Formatted {
 /** The members table of one group. */
 export function groupMembers(rows: readonly MemberRow[], { verbose }: { readonly verbose: boolean }): Formatted {
   const isStatic = rows.some(({ instanceId }) => instanceId !== "");
+  const withTargets = verbose && rows.some(({ target }) => target !== undefined);
   const columns = [
     grows("GROUP", 15),
     grows("CONSUMER-ID", 15),
@@ -52,7 +68,9 @@ export function groupMembers(rows: readonly MemberRow[], { verbose }: { readonly
     grows("HOST", 15),
     grows("CLIENT-ID", 15),
     fixed("#PARTITIONS", 15),
-    fixed(verbose ? "ASSIGNMENT" : "", 0),
+    ...(withTargets
+      ? [fixed("CURRENT-EPOCH", 15), grows("CURRENT-ASSIGNMENT", 20), fixed("TARGET-ASSIGNMENT", 0)]
+      : [fixed(verbose ? "ASSIGNMENT" : "", 0)]),
   ];
   const cells = rows.map((row) => [
     row.group,
@@ -61,12 +79,14 @@ export function groupMembers(rows: readonly MemberRow[], { verbose }: { readonly
     row.host,
     row.clientId,
     String(row.partitions.length),
-    verbose ? assignmentText(row) : "",
+    ...(withTargets
+      ? [String(row.epoch), assignmentText(row.partitions), assignmentText(row.target ?? [])]
+      : [verbose ? assignmentText(row.partitions) : ""]),
   ]);
   return formatted`\n${text(tableLines(columns, cells))}`;
 }
 
-function assignmentText({ partitions }: MemberRow): string {
+function assignmentText(partitions: readonly TopicPartition[]): string {
   const topics = [...new Set(partitions.map(({ topic }) => topic))].toSorted((a, b) => (a < b ? -1 : 1));
   const numbersOf = (wanted: string): number[] =>
     partitions
@@ -77,15 +97,18 @@ function assignmentText({ partitions }: MemberRow): string {
 }
 
 /** The state table of one group. As in Apache's tool, the first column is sized by the second column's value. */
-export function groupState({ group, coordinator, strategy, state, members }: StateRow): Formatted {
+export function groupState(row: StateRow): Formatted {
+  const { group, coordinator, strategy, state, members, type } = row;
+  const epochs = type === undefined ? [] : ["Consumer", String(row.groupEpoch), String(row.assignmentEpoch)];
   const columns = [
     fixed("GROUP", Math.max(25, coordinator.length)),
     fixed("COORDINATOR (ID)", 25),
     fixed("ASSIGNMENT-STRATEGY", 20),
     fixed("STATE", 15),
+    ...(type === undefined ? [] : [fixed("TYPE", 10), fixed("GROUP-EPOCH", 15), fixed("TARGET-ASSIGNMENT-EPOCH", 25)]),
     fixed("#MEMBERS", 0),
   ];
-  return formatted`\n${text(tableLines(columns, [[group, coordinator, strategy, state, String(members)]]))}`;
+  return formatted`\n${text(tableLines(columns, [[group, coordinator, strategy, state, ...epochs, String(members)]]))}`;
 }
 
 export function resetRows(rows: readonly PlannedReset[]): Formatted {
@@ -135,7 +158,7 @@ export function stateNotice(
   if (state === "Dead") return { out: errorLine(`Consumer group '${group}' does not exist.`), err: "", table: false };
   if (state === "Empty")
     return { out: "", err: formatted`\nConsumer group '${group}' has no active members.\n`, table: true };
-  const rebalancing = state === "PreparingRebalance" || state === "CompletingRebalance";
+  const rebalancing = ["PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling"].includes(state);
   return {
     out: "",
     err: rebalancing ? formatted`\nWarning: Consumer group '${group}' is rebalancing.\n` : "",

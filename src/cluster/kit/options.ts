@@ -1,5 +1,6 @@
 import type { NewTopic } from "../../kafka/client/cluster-admin.ts";
 import { brokerKeys } from "../../kafka/config/broker-keys.ts";
+import { whyKeyIsIgnored } from "../../kafka/config/keys/ignored.ts";
 import { ownKeys } from "../../kafka/config/keys/own.ts";
 import { parseListenerKey } from "../../kafka/config/listener-keys.ts";
 import { isTopicKey, topicKeys } from "../../kafka/config/topic-config.ts";
@@ -8,22 +9,6 @@ import { UsageError } from "../../lib/error.ts";
 import { repeated } from "../../lib/repeated.ts";
 import type { LocalClusterOptions, TopicOptions } from "../local-cluster.ts";
 import { checkName, checkObject, checkOptions, checkWhole, meantName, shown, unknownName } from "./checks.ts";
-
-/** Broker configs of later Kafka versions, alone or by prefix. A broker ignores them with a warning. */
-const LATER_KEYS = `
-  process.roles node.id controller.listener.names controller.quorum. broker.heartbeat.interval.ms
-  broker.session.timeout.ms initial.broker.registration.timeout.ms metadata.log. metadata.max. early.start.listeners
-  zookeeper.metadata.migration. remote. log.local.retention. group.consumer. group.coordinator. group.share.
-  group.streams. share. producer.id.expiration. transaction.partition.verification.enable
-  log.message.timestamp.before.max.ms log.message.timestamp.after.max.ms log.dir.failure.timeout.ms
-  log.initial.task.delay.ms compression.gzip.level compression.lz4.level compression.zstd.level sasl.oauthbearer.
-  sasl.login.connect.timeout.ms sasl.login.read.timeout.ms sasl.login.retry. sasl.mechanism.controller.protocol
-  sasl.server.max.receive.size ssl.allow. socket.listen.backlog.size delegation.token.secret.key
-  auto.include.jmx.reporter telemetry.max.bytes max.request.partition.size.limit eligible.leader.replicas.enable
-  unstable.api.versions.enable unstable.feature.versions.enable
-`
-  .trim()
-  .split(/\s+/);
 
 /** Read by Kafka's authorizer, or set only at run time, so that the broker's own table may lack them. */
 const OTHER_KEYS = [
@@ -51,7 +36,7 @@ export function checkClusterOptions(options: LocalClusterOptions): NewTopic[] {
   const keys = [...Object.keys(brokerKeys), ...Object.keys(ownKeys), ...OTHER_KEYS];
   for (const key of Object.keys(settings)) {
     if (keys.includes(key) || parseListenerKey(key) !== undefined || isProviderKey(key)) continue;
-    if (LATER_KEYS.some((later) => (later.endsWith(".") ? key.startsWith(later) : key === later))) continue;
+    if (whyKeyIsIgnored(key) !== undefined || key.startsWith("sasl.oauthbearer.")) continue;
     if (isTopicKey(key))
       throw new UsageError(`startCluster: setting ${shown(key)} is a topic config: put it in the config of a topic`);
     throw unknownName("startCluster: unknown setting", key, keys, "see docs/config.md for the broker configs");

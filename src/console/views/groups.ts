@@ -2,10 +2,11 @@ import type { Admin } from "../../admin/admin.ts";
 import { partitionsOf, resetGroup, type ResetScope } from "../../admin/groups.ts";
 import { comparePartitions, partitionName } from "../../admin/partitions.ts";
 import type { ResetScenario } from "../../admin/reset-plan.ts";
-import type { DescribedGroup, ListedGroup } from "../../kafka/client/group-admin.ts";
+import type { ListedGroup } from "../../kafka/client/group-admin.ts";
 import { fetchOffsets, type PartitionOffset } from "../../kafka/client/group-offsets.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { consumerGroupDescribe } from "../../kafka/protocol/messages/consumer-group-describe.ts";
 import { describeGroups } from "../../kafka/protocol/messages/describe-groups.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
@@ -21,6 +22,8 @@ export interface GroupSummary {
   readonly id: string;
   readonly state: string;
   readonly protocolType: string;
+  /** The rebalance protocol, such as classic or consumer. */
+  readonly type: string;
   readonly coordinator: number;
   readonly members: number | null;
 }
@@ -46,10 +49,14 @@ export interface GroupMemberView {
   readonly clientId: string;
   readonly host: string;
   readonly partitions: TopicPartition[];
+  /** This and the target are null in a classic group. */
+  readonly epoch: number | null;
+  readonly target: TopicPartition[] | null;
 }
 
 export interface GroupDetail extends Omit<GroupSummary, "members"> {
   readonly assignor: string;
+  readonly epochs: { readonly group: number; readonly assignment: number } | null;
   readonly members: GroupMemberView[];
   readonly partitions: GroupPartition[];
 }
@@ -64,30 +71,47 @@ export interface ResetPreviewRow extends TopicPartition {
 
 const OFFSET_FETCHES_IN_FLIGHT = 200;
 
-/** Sorted by id. Takes two requests to each broker, however many groups there are. */
+/** Sorted by id. Takes up to three requests to each broker, however many groups there are. */
 export async function groupSummaries(admin: Admin): Promise<GroupSummary[]> {
   const listed = await admin.groups.list();
   const described = await describeListed(
     admin,
     listed.filter(({ state }) => state !== "Empty"),
   );
-  return listed.map(({ groupId: id, state, protocolType, coordinator }) => ({
+  return listed.map(({ groupId: id, state, protocolType, type, coordinator }) => ({
     id,
     state: described.get(id)?.groupState ?? state,
     protocolType,
+    type,
     coordinator,
     members: state === "Empty" ? 0 : (described.get(id)?.members.length ?? null),
   }));
 }
 
-async function describeListed({ client }: Admin, listed: readonly ListedGroup[]): Promise<Map<string, DescribedGroup>> {
+interface Counted {
+  readonly groupId: string;
+  readonly errorCode: number;
+  readonly groupState: string;
+  readonly members: readonly unknown[];
+}
+
+async function describeListed({ client }: Admin, listed: readonly ListedGroup[]): Promise<Map<string, Counted>> {
   const perBroker = await Promise.all(
     [...new Set(listed.map(({ coordinator }) => coordinator))].map(async (broker) => {
-      const groups = listed.filter(({ coordinator }) => coordinator === broker).map(({ groupId }) => groupId);
-      const reply = await orNull(
-        client.send(broker, describeGroups, () => ({ groups, includeAuthorizedOperations: false })),
-      );
-      return reply?.response.groups.filter((group) => group.errorCode === ErrorCode.NONE) ?? [];
+      const own = listed.filter(({ coordinator }) => coordinator === broker);
+      const groups = own.filter(({ type }) => type !== "consumer").map(({ groupId }) => groupId);
+      const groupIds = own.filter(({ type }) => type === "consumer").map(({ groupId }) => groupId);
+      const replies = await Promise.all([
+        orNull(client.send(broker, describeGroups, () => ({ groups, includeAuthorizedOperations: false }))),
+        groupIds.length === 0
+          ? null
+          : orNull(
+              client.send(broker, consumerGroupDescribe, () => ({ groupIds, includeAuthorizedOperations: false })),
+            ),
+      ]);
+      return replies
+        .flatMap((reply): readonly Counted[] => reply?.response.groups ?? [])
+        .filter((group) => group.errorCode === ErrorCode.NONE);
     }),
   );
   return new Map(perBroker.flat().map((group) => [group.groupId, group]));
@@ -119,9 +143,16 @@ export async function groupLags(admin: Admin): Promise<GroupLag[]> {
 
 /** Rejects with GROUP_ID_NOT_FOUND if the group does not exist. */
 export async function groupDetail(admin: Admin, id: string): Promise<GroupDetail> {
-  const { coordinator } = await existingGroup(admin, id);
+  const { coordinator, type } = await existingGroup(admin, id);
   const [[described], offsets] = await Promise.all([admin.groups.describe([id]), committedOffsets(admin, id)]);
-  const { errorCode: code, groupState: state, protocolType, protocolData, members } = must(described, `group ${id}`);
+  const {
+    errorCode: code,
+    groupState: state,
+    protocolType,
+    protocolData,
+    members,
+    epochs,
+  } = must(described, `group ${id}`);
   if (code !== ErrorCode.NONE) throw brokerError(`failed to describe group ${id}`, code);
   const memberViews = members.map((member) => ({
     memberId: member.memberId,
@@ -129,6 +160,8 @@ export async function groupDetail(admin: Admin, id: string): Promise<GroupDetail
     clientId: member.clientId,
     host: member.clientHost,
     partitions: protocolType === "consumer" ? partitionsOf(member).toSorted(comparePartitions) : [],
+    epoch: member.epoch ?? null,
+    target: member.target?.toSorted(comparePartitions) ?? null,
   }));
   const owners = new Map(memberViews.flatMap((one) => one.partitions.map((at) => [partitionName(at), one.memberId])));
   const committed = new Map(offsets.map((at) => [partitionName(at), at.offset]));
@@ -139,7 +172,9 @@ export async function groupDetail(admin: Admin, id: string): Promise<GroupDetail
     state,
     protocolType,
     coordinator,
+    type,
     assignor: protocolData,
+    epochs: epochs ?? null,
     members: memberViews.toSorted((a, b) => (a.memberId < b.memberId ? -1 : 1)),
     partitions: all.toSorted(comparePartitions).map((at) => {
       const offset = committed.get(partitionName(at));

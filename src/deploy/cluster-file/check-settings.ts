@@ -1,6 +1,7 @@
 import { isAuthorizerKey } from "../../kafka/config/authorizer-config.ts";
 import { readBrokerConfig } from "../../kafka/config/broker-config.ts";
 import { brokerKeys } from "../../kafka/config/broker-keys.ts";
+import { whyKeyIsIgnored } from "../../kafka/config/keys/ignored.ts";
 import { ownKeys } from "../../kafka/config/keys/own.ts";
 import { parseListenerKey } from "../../kafka/config/listener-keys.ts";
 import { formatAddress } from "../../lib/address.ts";
@@ -46,6 +47,8 @@ const BROKER: Section = {
 };
 const MEMBER: Section = { name: "zookeeperSettings", table: memberKeys, accepts: isAuthProviderKey };
 
+const NOT_CHECKED = "not a setting of Apache's 2.7, so it is not checked";
+
 /** Where Apache serves more than Odradek: Kerberos, delegation tokens, revocation, and Java's classes and providers. */
 const APACHE_MAY_SERVE =
   /(?:^|\.)(?:sasl\.|delegation\.token\.|ssl\.(?!client\.auth$))|^authorizer\.|^security\.providers$|principal\.builder\.class$/;
@@ -86,15 +89,18 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
         kraftConflict(spec, property, hidesTopics(spec, all));
       if (decider !== undefined) problems.add(about(property, `this follows from ${decider}: remove the line`));
       else if (conflict !== undefined) problems.add(about(property, conflict));
-      else if (known === undefined && section.accepts?.(key) !== true) {
-        const isLater = spec.engine === "apache" && /^(?:group\.)?share\./.test(key);
-        const near = isLater ? undefined : nearest(key, Object.keys(section.table));
+      else if (known === undefined && section === BROKER && whyKeyIsIgnored(key) !== undefined) {
+        // Odradek's reader warns that it has no effect.
+        if (spec.engine === "odradek") continue;
+        warnings.add(about(property, NOT_CHECKED));
+        kept.delete(key);
+      } else if (known === undefined && section.accepts?.(key) !== true) {
+        const near = nearest(key, Object.keys(section.table));
         const hint = Object.hasOwn(other.table, key)
           ? `it belongs under ${other.name}`
           : near && `did you mean ${near}?`;
         // Apache's plug-ins bring settings of their own.
-        if (hint === undefined && spec.engine === "apache")
-          warnings.add(about(property, "not a setting of Apache's 2.7, so it is not checked"));
+        if (hint === undefined && spec.engine === "apache") warnings.add(about(property, NOT_CHECKED));
         else problems.add(about(property, `unknown setting: ${hint ?? "see docs/config.md"}`));
         kept.delete(key);
       } else if (/\$\{[^}]*:/.test(value) && known !== undefined && known.parse(value) === undefined) {

@@ -42,6 +42,44 @@ test("a JVM option satisfies a member's setting", () => {
   expect(problems("apache", text, NOTHING)).toEqual([]);
 });
 
+test("names the configs that Apache's release does not have yet", () => {
+  const topics = [
+    { name: "t", replicationFactor: 3, config: { "compression.zstd.level": "9", "local.retention.ms": "5" } },
+  ];
+  const text = "settings: {log.message.timestamp.after.max.ms: 5}\nhosts: [a, b, c]\nengine: apache\ntarball: k.tgz";
+  const messages = (version: string): string[] =>
+    engineProblems(parseClusterFile(text, "c.yaml"), { ...NOTHING, topics }, version).map(({ message }) => message);
+  expect(messages("2.7.1")).toEqual([
+    expect.stringMatching(/^c.yaml:1: log.message.timestamp.after.max.ms=5: Apache Kafka 2.7.1 ignores this/),
+    expect.stringMatching(/^topic t: compression.zstd.level=9: .* topics alter t --unset compression.zstd.level$/),
+    expect.stringMatching(/^topic t: local.retention.ms=5: /),
+  ]);
+  expect(messages("3.9.2")).toEqual([]);
+});
+
+test("a topic with tiered storage can't move to Odradek", () => {
+  const topics = ["true", "false", ""].map((value) => ({
+    name: `t${value}`,
+    replicationFactor: 3,
+    config: { "remote.storage.enable": value },
+  }));
+  expect(problems("odradek", "", { ...NOTHING, topics })).toEqual([
+    expect.stringMatching(/^error topic ttrue: .* tiered/),
+  ]);
+});
+
+test("names the groups of the consumer protocol before a change to Apache", () => {
+  const consumerProtocolGroups = [
+    { groupId: "busy", state: "Stable" },
+    { groupId: "idle", state: "Empty" },
+  ];
+  expect(problems("apache", "", { ...NOTHING, consumerProtocolGroups })).toEqual([
+    expect.stringMatching(/^error .* these groups use: busy: /),
+    expect.stringMatching(/^warning .* have used: idle: /),
+  ]);
+  expect(problems("odradek", "", { ...NOTHING, consumerProtocolGroups })).toEqual([]);
+});
+
 test("stored settings count too", () => {
   const topics = [
     { name: "single", replicationFactor: 1, config: {} },

@@ -13,7 +13,9 @@ import { commandLineKeys, memberKeys } from "../../zookeeper/config/member-keys.
 import { membersOf, type ClusterSpec, type Engine, type Service } from "../cluster-file/spec.ts";
 import { BRIDGE, hasZooKeeper, isOlder, lineOf, SHARED_PROTOCOL, TESTED_LINES } from "../kraft/versions.ts";
 import { brokerSettings, memberSettings } from "../node-files/settings.ts";
+import { consumerProtocolProblems, type ConsumerProtocolGroups } from "./consumer-protocol.ts";
 import type { TarballFacts } from "./inspect-tarball.ts";
+import { laterTopicConfig, newerThanApache } from "./later-keys.ts";
 import { error, warning, type EngineProblem } from "./problem.ts";
 import { apacheBrokerSecurity, apacheMemberSecurity, odradekSecurity } from "./security-problems.ts";
 
@@ -31,6 +33,7 @@ export interface StoredSettings {
   /** Dynamic configs by broker id, or by `<default>` for the cluster's. */
   readonly brokers: ReadonlyMap<string, Readonly<Record<string, string>>>;
   readonly hasAddressQuotas?: boolean;
+  readonly consumerProtocolGroups?: ConsumerProtocolGroups;
 }
 
 export function tarballProblems(spec: ClusterSpec, { path, engine, version }: TarballFacts): EngineProblem[] {
@@ -94,7 +97,9 @@ export function engineProblems(spec: ClusterSpec, stored?: StoredSettings, versi
     for (const property of properties.values()) {
       const always =
         engine === "apache"
-          ? (apacheBrokerSecurity(property, context) ?? unusableByApache(property, isRecent))
+          ? (apacheBrokerSecurity(property, context) ??
+            unusableByApache(property, isRecent) ??
+            newerThanApache(brokerKeys, property, version))
           : odradekSecurity(property, context);
       const difference = changing
         ? (readDifferently(property, engine) ?? effect(brokerKeys, property, engine))
@@ -135,9 +140,13 @@ export function engineProblems(spec: ClusterSpec, stored?: StoredSettings, versi
       "quotas",
       warning("Apache Kafka 2.7 ignores the quotas of IP addresses (odradek quotas list): use a firewall instead"),
     );
+  if (engine === "apache" && hasZooKeeper(version))
+    for (const problem of consumerProtocolProblems(stored.consumerProtocolGroups ?? [], version))
+      found.set(problem.message, problem);
   for (const topic of stored.topics) {
     const own = storedProperties(`topic ${topic.name}`, topic.config);
-    for (const property of own.values()) add(property, readDifferently(property, engine));
+    for (const property of own.values())
+      add(property, readDifferently(property, engine) ?? laterTopicConfig(topic.name, property, engine, version));
     if (engine !== "apache") continue;
     const minimum = own.get(MIN_ISR)?.value ?? highestMinIsr(spec, stored);
     if (Number(minimum) > topic.replicationFactor)

@@ -1,6 +1,7 @@
 import { takeSnapshot } from "../../admin/health/snapshot.ts";
 import { listQuotas } from "../../admin/quotas.ts";
 import { ClusterAdmin, type ConfigResult } from "../../kafka/client/cluster-admin.ts";
+import { GroupAdmin } from "../../kafka/client/group-admin.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import type { Address } from "../../lib/address.ts";
 import { ignoreOperational } from "../../lib/error.ts";
@@ -98,13 +99,14 @@ export async function storedSettings(reach: Reach, cluster: ClusterView): Promis
     );
   try {
     const ids = view.brokers.filter(({ address }) => cluster.brokers.has(address)).map(({ id }) => String(id));
-    const [topics, [defaults, ...brokers], quotas] = await Promise.all([
+    const [topics, [defaults, ...brokers], quotas, groups] = await Promise.all([
       describe(
         "topic",
         view.topics.map(({ name }) => name),
       ),
       describe("broker", ["", ...ids]),
       listQuotas(client),
+      new GroupAdmin(client).list().catch(ignoreOperational),
     ]);
     return {
       topics: view.topics.map(({ name, partitions }, index) => ({
@@ -117,6 +119,7 @@ export async function storedSettings(reach: Reach, cluster: ClusterView): Promis
         ...brokers.map((result) => [result.resource.name, from("DYNAMIC_BROKER_CONFIG", result)] as const),
       ]),
       hasAddressQuotas: quotas.some(({ entity }) => entity.ip !== undefined),
+      consumerProtocolGroups: groups?.filter(({ type }) => type === "consumer") ?? "unknown",
     };
   } finally {
     await client.close();

@@ -105,7 +105,8 @@ describe("records", () => {
       origin: "client",
       maxMessageBytes: 1_000_000,
       timestampType: "CreateTime",
-      timestampDifferenceMaxMs: Infinity,
+      timestampBeforeMaxMs: Infinity,
+      timestampAfterMaxMs: Infinity,
       compacted: false,
     };
     fc.assert(

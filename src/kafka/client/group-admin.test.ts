@@ -40,8 +40,8 @@ test("list queries every broker, waits for loading coordinators, and rejects if 
     }));
   }
   expect(await cluster.world.settle(admin.list())).toEqual([
-    { groupId: "g1", protocolType: "consumer", state: "Stable", coordinator: 2 },
-    { groupId: "g2", protocolType: "consumer", state: "Stable", coordinator: 1 },
+    { groupId: "g1", protocolType: "consumer", state: "Stable", type: "classic", coordinator: 2 },
+    { groupId: "g2", protocolType: "consumer", state: "Stable", type: "classic", coordinator: 1 },
   ]);
   cluster.node(3).kill();
   expect(await cluster.world.settle(codeOf(admin.list()))).toBe("ECONNREFUSED");

@@ -1,6 +1,9 @@
 import type { Decoded } from "../../codec/schema.ts";
 import { must } from "../../lib/assert.ts";
+import { errorCode as codeOf } from "../../lib/error.ts";
+import { encodeAssignment } from "../protocol/consumer-protocol.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
+import { consumerGroupDescribe } from "../protocol/messages/consumer-group-describe.ts";
 import { deleteGroups } from "../protocol/messages/delete-groups.ts";
 import { describeGroups } from "../protocol/messages/describe-groups.ts";
 import { leaveGroup } from "../protocol/messages/leave-group.ts";
@@ -15,13 +18,38 @@ export interface ListedGroup {
   readonly protocolType: string;
   /** "" if the broker is too old to report it. */
   readonly state: string;
+  /** The rebalance protocol: classic or consumer, or on Kafka 4 also share or streams. */
+  readonly type: string;
   readonly coordinator: number;
 }
 
-export type DescribedGroup = Decoded<typeof describeGroups.response>["groups"][number];
+type ClassicGroup = Decoded<typeof describeGroups.response>["groups"][number];
+type ConsumerGroup = Decoded<typeof consumerGroupDescribe.response>["groups"][number];
+
+/** A group of either protocol, in the form of a classic one. Only the consumer protocol has epochs and targets. */
+export interface DescribedGroup extends Pick<
+  ClassicGroup,
+  "errorCode" | "groupId" | "groupState" | "protocolType" | "protocolData"
+> {
+  readonly epochs?: { readonly group: number; readonly assignment: number };
+  readonly members: readonly DescribedMember[];
+}
+
+export type DescribedMember = ClassicGroup["members"][number] & {
+  readonly epoch?: number;
+  /** The partitions that the member is to own. */
+  readonly target?: readonly TopicPartition[];
+};
 
 /** The first LeaveGroup version that accepts static members. */
 const INSTANCE_IDS = 3;
+/** Later versions of DescribeGroups return an error for an unknown group. */
+const UNKNOWN_IS_DEAD_UP_TO = 5;
+const NO_CONSUMER_GROUP: ReadonlySet<number> = new Set([
+  ErrorCode.GROUP_ID_NOT_FOUND,
+  ErrorCode.INVALID_GROUP_ID,
+  ErrorCode.UNSUPPORTED_VERSION,
+]);
 
 /**
  * Admin operations on groups. Requests go to the group's coordinator, except `list`, which queries every broker for the
@@ -51,10 +79,11 @@ export class GroupAdmin {
         );
         if (response.errorCode !== ErrorCode.NONE)
           throw brokerError(`failed to list the groups of broker ${id}`, response.errorCode);
-        return response.groups.map(({ groupId, protocolType, groupState: state }): ListedGroup => ({
+        return response.groups.map(({ groupId, protocolType, groupState: state, groupType }): ListedGroup => ({
           groupId,
           protocolType,
           state,
+          type: groupType.toLowerCase() || "classic",
           coordinator: id,
         }));
       }),
@@ -73,15 +102,35 @@ export class GroupAdmin {
   describe(groupIds: readonly string[]): Promise<DescribedGroup[]> {
     return Promise.all(
       groupIds.map(async (groupId) => {
+        const described = await this.#describeConsumerGroup(groupId);
+        if (described !== undefined) return asClassic(described);
         const { response } = await this.#client.sendToCoordinator(
           groupId,
           describeGroups,
           () => ({ groups: [groupId], includeAuthorizedOperations: false }),
           ({ groups }) => groups[0]?.errorCode ?? ErrorCode.NONE,
+          { versions: { last: UNKNOWN_IS_DEAD_UP_TO } },
         );
         return must(response.groups[0], `the description of group ${groupId}`);
       }),
     );
+  }
+
+  /** Undefined if the group does not use the consumer protocol, or its coordinator lacks that. */
+  async #describeConsumerGroup(groupId: string): Promise<ConsumerGroup | undefined> {
+    try {
+      const { response } = await this.#client.sendToCoordinator(
+        groupId,
+        consumerGroupDescribe,
+        () => ({ groupIds: [groupId], includeAuthorizedOperations: false }),
+        ({ groups }) => groups[0]?.errorCode ?? ErrorCode.NONE,
+      );
+      const group = must(response.groups[0], `the description of group ${groupId}`);
+      return NO_CONSUMER_GROUP.has(group.errorCode) ? undefined : group;
+    } catch (error) {
+      if (codeOf(error) !== "ERR_UNSUPPORTED_VERSION") throw error;
+      return undefined;
+    }
   }
 
   /** Error codes in the order of `groupIds`. */
@@ -151,4 +200,33 @@ export class GroupAdmin {
       throw brokerError(`failed to remove members of group ${groupId}`, response.errorCode);
     return response.members.map(({ errorCode }) => errorCode);
   }
+}
+
+function asClassic(group: ConsumerGroup): DescribedGroup {
+  return {
+    errorCode: group.errorCode,
+    groupId: group.groupId,
+    groupState: group.groupState,
+    protocolType: "consumer",
+    protocolData: group.assignorName,
+    epochs: { group: group.groupEpoch, assignment: group.assignmentEpoch },
+    members: group.members.map(({ assignment, targetAssignment, ...member }) => {
+      const assignedPartitions = assignment.topicPartitions.map(({ topicName: topic, partitions }) => ({
+        topic,
+        partitions,
+      }));
+      return {
+        memberId: member.memberId,
+        groupInstanceId: member.instanceId,
+        clientId: member.clientId,
+        clientHost: member.clientHost,
+        memberMetadata: Buffer.alloc(0),
+        memberAssignment: encodeAssignment({ assignedPartitions, userData: null }, 0),
+        epoch: member.memberEpoch,
+        target: targetAssignment.topicPartitions.flatMap(({ topicName: topic, partitions }) =>
+          partitions.map((partition) => ({ topic, partition })),
+        ),
+      };
+    }),
+  };
 }

@@ -1,5 +1,5 @@
 import { STRING_BYTES_MAX } from "../protocol/request-limits.ts";
-import type { ConfigKey } from "../../lib/config/key.ts";
+import { refusalOf, type ConfigKey } from "../../lib/config/key.ts";
 import { repeated } from "../../lib/repeated.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { BrokerConfig } from "./broker-config.ts";
@@ -131,8 +131,11 @@ function checkTopic(settings: ReadonlyMap<string, string>, badValue: ErrorCode):
   const unknown = [...settings.keys()].find((name) => !isTopicKey(name));
   if (unknown !== undefined) return refused(ErrorCode.INVALID_CONFIG, `unknown topic config ${unknown}`);
   for (const [name, text] of settings) {
-    if (isTopicKey(name) && topicKeys[name].parse(text) === undefined)
-      return refused(badValue, `${name}=${text}: expected ${topicKeys[name].allowed}`);
+    if (!isTopicKey(name)) continue;
+    const key = topicKeys[name];
+    if (key.parse(text) === undefined) return refused(badValue, `${name}=${text}: expected ${key.allowed}`);
+    const refusal = refusalOf(key, text);
+    if (refusal !== undefined) return refused(ErrorCode.INVALID_CONFIG, `${name}=${text}: ${refusal}`);
   }
   const [least, most] = [lag(settings, "min.compaction.lag.ms"), lag(settings, "max.compaction.lag.ms")];
   if (least > most)

@@ -11,6 +11,7 @@ import { compareApiVersions, latestApiVersion, parseApiVersion, recordVersion } 
 import { isAuthorizerKey, readAuthorizerConfig, type AuthorizerConfig } from "./authorizer-config.ts";
 import { brokerKeys } from "./broker-keys.ts";
 import { checkConsumerGroupKeys } from "./group-config.ts";
+import { whyKeyIsIgnored } from "./keys/ignored.ts";
 import { LEADER_SELECTOR, RACK_AWARE_SELECTOR } from "./keys/log.ts";
 import { ownKeys } from "./keys/own.ts";
 import {
@@ -23,7 +24,7 @@ import type { SecurityProtocol } from "./listeners.ts";
 import { parseEndpoints, parseProtocolMap, securityProtocols, splitList } from "./listeners.ts";
 import { checkSasl } from "./sasl-checks.ts";
 import { checkSslConfigs } from "./ssl-config.ts";
-import type { TopicConfig } from "./topic-config.ts";
+import { topicOnlyDefaults, type TopicConfig } from "./topic-config.ts";
 
 type Values = ConfigValues<typeof brokerKeys>;
 
@@ -98,7 +99,7 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
     origin,
     accepts: (key) =>
       parseListenerKey(key) !== undefined || Object.hasOwn(ownKeys, key) || isProviderKey(key) || isAuthorizerKey(key),
-    unknown: (key) => KRAFT_KEYS.get(key) ?? "it is ignored",
+    whyIgnored: whyKeyIsIgnored,
     paths: ["log.dirs", "log.dir"],
   });
   const own = new ConfigReading(ownKeys, properties, { origin, accepts: () => true });
@@ -169,18 +170,17 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
 
 type Reading = ConfigReading<typeof brokerKeys>;
 
-const KRAFT_ONLY = "it is ignored, since it configures KRaft and this broker uses ZooKeeper";
-const KRAFT_KEYS: ReadonlyMap<string, string> = new Map([
-  ["process.roles", KRAFT_ONLY],
-  ["controller.quorum.voters", KRAFT_ONLY],
-  ["controller.quorum.bootstrap.servers", KRAFT_ONLY],
-  ["controller.listener.names", KRAFT_ONLY],
-  ["node.id", `${KRAFT_ONLY}; the id is set by broker.id`],
-]);
+const KRAFT_KEYS = [
+  "process.roles",
+  "controller.quorum.voters",
+  "controller.quorum.bootstrap.servers",
+  "controller.listener.names",
+  "node.id",
+];
 
 function checkZooKeeper(reading: Reading, properties: Properties): void {
   const connect = properties.get("zookeeper.connect");
-  const kraft = [...KRAFT_KEYS.keys()].map((key) => properties.get(key)).find((found) => found !== undefined);
+  const kraft = KRAFT_KEYS.map((key) => properties.get(key)).find((found) => found !== undefined);
   if (connect === undefined && kraft !== undefined)
     reading.addProblem(
       kraft,
@@ -349,6 +349,13 @@ function readTopicDefaults(reading: Reading, interBrokerProtocolVersion: ApiVers
     leaderReplicationThrottledReplicas: [],
     followerReplicationThrottledReplicas: [],
     messageDownconversionEnable: values.logMessageDownconversionEnable,
+    messageTimestampBeforeMaxMs: values.logMessageTimestampBeforeMaxMs,
+    messageTimestampAfterMaxMs: values.logMessageTimestampAfterMaxMs,
+    compressionGzipLevel: values.compressionGzipLevel,
+    compressionLz4Level: values.compressionLz4Level,
+    compressionZstdLevel: values.compressionZstdLevel,
+    maxDecompressedMessageBytes: values.maxDecompressedMessageBytes,
+    ...topicOnlyDefaults,
   };
 }
 

@@ -85,6 +85,8 @@ export function describeClusterDefaults(layers: BrokerLayers, options: DescribeO
   });
 }
 
+const DESCRIBED_TOPIC_KEYS = Object.keys(topicKeys).filter((name) => !name.startsWith("internal."));
+
 /**
  * Every config of a topic. `overrides` is the content of its znode under /config/topics, and `defaults` are the topic
  * defaults that result from `layers`.
@@ -95,7 +97,7 @@ export function describeTopic(
   overrides: ReadonlyMap<string, string>,
   options: DescribeOptions,
 ): ConfigEntry[] {
-  const names = new Set([...Object.keys(topicKeys), ...overrides.keys()]);
+  const names = new Set([...DESCRIBED_TOPIC_KEYS, ...overrides.keys()]);
   return wanted(names, options).map((name) => {
     const spec = isTopicKey(name) ? topicKeys[name] : undefined;
     const text = overrides.get(name);

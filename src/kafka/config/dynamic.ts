@@ -1,9 +1,10 @@
-import { longMax } from "../../lib/config/key.ts";
+import { longMax, refusalOf } from "../../lib/config/key.ts";
 import { toError } from "../../lib/error.ts";
 import type { Properties } from "../../lib/properties.ts";
 import { readBrokerConfig, type BrokerConfig } from "./broker-config.ts";
 import { brokerKeys, type BrokerKey } from "./broker-keys.ts";
 import { dynamicOnlyKeys } from "./keys/coordinator.ts";
+import { laterBrokerKeys } from "./keys/later.ts";
 import { listenerChangeProblem } from "./listener-changes.ts";
 import { isBrokerKey, parseListenerKey } from "./listener-keys.ts";
 
@@ -107,6 +108,9 @@ function dynamicProblem(name: string, value: string, scope: DynamicScope): strin
   const spec = isBrokerKey(key) ? brokerKeys[key] : isDynamicOnly(key) ? dynamicOnlyKeys[key] : undefined;
   if (spec !== undefined && spec.parse(value) === undefined)
     return `${name}=${spec.type === "password" ? "…" : value}: expected ${spec.allowed}`;
+  // The SASL keys are refused only if a listener uses them, which readBrokerConfig knows.
+  const refusal = spec !== undefined && Object.hasOwn(laterBrokerKeys, key) ? refusalOf(spec, value) : undefined;
+  if (refusal !== undefined) return `${name}=${value}: ${refusal}`;
   const oneBroker = listener === undefined ? spec?.update === "per-broker" : spec?.update !== "cluster-wide";
   if (scope === "cluster default" && oneBroker) return `${name} can only be set per broker, not cluster-wide`;
   return undefined;

@@ -44,7 +44,7 @@ test.each([
   [`${OWN}.gssapi.sasl.jaas.config=hunter2`, "does not enable GSSAPI"],
   [`${OWN}.scram-sha-256.sasl.server.callback.handler.class=a.B`, "does not enable SCRAM-SHA-256"],
   [`${OWN}.scram_sha_256.sasl.jaas.config=hunter2`, "expected one of plain, scram-sha-256"],
-  ["sasl.mechanism.controller.protocol=PLAIN", "unknown key"],
+  ["sasl.mechanism.controller.protocol=PLAIN", "it configures KRaft"],
   ["sasl.login.class=com.example.Login", "only with the prefix"],
   ["sasl.client.callback.handler.class=com.example.Handler", "brokers do not log in with SASL"],
   ["delegation.token.expiry.time.ms=1", "delegation tokens are not supported"],

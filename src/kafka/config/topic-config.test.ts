@@ -45,7 +45,7 @@ test("ignores and reports invalid overrides", () => {
   expect(config).toEqual(topicDefaults);
   expect(ignored).toEqual([
     "retention.ms=soon: expected a whole number from -1 to 9223372036854775807",
-    "remote.storage.enable is not a topic config",
+    "remote.storage.enable=true: only false is supported: tiered storage is not implemented",
     "message.format.version=2.7 is above inter.broker.protocol.version=2.6-IV0",
   ]);
 });

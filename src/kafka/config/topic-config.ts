@@ -1,8 +1,21 @@
 import type { ConfigKey, ConfigValues } from "../../lib/config/key.ts";
-import { boolean, camelCase, double, int, list, listOf, long, longMax, oneOf, string } from "../../lib/config/key.ts";
+import {
+  boolean,
+  camelCase,
+  double,
+  int,
+  list,
+  listOf,
+  long,
+  longMax,
+  oneOf,
+  refusalOf,
+  string,
+} from "../../lib/config/key.ts";
 import type { ApiVersion } from "./api-version.ts";
 import { apiVersionCheck, compareApiVersions, latestApiVersion, parseApiVersion } from "./api-version.ts";
 import type { BrokerKey } from "./broker-keys.ts";
+import { NO_SHARE_GROUPS, NO_TIERED_STORAGE, sharedLaterKeys, timestampBound } from "./keys/later.ts";
 import { oneFormat } from "./keys/log.ts";
 
 const throttled = {
@@ -18,7 +31,78 @@ function from<T>(brokerKey: BrokerKey | undefined, key: ConfigKey<T>): Inherited
   return { ...key, brokerKey };
 }
 
-/** Every topic config of Kafka 2.7.1. Source: core/src/main/scala/kafka/log/LogConfig.scala. */
+/** As in Kafka, these do nothing for a topic without remote.storage.enable. */
+const tiered = { importance: "low", noEffect: NO_TIERED_STORAGE } as const;
+
+/** The topic configs of features that this broker lacks. */
+const topicOnlyKeys = {
+  "remote.storage.enable": from(
+    undefined,
+    boolean(false, { since: "3.0", doc: "Whether old segments move to remote storage", refused: NO_TIERED_STORAGE }),
+  ),
+  "local.retention.ms": from(
+    undefined,
+    long(-2, {
+      ...tiered,
+      since: "3.0",
+      min: -2,
+      doc: "How long a segment stays on the broker after its upload; -2 means retention.ms",
+    }),
+  ),
+  "local.retention.bytes": from(
+    undefined,
+    long(-2, {
+      ...tiered,
+      since: "3.0",
+      min: -2,
+      doc: "Bytes of uploaded segments that stay on the broker; -2 means retention.bytes",
+    }),
+  ),
+  "remote.log.copy.disable": from(
+    undefined,
+    boolean(false, { ...tiered, since: "3.9", doc: "Whether uploads to remote storage are paused" }),
+  ),
+  "remote.log.delete.on.disable": from(
+    undefined,
+    boolean(false, {
+      ...tiered,
+      since: "3.9",
+      doc: "Whether turning remote storage off deletes the uploaded segments",
+    }),
+  ),
+  "remote.copy.lag.ms": from(
+    undefined,
+    long(0, { ...tiered, since: "4.4", min: -1, doc: "Age at which a segment is uploaded" }),
+  ),
+  "remote.copy.lag.bytes": from(
+    undefined,
+    long(-1, { ...tiered, since: "4.4", min: -1, doc: "Bytes of newer records at which a segment is uploaded" }),
+  ),
+  "errors.deadletterqueue.group.enable": from(
+    undefined,
+    boolean(false, {
+      since: "4.4",
+      importance: "low",
+      doc: "Whether share groups may write undeliverable records to the topic",
+      refused: NO_SHARE_GROUPS,
+    }),
+  ),
+  "internal.segment.bytes": from(
+    undefined,
+    int(null, {
+      since: "4.1",
+      importance: "low",
+      doc: "Segment size for the tests of Apache Kafka",
+      refused: "use segment.bytes, which may be less than 1 MiB here",
+    }),
+  ),
+};
+
+export const topicOnlyDefaults = Object.fromEntries(
+  Object.entries(topicOnlyKeys).map(([name, key]) => [camelCase(name), key.default?.value]),
+) as ConfigValues<typeof topicOnlyKeys>;
+
+/** Every topic config of Kafka 2.7.1 and of Kafka 4.4. Source: their LogConfig. */
 export const topicKeys = {
   "segment.bytes": from(
     "log.segment.bytes",
@@ -142,6 +226,16 @@ export const topicKeys = {
       doc: "Whether to convert records for consumers that only support an older format",
     }),
   ),
+  "message.timestamp.before.max.ms": from("log.message.timestamp.before.max.ms", timestampBound("before")),
+  "message.timestamp.after.max.ms": from("log.message.timestamp.after.max.ms", timestampBound("after")),
+  "compression.gzip.level": from("compression.gzip.level", sharedLaterKeys["compression.gzip.level"]),
+  "compression.lz4.level": from("compression.lz4.level", sharedLaterKeys["compression.lz4.level"]),
+  "compression.zstd.level": from("compression.zstd.level", sharedLaterKeys["compression.zstd.level"]),
+  "max.decompressed.message.bytes": from(
+    "max.decompressed.message.bytes",
+    sharedLaterKeys["max.decompressed.message.bytes"],
+  ),
+  ...topicOnlyKeys,
 };
 
 export type TopicKey = keyof typeof topicKeys;
@@ -159,8 +253,8 @@ export function isTopicKey(name: string): name is TopicKey {
 }
 
 /**
- * Applies a topic's overrides to the defaults. An override with an unknown name, an invalid value or a format version
- * above `interBrokerProtocolVersion` keeps the default, and adds a message to `ignored`.
+ * Applies a topic's overrides to the defaults. An override with an unknown name, an invalid or refused value, or a
+ * format version above `interBrokerProtocolVersion` keeps the default, and adds a message to `ignored`.
  */
 export function withOverrides(
   defaults: TopicConfig,
@@ -175,6 +269,8 @@ export function withOverrides(
       ignored.push(`${name} is not a topic config`);
     } else if (setting === undefined) {
       ignored.push(`${name}=${text}: expected ${topicKeys[name].allowed}`);
+    } else if (refusalOf(topicKeys[name], text) !== undefined) {
+      ignored.push(`${name}=${text}: ${refusalOf(topicKeys[name], text)}`);
     } else if (name === "message.format.version") {
       const version = parseApiVersion(setting.text);
       if (version !== undefined && compareApiVersions(version, interBrokerProtocolVersion) <= 0)

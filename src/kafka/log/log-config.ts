@@ -20,6 +20,11 @@ export interface LogConfig {
   readonly compressionType: keyof typeof STORED_CODECS;
   readonly messageTimestampType: TimestampType;
   readonly messageTimestampDifferenceMaxMs: number;
+  readonly messageTimestampBeforeMaxMs: number;
+  readonly messageTimestampAfterMaxMs: number;
+  readonly compressionGzipLevel: number;
+  readonly compressionZstdLevel: number;
+  readonly maxDecompressedMessageBytes: number;
   readonly cleanupPolicy: readonly ("delete" | "compact")[];
   /** -1: no limit. */
   readonly retentionMs: number;
@@ -46,6 +51,11 @@ export const defaultLogConfig: LogConfig = {
   compressionType: "producer",
   messageTimestampType: "CreateTime",
   messageTimestampDifferenceMaxMs: longMax,
+  messageTimestampBeforeMaxMs: longMax,
+  messageTimestampAfterMaxMs: longMax,
+  compressionGzipLevel: -1,
+  compressionZstdLevel: 3,
+  maxDecompressedMessageBytes: 2_147_483_639,
   cleanupPolicy: ["delete"],
   retentionMs: 7 * 24 * 3600_000,
   retentionBytes: -1,
@@ -57,12 +67,16 @@ export const defaultLogConfig: LogConfig = {
 };
 
 export function produceRules(config: LogConfig, origin: ProduceRules["origin"]): ProduceRules {
+  const { messageTimestampBeforeMaxMs: before, messageTimestampAfterMaxMs: after } = config;
   return {
     origin,
     maxMessageBytes: config.maxMessageBytes,
     compacted: config.cleanupPolicy.includes("compact"),
     timestampType: config.messageTimestampType,
-    timestampDifferenceMaxMs: config.messageTimestampDifferenceMaxMs,
+    timestampBeforeMaxMs: before === longMax ? config.messageTimestampDifferenceMaxMs : before,
+    timestampAfterMaxMs: after === longMax ? config.messageTimestampDifferenceMaxMs : after,
     codec: STORED_CODECS[config.compressionType],
+    level: config.compressionType === "gzip" ? config.compressionGzipLevel : config.compressionZstdLevel,
+    decompressedRecordBytesMax: config.maxDecompressedMessageBytes,
   };
 }

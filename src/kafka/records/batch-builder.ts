@@ -26,6 +26,7 @@ export class BatchBuilder {
   count = 0;
 
   readonly #codec: number;
+  readonly #level: number | undefined;
   #buffer = Buffer.allocUnsafe(FIRST_CAPACITY);
   /** The position after the last record. Space for the header is reserved before the first. */
   #end = BATCH_HEADER_BYTES;
@@ -33,8 +34,9 @@ export class BatchBuilder {
   #firstTimestamp: Long = NO_TIMESTAMP;
   #maxTimestamp: Long = NO_TIMESTAMP;
 
-  constructor(codec: number) {
+  constructor(codec: number, level?: number) {
     this.#codec = codec;
+    this.#level = level;
   }
 
   /** Uncompressed size of the records added so far. */
@@ -81,7 +83,7 @@ export class BatchBuilder {
     if (this.#codec !== Codec.none)
       batch = Buffer.concat([
         batch.subarray(0, BATCH_HEADER_BYTES),
-        compress(this.#codec, batch.subarray(BATCH_HEADER_BYTES), 2),
+        compress(this.#codec, batch.subarray(BATCH_HEADER_BYTES), 2, this.#level),
       ]);
     writeBatchHeader(batch, 0, batch.length, {
       baseOffset: 0,
@@ -125,7 +127,7 @@ export class BatchBuilder {
   }
 }
 
-function skipVarint(buffer: Buffer, start: number): number {
+export function skipVarint(buffer: Buffer, start: number): number {
   let at = start;
   while ((buffer[at] as number) >= 0x80) at++;
   return at + 1;

@@ -3,6 +3,7 @@ import { AssertionFailure } from "../../lib/assert.ts";
 import { errorCode } from "../../lib/error.ts";
 import { ERR_NATIVE_MODULE } from "../../lib/native-module.ts";
 import { Codec } from "./batch.ts";
+import { ZSTD_LEVEL_MAX } from "./compression-levels.ts";
 import { lz4, snappy, zstd } from "./compression/native.ts";
 import { descriptorChecksum, oldDescriptorChecksum, walkLz4Frame } from "./compression/lz4-frame.ts";
 import { XERIAL_BLOCK_BYTES, frameSnappy, snappyBlocks, decompressedLength } from "./compression/xerial.ts";
@@ -93,19 +94,19 @@ export function isPortable(codec: number, bytes: Buffer): boolean {
   return codec !== Codec.lz4 || walkLz4Frame(bytes)?.portable === true;
 }
 
-/** Compresses for a batch or wrapper of format `magic`. */
-export function compress(codec: number, bytes: Buffer, magic: number): Buffer {
+/** Compresses for a batch or wrapper of format `magic`. Only gzip and zstd have a `level`. */
+export function compress(codec: number, bytes: Buffer, magic: number, level?: number): Buffer {
   switch (codec) {
     case Codec.none:
       return bytes;
     case Codec.gzip:
-      return gzipSync(bytes);
+      return gzipSync(bytes, { level });
     case Codec.snappy:
       return packSnappy(bytes);
     case Codec.lz4:
       return packLz4(bytes, magic);
     case Codec.zstd:
-      return new (zstd().Encoder)(ZSTD_LEVEL).encodeSync(bytes);
+      return new (zstd().Encoder)(Math.min(level ?? ZSTD_LEVEL, ZSTD_LEVEL_MAX)).encodeSync(bytes);
     default:
       throw new AssertionFailure(`there is no codec ${codec}`);
   }

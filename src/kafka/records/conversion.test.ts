@@ -139,7 +139,8 @@ describe("up-conversion", () => {
         maxMessageBytes: 1e6,
         compacted: false,
         timestampType: "CreateTime",
-        timestampDifferenceMaxMs: 2 ** 53,
+        timestampBeforeMaxMs: 2 ** 53,
+        timestampAfterMaxMs: 2 ** 53,
       } as const;
       expect(validateRecords(batch, rules, 0)).toMatchObject({
         kind: "batch",

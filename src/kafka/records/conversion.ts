@@ -57,12 +57,13 @@ export function upConvert(
   records: Buffer,
   limits: ConversionLimits,
   codec?: number,
+  level?: number,
 ): { readonly kind: "batch"; readonly batch: Buffer } | NoBatch | Refusal {
   const size = wholeBatchSize(records, 0, records.length);
   if (size === 0) return { kind: "empty" };
   const outer = checkMessages(records, limits.bytesMax);
   if (outer.kind === "refused") return outer;
-  const builder = new BatchBuilder(codec ?? outer.codec);
+  const builder = new BatchBuilder(codec ?? outer.codec, codec === undefined ? undefined : level);
   let messages = records.subarray(0, outer.size);
   if (outer.codec !== Codec.none) {
     const decompressed = decompressWrapper(messages, outer.codec, limits.decompressedBytesMax);

@@ -390,7 +390,8 @@ describe("produce validation", () => {
     maxMessageBytes: 1000,
     compacted: false,
     timestampType: "CreateTime",
-    timestampDifferenceMaxMs: 2 ** 63,
+    timestampBeforeMaxMs: 2 ** 63,
+    timestampAfterMaxMs: 2 ** 63,
   };
   const validate = (records: Buffer, rules: Partial<ProduceRules> = {}) =>
     validateRecords(records, { ...lax, ...rules }, now);
@@ -496,17 +497,22 @@ describe("produce validation", () => {
   });
 
   test("lists out-of-range timestamps, allows -1, and accepts any on a LogAppendTime topic", () => {
-    expect(validate(bytes("v2"), { timestampDifferenceMaxMs: 900 })).toMatchObject({
+    expect(validate(bytes("v2"), { timestampBeforeMaxMs: 900, timestampAfterMaxMs: 900 })).toMatchObject({
       error: ErrorCode.INVALID_TIMESTAMP,
       recordErrors: [{ batchIndex: 0 }, { batchIndex: 2 }],
     });
-    expect(error(bytes("v2"), { timestampDifferenceMaxMs: 900, timestampType: "LogAppendTime" })).toBe("batch");
-    expect(error(buildBatch([{ key: null, value: null, timestamp: -1 }]), { timestampDifferenceMaxMs: 0 })).toBe(
-      "batch",
-    );
+    expect(
+      error(bytes("v2"), { timestampBeforeMaxMs: 900, timestampAfterMaxMs: 900, timestampType: "LogAppendTime" }),
+    ).toBe("batch");
+    expect(
+      error(buildBatch([{ key: null, value: null, timestamp: -1 }]), {
+        timestampBeforeMaxMs: 0,
+        timestampAfterMaxMs: 0,
+      }),
+    ).toBe("batch");
     const placed = bytes("v2gzip");
     setBatchOffsetAndEpoch(placed, 0, 0, -1);
-    expect(error(placed, { timestampDifferenceMaxMs: 900 })).toBe(ErrorCode.INVALID_TIMESTAMP);
+    expect(error(placed, { timestampBeforeMaxMs: 900, timestampAfterMaxMs: 900 })).toBe(ErrorCode.INVALID_TIMESTAMP);
   });
 
   test("producers may not set LogAppendTime", () => {

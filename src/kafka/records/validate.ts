@@ -21,6 +21,7 @@ import {
   wholeBatchSize,
   type TimestampType,
 } from "./batch.ts";
+import { skipVarint } from "./batch-builder.ts";
 import { DECOMPRESSED_BYTES_MAX, compress, decompress, isPortable } from "./compression.ts";
 import { RecordCursor } from "./record-cursor.ts";
 
@@ -31,9 +32,14 @@ export interface ProduceRules {
   readonly maxMessageBytes: number;
   readonly compacted: boolean;
   readonly timestampType: TimestampType;
-  readonly timestampDifferenceMaxMs: number;
+  readonly timestampBeforeMaxMs: number;
+  readonly timestampAfterMaxMs: number;
   /** The codec to store batches with. Without one, they keep the producer's. */
   readonly codec?: number | undefined;
+  /** The compression level for `codec`. */
+  readonly level?: number;
+  /** Applies to the records of compressed batches. */
+  readonly decompressedRecordBytesMax?: number;
 }
 
 /** A response lists at most this many rejected records. */
@@ -193,8 +199,10 @@ export function validateRecords(
     return refused(ErrorCode.INVALID_RECORD, `The batch cannot be decompressed with codec ${codec}.`);
   record.openSection(records, 0, section, 0, section.length);
   const valid = checkRecords(records, size, record, rules, wallMs);
-  if (valid.kind === "refused" || storedCodec === codec) return valid;
-  const rewrittenPayload = compress(storedCodec, section, 2);
+  if (valid.kind === "refused") return valid;
+  const oversized = codec === Codec.none ? undefined : checkRecordSizes(records, section, rules);
+  if (oversized !== undefined || storedCodec === codec) return oversized ?? valid;
+  const rewrittenPayload = compress(storedCodec, section, 2, rules.level);
   const rewrittenSize = BATCH_HEADER_BYTES + rewrittenPayload.length;
   if (rewrittenSize > rules.maxMessageBytes) {
     return refused(
@@ -272,6 +280,25 @@ function checkRecords(
     : refuseRecords(errors, badTime);
 }
 
+/** For a batch whose records are valid. As in Kafka, a record's size does not include its length prefix. */
+function checkRecordSizes(batch: Buffer, section: Buffer, rules: ProduceRules): Refusal | undefined {
+  const { decompressedRecordBytesMax: bytesMax = Infinity } = rules;
+  if (section.length <= bytesMax) return undefined;
+  const record = new RecordCursor();
+  record.openSection(batch, 0, section, 0, section.length);
+  for (let index = 0, hasNext = record.next(); hasNext; index++) {
+    const bodyAt = skipVarint(section, record.recordAt);
+    hasNext = record.next();
+    const size = (hasNext ? record.recordAt : section.length) - bodyAt;
+    if (size > bytesMax)
+      return refused(
+        ErrorCode.INVALID_RECORD,
+        `Record ${index} of the batch has ${size} bytes, which is more than max.decompressed.message.bytes, ${bytesMax}.`,
+      );
+  }
+  return undefined;
+}
+
 /** The checks that need only the header. Source: LogValidator.validateBatch. */
 function checkHeader(records: Buffer, rules: ProduceRules): Refusal | undefined {
   const codec = batchCodec(records, 0);
@@ -304,16 +331,15 @@ function timestampAllowed(timestamp: Long, rules: ProduceRules, wallMs: number):
   return (
     rules.timestampType === "LogAppendTime" ||
     timestamp === NO_TIMESTAMP ||
-    rules.timestampDifferenceMaxMs === longMax ||
-    Math.abs(Number(timestamp) - wallMs) <= rules.timestampDifferenceMaxMs
+    ((rules.timestampBeforeMaxMs === longMax || wallMs - Number(timestamp) <= rules.timestampBeforeMaxMs) &&
+      (rules.timestampAfterMaxMs === longMax || Number(timestamp) - wallMs <= rules.timestampAfterMaxMs))
   );
 }
 
 const APPEND_TIME_REFUSED = "A producer must not set the timestamp type to LogAppendTime.";
 
 function outOfRange(timestamp: Long, rules: ProduceRules, wallMs: number): string {
-  const difference = rules.timestampDifferenceMaxMs;
-  return `The timestamp ${timestamp} is outside the allowed range ${wallMs - difference} to ${wallMs + difference}.`;
+  return `The timestamp ${timestamp} is outside the allowed range ${wallMs - rules.timestampBeforeMaxMs} to ${wallMs + rules.timestampAfterMaxMs}.`;
 }
 
 function refuseRecords(errors: readonly RecordError[], badTime: boolean): Refusal {

@@ -48,6 +48,8 @@ export interface ConfigKey<T> {
   readonly effect: Effect;
   /** Why the key has no effect or is refused. */
   readonly reason: string | undefined;
+  /** The release of Apache's that introduced the key, if that is later than the reference. */
+  readonly since: string | undefined;
 }
 
 export interface Setting<T> {
@@ -69,6 +71,7 @@ export interface KeyOptions {
   readonly noEffect?: string | undefined;
   /** Why a value other than the default is refused. */
   readonly refused?: string | undefined;
+  readonly since?: string;
 }
 
 export const required: unique symbol = Symbol("required");
@@ -98,7 +101,15 @@ export function configKey<T, D extends T | null | Required>(
     update: facts.update ?? "read-only",
     effect: facts.refused !== undefined ? "refused" : facts.noEffect !== undefined ? "no effect" : "honoured",
     reason: facts.refused ?? facts.noEffect,
+    since: facts.since,
   };
+}
+
+/** Why this value of a refused key can't be accepted; undefined for the key's default, and for any other key. */
+export function refusalOf(key: ConfigKey<unknown>, text: string): string | undefined {
+  if (key.effect !== "refused" || key.parse(text)?.text === key.default?.text) return undefined;
+  const isUnset = key.default === undefined || key.default.text === "";
+  return `${isUnset ? "can't be set" : `only ${key.default.text} is supported`}: ${key.reason}`;
 }
 
 export function boolean<D extends boolean | null | Required>(fallback: D, facts: KeyOptions): Defaulted<boolean, D> {

@@ -4,7 +4,7 @@ import type { Properties, Property } from "../properties.ts";
 import { placeOf, quoteKey, quoteProperty } from "../properties.ts";
 import { hidden, hideWordsOf, mentionsSecret } from "../secrets.ts";
 import type { ConfigKey, ConfigTable, ConfigValues } from "./key.ts";
-import { camelCase } from "./key.ts";
+import { camelCase, refusalOf } from "./key.ts";
 import { encodingWarning, likelyMistake, lookalikeIn } from "./mistakes.ts";
 
 /** An error or warning about one or more keys. The message gives the location, the problem and the valid values. */
@@ -30,6 +30,8 @@ export interface ReadOptions {
   readonly accepts?: (key: string) => boolean;
   /** Says what happens to an unknown key, for its warning. Default "it is ignored". */
   readonly unknown?: (key: string) => string;
+  /** Says why a known key that is not in the table has no effect. */
+  readonly whyIgnored?: (key: string) => string | undefined;
   /** The keys whose values name files or directories. */
   readonly paths?: readonly string[];
 }
@@ -118,18 +120,14 @@ export class ConfigReading<T extends ConfigTable> {
     }
     const notes = [setting.warning, this.#mistake(property)].filter((note) => note !== undefined);
     if (notes.length > 0) this.warn(property, notes.join("; "));
-    if (setting.text !== spec.default?.text) {
-      const only =
-        spec.default === undefined || spec.default.text === ""
-          ? "can't be set"
-          : `only ${spec.default.text} is supported`;
-      if (spec.effect === "refused") this.addProblem(property, `${only}: ${spec.reason}`);
-      if (spec.effect === "no effect") this.warn(property, `has no effect: ${spec.reason}`);
-    }
+    const refusal = refusalOf(spec, property.value);
+    if (refusal !== undefined) this.addProblem(property, refusal);
+    if (spec.effect === "no effect" && setting.text !== spec.default?.text)
+      this.warn(property, `has no effect: ${spec.reason}`);
     return setting.value;
   }
 
-  #warnOfUnknownKeys({ accepts, unknown }: ReadOptions): void {
+  #warnOfUnknownKeys({ accepts, unknown, whyIgnored }: ReadOptions): void {
     let before: string[] = [];
     for (const property of this.#properties.values()) {
       const { key } = property;
@@ -137,8 +135,14 @@ export class ConfigReading<T extends ConfigTable> {
         before = [key];
         continue;
       }
-      const near = nearest(key, Object.keys(this.#table));
       const name = quoteKey(property, before);
+      const reason = whyIgnored?.(key);
+      if (reason !== undefined) {
+        this.warnings.push({ keys: [key], message: `${placeOf(property)}: ${name} has no effect: ${reason}` });
+        before.push(key);
+        continue;
+      }
+      const near = nearest(key, Object.keys(this.#table));
       const cause = (name === key ? lookalikeIn(key) : undefined) ?? (near && `did you mean ${near}?`);
       const hint = cause === undefined ? "" : `; ${cause}`;
       this.warnings.push({

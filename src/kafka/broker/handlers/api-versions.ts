@@ -3,12 +3,15 @@ import { apiVersions } from "../../protocol/messages/api-versions.ts";
 import { route, type Route } from "../../network/request.ts";
 
 /**
- * ApiVersions, versions 0 to 3. Lists exactly the served APIs. A request of an unknown version gets a version 0
+ * ApiVersions, versions 0 to 5. Lists exactly the served APIs. A request of an unknown version gets a version 0
  * response with only the ApiVersions entry, so that the client can retry. No features are listed; 2.7.1 has none
- * either.
- * Source: KafkaApis.handleApiVersionsRequest, ApiVersionsRequest.getErrorResponse, KIP-511.
+ * either. From version 5 on, a client that expects another cluster or broker at this address is told to start over.
+ * Source: KafkaApis.handleApiVersionsRequest, ApiVersionsRequest.getErrorResponse, KIP-511, KIP-1242.
  */
-export function apiVersionsRoute(served: () => readonly Route[]): Route {
+export function apiVersionsRoute(
+  served: () => readonly Route[],
+  self?: { readonly clusterId: string; readonly brokerId: number },
+): Route {
   return route(apiVersions, "none", (request, context) => {
     const { versions } = apiVersions.request;
     if (context.apiVersion > versions.last) {
@@ -23,6 +26,10 @@ export function apiVersionsRoute(served: () => readonly Route[]): Route {
     ) {
       return { errorCode: ErrorCode.INVALID_REQUEST, apiKeys: [] };
     }
+    const { clusterId, nodeId } = request;
+    if ((clusterId === null) !== (nodeId === -1)) return { errorCode: ErrorCode.INVALID_REQUEST, apiKeys: [] };
+    if (clusterId !== null && (clusterId !== self?.clusterId || nodeId !== self.brokerId))
+      return { errorCode: ErrorCode.REBOOTSTRAP_REQUIRED, apiKeys: [] };
     const apiKeys = served().map(({ api, versions: range }) => ({
       apiKey: api.key,
       minVersion: range.first,

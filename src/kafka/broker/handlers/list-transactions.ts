@@ -1,4 +1,5 @@
 import type { Clock } from "../../../host/clock.ts";
+import { compileRe2 } from "../../../lib/re2.ts";
 import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
 import { TRANSACTION_STATES } from "../../coordinators/transaction/types.ts";
 import { isAuthorized, onTransactionalId } from "../../network/authorizer.ts";
@@ -10,11 +11,15 @@ import { listTransactions } from "../../protocol/messages/list-transactions.ts";
 const KNOWN_STATES = new Set<string>([...TRANSACTION_STATES, "Dead", "PrepareEpochFence"]);
 
 /**
- * ListTransactions, versions 0 and 1 (KIP-664, KIP-994): this coordinator's transactional ids that pass all filters and
+ * ListTransactions, versions 0 to 2 (KIP-664, KIP-994, KIP-1152): this coordinator's transactional ids that pass all filters and
  * that the client may describe. Source: TransactionStateManager.listTransactionStates at 3.8.0.
  */
 export function listTransactionsRoute(transactions: TransactionCoordinator, clock: Clock): Route {
-  return route(listTransactions, "none", async ({ stateFilters, producerIdFilters, durationFilter }, context) => {
+  return route(listTransactions, "none", async (request, context) => {
+    const { stateFilters, producerIdFilters, durationFilter, transactionalIdPattern: text } = request;
+    const pattern = text === null || text === "" ? undefined : compileRe2(text);
+    if (typeof pattern === "string")
+      return { errorCode: ErrorCode.INVALID_REGULAR_EXPRESSION, unknownStateFilters: [], transactionStates: [] };
     const { view } = transactions;
     const states = new Set(stateFilters.filter((state) => KNOWN_STATES.has(state)));
     const producerIds = new Set<unknown>();
@@ -24,9 +29,10 @@ export function listTransactionsRoute(transactions: TransactionCoordinator, cloc
     const startedBefore = durationFilter < 0 ? Infinity : clock.wallMs() - durationFilter;
     const transactionStates = [];
     for (const [transactionalId, { state, producerId, startWallMs }] of Array.from(view.transactions())) {
-      if (context.pace.spend(1)) await context.pace.pause();
+      if (context.pace.spend(pattern?.costOf(transactionalId.length) ?? 1)) await context.pace.pause();
       if (stateFilters.length > 0 && !states.has(state)) continue;
       if (producerIds.size > 0 && !producerIds.has(producerId)) continue;
+      if (pattern?.matches(transactionalId) === false) continue;
       if (startWallMs < startedBefore && isAuthorized(context, onTransactionalId("Describe", transactionalId)))
         transactionStates.push({ transactionalId, producerId, transactionState: state });
     }

@@ -148,7 +148,7 @@ async function loadListener(
         : await failsAlike(host, previous.credentials, use.isForPeers ? previous.use : use, failure);
     if (!isTolerated) throw unusable(problemText(failure));
   }
-  const problem = previous && use.isForPeers ? replacementProblem(previous.credentials, credentials) : undefined;
+  const problem = previous && use.isForPeers ? replacementProblem(previous.credentials, credentials, own) : undefined;
   if (problem !== undefined) throw unusable(`${credentials.identity?.keyStore?.name}: ${problem}`);
   return {
     credentials,

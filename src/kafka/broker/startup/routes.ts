@@ -126,7 +126,7 @@ export async function createRoutes(context: StartupContext, services: RouteServi
     },
   );
   const all: readonly Route[] = [
-    apiVersionsRoute(() => all),
+    apiVersionsRoute(() => all, context),
     ...refusedHeartbeatRoutes(),
     ...saslRoutes(),
     ...controlRoutes(context, services, topicIds, missedDeletions),
@@ -185,7 +185,7 @@ function dataRoutes(context: StartupContext, services: RouteServices, topicIds: 
       transactionTopic,
     }),
     describeClusterRoute({ clusterId, metadata }),
-    describeTopicPartitionsRoute({ metadata, topicIds, partitionsMax: 2000 }),
+    describeTopicPartitionsRoute({ metadata, topicIds, partitionsMax: config.maxRequestPartitionSizeLimit }),
     produceRoute({
       metadata,
       replicas,

@@ -46,7 +46,8 @@ export async function openStorage(context: StartupContext, options: StorageOptio
     recoveryPointCheckpointMs: config.logFlushOffsetCheckpointIntervalMs,
     startOffsetCheckpointMs: config.logFlushStartOffsetCheckpointIntervalMs,
     highWatermarkCheckpointMs: config.replicaHighWatermarkCheckpointIntervalMs,
-    producerExpirationMs: config.transactionalIdExpirationMs,
+    producerExpirationMs: config.producerIdExpirationMs ?? config.transactionalIdExpirationMs,
+    producerExpirationCheckMs: config.producerIdExpirationCheckIntervalMs,
     cleaner: cleanerConfig(settings),
     scrubber: config.scrubber,
     onDirectoryFailed: (_directory, _error, partitions) => {

@@ -1,4 +1,4 @@
-import { className, double, int, list, long, password, string } from "../../../lib/config/key.ts";
+import { boolean, className, double, int, list, long, password, string } from "../../../lib/config/key.ts";
 import {
   builtInClass,
   handlerClasses,
@@ -8,7 +8,7 @@ import {
   providerUrl,
 } from "../../security/sasl/login-keys.ts";
 
-/** SASL and delegation tokens. Those that Kafka 2.7.1 lacks are 3.8's. None is refused unless a listener uses SASL. */
+/** SASL and delegation tokens. Those that Kafka 2.7.1 lacks are 3.8's, unless they name a release. None is refused unless a listener uses SASL. */
 export const saslKeys = {
   "connections.max.reauth.ms": long(0, {
     doc: "How long a SASL session lasts before the client must re-authenticate; 0 means until its token, if any, expires",
@@ -72,6 +72,24 @@ export const saslKeys = {
     importance: "low",
     doc: "Claim that holds a signed token's scopes",
   }),
+  "sasl.oauthbearer.jwt.validator.class": className(null, {
+    since: "4.1",
+    importance: "low",
+    doc: "How signed tokens are checked: one of Kafka's own classes",
+    check: builtInClass(handlerClasses.jwtValidator),
+  }),
+  "sasl.oauthbearer.allow.unverified.audience": boolean(false, {
+    since: "4.4",
+    importance: "low",
+    doc: "Whether a signed token may name any audience",
+    noEffect: "without sasl.oauthbearer.expected.audience, a token must name none",
+  }),
+  "sasl.oauthbearer.allow.unverified.issuer": boolean(false, {
+    since: "4.4",
+    importance: "low",
+    doc: "Whether a signed token may name any issuer",
+    noEffect: "without sasl.oauthbearer.expected.issuer, any issuer is accepted",
+  }),
 
   "sasl.kerberos.service.name": string(null, {
     update: "per-broker",
@@ -106,6 +124,11 @@ export const saslKeys = {
 
   "delegation.token.master.key": password({
     doc: "Secret used to create delegation tokens; must be the same on every broker",
+    refused: NO_DELEGATION_TOKENS,
+  }),
+  "delegation.token.secret.key": password({
+    since: "2.8",
+    doc: "The later name of delegation.token.master.key",
     refused: NO_DELEGATION_TOKENS,
   }),
   "delegation.token.max.lifetime.ms": long(604_800_000, {

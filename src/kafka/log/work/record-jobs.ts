@@ -44,7 +44,12 @@ const table = {
     ): Validated {
       if (wholeBatchSize(records, 0, records.length) === 0 || batchMagic(records, 0) >= 2)
         return validateRecords(records, rules, wallMs, decompressedBytesMax);
-      const converted = upConvert(records, { bytesMax: rules.maxMessageBytes, decompressedBytesMax }, rules.codec);
+      const converted = upConvert(
+        records,
+        { bytesMax: rules.maxMessageBytes, decompressedBytesMax },
+        rules.codec,
+        rules.level,
+      );
       if (converted.kind !== "batch") return converted;
       const valid = validateRecords(converted.batch, rules, wallMs, decompressedBytesMax);
       return valid.kind === "batch" ? { ...valid, rewritten: converted.batch } : valid;

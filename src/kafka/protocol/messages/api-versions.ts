@@ -3,16 +3,18 @@ import { api } from "../api.ts";
 
 export const apiVersionsRequest = message(
   "ApiVersionsRequest",
-  { versions: "0-3", flexible: "3+" },
+  { versions: "0-5", flexible: "3+" },
   {
     clientSoftwareName: string("3+", { default: "" }),
     clientSoftwareVersion: string("3+", { default: "" }),
+    clusterId: string("5+", { nullable: "5+", default: null }),
+    nodeId: int32("5+", { default: -1 }),
   },
 );
 
 export const apiVersionsResponse = message(
   "ApiVersionsResponse",
-  { versions: "0-3", flexible: "3+" },
+  { versions: "0-5", flexible: "3+" },
   {
     errorCode: int16("0+"),
     apiKeys: array("0+", "ApiVersion", {

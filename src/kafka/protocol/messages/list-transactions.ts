@@ -3,17 +3,18 @@ import { api } from "../api.ts";
 
 export const listTransactionsRequest = message(
   "ListTransactionsRequest",
-  { versions: "0-1", flexible: "0+" },
+  { versions: "0-2", flexible: "0+" },
   {
     stateFilters: short(list("0+", string)),
     producerIdFilters: list("0+", long),
     durationFilter: timestamp("1+", { default: -1 }),
+    transactionalIdPattern: string("2+", { nullable: "2+", default: null }),
   },
 );
 
 export const listTransactionsResponse = message(
   "ListTransactionsResponse",
-  { versions: "0-1", flexible: "0+" },
+  { versions: "0-2", flexible: "0+" },
   {
     throttleTimeMs: int32("0+", { default: 0 }),
     errorCode: int16("0+"),

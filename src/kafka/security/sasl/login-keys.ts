@@ -1,4 +1,4 @@
-import { className, double, int, long, short, string, type ConfigValues } from "../../../lib/config/key.ts";
+import { className, double, int, long, password, short, string, type ConfigValues } from "../../../lib/config/key.ts";
 import { isProviderUrl } from "./identity-provider.ts";
 
 const OAUTH = "org.apache.kafka.common.security.oauthbearer";
@@ -12,6 +12,7 @@ export const handlerClasses = {
   unsecuredValidator: [`${OAUTH}.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler`],
   providerLogin: [`${OAUTH}.OAuthBearerLoginCallbackHandler`, `${OAUTH}.secured.OAuthBearerLoginCallbackHandler`],
   unsecuredLogin: [`${OAUTH}.internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler`],
+  jwtValidator: [`${OAUTH}.DefaultJwtValidator`, `${OAUTH}.BrokerJwtValidator`],
 };
 
 export const NO_JAVA = "Java classes can't be loaded";
@@ -54,6 +55,24 @@ export const loginKeys = {
   "sasl.oauthbearer.token.endpoint.url": string(null, {
     doc: "Identity provider's URL that issues tokens for the login, or a file: URL of a token",
     check: providerUrl,
+  }),
+  "sasl.oauthbearer.client.credentials.client.id": string(null, {
+    since: "4.1",
+    doc: "Client id for the token request; replaces the JAAS option clientId",
+  }),
+  "sasl.oauthbearer.client.credentials.client.secret": password({
+    since: "4.1",
+    doc: "Client secret for the token request; replaces the JAAS option clientSecret",
+  }),
+  "sasl.oauthbearer.scope": string(null, {
+    since: "4.1",
+    doc: "Scope of the token request; replaces the JAAS option scope",
+  }),
+  "sasl.oauthbearer.jwt.retriever.class": className(null, {
+    since: "4.1",
+    importance: "low",
+    doc: "One of Kafka's own classes; the URL decides how a token is obtained",
+    check: builtInClass(["Default", "ClientCredentials", "File"].map((kind) => `${OAUTH}.${kind}JwtRetriever`)),
   }),
   "sasl.login.connect.timeout.ms": int(null, {
     importance: "low",

@@ -69,14 +69,16 @@ function providerSettings(jaas: Jaas, options: Options, url: string, values: Log
     backoffMs: values.saslLoginRetryBackoffMs,
     retryMsMax: values.saslLoginRetryBackoffMaxMs,
   };
-  const [clientId = "", clientSecret = ""] = [options.get("clientId"), options.get("clientSecret")];
+  const clientId = values.saslOauthbearerClientCredentialsClientId ?? options.get("clientId") ?? "";
+  const clientSecret =
+    values.saslOauthbearerClientCredentialsClientSecret?.reveal() ?? options.get("clientSecret") ?? "";
   if (!isFile(endpoint) && (clientId === "" || clientSecret === ""))
     throw jaasError(jaas, `a login at ${TOKEN_URL} needs the options clientId and clientSecret`);
   return {
     endpoint,
     clientId,
     clientSecret: new Secret(clientSecret),
-    scope: options.get("scope"),
+    scope: values.saslOauthbearerScope ?? options.get("scope"),
     refresh: {
       windowFactor: values.saslLoginRefreshWindowFactor,
       windowJitter: values.saslLoginRefreshWindowJitter,

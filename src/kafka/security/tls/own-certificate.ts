@@ -7,17 +7,21 @@ import { parseCertificates, pathOf } from "../../../host/tls/trust.ts";
  * Why the inter-broker listener must not change to these credentials while it runs; undefined if it may. Other brokers
  * are assumed to have stores like this broker's, whether the previous or the new ones. Source: SslFactory.java.
  */
-export function replacementProblem(previous: TlsCredentials, next: TlsCredentials): string | undefined {
+export function replacementProblem(
+  previous: TlsCredentials,
+  next: TlsCredentials,
+  allows: { readonly sslAllowDnChanges: boolean; readonly sslAllowSanChanges: boolean },
+): string | undefined {
   const chain = parseCertificates(next.identity?.chain);
   const previousChain = parseCertificates(previous.identity?.chain);
   const [[own], [previousOwn]] = [chain, previousChain];
   if (own === undefined || previousOwn === undefined) return undefined;
   if (!trusts(previous, chain) || !trusts(next, previousChain))
     return "the old and the new stores do not trust each other: add the new authority to every broker's trust store first, and remove the old one last";
-  if (subjectOf(own) !== subjectOf(previousOwn))
+  if (!allows.sslAllowDnChanges && subjectOf(own) !== subjectOf(previousOwn))
     return `the subject would change from ${subjectOf(previousOwn)} to ${subjectOf(own)}, which needs a restart`;
   const lost = namesOf(previousOwn).filter((name) => !namesOf(own).includes(name));
-  return lost.length === 0
+  return allows.sslAllowSanChanges || lost.length === 0
     ? undefined
     : `the new certificate lacks ${lost.join(", ")}; dropping a name needs a restart`;
 }

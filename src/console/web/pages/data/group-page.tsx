@@ -20,6 +20,7 @@ import { call, FormDialog } from "./forms.tsx";
 import { GroupState, Lag } from "./groups-page.tsx";
 import { largest, recordsPath } from "./parts.tsx";
 import { visible } from "./payload.ts";
+import { useProtocolText } from "./protocol-texts.ts";
 import { ResetOffsets, type ResetTarget } from "./reset-offsets.tsx";
 import { useText } from "./texts.ts";
 
@@ -27,6 +28,7 @@ const SAMPLE_EVERY_MS = 2000;
 const SAMPLES_MAX = 900;
 
 export function GroupPage({ group }: { readonly group: string }): ReactNode {
+  const protocol = useProtocolText();
   const t = useText();
   const format = useFormat();
   const [resetting, setResetting] = useState<ResetTarget>();
@@ -65,6 +67,10 @@ export function GroupPage({ group }: { readonly group: string }): ReactNode {
             <Stats>
               <Stat label={t.groups.totalLag} value={lag === null ? "–" : format.number(lag)} />
               <Stat label={t.groups.members} value={loaded.members.length} />
+              <Stat label={protocol.type} value={loaded.type} />
+              {loaded.epochs && (
+                <Stat label={protocol.epochs} value={`${loaded.epochs.group} / ${loaded.epochs.assignment}`} />
+              )}
               <Stat label={t.groups.assignor} value={loaded.assignor || "–"} />
               <Stat
                 label={t.common.coordinator}
@@ -196,7 +202,7 @@ function Offsets({
   );
 }
 
-function assignmentText({ partitions }: GroupMemberView): string {
+function assignmentText(partitions: GroupMemberView["partitions"]): string {
   const topics = new Map<string, number[]>();
   for (const { topic, partition } of partitions) {
     const numbers = topics.get(topic) ?? [];
@@ -206,7 +212,13 @@ function assignmentText({ partitions }: GroupMemberView): string {
   return visible([...topics].map(([topic, numbers]) => `${topic}: ${numbers.join(", ")}`).join(" · "));
 }
 
+function Assignment({ partitions }: Pick<GroupMemberView, "partitions">): ReactNode {
+  const text = assignmentText(partitions);
+  return <span title={text}>{text || "–"}</span>;
+}
+
 function Members({ members }: { readonly members: readonly GroupMemberView[] }): ReactNode {
+  const protocol = useProtocolText();
   const t = useText();
   return (
     <Card flush title={t.groups.members}>
@@ -237,8 +249,19 @@ function Members({ members }: { readonly members: readonly GroupMemberView[] }):
             id: "assignment",
             header: t.groups.assignment,
             width: "minmax(10rem, 2fr)",
-            cell: (member) => <span title={assignmentText(member)}>{assignmentText(member) || "–"}</span>,
+            cell: ({ partitions }) => <Assignment partitions={partitions} />,
           },
+          ...(members.some(({ target }) => target !== null)
+            ? [
+                {
+                  id: "target",
+                  header: protocol.target,
+                  width: "minmax(10rem, 2fr)",
+                  cell: ({ target }: GroupMemberView) => <Assignment partitions={target ?? []} />,
+                },
+                { id: "epoch", header: protocol.epoch, width: 90, cell: ({ epoch }: GroupMemberView) => epoch },
+              ]
+            : []),
         ]}
       />
     </Card>

@@ -156,7 +156,11 @@ function GroupLink({ id }: { readonly id: string }): ReactNode {
 }
 
 export function GroupState({ state }: { readonly state: string }): ReactNode {
-  return <Badge tone={state === "Stable" ? "good" : state.endsWith("Rebalance") ? "warn" : "neutral"}>{state}</Badge>;
+  return (
+    <Badge tone={state === "Stable" ? "good" : /Rebalance$|^Assigning$|^Reconciling$/.test(state) ? "warn" : "neutral"}>
+      {state}
+    </Badge>
+  );
 }
 
 export function Lag({ lag, max }: { readonly lag: number | null | undefined; readonly max: number }): ReactNode {

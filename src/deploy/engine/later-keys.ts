@@ -1,0 +1,42 @@
+import { isTopicKey, topicKeys } from "../../kafka/config/topic-config.ts";
+import { refusalOf, type ConfigTable } from "../../lib/config/key.ts";
+import type { Property } from "../../lib/properties.ts";
+import type { Engine } from "../cluster-file/spec.ts";
+import { isOlder } from "../kraft/versions.ts";
+import { error, warning, type EngineProblem } from "./problem.ts";
+
+/**
+ * Apache starts with a config that is newer than its release, in a file or in a znode, and ignores it. But it checks all
+ * of a topic's configs when one of them changes. Source: LogConfig.fromProps and LogConfig.validate of Kafka 2.7.1.
+ */
+
+/** For a setting that this version of Apache Kafka does not have yet. */
+export function newerThanApache(table: ConfigTable, { key }: Property, version: string): EngineProblem | undefined {
+  const since = Object.hasOwn(table, key) ? table[key]?.since : undefined;
+  return since !== undefined && isOlder(version, since)
+    ? warning(`Apache Kafka ${version} ignores this, because it is a config of ${since} and later`)
+    : undefined;
+}
+
+/** For a topic's own config, in a cluster that changes to this engine. */
+export function laterTopicConfig(
+  topic: string,
+  property: Property,
+  engine: Engine,
+  version: string,
+): EngineProblem | undefined {
+  const { key, value } = property;
+  if (engine === "odradek") {
+    // Apache hides the value of a config that it does not know.
+    const refusal = isTopicKey(key) && value !== "" ? refusalOf(topicKeys[key], value) : undefined;
+    return refusal === undefined ? undefined : error(`Odradek refuses this: ${refusal}`);
+  }
+  const ignored = newerThanApache(topicKeys, property, version);
+  return (
+    ignored &&
+    warning(
+      `${ignored.message}. It also refuses to change or throttle the topic until this is removed: ` +
+        `odradek topics alter ${topic} --unset ${key}`,
+    )
+  );
+}
