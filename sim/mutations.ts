@@ -1,3 +1,5 @@
+import { CONSUMER_GROUP_MUTATIONS } from "./consumer-group-mutations.ts";
+
 /** A deliberate fault: a piece of the source, and what replaces it. */
 export interface Mutation {
   readonly name: string;
@@ -27,6 +29,7 @@ export interface Scenario {
   readonly file:
     | "admin-scenarios"
     | "cluster-scenarios"
+    | "consumer-group-scenarios"
     | "damage-scenarios"
     | "ensemble-scenarios"
     | "failover-scenarios"
@@ -63,6 +66,7 @@ const LEADER = "zookeeper/quorum/zab/leader-core.ts";
 const LEARNER = "zookeeper/quorum/zab/learner-core.ts";
 
 export const MUTATIONS: readonly Mutation[] = [
+  ...CONSUMER_GROUP_MUTATIONS,
   // Reconfiguration
   {
     name: "a reconfig commits without a quorum of the new config",

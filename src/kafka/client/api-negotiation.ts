@@ -25,9 +25,9 @@ export interface VersionedResponse<A extends Api> {
 
 /** The highest version that both sides support. Throws ERR_UNSUPPORTED_VERSION if there is none. */
 export function commonVersion(
-  api: Pick<Api, "key" | "name" | "request">,
+  api: Pick<Api, "key" | "name" | "request" | "negotiatedMax">,
   served: SupportedVersions,
-  { first = 0, last = Infinity }: VersionBounds = {},
+  { first = 0, last = api.negotiatedMax ?? Infinity }: VersionBounds = {},
 ): number {
   const range = served.get(api.key);
   const own = api.request.versions;

@@ -4,6 +4,7 @@ import { repeated } from "../../lib/repeated.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { BrokerConfig } from "./broker-config.ts";
 import { brokerKeys } from "./broker-keys.ts";
+import { groupConfigProblem, groupKeysOf } from "./group-config.ts";
 import { validateDynamic, type BrokerLayers, type DynamicScope } from "./dynamic.ts";
 import { isTopicKey, topicKeys } from "./topic-config.ts";
 
@@ -59,6 +60,23 @@ export function alterBrokerConfigs(entries: readonly NamedValue[], target: Broke
 export function changeBrokerConfigs(changes: readonly ConfigChange[], target: BrokerTarget): AlterOutcome {
   const current = target.scope === "broker" ? target.layers.perBroker : target.layers.clusterDefault;
   return withChanges(current, changes, brokerKeys, (settings) => checkBroker(settings, target));
+}
+
+export function alterGroupConfigs(entries: readonly NamedValue[], broker: BrokerConfig): AlterOutcome {
+  return withValues(entries, (settings) => checkGroup(settings, broker));
+}
+
+export function changeGroupConfigs(
+  current: ReadonlyMap<string, string>,
+  changes: readonly ConfigChange[],
+  broker: BrokerConfig,
+): AlterOutcome {
+  return withChanges(current, changes, groupKeysOf(broker), (settings) => checkGroup(settings, broker));
+}
+
+function checkGroup(settings: ReadonlyMap<string, string>, broker: BrokerConfig): AlterOutcome {
+  const problem = groupConfigProblem(broker, settings);
+  return problem === undefined ? { kind: "settings", settings } : refused(ErrorCode.INVALID_CONFIG, problem);
 }
 
 function refused(code: ErrorCode, message: string): AlterOutcome {

@@ -14,6 +14,7 @@ export const ConfigSource = {
   staticBroker: 4,
   default: 5,
   brokerLogger: 6,
+  group: 8,
 } as const;
 export type ConfigSource = (typeof ConfigSource)[keyof typeof ConfigSource];
 
@@ -105,6 +106,21 @@ export function describeTopic(
     const synonyms: ConfigSynonym[] = text === undefined ? [] : [{ name, value, source: ConfigSource.topic }];
     if (spec?.brokerKey !== undefined) synonyms.push(...brokerValues(layers, spec.brokerKey));
     return entry(name, value, spec, synonyms, { readOnly: false, options });
+  });
+}
+
+/** Every config of a group. `keys` have the broker's values as their defaults. */
+export function describeGroup(
+  layers: BrokerLayers,
+  keys: Readonly<Record<string, ConfigKey<unknown>>>,
+  overrides: ReadonlyMap<string, string>,
+  options: DescribeOptions,
+): ConfigEntry[] {
+  return wanted(Object.keys(keys), options).map((name) => {
+    const value = overrides.get(name);
+    const own: ConfigSynonym[] = value === undefined ? [] : [{ name, value, source: ConfigSource.group }];
+    const synonyms = [...own, ...brokerValues(layers, `group.${name}`)];
+    return entry(name, value ?? keys[name]?.default?.text ?? null, keys[name], synonyms, { readOnly: false, options });
   });
 }
 

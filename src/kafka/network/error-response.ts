@@ -90,7 +90,13 @@ const OUTLINERS: { readonly [Name in keyof typeof apis]: Outliner<(typeof apis)[
   }),
   updateMetadata: noItems,
   controlledShutdown: noItems,
-  offsetCommit: topicsOf,
+  offsetCommit: ({ topics }) => ({
+    topics: topics.map(({ name, topicId, partitions }) => ({
+      name,
+      topicId,
+      partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex })),
+    })),
+  }),
   offsetFetch: ({ topics, groups }, version) => ({
     topics: (version < 2 ? (topics ?? []) : []).map(({ name, partitionIndexes }) => ({
       name,

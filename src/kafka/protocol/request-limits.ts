@@ -76,8 +76,11 @@ const LIMITS: { readonly [Name in keyof typeof apis]: RequestLimits } = {
   stopReplica: fromBrokers(CLUSTER_STATE),
   updateMetadata: fromBrokers(CLUSTER_STATE),
   controlledShutdown: few,
-  offsetCommit: upTo(PARTITIONS, partitionEntries),
-  offsetFetch: upTo(PARTITIONS, partitionIndexes, { ...by("groups", "groupId"), inner: partitionIndexes }),
+  offsetCommit: upTo(PARTITIONS, { ...partitionEntries, keyOf: nameAndId }),
+  offsetFetch: upTo(PARTITIONS, partitionIndexes, {
+    ...by("groups", "groupId"),
+    inner: { ...partitionIndexes, keyOf: nameAndId },
+  }),
   findCoordinator: upTo(PARTITIONS, by("coordinatorKeys")),
   joinGroup: few,
   heartbeat: few,

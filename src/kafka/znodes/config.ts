@@ -34,6 +34,8 @@ export function encodeConfigChange(entity: ConfigEntity): Buffer {
   const path = `${entity.type}/${entity.name}`;
   // Kafka 2.7.1 logs an error for a type that it does not know. This way it only reads the default client again.
   if (entity.type === "ips") return encodeJson({ version: 2, entity_path: "clients/<default>", ip_entity_path: path });
+  if (entity.type === "groups")
+    return encodeJson({ version: 2, entity_path: "clients/<default>", group_entity_path: path });
   return encodeJson({ version: 2, entity_path: path });
 }
 
@@ -47,7 +49,7 @@ export function decodeConfigChange(path: string, data: Buffer | null): ConfigEnt
     return { type, name: json.text("entity_name") };
   }
   if (version !== 2) throw badZnode(path, `unknown change notification version ${version}`);
-  const entityPath = json.text(json.has("ip_entity_path") ? "ip_entity_path" : "entity_path");
+  const entityPath = json.text(["ip_entity_path", "group_entity_path"].find((key) => json.has(key)) ?? "entity_path");
   const slash = entityPath.indexOf("/");
   const type = configEntityTypes.find((known) => known === entityPath.slice(0, Math.max(slash, 0)));
   if (type === undefined || slash + 1 === entityPath.length)

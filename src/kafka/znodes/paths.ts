@@ -37,7 +37,7 @@ export const paths = {
   newLogDirEvent: "/log_dir_event_notification/log_dir_event_",
 } as const;
 
-export const configEntityTypes = ["topics", "clients", "users", "brokers", "ips"] as const;
+export const configEntityTypes = ["topics", "clients", "users", "brokers", "ips", "groups"] as const;
 export type ConfigEntityType = (typeof configEntityTypes)[number];
 
 /** Every broker creates these at startup, without data. */
@@ -51,8 +51,8 @@ export const persistentPaths: readonly string[] = [
   paths.isrChanges,
   paths.producerIdBlock,
   paths.logDirEvents,
-  // Kafka 2.7.1 has no /config/ips, so that is created with its first quota.
-  ...configEntityTypes.filter((type) => type !== "ips").map((type) => `/config/${type}`),
+  // Kafka 2.7.1 has no /config/ips or /config/groups, so those are created with their first config.
+  ...configEntityTypes.filter((type) => type !== "ips" && type !== "groups").map((type) => `/config/${type}`),
 ];
 
 /** The broker in a path such as /brokers/ids/3. */

@@ -122,3 +122,27 @@ test("a pattern takes in new topics, and a static member's successor gets its pa
     expect(await bench.beat("b", 0, joining)).toBe("epoch 3 [[0,1,2,3],[0,1,2,3]]");
     expect(await bench.beat("a", 3, { instanceId: "i" })).toBe("FENCED_INSTANCE_ID");
   }));
+
+test("a group's config overrides the broker's heartbeat interval, within the broker's bounds", async () => {
+  const bench = new Bench(await SimulatedBrokers.start(3, SETTINGS));
+  const { cluster } = bench;
+  const name = "consumer.heartbeat.interval.ms";
+  const resource = { resourceType: 32, resourceName: "g" };
+  const set = async (value: string): Promise<unknown> => {
+    const resources = [{ ...resource, configs: [{ name, configOperation: 0, value }] }];
+    return (await cluster.send(2, apis.incrementalAlterConfigs, 1, { resources, validateOnly: false })).responses[0]
+      ?.errorCode;
+  };
+  expect([await set("1"), await set("7000")]).toEqual([ErrorCode.INVALID_CONFIG, ErrorCode.NONE]);
+  const described = await cluster.send(3, apis.describeConfigs, 4, {
+    resources: [{ ...resource, configurationKeys: [name] }],
+  });
+  expect(described.results[0]?.configs).toMatchObject([{ name, value: "7000", configSource: 8 }]);
+  await bench.beat("a", 0, { ...JOINING, subscribedTopicNames: ["t"] });
+  const response = await cluster.send(bench.coordinator, apis.consumerGroupHeartbeat, 1, {
+    groupId: "g",
+    memberId: "a",
+    memberEpoch: 2,
+  });
+  expect(response).toMatchObject({ errorCode: 0, heartbeatIntervalMs: 7000 });
+});

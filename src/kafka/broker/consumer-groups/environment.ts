@@ -1,27 +1,32 @@
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
+import { groupTiming } from "../../config/group-config.ts";
+import { sanitizeName } from "../../znodes/names.ts";
+import type { EntityConfigs } from "../settings/entity-configs.ts";
 import type { ConsumerEnvironment } from "../../coordinators/group/consumer/types.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
 
 interface Sources {
   readonly config: BrokerConfig;
+  readonly groupConfigs: Pick<EntityConfigs, "get">;
   readonly metadata: MetadataCache;
   readonly topicIds: TopicIds;
   readonly zookeeperTasks: TaskGroup;
 }
 
-export function consumerEnvironment({ config, metadata, topicIds, zookeeperTasks }: Sources): ConsumerEnvironment {
-  const timing = {
-    sessionTimeoutMs: config.groupConsumerSessionTimeoutMs,
-    heartbeatIntervalMs: config.groupConsumerHeartbeatIntervalMs,
-    assignmentIntervalMs: config.groupConsumerAssignmentIntervalMs,
-  };
+export function consumerEnvironment({
+  config,
+  groupConfigs,
+  metadata,
+  topicIds,
+  zookeeperTasks,
+}: Sources): ConsumerEnvironment {
   return {
     maxSize: config.groupConsumerMaxSize,
     assignors: config.groupConsumerAssignors,
     migrationPolicy: config.groupConsumerMigrationPolicy,
-    timingOf: () => timing,
+    timingOf: (groupId) => groupTiming(config, groupConfigs.get(sanitizeName(groupId))),
     topics: {
       get version() {
         return metadata.version + topicIds.version;

@@ -1,8 +1,8 @@
 import type { Input } from "../../../codec/schema.ts";
-import { alterBrokerConfigs, alterTopicConfigs } from "../../config/alter.ts";
+import { alterBrokerConfigs, alterGroupConfigs, alterTopicConfigs } from "../../config/alter.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
 import { alterConfigs, type alterConfigsResponse } from "../../protocol/messages/alter-configs.ts";
-import type { ConfigAdmin } from "../settings/config-admin.ts";
+import type { ConfigAdmin, ConfigRules } from "../settings/config-admin.ts";
 import { configAction } from "./config-resources.ts";
 
 type Result = Input<typeof alterConfigsResponse>["responses"][number];
@@ -22,9 +22,10 @@ export function alterConfigsRoute(admin: ConfigAdmin): Route {
     }),
     async ({ resources, validateOnly }, { pace }) => {
       const alter = async ({ resourceType, resourceName, configs }: (typeof resources)[number]): Promise<Result> => {
-        const rules = {
+        const rules: ConfigRules = {
           replaces: true,
           topic: () => alterTopicConfigs(configs),
+          group: (_, broker) => alterGroupConfigs(configs, broker),
           broker: (target: Parameters<typeof alterBrokerConfigs>[1]) => alterBrokerConfigs(configs, target),
         };
         const outcome = await admin.change({ resourceType, resourceName }, rules, validateOnly);

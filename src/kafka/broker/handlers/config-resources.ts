@@ -1,4 +1,4 @@
-import { onCluster, onTopic, type Action } from "../../network/authorizer.ts";
+import { onCluster, onGroup, onTopic, type Action } from "../../network/authorizer.ts";
 import { missingFeatureMessage } from "../../network/missing-features.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 
@@ -24,6 +24,11 @@ export function unsupportedResource(resourceType: number): ResourceProblem {
   return badResource(`resource type ${resourceType} is not supported by this request`);
 }
 
+/** A group's config is a znode with its name. The group need not exist. */
+export function badGroupName(name: string): ResourceProblem | undefined {
+  return /^\.{0,2}$/.test(name) ? badResource(`"${name}" is not a group id that can have configs`) : undefined;
+}
+
 /** Only a broker itself can describe or alter its config. Source: AdminManager.getBrokerId, resourceNameToBrokerId. */
 export function notThisBroker(name: string, brokerId: number): ResourceProblem | undefined {
   if (!/^[+-]?\d+$/.test(name)) return badResource(`"${name}" is not a broker id`);
@@ -32,10 +37,11 @@ export function notThisBroker(name: string, brokerId: number): ResourceProblem |
     : badResource(`this is broker ${brokerId}: send the request to broker ${name}`);
 }
 
-/** Topic configs are authorized on the topic, broker and logger configs on the cluster. */
+/** Topic and group configs are authorized on that resource, broker and logger configs on the cluster. */
 export function configAction(
   operation: "DescribeConfigs" | "AlterConfigs",
   { resourceType, resourceName }: ResourceName,
 ): Action {
+  if (resourceType === ResourceType.group) return onGroup(operation, resourceName);
   return resourceType === ResourceType.topic ? onTopic(operation, resourceName) : onCluster(operation);
 }

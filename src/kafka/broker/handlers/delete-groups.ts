@@ -8,7 +8,7 @@ import { deleteGroups } from "../../protocol/messages/delete-groups.ts";
 const DELETIONS_AT_ONCE = 100;
 
 /**
- * DeleteGroups, versions 0 to 2. A group that appears twice gets one result.
+ * DeleteGroups, versions 0 to 3. A group that appears twice gets one result.
  * Source: KafkaApis.handleDeleteGroupsRequest.
  */
 export function deleteGroupsRoute(groups: Pick<GroupCoordinator, "deleteGroups">): Route {

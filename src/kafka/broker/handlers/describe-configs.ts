@@ -3,11 +3,19 @@ import type { Input } from "../../../codec/schema.ts";
 import type { Logger } from "../../../host/log.ts";
 import { WAITING_ITEMS_MAX } from "../../../host/request-pacer.ts";
 import { errorCode, toError } from "../../../lib/error.ts";
-import { describeBroker, describeClusterDefaults, describeTopic, type ConfigEntry } from "../../config/describe.ts";
+import {
+  describeBroker,
+  describeClusterDefaults,
+  describeGroup,
+  describeTopic,
+  type ConfigEntry,
+} from "../../config/describe.ts";
+import { groupKeysOf } from "../../config/group-config.ts";
 import { topicNameProblem } from "../../controller/create-topics.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { describeConfigs, type describeConfigsResponse } from "../../protocol/messages/describe-configs.ts";
+import { sanitizeName } from "../../znodes/names.ts";
 import { readConfig } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { BrokerSettings } from "../settings/broker-settings.ts";
@@ -15,6 +23,7 @@ import { describeLoggers } from "../settings/loggers.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import {
   configAction,
+  badGroupName,
   badResource,
   notThisBroker,
   ResourceType,
@@ -94,6 +103,20 @@ interface Shared {
   defaults?: ConfigEntry[];
 }
 
+async function groupEntries(
+  { settings, zookeeper }: DescribeConfigsServices,
+  groupId: string,
+  options: Parameters<typeof describeBroker>[1],
+): Promise<ConfigEntry[] | ResourceProblem> {
+  try {
+    const config = await zookeeper.run(readConfig({ type: "groups", name: sanitizeName(groupId) }));
+    return describeGroup(settings.layers, groupKeysOf(settings.config), config, options);
+  } catch (error) {
+    if (errorCode(error) !== "ERR_ZNODE") throw error;
+    return { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: toError(error).message };
+  }
+}
+
 async function entriesOf(
   services: DescribeConfigsServices,
   { resourceType, resourceName }: ResourceName,
@@ -116,6 +139,8 @@ async function entriesOf(
       return { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: toError(error).message };
     }
   }
+  if (resourceType === ResourceType.group)
+    return badGroupName(resourceName) ?? groupEntries(services, resourceName, options);
   if (resourceType !== ResourceType.broker && resourceType !== ResourceType.brokerLogger)
     return unsupportedResource(resourceType);
   if (resourceType === ResourceType.broker && resourceName === "")

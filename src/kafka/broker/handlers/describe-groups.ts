@@ -8,8 +8,12 @@ import { authorizedOperations, NOT_REQUESTED } from "../security/authorized-oper
 
 type Described = Input<typeof describeGroupsResponse>["groups"][number];
 
+/** KIP-1043 */
+const NOT_FOUND_FROM = 6;
+
 /**
- * DescribeGroups, versions 0 to 5. An unknown group is Dead, without an error. Subscriptions and assignments are
+ * DescribeGroups, versions 0 to 6. An unknown group or one of the consumer protocol is Dead.
+ * Subscriptions and assignments are
  * returned only for a stable group. Source: KafkaApis.handleDescribeGroupRequest, GroupMetadata.summary.
  */
 export function describeGroupsRoute(groups: Pick<GroupCoordinator, "describe">): Route {
@@ -30,9 +34,11 @@ export function describeGroupsRoute(groups: Pick<GroupCoordinator, "describe">):
             authorizedOperations: NOT_REQUESTED,
           };
         context.pace.spend(members.length);
+        const isMissing = state === "Dead" && context.apiVersion >= NOT_FOUND_FROM;
         const stable = state === "Stable";
         return {
-          errorCode: ErrorCode.NONE,
+          errorCode: isMissing ? ErrorCode.GROUP_ID_NOT_FOUND : ErrorCode.NONE,
+          errorMessage: isMissing ? `There is no classic group ${groupId}.` : null,
           groupId,
           groupState: state,
           protocolType,

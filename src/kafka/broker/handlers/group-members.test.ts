@@ -81,7 +81,7 @@ class FakeGroups implements Pick<
     this.requested.push(request);
     return {
       error: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
-      groups: [{ groupId: "g", protocolType: "consumer", state: "Stable" }],
+      groups: [{ groupId: "g", protocolType: "consumer", state: "Stable", type: "classic" }],
     };
   }
 
@@ -347,6 +347,7 @@ describe("DescribeGroups", () => {
       });
       const described = {
         errorCode: 0,
+errorMessage: null,
         groupState: "Stable",
         protocolType: "consumer",
         protocolData: "range",
@@ -420,6 +421,7 @@ describe("DescribeGroups", () => {
       groups: [
         {
           errorCode: ErrorCode.NOT_COORDINATOR,
+errorMessage: null,
           groupId: "g",
           groupState: "",
           protocolType: "",
@@ -460,8 +462,8 @@ test.each(versionsOf(deleteGroups))(
     expect(await served.send(deleteGroups, version, { groupsNames: ["h", "g", "h"] })).toEqual({
       throttleTimeMs: 0,
       results: [
-        { groupId: "h", errorCode: ErrorCode.GROUP_ID_NOT_FOUND },
-        { groupId: "g", errorCode: 0 },
+        { groupId: "h", errorCode: ErrorCode.GROUP_ID_NOT_FOUND, errorMessage: null },
+        { groupId: "g", errorCode: 0, errorMessage: null },
       ],
     });
     expect(groups.requested).toEqual([["h", "g"]]);

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { ZERO_UUID } from "../../../codec/model.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import type { CommitRequest, FetchedOffset } from "../../coordinators/group/types.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
@@ -48,9 +49,10 @@ async function setUp(): Promise<{ groups: FakeGroups; served: Served }> {
   const groups = new FakeGroups();
   const metadata = metadataOf([{ id: 1 }], { t: [1, 1], u: [1] });
   const zookeeper = { run: () => Promise.reject(new Error("unexpected ZooKeeper call")) };
+  const topicIds = { learn: () => Promise.resolve(), nameOf: () => undefined, idOf: () => Promise.resolve(undefined) };
   const routes = [
-    offsetCommitRoute({ groups, metadata, zookeeper, offsetMetadataMax: 10 }),
-    offsetFetchRoute({ groups, metadata, zookeeper }),
+    offsetCommitRoute({ groups, metadata, topicIds, zookeeper, offsetMetadataMax: 10 }),
+    offsetFetchRoute({ groups, metadata, topicIds, zookeeper }),
     offsetDeleteRoute({ groups, metadata }),
   ];
   return { groups, served: await Served.start(routes) };
@@ -95,6 +97,7 @@ describe("OffsetCommit", () => {
           instanceId: version >= 7 ? "i" : null,
           generation: 4,
           retentionMs: version >= 2 && version <= 4 ? 900 : undefined,
+predatesMemberEpochs: version < 9,
           partitions: [
             { ...committed, partition: 0 },
             { ...committed, partition: 1 },
@@ -105,9 +108,10 @@ describe("OffsetCommit", () => {
         throttleTimeMs: 0,
         topics: [
           {
-            name: "t",
-            partitions: [
-              { partitionIndex: 0, errorCode: 0 },
+name: "t",
+topicId: ZERO_UUID,
+partitions: [
+{ partitionIndex: 0, errorCode: 0 },
               { partitionIndex: 1, errorCode: ErrorCode.OFFSET_METADATA_TOO_LARGE },
             ],
           },
@@ -240,7 +244,7 @@ describe("OffsetFetch", () => {
     const { groups, served } = await setUp();
     groups.offsets = offsets;
     const response = await served.send(offsetFetch, version, { groupId: "g", topics, groups: [], requireStable: true });
-    expect(groups.requested).toEqual([["g", wanted, version >= 7]]);
+    expect(groups.requested).toEqual([["g", wanted, version >= 7, undefined]]);
     expect(response).toEqual({ throttleTimeMs: 0, topics: told(version >= 5 ? 3 : -1), errorCode: 0, groups: [] });
   });
 
@@ -249,8 +253,8 @@ describe("OffsetFetch", () => {
     await served.send(offsetFetch, version, { groupId: "g", topics: null, groups: [] });
     await served.send(offsetFetch, version, { groupId: "g", topics: [], groups: [] });
     expect(groups.requested).toEqual([
-      ["g", null, false],
-      ["g", [], false],
+      ["g", null, false, undefined],
+      ["g", [], false, undefined],
     ]);
   });
 
@@ -267,10 +271,10 @@ describe("OffsetFetch", () => {
       requireStable: true,
     });
     expect(groups.requested).toEqual([
-      ["g", wanted, true],
-      ["h", null, true],
+      ["g", wanted, true, version >= 9 ? { memberId: "m", memberEpoch: 5 } : { memberId: null, memberEpoch: -1 }],
+      ["h", null, true, { memberId: null, memberEpoch: -1 }],
     ]);
-    expect(response).toEqual({
+    expect(response).toMatchObject({
       throttleTimeMs: 0,
       topics: [],
       errorCode: 0,

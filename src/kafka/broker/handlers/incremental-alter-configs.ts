@@ -1,13 +1,13 @@
 import type { Decoded, Input } from "../../../codec/schema.ts";
 import type { Logger } from "../../../host/log.ts";
-import { changeBrokerConfigs, changeTopicConfigs } from "../../config/alter.ts";
+import { changeBrokerConfigs, changeGroupConfigs, changeTopicConfigs } from "../../config/alter.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
 import {
   incrementalAlterConfigs,
   type incrementalAlterConfigsRequest,
   type incrementalAlterConfigsResponse,
 } from "../../protocol/messages/incremental-alter-configs.ts";
-import type { ConfigAdmin } from "../settings/config-admin.ts";
+import type { ConfigAdmin, ConfigRules } from "../settings/config-admin.ts";
 import { changeLoggers } from "../settings/loggers.ts";
 import { configAction, notThisBroker, ResourceType, type ResourceProblem } from "./config-resources.ts";
 
@@ -48,9 +48,10 @@ function change(
   { resourceType, resourceName, configs }: Requested,
   validateOnly: boolean,
 ): Promise<ResourceProblem> {
-  const rules = {
+  const rules: ConfigRules = {
     replaces: false,
     topic: (current: ReadonlyMap<string, string>) => changeTopicConfigs(current, configs),
+    group: (current, broker) => changeGroupConfigs(current, configs, broker),
     broker: (target: Parameters<typeof changeBrokerConfigs>[1]) => changeBrokerConfigs(configs, target),
   };
   return admin.change({ resourceType, resourceName }, rules, validateOnly);

@@ -1,19 +1,22 @@
+import { ZERO_UUID } from "../../../codec/model.ts";
 import type { Decoded, Input } from "../../../codec/schema.ts";
 import { WAITING_ITEMS_MAX, type Pace } from "../../../host/request-pacer.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import type { CommitPartition } from "../../coordinators/group/types.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import { onGroup, onTopic } from "../../network/authorizer.ts";
+import { onGroup, onTopic, permits } from "../../network/authorizer.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { offsetCommit } from "../../protocol/messages/offset-commit.ts";
 import { writeConsumerOffset } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+import type { TopicIds } from "../metadata/topic-ids.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 
 export interface OffsetCommitServices {
   readonly groups: Pick<GroupCoordinator, "commit">;
   readonly metadata: MetadataCache;
+  readonly topicIds: Pick<TopicIds, "learn" | "nameOf">;
   readonly zookeeper: Pick<ZooKeeperSession, "run">;
   /** offset.metadata.max.bytes, which Java measures in UTF-16 units. */
   readonly offsetMetadataMax: number;
@@ -23,9 +26,11 @@ export interface OffsetCommitServices {
 const UNSET = -1;
 /** KIP-848 */
 const MEMBER_EPOCHS_FROM = 9;
+const TOPIC_IDS_FROM = 10;
 
 /**
- * OffsetCommit, versions 0 to 9. An unknown partition gets UNKNOWN_TOPIC_OR_PARTITION without affecting the others. If
+ * OffsetCommit, versions 0 to 10; the last names topics by id.
+ * An unknown partition gets UNKNOWN_TOPIC_OR_PARTITION without affecting the others. If
  * a partition appears twice, the last offset wins. Version 0 writes to ZooKeeper from any broker, without a
  * coordinator.
  * Source: KafkaApis.handleOffsetCommitRequest, KafkaZkClient.setOrCreateConsumerOffset.
@@ -34,13 +39,27 @@ export function offsetCommitRoute(services: OffsetCommitServices): Route {
   const requires = eachItem(offsetCommit, {
     items: "topics",
     results: "topics",
-    actionOf: ({ name }) => onTopic("Read", name),
+    // The handler authorizes a topic id once it knows the name.
+    actionOf: ({ name, topicId }) => (topicId === ZERO_UUID ? onTopic("Read", name) : undefined),
     whole: ({ groupId }) => [onGroup("Read", groupId)],
   });
-  return route(offsetCommit, requires, (request, { apiVersion, pace }) => {
+  return route(offsetCommit, requires, (request, context) => {
+    const { apiVersion, pace } = context;
+    if (apiVersion >= TOPIC_IDS_FROM) return commitByIds();
     return commitKnownPartitions(services.metadata, pace, request.topics, (wanted) =>
       apiVersion === 0 ? store(pace, request.groupId, wanted) : commit(wanted),
     );
+
+    async function commitByIds(): Promise<Input<typeof offsetCommit.response>> {
+      await services.topicIds.learn(request.topics, services.metadata);
+      const named = await pace.map(request.topics, ({ topicId, partitions }): RequestedTopic => {
+        const name = services.topicIds.nameOf(topicId);
+        if (name === undefined) return { name: "", topicId, partitions, refusal: ErrorCode.UNKNOWN_TOPIC_ID };
+        const isAllowed = permits(context, offsetCommit, onTopic("Read", name));
+        return { name, topicId, partitions, refusal: isAllowed ? undefined : ErrorCode.TOPIC_AUTHORIZATION_FAILED };
+      });
+      return commitKnownPartitions(services.metadata, pace, named, commit);
+    }
 
     function commit(wanted: readonly CommitPartition[]): Promise<readonly ErrorCode[]> {
       return services.groups.commit({
@@ -77,6 +96,9 @@ type RequestedPartition = Decoded<typeof offsetCommit.request>["topics"][number]
 
 interface RequestedTopic {
   readonly name: string;
+  readonly topicId?: string;
+  /** The result for all its partitions, if it is already known. */
+  readonly refusal?: ErrorCode | undefined;
   readonly partitions: readonly (Omit<RequestedPartition, "commitTimestamp"> & Partial<RequestedPartition>)[];
 }
 
@@ -91,7 +113,7 @@ export async function commitKnownPartitions(
   /** The result of each known partition. */
   const pending: { errorCode: ErrorCode }[] = [];
   const results = [];
-  for (const { name, partitions } of topics) {
+  for (const { name, topicId, refusal, partitions } of topics) {
     const partitionResults = [];
     for (const {
       partitionIndex,
@@ -101,9 +123,9 @@ export async function commitKnownPartitions(
       committedMetadata,
     } of partitions) {
       if (pace.spend(1)) await pace.pause();
-      const result = { partitionIndex, errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION };
+      const result = { partitionIndex, errorCode: refusal ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION };
       partitionResults.push(result);
-      if (metadata.partition(name, partitionIndex) === undefined) continue;
+      if (refusal !== undefined || metadata.partition(name, partitionIndex) === undefined) continue;
       pending.push(result);
       known.push({
         topic: name,
@@ -114,7 +136,7 @@ export async function commitKnownPartitions(
         commitWallMs: commitTimestamp === UNSET ? undefined : commitTimestamp,
       });
     }
-    results.push({ name, partitions: partitionResults });
+    results.push({ name, topicId, partitions: partitionResults });
     if (pace.spend(1)) await pace.pause();
   }
   const outcomes = known.length === 0 ? [] : await commit(known);

@@ -1,4 +1,4 @@
-import type { Input } from "../../../codec/schema.ts";
+import type { Decoded, Input } from "../../../codec/schema.ts";
 import { WAITING_ITEMS_MAX, type Pace } from "../../../host/request-pacer.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
@@ -10,24 +10,30 @@ import { offsetFetch, type offsetFetchResponse } from "../../protocol/messages/o
 import { readConsumerOffset } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
+import type { TopicIds } from "../metadata/topic-ids.ts";
 import { byTopicInSteps } from "../by-topic.ts";
 
 export interface OffsetFetchServices {
   readonly groups: Pick<GroupCoordinator, "fetchOffsets">;
   readonly metadata: MetadataCache;
+  readonly topicIds: Pick<TopicIds, "learn" | "nameOf" | "idOf">;
   readonly zookeeper: Pick<ZooKeeperSession, "run">;
 }
 
 type Topic = Input<typeof offsetFetchResponse>["topics"][number];
+type RequestedGroup = Decoded<typeof offsetFetch.request>["groups"][number];
+type FetchedGroup = Input<typeof offsetFetchResponse>["groups"][number];
 type Wanted = readonly { readonly topic: string; readonly partitions: readonly number[] }[];
 
 /** From this version on a group error has a top-level field. Earlier versions repeat it in each partition. */
 const GROUP_ERROR_FROM = 2;
 /** KIP-709 */
 const GROUPS_FROM = 8;
+const TOPIC_IDS_FROM = 10;
 
 /**
- * OffsetFetch, versions 0 to 9. From version 2, null topics mean all offsets of the group; from version 8, a request
+ * OffsetFetch, versions 0 to 10; the last names topics by id.
+ * From version 2, null topics mean all offsets of the group; from version 8, a request
  * can name several groups. Version 0 reads from ZooKeeper on any broker, without a coordinator.
  * Source: KafkaApis.handleOffsetFetchRequest (2.7.1 and 3.8.0), KafkaZkClient.getConsumerOffset.
  */
@@ -52,6 +58,29 @@ export function offsetFetchRoute(services: OffsetFetchServices): Route {
       const { error, offsets } = services.groups.fetchOffsets(groupId, allowed, request.requireStable, member);
       return { error, offsets: offsets.concat(refused) };
     };
+    const fetchByIds = async ({ groupId, topics, memberId, memberEpoch }: RequestedGroup): Promise<FetchedGroup> => {
+      const { topicIds, metadata } = services;
+      await topicIds.learn(topics ?? [], metadata);
+      const named = await pace.map(topics ?? [], (each) => ({ ...each, name: topicIds.nameOf(each.topicId) ?? "" }));
+      const wanted = wantedOf(topics && named.filter(({ name }) => name !== ""));
+      const { error, offsets } = await fetchOffsets(groupId, wanted, { memberId, memberEpoch });
+      if (error !== ErrorCode.NONE) return { groupId, topics: [], errorCode: error };
+      const results: FetchedGroup["topics"][number][] = [];
+      for (const { name, partitions } of await topicsOf(pace, offsets)) {
+        const topicId = await topicIds.idOf(name);
+        // Leaving out a topic that exists would make its offsets look as if they were never committed.
+        if (topicId === undefined && metadata.hasTopic(name))
+          return { groupId, topics: [], errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS };
+        if (topicId !== undefined) results.push({ name, topicId, partitions });
+        if (pace.spend(1)) await pace.pause();
+      }
+      for (const unknown of named.filter(({ name }) => name === "")) {
+        const [topic] = await topicsOf(pace, await failed(pace, wantedOf([unknown]) ?? [], ErrorCode.UNKNOWN_TOPIC_ID));
+        results.push({ name: "", topicId: unknown.topicId, partitions: topic?.partitions ?? [] });
+      }
+      return { groupId, topics: results };
+    };
+    if (apiVersion >= TOPIC_IDS_FROM) return { topics: [], groups: await pace.map(request.groups, fetchByIds, 1) };
     if (apiVersion >= GROUPS_FROM) {
       const groups = await pace.map(
         request.groups,

@@ -1,15 +1,17 @@
 import { isDeepStrictEqual } from "node:util";
 import { errorCode, OperationalError, toError } from "../../../lib/error.ts";
 import type { AlterOutcome, BrokerTarget } from "../../config/alter.ts";
+import type { BrokerConfig } from "../../config/broker-config.ts";
 import { acceptDynamic } from "../../config/dynamic.ts";
 import { decodePasswords } from "../../config/stored-passwords.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import type { ConfigEntity, EntityConfig } from "../../znodes/config.ts";
-import { defaultEntity } from "../../znodes/names.ts";
+import { defaultEntity, sanitizeName } from "../../znodes/names.ts";
 import { changeConfig } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { BrokerSettings } from "./broker-settings.ts";
 import {
+  badGroupName,
   notThisBroker,
   ResourceType,
   unsupportedResource,
@@ -30,6 +32,7 @@ export interface ConfigRules {
   /** True if the current config is discarded, in which case it need not be readable. */
   readonly replaces: boolean;
   topic(current: EntityConfig): AlterOutcome;
+  group(current: EntityConfig, broker: BrokerConfig): AlterOutcome;
   broker(target: BrokerTarget): AlterOutcome;
 }
 
@@ -53,7 +56,7 @@ export class ConfigAdmin {
     return this.#options.brokerId;
   }
 
-  /** Changes the config of a topic, of this broker, or (for an empty name) the cluster default. */
+  /** Changes the config of a topic, of a group, of this broker, or (for an empty name) the cluster default. */
   async change(
     { resourceType, resourceName }: ResourceName,
     rules: ConfigRules,
@@ -70,6 +73,13 @@ export class ConfigAdmin {
         };
       return write({ type: "topics", name: resourceName }, (current) => rules.topic(current));
     }
+    if (resourceType === ResourceType.group)
+      return (
+        badGroupName(resourceName) ??
+        write({ type: "groups", name: sanitizeName(resourceName) }, (current) =>
+          rules.group(current, this.#options.settings.config),
+        )
+      );
     if (resourceType !== ResourceType.broker) return unsupportedResource(resourceType);
     if (resourceName === "")
       return write({ type: "brokers", name: defaultEntity }, (current) =>

@@ -4,22 +4,26 @@ import { readAllConfigs } from "../../znodes/entity-configs.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 
 /**
- * This broker's copy of /config/users, /config/clients or /config/ips, which the config watcher keeps up to date. Names
+ * This broker's copy of /config/users, /config/clients, /config/ips or /config/groups, which the config watcher keeps up to date. Names
  * are sanitised; a user's client is `<user>/clients/<client>`.
  */
 export class EntityConfigs {
-  readonly type: "users" | "clients" | "ips";
+  readonly type: "users" | "clients" | "ips" | "groups";
   readonly #log: Logger;
   readonly #configs = new Map<string, EntityConfig>();
   readonly #listeners: ((name: string, config: EntityConfig) => void)[] = [];
 
-  constructor(type: "users" | "clients" | "ips", log: Logger) {
+  constructor(type: EntityConfigs["type"], log: Logger) {
     this.type = type;
     this.#log = log;
   }
 
   get(name: string): EntityConfig | undefined {
     return this.#configs.get(name);
+  }
+
+  get names(): Iterable<string> {
+    return this.#configs.keys();
   }
 
   /** Calls `listener` for every entity now, and after each change. A removed entity has an empty config. */

@@ -19,7 +19,7 @@ export async function loadConfigs(
   zookeeper: ZooKeeperSession,
   log: Logger,
   random: Random,
-): Promise<Pick<StartupContext, "config" | "settings" | "topicConfigs" | "users" | "entities">> {
+): Promise<Pick<StartupContext, "config" | "settings" | "topicConfigs" | "users" | "groupConfigs" | "entities">> {
   const settings = new BrokerSettings(brokerId, fromFile, log, random);
   await settings.load(zookeeper);
   const { config } = settings;
@@ -32,8 +32,12 @@ export async function loadConfigs(
   );
   const users = new EntityConfigs("users", log);
   const entities = [users, new EntityConfigs("clients", log), new EntityConfigs("ips", log)];
-  await Promise.all([topicConfigs.loadAll(zookeeper), ...entities.map((configs) => configs.load(zookeeper))]);
-  return { config, settings, topicConfigs, users, entities };
+  const groupConfigs = new EntityConfigs("groups", log);
+  await Promise.all([
+    topicConfigs.loadAll(zookeeper),
+    ...[...entities, groupConfigs].map((configs) => configs.load(zookeeper)),
+  ]);
+  return { config, settings, topicConfigs, users, groupConfigs, entities };
 }
 
 /** Creates the watcher that applies later config changes. The caller starts it. */
@@ -47,7 +51,7 @@ export function createConfigWatcher(context: StartupContext, logs: LogManager, c
     ...settingChanges({
       settings,
       topicConfigs,
-      entities: context.entities,
+      entities: [...context.entities, context.groupConfigs],
       logs,
       zookeeper,
       uncleanElection: (topic) => controller.enqueue({ kind: "uncleanElection", topic }),

@@ -31,6 +31,7 @@ export interface StartupContext {
   readonly users: EntityConfigs;
   /** The configs of users, clients and addresses. */
   readonly entities: readonly EntityConfigs[];
+  readonly groupConfigs: EntityConfigs;
   readonly tls: BrokerTls;
   readonly sasl: BrokerSasl;
   /** For every connection to another broker. */

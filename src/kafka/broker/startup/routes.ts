@@ -2,6 +2,7 @@ import { SpaceProbe } from "../../../host/space-probe.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
 import { ParallelValidation } from "../../log/work/parallel-validation.ts";
 import type { Route } from "../../network/request.ts";
+import { desanitizeName } from "../../znodes/names.ts";
 import { anyTopicInMetadata } from "../../znodes/operations.ts";
 import { paths } from "../../znodes/paths.ts";
 import { listChildren } from "../../znodes/requests.ts";
@@ -237,7 +238,10 @@ function adminRoutes(context: StartupContext, services: RouteServices, topicIds:
     describeUserScramCredentialsRoute(zookeeper),
     alterUserScramCredentialsRoute(zookeeper, isController),
     describeConfigsRoute({ brokerId, metadata, settings, zookeeper, log: context.log }),
-    listConfigResourcesRoute({ metadata, configuredGroups: () => [] }),
+    listConfigResourcesRoute({
+      metadata,
+      configuredGroups: () => Array.from(context.groupConfigs.names, desanitizeName),
+    }),
     alterConfigsRoute(configAdmin),
     ...clientQuotaRoutes(zookeeper),
     incrementalAlterConfigsRoute(configAdmin, context.log),
@@ -257,8 +261,8 @@ function groupRoutes(
     leaveGroupRoute(groups),
     consumerGroupHeartbeatRoute({ groups, metadata, topicIds, support: consumerProtocol, random: host.random }),
     consumerGroupDescribeRoute(groups),
-    offsetCommitRoute({ groups, metadata, zookeeper, offsetMetadataMax: config.offsetMetadataMaxBytes }),
-    offsetFetchRoute({ groups, metadata, zookeeper }),
+    offsetCommitRoute({ groups, metadata, topicIds, zookeeper, offsetMetadataMax: config.offsetMetadataMaxBytes }),
+    offsetFetchRoute({ groups, metadata, topicIds, zookeeper }),
     offsetDeleteRoute({ groups, metadata }),
     describeGroupsRoute(groups),
     listGroupsRoute(groups),

@@ -1,9 +1,9 @@
-import { array, int16, int32, list, message, string } from "../../../codec/notation.ts";
+import { array, int16, int32, list, message, string, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 
 export const deleteGroupsRequest = message(
   "DeleteGroupsRequest",
-  { versions: "0-2", flexible: "2+" },
+  { versions: "0-3", flexible: "2+" },
   {
     groupsNames: list("0+", string),
   },
@@ -11,12 +11,13 @@ export const deleteGroupsRequest = message(
 
 export const deleteGroupsResponse = message(
   "DeleteGroupsResponse",
-  { versions: "0-2", flexible: "2+" },
+  { versions: "0-3", flexible: "2+" },
   {
     throttleTimeMs: int32("0+"),
     results: array("0+", "DeletableGroupResult", {
       groupId: string("0+"),
       errorCode: int16("0+"),
+      errorMessage: text("3+", { nullable: "3+", default: null }),
     }),
   },
 );

@@ -1,9 +1,9 @@
-import { array, bool, bytes, int16, int32, list, message, string } from "../../../codec/notation.ts";
+import { array, bool, bytes, int16, int32, list, message, string, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 
 export const describeGroupsRequest = message(
   "DescribeGroupsRequest",
-  { versions: "0-5", flexible: "5+" },
+  { versions: "0-6", flexible: "5+" },
   {
     groups: list("0+", string),
     includeAuthorizedOperations: bool("3+"),
@@ -12,11 +12,12 @@ export const describeGroupsRequest = message(
 
 export const describeGroupsResponse = message(
   "DescribeGroupsResponse",
-  { versions: "0-5", flexible: "5+" },
+  { versions: "0-6", flexible: "5+" },
   {
     throttleTimeMs: int32("1+", { default: 0 }),
     groups: array("0+", "DescribedGroup", {
       errorCode: int16("0+"),
+      errorMessage: text("6+", { nullable: "6+", default: null }),
       groupId: string("0+"),
       groupState: string("0+"),
       protocolType: string("0+"),
@@ -36,6 +37,7 @@ export const describeGroupsResponse = message(
 
 export const describeGroups = api({
   key: 15,
+  negotiatedMax: 5,
   name: "DescribeGroups",
   request: describeGroupsRequest,
   response: describeGroupsResponse,

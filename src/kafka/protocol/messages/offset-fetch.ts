@@ -1,10 +1,11 @@
-import { array, bool, int16, int32, list, long, message, string } from "../../../codec/notation.ts";
+import { ZERO_UUID } from "../../../codec/model.ts";
+import { array, bool, int16, int32, list, long, message, string, uuid } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 import { leaderEpoch } from "../ids.ts";
 
 export const offsetFetchRequest = message(
   "OffsetFetchRequest",
-  { versions: "0-9", flexible: "6+" },
+  { versions: "0-10", flexible: "6+" },
   {
     groupId: string("0-7"),
     topics: array(
@@ -24,7 +25,8 @@ export const offsetFetchRequest = message(
         "8+",
         "OffsetFetchRequestTopics",
         {
-          name: string("8+"),
+          name: string("8-9"),
+          topicId: uuid("10+", { default: ZERO_UUID }),
           partitionIndexes: list("8+", int32),
         },
         { nullable: "8+" },
@@ -36,7 +38,7 @@ export const offsetFetchRequest = message(
 
 export const offsetFetchResponse = message(
   "OffsetFetchResponse",
-  { versions: "0-9", flexible: "6+" },
+  { versions: "0-10", flexible: "6+" },
   {
     throttleTimeMs: int32("3+", { default: 0 }),
     topics: array("0-7", "OffsetFetchResponseTopic", {
@@ -53,7 +55,8 @@ export const offsetFetchResponse = message(
     groups: array("8+", "OffsetFetchResponseGroup", {
       groupId: string("8+"),
       topics: array("8+", "OffsetFetchResponseTopics", {
-        name: string("8+"),
+        name: string("8-9"),
+        topicId: uuid("10+", { default: ZERO_UUID }),
         partitions: array("8+", "OffsetFetchResponsePartitions", {
           partitionIndex: int32("8+"),
           committedOffset: long("8+"),
@@ -69,6 +72,7 @@ export const offsetFetchResponse = message(
 
 export const offsetFetch = api({
   key: 9,
+  negotiatedMax: 9,
   name: "OffsetFetch",
   request: offsetFetchRequest,
   response: offsetFetchResponse,

@@ -1,0 +1,27 @@
+const by = { file: "consumer-group-scenarios", title: "random histories" } as const;
+const FOLDER = "kafka/coordinators/group/consumer";
+
+/** The deliberate faults of the consumer protocol, which are part of `MUTATIONS`. */
+export const CONSUMER_GROUP_MUTATIONS = [
+  {
+    name: "a consumer group hands out a partition before it is revoked",
+    file: `${FOLDER}/reconcile.ts`,
+    find: "if (!ownsAny(report.owned, member.revoking)) {",
+    replace: "{",
+    by,
+  },
+  {
+    name: "a consumer group responds before its changes are replicated",
+    file: `${FOLDER}/storage.ts`,
+    find: "consumer.unsaved.hold(response);",
+    replace: "context.effects.push(response.effect);",
+    by,
+  },
+  {
+    name: "a consumer group accepts the commit of a removed member",
+    file: `${FOLDER}/offset-checks.ts`,
+    find: "if (member === undefined) return ErrorCode.UNKNOWN_MEMBER_ID; if (request.predatesMemberEpochs",
+    replace: "if (member === undefined) return ErrorCode.NONE; if (request.predatesMemberEpochs",
+    by,
+  },
+];
