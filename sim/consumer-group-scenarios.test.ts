@@ -202,7 +202,7 @@ test("random histories leave no partition with two owners, fence no live member,
     expect(checkOwners()).toHaveLength(8);
     expect(coordinator.commit(silent.id, silent.epoch)).toEqual([ErrorCode.UNKNOWN_MEMBER_ID]);
   });
-  fc.assert(property, { seed: 1, numRuns: 150 });
+  fc.assert(property, { seed: 1, numRuns: 150, endOnFailure: true });
 });
 
 test("a classic group converts when a member of the consumer protocol joins, and back when it leaves", () => {

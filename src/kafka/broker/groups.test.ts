@@ -128,7 +128,9 @@ test("a group keeps its generation, members and offsets when its coordinator fai
       fetched = await cluster.send(next, offsetFetch, 8, fetching);
     }
     const stored = { partitionIndex: 0, committedOffset: 7, committedLeaderEpoch: 2, metadata: "note", errorCode: 0 };
-    expect(fetched.groups).toMatchObject([{ groupId: GROUP, topics: [{ name: "t", partitions: [stored] }], errorCode: 0 }]);
+    expect(fetched.groups).toMatchObject([
+      { groupId: GROUP, topics: [{ name: "t", partitions: [stored] }], errorCode: 0 },
+    ]);
     expect(await cluster.send(next, heartbeat, 4, { groupId: GROUP, generationId, memberId })).toMatchObject({
       errorCode: 0,
     });

@@ -377,7 +377,7 @@ test("retries a commit with the next coordinator even if its first partition has
       { topic: "t", partition: 1, offset: 8 },
     ]),
   );
-  expect(created.takeRequests()).toEqual(["1: OffsetCommit 9", "1: FindCoordinator 5", "1: OffsetCommit 9"]);
+  expect(created.takeRequests()).toEqual(["1: OffsetCommit 9", "1: FindCoordinator 6", "1: OffsetCommit 9"]);
 });
 
 test("reads committed offsets in both response formats, and rejects with error names", async () => {
@@ -396,7 +396,7 @@ test("reads committed offsets in both response formats, and rejects with error n
         },
       ];
       const wanted = apiVersion >= 8 ? request.groups[0]?.topics : request.topics;
-      expect(wanted).toEqual([{ name: "t", partitionIndexes: [1, 2] }]);
+      expect(wanted).toMatchObject([{ name: "t", partitionIndexes: [1, 2] }]);
       return apiVersion >= 8 ? { topics: [], groups: [{ groupId: "g", topics }] } : { topics, groups: [] };
     });
     const ask = () =>

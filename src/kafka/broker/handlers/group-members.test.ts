@@ -347,7 +347,7 @@ describe("DescribeGroups", () => {
       });
       const described = {
         errorCode: 0,
-errorMessage: null,
+        errorMessage: null,
         groupState: "Stable",
         protocolType: "consumer",
         protocolData: "range",
@@ -421,7 +421,7 @@ errorMessage: null,
       groups: [
         {
           errorCode: ErrorCode.NOT_COORDINATOR,
-errorMessage: null,
+          errorMessage: null,
           groupId: "g",
           groupState: "",
           protocolType: "",

@@ -97,7 +97,7 @@ describe("OffsetCommit", () => {
           instanceId: version >= 7 ? "i" : null,
           generation: 4,
           retentionMs: version >= 2 && version <= 4 ? 900 : undefined,
-predatesMemberEpochs: version < 9,
+          predatesMemberEpochs: version < 9,
           partitions: [
             { ...committed, partition: 0 },
             { ...committed, partition: 1 },
@@ -108,10 +108,10 @@ predatesMemberEpochs: version < 9,
         throttleTimeMs: 0,
         topics: [
           {
-name: "t",
-topicId: ZERO_UUID,
-partitions: [
-{ partitionIndex: 0, errorCode: 0 },
+            name: "t",
+            topicId: ZERO_UUID,
+            partitions: [
+              { partitionIndex: 0, errorCode: 0 },
               { partitionIndex: 1, errorCode: ErrorCode.OFFSET_METADATA_TOO_LARGE },
             ],
           },

@@ -145,8 +145,9 @@ export class MetadataCache {
     this.#version++;
     const partitions = this.#topics.get(topic);
     partitions?.delete(partition);
-    if (partitions?.size !== 0) return;
-    this.#topicsVersion++;
-    this.#topics.delete(topic);
+    if (partitions?.size === 0) {
+      this.#topicsVersion++;
+      this.#topics.delete(topic);
+    }
   }
 }
