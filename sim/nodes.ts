@@ -180,11 +180,7 @@ class Run {
   /** Injects one round of faults, heals them, and waits for convergence and client progress. */
   async #round(plan: readonly NodesFault[]): Promise<void> {
     const { world, cluster, convergence } = this.#harness;
-    const storage = new StorageFaultInjector(this.#storageContext());
-    // These need a working cluster, so they get a head start.
-    storage.begin(faultsOf(plan, STORAGE_KINDS), world.nowMs);
-    await world.run({ forMs: WARM_UP_MS });
-    const startMs = world.nowMs;
+    // First, because it notes the disks' speed in order to restore it.
     const brokers = new BrokerFaultInjector(
       this.#harness.faultContext({
         leader: () => this.#records.leader,
@@ -192,6 +188,11 @@ class Run {
         ambushes: [...GROUP_AMBUSHES, ...TRANSACTION_AMBUSHES, ...MOVE_AMBUSHES],
       }),
     );
+    const storage = new StorageFaultInjector(this.#storageContext());
+    // These need a working cluster, so they get a head start.
+    storage.begin(faultsOf(plan, STORAGE_KINDS), world.nowMs);
+    await world.run({ forMs: WARM_UP_MS });
+    const startMs = world.nowMs;
     const members = new MemberFaultInjector(this.#memberContext());
     this.#transactions.expectFaults(plan.map(({ atMs }) => startMs + atMs));
     brokers.begin(faultsOf(plan, BROKER_KINDS), startMs);
