@@ -33,9 +33,11 @@ export function correctEpoch(
   after: EpochOfBatch | undefined,
 ): number {
   if (batch.leaderEpoch === NO_LEADER_EPOCH) return NO_LEADER_EPOCH;
+  const agrees = (one?: EpochOfBatch): boolean => !one || one.leaderEpoch === history.epochAt(one.lastOffset);
+  // The first batch of an epoch is between equal neighbours too, if the next one's epoch has flipped to the old value.
+  if (agrees(batch) && !agrees(after)) return batch.leaderEpoch;
   if (before !== undefined && before.leaderEpoch >= 0 && before.leaderEpoch === after?.leaderEpoch)
     return before.leaderEpoch;
-  const agrees = (one?: EpochOfBatch): boolean => !one || one.leaderEpoch === history.epochAt(one.lastOffset);
   return (agrees(before) && agrees(after) ? history.epochAt(batch.lastOffset) : undefined) ?? batch.leaderEpoch;
 }
 
