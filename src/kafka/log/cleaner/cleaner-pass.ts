@@ -85,7 +85,7 @@ export class CleanerPass {
     }
     this.#checkAborted();
     const below = this.#log.segments.find((one) => one.baseOffset >= endOffset)?.baseOffset ?? firstUncleanable;
-    await this.#log.recordCompaction((gaps) => gaps.beginCompaction(below));
+    await this.#log.recordCompaction((gaps) => gaps.beginCompaction(this.#options.firstDirty, below));
     const transactions = new CleanedTransactions();
     const { segmentBytes, segmentIndexBytes } = this.#log.config;
     for (const group of groupSegments(sized, {
@@ -98,11 +98,8 @@ export class CleanerPass {
         { endOffset, horizonMs, transactions },
       );
     }
-    const segments = this.#log.segments
-      .filter((one) => one.baseOffset < below)
-      .map((one) => [one.baseOffset, one.sizeBytes] as const);
     this.#checkAborted();
-    await this.#log.recordCompaction((gaps) => gaps.save({ cleanerOffset: endOffset, segments }));
+    await this.#log.recordCompaction((gaps) => gaps.endCompaction(this.#log.segments, endOffset));
     this.#checkAborted();
     return { kind: "cleaned", endOffset, bytesBefore: this.#bytesBefore, bytesAfter: this.#bytesAfter };
   }

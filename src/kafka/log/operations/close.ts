@@ -11,6 +11,7 @@ export async function close(log: LogState): Promise<void> {
     if (log.endOffset > 0 || !log.skipFlushIfEmpty) {
       await flusher.flush(log.endOffset);
       log.appender.saveManifest();
+      await log.gaps.endCompaction(segments.all);
       const snapshot = snapshots.take(producers);
       if (snapshot !== undefined) await syncFile(log.context.disk, snapshot);
       await log.context.disk.syncDirectory(log.directory.path);

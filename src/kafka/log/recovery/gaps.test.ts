@@ -153,6 +153,18 @@ describe("in a log that has been compacted", () => {
     remove(fixture, /06\./);
     expect(await reopen(fixture, { cleanerOffset: fixture.firstDirty })).toEqual([[3, 9]]);
   });
+
+  test("loading reports a segment that is gone after a shutdown interrupted the cleaner", async () => {
+    const fixture = fourSegments("compact");
+    await fixture.ready();
+    const cleaning = fixture.cleaner.cleanOnce();
+    await fixture.world.run({ until: () => fixture.files().has("compaction.json"), withinMs: 1000 });
+    await fixture.settle(Promise.all([cleaning, fixture.cleaner.close()]));
+    expect(fixture.firstDirty).toBe(0);
+    await fixture.settle(fixture.log.close());
+    remove(fixture, /06\./);
+    expect(await reopen(fixture, { cleanerOffset: 0 })).toEqual([[6, 9]]);
+  });
 });
 
 test("retention that is killed at any disk operation leaves no damage", async () => {
@@ -185,6 +197,18 @@ test.each([0, 2, 3, 4, 7, 11])("a flip in the offset or epoch of batch %i is fou
     expect(fixture.content(segmentFileName(base, "log"))).toEqual(intact);
     expect(await rejected(fixture)).toEqual([]);
   }
+});
+
+test("an epoch that flips to the previous one is corrected, and the batch before it is left alone", async () => {
+  const fixture = fourSegments();
+  await fixture.settle(fixture.log.flush());
+  const intact = Buffer.from(fixture.content(segmentFileName(3, "log")));
+  const flipped = Buffer.from(intact);
+  flipped.writeInt32BE(0, 2 * SIZE + 12);
+  fixture.write(segmentFileName(3, "log"), flipped);
+  expect(await rejected(fixture)).toEqual([3]);
+  expect(await check(fixture, 3)).toBeUndefined();
+  expect(fixture.content(segmentFileName(3, "log"))).toEqual(intact);
 });
 
 test("the checker finds an aborted transaction that the index lacks, and a check restores it", async () => {

@@ -1,6 +1,7 @@
 import type { Disk } from "../../../host/disk.ts";
 import { replaceTextFile } from "../../../host/durable-file.ts";
 import { readTextFile } from "../files/checkpoint.ts";
+import type { Segment } from "../segments/segment.ts";
 import type { OffsetRange } from "./damage-file.ts";
 
 /** A plain file in the partition's directory, which Apache Kafka ignores. */
@@ -37,6 +38,8 @@ export class KnownGaps {
   readonly #directory: { readonly path: string };
   readonly #lost: readonly OffsetRange[];
   #compactedBelow: number;
+  /** Where the pass began that has not recorded its result. */
+  #unfinishedFrom: number | undefined;
 
   /** `lost`: the offsets that no replica had when the log was repaired. */
   constructor(disk: Disk, directory: { readonly path: string }, compactedBelow = 0, lost: readonly OffsetRange[] = []) {
@@ -60,9 +63,18 @@ export class KnownGaps {
   }
 
   /** Must be awaited before the cleaner replaces a segment below `offset`. */
-  beginCompaction(offset: number): Promise<void> {
+  beginCompaction(cleanerOffset: number, offset: number): Promise<void> {
     this.#compactedBelow = Math.max(this.#compactedBelow, offset);
+    this.#unfinishedFrom = cleanerOffset;
     return this.save();
+  }
+
+  /** Lists the segments that a pass has left. Without `cleanerOffset`, only if a pass was interrupted. */
+  async endCompaction(segments: readonly Segment[], cleanerOffset = this.#unfinishedFrom): Promise<void> {
+    if (cleanerOffset === undefined) return;
+    this.#unfinishedFrom = undefined;
+    const cleaned = segments.filter(({ baseOffset }) => baseOffset < this.#compactedBelow);
+    await this.save({ cleanerOffset, segments: cleaned.map(({ baseOffset, sizeBytes }) => [baseOffset, sizeBytes]) });
   }
 
   /** Records appended after a truncation have not been compacted. */
