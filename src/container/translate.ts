@@ -50,6 +50,8 @@ export interface BrokerPlan extends ServerPlan {
   readonly isAlone: boolean;
   readonly scramUsers: readonly Login[];
   readonly topics: readonly NewTopic[];
+  /** Undefined without a schema registry. */
+  readonly registryPort: number | undefined;
   readonly console: { readonly port: number; readonly readOnly: boolean; readonly allowHost: string[] } | undefined;
 }
 
@@ -190,6 +192,7 @@ function planBroker(context: Context): BrokerPlan {
     scramUsers: security.scramUsers,
     topics: readTopics(variables),
     console: readConsole(context),
+    registryPort: readRegistryPort(context),
   };
 }
 
@@ -204,6 +207,16 @@ function readTopics(variables: Variables): NewTopic[] {
       return variables.refuse("KAFKA_CREATE_TOPICS", error.message) ?? [];
     }
   });
+}
+
+function readRegistryPort({ variables, broker }: Context): number | undefined {
+  const port = variables.port("ODRADEK_REGISTRY_PORT");
+  if (!(variables.flag("ODRADEK_REGISTRY") ?? port !== undefined)) return undefined;
+  if (!isSecured(broker)) return port ?? 8081;
+  return variables.refuse(
+    "ODRADEK_REGISTRY",
+    "this registry has no logins, so a secured broker does not run it: run odradek registry in another container",
+  );
 }
 
 /** It acts with the broker's own rights, so a secured broker has one only on request. */

@@ -140,6 +140,15 @@ describe.skipIf(missing !== undefined)("the container image", () => {
     expect(await failure("-e", "KAFKA_NUM_PARTITIONS=many")).toContain("KAFKA_NUM_PARTITIONS: num.partitions=many");
   });
 
+  test("serves the schema registry on request", async () => {
+    await start("-p", "8081:8081", "-e", "ODRADEK_REGISTRY=true");
+    const post = `fetch("http://localhost:8081/subjects/orders-value/versions", {
+      method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify({ schema: '"string"' }),
+    }).then((response) => response.text()).then(console.log)`;
+    expect(JSON.parse(await engine.succeed(["node", "-e", post]))).toMatchObject({ id: 1 });
+    await stopCleanly("kafka");
+  });
+
   test("compose.yaml serves the host and other services", async () => {
     await engine.composeUp(join(packageRoot, "container/compose.yaml"));
     await engine.whenHealthy("test_kafka_1");

@@ -15,6 +15,8 @@ import { toError } from "../../lib/error.ts";
 import type { Observed } from "../../node/metrics-endpoint.ts";
 import { ObservedBroker } from "../../node/observed-broker.ts";
 import { ObservedMember } from "../../node/observed-member.ts";
+import { listenForRegistry } from "../../registry/listener.ts";
+import { DEFAULT_TOPIC } from "../../registry/messages.ts";
 import { loadMemberConfig } from "../../zookeeper/config/load.ts";
 import { securityOf } from "../connection/client-security.ts";
 import { ownListener } from "../doctor/node-client.ts";
@@ -155,6 +157,28 @@ async function startBroker(host: RealHost, plan: BrokerStart, runDirectory: stri
     checks.push(() => unready);
     const security = await securityOf({ nodeProperties }, { host, err: (line) => log.warn(line) });
     createTopics(host, { bootstrap, security }, plan, signal, (reason) => (unready = reason)).catch(fail);
+  }
+  if (plan.registryPort !== undefined) {
+    const registry = await listenForRegistry({
+      host: "0.0.0.0",
+      ports: [plan.registryPort],
+      warn: (line) => log.warn(line),
+      settings: {
+        bootstrap,
+        clientId: "odradek-registry",
+        logLevel: "info",
+        properties: [],
+        environment: {},
+        topic: DEFAULT_TOPIC,
+        replicationFactor: loaded.config.offsetsTopicReplicationFactor,
+        identity: undefined,
+        anonymous: "write",
+        allowedHosts: undefined,
+      },
+    });
+    // Its process starts at the first request, when the other brokers are there too.
+    stops.push(() => registry.close());
+    log.info("Serving the schema registry", { port: plan.registryPort });
   }
   if (plan.console === undefined) return;
   try {
