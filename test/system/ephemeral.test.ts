@@ -32,6 +32,17 @@ async function call({ console: url }: Ready, route: string, headers: Record<stri
 }
 
 describe("an ephemeral cluster", () => {
+  test("has its declared topics when it is ready, and fails for one that cannot be created", async () => {
+    const { ready, stop } = await ephemeral(["--nodes", "1", "--topic", "orders:3", "--topic", "settings:1:1:compact"]);
+    onTestFinished(async () => void (await stop()));
+    const { stdout } = await run(ODRADEK, ["topics", "describe", "--dir", ready.directory]);
+    expect(stdout).toMatch(/orders[^]*settings[^]*cleanup\.policy=compact/);
+    await expect(ephemeral(["--nodes", "1", "--topic", "orders:1:3"])).rejects.toThrow(
+      "cannot create the topic orders",
+    );
+    await expect(ephemeral(["--topic", "orders:none"])).rejects.toThrow("such as orders:6:3");
+  });
+
   test("runs beside another, has no faults, and leaves nothing when its input closes or it gets a signal", async () => {
     const both = await Promise.all([ephemeral(["--nodes", "1"]), ephemeral(["--nodes", "1"], "ignore")]);
     for (const { stop } of both) onTestFinished(async () => void (await stop()));

@@ -31,6 +31,7 @@ import { addSubjectOptions, commandConfigOption, subjectOptions } from "../odrad
 import { addTopics } from "../odradek/topics.ts";
 import { addTransactions } from "../odradek/transactions.ts";
 import { up, upDetached, type UpOptions } from "../odradek/up.ts";
+import { topicOption } from "../odradek/up-topics.ts";
 import { addUsers } from "../odradek/users.ts";
 import { addVerify } from "../odradek/verify.ts";
 import { withSeparator, zkTarget } from "../odradek/zk.ts";
@@ -83,6 +84,7 @@ const upCommand = program
   .option("--metrics-port <port>", "first port for /metrics and /ready (default: none)", count)
   .option("--host <host>", "address to listen on (default: localhost)")
   .option("--advertise <host>", "address that clients connect to (default: --host)")
+  .addOption(topicOption())
   .option("--secure", "create the cluster with TLS, logins and ACLs on every port, and write client files")
   .option("-d, --detach", "run in the background")
   .addOption(

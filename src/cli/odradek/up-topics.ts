@@ -10,16 +10,14 @@ import { toError } from "../../lib/error.ts";
 const REQUEST_MS_MAX = 30_000;
 
 export function topicOption(): Option {
-  const help = "create a topic unless it exists; repeatable";
-  return new Option("--topic <name[:partitions[:replicas[:compact]]]>", help).argParser(
-    (text, earlier: readonly NewTopic[] = []) => {
-      try {
-        return [...earlier, parseDeclaredTopic(text)];
-      } catch (error) {
-        throw new InvalidArgumentError(`${toError(error).message}.`);
-      }
-    },
-  );
+  const help = "create name[:partitions[:replicas[:compact]]] unless it exists; repeatable";
+  return new Option("--topic <topic>", help).argParser((text, earlier: readonly NewTopic[] = []) => {
+    try {
+      return [...earlier, parseDeclaredTopic(text)];
+    } catch (error) {
+      throw new InvalidArgumentError(`${toError(error).message}.`);
+    }
+  });
 }
 
 export async function declareTopics(host: Host, brokers: Brokers, topics: readonly NewTopic[]): Promise<void> {

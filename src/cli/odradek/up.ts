@@ -14,6 +14,7 @@ import { adminAccess, adminConfigOf, refreshCredentials } from "../../cluster/se
 import { Supervisor, type SupervisorEvent, type SupervisorOptions } from "../../cluster/supervisor.ts";
 import { checkSystem } from "../../cluster/system.ts";
 import { realHost, type RealHost } from "../../host/real/host.ts";
+import type { NewTopic } from "../../kafka/client/cluster-admin.ts";
 import { formatAddress, type Address } from "../../lib/address.ts";
 import { BUILD } from "../../lib/build.ts";
 import { OperationalError, plainMessage, toError } from "../../lib/error.ts";
@@ -27,6 +28,7 @@ import { consoleLine, serveConsole, type ConsoleServer } from "./console-server.
 import { publishFaultAddress, removeFaultAddress } from "./fault-address.ts";
 import { registryOf } from "../connection/registry-address.ts";
 import type { UpRegistryOptions } from "./up-registry.ts";
+import { declareTopics } from "./up-topics.ts";
 import { ExitCode, type CommandIo } from "../io/command-io.ts";
 
 /** The flags; undefined if not given. */
@@ -50,6 +52,7 @@ export interface UpOptions extends UpRegistryOptions {
   readonly json?: boolean;
   readonly ephemeral?: boolean;
   readonly faults?: boolean;
+  readonly topic?: readonly NewTopic[];
   /** Not a flag: stops the cluster, as a signal does. */
   readonly until?: AbortSignal;
 }
@@ -132,7 +135,8 @@ async function supervise(cluster: Cluster, { startedMs, host, lock, options, io 
   };
   const isDisposable = options.ephemeral === true;
   const kit = options.faults === true ? await import("./console-faults.ts") : undefined;
-  const faults = kit && new kit.SupervisedFaults(supervision, { host, cluster, security, topics: [], isDisposable });
+  const topics = options.topic ?? [];
+  const faults = kit && new kit.SupervisedFaults(supervision, { host, cluster, security, topics, isDisposable });
   const supervisor = faults?.supervisor ?? new Supervisor(supervision);
   const control = new SupervisedNodes(nodes, supervisor, io.err);
   let webConsole: ConsoleServer | undefined;
@@ -148,6 +152,7 @@ async function supervise(cluster: Cluster, { startedMs, host, lock, options, io 
       whenReady(host, brokers, stopping.signal, (error) => warnUnreachable(brokers.bootstrap, error, io)),
       asked,
     ]);
+    if (!stopping.signal.aborted) await Promise.race([declareTopics(host, brokers, topics), asked]);
     await Promise.race([whenInSync(host, brokers, stopping.signal), asked]);
     if (!stopping.signal.aborted) await Promise.race([registry?.start(), asked]);
     if (controller !== undefined && !stopping.signal.aborted) {
