@@ -11,9 +11,9 @@ const REQUEST_MS_MAX = 30_000;
 
 export function topicOption(): Option {
   const help = "create name[:partitions[:replicas[:compact]]] unless it exists; repeatable";
-  return new Option("--topic <topic>", help).argParser((text, earlier: readonly NewTopic[] = []) => {
+  return new Option("--topic <topic>", help).argParser((text, earlier: readonly NewTopic[] | undefined) => {
     try {
-      return [...earlier, parseDeclaredTopic(text)];
+      return [...(earlier ?? []), parseDeclaredTopic(text)];
     } catch (error) {
       throw new InvalidArgumentError(`${toError(error).message}.`);
     }
