@@ -14,6 +14,7 @@ const EXHAUSTIVE = [
   "src/zookeeper/{quorum/election/simulation,store/store,server/request-bounds}.test.ts",
   "src/deploy/plan/member-change.test.ts",
   "src/deploy/kraft/kraft.test.ts",
+  "src/schemas/{readable,worker}.test.ts",
   "src/{admin/rebalance/plan,backup/faults,cli/odradek/rebalance-faults}.test.ts",
   "src/deploy/security/stages.test.ts",
 ];

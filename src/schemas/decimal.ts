@@ -39,7 +39,8 @@ export function twosComplement(value: bigint, size = 1): Buffer {
 
 /** 0.1 instead of 0.10000000149011612: the fewest digits that give the same float. */
 export function shortestFloat(value: number): number {
-  for (let digits = 1; digits <= 9 && value !== 0; digits++) {
+  if (value === 0) return value;
+  for (let digits = 1; digits <= 9; digits++) {
     const short = Number(value.toPrecision(digits));
     if (Math.fround(short) === value) return short;
   }

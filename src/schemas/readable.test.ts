@@ -1,6 +1,6 @@
 import process from "node:process";
 import { Validator } from "@cfworker/json-schema";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import protobuf from "protobufjs";
 import { expect, test } from "vitest";
 import { choices, picker, related, type Pick } from "../../test/support/schemas/related.ts";
@@ -8,7 +8,7 @@ import { schemaOf } from "./testing.ts";
 
 /** Whatever is written under one schema can be read under any that we call compatible. Libraries write and read. */
 
-const numRuns = Number(process.env["SCHEMA_RUNS"] ?? 200);
+const numRuns = Number(process.env["SCHEMA_RUNS"] ?? 3000);
 
 function jsonSchema(pick: Pick, depth = 0): unknown {
   if (depth > 2) return pick([true, false, { type: "string" }, { type: "integer" }, { type: "number" }, { const: 1 }]);
@@ -121,7 +121,7 @@ function protoValue(type: protobuf.Type, pick: Pick, depth: number): Record<stri
   const chosen = pick(type.oneofs?.["o"]?.oneof ?? [""]);
   return Object.fromEntries(
     type.fieldsArray.flatMap((field) => {
-      const { name, resolvedType } = field.resolve() as protobuf.Field;
+      const { name, resolvedType } = field.resolve();
       const isMessage = resolvedType instanceof protobuf.Type;
       if ((field.partOf?.name === "o" && name !== chosen) || (isMessage && depth > 1)) return [];
       if (!field.required && pick([false, false, false, true])) return [];
@@ -146,7 +146,7 @@ function expectArrived(written: unknown, read: unknown, type: protobuf.Type | un
     if (field === undefined) continue;
     const single = (of: unknown): unknown => (field.map ? (of as { k: unknown } | undefined)?.k : [of].flat()[0]);
     const arrived = single((read as Record<string, unknown>)[name]);
-    expect(arrived, name).toBeDefined();
+    expect(arrived).toBeDefined();
     expectArrived(single(value), arrived, field.resolvedType instanceof protobuf.Type ? field.resolvedType : undefined);
   }
 }

@@ -14,3 +14,20 @@ test("the worker parses, encodes and decodes, and reports an invalid schema", as
   ]);
   await expect(worker.parse({ ...source, text: '"lung"' })).rejects.toMatchObject({ code: "ERR_SCHEMA" });
 });
+
+test("a pattern that backtracks is stopped, and the next job gets a new thread", async () => {
+  const worker = new SchemaWorker(boundedThread, { timeMs: 2000, heapMb: 256 });
+  onTestFinished(() => worker.close());
+  const source = { type: "JSON", text: '{"pattern":"^(a+)+$"}', dependencies: [] } as const;
+  const [slow, next] = [worker.encode(source, [`"${"a".repeat(60)}b"`]), worker.parse(source)];
+  await expect(slow).rejects.toThrow("takes more than 2 s");
+  expect((await next).canonical).toBe(source.text);
+});
+
+test("a chain of references that is too long for the stack is an invalid schema", async () => {
+  const worker = new SchemaWorker(boundedThread);
+  onTestFinished(() => worker.close());
+  const links = Array.from({ length: 20_000 }, (_, at) => [at, { $ref: `#/$defs/${at + 1}` }]);
+  const text = JSON.stringify({ $defs: Object.fromEntries([...links, [links.length, {}]]) });
+  await expect(worker.parse({ type: "JSON", text, dependencies: [] })).rejects.toMatchObject({ code: "ERR_SCHEMA" });
+});

@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { beforeAll, expect, test } from "vitest";
-import { ODRADEK } from "../support/local-cluster.ts";
+import { beforeAll, expect, onTestFinished, test } from "vitest";
+import { freePlace, ODRADEK, up } from "../support/local-cluster.ts";
 import { run, type Finished } from "../support/processes.ts";
 import { expectAccessible, screenshot, useConsole } from "./harness.ts";
 
@@ -37,7 +37,7 @@ const LINES = {
 
 async function succeeds(words: string, input: string | Buffer = ""): Promise<string> {
   const { code, stdout, stderr } = await odradek(words, input);
-  expect(code, stderr).toBe(0);
+  if (code !== 0) throw new Error(`odradek ${words} exited with ${code}: ${stderr}`);
   return stdout;
 }
 
@@ -123,4 +123,19 @@ test("the Records page decodes and filters records", async () => {
   await expectAccessible(page);
   const found = await page.request.post("/api/topics/events/records/search", { data: { filter: '"cents":"9007' } });
   expect(await found.json()).toMatchObject({ records: [{ offset: 1, value: { schema: { type: "PROTOBUF" } } }] });
+});
+
+test("in a secure cluster, the commands log in as the administrator unless another login is given", async () => {
+  const place = await freePlace();
+  const flags = [...place.flags, "--nodes", "1", "--secure", "--no-console", "--registry-port", "0"];
+  const running = await up({ ...place, flags });
+  onTestFinished(async () => {
+    running.process.child.kill("SIGTERM");
+    await running.process.ended();
+    await place.remove();
+  });
+  const register = [ODRADEK, "schemas", "register", "a", join(app.directory, "order-1.avsc"), "--dir", place.directory];
+  expect(await run(process.execPath, register)).toMatchObject({ code: 0 });
+  const env = { ...process.env, ODRADEK_REGISTRY_LOGIN: "admin:wrong" };
+  expect((await run(process.execPath, register, { env })).stderr).toContain("needs a valid login");
 });

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { schemaOf } from "../../src/schemas/testing.ts";
 import { mavenClassPath } from "../support/apache-kafka.ts";
@@ -24,7 +24,7 @@ test.skipIf(classPath === undefined)(
     expect(pairs).toHaveLength(PAIRS);
     const source = join(packageRoot, "test/support/schemas/AvroVerdicts.java");
     const java = await run("java", jvm(classPath ?? "", source), { input: pairs.join("\n"), timeoutMs: 120_000 });
-    expect(java.code, java.stderr).toBe(0);
+    expect(java).toMatchObject({ code: 0 });
     const theirs = java.stdout.trimEnd().split("\n");
     const differences = pairs.flatMap((pair, index) => {
       const [readerText, writerText] = pair.split("\t");
@@ -34,7 +34,7 @@ test.skipIf(classPath === undefined)(
     });
     expect(differences.toSorted((a, b) => a.pair.length - b.pair.length).slice(0, 3)).toEqual([]);
     const compatible = theirs.filter((line) => line.startsWith("COMPATIBLE")).length;
-    expect(Math.min(compatible, PAIRS - compatible), "both verdicts are common").toBeGreaterThan(PAIRS / 5);
+    expect(Math.min(compatible, PAIRS - compatible)).toBeGreaterThan(PAIRS / 5);
   },
   180_000,
 );

@@ -105,7 +105,8 @@ describe("forms", () => {
 
   test("a descriptor keeps the indexes of nested messages", () => {
     const file = descriptorOf(proto(ORDER));
-    const names = file.messageType[0]?.nestedType.reverse().map(({ name }) => name);
+    for (const message of file.messageType) message.nestedType = message.nestedType.toReversed();
+    const names = file.messageType[0]?.nestedType.map(({ name }) => name);
     expect(names).toEqual(["LinesEntry", "Line"]);
     const again = schemaOf("PROTOBUF", schemaOf("PROTOBUF", base64(file)).canonical());
     expect(descriptorOf(again).messageType[0]?.nestedType.map(({ name }) => name)).toEqual(names);

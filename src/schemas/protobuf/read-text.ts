@@ -55,8 +55,8 @@ function parse(source: string): protobuf.IParserResult {
   try {
     return protobuf.parse(source, { keepCase: true });
   } catch (error) {
-    const { message } = toError(error);
-    const [, problem = message, place = ""] = /^(.*) \((line \d+)\)$/s.exec(message) ?? [];
+    const text = toError(error).message;
+    const [, problem = text, place = ""] = /^(.*) \((line \d+)\)$/s.exec(text) ?? [];
     throw invalidSchema(place, problem.slice(0, 200));
   }
 }

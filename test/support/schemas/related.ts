@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 /** Picks one of the options. Earlier ones are simpler. */
 export type Pick = <T>(options: readonly T[]) => T;

@@ -1,7 +1,6 @@
 import { useMutation } from "@tanstack/react-query";
 import { useState, type ReactNode } from "react";
 import type { SubjectVersion } from "../../../../schemas/client.ts";
-import type { SchemaType } from "../../../../schemas/types.ts";
 import {
   api,
   Button,
@@ -38,7 +37,7 @@ export function RegisterDialog({
   });
   const candidate = (): InputOf<"POST /subject/check"> => ({
     subject: base?.subject ?? form.subject.trim(),
-    schemaType: form.schemaType as SchemaType,
+    schemaType: form.schemaType,
     schema: form.schema,
     references: form.references
       .split("\n")
