@@ -24,6 +24,8 @@ export const SCHEMA_LIMITS = {
   dependencyBytes: 8 * 1024 ** 2,
   /** Values in one record. Some take no bytes, so the record's size does not bound them. */
   values: 1_000_000,
+  /** In one message. */
+  protobufFields: 3000,
   reasons: 50,
 } as const;
 

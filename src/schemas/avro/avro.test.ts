@@ -88,6 +88,7 @@ describe("compatibility", () => {
 describe("records", () => {
   test.each<[unknown, string, string]>([
     ["long", "-9223372036854775808", "ffffffffffffffffff01"],
+    [{ type: "enum", name: "E", symbols: ["toString"] }, '"toString"', "00"],
     ["float", "0.1", "cdcccc3d"],
     ["double", '"NaN"', "000000000000f87f"],
     ["bytes", '"AP8="', "00ff"],

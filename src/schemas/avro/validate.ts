@@ -41,13 +41,19 @@ export function validateAvro(root: AvroType, known: Iterable<NamedType>): void {
 function declaration(type: NamedType): object {
   const { name } = type;
   if (type.kind === "fixed") return { type: "fixed", name, size: type.size };
-  if (type.kind === "enum") return { type: "enum", name, symbols: type.symbols, default: type.json["default"] };
+  if (type.kind === "enum")
+    return { type: "enum", name, symbols: type.symbols.map(safe), default: safe(type.json["default"]) };
   const fields = type.fields.map(({ name: field, json: { order } }) => ({
     name: field,
     type: "null",
     order: typeof order === "string" ? order.toLowerCase() : undefined,
   }));
   return { type: "record", name, fields };
+}
+
+/** avsc takes a symbol such as toString for a duplicate. */
+function safe(symbol: unknown): unknown {
+  return typeof symbol === "string" && symbol in {} ? `${symbol}_` : symbol;
 }
 
 function check(place: string, schema: object): void {

@@ -138,6 +138,8 @@ test.each<[string, string, Record<string, string>?]>([
   ['import "missing.proto";', 'import "missing.proto": no reference has this name'],
   ['import "a";', "the imports form a cycle: a -> b -> a", { a: 'import "b";', b: 'import "a";' }],
   ['import "a"; message A { B b = 1; }', "unknown type B", { a: 'import "b";', b: "message B {}" }],
+  ["message A { int32 __proto__ = 1; }", "column 38: the name __proto__ is not supported"],
+  [`message A { ${"int32 a = 1;".repeat(3001)} }`, "more than 3000 fields"],
   ["message A {".repeat(5000), "nested more than 200 levels deep"],
 ])("rejects an invalid schema and names the place (%#)", (text, message, references) => {
   expect(() => proto(text, references)).toThrow(message);

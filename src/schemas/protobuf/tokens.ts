@@ -18,15 +18,23 @@ const CLOSING: Readonly<Record<string, string>> = { "{": "}", "[": "]", "(": ")"
 /** Without comments. Brackets are checked here, so whatever walks the tokens finds them balanced. */
 export function tokenize(source: string): Token[] {
   const tokens: Token[] = [];
-  const open: Token[] = [];
+  const open: (Token & { fields?: number })[] = [];
   const fail = (start: number, problem: string): Error => invalidSchema(lineAndColumn(source, start), problem);
   for (const { 0: text, index: start } of source.matchAll(TOKEN)) {
     if (text.startsWith("/*") && !text.endsWith("*/")) throw fail(start, "the comment is not closed");
     if (text.startsWith("//") || text.startsWith("/*")) continue;
     if (text === '"' || text === "'") throw fail(start, "the string is not closed");
-    if (Object.hasOwn(CLOSING, text) && open.push({ text, start }) > SCHEMA_LIMITS.depth)
+    if (
+      Object.hasOwn(CLOSING, text) &&
+      open.push({ text, start, ...(tokens.at(-2)?.text === "message" && { fields: 0 }) }) > SCHEMA_LIMITS.depth
+    )
       throw fail(start, `nested more than ${SCHEMA_LIMITS.depth} levels deep`);
     if (isClosing(text) && CLOSING[open.pop()?.text ?? ""] !== text) throw fail(start, `unexpected ${text}`);
+    // protobufjs drops this name silently, and takes quadratic time for a message's fields.
+    if (text === "__proto__") throw fail(start, "the name __proto__ is not supported");
+    const block = open.at(-1);
+    if (text === "=" && block?.fields !== undefined && ++block.fields > SCHEMA_LIMITS.protobufFields)
+      throw fail(block.start, `the message has more than ${SCHEMA_LIMITS.protobufFields} fields`);
     tokens.push({ text, start });
   }
   const unclosed = open.pop();
