@@ -43,8 +43,8 @@ ssh:
 # It can be turned on later while clients go on, but it can't be turned off again.
 ${security === true ? "" : "#"}security: true
 
-# A schema registry on each host, with Confluent's API. See docs/registry.md.
-#registry: true
+# Whether each host also runs a schema registry, with Confluent's API. See docs/registry.md.
+#registry: false
 
 # Lines for server.properties. docs/config.md lists them all.
 settings:
