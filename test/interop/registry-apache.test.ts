@@ -13,7 +13,7 @@ test.runIf(classPath)(
   { timeout: 180_000 },
   async () => {
     const cluster = await KafkaCluster.plan(["apache"], classPath ?? "", { settings: {} });
-    onTestFinished(async () => void (await cluster.close()));
+    onTestFinished(() => cluster.close());
     await cluster.broker(1).start();
     const apis = await Promise.all(
       [1, 2].map(async () => {

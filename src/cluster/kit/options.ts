@@ -19,7 +19,7 @@ const OTHER_KEYS = [
   "replica.alter.log.dirs.io.max.bytes.per.second",
 ];
 
-const OPTIONS = ["nodes", "directory", "inProcess", "settings", "topics", "secure"];
+const OPTIONS = ["nodes", "directory", "inProcess", "settings", "topics", "secure", "registry"];
 
 /** Returns the topics to create. Throws ERR_USAGE, naming the option or setting. */
 export function checkClusterOptions(options: LocalClusterOptions): NewTopic[] {
@@ -29,9 +29,10 @@ export function checkClusterOptions(options: LocalClusterOptions): NewTopic[] {
     (name) => !OPTIONS.includes(name) && meantName(name, OPTIONS) !== undefined,
   );
   if (misspelt !== undefined) throw unknownName("startCluster: unknown option", misspelt, OPTIONS);
-  const { settings = {}, topics = [], secure = false } = options;
-  if (typeof secure !== "boolean")
-    throw new UsageError(`startCluster: secure: expected true or false, not ${shown(secure)}`);
+  const { settings = {}, topics = [], secure = false, registry = false } = options;
+  for (const [name, value] of Object.entries({ secure, registry }))
+    if (typeof value !== "boolean")
+      throw new UsageError(`startCluster: ${name}: expected true or false, not ${shown(value)}`);
   checkObject("startCluster: settings", settings);
   const keys = [...Object.keys(brokerKeys), ...Object.keys(ownKeys), ...OTHER_KEYS];
   for (const key of Object.keys(settings)) {
