@@ -2,6 +2,7 @@ import type { Admin } from "../../admin/admin.ts";
 import { alterConfigs } from "../../admin/configs.ts";
 import { electPartitionLeaders, partitionName } from "../../admin/partitions.ts";
 import { readLayout } from "../../admin/rebalance/survey.ts";
+import { holdersOf } from "../../deploy/plan/only-copies.ts";
 import { MIN_ISR } from "../../deploy/plan/replicas.ts";
 import type { ReplicaStep } from "../../deploy/plan/steps.ts";
 import type { Site } from "../../deploy/survey/survey.ts";
@@ -72,22 +73,21 @@ export function moveReplicas(
  */
 async function revive(
   { client }: Admin,
-  wanted: readonly TopicPartition[],
+  wanted: readonly TopicPartition[] | undefined,
   lost: readonly number[],
   staying: readonly number[],
 ): Promise<TopicPartition[]> {
   const { partitions, brokers } = await readLayout(client);
   const live = brokers.map(({ id }) => id);
-  const names = new Set(wanted.map(partitionName));
+  const names = new Set(
+    (wanted ?? partitions.filter((one) => holdersOf(one).every((id) => lost.includes(id)))).map(partitionName),
+  );
   const left = partitions.filter(
     (one) => names.has(partitionName(one)) && (one.leader < 0 || lost.includes(one.leader)),
   );
   if (lost.some((id) => live.includes(id))) return left;
   const electable = left.filter(({ replicas }) => replicas.some((id) => live.includes(id)));
-  const stranded = left.filter(
-    (one) =>
-      !electable.includes(one) && !(one.isr.length > 0 ? one.isr : one.replicas).some((id) => staying.includes(id)),
-  );
+  const stranded = left.filter((one) => !electable.includes(one) && !holdersOf(one).some((id) => staying.includes(id)));
   const targets = stranded.map(({ topic, partition, replicas }, index) => {
     const kept = replicas.filter((id) => staying.includes(id));
     return { topic, partition, replicas: [live[index % live.length] ?? -1, ...kept] };

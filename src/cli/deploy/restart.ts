@@ -1,6 +1,7 @@
 import { problem } from "../../admin/finding.ts";
 import { planRestart } from "../../deploy/plan/restart.ts";
 import { checkResponse } from "../../deploy/preflight/changes.ts";
+import { checkRestart } from "../../deploy/preflight/restart.ts";
 import { checkSecurity } from "../../deploy/preflight/security.ts";
 import { checkAccess, on, servicesOf } from "../../deploy/preflight/servers.ts";
 import { checkSkipped } from "../../deploy/preflight/skip.ts";
@@ -33,6 +34,7 @@ export function restart(name: string | undefined, options: PlanOptions, io: Admi
         title: "Existing installation",
         findings: [...undeployed, ...security, ...checkResponse(spec, survey), ...checkSkipped(spec, survey)],
       },
+      { name: "data", title: "The nodes' data", findings: checkRestart(spec, survey, ids) },
     ].map((check) => ({ ...check, skipped: undefined }));
     return { site, survey, checks, source: undefined, plan: () => planRestart(spec, survey, ids) };
   });

@@ -16,7 +16,7 @@ import type { Gate, Update } from "./steps.ts";
 
 /** Why the gate is closed, or undefined if it is open. Every broker is asked, because one may have stale metadata. */
 export function obstacle(cluster: ClusterView, gate: Gate): string | undefined {
-  const { members, brokers, excused, vacant, change } = gate;
+  const { members, brokers, excused, vacant, change, coldStart } = gate;
   for (const member of members) if (isMissing(cluster, member, change)) return memberObstacle(cluster, member);
   const lagging = gate.controllers?.map((controller) => controllerObstacle(cluster, controller)).find(Boolean);
   if (lagging !== undefined) return lagging;
@@ -32,6 +32,13 @@ export function obstacle(cluster: ClusterView, gate: Gate): string | undefined {
     if (missing !== undefined) return `broker ${missing.id} has not joined the cluster`;
     if (!isLive(controllerId) || controllerId !== views[0]?.controllerId) return "the cluster has no controller";
     if (isLive(vacant)) return `the former broker ${vacant} is still registered`;
+    if (coldStart !== undefined) {
+      // A new controller announces itself before it announces the partitions.
+      const count = partitionCount(topics);
+      if ((coldStart.hasTopics && count === 0) || views.some((view) => partitionCount(view.topics) !== count))
+        return "the brokers do not know all partitions yet";
+      continue;
+    }
     const isAwaited = (id: number): boolean => !excused.includes(id);
     const behind = partitionsWhere(topics, (partition) =>
       isOffline(partition)
@@ -47,6 +54,10 @@ export function obstacle(cluster: ClusterView, gate: Gate): string | undefined {
     if (moving.length > 0) return `${counted(moving.length, "partition")} being moved: ${someOf(moving)}`;
   }
   return undefined;
+}
+
+function partitionCount(topics: BrokerView["topics"]): number {
+  return topics.reduce((sum, { partitions }) => sum + partitions.length, 0);
 }
 
 function isMissing(cluster: ClusterView, member: MemberSpec, change: MemberChange | undefined): boolean {

@@ -13,11 +13,11 @@ import { SERVICES, settingsPath } from "../layout.ts";
 import { nodeFiles, type NodeFile } from "../node-files/files.ts";
 import type { UnitTemplates } from "../node-files/units.ts";
 import type { SecretFiles } from "../security/secret-files.ts";
-import { commonView, isSameNode, type Release, type Survey } from "../survey/facts.ts";
+import { commonView, hasData, isSameNode, type Release, type Survey } from "../survey/facts.ts";
 import { differingIds, ensembleOf, isEstablished, leavers, type Ensemble } from "./ensemble.ts";
 import { inRollOrder } from "./gate.ts";
 import { isAmong, isMajority, type MemberChange } from "./member-change.ts";
-import { onlyCopies } from "./only-copies.ts";
+import { onlyCopies, possibleHolders } from "./only-copies.ts";
 import { isSameRelease, PlannedServer, serverOf } from "./planned-server.ts";
 import { canMoveReplicas, narrowings, tooWide, widenings } from "./replicas.ts";
 import { withoutSkipped } from "./skip.ts";
@@ -163,6 +163,8 @@ class Planner {
 
   /** Comes before any empty broker starts in the place of one that had a partition's only copy. */
   #abandon(moving: readonly number[]): void {
+    const unknown = possibleHolders(this.#spec, this.#survey);
+    if (unknown.length > 0) return this.#abandonUnknown(unknown);
     const lost = onlyCopies(this.#spec, this.#survey).filter(({ isOffline }) => isOffline);
     if (lost.length === 0) return;
     const brokers = [...new Set(lost.flatMap(({ holders }) => holders))].toSorted((a, b) => a - b);
@@ -172,6 +174,23 @@ class Planner {
       brokers,
       partitions: lost.map(({ topic, partition }) => ({ topic, partition })),
     });
+  }
+
+  /** The brokers that have their data start first, even those that have yet to become members, and tell the partitions. */
+  #abandonUnknown(brokers: readonly number[]): void {
+    const survivors = this.#survey.servers.flatMap(({ place, facts }) =>
+      facts === undefined || brokers.includes(place.id) || !hasData(facts, "kafka") ? [] : { id: place.id, facts },
+    );
+    if (survivors.length === 0) return;
+    const held = this.#spec.nodes.map(({ id }) => id).filter((id) => !survivors.some((one) => one.id === id));
+    this.#repair([], held);
+    const hasTopics = survivors.some(({ facts: { directories, setup } }) =>
+      directories.some(
+        ({ path, entries }) => setup.directories.kafka.includes(path) && entries.some((name) => /-\d+$/.test(name)),
+      ),
+    );
+    const gate = { ...this.#asItRuns(true), members: [], controllers: [], coldStart: { hasTopics } };
+    this.#steps.push({ kind: "check", gate }, { kind: "abandon", brokers, partitions: undefined });
   }
 
   /** Starts what should run and does not, which includes all of a new cluster. */

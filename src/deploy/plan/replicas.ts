@@ -61,11 +61,17 @@ export function narrowings(spec: ClusterSpec, survey: Survey): ReplicaChange[] {
     .map((topic) => ({ topic, minIsr }));
 }
 
-/** The highest min.insync.replicas in the files of the brokers that have run; undefined if none has. */
-export function presentMinIsr(spec: ClusterSpec, { servers }: Survey): number | undefined {
+/** The range of min.insync.replicas in the brokers' files, which differ after an interrupted run. Undefined if none has run. */
+export function presentMinIsr(
+  spec: ClusterSpec,
+  { servers, departed }: Survey,
+): { lowest: number; highest: number } | undefined {
   const path = settingsPath(spec, "kafka");
-  const values = servers.flatMap(({ facts }) => {
-    const bytes = facts && hasData(facts, "kafka") ? facts.files.get(path) : undefined;
+  const all = [...servers, ...departed].flatMap(({ facts }) => (facts && hasData(facts, "kafka") ? facts : []));
+  // A retired broker keeps its file, so files without a unit count only after `destroy`.
+  const installed = all.filter(({ units }) => units.kafka.isLoaded);
+  const values = (installed.length > 0 ? installed : all).flatMap(({ files }) => {
+    const bytes = files.get(path);
     try {
       return bytes ? Number(withReplicationDefaults(decodeProperties(bytes, path)).get(MIN_ISR)?.value ?? 1) : [];
     } catch (error) {
@@ -73,12 +79,12 @@ export function presentMinIsr(spec: ClusterSpec, { servers }: Survey): number | 
       return [];
     }
   });
-  return values.length === 0 ? undefined : Math.max(...values);
+  return values.length === 0 ? undefined : { lowest: Math.min(...values), highest: Math.max(...values) };
 }
 
 /** The default of min.insync.replicas rises with the hosts only when every topic has a replica to spare for it. */
 export function withSafeMinIsr(spec: ClusterSpec, survey: Survey): ClusterSpec {
-  const present = presentMinIsr(spec, survey);
+  const present = presentMinIsr(spec, survey)?.lowest;
   if (present === undefined || spec.nodes.some(({ settings }) => settings.has(MIN_ISR))) return spec;
   const wanted = Math.max(...valuesOf(spec, MIN_ISR));
   if (!(wanted > present)) return spec;
@@ -104,8 +110,9 @@ export function withSafeMinIsr(spec: ClusterSpec, survey: Survey): ClusterSpec {
 export function belowMinIsr(spec: ClusterSpec, survey: Survey): string[] {
   const topics = topicsOf(survey).filter(({ name }) => survey.topicMinIsr?.has(name) !== true);
   if (topics.length === 0) return [];
-  const wanted = Math.max(...valuesOf(spec, MIN_ISR));
-  const rises = wanted > (presentMinIsr(spec, survey) ?? wanted);
+  const [values, present] = [valuesOf(spec, MIN_ISR), presentMinIsr(spec, survey)];
+  const wanted = Math.max(...values);
+  const rises = present !== undefined && (wanted > present.highest || Math.min(...values) > present.lowest);
   const widened = widenings(spec, survey).filter(({ factor = 0 }) => factor >= wanted);
   const narrowed = wanted > spec.nodes.length ? tooWide(spec, survey) : [];
   return topics

@@ -20,6 +20,8 @@ export interface Gate {
   readonly excused: readonly number[];
   /** A broker id whose registration must be gone. */
   readonly vacant?: number;
+  /** After a start of all brokers, they need only agree on the partitions, of which there are some if `hasTopics`. */
+  readonly coldStart?: { readonly hasTopics: boolean };
   /** Excuses the members that this change keeps out of the quorum for now. */
   readonly change?: MemberChange;
 }
@@ -59,7 +61,12 @@ export type ReplicaStep =
   | { readonly kind: "drain"; readonly brokers: readonly number[] }
   | { readonly kind: "replicate"; readonly topics: readonly ReplicaChange[] }
   /** Lets these partitions go on without their in-sync replicas, which were on these brokers. */
-  | { readonly kind: "abandon"; readonly brokers: readonly number[]; readonly partitions: readonly TopicPartition[] };
+  | {
+      readonly kind: "abandon";
+      readonly brokers: readonly number[];
+      /** Undefined if no broker responded to the survey, so that the step has to find them. */
+      readonly partitions: readonly TopicPartition[] | undefined;
+    };
 
 /** Of one topic. The factor is changed first. */
 export interface ReplicaChange {

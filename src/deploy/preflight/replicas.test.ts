@@ -2,12 +2,14 @@ import { describe, expect, test } from "vitest";
 import { RELEASE, serverFacts, specOf, surveyOf, UNITS, type Situation } from "../../../test/support/surveys.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { stepTitle } from "../plan/describe.ts";
+import { obstacle } from "../plan/gate.ts";
 import { planDeploy } from "../plan/plan.ts";
 import { withSafeMinIsr } from "../plan/replicas.ts";
 import { planRestart } from "../plan/restart.ts";
 import { updatesOf, type Step } from "../plan/steps.ts";
-import type { Survey } from "../survey/facts.ts";
+import type { ServerFacts, Survey } from "../survey/facts.ts";
 import { checkAvailability, checkOnlyCopies, checkRoom } from "./replicas.ts";
+import { checkRestart } from "./restart.ts";
 import { checkDowntime, checkSkipped } from "./skip.ts";
 
 const [ONE, THREE] = [specOf("1=a"), specOf("1=a 2=b 3=c")];
@@ -27,6 +29,24 @@ function survey(spec: ClusterSpec, situation: Situation, layout: Record<string, 
   }));
   const brokers = new Map([...base.cluster.brokers].map(([address, view]) => [address, { ...view, topics }]));
   return { ...base, cluster: { ...base.cluster, brokers } };
+}
+
+/** The server at `address` with its broker stopped, and perhaps retired or with one directory emptied. */
+function stopped(address: string, change: { isLoaded?: boolean; empty?: string }, spec = THREE): ServerFacts {
+  const { isLoaded = true, empty } = change;
+  const facts = serverFacts(
+    spec,
+    address,
+    spec.nodes.find((node) => node.address === address),
+  );
+  return {
+    ...facts,
+    units: { ...facts.units, kafka: { ...facts.units.kafka, isLoaded, state: "inactive" } },
+    directories: facts.directories.map((one) => ({
+      ...one,
+      entries: one.path === empty ? [] : [...one.entries, "orders-0"],
+    })),
+  };
 }
 
 const plan = (spec: ClusterSpec, found: Survey): Step[] =>
@@ -56,6 +76,14 @@ describe("replication", () => {
     expect(minIsrChanges(plan(THREE, found))).toEqual([]);
     expect(withSafeMinIsr(THREE, { ...found, topicMinIsr }).warnings).toEqual([expect.stringContaining(": orders.")]);
     expect(plan(THREE, survey(THREE, { running: THREE }, { orders: "1" }))).toEqual([]);
+  });
+
+  test.each([true, false])("growing again does not trust the files of drained brokers (with units: %s)", (isLoaded) => {
+    const facts = { b: stopped("b", { isLoaded }), c: stopped("c", { isLoaded }) };
+    const found = survey(THREE, { running: ONE, facts }, { orders: "1" });
+    expect(withSafeMinIsr(THREE, found).warnings).toEqual([expect.stringContaining("stays 1")]);
+    const strict = specOf("1=a 2=b 3=c", "settings: { min.insync.replicas: 2 }");
+    expect(checkRoom(strict, found)).toMatchObject([{ code: "min-isr-too-high" }]);
   });
 
   test("a min.insync.replicas of the cluster file's own is refused where it would exceed a topic's replicas", () => {
@@ -134,6 +162,65 @@ describe("only copies", () => {
     const steps = plan(THREE, survey(THREE, { running: THREE, facts: { c: serverFacts(THREE, "c") } }, layout));
     const start = steps.findIndex((step) => updatesOf([step]).some((update) => update.start.includes("kafka")));
     expect(steps[start - 1]).toMatchObject({ kind: "abandon", brokers: [3], partitions: { length: 7 } });
+  });
+
+  const emptied = stopped("c", { empty: "/opt/kafka/logs" });
+  const cold = { a: stopped("a", {}), b: stopped("b", {}) };
+
+  test.each<[string, string, Situation]>([
+    ["lost its log directory", "1=a 2=b 3=c", { facts: { ...cold, c: emptied } }],
+    ["was installed anew", "1=a 2=b 3=c", { facts: { ...cold, c: serverFacts(THREE, "c") } }],
+    ["is dead and replaced", "1=a 2=b 3=d", { facts: cold, dead: ["c"] }],
+  ])("are looked for by the survivors if all brokers are down and one %s", (_, hosts, situation) => {
+    const spec = specOf(hosts);
+    const found = surveyOf(spec, { running: THREE, ...situation });
+    expect(checkOnlyCopies(spec, found)).toMatchObject([
+      { severity: "problem", message: expect.stringMatching(/^node 3 .*unknown/) },
+    ]);
+    const order = plan(spec, found).flatMap((step): unknown[] =>
+      step.kind === "abandon"
+        ? [step]
+        : updatesOf([step]).flatMap(({ place, start }) => (start.includes("kafka") ? place.id : [])),
+    );
+    expect(order.slice(0, 4)).toEqual([1, 2, { kind: "abandon", brokers: [3], partitions: undefined }, 3]);
+  });
+
+  test("are looked for only when every survivor knows the partitions", () => {
+    const steps = plan(THREE, surveyOf(THREE, { running: THREE, facts: { ...cold, c: emptied } }));
+    const check = steps[steps.findIndex(({ kind }) => kind === "abandon") - 1];
+    const after = (known: Record<string, string>) =>
+      check?.kind === "check" &&
+      obstacle(survey(THREE, { running: THREE, facts: { c: emptied } }, known).cluster, check.gate);
+    expect(after({})).toBe("the brokers do not know all partitions yet");
+    expect(after(layout)).toBeUndefined();
+  });
+
+  test("can't be on a host that is added to a stopped cluster", () => {
+    const spec = specOf("1=a 2=b 3=c 4=d");
+    expect(checkOnlyCopies(spec, surveyOf(spec, { running: THREE, facts: { ...cold, c: stopped("c", {}) } }))).toEqual(
+      [],
+    );
+  });
+
+  test("may have been in one of several log directories", () => {
+    const spec = specOf("1=a 2=b 3=c", "paths: { logDirs: [/data/1, /data/2] }");
+    const found = survey(spec, { running: spec, facts: { c: stopped("c", { empty: "/data/2" }, spec) } }, layout);
+    expect(checkOnlyCopies(spec, found)).toMatchObject([{ code: "only-replica" }]);
+  });
+
+  test.each([{}, cold])("keep restart from starting their emptied holder, and no other node (%#)", (others) => {
+    const found = survey(THREE, { running: THREE, facts: { ...others, c: emptied } }, layout);
+    const refusal = { severity: "problem", fix: expect.stringContaining("odradek deploy with --accept-data-loss") };
+    expect(checkRestart(THREE, found, [3])).toMatchObject([refusal]);
+    expect(checkRestart(THREE, found, [1, 2, 3])).toMatchObject([refusal]);
+    expect(checkRestart(THREE, found, [1])).toEqual([]);
+  });
+
+  test("of the znodes keep restart from starting an empty member without a quorum", () => {
+    const found = surveyOf(THREE, { running: THREE, facts: { c: { isUnsynced: true } } });
+    expect(checkRestart(THREE, found, [3])).toEqual([]);
+    const down = { ...found, cluster: { ...found.cluster, members: new Map() } };
+    expect(checkRestart(THREE, down, [3])).toMatchObject([{ code: "empty-member" }]);
   });
 });
 

@@ -2,8 +2,8 @@ import { problem, warning, type Finding } from "../../admin/finding.ts";
 import { partitionName } from "../../admin/partitions.ts";
 import { counted, someOf } from "../../lib/wording.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
-import { isEstablished, leavers } from "../plan/ensemble.ts";
-import { isLost, onlyCopies } from "../plan/only-copies.ts";
+import { leavers } from "../plan/ensemble.ts";
+import { onlyCopies, possibleHolders } from "../plan/only-copies.ts";
 import { alterCommand, belowMinIsr, canMoveReplicas, tooWide, widenings } from "../plan/replicas.ts";
 import { updatesOf, type Step } from "../plan/steps.ts";
 import { placeText } from "../remote/fleet.ts";
@@ -11,32 +11,36 @@ import { commonView, type Survey } from "../survey/facts.ts";
 
 /** The checks of what a plan does to the partitions. */
 
-const ACCEPT = "To give them up, add --accept-data-loss.";
-
-export function checkOnlyCopies(spec: ClusterSpec, survey: Survey): Finding[] {
+/** `restarted` are the only nodes that a restart touches. It can't give up copies, and leaves that to a deploy. */
+export function checkOnlyCopies(spec: ClusterSpec, survey: Survey, restarted?: readonly number[]): Finding[] {
+  const accept = `To give them up, ${restarted === undefined ? "add" : "run odradek deploy with"} --accept-data-loss.`;
+  const isTouched = (id: number): boolean => restarted?.includes(id) ?? true;
   const nameOf = (id: number): string => {
     const visit = [...leavers(survey), ...survey.servers].find(({ place }) => place.id === id);
     return visit === undefined ? `broker ${id}` : placeText(visit.place);
   };
   if (survey.cluster.brokers.size === 0) {
-    const lost = leavers(survey).filter(({ place }) => isEstablished(survey) && isLost(spec, survey, place.id));
-    return lost.map(({ place }) =>
-      problem(
-        "only-replica",
-        `${placeText(place)}: no broker responds, so it is unknown whether it has the only copy of any partitions.`,
-        `Run "systemctl start zookeeper kafka" on the other servers to find out. ${ACCEPT}`,
-      ),
-    );
+    return possibleHolders(spec, survey)
+      .filter(isTouched)
+      .map((id) =>
+        problem(
+          "only-replica",
+          `${nameOf(id)}: its data is missing or leaves the cluster. No broker responds, so it is unknown whether that includes the only in-sync copy of any partitions.`,
+          `Run "systemctl start zookeeper kafka" on the other servers to find out, and not on this one. ${accept}`,
+        ),
+      );
   }
-  const copies = onlyCopies(spec, survey).map((copy) => ({ ...copy, where: copy.holders.map(nameOf).join(" and ") }));
+  const copies = onlyCopies(spec, survey)
+    .filter(({ holders }) => holders.some(isTouched))
+    .map((copy) => ({ ...copy, where: copy.holders.map(nameOf).join(" and ") }));
   return [...new Set(copies.map(({ where }) => where))].map((where) => {
     const here = copies.filter((copy) => copy.where === where);
     return problem(
       "only-replica",
       `${where}: the plan gives up the only in-sync copy of ${counted(here.length, "partition")}, and the records that no other replica has: ${here.map(partitionName).join(", ")}.`,
       here.some(({ isOffline }) => isOffline)
-        ? `To keep the records, bring that broker back with its data. ${ACCEPT}`
-        : `To keep the records, give the new server an id of its own, so that this one is drained. ${ACCEPT}`,
+        ? `To keep the records, bring that broker back with its data. ${accept}`
+        : `To keep the records, give the new server an id of its own, so that this one is drained. ${accept}`,
     );
   });
 }

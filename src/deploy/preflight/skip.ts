@@ -89,7 +89,7 @@ export function checkDowntime(
       "Bring that node back first. To accept an outage during each restart, add --allow-downtime.",
     );
   const topics = commonView(survey.cluster)?.topics ?? [];
-  const brokerMinimum = presentMinIsr(spec, survey) ?? 1;
+  const brokerMinimum = presentMinIsr(spec, survey)?.highest ?? 1;
   return spec.nodes.flatMap((node) => {
     const stopped = restarts.filter(({ place }) => place.id === node.id).flatMap(({ stop }) => stop);
     const isUp = (id: number): boolean => id !== node.id && !skipped.includes(id);
