@@ -166,6 +166,56 @@ test("keeps the earlier copy of a recreated or deleted topic, and reports record
   expect(await source.values("deleted")).toBe("old");
 });
 
+test("--until chooses between a topic's copies by their records, and a restore names the one it leaves out", async () => {
+  const { source, target, world, operator } = await backupClusters();
+  const now = (): string => new Date(operator.host.clock.wallMs()).toISOString();
+  const remove = async ({ admin }: typeof source, topics: string[]): Promise<void> => {
+    await world.settle(admin.cluster.deleteTopics(topics));
+    await world.run({ forMs: 2000 });
+  };
+  const topics = ["refilled", "empty"];
+  for (const topic of topics) {
+    await source.succeed(`topics create ${topic} --partitions 1`);
+    await source.write(topic, "old older");
+  }
+  await source.succeed("backup /b");
+  await remove(source, topics);
+  for (const topic of topics) await source.succeed(`topics create ${topic} --partitions 1`);
+  await source.write("refilled", "new newer");
+  const good = now();
+  await world.run({ forMs: 1000 });
+  await source.write("refilled", "bad");
+  await source.succeed("backup /b");
+
+  await target.succeed(`restore /b --topic refilled --until ${good}`);
+  expect(await target.values("refilled")).toBe("new newer");
+  await remove(target, ["refilled"]);
+  for (const topic of topics) {
+    const { stderr } = await target.succeed(`restore /b --topic ${topic}`);
+    const advice = /with 2 records, is left out\. (--topic \S+ --until \S+)/.exec(stderr)?.[1];
+    await remove(target, [topic]);
+    await target.succeed(`restore /b ${advice}`);
+    expect(await target.values(topic)).toBe("old older");
+  }
+});
+
+test("names the configs in which an existing topic differs from the backup, with or without records", async () => {
+  const { source, target } = await backupClusters();
+  for (const topic of ["filled", "empty"]) {
+    await source.succeed(`topics create ${topic} --partitions 1 --config cleanup.policy=compact`);
+    await target.succeed(`topics create ${topic} --partitions 1 --config retention.ms=99999999`);
+  }
+  await source.write("filled", "a");
+  await source.succeed("backup /b");
+  const { stderr } = await target.succeed("restore /b");
+  expect(stderr.match(/(?<=topics alter ).*/g)?.toSorted()).toEqual([
+    "empty --set cleanup.policy=compact",
+    "empty --set retention.ms=604800000",
+    "filled --set cleanup.policy=compact",
+    "filled --set retention.ms=604800000",
+  ]);
+});
+
 test("reports each damaged file, and refuses a directory that is not this cluster's backup", async () => {
   const { source, target, world, operator, put } = await backupClusters();
   await source.succeed("topics create t --partitions 4");

@@ -188,6 +188,26 @@ test("a restore stops when another producer writes to its topic", async () => {
   expect(await target.odradek("restore /b")).toMatchObject({ code: "ERR_RESTORE" });
 });
 
+test("a restore refuses an empty topic that the restore of another backup left unfinished", async () => {
+  const clusters = await backupClusters();
+  const { source, target, world, operator } = clusters;
+  await source.succeed("topics create t --partitions 3");
+  await source.succeed("topics create c --partitions 1 --config cleanup.policy=compact");
+  await fill(clusters, 30);
+  for (const day of ["monday", "tuesday"]) await source.succeed(`backup /${day}`);
+  void target.begin("restore /monday --throttle 10K");
+  await world.run({ forMs: 2000 });
+  operator.kill();
+  expect(await target.odradek("restore /tuesday --topic c")).toMatchObject({
+    code: "ERR_RESTORE",
+    stderr: expect.stringContaining("c has the temporary configs of an unfinished restore of another backup"),
+  });
+  await world.settle(target.admin.cluster.deleteTopics(["c", "t"]));
+  await world.run({ forMs: 2000 });
+  await target.succeed("restore /tuesday");
+  expect(await target.configs("c")).toEqual({ "cleanup.policy": "compact" });
+});
+
 test("retention and compaction wait for the end of a restore, which warns of them", async () => {
   const settings = ["log.cleaner.backoff.ms=100", "log.cleaner.min.cleanable.ratio=0.01"];
   const clusters = await backupClusters({ settings, targetSettings: ["log.retention.check.interval.ms=50"] });

@@ -13,6 +13,7 @@ import {
   type UserCredentials,
 } from "../format/manifest.ts";
 import type { Transfer, TransferOptions } from "../transfer.ts";
+import { chooseCopies } from "./choose-copies.ts";
 import { PartitionPlan } from "./partition-plan.ts";
 
 export interface RestoreOptions extends TransferOptions {
@@ -41,14 +42,13 @@ export async function planRestore(transfer: Transfer, options: RestoreOptions): 
   const { host } = transfer.admin.client;
   const manifest = await requireManifest(host.disk, options.directory);
   requireTopics(manifest, options);
-  const plans = new Map(
-    chooseCopies(transfer, manifest, options).map((copy) => [copy, planOf(manifest, copy, options)]),
-  );
+  const copies = await chooseCopies(transfer, manifest, options.untilMs);
+  const plans = new Map(copies.map((copy) => [copy, planOf(manifest, copy, options)]));
   const problems = await scanCopies(
     host,
     options,
     manifest,
-    [...plans.keys()],
+    copies,
     (copy, index) => must(plans.get(copy)?.partitions[index], "the partition's plan").visit,
   );
   const credentials =
@@ -68,34 +68,23 @@ export async function planRestore(transfer: Transfer, options: RestoreOptions): 
   return { manifest, topics, credentials: credentials ?? [] };
 }
 
-/** Of each topic, the copy that was current at the time to restore. */
-function chooseCopies(transfer: Transfer, manifest: Manifest, options: RestoreOptions): TopicCopy[] {
-  const { untilMs = Number.MAX_VALUE, topics } = options;
-  const isCurrent = ({ retiredMs = Infinity }: TopicCopy): boolean => retiredMs > untilMs;
-  const chosen = new Map<string, TopicCopy>();
-  for (const copy of manifest.topics) {
-    const earlier = chosen.get(copy.name);
-    if ((topics?.includes(copy.name) ?? true) && (earlier === undefined || !isCurrent(earlier)))
-      chosen.set(copy.name, copy);
-  }
-  return [...chosen.values()].filter((copy) => {
-    if (copy.retiredMs === undefined) return true;
-    const isRestored = topics !== undefined || isCurrent(copy);
-    const time = new Date(copy.retiredMs).toISOString();
-    transfer.notice(
-      isRestored
-        ? `Topic ${copy.name} is restored as it was before the backup of ${time} found it deleted or changed.`
-        : `Topic ${copy.name} is left out: it had been deleted by ${time}. --topic ${copy.name} restores it.`,
-    );
-    return isRestored;
-  });
+const PRODUCER_ID_MIN = 2 ** 52;
+const HASH_BYTES = 6;
+
+/** Whether it is the producer ID of a restore of any backup, or that plus one. */
+export function isRestoreId(value: number): boolean {
+  return value >= PRODUCER_ID_MIN && value < PRODUCER_ID_MIN + 2 * 256 ** HASH_BYTES;
 }
 
 function planOf({ id }: Manifest, copy: TopicCopy, { untilMs }: RestoreOptions): TopicPlan {
   const groups = copy.partitions.map((): GroupOffset[] => []);
   for (const group of copy.groups) groups[group.partition]?.push(group);
-  const hash = createHash("sha256").update(`${id} ${copy.number}`).digest().readUIntBE(0, 6);
-  return { copy, producerId: 2 ** 52 + 2 * hash, partitions: groups.map((ofOne) => new PartitionPlan(ofOne, untilMs)) };
+  const hash = createHash("sha256").update(`${id} ${copy.number}`).digest().readUIntBE(0, HASH_BYTES);
+  return {
+    copy,
+    producerId: PRODUCER_ID_MIN + 2 * hash,
+    partitions: groups.map((ofOne) => new PartitionPlan(ofOne, untilMs)),
+  };
 }
 
 function judge(transfer: Transfer, problems: readonly FileProblem[], { allowIncomplete }: RestoreOptions): void {

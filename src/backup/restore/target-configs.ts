@@ -93,9 +93,13 @@ export class TargetConfigs {
     });
     const final = await this.#settled(marked, false);
     if (hasSaved) await this.#forget(saved.filter(({ topic }) => final.has(topic)));
-    for (const { plan, mark, existing } of marked) {
-      const { effective } = must(final.get(plan.copy.name), "the topic's configs");
-      this.#warn(plan, effective, existing?.replicationFactor ?? this.#replicasOf(plan), mark === "created");
+    const marks = new Map(marked.map(({ plan, mark }) => [plan, mark]));
+    for (const { plan, existing } of topics) {
+      const { name } = plan.copy;
+      const { effective } = must(final.get(name) ?? current.get(name), "the topic's configs");
+      const replicas = existing?.replicationFactor ?? this.#replicasOf(plan);
+      this.#compare(plan, effective, replicas, marks.get(plan) === "created");
+      if (marks.has(plan)) this.#warn(plan, effective, replicas);
     }
   }
 
@@ -214,13 +218,23 @@ export class TargetConfigs {
     );
   }
 
-  #warn({ copy, partitions }: TopicPlan, effective: Configs, replicas: number, isCreated: boolean): void {
+  /** Names the configs that differ from the source's. A topic that the restore created can differ only by defaults. */
+  #compare(plan: TopicPlan, effective: Configs, replicas: number, isCreated: boolean): void {
+    const { name, inherited } = plan.copy;
+    const differing = Object.entries({ ...inherited, ...(!isCreated && ownConfigs(plan, replicas)) })
+      .filter(([key]) => this.#options.keepRecords !== true || !key.startsWith("retention."))
+      .filter(([key, value]) => value !== (effective[key] ?? value));
+    for (const [key, value] of differing)
+      this.#transfer.notice(
+        isCreated
+          ? `Topic ${name}: ${key} is ${effective[key]} by this cluster's default, and was ${value} by the source's.`
+          : `Topic ${name} existed, and keeps ${key}=${effective[key]}. For the backup's value, run ` +
+              `odradek topics alter ${name} --set ${key}=${value}`,
+      );
+  }
+
+  #warn({ copy, partitions }: TopicPlan, effective: Configs, replicas: number): void {
     const notice = (text: string): void => this.#transfer.notice(`Topic ${copy.name}: ${text}`);
-    for (const [key, value] of isCreated ? Object.entries(copy.inherited) : []) {
-      const isKept = this.#options.keepRecords === true && key.startsWith("retention.");
-      if (!isKept && value !== (effective[key] ?? value))
-        notice(`${key} is ${effective[key]} by this cluster's default, and was ${value} by the source's.`);
-    }
     const inSyncMin = Number(effective["min.insync.replicas"]);
     if (inSyncMin > replicas)
       notice(`min.insync.replicas=${inSyncMin} exceeds its ${replicas} replicas, so writes with acks=all will fail.`);

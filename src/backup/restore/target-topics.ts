@@ -7,7 +7,7 @@ import { readBounds, readSettings, type Bounds, type TopicSettings } from "../cl
 import { partitionDirectory } from "../format/manifest.ts";
 import type { Transfer } from "../transfer.ts";
 import { writerOf, type TargetPartition } from "./fill-partition.ts";
-import type { TopicPlan } from "./plan.ts";
+import { isRestoreId, type TopicPlan } from "./plan.ts";
 import { MERGED_BYTES_MAX } from "./rebatcher.ts";
 
 /** Finds what the target cluster has of the topics to restore, and refuses if any of it is not from this backup. */
@@ -52,6 +52,9 @@ export async function surveyTarget(
     const partitions = found.partitions.length;
     if (partitions > plan.partitions.length)
       conflicts.set(name, `${name} has ${partitions} partitions, and ${plan.partitions.length} in the backup`);
+    // Its own configs are known only to that restore.
+    if (isRestoreId(Number(settings.overrides["retention.bytes"])) && markOf(plan, settings) === undefined)
+      conflicts.set(name, `${name} has the temporary configs of an unfinished restore of another backup or copy`);
     const existing = { partitions, replicationFactor: found.partitions[0]?.replicas.length ?? 1, settings };
     return { plan, existing, needsRecords: plan.partitions.slice(partitions).some(({ records }) => records > 0) };
   });

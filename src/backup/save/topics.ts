@@ -66,7 +66,7 @@ export async function surveyTopics(transfer: Transfer, store: Store): Promise<Su
       copy.retiredMs ??= manifest.startedMs;
       transfer.notice(
         `Topic ${topic.name} was recreated or truncated since the last run, so it is copied again. The earlier copy ` +
-          `is kept: restore it with --until and a time before ${new Date(copy.retiredMs).toISOString()}.`,
+          "is kept, and a restore names the --until that selects it.",
       );
       copy = undefined;
     }

@@ -34,16 +34,17 @@ test("a topic gets more replicas and a minimum, and a drain drops those that hav
 });
 
 test.each([
-  ["removed", [1, 2], /^single [12] [12]$/],
-  ["replaced", [1, 2, 3], /^single 3 3$/],
-])("the partitions of a dead broker that is %s go on from what is left", async (_, hosts, single) => {
+  ["removed", [1, 2], /^single [12] [12]$/, [first("single"), first("behind")]],
+  ["replaced", [1, 2, 3], /^single 3 3$/, [first("single"), first("behind")]],
+  ["replaced without a list of them", [1, 2, 3], /^single 3 3$/, undefined],
+])("the partitions of a dead broker that is %s go on from what is left", async (_, hosts, single, partitions) => {
   const { brokers, world, create, carryOut, layout, odradek } = await clusterFor(hosts);
   await create("single", "3", 10);
   await create("behind", "3:2", 10);
   await brokers.stop(2);
   brokers.replace(3);
   await brokers.start(2);
-  await carryOut({ kind: "abandon", brokers: [3], partitions: [first("single"), first("behind")] });
+  await carryOut({ kind: "abandon", brokers: [3], partitions });
   if (hosts.includes(3)) await brokers.start(3);
   else await carryOut({ kind: "drain", brokers: [3] });
   await world.run({ forMs: 5000 });
