@@ -88,6 +88,13 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
         (spec.security ? conflictWithSecurity(property) : undefined) ??
         kraftConflict(spec, property, hidesTopics(spec, all));
       if (decider !== undefined) problems.add(about(property, `this follows from ${decider}: remove the line`));
+      else if (key === "reconfigEnabled" && known?.parse(value)?.value === true)
+        problems.add(
+          about(
+            property,
+            "members would rewrite the files in which deploy lists them: remove the line, and change members under hosts",
+          ),
+        );
       else if (conflict !== undefined) problems.add(about(property, conflict));
       else if (known === undefined && section === BROKER && whyKeyIsIgnored(key) !== undefined) {
         // Odradek's reader warns that it has no effect.

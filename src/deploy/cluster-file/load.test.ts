@@ -149,6 +149,7 @@ describe("a mistake is reported with line and key", () => {
     [`${HOSTS}settings:\n  num.partition: 3`, "c.yaml:3: num.partition: unknown setting: did you mean num.partitions?"],
     [`${HOSTS}settings:\n  num.partitions: many`, "c.yaml:3: num.partitions=many: expected a whole number"],
     [`${HOSTS}settings:\n  tickTime: 9`, "c.yaml:3: tickTime: unknown setting: it belongs under zookeeperSettings"],
+    [`${HOSTS}zookeeperSettings:\n  reconfigEnabled: true`, "c.yaml:3: reconfigEnabled: members would rewrite"],
     [`${HOSTS}settings:\n  broker.id: 9`, "c.yaml:3: broker.id: this follows from the host's id"],
     [`${HOSTS}settings:\n  listeners: PLAINTEXT://:9093`, "c.yaml:3: listeners: none is on ports.kafka (9092)"],
     [
