@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { idOf, nameOf } from "../src/kafka/coordinators/group/consumer/assignment.ts";
 import type { ConsumerHeartbeatResult } from "../src/kafka/coordinators/group/consumer/types.ts";

@@ -328,6 +328,8 @@ class World {
 
   #carryOut(effect: GroupEffect): void {
     switch (effect.kind) {
+      case "heartbeat":
+        throw new Error("this model covers only the classic protocol");
       case "log":
         this.#see(effect.message);
         return;

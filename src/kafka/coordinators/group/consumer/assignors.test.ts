@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { NO_PARTITIONS, type Assignment } from "./assignment.ts";
 import { assignors } from "./assignors.ts";

@@ -268,6 +268,8 @@ export class GroupScript {
 
   #show(effect: GroupEffect): string {
     switch (effect.kind) {
+      case "heartbeat":
+        throw new Error("scripts cover only the classic protocol");
       case "joined":
         return `${this.#tickets[effect.ticket]} <- ${showJoin(effect.result)}`;
       case "synced": {
