@@ -68,6 +68,8 @@ writeFileSync(join(outdir, "build.json"), `${JSON.stringify(identity)}\n`);
 const inputs = (
   await Promise.all([bundlePrograms(), bundleLibrary(), bundleSeparateLibraries(), bundleConsole()])
 ).flat();
+// The packages with Koffi's binaries have no licence file.
+inputs.push("node_modules/koffi/package.json");
 writeFileSync(join(outdir, "THIRD-PARTY-LICENSES.txt"), licenseNotices(base, inputs));
 
 if (!(await writeCodeCaches(outdir))) {

@@ -142,6 +142,7 @@ function addAppends(bench: Bench): { end(): void } {
     times: new LogLatencies(),
     setAside: new SetAsideStore(host),
     producerExpirationMs: Infinity,
+    verifiedForMs: 0,
     saveCheckpoints: () => Promise.resolve(),
     onIoError: (_logDirectory: string, error: Error) => host.fail(error),
   };

@@ -107,6 +107,7 @@ export function draw(seed: string): Draw {
           [0.5, 10],
         ] as const),
         resetsPerMillion: machines.pick([0, 0, 100]),
+        fileRangeBytesMin: 1,
       },
       disk: {
         latencyMs: slowDisks ? [0.5, 15] : [0.02, 0.2],

@@ -100,6 +100,11 @@ function flip(
   byte: number,
 ): () => Pick<StoredBatch, "path" | "position"> | undefined {
   const files = filesOfNode(node);
+  // Bytes that a broker has verified recently are sent unchecked, and the checks allow no client to receive damage.
+  cluster.world.net.options.fileRangeBytesMin = Infinity;
+  const broker = cluster.brokerIds.filter((id) => cluster.node(id) === node).map((id) => cluster.running(id))[0];
+  const log = broker?.partitions.find((one) => one.log.name === name)?.log;
+  for (const segment of log?.segments ?? []) segment.verified.isRevoked = true;
   node.disk.corrupt(path, position + byte);
   cluster.damagedPartitions.add(name);
   const rotten = Buffer.from(must(files.read(path), path).subarray(position, position + bytes.length));

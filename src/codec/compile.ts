@@ -204,7 +204,7 @@ class Generator {
         return orNull(
           encoding,
           `let ${length} = 0;\nfor (const b of ${value}) ${length} += b.length;\n` +
-            `${writeLength(encoding, length)}for (const b of ${value}) w.bytes(b);\n`,
+            `${writeLength(encoding, length)}for (const b of ${value}) w.records(b);\n`,
         );
       }
       case "array": {

@@ -9,6 +9,7 @@ import {
   type ScalarKind,
   type Type,
 } from "./model.ts";
+import type { Deferred } from "./writer.ts";
 
 /** Kafka's notation: the first argument of each field is the range of message versions that have it. */
 
@@ -68,7 +69,14 @@ export const string = scalar<string>("string");
 /** An error message. */
 export const text: typeof string = (versions, options) => ({ ...string(versions, options), isMessage: true });
 export const bytes = scalar<Buffer>("bytes");
-export const records = scalar<readonly Buffer[]>("records");
+
+/** Record batches. A writer may leave their bytes to whoever sends the message. */
+export function records<const O extends FieldOptions<readonly Buffer[]>>(
+  versions: string,
+  options?: O,
+): Field<readonly Buffer[] | NullIf<O>, readonly Buffer[] | readonly [Deferred] | NullIf<O>, Optional<O>> {
+  return field({ kind: "records" }, versions, options);
+}
 
 export function struct<F extends Fields, const O extends FieldOptions<never>>(
   versions: string,

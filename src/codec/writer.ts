@@ -10,6 +10,12 @@ const CHUNK_BYTES = 1024 * 1024;
 
 const INT16_MAX = 0x7fff;
 
+/** Stands for bytes that the sender of a message gets from elsewhere. */
+export interface Deferred {
+  readonly isDeferred: true;
+  readonly length: number;
+}
+
 /**
  * Writes primitives into a growing buffer. Large byte strings are referenced, not copied, so the result is a list
  * of chunks for one gathered write.
@@ -22,7 +28,8 @@ export class Writer {
   #position = 0;
   /** Where the open chunk begins in #buffer. */
   #chunkStart = 0;
-  #chunks: Buffer[] = [];
+  #chunks: (Buffer | Deferred)[] = [];
+  #hasDeferred = false;
   #closedBytes = 0;
 
   constructor(capacity = 256) {
@@ -37,6 +44,12 @@ export class Writer {
 
   /** The chunks in order. The writer must not be used afterwards. */
   finish(): Buffer[] {
+    assert(!this.#hasDeferred, "a message with deferred bytes has no buffers for them");
+    return this.finishDeferred() as Buffer[];
+  }
+
+  /** Like `finish`, for a message that may have deferred bytes. A buffer precedes each of those. */
+  finishDeferred(): (Buffer | Deferred)[] {
     this.#closeChunk();
     return this.#chunks;
   }
@@ -183,10 +196,18 @@ export class Writer {
     value.copy(this.#buffer, at);
   }
 
+  records(value: Buffer | Deferred): void {
+    if (Buffer.isBuffer(value)) return this.bytes(value);
+    this.#closeChunk();
+    this.#chunks.push(value);
+    this.#closedBytes += value.length;
+    this.#hasDeferred = true;
+  }
+
   /** Overwrites four bytes of the first chunk. Used for a frame's length, which is known only at the end. */
-  static patchInt32(chunks: readonly Buffer[], at: number, value: number): void {
+  static patchInt32(chunks: readonly (Buffer | Deferred)[], at: number, value: number): void {
     const first = chunks[0];
-    assert(first !== undefined && first.length >= at + 4, "the patched field must be in the first chunk");
+    assert(Buffer.isBuffer(first) && first.length >= at + 4, "the patched field must be in the first chunk");
     first.writeInt32BE(value, at);
   }
 }

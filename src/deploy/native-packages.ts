@@ -1,4 +1,4 @@
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, realpathSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join, relative } from "node:path";
 import { extract } from "tar";
@@ -24,6 +24,10 @@ export function uninstalledPins(packageRoot: string, architecture: Architecture)
   return NATIVE_PINS[architecture].filter(({ name }) => findPackage(packageRoot, name) === undefined);
 }
 
+export function isBinaryFor(packageName: string, architecture: Architecture): boolean {
+  return packageName.endsWith(`-linux-${architecture}-gnu`) || packageName === `@koromix/koffi-linux-${architecture}`;
+}
+
 /**
  * Copies the dependencies of the package in `from` to `to`/node_modules, with the binaries for the runtime's
  * architecture and no others. Returns each package's licence, by NAME-VERSION.
@@ -42,15 +46,16 @@ export function copyDependencies(from: string, to: string, { architecture, packa
       licenses.set(`${name.replace(/^@/, "").replace("/", "-")}-${readManifest(copy).version}`, licenseOf(installed));
       copyBelow(installed, copy, [...ancestors, installed]);
     }
-    // napi-rs publishes a package for each platform, under the licence of the package that lists them.
+    // A package for each platform, under the licence of the package that lists them. Koffi's is among the bundled ones.
     for (const [name, version] of Object.entries(optionalDependencies)) {
-      if (!name.endsWith(`-linux-${architecture}-gnu`)) continue;
+      if (!isBinaryFor(name, architecture)) continue;
       const [installed, copy] = [findPackage(source, name), join(target, "node_modules", name)];
       const fetched = packages?.get(name);
       if (fetched !== undefined) unpack(fetched, copy);
       else if (installed !== undefined) copyPackage(installed, copy, architecture);
       if (!existsSync(copy) || readManifest(copy).version !== version)
         throw tarballError(`the package ${name}@${version} is not installed in ${from}: ${REMEDY}`);
+      rmSync(join(copy, `musl_${architecture}`), { recursive: true, force: true });
     }
   }
 

@@ -90,6 +90,8 @@ export interface File {
   /** Fills `into` from `position`; returns the bytes read, fewer only at the end of the file. */
   read(into: Buffer, position: number): Promise<number>;
   readSync(into: Buffer, position: number): number;
+  /** On a real host: runs `task` with the descriptor, which stays valid unless the file is closed meanwhile. */
+  withDescriptor?<T>(task: (fd: number) => Promise<T>): Promise<T | undefined>;
   /** Writes all `chunks` contiguously, starting at `position`. After an error the range's content is undefined. */
   write(chunks: readonly Buffer[], position: number): Promise<void>;
   writeSync(chunks: readonly Buffer[], position: number): void;

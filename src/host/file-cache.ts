@@ -298,6 +298,10 @@ class CachedFile implements File {
     return this.#use().readSync(into, position);
   }
 
+  withDescriptor<T>(task: (fd: number) => Promise<T>): Promise<T | undefined> {
+    return this.#schedule(async (file) => file.withDescriptor?.(task));
+  }
+
   write(chunks: readonly Buffer[], position: number): Promise<void> {
     return this.#schedule((file) => file.write(chunks, position), 1);
   }

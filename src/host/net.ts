@@ -1,3 +1,5 @@
+import type { FileSender } from "./file-range.ts";
+
 /** Whether `host` is a wildcard address. As in the JVM, either form covers both IPv4 and IPv6. */
 export function isWildcardAddress(host: string): boolean {
   return host === "0.0.0.0" || host === "::";
@@ -64,6 +66,8 @@ export interface Connection {
   /** Bytes accepted by `write` but not yet handed to the kernel. */
   readonly bufferedBytes: number;
   readonly closed: boolean;
+  /** Only a plaintext connection can have one. */
+  readonly fileSender?: FileSender | undefined;
   /** Starts delivering data. Call once. Until then nothing is read, so the peer's close goes unnoticed. */
   start(handlers: ConnectionHandlers): void;
   /**

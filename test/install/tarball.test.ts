@@ -104,7 +104,7 @@ async function unpack(out: string, architecture: string) {
   expect(brokenLinks(root, files)).toEqual([]);
   const binaries = files.filter((path) => path.endsWith(".node"));
   expect(binaries.map((path) => checkBinary(readFileSync(join(root, path)), path, ""))).toEqual(
-    Object.keys(manifest.dependencies).map(() => architecture),
+    [...Object.keys(manifest.dependencies), "koffi"].map(() => architecture),
   );
   return { root, files };
 }

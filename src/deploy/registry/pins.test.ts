@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { packageRoot } from "../../../test/support/package-root.ts";
+import { isBinaryFor } from "../native-packages.ts";
 import { NATIVE_PINS } from "./pins.ts";
 
 type Locked = Record<string, { readonly version: string; readonly integrity: string; readonly dev?: boolean }>;
@@ -11,7 +12,7 @@ test.each(["x64", "arm64"] as const)(
   (architecture) => {
     const packages: Locked = JSON.parse(readFileSync(join(packageRoot, "package-lock.json"), "utf8")).packages;
     const locked = Object.entries(packages)
-      .filter(([path, { dev }]) => dev !== true && path.endsWith(`-linux-${architecture}-gnu`))
+      .filter(([path, { dev }]) => dev !== true && isBinaryFor(path.replace(/.*node_modules\//, ""), architecture))
       .map(([path, { version, integrity }]) => ({ name: path.replace(/.*node_modules\//, ""), version, integrity }));
     expect(NATIVE_PINS[architecture]).toMatchObject(locked);
   },

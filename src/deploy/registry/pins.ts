@@ -39,6 +39,12 @@ export const NATIVE_PINS: Readonly<Record<Architecture, readonly Pin[]>> = {
       integrity: "sha512-UQQZephsIQrEbMM+Wp7SKYUqVR9DJLCMkZkOoLU9DDf2Ctvy6jXuqQoFF3ajh/mPh8gFp/s1WEcnUO8IRBiDpw==",
     },
     {
+      name: "@koromix/koffi-linux-x64",
+      version: "3.3.6",
+      bytes: 608_658,
+      integrity: "sha512-RTRbVTZ1rf1GFowSsbuU2acYoRq66ZwJGh+rTgau1Cat3muv2884p0FRH6UKfwlgWkpjIHJ7N8N0liM7Oe2eAQ==",
+    },
+    {
       name: "@napi-rs/snappy-linux-x64-gnu",
       version: "7.4.3",
       bytes: 557_469,
@@ -63,6 +69,12 @@ export const NATIVE_PINS: Readonly<Record<Architecture, readonly Pin[]>> = {
       version: "2.10.0",
       bytes: 339_250,
       integrity: "sha512-Ai0MfalUR4par5YI0AciKUUGCuMeshU3KLzaCavEgA3VHc//fU37VrbmzU/SgNjcJzdKFB9d3JZZAAe2wZ1tSQ==",
+    },
+    {
+      name: "@koromix/koffi-linux-arm64",
+      version: "3.3.6",
+      bytes: 605_117,
+      integrity: "sha512-8LuJcdH74wTg7JcZjnRnb3z+qWPKcEDSv8HRPkWTVD56TFm0CXZXgl/WJ4maDbWem6ZoXxc87a8nQEA+wABzNA==",
     },
     {
       name: "@napi-rs/snappy-linux-arm64-gnu",

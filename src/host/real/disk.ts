@@ -203,6 +203,10 @@ class DescriptorFile implements File {
     });
   }
 
+  withDescriptor<T>(task: (fd: number) => Promise<T>): Promise<T> {
+    return task(this.#fd);
+  }
+
   write(chunks: readonly Buffer[], position: number): Promise<void> {
     return this.#changing(async () => {
       let at = position;

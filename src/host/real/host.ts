@@ -12,6 +12,7 @@ import type { LogStyle } from "./log-settings.ts";
 import { folding, realLogger, type LogLevel } from "./log.ts";
 import { createNetwork } from "./net.ts";
 import { realRandom } from "./random.ts";
+import { SendFile } from "./send-file.ts";
 import { threadedDataSync } from "./sync-thread.ts";
 import { realThreads } from "./threads.ts";
 import { realTls } from "./tls.ts";
@@ -49,12 +50,13 @@ export function realHost(options: RealHostOptions): RealHost {
       ...(options.dedicatedSyncThread === true && { dataSync: threadedDataSync() }),
     }),
   );
+  const netLog = log.child("network");
   return {
     callbacks,
     environment: process.env,
     clock: realClock,
     timers,
-    net: createNetwork(callbacks.enter, new ConnectionLimit(log.child("network"))),
+    net: createNetwork(callbacks.enter, new ConnectionLimit(netLog), new SendFile(callbacks.enter, netLog)),
     tls: realTls,
     disk,
     fileIdentity: realFileIdentity,

@@ -3,6 +3,7 @@ import { connect, createServer, isIP, Socket, type Server, type SocketConstructo
 import { formatAddress, isConnectable } from "../../lib/address.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
+import type { FileSender } from "../file-range.ts";
 import {
   isWildcardAddress,
   type ConnectOptions,
@@ -14,6 +15,7 @@ import {
 } from "../net.ts";
 import { ConnectionLimit } from "./descriptors.ts";
 import { sharedLookup } from "./lookup.ts";
+import { SendFile } from "./send-file.ts";
 import { decryptInto } from "./tls-read.ts";
 import { writeLargeBuffersAlone } from "./tls-write.ts";
 
@@ -34,8 +36,12 @@ const FREE_PORT_TRIES = 20;
 export const realNetwork: Network = createNetwork(() => undefined);
 
 /** `enter` is called at the start of each data and drain callback. */
-export function createNetwork(enter: () => void, limit = new ConnectionLimit()): Network {
-  const shared: Shared = { enter, limit, readBuffer: undefined };
+export function createNetwork(
+  enter: () => void,
+  limit = new ConnectionLimit(),
+  sendFile = new SendFile(enter),
+): Network {
+  const shared: Shared = { enter, limit, sendFile, readBuffer: undefined };
   return {
     /** Binds a host name on each of its addresses that this machine has. */
     async listen(options: ListenOptions, onConnection) {
@@ -254,6 +260,7 @@ function coalesce(writes: readonly PendingWrite[]): readonly PendingWrite[] {
 interface Shared {
   readonly enter: () => void;
   readonly limit: ConnectionLimit;
+  readonly sendFile: SendFile;
   /** One read buffer suffices, because each chunk is consumed within its callback. */
   readBuffer: Buffer | undefined;
 }
@@ -276,6 +283,7 @@ export class SocketConnection implements Connection {
   #drain: (() => void) | undefined;
   #ending = false;
   #error: Error | undefined;
+  #fileSender: FileSender | undefined;
 
   constructor(socket: Socket, shared: Shared, onClosed?: () => void) {
     this.remoteHost = plainAddress(socket.remoteAddress ?? "");
@@ -295,6 +303,11 @@ export class SocketConnection implements Connection {
 
   get closed(): boolean {
     return this.#socket.destroyed;
+  }
+
+  get fileSender(): FileSender | undefined {
+    if (this.#transport !== undefined) return undefined;
+    return (this.#fileSender ??= this.#shared.sendFile.senderFor(() => (this.#ending ? undefined : this.#socket)));
   }
 
   /** For the TLS handshake, before `start`. */

@@ -2,6 +2,7 @@ import { formatAddress } from "../../lib/address.ts";
 import { assert, must } from "../../lib/assert.ts";
 import type { OperationalCode } from "../../lib/error-codes.ts";
 import { OperationalError } from "../../lib/error.ts";
+import type { FileSender } from "../file-range.ts";
 import type { ConnectionHandlers } from "../net.ts";
 import type { Endpoint, Fabric, Machine, Stalled } from "./fabric.ts";
 import type { Life } from "./life.ts";
@@ -136,6 +137,24 @@ export class SimConnection implements Endpoint, Stalled {
     this.#wantDrain = true;
     return false;
   }
+
+  readonly fileSender: FileSender = {
+    accepts: (bytes) => bytes >= this.#fabric.options.fileRangeBytesMin,
+    send: (file, position, length) => {
+      assert(this.#queuedBytes === 0, "a file's bytes would overtake the buffered ones");
+      const { cuts, options } = this.#fabric;
+      const room = Math.min(length, options.windowBytes - this.#unackedBytes);
+      const bytes = Buffer.allocUnsafe(cuts.chance(options.splitsPerMille, 1000) ? cuts.between(0, room) : room);
+      const sent = this.#closed || this.#ending || !this.#open ? 0 : file.readSync(bytes, position);
+      return new Promise((resolve) => {
+        // As on a real host, it also resolves if the connection closes, so that nothing waits for the peer.
+        this.#soon(eventKinds.flush, 0, () => resolve(sent));
+        if (sent === 0) return;
+        this.#unackedBytes += sent;
+        this.#send({ kind: "data", bytes: bytes.subarray(0, sent), arrivalUs: this.#nextArrivalUs() });
+      });
+    },
+  };
 
   pause(): void {
     if (!this.#ending) this.#paused = true;
@@ -293,8 +312,9 @@ export class SimConnection implements Endpoint, Stalled {
       this.#clearWire();
       return;
     }
-    // If the peer's socket is closed, its reset needs the return link to be up.
+    // The peer may have left its address. If its socket is closed, its reset needs the return link to be up.
     if (
+      (peer.machine !== this.machine && peer.machine.address !== this.remoteHost) ||
       !fabric.reachable(this.machine, peer.machine) ||
       (!peer.#open && !fabric.reachable(peer.machine, this.machine))
     ) {

@@ -19,6 +19,8 @@ export interface NetworkOptions {
   windowBytes: number;
   /** `write` returns false once this many bytes are queued. */
   highWaterBytes: number;
+  /** Smaller ranges of a file are not sent by `Connection.fileSender`. */
+  fileRangeBytesMin: number;
   /** A connection fails with ETIMEDOUT if data stays unacknowledged for this long. */
   ackTimeoutMs: number;
 }
@@ -87,6 +89,7 @@ export const networkDefaults: Readonly<NetworkOptions> = {
   killResetsPerMille: 500,
   windowBytes: 256 * 1024,
   highWaterBytes: 16 * 1024,
+  fileRangeBytesMin: 64 * 1024,
   ackTimeoutMs: 900_000,
 };
 

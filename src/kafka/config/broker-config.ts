@@ -55,6 +55,7 @@ interface Derived {
   readonly fastFailoverEnable: boolean;
   /** Undefined if it is disabled. */
   readonly scrubber: { readonly periodMs: number; readonly bytesPerSecond: number } | undefined;
+  readonly odradekSendfileEnable: boolean;
   readonly odradekSslAllowWeakCertificates: boolean;
 }
 
@@ -163,6 +164,7 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
     scrubber: own.values.odradekScrubberEnable
       ? { periodMs: own.values.odradekScrubberPeriodMs, bytesPerSecond: own.values.odradekScrubberIoMaxBytesPerSecond }
       : undefined,
+    odradekSendfileEnable: own.values.odradekSendfileEnable,
     odradekSslAllowWeakCertificates: own.values.odradekSslAllowWeakCertificates,
   };
   return { config, warnings: reading.warnings.map((warning) => warning.message) };

@@ -35,6 +35,8 @@ export interface LogContext {
   readonly setAside: SetAsideStore;
   /** State of producers that have been idle for this long is dropped. */
   readonly producerExpirationMs: number;
+  /** For this long after they were written or verified, bytes may be sent without a check. 0 if never. */
+  readonly verifiedForMs: number;
   /** Resolves when the directory's checkpoints are up to date, or the directory has failed. */
   saveCheckpoints(logDirectory: string): Promise<void>;
   /** Reports an I/O error, which takes the whole log directory offline. */

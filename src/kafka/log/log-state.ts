@@ -3,6 +3,7 @@ import { LogAccess } from "./log-access.ts";
 import type { LogContext, LogParts, LogPath } from "./log-context.ts";
 import { LogAppender } from "./append/log-appender.ts";
 import { LogReader } from "./read/log-reader.ts";
+import { RangeReader } from "./read/range-reader.ts";
 import { partitionName } from "./files/names.ts";
 import type { CheckedLog } from "./recovery/batch-checker.ts";
 import type { KnownGaps } from "./recovery/known-gaps.ts";
@@ -25,6 +26,7 @@ export class LogState {
   readonly appender: LogAppender;
   readonly checked: CheckedLog;
   readonly gaps: KnownGaps;
+  readonly ranges: RangeReader;
   readonly reader: LogReader;
   readonly deleter: SegmentDeleter;
   readonly listeners: LogListeners;
@@ -67,7 +69,8 @@ export class LogState {
       startOffset: () => this.startOffset,
       endOffset: () => this.endOffset,
     };
-    this.reader = new LogReader(this.checked, this.appender.tail, context);
+    this.ranges = new RangeReader(this.checked, this.access, context);
+    this.reader = new LogReader(this.checked, this.appender.tail, this.ranges, context);
     this.deleter = new SegmentDeleter(context.timers, this.access.background);
     this.setHighWatermark(this.highWatermark);
   }

@@ -371,6 +371,11 @@ export class PartitionLog {
         );
   }
 
+  /** Records that a check which began at `wallMs` found these bytes of the segment intact. */
+  verified(segment: Segment, start: number, end: number, wallMs: number): void {
+    this.#state.ranges.verified(segment, start, end, wallMs);
+  }
+
   checkerFor(segment: Segment): BatchChecker {
     return new BatchChecker(this.#state.checked, segment);
   }

@@ -26,6 +26,7 @@ function open(options: Partial<LogManagerOptions> = {}): Promise<LogManager> {
     directories: [directory],
     failed: new Map(),
     producerExpirationMs: Infinity,
+    verifiedForMs: 0,
     tailBytesMax: 100_000,
     configOf: () => ({ ...defaultLogConfig, segmentBytes: 500_000 }),
     onDirectoryFailed: (_directory, error) => {

@@ -43,6 +43,7 @@ export function testContext(host: Host, limits: TestLimits = {}): TestContext {
     setAside: new SetAsideStore(host),
     // `testBatch` timestamps are in 1970.
     producerExpirationMs: Infinity,
+    verifiedForMs: 3_600_000,
     ioErrors,
     saveCheckpoints: () => Promise.resolve(),
     onIoError: (_logDirectory, error) => ioErrors.push(error),

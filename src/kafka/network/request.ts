@@ -22,6 +22,8 @@ export interface RequestContext extends AuthorizationContext {
   /** The items that the request named more than once. Its lists now hold each of them once (`RequestLimits`). */
   readonly repeated?: ReadonlySet<unknown> | undefined;
   readonly missingFeatures?: Pick<MissingFeatures, "report">;
+  /** Whether the response may have a file range of this size. Undefined if the connection sends none. */
+  readonly acceptsRange?: ((bytes: number) => boolean) | undefined;
   /** Undefined if no quota applies to the request. */
   meter?: RequestMeter | undefined;
 }

@@ -1,6 +1,7 @@
 import { Reader } from "../../codec/reader.ts";
 import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Timer } from "../../host/clock.ts";
+import type { Chunk } from "../../host/file-range.ts";
 import type { Host } from "../../host/host.ts";
 import type { LogFields, Logger } from "../../host/log.ts";
 import { toError } from "../../lib/error.ts";
@@ -53,7 +54,7 @@ export interface SessionOwner {
   readonly fields: LogFields;
   readonly routes: ReadonlyMap<number, Route>;
   readonly largeLogins: LargeLogins;
-  write(chunks: readonly Buffer[]): void;
+  write(chunks: readonly Chunk[]): void;
   /** Discards what the client has sent and will send. */
   dropInput(): void;
   onAuthenticated(): void;
@@ -273,7 +274,7 @@ export class SaslSession {
   }
 
   /** The delay slows down a client that guesses passwords. */
-  #fail(reason: string, response: readonly Buffer[] = [], user?: string): void {
+  #fail(reason: string, response: readonly Chunk[] = [], user?: string): void {
     this.#logFailure(reason, user);
     this.#state = { kind: "failed" };
     this.isBusy = true;
@@ -303,11 +304,11 @@ function insteadOfHandshake(request: string): string {
   return `${request} instead of SaslHandshake; check the client's security.protocol`;
 }
 
-function encode({ api, version, correlationId }: Request, body: Input<Api["response"]>): readonly Buffer[] {
+function encode({ api, version, correlationId }: Request, body: Input<Api["response"]>): readonly Chunk[] {
   return encodeResponse(api, version, correlationId, body);
 }
 
-function illegalStateResponse(request: Request): readonly Buffer[] {
+function illegalStateResponse(request: Request): readonly Chunk[] {
   const reply = errorReply(request.api, request.body, request.version, ErrorCode.ILLEGAL_SASL_STATE);
   return typeof reply === "symbol" ? [] : encode(request, reply);
 }

@@ -1,5 +1,6 @@
 import type { Decoded } from "../../codec/schema.ts";
 import type { Timer } from "../../host/clock.ts";
+import type { Chunk } from "../../host/file-range.ts";
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
 import type { Connection } from "../../host/net.ts";
@@ -31,6 +32,7 @@ import {
   type RequestContext,
   type Route,
 } from "./request.ts";
+import { ResponseWriter } from "./response-writer.ts";
 import { SaslSession, type ListenerSasl } from "./sasl-session.ts";
 
 /** The most requests of one connection that wait to be handled, and the most that are in flight. */
@@ -84,7 +86,7 @@ class Slot {
   readonly requestBytes: number;
   /** The request, if its memory counts until the handler has finished. */
   held: ReceivedRequest | undefined;
-  chunks: readonly Buffer[] | typeof closeConnection | undefined = undefined;
+  chunks: readonly Chunk[] | typeof closeConnection | undefined = undefined;
   /** The handler threw. Work that it started may still read the frame, so that must not be reused. */
   hasFailed = false;
   /** Called when the last chunk has been sent. */
@@ -124,6 +126,7 @@ export class ServerConnection {
   readonly #options: ConnectionOptions;
   readonly #session: SaslSession | undefined;
   readonly #reader: RequestReader;
+  readonly #writer: ResponseWriter;
   /** Requests received but not yet handled, oldest first. */
   readonly #pending: ReceivedRequest[] = [];
   /** When each pending request arrived. */
@@ -164,6 +167,15 @@ export class ServerConnection {
   constructor(options: ConnectionOptions) {
     this.#options = options;
     this.#client = `${options.connection.remoteHost} ${options.principal.name}`;
+    this.#writer = new ResponseWriter({
+      host: options.host,
+      connection: options.connection,
+      onDrain: () => this.#drained(),
+      onLost: () =>
+        options.log.info("Closing connection because the records of its response were removed", {
+          connection: options.id,
+        }),
+    });
     this.#session = options.sasl && this.#createSession(options.sasl);
     this.#reader = new RequestReader(options.host, {
       budget: options.budget,
@@ -181,12 +193,10 @@ export class ServerConnection {
       data: (chunk) => this.#receive(chunk),
       chunksAreBorrowed: true,
       space: () => this.#reader.space,
-      drain: () => {
-        this.idleSince = this.#options.host.clock.monotonicMs();
-        this.#advance();
-      },
+      drain: () => this.#drained(),
       close: () => {
         this.#isClosed = true;
+        this.#writer.closed();
         this.#reader.close();
         this.#session?.close();
         if (this.#ended) this.#dropPending();
@@ -207,6 +217,11 @@ export class ServerConnection {
     this.#end();
   }
 
+  #drained(): void {
+    this.idleSince = this.#options.host.clock.monotonicMs();
+    this.#advance();
+  }
+
   get #principal(): Principal {
     return this.#session?.principal ?? this.#options.principal;
   }
@@ -219,9 +234,7 @@ export class ServerConnection {
       routes,
       largeLogins,
       fields: { listener: listenerName, from: connection.remoteHost },
-      write: (chunks) => {
-        for (const chunk of chunks) connection.write(chunk);
-      },
+      write: (chunks) => this.#writer.write(chunks),
       dropInput: () => this.#reader.close(),
       onAuthenticated: () => {
         this.#reader.setFrameBytesMax(requestBytesMax);
@@ -311,7 +324,7 @@ export class ServerConnection {
 
   /** Looks only at the frame's API key and version. */
   #mayBegin(frame: Buffer): boolean {
-    if (!this.#begun || this.#options.connection.bufferedBytes > UNSENT_BYTES_MAX) return false;
+    if (!this.#begun || this.#writer.unsentBytes > UNSENT_BYTES_MAX) return false;
     if (this.#muteTimer !== undefined || this.#isPreparing) return false;
     if (this.#slots.length === 0) return this.#session?.isBusy !== true && !this.#yields();
     if (frame.length < 4 || this.#slots.length >= REQUESTS_MAX || this.#inFlightBytes >= IN_FLIGHT_BYTES_MAX)
@@ -418,6 +431,7 @@ export class ServerConnection {
       connectionNumber: this.#options.number,
       pace,
       repeated: request.repeated,
+      acceptsRange: this.#options.connection.fileSender?.accepts,
       missingFeatures: this.#options.missingFeatures,
       meter: undefined,
     };
@@ -448,7 +462,7 @@ export class ServerConnection {
         this.#complete(slot, encode(response), completedMs);
         return;
       }
-      const encoded = (chunks: readonly Buffer[]): void => {
+      const encoded = (chunks: readonly Chunk[]): void => {
         meter?.encoded(sizeOf(chunks), pace.busyMs);
         this.#complete(slot, chunks, completedMs);
       };
@@ -479,7 +493,7 @@ export class ServerConnection {
     return route.releasesFrame;
   }
 
-  #metered(meter: RequestMeter, encode: () => readonly Buffer[]): readonly Buffer[] {
+  #metered(meter: RequestMeter, encode: () => readonly Chunk[]): readonly Chunk[] {
     const { clock } = this.#options.host;
     const startMs = clock.monotonicMs();
     const chunks = encode();
@@ -513,7 +527,7 @@ export class ServerConnection {
       this.#reader.release(held.lane, slot.requestBytes);
       if (!slot.hasFailed) this.#options.host.buffers.release(held.frame);
     }
-    const { host, connection } = this.#options;
+    const { host } = this.#options;
     // A response that waited behind another was encoded earlier, so its send time is only the write.
     let sendingMs = completedMs;
     for (let first = this.#slots[0]; first?.chunks !== undefined; first = this.#slots[0]) {
@@ -522,15 +536,14 @@ export class ServerConnection {
         this.#end();
         return;
       }
-      for (const [index, chunk] of first.chunks.entries())
-        connection.write(chunk, index === first.chunks.length - 1 ? first.onSent : undefined);
+      this.#writer.write(first.chunks, first.onSent);
       const sentMs = host.clock.monotonicMs();
       first.metrics.record(first, sendingMs, sentMs);
       // The handler may have worked or waited since it returned. A pipelined one waits.
       if (!first.pipelined) this.#heldMs += sentMs - first.handledMs;
       sendingMs = sentMs;
     }
-    if (this.#ended && this.#slots.length === 0) this.#options.connection.end();
+    if (this.#ended && this.#slots.length === 0) this.#writer.end();
     this.#advance();
   }
 
@@ -594,14 +607,14 @@ export class ServerConnection {
   #endAfterResponses(): void {
     this.#ended = true;
     this.#dropPending();
-    if (this.#slots.length === 0) this.#options.connection.end();
+    if (this.#slots.length === 0) this.#writer.end();
   }
 
   #end(): void {
     this.#ended = true;
     this.#dropPending();
     this.#slots.length = 0;
-    this.#options.connection.end();
+    this.#writer.end();
     if (this.#isClosed) this.#finish();
   }
 
@@ -616,6 +629,6 @@ export class ServerConnection {
   }
 }
 
-function sizeOf(chunks: readonly Buffer[]): number {
+function sizeOf(chunks: readonly Chunk[]): number {
   return chunks.reduce((sum, chunk) => sum + chunk.length, 0);
 }

@@ -1,6 +1,6 @@
 import type { Fields } from "../../codec/model.ts";
 import type { Input, Schema } from "../../codec/schema.ts";
-import { Writer } from "../../codec/writer.ts";
+import { Writer, type Deferred } from "../../codec/writer.ts";
 import type { Steps } from "../../lib/steps.ts";
 
 interface Part<F extends Fields> {
@@ -13,16 +13,26 @@ interface Part<F extends Fields> {
 export function encodeFrame<H extends Fields, B extends Fields>(header: Part<H>, body: Part<B>): readonly Buffer[] {
   const writer = beginFrame(header);
   body.schema.write(writer, body.value, body.version);
-  return endFrame(writer);
+  return withLength(writer.length, writer.finish());
+}
+
+/** Like `encodeFrame`, for a body that may have deferred bytes. */
+export function encodeDeferredFrame<H extends Fields, B extends Fields>(
+  header: Part<H>,
+  body: Part<B>,
+): readonly (Buffer | Deferred)[] {
+  const writer = beginFrame(header);
+  body.schema.write(writer, body.value, body.version);
+  return withLength(writer.length, writer.finishDeferred());
 }
 
 export function* encodeFrameInSteps<H extends Fields, B extends Fields>(
   header: Part<H>,
   body: Part<B>,
-): Steps<readonly Buffer[]> {
+): Steps<readonly (Buffer | Deferred)[]> {
   const writer = beginFrame(header);
   yield* body.schema.writeInSteps(writer, body.value, body.version);
-  return endFrame(writer);
+  return withLength(writer.length, writer.finishDeferred());
 }
 
 function beginFrame<H extends Fields>(header: Part<H>): Writer {
@@ -32,9 +42,7 @@ function beginFrame<H extends Fields>(header: Part<H>): Writer {
   return writer;
 }
 
-function endFrame(writer: Writer): readonly Buffer[] {
-  const length = writer.length - 4;
-  const chunks = writer.finish();
-  Writer.patchInt32(chunks, 0, length);
+function withLength<T extends readonly (Buffer | Deferred)[]>(frameBytes: number, chunks: T): T {
+  Writer.patchInt32(chunks, 0, frameBytes - 4);
   return chunks;
 }

@@ -1,4 +1,5 @@
 import type { Timers } from "../../host/clock.ts";
+import type { FileRange } from "../../host/file-range.ts";
 import type { Pace } from "../../host/request-pacer.ts";
 import type { EpochEnd } from "../log/files/leader-epochs.ts";
 import type { AbortedTxn } from "../log/indexes/txn-index.ts";
@@ -41,9 +42,11 @@ export interface FetchOptions {
   readonly firstBatch: "whole once" | "whole each";
   /** Set for a request with so many partitions that reading them must pause. */
   readonly pace?: Pace | undefined;
+  /** See `ReadLimits`. */
+  readonly acceptsRange?: ((bytes: number) => boolean) | undefined;
 }
 
-export interface ReadOptions extends Pick<FetchOptions, "bound" | "leaderOnly"> {
+export interface ReadOptions extends Pick<FetchOptions, "bound" | "leaderOnly" | "acceptsRange"> {
   /** The space left in the response. */
   readonly maxBytes: number;
   /** Return the first batch even if it exceeds the size limits. */
@@ -57,6 +60,8 @@ export interface Fetched {
   readonly lastStableOffset: number;
   readonly logStartOffset: number;
   readonly chunks: readonly Buffer[];
+  /** Takes the place of the chunks. */
+  readonly range?: FileRange | undefined;
   readonly bytes: number;
   /** Null unless `bound` is the last stable offset. */
   readonly abortedTransactions: readonly AbortedTxn[] | null;
@@ -72,6 +77,7 @@ export function failedFetch(error: ErrorCode): Fetched {
     lastStableOffset: -1,
     logStartOffset: -1,
     chunks: [],
+    range: undefined,
     bytes: 0,
     abortedTransactions: null,
     diverging: undefined,
@@ -139,9 +145,9 @@ export class ReadBudget {
 
   /** The limits of the next read. With an `allowance` of 0 it returns no records. */
   limits(allowance: number): ReadOptions {
-    const { bound, leaderOnly } = this.#options;
+    const { bound, leaderOnly, acceptsRange } = this.#options;
     const maxBytes = Math.min(allowance, this.#room);
-    return { bound, leaderOnly, maxBytes, minOneMessage: this.#minOneMessage && allowance > 0 };
+    return { bound, leaderOnly, acceptsRange, maxBytes, minOneMessage: this.#minOneMessage && allowance > 0 };
   }
 
   spend(bytes: number): void {
@@ -188,12 +194,18 @@ export async function readPartition(
   if (diverging === "unknown") return failedFetch(ErrorCode.OFFSET_OUT_OF_RANGE);
   // Captured before the read, so that changes during the read still count as new for a waiting fetch.
   const { highWatermark, lastStableOffset, startOffset: logStartOffset } = log;
-  const found = (chunks: readonly Buffer[], bytes: number, aborted: readonly AbortedTxn[]): Fetched => ({
+  const found = (
+    chunks: readonly Buffer[],
+    bytes: number,
+    aborted: readonly AbortedTxn[],
+    range?: FileRange,
+  ): Fetched => ({
     error,
     highWatermark,
     lastStableOffset,
     logStartOffset,
     chunks,
+    range,
     bytes,
     abortedTransactions: options.bound === "lastStableOffset" ? aborted : null,
     diverging,
@@ -209,6 +221,7 @@ export async function readPartition(
     maxBytes,
     maxOffset: partition.boundOf(options.bound),
     minOneMessage: options.minOneMessage,
+    acceptsRange: options.acceptsRange,
   };
   const read = log.readTail(limits) ?? (await log.read(limits));
   if (read.kind === "refused") {
@@ -221,7 +234,7 @@ export async function readPartition(
       ? log.abortedTransactions(fetchOffset, Math.max(fetchOffset, read.nextOffset))
       : [];
   // Drop a lone partial batch: the client may expect whole batches.
-  return read.nextOffset === fetchOffset ? found([], 0, aborted) : found(read.chunks, read.bytes, aborted);
+  return read.nextOffset === fetchOffset ? found([], 0, aborted) : found(read.chunks, read.bytes, aborted, read.range);
 }
 
 /** Resolves when a read would return `minBytes` or an error, or when `maxWaitMs` has elapsed. */

@@ -93,7 +93,8 @@ export function fetchRoute(services: FetchServices): Route {
       // Down-converted chunks do not map one to one to pooled buffers, so they are not released.
       if (apiVersion < BATCHES_FROM || !wasSent) return;
       for (const { partitions } of responses)
-        for (const { records } of partitions) for (const chunk of records ?? []) services.buffers.release(chunk);
+        for (const { records } of partitions)
+          for (const chunk of records ?? []) if (Buffer.isBuffer(chunk)) services.buffers.release(chunk);
     },
   });
 }
@@ -153,7 +154,7 @@ function sessionRequestOf(request: Request, apiVersion: number, nowMs: number): 
 
 function optionsOf(
   request: Request,
-  { apiVersion, pace }: RequestContext,
+  { apiVersion, pace, acceptsRange }: RequestContext,
   quotaBytes: number,
   bytesMax: number,
 ): FetchOptions {
@@ -166,6 +167,8 @@ function optionsOf(
     maxWaitMs: request.maxWaitMs,
     firstBatch: apiVersion < RESPONSE_LIMIT_FROM ? "whole each" : "whole once",
     pace: pace.isLong ? pace : undefined,
+    // Replicas, and tools that fetch as one, always get verified bytes, so that damage cannot spread.
+    acceptsRange: apiVersion >= BATCHES_FROM && replicaIdOf(request) === CONSUMER_REPLICA_ID ? acceptsRange : undefined,
   };
 }
 
@@ -290,7 +293,7 @@ function describe(partitionIndex: number, fetched: Fetched, apiVersion: number):
     fetched.error === ErrorCode.KAFKA_STORAGE_ERROR && apiVersion < STORAGE_ERROR_FROM
       ? ErrorCode.NOT_LEADER_OR_FOLLOWER
       : fetched.error;
-  const { highWatermark, lastStableOffset, logStartOffset, abortedTransactions, chunks, diverging } = fetched;
+  const { highWatermark, lastStableOffset, logStartOffset, abortedTransactions, chunks, range, diverging } = fetched;
   const response = {
     partitionIndex,
     errorCode: error,
@@ -298,7 +301,7 @@ function describe(partitionIndex: number, fetched: Fetched, apiVersion: number):
     lastStableOffset,
     logStartOffset,
     abortedTransactions,
-    records: chunks,
+    records: range === undefined ? chunks : ([range] as const),
   };
   if (fetched.preferredReplica !== undefined) return { ...response, preferredReadReplica: fetched.preferredReplica };
   return diverging === undefined

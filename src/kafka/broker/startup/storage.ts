@@ -50,6 +50,7 @@ export async function openStorage(context: StartupContext, options: StorageOptio
     producerExpirationCheckMs: config.producerIdExpirationCheckIntervalMs,
     cleaner: cleanerConfig(settings),
     scrubber: config.scrubber,
+    verifiedForMs: config.odradekSendfileEnable ? (config.scrubber?.periodMs ?? 0) : 0,
     onDirectoryFailed: (_directory, _error, partitions) => {
       for (const listener of listeners) listener(partitions);
       // Before registration no report is needed: the controller sees the failure in the responses to its first requests.

@@ -22,6 +22,9 @@ export const ownKeys = {
     doc: "Whether unset replication factors and minimum ISR sizes follow the number of servers in zookeeper.connect, up to 3 and 2",
   }),
   ...weakCertificateKeys,
+  "odradek.sendfile.enable": boolean(true, {
+    doc: "Whether bytes that were written or verified within odradek.scrubber.period.ms may go to plaintext consumers without another check; needs the scrubber",
+  }),
   "odradek.scrubber.enable": boolean(true, {
     doc: "Whether the broker verifies all its log segments in the background, and repairs the damage that it finds",
   }),

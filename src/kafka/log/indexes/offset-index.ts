@@ -61,6 +61,12 @@ export class OffsetIndex {
     return { offset: this.#offset(slot), position: this.#position(slot) };
   }
 
+  /** The last entry that exceeds neither limit. */
+  lastEntryWithin(offsetMax: number, positionMax: number): ReturnType<OffsetIndex["entry"]> | undefined {
+    const count = this.#slotsWhere((slot) => this.#offset(slot) <= offsetMax && this.#position(slot) <= positionMax);
+    return count === 0 ? undefined : this.entry(count - 1);
+  }
+
   /** Drops entries at and above `offset`. */
   truncateTo(offset: number): void {
     this.table.truncate(this.#slotsWhere((slot) => this.#offset(slot) < offset));

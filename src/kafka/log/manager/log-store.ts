@@ -65,6 +65,7 @@ export class LogStore {
       times: new LogLatencies(),
       setAside: this.setAside,
       producerExpirationMs: options.producerExpirationMs,
+      verifiedForMs: options.verifiedForMs,
       saveCheckpoints: async (path) => this.directories.find((one) => one.path === path)?.saveCheckpoints(),
       onIoError: (path, error) => this.fail(path, error),
     };

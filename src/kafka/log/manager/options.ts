@@ -41,6 +41,8 @@ export interface LogManagerOptions {
   readonly cleaner: CleanerConfig | undefined;
   /** Undefined disables the scrubber. */
   readonly scrubber: ScrubberConfig | undefined;
+  /** See `LogContext`. */
+  readonly verifiedForMs: number;
   /** Called when a log directory fails after startup. `partitions` names the logs that went offline. */
   onDirectoryFailed(directory: string, error: Error, partitions: readonly string[]): void;
 }
@@ -60,4 +62,5 @@ export const logManagerDefaults = {
   openSegmentBytesMax: 64 * 1024 * 1024,
   cleaner: undefined,
   scrubber: undefined,
+  verifiedForMs: 0,
 } as const;

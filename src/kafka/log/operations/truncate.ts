@@ -44,6 +44,11 @@ async function truncate(
   keptIn?: string,
 ): Promise<void> {
   log.truncations++;
+  const sending = log.ranges.beginTruncation();
+  if (sending !== undefined) {
+    await sending;
+    log.access.checkOpen();
+  }
   const truncated: TruncatedLog = {
     context: log.context,
     appender: log.appender,

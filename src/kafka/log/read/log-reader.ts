@@ -1,3 +1,4 @@
+import type { FileRange } from "../../../host/file-range.ts";
 import type { BufferPool } from "../../../lib/buffer-pool.ts";
 import { maxLong, type Long } from "../../../lib/long.ts";
 import {
@@ -14,12 +15,15 @@ import { areBatchesIntact, isGapIntact, type CorruptRead } from "../recovery/rea
 import { scanBatches } from "../segments/scan.ts";
 import type { SegmentList } from "../segments/segment-list.ts";
 import { SegmentGone, type BatchLocation, type Segment } from "../segments/segment.ts";
+import type { RangeReader } from "./range-reader.ts";
 import { batchRange, type ReadLimits, type TailCache } from "./tail-cache.ts";
 import type { AbortedTxn } from "../indexes/txn-index.ts";
 import type { RecordWork } from "../work/record-work.ts";
 
 /** How many end-of-read file positions are cached for sequential readers. */
 const CACHED_POSITIONS_MAX = 32;
+/** After at most this many reads from one position, with none that ends there, its bytes are verified again. */
+const READERS_MAX = 8;
 const SCAN_WINDOW_BYTES = 64 * 1024;
 
 export interface LogRead {
@@ -29,6 +33,8 @@ export interface LogRead {
    * release it once.
    */
   readonly chunks: readonly Buffer[];
+  /** Takes the place of the chunks, if the limits allow that. */
+  readonly range?: FileRange;
   readonly bytes: number;
   /** The offset after the last complete batch, or the requested offset if there is none. */
   readonly nextOffset: number;
@@ -40,21 +46,36 @@ export interface TimestampOffset {
   readonly leaderEpoch: number | undefined;
 }
 
+/** Where an earlier read ended. */
+interface KnownPosition {
+  readonly segment: Segment;
+  readonly position: number;
+  /** The reads that ended here, less those that started here. */
+  readers: number;
+}
+
 /** Reads a log from the tail cache or from the segment files. */
 export class LogReader {
   readonly #log: CheckedLog;
   readonly #segments: SegmentList;
   readonly #tail: TailCache;
+  readonly #ranges: RangeReader;
   readonly #buffers: BufferPool;
   readonly #work: RecordWork;
   /** Cached file position of the batch that contains an offset. */
-  readonly #positions = new Map<number, { readonly segment: Segment; readonly position: number }>();
+  readonly #positions = new Map<number, KnownPosition>();
   #truncations = 0;
 
-  constructor(log: CheckedLog, tail: TailCache, { buffers, work }: { buffers: BufferPool; work: RecordWork }) {
+  constructor(
+    log: CheckedLog,
+    tail: TailCache,
+    ranges: RangeReader,
+    { buffers, work }: { buffers: BufferPool; work: RecordWork },
+  ) {
     this.#log = log;
     this.#segments = log.segments;
     this.#tail = tail;
+    this.#ranges = ranges;
     this.#buffers = buffers;
     this.#work = work;
   }
@@ -86,7 +107,8 @@ export class LogReader {
     ) {
       const truncations = this.#truncations;
       const wasClosed = !segment.active && segment.writtenBytes === segment.sizeBytes;
-      const read = await this.#file(segment, limits);
+      const read = (await this.#range(segment, limits)) ?? (await this.#file(segment, limits));
+      if (read?.kind === "corrupt") segment.verified.isRevoked = true;
       if (read !== undefined) return read;
       // The cleaner may have replaced this segment and its neighbours in the meantime.
       if (segment.stage === "deleted" || truncations !== this.#truncations) throw new SegmentGone();
@@ -95,6 +117,24 @@ export class LogReader {
         return { kind: "corrupt", baseOffset: segment.baseOffset };
     }
     return nothingAt(limits.offset);
+  }
+
+  /**
+   * Only a read that continues an earlier one may skip the checks. A client that has received a corrupt batch fetches
+   * it again, and that read must find the damage.
+   */
+  async #range(segment: Segment, limits: ReadLimits): Promise<LogRead | undefined> {
+    const known = this.#positions.get(limits.offset);
+    if (known?.segment !== segment || known.readers === 0) return undefined;
+    known.readers--;
+    if (limits.acceptsRange === undefined) return undefined;
+    const truncations = this.#truncations;
+    const found = await this.#ranges.read(segment, known.position, limits);
+    if (truncations !== this.#truncations) throw new SegmentGone();
+    if (found === undefined) return undefined;
+    const { range, nextOffset } = found;
+    this.#remember(nextOffset, segment, known.position + range.length);
+    return { kind: "read", chunks: [], range, bytes: range.length, nextOffset };
   }
 
   /** Returns undefined if the segment has no batch at or after the offset. */
@@ -123,7 +163,10 @@ export class LogReader {
     // The read starts at the batch that has the offset, so one that ends before it has a wrong base offset.
     if (range.start > 0 || !areBatchesIntact(bytes, range.end, segment.writtenBytes - position, offsets))
       return corrupt;
-    if (range.nextOffset > limits.offset) this.#remember(range.nextOffset, segment, position + range.end);
+    if (range.nextOffset > limits.offset) {
+      this.#remember(range.nextOffset, segment, position + range.end);
+      this.#ranges.verified(segment, position, position + range.end);
+    }
     return {
       kind: "read",
       chunks: range.end > 0 ? [bytes.subarray(0, range.end)] : [],
@@ -146,8 +189,9 @@ export class LogReader {
   }
 
   #remember(offset: number, segment: Segment, position: number): void {
+    const readers = Math.min(READERS_MAX, 1 + (this.#positions.get(offset)?.readers ?? 0));
     this.#positions.delete(offset);
-    this.#positions.set(offset, { segment, position });
+    this.#positions.set(offset, { segment, position, readers });
     if (this.#positions.size <= CACHED_POSITIONS_MAX) return;
     for (const oldest of this.#positions.keys()) {
       this.#positions.delete(oldest);

@@ -229,6 +229,8 @@ export interface ReadLimits {
   readonly maxOffset: number;
   /** Return the first batch in full, however large it is. Otherwise it is truncated to `maxBytes`. */
   readonly minOneMessage: boolean;
+  /** Whether the reader takes so many bytes as a range of a file. Only for committed records. */
+  readonly acceptsRange?: ((bytes: number) => boolean) | undefined;
 }
 
 export interface BatchRange {

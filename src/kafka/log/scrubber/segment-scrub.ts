@@ -55,9 +55,15 @@ export class SegmentScrub {
   async run(fromOffset: number, onProgress: (offset: number) => Promise<void>): Promise<ScrubOutcome> {
     try {
       for (let rewrittenTo = 0; ;) {
+        const beganMs = this.#context.clock.wallMs();
         const scan = await this.#startScan(fromOffset);
+        const start = scan.readBytes;
         const damage = await this.#finish(scan, onProgress);
-        if (damage === "intact") return { kind: "intact" };
+        if (damage === "intact") {
+          this.#log.verified(this.#segment, start, scan.readBytes, beganMs);
+          return { kind: "intact" };
+        }
+        this.#segment.verified.isRevoked = true;
         const end = await this.#rewriteFromCache(Math.max(rewrittenTo, scan.uncertainFrom), scan.readBytes);
         if (end === undefined) return { kind: "damaged", damage };
         rewrittenTo = end;

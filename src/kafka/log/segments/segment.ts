@@ -9,6 +9,7 @@ import { segmentFileName, stageSuffix, type SegmentFileKind, type SegmentStage }
 import { fitsSegment, OffsetIndex } from "../indexes/offset-index.ts";
 import { scanBatches, type ScanOptions } from "./scan.ts";
 import type { Cached, SegmentCache } from "./segment-cache.ts";
+import { VerifiedBytes } from "./verified-bytes.ts";
 import { TimeIndex } from "../indexes/time-index.ts";
 import { TxnIndex, type AbortedTxn } from "../indexes/txn-index.ts";
 
@@ -72,6 +73,7 @@ export class Segment implements Cached {
   sizeBytes: number;
   /** Bytes of `.log` that can be read from the file. */
   writtenBytes: number;
+  readonly verified: VerifiedBytes;
   txns = new TxnIndex(Buffer.alloc(0));
   #hasTxnFile = false;
   /** Max timestamp of the first batch, by which the segment's age is measured. */
@@ -105,6 +107,7 @@ export class Segment implements Cached {
     this.sizeBytes = options.sizeBytes;
     this.writtenBytes = options.sizeBytes;
     this.#createdMs = options.createdMs;
+    this.verified = new VerifiedBytes(options.sizeBytes, options.createdMs);
   }
 
   /** Creates an empty active segment, overwriting any existing files. A `cleaned` segment will replace others. */
@@ -491,6 +494,7 @@ export class Segment implements Cached {
     this.timeIndex.truncateTo(offset);
     this.txns.truncateTo(offset);
     this.file.truncateSync(position);
+    this.verified.truncate(position);
     this.#preallocated = false;
     this.sizeBytes = position;
     this.writtenBytes = position;

@@ -1,0 +1,71 @@
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { readdirSync, writeFileSync } from "node:fs";
+import { connect } from "node:net";
+import { join } from "node:path";
+import process from "node:process";
+import { buffer } from "node:stream/consumers";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { eventually, temporaryDirectory } from "../../../test/support/processes.ts";
+import { must } from "../../lib/assert.ts";
+import type { Connection } from "../net.ts";
+import { realHost } from "./host.ts";
+
+const CONTENT = randomBytes(1024 * 1024);
+
+async function served() {
+  const { net, disk } = realHost({ logLevel: "silent" });
+  const directory = temporaryDirectory();
+  writeFileSync(join(directory.path, "file"), CONTENT);
+  const file = disk.openSync(join(directory.path, "file"), "read");
+  const accepted: Connection[] = [];
+  const listener = await net.listen({ host: "127.0.0.1", port: 0 }, (connection) => {
+    connection.start({ data: () => undefined, close: () => undefined });
+    accepted.push(connection);
+  });
+  const client = connect(listener.port, "127.0.0.1").on("error", () => undefined);
+  onTestFinished(async () => {
+    client.destroy();
+    accepted[0]?.destroy();
+    await listener.close();
+    await file.close();
+    directory.remove();
+  });
+  const connection = await eventually("a connection", () => accepted[0]);
+  return { client, connection, file, sender: must(connection.fileSender, "a file sender") };
+}
+
+describe.skipIf(process.platform !== "linux")("sendfile", () => {
+  test("sends the bytes at a position, and none beyond the file's end", async () => {
+    const { client, connection, file, sender } = await served();
+    expect([1000, 100_000].map(sender.accepts)).toEqual([false, true]);
+    expect(await sender.send(file, 7, 1000)).toBe(1000);
+    expect(await sender.send(file, CONTENT.length, 1000)).toBe(0);
+    connection.end();
+    expect(await buffer(client)).toEqual(CONTENT.subarray(7, 1007));
+  });
+
+  test("does not wait for a peer that does not read, and leaks no descriptor", async () => {
+    const { file, sender } = await served();
+    await sender.send(file, 0, 1);
+    const descriptors = readdirSync("/proc/self/fd").length;
+    await eventually("a full socket", async () => (await sender.send(file, 0, CONTENT.length)) === 0);
+    expect(readdirSync("/proc/self/fd").length).toBeLessThanOrEqual(descriptors);
+  });
+
+  test("a call that is under way when the socket closes reaches only that socket, and later ones send nothing", async () => {
+    const { client, connection, file, sender } = await served();
+    const received = buffer(client);
+    const sending = sender.send(file, 0, 1000);
+    connection.destroy();
+    const sent = await sending;
+    expect(await sender.send(file, 0, 1000)).toBe(0);
+    expect(await received).toEqual(CONTENT.subarray(0, sent));
+  });
+
+  test("survives a peer that has reset the connection", async () => {
+    const { client, file, sender } = await served();
+    await once(client.resetAndDestroy(), "close");
+    expect(await sender.send(file, 0, 1000)).toBe(0);
+  });
+});
