@@ -35,7 +35,12 @@ if (obstacle !== undefined) {
 }
 const onSignal = (): void => void discardAll().finally(() => process.exit(130));
 process.on("SIGINT", onSignal).on("SIGTERM", onSignal);
-process.exit(await main().finally(discardAll));
+try {
+  process.exitCode = await main();
+} finally {
+  await discardAll();
+}
+process.exit();
 
 async function main(): Promise<number> {
   await buildDrivers();

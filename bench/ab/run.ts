@@ -22,7 +22,7 @@ import { comparison, type Pair } from "./comparison.ts";
 const USAGE = `npm run bench:ab -- ROW [COMMIT] [OPTIONS]
 Compares this checkout with another build. ROW is a case from npm run bench -- --list.
 COMMIT is HEAD by default. It can also be the directory of a built checkout, such as "." for this one.
-  --seconds S      take about S seconds (default 120)
+  --seconds S      run pairs for S seconds in all (default 100)
   --starts N       spread the pairs over N starts of both clusters (default 3)
   --scale S        multiply the size of a round by S (default 0.4)
   --set KEY=VALUE  add a config to this checkout's brokers
@@ -50,7 +50,7 @@ async function main(): Promise<void> {
   const { values, positionals } = parseArgs({
     allowPositionals: true,
     options: {
-      seconds: { type: "string", default: "120" },
+      seconds: { type: "string", default: "100" },
       starts: { type: "string", default: "3" },
       scale: { type: "string", default: "0.4" },
       set: { type: "string", multiple: true, default: [] },
@@ -86,9 +86,8 @@ async function main(): Promise<void> {
   await buildDrivers();
 
   const byStart: Pair[][] = [];
-  const deadline = performance.now() + 1000 * seconds;
   for (let start = 0; start < starts; start++) {
-    byStart.push(await measurePairs(what, (deadline - performance.now()) / (starts - start), start));
+    byStart.push(await measurePairs(what, (1000 * seconds) / starts, start));
     await discardAll();
     say(`  start ${start + 1} of ${starts}: ${byStart.at(-1)?.length} pairs`);
   }
@@ -103,7 +102,6 @@ async function main(): Promise<void> {
 
 /** Starts both clusters anew, because two processes of the same build differ in what V8 has made of their code. */
 async function measurePairs(what: Case, withinMs: number, start: number): Promise<Pair[]> {
-  const deadline = performance.now() + withinMs;
   const clusters = new Clusters(what.topology, { casesOf: () => [], warmUpSecondsMax: 0, say: () => undefined });
   const [ours, other] = await Promise.all([clusters.get("odradek"), clusters.get("other")]);
   for (const cluster of [ours, other]) await what.prepare?.(cluster);
@@ -113,6 +111,7 @@ async function measurePairs(what: Case, withinMs: number, start: number): Promis
       throw new Error(`${cluster.name}: ${String(error)}\n${cluster.recentOutput()}`, { cause: error });
     });
   const pairs: Pair[] = [];
+  const deadline = performance.now() + withinMs;
   do {
     if ((pairs.length + start) % 2 === 0) pairs.push([await round(ours), await round(other)]);
     else {
