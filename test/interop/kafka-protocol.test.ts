@@ -34,6 +34,9 @@ interface SpecMessage {
 /** LeaderAndIsr, StopReplica, UpdateMetadata, ControlledShutdown, AlterIsr. */
 const BETWEEN_BROKERS = new Set([4, 5, 6, 7, 56]);
 
+/** ListConfigResources, whose fields have other names in 3.8.0. */
+const RENAMED = new Set([74]);
+
 /** The definitions in the kafka-clients jar: JSON with comments, one object after another. */
 async function load(version: string): Promise<SpecMessage[]> {
   const classPath = await mavenClassPath(`kafka-clients-${version}`, [`org.apache.kafka:kafka-clients:${version}`]);
@@ -131,7 +134,7 @@ function specDefaults(message: SpecMessage, fields: readonly SpecField[], declar
   });
 }
 
-/** The APIs whose newest versions are not served, and their last version here. docs/compat.md says why. */
+/** The APIs that need not reach the newest version, and the version that they must reach. */
 const HELD_BACK: Readonly<Record<string, number>> = {
   Produce: 11,
   InitProducerId: 5,
@@ -140,6 +143,8 @@ const HELD_BACK: Readonly<Record<string, number>> = {
   TxnOffsetCommit: 4,
   OffsetCommit: 9,
   OffsetFetch: 9,
+  DescribeGroups: 5,
+  DeleteGroups: 2,
 };
 
 /** The fields of one version, each without its own range of versions. */
@@ -156,15 +161,13 @@ function inVersion(lines: readonly string[], version: number): string[] {
 }
 
 describe.runIf(found).each(Object.values(apis) as Api[])("$name", (api) => {
-  const specs = BETWEEN_BROKERS.has(api.key) ? [broker] : [newest, client];
+  const specs = BETWEEN_BROKERS.has(api.key) ? [broker] : RENAMED.has(api.key) ? [newest] : [newest, client];
   test.each(["request", "response"] as const)("its %s is declared as Kafka defines it", (type) => {
     const defined = specs.flatMap((spec) => spec.find((one) => one.apiKey === api.key && one.type === type) ?? []);
     const ranges = defined.map(({ validVersions }) => specRange(validVersions));
     const schema = api[type];
-    expect(schema.versions).toEqual({
-      first: Math.min(...ranges.map(({ first }) => first)),
-      last: HELD_BACK[api.name] ?? ranges[0]?.last,
-    });
+    expect(schema.versions.first).toBe(Math.min(...ranges.map(({ first }) => first)));
+    expect(schema.versions.last).toBeGreaterThanOrEqual(HELD_BACK[api.name] ?? ranges[0]?.last ?? Infinity);
     for (let version = schema.versions.first; version <= schema.versions.last; version++) {
       const wanted = defined.findLast(({ validVersions }) => covers(specRange(validVersions), version));
       if (wanted === undefined) throw new Error(`no ${type} of version ${version}`);

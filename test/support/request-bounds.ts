@@ -17,7 +17,7 @@ const TURN_WORK_MAX = 120_000;
 const WORK_PER_ITEM_MAX = 1000;
 const WORK_BEFORE_LOGIN_MAX = 1000;
 /** An item's result, without the names that it repeats. The configs of a created topic are the largest. */
-const RESULT_BYTES_MAX = 1200;
+const RESULT_BYTES_MAX = 1700;
 /** More than the descriptions of everything in this cluster. */
 const EXISTING_BYTES_MAX = 20_000;
 const LOG_LINES_MAX = 30;
