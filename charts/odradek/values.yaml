@@ -1,0 +1,77 @@
+# docs/kubernetes.md explains these values.
+
+image:
+  # Both are required. No image is published: build the Containerfile, and push it to your registry.
+  repository: ""
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# The number of pods. Each is a broker, whose id is its ordinal plus one.
+replicas: 3
+# How many of the first pods are also ZooKeeper members. It cannot change after the installation.
+members: 3
+clusterDomain: cluster.local
+
+# Broker configs, such as log.retention.hours: 72
+config: {}
+# Further variables for the image, as in a pod's env.
+env: []
+
+storage:
+  size: 20Gi
+  # Empty for the default class.
+  className: ""
+
+resources:
+  requests:
+    cpu: 250m
+    memory: 1Gi
+  limits:
+    memory: 1Gi
+
+# required: one pod on each Kubernetes node. preferred: pods share a node if they must.
+antiAffinity: required
+nodeSelector: {}
+tolerations: []
+topologySpreadConstraints: []
+podAnnotations: {}
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+
+# How long an update waits after a pod is ready, so that its replicas can catch up.
+minReadySeconds: 30
+terminationGracePeriodSeconds: 120
+
+# A listener and a Service for each pod, for clients outside Kubernetes.
+external:
+  # None, NodePort or LoadBalancer
+  type: None
+  # What clients connect to, for each pod in order. With NodePort, the default is the address of the pod's node.
+  hosts: []
+  # With NodePort: the first pod's port. The others take the following ones.
+  firstNodePort: 30094
+  annotations: {}
+
+# Name both Secrets to turn on TLS, logins and ACLs.
+security:
+  # With the keys tls.crt, tls.key and ca.crt
+  tlsSecret: ""
+  # With the keys admin, broker and encoder
+  passwordSecret: ""
+
+monitoring:
+  # Serves /metrics on port 9404, without a login.
+  enabled: false
+  # These two need the Prometheus Operator's resource definitions.
+  podMonitor: false
+  rules: false
+  # A ConfigMap for Grafana's sidecar.
+  dashboard: false
+  # For these three objects, so that your Prometheus selects them.
+  labels: {}

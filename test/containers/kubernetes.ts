@@ -1,0 +1,108 @@
+import { cpSync, existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import process from "node:process";
+import { parseAllDocuments } from "yaml";
+import type { ServerNetwork } from "../nemesis/server-network.ts";
+import { CACHE } from "../support/cache.ts";
+import { packageRoot } from "../support/package-root.ts";
+import { run, ServerProcess, type Finished } from "../support/processes.ts";
+import { reportSkipped } from "../support/skipped.ts";
+
+export const CHART = join(packageRoot, "charts/odradek");
+export const IMAGE = { image: { repository: "registry.example.com/odradek", tag: "test" } };
+
+export const tool = (name: string): string => join(CACHE, "kubernetes/bin", name);
+
+export function hasTools(): boolean {
+  const has = ["helm", "kube-apiserver", "kubectl", "etcd"].every((name) => existsSync(tool(name)));
+  if (!has) reportSkipped("the chart's tests, which need helm and kube-apiserver: run .ci/full containers");
+  return has;
+}
+
+export function helm(args: readonly string[], values: object, kubeconfig = "/dev/null"): Promise<Finished> {
+  const input = JSON.stringify({ ...IMAGE, ...values });
+  return run(tool("helm"), [...args, CHART, "--values", "-"], { input, env: { KUBECONFIG: kubeconfig } });
+}
+
+export async function render(values: object) {
+  const { code, stdout, stderr } = await helm(["template", "kafka"], values);
+  if (code !== 0) throw new Error(stderr);
+  return parseAllDocuments(stdout).map((document) => document.toJS());
+}
+
+export interface PodSite {
+  readonly network: ServerNetwork;
+  readonly directory: string;
+  /** The files of each Secret, by its name. */
+  readonly secrets: Readonly<Record<string, Readonly<Record<string, string>>>>;
+}
+
+/**
+ * Does a kubelet's work for one pod of a StatefulSet: runs its command with its environment and host name, in the
+ * network namespace of a server. Volumes are directories, whose paths replace the mount paths. The file `hosts` in the
+ * site's directory stands for the DNS.
+ */
+export class Pod {
+  readonly process: ServerProcess;
+  readonly container;
+  readonly #env: Record<string, string> = {};
+
+  constructor({ network, directory, secrets }: PodSite, statefulSet, ordinal: number, server: number) {
+    const name = `${statefulSet.metadata.name}-${ordinal}`;
+    const { containers, volumes } = statefulSet.spec.template.spec;
+    [this.container] = containers;
+    const paths = this.container.volumeMounts.map((mount) => {
+      const path = join(directory, name, mount.name);
+      mkdirSync(path, { recursive: true });
+      const secret = volumes.find((volume) => volume.name === mount.name)?.secret?.secretName;
+      for (const [file, text] of Object.entries(secrets[secret] ?? {})) writeFileSync(join(path, file), text);
+      return [mount.mountPath, path];
+    });
+    const fields = { "metadata.name": name, "status.hostIP": network.addresses[server - 1] };
+    for (const { name: variable, value, valueFrom } of this.container.env) {
+      const { fieldRef, secretKeyRef } = valueFrom ?? {};
+      this.#env[variable] =
+        fields[fieldRef?.fieldPath] ??
+        secrets[secretKeyRef?.name]?.[secretKeyRef.key] ??
+        paths.reduce((text, [from, to]) => text.replace(from, to), this.#expand(value));
+    }
+    this.#env["HOSTNAME"] = name;
+    this.#env["PATH"] = `${install(join(directory, "installed"))}:${process.env["PATH"]}`;
+    const command = this.container.command.map((word: string) => this.#expand(word));
+    const [program = "", ...args] = onServer({ network, directory }, server, name, command);
+    this.process = new ServerProcess(program, args, { env: this.#env });
+  }
+
+  /** As kubectl exec. */
+  exec(command: readonly string[]): Promise<Finished> {
+    const args = [`--target=${this.process.child.pid}`, "--net", "--mount", "--uts", ...command];
+    return run("nsenter", args, { env: this.#env });
+  }
+
+  #expand(text: string): string {
+    return text.replace(/\$\$|\$\((\w+)\)/g, (all, name) => (all === "$$" ? "$" : (this.#env[name] ?? all)));
+  }
+}
+
+/** Lays the checkout out as the image does, and returns the directory of its commands. */
+function install(base: string): string {
+  if (!existsSync(base)) {
+    cpSync(join(packageRoot, "container/bin"), join(base, "bin"), { recursive: true });
+    mkdirSync(join(base, "runtime/bin"), { recursive: true });
+    symlinkSync(process.execPath, join(base, "runtime/bin/node"));
+    symlinkSync(join(packageRoot, "dist"), join(base, "dist"));
+  }
+  return join(base, "bin");
+}
+
+/** Wraps a command so that it runs on a server, and looks names up only in the site's file `hosts`. */
+export function onServer(
+  { network, directory }: Omit<PodSite, "secrets">,
+  server: number,
+  hostName: string,
+  command: readonly string[],
+): string[] {
+  writeFileSync(join(directory, "nsswitch.conf"), "hosts: files\n");
+  const setUp = `for file in hosts nsswitch.conf; do mount --bind "$0/$file" /etc/$file; done; hostname "$1"; shift; exec "$@"`;
+  return [...network.on(server), "unshare", "--mount", "--uts", "sh", "-ec", setUp, directory, hostName, ...command];
+}
