@@ -471,6 +471,34 @@ export const NEWER_ROWS: readonly Row[] = [
     },
   ),
   row(apis.describeTopicPartitions, 0, { topics: [] }, "OK", { "Read Topic:u": "u" }),
+  row(
+    apis.consumerGroupHeartbeat,
+    1,
+    { groupId: "h", memberId: "m", memberEpoch: 1, subscribedTopicNames: ["t"] },
+    GROUP,
+    {
+      "Read Group:h": TOPIC,
+      "Describe Topic:t": "GROUP_ID_NOT_FOUND",
+    },
+  ),
+  row(
+    apis.consumerGroupDescribe,
+    1,
+    { groupIds: ["g", "h"], includeAuthorizedOperations: false },
+    `g ${GROUP}, h ${GROUP}`,
+    {
+      "Describe Group:h": `g ${GROUP}, h GROUP_ID_NOT_FOUND`,
+    },
+  ),
+  row(
+    apis.describeConfigs,
+    4,
+    { resources: [{ resourceType: 32, resourceName: "g", configurationKeys: null }] },
+    `g ${GROUP}`,
+    {
+      "DescribeConfigs Group:g": "g",
+    },
+  ),
   row(apis.shareGroupHeartbeat, 1, { ...member, memberEpoch: 0 }, GROUP, { "Read Group:g": "UNSUPPORTED_VERSION" }),
   row(apis.streamsGroupHeartbeat, 0, { ...member, memberEpoch: 0, endpointInformationEpoch: 0 }, GROUP, {
     "Read Group:g": "UNSUPPORTED_VERSION",

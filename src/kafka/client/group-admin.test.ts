@@ -75,10 +75,10 @@ test("describe and delete use each group's coordinator and preserve order", asyn
       .filter((one) => !one.includes("Find"))
       .toSorted(),
   ).toEqual([
-    "1: DeleteGroups 2",
+    "1: DeleteGroups 3",
     "1: DescribeGroups 5",
     "2: DescribeGroups 5",
-    "3: DeleteGroups 2",
+    "3: DeleteGroups 3",
     "3: DescribeGroups 5",
   ]);
 });

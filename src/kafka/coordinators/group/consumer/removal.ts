@@ -19,6 +19,8 @@ function removeMember(scope: Scope, member: ConsumerMember): void {
   const { size } = consumer.members;
   if (size > 0 && consumer.classicMembers === size && mayDowngrade(scope, size)) return downgrade(scope);
   consumer.raiseEpoch();
+  // There is nothing to assign.
+  if (size === 0) consumer.assignmentEpoch = consumer.epoch;
   save(scope);
 }
 
