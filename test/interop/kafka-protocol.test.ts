@@ -141,10 +141,6 @@ const HELD_BACK: Readonly<Record<string, number>> = {
   EndTxn: 4,
   WriteTxnMarkers: 1,
   TxnOffsetCommit: 4,
-  OffsetCommit: 9,
-  OffsetFetch: 9,
-  DescribeGroups: 5,
-  DeleteGroups: 2,
 };
 
 /** The fields of one version, each without its own range of versions. */

@@ -10,7 +10,7 @@ import { route, type Route } from "../../network/request.ts";
  */
 export function apiVersionsRoute(
   served: () => readonly Route[],
-  self?: { readonly clusterId: string; readonly brokerId: number },
+  self: { readonly clusterId: string; readonly brokerId: number },
 ): Route {
   return route(apiVersions, "none", (request, context) => {
     const { versions } = apiVersions.request;
@@ -28,7 +28,7 @@ export function apiVersionsRoute(
     }
     const { clusterId, nodeId } = request;
     if ((clusterId === null) !== (nodeId === -1)) return { errorCode: ErrorCode.INVALID_REQUEST, apiKeys: [] };
-    if (clusterId !== null && (clusterId !== self?.clusterId || nodeId !== self.brokerId))
+    if (clusterId !== null && (clusterId !== self.clusterId || nodeId !== self.brokerId))
       return { errorCode: ErrorCode.REBOOTSTRAP_REQUIRED, apiKeys: [] };
     const apiKeys = served().map(({ api, versions: range }) => ({
       apiKey: api.key,
