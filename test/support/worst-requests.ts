@@ -131,6 +131,8 @@ export const WORST_ROWS: readonly WorstRow[] = [
   row(apis.describeProducers, 0),
   row(apis.describeTransactions, 0),
   row(apis.listTransactions, 2, { transactionalIdPattern: ".*" }),
+  row(apis.consumerGroupHeartbeat, 1, { groupId: "modern", memberId: "m", rebalanceTimeoutMs: 1000 }),
+  row(apis.consumerGroupDescribe, 1, { includeAuthorizedOperations: true }),
   row(apis.listConfigResources, 1),
   row(apis.describeTopicPartitions, 0),
   row(apis.shareGroupHeartbeat, 1),
