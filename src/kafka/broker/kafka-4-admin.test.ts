@@ -28,7 +28,11 @@ async function create(name: string, configs: Readonly<Record<string, string>> = 
   return (await send(apis.createTopics, 7, { ...request, topics })).topics[0];
 }
 
-async function produce(name: string, value: Buffer, { aheadMs = 0, codec = Codec.none as number } = {}) {
+async function produce(
+  name: string,
+  value: Buffer,
+  { aheadMs = 0, codec = Codec.none }: { aheadMs?: number; codec?: number } = {},
+) {
   const timestamp = Math.round(brokers.node(1).host.clock.wallMs()) + aheadMs;
   const records = [buildBatch([{ key: null, value, timestamp }], { codec })];
   const topicData = [{ name, partitionData: [{ index: 0, records }] }];
@@ -143,7 +147,7 @@ test("a logger's level decides what its component logs", async () => {
     await send(apis.produce, 11, {
       acks: 1,
       timeoutMs: 1,
-      topicData: Array(250_001).fill({ name: "", partitionData: [] }),
+      topicData: Array.from({ length: 250_001 }, () => ({ name: "", partitionData: [] })),
     }).catch(() => undefined);
     return logged("Closing connection after an invalid request").length;
   };
