@@ -29,17 +29,17 @@ final class Cluster implements AutoCloseable {
   }
 
   /** Calls a route of the console's JSON API. Its input is in the path's query. */
-  JsonObject call(String method, String path) throws IOException, InterruptedException {
+  JsonElement call(String method, String path) throws IOException, InterruptedException {
     HttpRequest request = HttpRequest.newBuilder(URI.create(console + "/api" + path))
         .method(method, HttpRequest.BodyPublishers.noBody())
         .build();
     HttpResponse<String> response = http.send(request, HttpResponse.BodyHandlers.ofString());
     if (response.statusCode() != 200) throw new IOException(method + " " + path + ": " + response.body());
-    return JsonParser.parseString(response.body()).getAsJsonObject();
+    return JsonParser.parseString(response.body());
   }
 
   int leaderOf(String topic) throws IOException, InterruptedException {
-    return call("GET", "/faults/leader?topic=" + topic).get("leader").getAsInt();
+    return call("GET", "/faults/leader?topic=" + topic).getAsJsonObject().get("leader").getAsInt();
   }
 
   @Override
