@@ -1,12 +1,11 @@
-import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
 import { expect, onTestFinished, test } from "vitest";
 import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
-import { jvm } from "../support/jvm.ts";
 import { KafkaCluster, type BrokerKind } from "../support/kafka-cluster.ts";
 import { ODRADEK, odradek } from "../support/local-cluster.ts";
-import { eventually, freePort, run, ServerProcess, temporaryDirectory } from "../support/processes.ts";
+import { startNewestKafka } from "../support/newest-kafka.ts";
+import { eventually, run, temporaryDirectory } from "../support/processes.ts";
 
 const NEWEST = "4.4.0";
 const classPath = await apacheKafkaClassPath("2.7.1");
@@ -53,28 +52,8 @@ async function startWithZooKeeper(kind: BrokerKind): Promise<Cluster> {
 }
 
 async function startNewest(directory: string): Promise<Cluster> {
-  const [bootstrap, controller] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
-  const file = join(directory, "server.properties");
-  const settings = {
-    ...SETTINGS,
-    "process.roles": "broker,controller",
-    "node.id": 1,
-    listeners: `PLAINTEXT://${bootstrap},CONTROLLER://${controller}`,
-    "controller.listener.names": "CONTROLLER",
-    "controller.quorum.voters": `1@${controller}`,
-    "log.dirs": join(directory, "logs"),
-    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-  };
-  writeFileSync(
-    file,
-    Object.entries(settings)
-      .map((entry) => `${entry.join("=")}\n`)
-      .join(""),
-  );
-  const java = (name: string): string[] => jvm(newestClassPath ?? "", name, ["-Xmx512m"]);
-  const format = [...java("kafka.tools.StorageTool"), "format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c", file];
-  expect(await run("java", format, { timeoutMs: JVM_MS_MAX })).toMatchObject({ code: 0 });
-  const server = new ServerProcess("java", [...java("kafka.Kafka"), file]);
+  const settings = { ...SETTINGS, "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer" };
+  const { bootstrap, server } = await startNewestKafka(newestClassPath ?? "", directory, settings);
   const cluster = closing({ bootstrap, options: ["--bootstrap", bootstrap], close: () => server.stop("SIGKILL") });
   await succeed(cluster, `topics list --timeout ${JVM_MS_MAX}`);
   return cluster;
