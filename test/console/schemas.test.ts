@@ -132,7 +132,7 @@ test("in a secure cluster, the commands log in as the administrator unless anoth
   onTestFinished(async () => {
     running.process.child.kill("SIGTERM");
     await running.process.ended();
-    await place.remove();
+    place.remove();
   });
   const register = [ODRADEK, "schemas", "register", "a", join(app.directory, "order-1.avsc"), "--dir", place.directory];
   expect(await run(process.execPath, register)).toMatchObject({ code: 0 });
