@@ -32,7 +32,7 @@ describe.each(recorded)("ApiVersions request of $client", ({ version, hex, body,
     const header = requestHeader.read(reader, headerVersion);
     expect(header).toEqual({ requestApiKey: 18, requestApiVersion: version, correlationId: 1, clientId });
     const decoded = apiVersionsRequest.read(reader, version);
-    expect(decoded).toEqual(body);
+    expect(decoded).toEqual({ ...body, clusterId: null, nodeId: -1 });
     expect([reader.bad, reader.remaining]).toEqual([false, 0]);
 
     const writer = new Writer();

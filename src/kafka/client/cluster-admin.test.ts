@@ -343,7 +343,7 @@ test("requests offsets once per leader, keeps query order, and returns error cod
     [1, 0, 11, 0],
     [0, 0, 1, 0],
   ]);
-  expect(cluster.takeRequests().toSorted()).toEqual(["1: ListOffsets 8", "2: ListOffsets 8"]);
+  expect(cluster.takeRequests().toSorted()).toEqual(["1: ListOffsets 11", "2: ListOffsets 11"]);
   expect((await cluster.world.settle(admin.offsets([at(1)], "earliest", { readCommitted: true })))[0]).toMatchObject({
     offset: 12,
     timestamp: 1,

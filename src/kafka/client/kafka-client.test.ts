@@ -58,7 +58,7 @@ test("resolves a broker ID to its address and reuses the connection", async () =
   for (let times = 0; times < 2; times++) await cluster.world.settle(client.send(3, listGroups, listing));
   expect(cluster.asked).toEqual([
     "1: ApiVersions 3",
-    "1: Metadata 12",
+    "1: Metadata 13",
     "3: ApiVersions 3",
     "3: ListGroups 5",
     "3: ListGroups 5",
@@ -195,7 +195,7 @@ test("finds the leader again after each leader-moved error and after a broker fa
     scriptLeader(cluster, to, ErrorCode.NONE);
     cluster.topics = [topicLedBy("t", [to], index + 1)];
     expect(await cluster.world.settle(queryLeader(client))).toBe(ErrorCode.NONE);
-    expect(cluster.takeRequests()).toEqual([`${from}: ListOffsets 8`, `${to}: ListOffsets 8`]);
+    expect(cluster.takeRequests()).toEqual([`${from}: ListOffsets 11`, `${to}: ListOffsets 11`]);
   }
   cluster.node(1).kill();
   cluster.topics = [topicLedBy("t", [3], 9)];
@@ -263,7 +263,7 @@ test("finds a coordinator in both request formats, and caches it until it has mo
       );
     await ask();
     await ask();
-    expect(cluster.takeRequests()).toEqual([`1: FindCoordinator ${last}`, "2: DeleteGroups 2", "2: DeleteGroups 2"]);
+    expect(cluster.takeRequests()).toEqual([`1: FindCoordinator ${last}`, "2: DeleteGroups 3", "2: DeleteGroups 3"]);
     coordinator = 3;
     await ask();
     expect(cluster.takeRequests().map((one) => one.slice(0, 10))).toEqual([

@@ -211,6 +211,7 @@ class Cluster {
         await pass(responses?.length === 0 ? 50 : 0);
         return respond;
       },
+      disconnect: () => undefined,
       close: () => {
         if (from.host !== host) return;
         for (const reject of pending) reject(new OperationalError("ECONNABORTED", "closed"));
