@@ -26,6 +26,8 @@ const ISOLATED = [
 const CONSOLE_SMOKE = "test/console/smoke.test.ts";
 const LIFECYCLE = ["test/servers/lifecycle-*.test.ts", "test/interop/zookeeper-reconfig.test.ts"];
 const onServers = { testTimeout: 180_000, hookTimeout: 600_000 };
+const LONG_SCENARIOS =
+  "sim/{{operator,moves,registry,address}-scenarios,hostile-requests,missing-files-repair}.test.ts";
 const SEEDS = "sim/{nodes,cluster,groups,ensemble}.test.ts";
 
 /** docs/testing.md says what each project needs and which check runs it. */
@@ -53,7 +55,14 @@ const projects = [
   { ...serial, ...onServers, name: "containers", include: ["test/containers/*.test.ts"] },
   // The way to Kafka 4 takes as long as the other files together.
   { ...shared, ...onServers, name: "lifecycle", include: LIFECYCLE, maxWorkers: 2 },
-  { ...parallel, name: "scenarios", include: ["sim/**/*.test.ts"], exclude: [SEEDS], testTimeout: 600_000 },
+  {
+    ...parallel,
+    name: "scenarios",
+    include: ["sim/**/*.test.ts"],
+    exclude: [SEEDS, LONG_SCENARIOS],
+    testTimeout: 600_000,
+  },
+  { ...parallel, name: "scenarios-long", include: [LONG_SCENARIOS], testTimeout: 600_000 },
   { ...parallel, name: "seeds", include: [SEEDS], testTimeout: 600_000 },
 ];
 
