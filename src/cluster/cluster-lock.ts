@@ -104,7 +104,7 @@ export async function runningCluster(directory: string): Promise<RunningCluster 
 }
 
 /** Uses a shared lock, so that concurrent checks do not block each other. */
-function isHeld(path: string): boolean {
+export function isHeld(path: string): boolean {
   let fd: number;
   try {
     fd = fs.openSync(path, "r");

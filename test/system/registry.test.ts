@@ -56,6 +56,21 @@ test("reset() empties the kit's registry", async () => {
   expect((await api("POST /subjects/a/versions", { schema: '"string"' })).body).toEqual({ id: 1 });
 });
 
+test("the commands do not take the URL that a killed up has left for a registry", async () => {
+  const place = await freePlace();
+  const flags = [...place.flags, "--nodes", "1", "--no-console"];
+  const list = () => odradek(["schemas", "list", "--dir", place.directory]);
+  const first = await up({ ...place, flags: [...flags, "--registry-port", "0"] });
+  onTestFinished(() => first.process.stop().then(() => place.remove()));
+  expect(await list()).toMatchObject({ code: 0 });
+  await first.process.stop("SIGKILL");
+  expect(existsSync(join(place.directory, "registry.url"))).toBe(true);
+  expect((await list()).stderr).toContain("no schema registry is known");
+  const second = await up({ ...place, flags });
+  onTestFinished(async () => void (await second.process.stop()));
+  expect((await list()).stderr).toContain("no schema registry is known");
+});
+
 test("under up --secure it has TLS and logins, and writing needs Write on its topic", async () => {
   const place = await freePlace();
   const more = ["--nodes", "1", "--secure", "--registry-port", "0", "--console-port", "0"];

@@ -26,6 +26,11 @@ export function addRegistryAddressOptions(command: Command): Command {
     .option("--registry-ca <file>", "the authority of the registry's certificate, in PEM");
 }
 
+/** `up` keeps it locked while the registry runs. Without a lock it is left from a killed `up`. */
+export function registryUrlFile(directory: string): string {
+  return `${directory}/registry.url`;
+}
+
 /** The registry that the options name, or else that of the local cluster if the command uses that cluster. */
 export async function registryOf(options: RegistryOptions, disk: Disk): Promise<RegistryAddress | undefined> {
   const { registry = "", registryCa, commandConfig = "" } = options;
@@ -36,9 +41,10 @@ export async function registryOf(options: RegistryOptions, disk: Disk): Promise<
 
   const directory = resolve(options.dir);
   const read = (path: string): Promise<string> => readUserText(disk, { option: "--dir", path });
-  if ((options.bootstrap ?? options.bootstrapServer) !== undefined || !existsSync(`${directory}/registry.url`))
-    return undefined;
-  const url = (await read(`${directory}/registry.url`)).trim();
+  const file = registryUrlFile(directory);
+  if ((options.bootstrap ?? options.bootstrapServer) !== undefined || !existsSync(file)) return undefined;
+  if (!(await import("../../cluster/cluster-lock.ts")).isHeld(file)) return undefined;
+  const url = (await read(file)).trim();
   if (!url.startsWith("https:")) return { url, login };
   const adminConfig = adminConfigOf(directory);
   const files = clientPaths(resolve(adminConfig, ".."));

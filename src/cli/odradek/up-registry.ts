@@ -1,9 +1,12 @@
 import fs from "node:fs";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { listenForLocalRegistry } from "../../cluster/registry.ts";
+import type { FileLock } from "../../host/disk.ts";
+import { realDisk } from "../../host/real/disk.ts";
 import { portsToTry } from "../../host/real/served-port.ts";
 import type { RegistryListener } from "../../registry/listener.ts";
 import { DEFAULT_REGISTRY_PORT } from "../../registry/messages.ts";
+import { registryUrlFile } from "../connection/registry-address.ts";
 
 export interface UpRegistryOptions {
   readonly registry?: boolean;
@@ -28,18 +31,22 @@ export async function listenForUpRegistry(
     logLevel: "info",
     warn,
   });
-  const file = `${cluster.directory}/registry.url`;
+  const file = registryUrlFile(cluster.directory);
+  let lock: FileLock | undefined;
+  const close = async (): Promise<void> => {
+    const held = lock;
+    lock = undefined;
+    fs.rmSync(file, { force: true });
+    await Promise.all([held?.release(), registry.close()]);
+  };
   try {
-    fs.writeFileSync(file, `${registry.url}\n`);
+    // Under another name, no reader can be in the way of the lock.
+    fs.writeFileSync(`${file}.new`, `${registry.url}\n`);
+    lock = await realDisk.lock(`${file}.new`);
+    fs.renameSync(`${file}.new`, file);
   } catch (error) {
-    await registry.close();
+    await close();
     throw error;
   }
-  return {
-    ...registry,
-    close: () => {
-      fs.rmSync(file, { force: true });
-      return registry.close();
-    },
-  };
+  return { ...registry, close };
 }
