@@ -43,6 +43,11 @@ export const FILE_BYTES_MAX = 1024 * 1024;
 export const REGISTRY_UNIT = "odradek-registry";
 export const REGISTRY_UNIT_PATH = `/etc/systemd/system/${REGISTRY_UNIT}.service`;
 
+/** Under Apache's engine, the registry's copy of Odradek is in a folder here that is named by its fingerprint. */
+export function registryHome({ paths }: ClusterSpec): string {
+  return `${paths.install}/.registry`;
+}
+
 export const COMMAND_LINK = "/usr/local/bin/odradek";
 
 export interface Workplace {

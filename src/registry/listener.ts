@@ -1,4 +1,5 @@
 import { ServedPort } from "../host/real/served-port.ts";
+import type { TlsIdentity } from "../host/tls.ts";
 import { formatAddress } from "../lib/address.ts";
 import { errorCode, OperationalError, plainMessage, relayed, toError } from "../lib/error.ts";
 import type { FromRegistry, RegistrySettings, ToRegistry } from "./messages.ts";
@@ -67,6 +68,10 @@ export async function listenForRegistry(options: ListenerOptions): Promise<Regis
       return port.close();
     },
   };
+}
+
+export function pemOf(identity: TlsIdentity | undefined): RegistrySettings["identity"] {
+  return identity && { key: identity.key.reveal(), cert: identity.chain.join("\n") };
 }
 
 function cannotStart(code: OperationalError["code"], reason: string): OperationalError {

@@ -40,7 +40,8 @@ export class Deployment {
       skip(hasFailed, "an earlier step failed");
       onTestFailed(async () => {
         hasFailed = true;
-        const read = (server: BareServer) => server.run("journalctl --no-pager -n 40 -u zookeeper -u kafka");
+        const read = (server: BareServer) =>
+          server.run("journalctl --no-pager -n 40 -u zookeeper -u kafka -u odradek-registry");
         for (const { stdout, stderr } of await Promise.all(deployment.network.servers.map(read)))
           console.error(stdout, stderr);
       });

@@ -54,7 +54,8 @@ export async function prepareDeploy(
     irreversible: pointOfNoReturn(spec, survey),
     plan: () => {
       const steps = planDeploy({ ...target, release: must(source.offer, "release").release }, survey);
-      return withRegistries(steps, stages?.at(-1)?.spec ?? target.spec, units, survey);
+      const fingerprint = source.registry?.offer?.release.fingerprint;
+      return withRegistries(steps, { spec: stages?.at(-1)?.spec ?? target.spec, units, fingerprint }, survey);
     },
   };
 }

@@ -4,6 +4,7 @@ import { surveyCluster } from "../../admin/health/survey.ts";
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import { membersOf } from "../../deploy/cluster-file/spec.ts";
 import { placeText } from "../../deploy/remote/fleet.ts";
+import { checkRegistries, probeRegistries } from "../../deploy/schema-registry/health.ts";
 import { plaintextUse } from "../../deploy/security/plaintext-clients.ts";
 import { missingVaultAdvice, vaultDirectory } from "../../deploy/security/vault.ts";
 import type { Visit } from "../../deploy/survey/facts.ts";
@@ -30,7 +31,7 @@ export interface InspectOptions extends SiteOptions {
 export function status(options: InspectOptions, io: AdminIo): Promise<number> {
   return withSiteCluster(options, io, async (target, siteIo, { site, visited }) => {
     const report = site.spec.security ? securityReport(site, await plaintextUse(site, visited)) : undefined;
-    return surveyedStatus(target, options, siteIo, report);
+    return surveyedStatus(target, options, siteIo, report, await probeRegistries(site));
   });
 }
 
@@ -74,7 +75,12 @@ export function doctor(options: InspectOptions, io: AdminIo): Promise<number> {
     // Preflight has said more about the open port than the general check does.
     const isNew = ({ code }: Finding): boolean => code !== "plaintext-listener" || !security?.report.json.plaintext;
     const diagnosed = diagnose(facts).map((check) => ({ ...check, findings: check.findings.filter(isNew) }));
-    const checks = [...preflight, ...diagnosed.filter(({ skipped }) => skipped === undefined)];
+    const registries = isInstalled ? await probeRegistries(site) : undefined;
+    const checks = [
+      ...preflight,
+      ...diagnosed.filter(({ skipped }) => skipped === undefined),
+      ...(registries === undefined ? [] : [checkRegistries(site.spec, survey, registries)]),
+    ];
     const ok = !hasProblem(checks);
     if (options.json === true) {
       const skipped = checks.flatMap(({ name: check, skipped: reason }) =>

@@ -1,7 +1,7 @@
 import process from "node:process";
 import { createInterface } from "node:readline";
 import type { NodeSpec } from "../../deploy/cluster-file/spec.ts";
-import { SERVICES } from "../../deploy/layout.ts";
+import { REGISTRY_UNIT, SERVICES } from "../../deploy/layout.ts";
 import { placeText } from "../../deploy/remote/fleet.ts";
 import { bash } from "../../deploy/remote/script.ts";
 import { toError } from "../../lib/error.ts";
@@ -19,7 +19,7 @@ export interface LogsOptions extends SiteOptions {
 export function logs(name: string | undefined, options: LogsOptions, io: AdminIo): Promise<number> {
   const follows = options.follow === true;
   const format = options.json === true ? "json" : "short-iso";
-  const units = SERVICES.flatMap((service) => ["-u", `${service}.service`]);
+  const units = [...SERVICES, REGISTRY_UNIT].flatMap((service) => ["-u", `${service}.service`]);
   const journal = bash`journalctl -q --no-pager -o ${format} -n ${LINES} ${units}`;
   // Without a terminal, nothing but the end of its input tells the remote side that the reader has gone.
   const script = follows ? bash`${journal} -f & read -r _ || kill $!` : journal;

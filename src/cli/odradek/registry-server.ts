@@ -1,19 +1,22 @@
 import { hostname } from "node:os";
+import process from "node:process";
 import { isWildcardAddress } from "../../host/net.ts";
 import { portsToTry } from "../../host/real/served-port.ts";
 import type { ClientSecurity } from "../../kafka/client/security.ts";
 import { clientSecurityOf } from "../../kafka/client/security-properties.ts";
+import { loadConnectionConfig } from "../../kafka/config/load.ts";
 import { clientTlsOf } from "../../kafka/security/tls/client-properties.ts";
 import type { TlsIdentity } from "../../host/tls.ts";
 import { isLoopback } from "../../lib/address.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
-import { listenForRegistry } from "../../registry/listener.ts";
+import { listenForRegistry, pemOf } from "../../registry/listener.ts";
 import { DEFAULT_REGISTRY_PORT, type Access } from "../../registry/messages.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
+import { nodePropertiesOf } from "../doctor/node-files.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { consoleSecurityOf } from "./console-security.ts";
 import { servedCluster, whenSignalled } from "./console.ts";
-import type { SubjectOptions } from "./subject.ts";
+import { requireTarget, subjectOf, type SubjectOptions } from "./subject.ts";
 
 export interface RegistryOptions extends SubjectOptions {
   readonly host?: string;
@@ -30,7 +33,7 @@ export interface RegistryOptions extends SubjectOptions {
 /** `odradek registry`: runs until a signal. */
 export async function serveRegistry(options: RegistryOptions, io: AdminIo): Promise<number> {
   const { host = "localhost", topic, replicationFactor, commandConfig, allowHost = [] } = options;
-  const { bootstrap, nodeProperties } = await servedCluster(options, io);
+  const { bootstrap, nodeProperties } = await brokersOf(options, io);
   const { properties, environment } = (await consoleSecurityOf({ commandConfig, nodeProperties }, io.err)).settings;
   const security = await clientSecurityOf(io.host, new Map(properties));
   const nodeIdentity = nodeProperties.get("security.protocol")?.endsWith("SSL") === true ? nodeProperties : undefined;
@@ -52,7 +55,7 @@ export async function serveRegistry(options: RegistryOptions, io: AdminIo): Prom
       environment,
       topic,
       replicationFactor,
-      identity: identity && { key: identity.key.reveal(), cert: identity.chain.join("\n") },
+      identity: pemOf(identity),
       anonymous,
       allowedHosts: isLoopback(host) && anonymous !== "none" ? allowHost : undefined,
     },
@@ -65,6 +68,18 @@ export async function serveRegistry(options: RegistryOptions, io: AdminIo): Prom
     await registry.close();
   }
   return ExitCode.ok;
+}
+
+/** A node's files may be those of Apache's broker. */
+async function brokersOf(options: SubjectOptions, io: AdminIo): ReturnType<typeof servedCluster> {
+  const subject = await subjectOf(options, io.host);
+  const file = subject.kind === "node" ? subject.files.server : undefined;
+  if (file === undefined) return servedCluster(options, io);
+  const loaded = await loadConnectionConfig(io.host.disk, file, process.env);
+  const node = { broker: { ...loaded, file, errors: [] }, member: undefined };
+  const { bootstrap } = requireTarget(node);
+  if (bootstrap.length === 0) throw new UsageError(`${file} has no listener to connect to: give --bootstrap`);
+  return { bootstrap, zookeeper: undefined, nodeProperties: nodePropertiesOf([node]) };
 }
 
 async function identityOf(

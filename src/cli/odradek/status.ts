@@ -7,6 +7,7 @@ import { existingCluster } from "../../cluster/cluster-directory.ts";
 import { runningCluster, UNIDENTIFIED_REASON } from "../../cluster/cluster-lock.ts";
 import { adminAccess } from "../../cluster/security.ts";
 import { clusterStatus, type ClusterStatus } from "../../cluster/status.ts";
+import type { RegistryFacts } from "../../deploy/schema-registry/health.ts";
 import { formatAddress } from "../../lib/address.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { loadNode } from "../doctor/node-files.ts";
@@ -36,6 +37,7 @@ export async function surveyedStatus(
   options: Pick<StatusOptions, "json" | "timeout">,
   io: AdminIo,
   more?: { readonly lines: readonly string[]; readonly json: object },
+  probedRegistries?: readonly RegistryFacts[],
 ): Promise<number> {
   const cluster = await surveyCluster(io.host, target, { timeoutMs: options.timeout, thorough: false });
   const { topics } = cluster;
@@ -62,10 +64,27 @@ export async function surveyedStatus(
     error: brokerError(broker, cluster),
     build: broker.build,
   }));
+  const registries = probedRegistries?.map(({ id, address, error }) => ({
+    id,
+    address: formatAddress(address),
+    up: error === undefined,
+    error: error === undefined ? null : portErrorText(error),
+  }));
   if (options.json === true) {
     const partitionLists = { underReplicated: underReplicated ?? null, offline: offline ?? null };
     const clusterId = cluster.clusterId ?? null;
-    io.out(JSON.stringify({ healthy, clusterId, members, controllers, brokers, ...partitionLists, ...more?.json }));
+    io.out(
+      JSON.stringify({
+        healthy,
+        clusterId,
+        members,
+        controllers,
+        brokers,
+        registries,
+        ...partitionLists,
+        ...more?.json,
+      }),
+    );
   } else {
     const rows = [
       ...members.map(({ id, address, mode, error, build }) => [
@@ -88,6 +107,13 @@ export async function surveyedStatus(
         address ?? MISSING,
         error === null ? (controller ? "up, controller" : "up") : `down: ${error}`,
         buildCell(build),
+      ]),
+      ...(registries ?? []).map(({ id, address, error }) => [
+        "registry",
+        String(id),
+        address,
+        error === null ? "up" : `down: ${error}`,
+        MISSING,
       ]),
     ];
     if (rows.length > 0)

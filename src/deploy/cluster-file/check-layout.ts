@@ -3,7 +3,8 @@ import type { KeyPath, YamlSource } from "./source.ts";
 import type { ClusterSpec } from "./spec.ts";
 
 /** What the two engines' tarballs put in the installation. An upgrade or a change of engine replaces these. */
-const PROGRAM_FOLDERS = /^\/(?:bin|config|dist|docs|libs|licenses|node_modules|runtime|site-docs|systemd)(?:\/|$)/;
+const PROGRAM_FOLDERS =
+  /^\/(?:\.registry|bin|config|dist|docs|libs|licenses|node_modules|runtime|site-docs|systemd)(?:\/|$)/;
 
 /** Adds the problems that involve several keys of the file. */
 export function checkLayout(spec: ClusterSpec, source: YamlSource): void {
@@ -48,11 +49,6 @@ export function checkLayout(spec: ClusterSpec, source: YamlSource): void {
     source.addProblem(["hosts"], "no host runs a ZooKeeper member: remove zookeeper: false from at least one");
   if (spec.engine === "apache" && spec.tarball === undefined)
     source.addProblem(["engine"], `Apache's engine needs a line such as tarball: ${BRIDGE_TARBALL}`);
-  if (spec.engine === "apache" && ports.registry !== undefined)
-    source.addProblem(
-      ["registry"],
-      "Apache's engine leaves no Odradek on the servers: remove this line, and run odradek registry on another machine",
-    );
   checkDirectories(spec, source);
 }
 

@@ -79,6 +79,10 @@ export function stepTitle(step: Step): string | undefined {
         : `Wait until broker ${step.gate.vacant} is no longer registered`;
     case "quorum":
       return quorumTitle(step.action);
+    case "stage-registry":
+      return `Upload the schema registry's programs to ${step.places.map(placeText).join(", ")}`;
+    case "registry-unit":
+      return `Switch the schema registry to its own programs on ${step.instances.map(({ place }) => placeText(place)).join(", ")}`;
     case "registry":
       return `Start or restart the schema registry on ${step.instances.map(({ place }) => placeText(place)).join(", ")}`;
     case "remove-registry":
@@ -161,8 +165,10 @@ export function planJson(steps: readonly Step[]): object[] {
     if (kind === "quorum") return [{ kind, action: step.action.name, title: stepTitle(step) }];
     if (kind === "replicate" || kind === "abandon") return [step];
     if (kind === "drain") return [{ kind, brokers: step.brokers }];
-    if (kind === "stage" || kind === "remove-registry") return [{ kind, nodes: step.places.map(placeJson) }];
-    if (kind === "registry") return [{ kind, nodes: step.instances.map(({ place }) => placeJson(place)) }];
+    if (kind === "stage" || kind === "stage-registry" || kind === "remove-registry")
+      return [{ kind, nodes: step.places.map(placeJson) }];
+    if (kind === "registry" || kind === "registry-unit")
+      return [{ kind, nodes: step.instances.map(({ place }) => placeJson(place)) }];
     if (kind !== "retire") return [{ kind, nodes: step.updates.map(updateJson) }];
     return [{ kind, nodes: [{ id: step.place.id, address: step.place.address, services: step.services }] }];
   });

@@ -75,6 +75,11 @@ export interface ReplicaChange {
   readonly minIsr?: number;
 }
 
+interface RegistryInstance {
+  readonly place: Place;
+  readonly unit: string;
+}
+
 export type Step =
   /** Uploads and unpacks the tarball beside the running programs. */
   | { readonly kind: "stage"; readonly places: readonly Place[] }
@@ -103,8 +108,12 @@ export type Step =
     }
   /** `voters` are where the leader may be, besides the cluster file's controllers. */
   | { readonly kind: "quorum"; readonly action: QuorumAction; readonly voters?: readonly MemberSpec[] }
+  /** Uploads and unpacks Odradek for the registries that run beside Apache's brokers. */
+  | { readonly kind: "stage-registry"; readonly places: readonly Place[] }
+  /** Writes the registries' units, which take effect when their brokers restart. */
+  | { readonly kind: "registry-unit"; readonly instances: readonly RegistryInstance[] }
   /** Installs and starts schema registries, one at a time. */
-  | { readonly kind: "registry"; readonly instances: readonly { readonly place: Place; readonly unit: string }[] }
+  | { readonly kind: "registry"; readonly instances: readonly RegistryInstance[] }
   | { readonly kind: "remove-registry"; readonly places: readonly Place[] }
   /** Sets the ACLs of all znodes. */
   | { readonly kind: "protect" }

@@ -22,7 +22,9 @@ import {
   dismissScript,
   recordScript,
   registryScript,
+  registryUnitScript,
   removeRegistryScript,
+  stageRegistryScript,
   stageScript,
   undoScript,
   updateScript,
@@ -67,7 +69,7 @@ export class Executor {
     const { spec } = this.#site;
     switch (step.kind) {
       case "stage":
-        return this.#stage(step.places);
+        return this.#stage(step.places, this.#options.source, stageScript);
       case "record":
         return all(
           spec.nodes
@@ -90,9 +92,23 @@ export class Executor {
         return this.#change(step.place, "stopping", dismissScript(spec, step.services));
       case "quorum":
         return this.#askControllers(step);
+      case "stage-registry":
+        return this.#stage(step.places, this.#options.source?.registry, stageRegistryScript);
+      case "registry-unit":
+        return all(
+          step.instances.map(({ place, unit }) =>
+            this.#change(place, "writing the registry's unit", registryUnitScript(spec, unit)),
+          ),
+        );
       case "registry":
         for (const { place, unit } of step.instances) {
-          const script = registryScript(spec, unit, Math.min(this.#options.timeoutMs, REGISTRY_START_MS_MAX));
+          const { source, timeoutMs } = this.#options;
+          const script = registryScript(
+            spec,
+            unit,
+            source?.registry?.offer?.release,
+            Math.min(timeoutMs, REGISTRY_START_MS_MAX),
+          );
           await this.#change(place, "starting the schema registry", script);
           this.#report(place, "up");
         }
@@ -108,13 +124,13 @@ export class Executor {
     }
   }
 
-  #stage(places: readonly Place[]): Promise<void> {
-    const source = must(this.#options.source, "source of the tarball");
+  #stage(places: readonly Place[], given: Source | undefined, scriptOf: typeof stageScript): Promise<void> {
+    const source = must(given, "source of the tarball");
     const { release } = must(source.offer, "release");
     return source.withArchives(places, ({ path, topDirectory }, alike) =>
       all(
         alike.map(async (place) => {
-          const script = stageScript(this.#site.spec, release, topDirectory);
+          const script = scriptOf(this.#site.spec, release, topDirectory);
           await this.#change(place, "unpacking", script, { input: createReadStream(path), timeoutMs: UPLOAD_MS_MAX });
           this.#report(place, "unpacked");
         }),

@@ -1,4 +1,5 @@
 import { posix } from "node:path";
+import { must } from "../../lib/assert.ts";
 import type { ClusterSpec, Service } from "../cluster-file/spec.ts";
 import {
   COMMAND_LINK,
@@ -8,6 +9,7 @@ import {
   myIdPath,
   privatePaths,
   PROGRAM_ENTRIES,
+  registryHome,
   RELEASE_FILE,
   rootDirectories,
   securityDirectory,
@@ -24,7 +26,7 @@ import { isReversible, type Update } from "../plan/steps.ts";
 import type { Place } from "../remote/fleet.ts";
 import { bash, lines, type Script } from "../remote/script.ts";
 import { userPaths } from "../remote/user-paths.ts";
-import { REMOVE_REGISTRY, startRegistry } from "../schema-registry/scripts.ts";
+import { keepRegistryRelease, REMOVE_REGISTRY, startRegistry, writeRegistryUnit } from "../schema-registry/scripts.ts";
 import type { Release } from "../survey/facts.ts";
 import { rosterText } from "../survey/server.ts";
 
@@ -51,7 +53,7 @@ function step(spec: ClusterSpec, body: readonly (Script | false)[]): Script {
       trap '' HUP PIPE
       exec 8>${STEP_LOCK}
       flock 8
-      install=${spec.paths.install} work=${root} staged=${staged} undo=${undo}
+      install=${spec.paths.install} work=${root} staged=${staged} undo=${undo} registry=${registryHome(spec)}
       loaded() { [ "$(systemctl show -p LoadState "$1")" = LoadState=loaded ]; }
       started() { case $(systemctl is-active "$1") in inactive | failed | unknown) return 1 ;; esac; }
       halt() { if loaded "$1" || started "$1"; then systemctl stop "$1"; fi; }
@@ -70,25 +72,44 @@ function step(spec: ClusterSpec, body: readonly (Script | false)[]): Script {
 function claimInstallation(spec: ClusterSpec): Script {
   return bash`
     for path in ${rootDirectories(spec)}; do claim "$path"; done
-    [ -z "$(writer "$work")" ] || rm -rf "$work"`;
+    for path in "$work" "$registry"; do [ -z "$(writer "$path")" ] || rm -rf "$path"; done`;
 }
 
 const WORKPLACE = bash`mkdir -p "$install/config"; mkdir -p -m 700 "$work"`;
 
 /** Reads the tarball from its standard input. gzip's checksum fails an incomplete upload. */
+const UNPACK = bash`
+  rm -rf "$work/unpacking"
+  mkdir "$work/unpacking"
+  tar -xz --no-same-owner --no-same-permissions -C "$work/unpacking"`;
+
 export function stageScript(spec: ClusterSpec, { engine, version, fingerprint }: Release, top: string): Script {
   return step(spec, [
     claimInstallation(spec),
     WORKPLACE,
     bash`
       rm -f "$staged"/${RELEASE_FILE}
-      rm -rf "$staged" "$work/unpacking"
-      mkdir "$work/unpacking"
-      tar -xz --no-same-owner --no-same-permissions -C "$work/unpacking"
+      rm -rf "$staged"
+      ${UNPACK}
       mv "$work/unpacking"/${top} "$staged"
       rm -rf "$work/unpacking"
       sync -f "$staged"
       echo ${`${engine} ${version} ${fingerprint}`} >"$staged"/${RELEASE_FILE}`,
+  ]);
+}
+
+/** The folder appears only once it is complete. */
+export function stageRegistryScript(spec: ClusterSpec, release: Release, top: string): Script {
+  const fingerprint = must(release.fingerprint, "fingerprint");
+  return step(spec, [
+    claimInstallation(spec),
+    WORKPLACE,
+    UNPACK,
+    bash`
+      sync -f "$work"
+      mkdir -p -m 755 "$registry"
+      [ -d "$registry"/${fingerprint} ] || mv -T "$work/unpacking"/${top} "$registry"/${fingerprint}
+      rm -rf "$work/unpacking"`,
   ]);
 }
 
@@ -273,12 +294,28 @@ function retire(service: Service): Script {
     rm -f ${unitPath(service)}`;
 }
 
-export function registryScript(spec: ClusterSpec, unit: string, timeoutMs: number): Script {
-  return step(spec, [startRegistry(unit, Math.ceil(timeoutMs / 1000))]);
+export function registryUnitScript(spec: ClusterSpec, unit: string): Script {
+  return step(spec, [writeRegistryUnit(unit)]);
+}
+
+/** `own` is the release that the registry has to itself, if any. */
+export function registryScript(spec: ClusterSpec, unit: string, own: Release | undefined, timeoutMs: number): Script {
+  return step(spec, [
+    claimInstallation(spec),
+    WORKPLACE,
+    startRegistry(unit, Math.ceil(timeoutMs / 1000)),
+    keepRegistryRelease(own?.fingerprint),
+  ]);
 }
 
 export function removeRegistryScript(spec: ClusterSpec): Script {
-  return step(spec, [REMOVE_REGISTRY, bash`systemctl daemon-reload`]);
+  return step(spec, [
+    REMOVE_REGISTRY,
+    bash`systemctl daemon-reload`,
+    claimInstallation(spec),
+    WORKPLACE,
+    keepRegistryRelease(),
+  ]);
 }
 
 export function retireScript(spec: ClusterSpec, service: Service): Script {
@@ -302,7 +339,7 @@ export function uninstallScript(spec: ClusterSpec, doomed: readonly string[] | u
     bash`
       for entry in ${TAKEN_AWAY}; do rm -rf "$install/$entry"; done
       link_command
-      rm -rf "$work"`,
+      rm -rf "$work" "$registry"`,
     doomed !== undefined &&
       bash`
         empty() { inside "$1" find . -mindepth 1 -maxdepth 1 ! -name lost+found -exec rm -rf --one-file-system {} +; }

@@ -9,6 +9,7 @@ import { engineFindings, type Offer } from "../preflight/release.ts";
 import { fetchPackages, registryAdvice, type FetchOptions } from "../registry/fetch.ts";
 import type { Place } from "../remote/fleet.ts";
 import { runningRuntime } from "../runtime.ts";
+import { checkRegistryRelease, needsOwnRelease, withRegistryReleases } from "../schema-registry/release.ts";
 import { withScratch } from "../scratch.ts";
 import type { Survey } from "../survey/facts.ts";
 import { writeTarball } from "../tarball.ts";
@@ -29,6 +30,8 @@ export interface Source {
     places: readonly Place[],
     use: (archive: Archive, places: readonly Place[]) => Promise<void>,
   ) => Promise<void>;
+  /** The running package, for registries beside Apache's brokers. */
+  readonly registry?: Source;
 }
 
 /** Without `downloads`, the result is only good for checks. */
@@ -39,8 +42,16 @@ export async function sourceOf(
   downloads: FetchOptions | undefined,
 ): Promise<Source> {
   if (spec.tarball === undefined) return ownPackage(packageRoot, survey, downloads);
+  const source = await namedTarball(spec, spec.tarball);
+  if (!needsOwnRelease(spec)) return source;
+  const servers = withRegistryReleases(codeOf(packageRoot), survey.servers);
+  const registry = await ownPackage(packageRoot, { ...survey, servers }, downloads);
+  return { ...source, findings: [...source.findings, ...checkRegistryRelease(spec, registry, servers)], registry };
+}
+
+async function namedTarball(spec: ClusterSpec, path: string): Promise<Source> {
   try {
-    const tarball = await inspectTarball(spec.tarball);
+    const tarball = await inspectTarball(path);
     const { engine, version, build, runtime, sha256: fingerprint, architecture, unpackedBytes } = tarball;
     const offer = { release: { engine, version, build, runtime, fingerprint }, architecture, unpackedBytes };
     return {

@@ -3,6 +3,22 @@ import { bash, type Script } from "../remote/script.ts";
 
 /** Parts of the scripts in roll/scripts.ts, whose functions they use. */
 
+/** Deletes the other releases. Each is moved away first, so that half of one is never taken for installed. */
+export function keepRegistryRelease(fingerprint = ""): Script {
+  return bash`
+    for path in "$registry"/*; do
+      [ -e "$path" ] && [ "$path" != "$registry"/${fingerprint} ] || continue
+      rm -rf "$work/unpacking"; mv -T "$path" "$work/unpacking"; rm -rf "$work/unpacking"
+    done
+    rmdir "$registry" 2>/dev/null || true`;
+}
+
+export function writeRegistryUnit(unit: string): Script {
+  return bash`
+    printf %s ${unit} | put_file ${REGISTRY_UNIT_PATH} 644 root:root
+    systemctl daemon-reload`;
+}
+
 export const REMOVE_REGISTRY = bash`
   if [ -e ${REGISTRY_UNIT_PATH} ]; then
     halt ${REGISTRY_UNIT}
@@ -16,8 +32,7 @@ export function startRegistry(unit: string, waitSeconds: number): Script {
   return bash`
     unit=${REGISTRY_UNIT}
     halt "$unit"
-    printf %s ${unit} | put_file ${REGISTRY_UNIT_PATH} 644 root:root
-    systemctl daemon-reload
+    ${writeRegistryUnit(unit)}
     systemctl enable --quiet "$unit"
     launch "$unit"
     output() { journalctl -o cat "_SYSTEMD_INVOCATION_ID=$(systemctl show -p InvocationID "$unit" | cut -d= -f2)"; }

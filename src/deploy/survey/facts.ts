@@ -79,6 +79,8 @@ export interface ServerFacts {
   readonly units: Readonly<Record<Service, UnitState>>;
   /** The schema registry's unit file, if there is one, and whether it is enabled and runs. */
   readonly registry?: { readonly unit: string; readonly isUp: boolean } | undefined;
+  /** The fingerprints of the releases in `registryHome`. */
+  readonly registryReleases?: readonly string[];
   readonly setup: Setup;
   /** Those of the cluster file, those of the existing settings, and the installation directory. */
   readonly directories: readonly ServerDirectory[];

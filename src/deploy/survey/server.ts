@@ -15,6 +15,7 @@ import {
   PROGRAM_ENTRIES,
   REGISTRY_UNIT,
   REGISTRY_UNIT_PATH,
+  registryHome,
   RELEASE_FILE,
   SERVICES,
   STEP_LOCK,
@@ -111,6 +112,7 @@ export async function surveyServer(
         say registry read_file ${REGISTRY_UNIT_PATH} ${FILE_BYTES_MAX}
         registry_up() { systemctl is-enabled ${REGISTRY_UNIT} && systemctl is-active ${REGISTRY_UNIT}; }
         say registryUp registry_up
+        say registryReleases inside ${registryHome(spec)} ls
         say roster read_file ${roster} ${FILE_BYTES_MAX}`,
       ...paths.map((path, index) => bash`say ${`file${index}`} read_file ${path} ${FILE_BYTES_MAX}`),
       unsafePaths(spec),
@@ -163,6 +165,7 @@ export async function surveyServer(
     unsafePaths: text("unsafe")?.match(/.+/g) ?? [],
     units: unitsOf(answers),
     registry: registryUnit === undefined ? undefined : { unit: registryUnit, isUp: answers.has("registryUp") },
+    registryReleases: text("registryReleases")?.match(/.+/g) ?? [],
     setup,
     directories: found,
     peers: reached,

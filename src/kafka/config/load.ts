@@ -29,6 +29,7 @@ export async function loadBrokerConfig(
   path: string,
   args: readonly string[],
   environment: ProviderSources["environment"] = {},
+  select = (all: Properties): Properties => all,
 ): Promise<LoadedBroker> {
   const overrides = parseOverrides(args);
   const bytes = await disk.readFile(path, USER_FILE_BYTES_MAX).catch((thrown: unknown) => {
@@ -36,7 +37,7 @@ export async function loadBrokerConfig(
       cause: thrown,
     });
   });
-  const given = mergeProperties(decodeProperties(bytes, path), overrides);
+  const given = mergeProperties(select(decodeProperties(bytes, path)), overrides);
   const resolved = await resolveVariables(given, path, {
     readFile: (file) => disk.readFile(file, USER_FILE_BYTES_MAX),
     environment,
@@ -50,6 +51,22 @@ export async function loadBrokerConfig(
     : undefined;
   const slips = hasSasl ? checkJaasTexts(config, properties, jaasFile) : [];
   return { static: properties, environment, config, jaasFile, warnings: [...kept.warnings, ...warnings, ...slips] };
+}
+
+const FOR_CONNECTING =
+  /^(?:(?:advertised\.)?(?:listeners|host\.name|port)|(?:inter\.broker|control\.plane)\.listener\.name|log\.dirs?)$|^(?:listener|security|sasl|(?:odradek\.)?ssl)\.|^config\.providers/;
+
+/**
+ * Loads only the settings that say how to connect to the broker. The file may then be one that Odradek's broker would
+ * refuse, such as that of Apache's in KRaft mode.
+ */
+export function loadConnectionConfig(
+  disk: Pick<Disk, "readFile">,
+  path: string,
+  environment: ProviderSources["environment"],
+): Promise<LoadedBroker> {
+  const select = (all: Properties): Properties => new Map([...all].filter(([key]) => FOR_CONNECTING.test(key)));
+  return loadBrokerConfig(disk, path, ["--override", "zookeeper.connect=localhost"], environment, select);
 }
 
 /**
