@@ -199,7 +199,7 @@ describe("variables", () => {
     [{ KAFKA_ZOOKEEPER_PROTOCOL: "SASL" }, "requires KAFKA_ZOOKEEPER_USER"],
     [{ ...SASL, KAFKA_CLIENT_PASSWORDS: "" }, "expected one password for each"],
     [{ ...KRAFT, ...SASL, KAFKA_CONTROLLER_QUORUM_VOTERS: "1@a:1,2@b:1,3@c:1" }, "a secured KRaft cluster"],
-    [{ ...SASL, ODRADEK_REGISTRY: "true" }, "this registry has no logins"],
+    [{ ...SASL, ODRADEK_REGISTRY: "true" }, "make that SASL_SSL"],
     [{ ODRADEK_SERVERS: "a,b,c" }, "is not listed: set ODRADEK_NODE_ID"],
     [{ ODRADEK_SERVERS: "a:9092" }, "expected host names without ports"],
     [{ ODRADEK_HOST_PORT: "70000" }, "expected a port"],

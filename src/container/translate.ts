@@ -11,7 +11,7 @@ import { setMemberDefaults, setMemoryDefaults, setReplicationDefaults, setZooKee
 import { placeData, refuseKraftData } from "./directories.ts";
 import type { Given, Roles } from "./given.ts";
 import { replaceKraft, type Kraft } from "./kraft.ts";
-import { completeListeners, isSecured } from "./listeners.ts";
+import { completeListeners, interBrokerListenerOf, isSecured, protocolsOf } from "./listeners.ts";
 import type { Login } from "./logins.ts";
 import type { Machine } from "./machine.ts";
 import { secureMember } from "./member-security.ts";
@@ -212,10 +212,10 @@ function readTopics(variables: Variables): NewTopic[] {
 function readRegistryPort({ variables, broker }: Context): number | undefined {
   const port = variables.port("ODRADEK_REGISTRY_PORT");
   if (!(variables.flag("ODRADEK_REGISTRY") ?? port !== undefined)) return undefined;
-  if (!isSecured(broker)) return port ?? 8081;
+  if (!isSecured(broker) || protocolsOf(broker).get(interBrokerListenerOf(broker)) === "SASL_SSL") return port ?? 8081;
   return variables.refuse(
     "ODRADEK_REGISTRY",
-    "this registry has no logins, so a secured broker does not run it: run odradek registry in another container",
+    "beside a secured broker, the registry takes its TLS and logins from the inter-broker listener: make that SASL_SSL, or run odradek registry in another container",
   );
 }
 

@@ -141,11 +141,17 @@ describe.skipIf(missing !== undefined)("the container image", () => {
   });
 
   test("serves the schema registry on request", async () => {
-    await start("-p", "8081:8081", "-e", "ODRADEK_REGISTRY=true");
+    await start("-p", "8081:8081", "-p", "8080:8080", "-e", "ODRADEK_REGISTRY=true");
     const post = `fetch("http://localhost:8081/subjects/orders-value/versions", {
       method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify({ schema: '"string"' }),
     }).then((response) => response.text()).then(console.log)`;
     expect(JSON.parse(await engine.succeed(["node", "-e", post]))).toMatchObject({ id: 1 });
+    const token = await engine.podman("exec", "kafka", "cat", "/dev/shm/odradek/console.token");
+    const get = `fetch("http://localhost:8080/api/subjects", { headers: { authorization: process.argv[1] } })
+      .then((response) => response.text()).then(console.log)`;
+    expect(JSON.parse(await engine.succeed(["node", "-e", get, `Bearer ${token}`]))).toEqual({
+      subjects: ["orders-value"],
+    });
     await stopCleanly("kafka");
   });
 

@@ -10,12 +10,13 @@ import type { RealHost } from "../../host/real/host.ts";
 import { logStyleOf } from "../../host/real/log-settings.ts";
 import type { Broker } from "../../kafka/broker/broker.ts";
 import { loadBrokerConfig, type LoadedBroker } from "../../kafka/config/load.ts";
+import { clientTlsOf } from "../../kafka/security/tls/client-properties.ts";
 import type { Address } from "../../lib/address.ts";
 import { toError } from "../../lib/error.ts";
 import type { Observed } from "../../node/metrics-endpoint.ts";
 import { ObservedBroker } from "../../node/observed-broker.ts";
 import { ObservedMember } from "../../node/observed-member.ts";
-import { listenForRegistry } from "../../registry/listener.ts";
+import { listenForRegistry, pemOf } from "../../registry/listener.ts";
 import { DEFAULT_TOPIC } from "../../registry/messages.ts";
 import { loadMemberConfig } from "../../zookeeper/config/load.ts";
 import { securityOf } from "../connection/client-security.ts";
@@ -158,6 +159,7 @@ async function startBroker(host: RealHost, plan: BrokerStart, runDirectory: stri
     const security = await securityOf({ nodeProperties }, { host, err: (line) => log.warn(line) });
     createTopics(host, { bootstrap, security }, plan, signal, (reason) => (unready = reason)).catch(fail);
   }
+  const isSecure = nodeProperties.has("security.protocol");
   if (plan.registryPort !== undefined) {
     const registry = await listenForRegistry({
       host: "0.0.0.0",
@@ -167,12 +169,12 @@ async function startBroker(host: RealHost, plan: BrokerStart, runDirectory: stri
         bootstrap,
         clientId: "odradek-registry",
         logLevel: "info",
-        properties: [],
+        properties: [...nodeProperties],
         environment: {},
         topic: DEFAULT_TOPIC,
         replicationFactor: loaded.config.offsetsTopicReplicationFactor,
-        identity: undefined,
-        anonymous: "write",
+        identity: isSecure ? pemOf((await clientTlsOf(host, nodeProperties)).credentials.identity) : undefined,
+        anonymous: isSecure ? "none" : "write",
         allowedHosts: undefined,
       },
     });
@@ -188,6 +190,8 @@ async function startBroker(host: RealHost, plan: BrokerStart, runDirectory: stri
       bootstrap,
       nodeProperties,
       zookeeper: loaded.config.zookeeperConnect,
+      registry:
+        plan.registryPort === undefined || isSecure ? undefined : { url: `http://127.0.0.1:${plan.registryPort}` },
       tokenFile: () => `${runDirectory}/console.token`,
       warn: (line) => log.warn(line),
     });
