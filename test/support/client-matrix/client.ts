@@ -21,6 +21,8 @@ export interface MemberOptions {
   readonly instanceId?: string;
   /** Uses cooperative rebalancing (KIP-429). */
   readonly cooperative?: boolean;
+  /** Uses group.protocol=consumer (KIP-848), with the broker's session timeout. */
+  readonly consumerProtocol?: boolean;
   /** Keeps at most one offset commit in flight (confluent-kafka's driver only). */
   readonly commitsOneByOne?: boolean;
 }

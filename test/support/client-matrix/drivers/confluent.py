@@ -11,6 +11,9 @@ import signal
 import sys
 import time
 
+# The directory of a release from PyPI, which is used instead of Debian's.
+sys.path[:0] = json.loads(sys.argv[2]).get("packages", [])
+
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
@@ -68,10 +71,13 @@ def consume():
 
     instance = {"group.instance.id": OPTIONS["instanceId"]} if "instanceId" in OPTIONS else {}
     cooperative = OPTIONS.get("cooperative", False)
+    protocol = {"partition.assignment.strategy": "cooperative-sticky" if cooperative else "range,roundrobin", "session.timeout.ms": 6000, "heartbeat.interval.ms": 500}
+    if OPTIONS.get("consumerProtocol"):
+        cooperative, protocol = True, {"group.protocol": "consumer"}
     consumer = Consumer({
-        **BOOTSTRAP, **instance, "partition.assignment.strategy": "cooperative-sticky" if cooperative else "range,roundrobin",
+        **BOOTSTRAP, **instance, **protocol,
         "group.id": OPTIONS["group"], "auto.offset.reset": "earliest", "enable.auto.commit": not one_by_one, "auto.commit.interval.ms": int(COMMIT_S * 1000),
-        "session.timeout.ms": 6000, "heartbeat.interval.ms": 500, "on_commit": committed,
+        "on_commit": committed,
         # The log says when close() has left the group.
         "debug": "consumer",
     })

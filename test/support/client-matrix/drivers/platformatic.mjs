@@ -54,9 +54,7 @@ const commands = {
       ...instance,
       groupId: options.group,
       deserializers: stringDeserializers,
-      sessionTimeout: 6000,
-      rebalanceTimeout: 10_000,
-      heartbeatInterval: 500,
+      ...(options.consumerProtocol ? { groupProtocol: "consumer" } : { sessionTimeout: 6000, rebalanceTimeout: 10_000, heartbeatInterval: 500 }),
       maxWaitTime: 300,
     });
     let assigned = [];
@@ -65,6 +63,9 @@ const commands = {
       assigned = assignments?.find(({ topic }) => topic === options.topic)?.partitions ?? [];
       tell("assigned", { partitions: assigned });
     });
+    // With the consumer protocol, it has no event for a change of the assignment.
+    if (options.consumerProtocol)
+      consumer.on("consumer:heartbeat:end", () => tell("assigned", { partitions: consumer.assignments?.[0]?.partitions ?? [] }));
     const stream = await consumer.consume({
       topics: [options.topic],
       mode: "committed",

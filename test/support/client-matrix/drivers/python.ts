@@ -1,5 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { CACHE } from "../../cache.ts";
+import { run } from "../../processes.ts";
 import { hasConfluentKafka } from "../../producer-history.ts";
 import { reportSkipped } from "../../skipped.ts";
 import type { ClientUnderTest } from "../client.ts";
@@ -26,6 +28,37 @@ export function confluentKafka(bootstrap: string): ClientUnderTest {
     command: [PYTHON, join(import.meta.dirname, "confluent.py")],
     codecs: ["none", "gzip", "snappy", "lz4", "zstd"],
     bootstrap,
+  });
+}
+
+const CONFLUENT_VERSION = "2.12.2";
+
+/** A confluent-kafka from PyPI, since Debian's lacks the consumer protocol. Undefined, with a warning, without pip. */
+export async function newestConfluentKafka(bootstrap: string): Promise<ClientUnderTest | undefined> {
+  const target = join(CACHE, `confluent-kafka-${CONFLUENT_VERSION}`);
+  if (!existsSync(target)) {
+    const args = [
+      "-m",
+      "pip",
+      "install",
+      "--only-binary",
+      ":all:",
+      "--target",
+      target,
+      `confluent-kafka==${CONFLUENT_VERSION}`,
+    ];
+    const { code, stderr } = await run(PYTHON, args, { env: process.env, timeoutMs: 300_000 });
+    if (code !== 0) {
+      reportSkipped(`confluent-kafka ${CONFLUENT_VERSION}, which pip did not install: ${stderr}`);
+      return undefined;
+    }
+  }
+  return scriptedClient({
+    name: `confluent-kafka ${CONFLUENT_VERSION}`,
+    command: [PYTHON, join(import.meta.dirname, "confluent.py")],
+    codecs: ["none", "gzip", "snappy", "lz4", "zstd"],
+    bootstrap,
+    options: { packages: [target] },
   });
 }
 
