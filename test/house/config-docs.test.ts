@@ -69,7 +69,10 @@ named in a warning and otherwise ignored. [Input files](input-files.md) covers e
   other than its default.
 - **refused**: the server does not start with a value other than the default, because ignoring it would be unsafe.
   A refused SASL or delegation token key only causes a warning unless a listener uses SASL.
-  A request that gives a topic such a value gets INVALID_CONFIG.
+  A request that gives a topic or broker such a value fails.
+
+A broker key that is marked with a later Kafka release, or that configures the consumer protocol, does not stop the start,
+unless it is a SASL or delegation token key. If its value is refused or invalid, a warning names it, and the default applies.
 
 The keys of later releases, up to Kafka 4.4, are known too. An Apache broker that is older than a key ignores it, in a
 file or in a znode, but refuses to change a topic's configs while the topic has it. [The deployer](deploy.md) names such

@@ -318,3 +318,20 @@ test("a replica selector that cannot be loaded gets a warning", () => {
   const { warnings } = readBrokerConfig(parseProperties(text, "server.properties"), "server.properties");
   expect(warnings).toEqual([expect.stringMatching(/^server.properties:2: .*consumers read from the leader/)]);
 });
+
+test.each([
+  ["remote.log.storage.system.enable=true", "tiered storage is not implemented"],
+  ["transaction.two.phase.commit.enable=true", "two-phase commit"],
+  ["cordoned.log.dirs=/a", "cordoning is not implemented"],
+  ["compression.gzip.level=0", "expected a whole number"],
+  ["listener.name.plaintext.ssl.allow.dn.changes=perhaps", "expected true or false"],
+  ["group.consumer.session.timeout.ms=10000", "group.consumer.min.session.timeout.ms (45000)"],
+  ["group.consumer.assignors=com.example.Assignor", "uniform"],
+])("%s, which earlier releases ignored, is named in a warning and does not stop the start", (line, reason) => {
+  const read = readBrokerConfig(parseProperties(`zookeeper.connect=z:2181\n${line}`, "server.properties"), "it");
+  expect(read.config).toEqual(config(""));
+  expect(read.warnings).toHaveLength(1);
+  for (const part of [line, reason, `the broker runs without ${line.split("=")[0]}`])
+    expect(read.warnings[0]).toContain(part);
+  expect(problems(`${line}\nnum.partitions=0`)).toEqual([expect.stringContaining("num.partitions=0")]);
+});

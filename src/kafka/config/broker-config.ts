@@ -14,6 +14,7 @@ import { checkConsumerGroupKeys } from "./group-config.ts";
 import { whyKeyIsIgnored } from "./keys/ignored.ts";
 import { LEADER_SELECTOR, RACK_AWARE_SELECTOR } from "./keys/log.ts";
 import { ownKeys } from "./keys/own.ts";
+import { withoutUnusableLaterKeys } from "./later-keys.ts";
 import {
   listenerConnectionsMax,
   parseListenerKey,
@@ -139,6 +140,11 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
       `Java classes can't be loaded, so consumers read from the leader. Use ${RACK_AWARE_SELECTOR}`,
     );
   for (const { property, message } of unusableProviders(properties)) reading.warn(property, message);
+  const usable = withoutUnusableLaterKeys(properties, reading.problems);
+  if (usable !== undefined) {
+    const again = readBrokerConfig(usable.properties, origin);
+    return { config: again.config, warnings: [...usable.warnings, ...again.warnings] };
+  }
   reading.throwIfInvalid();
   const config: BrokerConfig = {
     ...values,

@@ -364,6 +364,8 @@ describe("changing brokers", () => {
 
   test.each([
     ["broker.id", "9", "broker.id can't be changed while the broker is running"],
+    ["cordoned.log.dirs", "/a", "cordoning is not implemented"],
+    ["compression.gzip.level", "0", "expected a whole number from 1 to 9"],
     ["num.io.threads", "17", "num.io.threads=17: expected 4 to 16, between half and double the current value"],
     ["log.retention.ms", "0", "log.retention.ms=0: expected at least 1, or -1 to keep records forever"],
   ])("%s=%s is refused as INVALID_REQUEST", (name, value, message) => {

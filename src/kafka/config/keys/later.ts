@@ -93,7 +93,7 @@ export const laterBrokerKeys = {
   "remote.log.storage.system.enable": boolean(false, {
     since: "3.0",
     doc: "Whether topics may use tiered storage",
-    refused: `${NO_TIERED_STORAGE}, so records that are only in remote storage could not be read`,
+    refused: `${NO_TIERED_STORAGE}, so records that are only in remote storage can't be read`,
   }),
   "transaction.two.phase.commit.enable": boolean(false, {
     since: "4.1",
@@ -106,6 +106,6 @@ export const laterBrokerKeys = {
     importance: "low",
     update: "per-broker",
     doc: "Log directories that get no new partitions",
-    refused: "cordoning is not implemented, so new partitions would still be placed there",
+    refused: "cordoning is not implemented, so new partitions are still placed there",
   }),
 };

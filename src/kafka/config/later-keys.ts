@@ -1,0 +1,29 @@
+import type { ConfigNote } from "../../lib/config/read.ts";
+import type { Properties } from "../../lib/properties.ts";
+import { consumerGroupKeys } from "./keys/consumer-groups.ts";
+import { laterBrokerKeys } from "./keys/later.ts";
+import { parseListenerKey } from "./listener-keys.ts";
+
+/**
+ * Earlier releases started whatever the value of a key that came after Kafka 2.7.1, because they did not know it. So
+ * such a key must not stop a start. Returns the properties without those that cause problems, and a warning for each
+ * problem; undefined if there are none.
+ */
+export function withoutUnusableLaterKeys(
+  properties: Properties,
+  problems: readonly ConfigNote[],
+): { readonly properties: Properties; readonly warnings: readonly string[] } | undefined {
+  const kept = new Map(properties);
+  const warnings: string[] = [];
+  for (const { keys, message } of problems) {
+    const ignored = keys.filter((key) => properties.has(key) && isLaterKey(key));
+    for (const key of ignored) kept.delete(key);
+    if (ignored.length > 0) warnings.push(`${message}; the broker runs without ${ignored.join(" and ")}`);
+  }
+  return warnings.length === 0 ? undefined : { properties: kept, warnings };
+}
+
+function isLaterKey(name: string): boolean {
+  const key = parseListenerKey(name)?.key ?? name;
+  return Object.hasOwn(laterBrokerKeys, key) || Object.hasOwn(consumerGroupKeys, key);
+}
