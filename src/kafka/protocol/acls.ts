@@ -34,7 +34,7 @@ export const ANY_PRINCIPAL = "User:*";
 /** Source: AclEntry.supportedOperations. */
 export const SUPPORTED_OPERATIONS: Readonly<Record<ResourceType, readonly Operation[]>> = {
   Topic: ["Read", "Write", "Create", "Describe", "Delete", "Alter", "DescribeConfigs", "AlterConfigs"],
-  Group: ["Read", "Describe", "Delete"],
+  Group: ["Read", "Describe", "Delete", "DescribeConfigs", "AlterConfigs"],
   Cluster: ["Create", "ClusterAction", "DescribeConfigs", "AlterConfigs", "IdempotentWrite", "Alter", "Describe"],
   TransactionalId: ["Describe", "Write"],
   DelegationToken: ["Describe"],

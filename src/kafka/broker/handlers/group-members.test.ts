@@ -362,7 +362,7 @@ describe("DescribeGroups", () => {
           },
         ],
         // Read, delete and describe are operations 3, 6 and 8.
-        authorizedOperations: version >= 3 ? 0b1_0100_1000 : NOT_REQUESTED,
+        authorizedOperations: version >= 3 ? 0b1101_0100_1000 : NOT_REQUESTED,
       };
       expect(response).toEqual({
         throttleTimeMs: 0,
@@ -407,7 +407,7 @@ describe("DescribeGroups", () => {
   test("an unknown group is Dead without an error; a group with an error has no other fields", async () => {
     const { groups, served } = await setUp();
     expect(await served.send(describeGroups, 5, { groups: ["g"], includeAuthorizedOperations: true })).toMatchObject({
-      groups: [{ errorCode: 0, groupState: "Dead", members: [], authorizedOperations: 0b1_0100_1000 }],
+      groups: [{ errorCode: 0, groupState: "Dead", members: [], authorizedOperations: 0b1101_0100_1000 }],
     });
     groups.described = {
       error: ErrorCode.NOT_COORDINATOR,
