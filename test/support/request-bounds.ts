@@ -13,7 +13,7 @@ export interface BoundsOptions {
 }
 
 /** The most work of the broker between two turns of its event loop. */
-const TURN_WORK_MAX = 120_000;
+export const TURN_WORK_MAX = 120_000;
 const WORK_PER_ITEM_MAX = 1000;
 const WORK_BEFORE_LOGIN_MAX = 1000;
 /** An item's result, without the names that it repeats. The configs of a created topic are the largest. */

@@ -1,8 +1,11 @@
 import { expect, test } from "vitest";
 import { SimulatedBrokers } from "../../../../test/support/simulated-brokers.ts";
+import { TURN_WORK_MAX } from "../../../../test/support/request-bounds.ts";
+import { counting } from "../../../../test/support/work-counter.ts";
 import type { Input } from "../../../codec/schema.ts";
 import { withTripwires } from "../../../host/sim/tripwires.ts";
 import { must } from "../../../lib/assert.ts";
+import { SUBSCRIBED_NAMES_MAX } from "../../coordinators/group/consumer/validate.ts";
 import { apis } from "../../protocol/apis.ts";
 import { ErrorCode, errorName } from "../../protocol/error-codes.ts";
 
@@ -122,6 +125,21 @@ test("a pattern takes in new topics, and a static member's successor gets its pa
     expect(await bench.beat("b", 0, joining)).toBe("epoch 3 [[0,1,2,3],[0,1,2,3]]");
     expect(await bench.beat("a", 3, { instanceId: "i" })).toBe("FENCED_INSTANCE_ID");
   }));
+
+test("the longest subscription is handled in short turns, and a longer one is refused", async () => {
+  const bench = new Bench(await SimulatedBrokers.start(1, ["num.partitions=4"]));
+  await bench.create("t");
+  const names = Array.from({ length: SUBSCRIBED_NAMES_MAX }, (_, at) => `missing-${at}`);
+  expect(await bench.beat("a", 0, { ...JOINING, subscribedTopicNames: ["t", ...names] })).toBe("INVALID_REQUEST");
+  const counter = { work: 0, longestTurn: 0 };
+  bench.cluster.node(1).afterEvent.push(() => {
+    counter.longestTurn = Math.max(counter.longestTurn, counter.work);
+    counter.work = 0;
+  });
+  const join = () => bench.beat("a", 0, { ...JOINING, subscribedTopicNames: names.with(0, "t") });
+  expect(await counting(counter, join)).toBe("epoch 2 [[0,1,2,3]]");
+  expect(counter.longestTurn).toBeLessThan(TURN_WORK_MAX);
+});
 
 test("a group's config overrides the broker's heartbeat interval, within the broker's bounds", async () => {
   const bench = new Bench(await SimulatedBrokers.start(3, SETTINGS));

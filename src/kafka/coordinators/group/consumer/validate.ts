@@ -2,6 +2,9 @@ import { ErrorCode } from "../../../protocol/error-codes.ts";
 import { fits } from "../../record-codec.ts";
 import { MemberEpoch, type ConsumerHeartbeat, type Refusal } from "./types.ts";
 
+/** The coordinator sorts, indexes and stores a subscription in one turn of the event loop. */
+export const SUBSCRIBED_NAMES_MAX = 10_000;
+
 /** Checks a heartbeat by itself. Source: GroupCoordinatorService.throwIfConsumerGroupHeartbeatRequestIsInvalid. */
 export function heartbeatProblem(request: ConsumerHeartbeat, assignors: readonly string[]): Refusal | undefined {
   const message = invalidField(request);
@@ -24,6 +27,9 @@ function invalidField(request: ConsumerHeartbeat): string | undefined {
     if (value?.trim() === "") return `${name} can't be empty.`;
     if (!fits(value)) return `${name} is too long to store.`;
   }
+  const names = request.topicNames?.length ?? 0;
+  if (names > SUBSCRIBED_NAMES_MAX)
+    return `The subscription names ${names} topics, but at most ${SUBSCRIBED_NAMES_MAX} are allowed. Subscribe with an RE2 pattern (SubscriptionPattern in Java), or set group.protocol=classic.`;
   if (memberEpoch < MemberEpoch.away) return `MemberEpoch ${memberEpoch} is invalid.`;
   if (memberEpoch === MemberEpoch.away && instanceId === null)
     return "Only a member with an InstanceId can send epoch -2.";
