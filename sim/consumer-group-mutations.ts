@@ -22,6 +22,34 @@ export const CONSUMER_GROUP_MUTATIONS = [
     file: `${FOLDER}/offset-checks.ts`,
     find: "if (member === undefined) return ErrorCode.UNKNOWN_MEMBER_ID; if (request.predatesMemberEpochs",
     replace: "if (member === undefined) return ErrorCode.NONE; if (request.predatesMemberEpochs",
-    by,
+    by: "groups",
   },
-];
+  {
+    name: "a consumer group accepts a commit with an epoch from before a revocation",
+    file: `${FOLDER}/offset-checks.ts`,
+    find: "epoch < member.epoch && hasHeldSince(member, request)",
+    replace: "epoch < member.epoch",
+    by: "groups",
+  },
+  {
+    name: "a consumer group takes any heartbeat for the end of a revocation",
+    file: `${FOLDER}/reconcile.ts`,
+    find: "if (ownsAny(report.owned, member.revoking)) {",
+    replace: "if (false) {",
+    by: "groups",
+  },
+  {
+    name: "a consumer group forgets its members in a failover",
+    file: `${FOLDER}/storage.ts`,
+    find: "if (subscription?.incarnation !== consumer.incarnation) return false;",
+    replace: "return false;",
+    by: "groups",
+  },
+  {
+    name: "a consumer group keeps a member whose session has timed out",
+    file: `${FOLDER}/removal.ts`,
+    find: 'else fence(scope, member, "its session timed out");',
+    replace: "",
+    by: "groups",
+  },
+] as const;

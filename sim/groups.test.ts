@@ -27,6 +27,8 @@ test.each(SEEDS)(
     expect(outcome.commits).toBeGreaterThan(50);
     expect(outcome.offsets.checked).toBeGreaterThan(20);
     expect(outcome.comparisons).toBeGreaterThanOrEqual(1);
+    expect(outcome.consumerProtocol?.handOvers).toBeGreaterThan(0);
+    expect(outcome.consumerProtocol?.commits).toBeGreaterThan(1);
     outcomes.push(outcome);
   },
 );
@@ -46,4 +48,9 @@ test("the seeds differ, and together cover the rare branches", () => {
   for (const code of [15, 16, 25, 27, 68, 69, 79, 82, 86])
     expect(codes.has(code), `error code ${errorName(code)}`).toBe(true);
   expect(sum(({ groupsDeleted }) => groupsDeleted)).toBeGreaterThan(SEEDS.length / 2);
+  for (const kind of ["removed", "stale"] as const)
+    expect(
+      sum(({ consumerProtocol }) => consumerProtocol?.refused[kind] ?? 0),
+      `refused commits of ${kind} members`,
+    ).toBeGreaterThan(SEEDS.length / 4);
 });

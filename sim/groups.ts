@@ -1,6 +1,7 @@
 import { withTripwires } from "../src/host/sim/tripwires.ts";
 import type { RunOptions } from "./seed-runner.ts";
 import { checkEveryReplica } from "./kafka/check-every-replica.ts";
+import { drawProtocolGroup } from "./kafka/consumer-protocol-work.ts";
 import { FAULTS_FROM_MS } from "./kafka/draw.ts";
 import { BrokerFaultInjector, type FaultKind } from "./kafka/faults.ts";
 import { drawGroups } from "./kafka/group-draw.ts";
@@ -9,7 +10,7 @@ import { Harness } from "./kafka/harness.ts";
 import { partOf, planEndMs } from "./fault-plan.ts";
 
 /**
- * The `groups` world: three brokers on ZooKeeper, with consumer groups whose members join, leave and commit while
+ * The `groups` world: three brokers on ZooKeeper, with groups of both protocols whose members join, leave and commit while
  * faults are injected. After healing, each group must stabilize, read everything and have lost no commit.
  */
 
@@ -27,17 +28,19 @@ export function runGroups(seed: string, options: RunOptions<FaultKind> = {}): Pr
 
 async function run(seed: string, options: RunOptions<FaultKind>): Promise<Outcome> {
   const drawn = drawGroups(seed);
+  const protocolGroup = drawProtocolGroup(seed);
   const plan = partOf(drawn.plan, options);
   const harness = new Harness({
     seed,
     ...drawn,
+    shape: { ...drawn.shape, brokerSettings: [...drawn.shape.brokerSettings, ...protocolGroup.brokerSettings] },
     topics: GROUP_TOPICS,
     mayBeUnclean: () => false,
     print: options.print,
     onEvent: options.onEvent,
   });
   const { world, convergence } = harness;
-  const work = new GroupsWork(harness, drawn);
+  const work = new GroupsWork(harness, drawn, protocolGroup);
 
   await work.prepare();
   work.start();

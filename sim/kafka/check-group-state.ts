@@ -1,4 +1,7 @@
 import type { Broker } from "../../src/kafka/broker/broker.ts";
+import type { ConsumerGroup } from "../../src/kafka/coordinators/group/consumer/consumer-group.ts";
+import { memberRecord, storedGroup } from "../../src/kafka/coordinators/group/consumer/storage.ts";
+import type { LoadedMember } from "../../src/kafka/coordinators/group/consumer/types.ts";
 import { GroupLoad } from "../../src/kafka/coordinators/group/group-load.ts";
 import type { LoadedGroup, StoredGroup } from "../../src/kafka/coordinators/group/types.ts";
 import { partitionName } from "../../src/kafka/log/files/names.ts";
@@ -13,7 +16,7 @@ import { endOf, isOffsetsLog, type StoredLog } from "./stored-logs.ts";
 // 3. A coordinator's state in memory equals the replay of its log.
 // 4. Compaction keeps each log close to the size of its live records.
 
-/** Replays a replica of an offsets partition into a sorted map, with one entry per group and per offset. */
+/** Replays a replica of an offsets partition into a sorted map, with one entry per group, member record and offset. */
 export function fold(log: StoredLog): ReadonlyMap<string, string> {
   const load = new GroupLoad();
   for (const { at, size } of log.batches) load.batch(log.bytes, at, size);
@@ -27,8 +30,20 @@ export function fold(log: StoredLog): ReadonlyMap<string, string> {
 
 function linesOf(groups: readonly LoadedGroup[]): ReadonlyMap<string, string> {
   const lines = new Map<string, string>();
-  for (const { groupId, group, offsets, transactional } of groups) {
+  for (const { groupId, group, offsets, transactional, members = [] } of groups) {
     if (group !== undefined) lines.set(groupId, describe(group));
+    for (const [id, { subscription, assignment }] of members) {
+      if (subscription !== undefined)
+        lines.set(`${groupId} ${id} subscription`, `${subscription.instanceId} ${subscription.topicNames.join()}`);
+      if (assignment !== undefined) {
+        const held = [assignment.assigned, assignment.revoking].map((part) =>
+          part
+            .flatMap(({ topic, epoch, partitions }) => partitions.map((one) => `${topic}-${one}@${epoch}`))
+            .toSorted(),
+        );
+        lines.set(`${groupId} ${id} assignment`, `${assignment.epoch} ${held.join(" revoking ")}`);
+      }
+    }
     for (const { topic, partition, committed } of offsets)
       lines.set(`${groupId} ${partitionName(topic, partition)}`, JSON.stringify(committed));
     if (transactional.length > 0) lines.set(`${groupId} in transactions`, String(transactional.length));
@@ -125,14 +140,26 @@ function inMemory(broker: Broker, partition: number): LoadedGroup[] {
     const offsets = [...group.offsets.entries()].flatMap(({ topic, partition: of, committed, appendedOffset }) =>
       committed === undefined ? [] : [{ topic, partition: of, committed, appendedOffset }],
     );
-    loaded.push({
-      groupId: group.id,
-      group: group.generation === 0 ? undefined : group.stored(({ assignment }) => assignment),
-      offsets,
-      transactional: [],
-    });
+    const { id: groupId, consumer } = group;
+    const common = { groupId, offsets, transactional: [] };
+    if (consumer !== undefined) loaded.push({ ...common, group: storedGroup(consumer), members: membersOf(consumer) });
+    else
+      loaded.push({
+        ...common,
+        group: group.generation === 0 ? undefined : group.stored(({ assignment }) => assignment),
+      });
   }
   return loaded;
+}
+
+function membersOf(consumer: ConsumerGroup): Map<string, LoadedMember> {
+  const valueOf = (id: string, kind: keyof LoadedMember) => [kind, memberRecord("", consumer, kind, id).value] as const;
+  return new Map(
+    Array.from(consumer.members.keys(), (id) => [
+      id,
+      Object.fromEntries([valueOf(id, "subscription"), valueOf(id, "assignment")]),
+    ]),
+  );
 }
 
 /** The commit number in an offset entry, or NaN for any other entry. */

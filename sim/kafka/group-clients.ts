@@ -114,7 +114,7 @@ export class SimpleCommitter extends StandaloneClient {
   }
 }
 
-const STATES = new Set(["Empty", "PreparingRebalance", "CompletingRebalance", "Stable"]);
+const STATES = new Set(["Empty", "PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling", "Stable"]);
 /** The codes that an admin request may get during faults and rebalances. */
 const EXPECTED_CODES = new Set<number>([
   ErrorCode.NONE,

@@ -22,6 +22,7 @@ export interface GroupDraw extends Pick<Draw, "shape" | "world" | "synced" | "ki
 export const TOMBSTONES_STAY_MS = 86_400_000;
 
 export const SHARED_TOPIC = "shared";
+export const SHARED_PARTITIONS = 3;
 export const TRANSIENT_TOPIC = "passing";
 
 export const GROUP_TARGETS: readonly Target[] = [

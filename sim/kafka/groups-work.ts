@@ -12,7 +12,9 @@ import { checkGroups } from "./check-groups.ts";
 import { checkCoordinators, checkReplicas, uncompacted } from "./check-group-state.ts";
 import { checkOffsets } from "./check-offsets.ts";
 import { BROKER_PORT } from "./cluster-world.ts";
-import { TRANSIENT_TOPIC, SHARED_TOPIC, type GroupDraw } from "./group-draw.ts";
+import { PROTOCOL_GROUP } from "./consumer-protocol-member.ts";
+import { ProtocolWork, type ProtocolDraw, type ProtocolOutcome } from "./consumer-protocol-work.ts";
+import { TRANSIENT_TOPIC, SHARED_PARTITIONS, SHARED_TOPIC, type GroupDraw } from "./group-draw.ts";
 import { GroupHistory, TappedClient, type Owner } from "./group-history.ts";
 import { GroupCoverage } from "./group-coverage.ts";
 import { GroupAdminClient, SimpleCommitter } from "./group-clients.ts";
@@ -38,11 +40,11 @@ export interface GroupsOutcome {
   /** By API and error code. */
   readonly responseCounts: Readonly<Record<string, number>>;
   readonly coverage: Readonly<Record<string, number>>;
+  readonly consumerProtocol: ProtocolOutcome | undefined;
 }
 
 const TIMEOUT_MS = 2500;
 const RETRY_MS = 100;
-const SHARED_PARTITIONS = 3;
 const TRANSIENT_PARTITIONS = 2;
 /** The time that an undisturbed group has to stabilize. */
 const STABLE_MS_MAX = 30_000;
@@ -77,6 +79,7 @@ export class GroupsWork {
   readonly #history: GroupHistory;
   readonly #coverage = new GroupCoverage();
   readonly #consumerGroups: ConsumerGroup[];
+  readonly #protocolGroup: ProtocolWork | undefined;
   readonly #committers: SimpleCommitter[];
   readonly #adminClient: GroupAdminClient;
   readonly #producers: IdempotentProducer[] = [];
@@ -88,7 +91,7 @@ export class GroupsWork {
   #woundDown: Promise<unknown> | undefined;
   #comparisons = 0;
 
-  constructor(harness: Harness, drawn: GroupsDraw) {
+  constructor(harness: Harness, drawn: GroupsDraw, protocolGroup?: ProtocolDraw) {
     this.#harness = harness;
     this.#draw = drawn;
     const { world } = harness;
@@ -101,6 +104,8 @@ export class GroupsWork {
         permanent: (topic) => topic === SHARED_TOPIC,
       });
     });
+    this.#protocolGroup =
+      protocolGroup && new ProtocolWork(harness, protocolGroup, () => this.#ownerOf(PROTOCOL_GROUP));
     const committer = (group: string, retentionMs?: number): SimpleCommitter => {
       const partitions = Array.from({ length: SHARED_PARTITIONS }, (_, partition) => ({
         topic: SHARED_TOPIC,
@@ -139,6 +144,7 @@ export class GroupsWork {
     const client = this.#tapped(checkerNode);
     for (const { options, ledger } of this.#consumerGroups.slice(0, -1))
       await world.settle(this.#commitFirstOffset(client, options.group, ledger));
+    if (this.#protocolGroup !== undefined) await world.settle(this.#protocolGroup.prepare());
     await world.settle(client.close());
   }
 
@@ -182,6 +188,7 @@ export class GroupsWork {
       producer.start();
     }
     for (const one of [...this.#consumerGroups, ...this.#committers, this.#adminClient]) one.start();
+    this.#protocolGroup?.start();
     this.#churned = this.#churn();
     this.#churned.catch((error: unknown) => this.#harness.checkerNode.host.fail(error as Error));
   }
@@ -189,6 +196,7 @@ export class GroupsWork {
   /** Ends member and topic churn, once the current operations complete. */
   windDown(): void {
     this.#churning = false;
+    this.#protocolGroup?.endIncidents();
     const calm = Promise.all(this.#consumerGroups.map((consumerGroup) => consumerGroup.endIncidents())).then(() =>
       must(this.#consumerGroups.at(-1), "transient group").leave(),
     );
@@ -215,9 +223,12 @@ export class GroupsWork {
     );
     await convergence.until(
       "groups become stable",
-      () => permanent.map((consumerGroup) => this.#instability(consumerGroup)).find((one) => one !== undefined),
+      () =>
+        permanent.map((consumerGroup) => this.#instability(consumerGroup)).find((one) => one !== undefined) ??
+        this.#protocolGroup?.instability(),
       STABLE_MS_MAX,
     );
+    const epochs = this.#protocolGroup?.epochs;
     const generations = permanent.map((consumerGroup) =>
       consumerGroup.consumers.map(({ assignment }) => assignment?.generation).join(),
     );
@@ -239,6 +250,11 @@ export class GroupsWork {
           `${consumerGroup.options.group} went from ${generations[index]} to ${now}`,
         );
     }
+    if (this.#protocolGroup?.epochs !== epochs)
+      throw new Violation(
+        "an undisturbed group does not rebalance",
+        `${PROTOCOL_GROUP} went from ${epochs} to ${this.#protocolGroup?.epochs}`,
+      );
     await convergence.until("each group reads everything", () =>
       permanent.map((consumerGroup) => this.#unread(consumerGroup)).find((one) => one !== undefined),
     );
@@ -248,6 +264,7 @@ export class GroupsWork {
       ["Empty", "Dead"].includes(this.#describe(group)?.state ?? "") ? undefined : group,
     );
     for (const consumerGroup of permanent) consumerGroup.stopCommitting();
+    this.#protocolGroup?.stopCommitting();
     await this.#checkListings(permanent);
   }
 
@@ -260,7 +277,7 @@ export class GroupsWork {
         broker: must(cluster.running(id), `broker ${id}`),
         logs: offsetsLogs(cluster.node(id)),
       })),
-      (key, number) => this.#history.isUnknown(key, number),
+      (key, number) => this.#history.isUnknown(key, number) || this.#protocolGroup?.isUnknown(key, number) === true,
     );
     checkReplicas(
       brokers.map((node) => offsetsLogs(node)),
@@ -274,7 +291,7 @@ export class GroupsWork {
     );
     await convergence.within(
       "members can leave their groups",
-      Promise.all(this.#consumerGroups.slice(0, -1).map((consumerGroup) => consumerGroup.leave())),
+      Promise.all([...this.#consumerGroups.slice(0, -1), this.#protocolGroup].map(async (one) => one?.leave())),
       () => "a group",
     );
     await this.#clear();
@@ -309,6 +326,7 @@ export class GroupsWork {
       comparisons: this.#comparisons,
       responseCounts: Object.fromEntries([...this.#history.responseCounts].toSorted(([a], [b]) => (a < b ? -1 : 1))),
       coverage: this.#coverage.seen,
+      consumerProtocol: this.#protocolGroup?.outcome,
     };
   }
 
@@ -390,8 +408,8 @@ export class GroupsWork {
     for (const { options } of consumerGroups)
       if (!names.includes(options.group))
         throw new Violation("every group is listed", `${options.group} is not among ${names.join()}`);
-    // The copiers' commits are not in the history.
-    for (const group of [...names.filter((name) => name !== COPIERS_GROUP), SIMPLE, BRIEF])
+    // These groups' commits are not in the history.
+    for (const group of [...names.filter((name) => name !== COPIERS_GROUP && name !== PROTOCOL_GROUP), SIMPLE, BRIEF])
       await this.#harness.world.settle(fetchOffsets(client, group, null));
     await this.#harness.world.settle(client.close());
   }
@@ -409,8 +427,10 @@ export class GroupsWork {
     await this.#harness.world.settle(client.close());
     await this.#harness.convergence.until("groups become empty", () => {
       for (const { id } of this.#harness.convergence.running) {
-        for (const { id: group, state, offsets } of this.#harness.cluster.running(id)?.groups.core.groups() ?? [])
-          if (state !== "Empty" || offsets.isEmpty) return `${group} is ${state}`;
+        for (const group of this.#harness.cluster.running(id)?.groups.core.groups() ?? []) {
+          const { state } = group.consumer ?? group;
+          if (state !== "Empty" || group.offsets.isEmpty) return `${group.id} is ${state}`;
+        }
       }
       return undefined;
     });
