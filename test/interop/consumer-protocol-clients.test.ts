@@ -1,6 +1,11 @@
 import { join as joinPath } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { realHost } from "../../src/host/real/host.ts";
+import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
+import { apis } from "../../src/kafka/protocol/apis.ts";
+import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
+import { must } from "../../src/lib/assert.ts";
 import { apacheKafkaClassPath, mavenClassPath } from "../support/apache-kafka.ts";
 import type { ClientUnderTest } from "../support/client-matrix/client.ts";
 import { JVM, verifiableConsumer } from "../support/client-matrix/drivers/java.ts";
@@ -13,7 +18,7 @@ import { jvm } from "../support/jvm.ts";
 import { KafkaCluster } from "../support/kafka-cluster.ts";
 import { odradek } from "../support/local-cluster.ts";
 import { JVM_MS_MAX, NEWEST_KAFKA } from "../support/newest-kafka.ts";
-import { eventually, run, ServerProcess } from "../support/processes.ts";
+import { eventually, run, ServerProcess, temporaryDirectory } from "../support/processes.ts";
 
 /** Other people's clients with group.protocol=consumer (KIP-848). */
 
@@ -22,7 +27,8 @@ const tools =
   (await mavenClassPath(`kafka-tools-${NEWEST_KAFKA}`, [`org.apache.kafka:kafka-tools:${NEWEST_KAFKA}`])) ?? "";
 const PARTITIONS = 3;
 const SETTINGS = {
-  // librdkafka does not fetch its offsets again if the coordinator moves at that moment.
+  // librdkafka never reads a partition if the coordinator moves between its assignment and its OffsetFetch, also with
+  // Apache's brokers (docs/troubleshooting.md). So the coordinator moves only when a test kills it.
   "auto.leader.rebalance.enable": false,
   "offsets.topic.num.partitions": 1,
   "transaction.state.log.num.partitions": 1,
@@ -65,6 +71,43 @@ describe.runIf(reference !== "" && tools !== "")("on three brokers", () => {
   let cluster: KafkaCluster;
   const committed = new Map<GroupUnderTest, ReadonlyMap<number, number>>();
   const groups = (line: string) => odradek(["groups", ...line.split(" "), "--bootstrap", cluster.bootstrap]);
+  const storedOffsets = async (group: string): Promise<Map<number, number>> => {
+    const [described] = JSON.parse((await groups(`describe ${group} --json`)).stdout || "[]");
+    const rows: { partition: number; committed: number }[] = described?.offsets ?? [];
+    return new Map(rows.map((row) => [row.partition, row.committed]));
+  };
+  /** Joins or leaves, as a member that subscribes to the topic input. */
+  const heartbeat = async (groupId: string, memberEpoch: 0 | -1) => {
+    const host = realHost({ logLevel: "silent" });
+    const bootstrap = cluster.brokers.map(({ port }) => ({ host: "127.0.0.1", port }));
+    const client = new KafkaClient({
+      host,
+      bootstrap,
+      clientId: "test",
+      requestTimeoutMs: 30_000,
+      random: host.random,
+    });
+    const request = {
+      groupId,
+      memberId: "m",
+      memberEpoch,
+      rebalanceTimeoutMs: 1000,
+      subscribedTopicNames: ["input"],
+      topicPartitions: [],
+    };
+    try {
+      return (
+        await client.sendToCoordinator(
+          groupId,
+          apis.consumerGroupHeartbeat,
+          () => request,
+          ({ errorCode }) => errorCode,
+        )
+      ).response;
+    } finally {
+      await client.close();
+    }
+  };
 
   beforeAll(async () => {
     cluster = await KafkaCluster.plan(["odradek", "odradek", "odradek"], reference, { settings: SETTINGS });
@@ -144,7 +187,8 @@ describe.runIf(reference !== "" && tools !== "")("on three brokers", () => {
           /Partition: \d/g,
         ),
       ).toHaveLength(PARTITIONS);
-      expect((await tool("consumer.ConsoleShareConsumer", `--topic ${topic}`)).stderr).toContain(
+      // Its poll() throws only when the timeout ends.
+      expect((await tool("consumer.ConsoleShareConsumer", `--topic ${topic} --timeout-ms 10000`)).stderr).toContain(
         "UnsupportedVersionException",
       );
       expect(cluster.brokers.map(({ history }) => history).join("")).toContain(
@@ -211,16 +255,73 @@ describe.runIf(reference !== "" && tools !== "")("on three brokers", () => {
     5 * JVM_MS_MAX,
   );
 
+  test(
+    "a backup holds the offsets of such groups, and a restore names one that has members",
+    async () => {
+      const directory = temporaryDirectory();
+      onTestFinished(() => directory.remove());
+      const command = (...args: string[]) => odradek([...args, "--bootstrap", cluster.bootstrap]);
+      const [{ group, topic }, offsets] = must([...committed][0], "group");
+      expect(await command("backup", directory.path, "--topic", topic)).toMatchObject({ code: 0 });
+      expect(await groups(`delete ${group}`)).toMatchObject({ code: 0 });
+      expect(await command("topics", "delete", topic)).toMatchObject({ code: 0 });
+      await eventually("the topic is gone", () => cluster.brokers.every((one) => one.directories(topic).length === 0));
+      expect(await heartbeat(group, 0)).toMatchObject({ errorCode: ErrorCode.NONE });
+      const refused = await command("restore", directory.path);
+      expect(refused.stdout + refused.stderr).toContain(`Group ${group} was not restored: it has members`);
+      expect(await heartbeat(group, -1)).toMatchObject({ errorCode: ErrorCode.NONE });
+      expect(await command("restore", directory.path)).toMatchObject({ code: 0 });
+      expect(await storedOffsets(group)).toEqual(offsets);
+    },
+    JVM_MS_MAX,
+  );
+
+  test(
+    "heartbeats get a clear error while release 75a75f0 or Apache 2.7.1 is a live broker",
+    async () => {
+      const script = `${await earlierRelease("75a75f0")}/bin/kafka-server-start.sh`;
+      const [described] = JSON.parse((await groups("describe copy --json")).stdout);
+      const other = must(
+        cluster.brokers.find(({ id }) => !described.coordinator.includes(`(${id})`)),
+        "broker",
+      );
+      const expectHeartbeat = async (response: object): Promise<void> => {
+        await expect.poll(() => heartbeat("gated", 0), { timeout: JVM_MS_MAX, interval: 500 }).toMatchObject(response);
+      };
+      const served = { errorCode: ErrorCode.NONE };
+      const refused = {
+        errorCode: ErrorCode.UNSUPPORTED_VERSION,
+        errorMessage:
+          `Can't use group.protocol=consumer, because these live brokers lack the protocol: ${other.id}; ` +
+          "upgrade or stop them, or set group.protocol=classic in the consumers.",
+      };
+      await expectHeartbeat(served);
+      await other.stop();
+      const earlier = new ServerProcess(script, [`${other.logDir}.properties`]);
+      try {
+        await expectHeartbeat(refused);
+      } finally {
+        await earlier.stop();
+      }
+      await expectHeartbeat(served);
+      other.switchTo("apache");
+      await other.start();
+      await expectHeartbeat(refused);
+      expect(cluster.brokers.map(({ output }) => output).join("")).toContain(
+        "Refusing consumers with group.protocol=consumer",
+      );
+      await other.stop();
+      other.switchTo("odradek");
+      await other.start();
+      await expectHeartbeat(served);
+    },
+    3 * JVM_MS_MAX,
+  );
+
   const expectOffsets = async (): Promise<void> => {
     expect(committed.size).toBeGreaterThan(0);
-    for (const [{ group }, offsets] of committed) {
-      const stored = async (): Promise<Map<number, number>> => {
-        const [described] = JSON.parse((await groups(`describe ${group} --json`)).stdout || "[]");
-        const rows: { partition: number; committed: number }[] = described?.offsets ?? [];
-        return new Map(rows.map((row) => [row.partition, row.committed]));
-      };
-      await expect.poll(stored, { timeout: JVM_MS_MAX }).toEqual(offsets);
-    }
+    for (const [{ group }, offsets] of committed)
+      await expect.poll(() => storedOffsets(group), { timeout: JVM_MS_MAX, interval: 1000 }).toEqual(offsets);
   };
 
   test(

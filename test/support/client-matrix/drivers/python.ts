@@ -31,7 +31,7 @@ export function confluentKafka(bootstrap: string): ClientUnderTest {
   });
 }
 
-const CONFLUENT_VERSION = "2.12.2";
+const CONFLUENT_VERSION = "2.16.1";
 
 /** A confluent-kafka from PyPI, since Debian's lacks the consumer protocol. Undefined, with a warning, without pip. */
 export async function newestConfluentKafka(bootstrap: string): Promise<ClientUnderTest | undefined> {
