@@ -1,4 +1,4 @@
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { run } from "../support/processes.ts";
@@ -12,7 +12,7 @@ if (missing !== undefined) reportSkipped(`migrating secured bare servers to KRaf
 
 const AS_ADMIN = ["--command-config", "cluster-secrets/admin.properties"];
 const CONSENT = ["deploy", "--yes", "--accept-irreversible"];
-const AS_ALICE = "-X sasl.mechanisms=SCRAM-SHA-512 -X sasl.username=alice -X sasl.password=wonderland";
+const ALICE = "sasl.mechanisms=SCRAM-SHA-512\nsasl.username=alice\nsasl.password=wonderland\n";
 
 describe.runIf(missing === undefined)("a secured cluster on its way to Kafka 4", { timeout: 600_000 }, () => {
   const [first, second] = ADDRESSES;
@@ -23,11 +23,15 @@ describe.runIf(missing === undefined)("a secured cluster on its way to Kafka 4",
     return run(program, args, { cwd: deployment().path, timeoutMs: 60_000 });
   }
 
-  const kcat = (rest: string) => shell(`kcat -F cluster-secrets/admin.librdkafka.properties ${AS_ALICE} ${rest}`);
-
+  // Not kcat: Kafka 4 refuses the SCRAM nonce of librdkafka before 2.6.1.
   async function expectUserAndAcls(): Promise<void> {
-    expect(await kcat("-C -t orders -e -q")).toMatchObject({ code: 0, stdout: "one\n" });
-    expect((await kcat("-C -t payroll -e")).stderr).toMatch(/authorization failed/i);
+    const site = deployment();
+    const admin = readFileSync(join(site.path, "cluster-secrets/admin.librdkafka.properties"), "utf8");
+    writeFileSync(join(site.path, "alice.properties"), admin.replaceAll(/^sasl\..*\n/gm, "") + ALICE);
+    const read = (topic: string) =>
+      site.odradek("consume", topic, "--from-beginning", "--max", "1", "--command-config", "alice.properties");
+    expect(await read("orders")).toMatchObject({ code: 0, stdout: "one\n" });
+    expect((await read("payroll")).stderr).toMatch(/TOPIC_AUTHORIZATION_FAILED|not authorized/i);
   }
 
   const controllerIds = async () => (await deployment().status()).controllers.map(({ id }: { id: number }) => id);
