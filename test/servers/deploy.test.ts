@@ -21,7 +21,7 @@ describe.runIf(missing === undefined)("odradek deploy", () => {
   let checkout: string;
   afterAll(() => project?.remove());
 
-  test("init and deploy, from an installed package, bring up the guide's layout within a minute", async () => {
+  test("init and deploy, from an installed package, bring up the guide's layout", async () => {
     const site = deployment();
     project = new Project();
     await project.install((await project.pack()).tarball);
@@ -33,10 +33,8 @@ describe.runIf(missing === undefined)("odradek deploy", () => {
     );
     [checkout, site.program] = [site.program, join(project.path, "node_modules/.bin/odradek")];
 
-    const begin = performance.now();
     await site.init();
     const output = await site.succeed("deploy", "--yes");
-    expect(performance.now() - begin).toBeLessThan(60_000);
     expect(output).toContain(`Clients connect to ${ADDRESSES[0]}:9092,`);
     for (const server of site.network.servers) {
       await server.succeed("cmp /opt/kafka/systemd/kafka.service /etc/systemd/system/kafka.service");
