@@ -12,6 +12,8 @@ import type { Settings } from "./settings.ts";
 import type { Variables } from "./variables.ts";
 
 export interface BrokerSecurity {
+  /** Whether a JAAS file is mounted. */
+  readonly hasJaasFile: boolean;
   /** A mounted JAAS file that no JVM option names. */
   readonly jaasPath: string | undefined;
   /** The text of a JAAS file to generate. */
@@ -40,9 +42,9 @@ export function secureBroker(variables: Variables, broker: Settings, environment
   const jaasText = readZooKeeperSecurity(variables, broker, hasFile);
   variables.take("KAFKA_CLIENT_LISTENER_NAME");
   if (listeners.some(({ securityProtocol }) => usesSasl(securityProtocol)))
-    return { jaasPath, jaasText, scramUsers: readUsers(variables, broker, hasFile) };
+    return { hasJaasFile: hasFile, jaasPath, jaasText, scramUsers: readUsers(variables, broker, hasFile) };
   setAsideAll(variables, /^KAFKA_(CLIENT|INTER_BROKER)_(USER|PASSWORD)S?$/, "no listener uses SASL, so nobody logs in");
-  return { jaasPath, jaasText, scramUsers: [] };
+  return { hasJaasFile: hasFile, jaasPath, jaasText, scramUsers: [] };
 }
 
 function setAsideAll(variables: Variables, pattern: RegExp, reason: string): void {

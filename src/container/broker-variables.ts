@@ -41,7 +41,19 @@ export function readBrokerVariables(variables: Variables): Settings {
       if (key !== undefined) settings.setFrom(key, variables.take(name));
     }
   }
+  readOverrides(variables, settings);
   return settings;
+}
+
+/** Bitnami's image passes these words to kafka-server-start.sh. */
+function readOverrides(variables: Variables, settings: Settings): void {
+  const flags = variables.take("KAFKA_EXTRA_FLAGS");
+  if (flags === undefined) return;
+  const rest = flags.value.replace(/--override[\s=]+([^\s=]+)=(\S*)/g, (_, key: string, value: string) => {
+    settings.set(key, value, flags.name);
+    return "";
+  });
+  if (rest.trim() !== "") variables.refuse(flags.name, "expected --override key=value, separated by blanks");
 }
 
 /** The variable that a misspelled one most likely means. */

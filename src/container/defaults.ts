@@ -3,6 +3,7 @@ import { brokerKeys } from "../kafka/config/broker-keys.ts";
 import { replicationDefaults } from "../kafka/config/replication-defaults.ts";
 import { formatAddress } from "../lib/address.ts";
 import type { Given, Roles } from "./given.ts";
+import { hasPlaintextPort } from "./member-security.ts";
 import type { Settings } from "./settings.ts";
 
 /** Keeps a node's own broker apart from any other that is pointed at its member. */
@@ -10,9 +11,10 @@ const CHROOT = "/odradek";
 
 export function setMemberDefaults(member: Settings, { isPrivate }: { readonly isPrivate: boolean }): void {
   const lines = [...member.properties.values()].filter(({ key }) => key.startsWith("server."));
-  if (!member.has("secureClientPort") || member.originOf("secureClientPort").startsWith("ZOO_TLS"))
-    if (!lines.some(({ value }) => /;.*\d/.test(value))) member.setDefault("clientPort", 2181);
-  if (isPrivate) member.setDefault("clientPortAddress", "127.0.0.1");
+  if (hasPlaintextPort(member) && !lines.some(({ value }) => /;.*\d/.test(value)))
+    member.setDefault("clientPort", 2181);
+  for (const port of isPrivate ? ["clientPort", "secureClientPort"] : [])
+    if (member.has(port)) member.setDefault(`${port}Address`, "127.0.0.1");
   const defaults = {
     tickTime: 2000,
     initLimit: 10,

@@ -1,4 +1,5 @@
 import { splitList } from "../kafka/config/listeners.ts";
+import { must } from "../lib/assert.ts";
 import { decodeProperties } from "../lib/properties.ts";
 import type { Machine } from "./machine.ts";
 import type { Given, Roles } from "./given.ts";
@@ -32,38 +33,56 @@ function mounted({ mountPoints, hostName }: Machine, volumes: readonly Volume[])
 
 /** Whether a volume is mounted that only a ZooKeeper image would have. */
 export function hasMemberVolume(machine: Machine): boolean {
-  const own = [...machine.mountPoints].some((path) => /^\/(datalog$|(bitnami|var\/lib|opt)\/zookeeper)/.test(path));
+  const own = [...machine.mountPoints].some((path) => /^\/(data(log)?$|(bitnami|var\/lib|opt)\/zookeeper)/.test(path));
   return own || machine.exists("/data/version-2");
 }
 
-/** Sets log.dirs, dataDir and dataLogDir, and returns them. */
+/** Sets log.dirs, dataDir and dataLogDir, and returns them. Existing data stays in use, whatever else has changed. */
 export function placeData({ variables, broker, member }: Given, roles: Roles): string[] {
   const { machine } = variables;
   const home = variables.take("ODRADEK_DATA_DIR")?.value ?? "/var/lib/odradek";
-  const memberVolume = roles.isEmbedded ? undefined : mounted(machine, MEMBER_VOLUMES);
   const key = broker.has("log.dirs") || !broker.has("log.dir") ? "log.dirs" : "log.dir";
-  const [first, ...others] = splitList(broker.get(key) ?? mounted(machine, BROKER_VOLUMES) ?? "");
+  const stated = splitList(broker.get(key) ?? mounted(machine, BROKER_VOLUMES) ?? "");
+  const [first = home, ...others] = stated;
   const origin = broker.has(key) ? broker.originOf(key) : "the volume";
-  for (const directory of [first ?? home, ...others]) refuseKraftData(variables, origin, directory);
+  const given = [first, ...others];
+  for (const directory of given) refuseKraftData(variables, origin, directory);
 
-  // The member's data must last as long as the broker's, and a log directory may hold nothing but partitions.
-  const isShared = roles.hasBroker && roles.hasMember && !member.has("dataDir") && memberVolume === undefined;
-  if (isShared && first !== undefined && machine.exists(`${first}/meta.properties`) && !isKraftData(variables, first))
-    variables.refuse(
-      origin,
-      `${first} holds the data of a broker that used a separate ZooKeeper: set KAFKA_ZOOKEEPER_CONNECT to that ZooKeeper`,
-    );
-  const isNested = first === undefined || isShared || machine.exists(`${first}/kafka/meta.properties`);
-  const logDirs = [isNested ? `${first ?? home}/kafka` : first, ...others];
-  if (isNested) refuseKraftData(variables, origin, logDirs[0] ?? "");
-  if (roles.hasBroker) broker.set(key, logDirs.join(","));
-  if (roles.hasMember) {
-    member.setDefault("dataDir", memberVolume ?? `${(isShared ? first : undefined) ?? home}/zookeeper`);
-    const logVolume = roles.isEmbedded ? undefined : mounted(machine, MEMBER_LOG_VOLUMES);
-    if (logVolume !== undefined) member.setDefault("dataLogDir", logVolume);
+  const memberVolume = mounted(machine, MEMBER_VOLUMES);
+  if (roles.hasMember && !member.has("dataDir")) {
+    // The member's data must last as long as the broker's.
+    const beside = roles.hasBroker ? given.flatMap(memberDirectoriesOf) : [`${home}/zookeeper`];
+    const found = [...beside, memberVolume].find((each) => each !== undefined && machine.exists(`${each}/version-2`));
+    const dataDir = found ?? (roles.isEmbedded ? undefined : memberVolume) ?? must(beside[0], "a data directory");
+    const foreign = given.find((each) => machine.exists(`${each}/meta.properties`) && !isKraftData(variables, each));
+    if (roles.hasBroker && found === undefined && dataDir !== memberVolume && foreign !== undefined)
+      variables.refuse(
+        origin,
+        `${foreign} holds the data of a broker that used a separate ZooKeeper: set KAFKA_ZOOKEEPER_CONNECT to that ZooKeeper`,
+      );
+    member.setDefault("dataDir", dataDir);
   }
+  const logVolume = mounted(machine, MEMBER_LOG_VOLUMES);
+  const isBesideBroker = roles.hasBroker && given.flatMap(memberDirectoriesOf).includes(member.get("dataDir") ?? "");
+  if (roles.hasMember && logVolume !== undefined && (!isBesideBroker || machine.exists(`${logVolume}/version-2`)))
+    member.setDefault("dataLogDir", logVolume);
+
+  // A log directory may hold nothing but partitions.
+  const isNested = (directory: string): boolean =>
+    stated.length === 0 ||
+    member.get("dataDir") === `${directory}/zookeeper` ||
+    machine.exists(`${directory}/kafka/meta.properties`);
+  const logDirs = given.map((directory) => (isNested(directory) ? `${directory}/kafka` : directory));
+  for (const directory of logDirs) if (!given.includes(directory)) refuseKraftData(variables, origin, directory);
+  if (roles.hasBroker) broker.set(key, logDirs.join(","));
   const ofMember = ["dataDir", "dataLogDir"].flatMap((each) => member.get(each) ?? []);
   return [...(roles.hasBroker ? logDirs : []), ...(roles.hasMember ? ofMember : [])];
+}
+
+/** Where a container that runs both servers may have put its member, if it was given this log directory or the one above. */
+function memberDirectoriesOf(logDirectory: string): string[] {
+  const above = /^(.*)\/kafka\/?$/.exec(logDirectory)?.[1];
+  return [logDirectory, ...(above === undefined ? [] : [above])].map((each) => `${each}/zookeeper`);
 }
 
 export function refuseKraftData(variables: Variables, origin: string, directory: string): void {

@@ -48,7 +48,7 @@ export function completeListeners(
   broker: Settings,
   options: ListenerOptions,
 ): string | undefined {
-  fillListeners(broker);
+  fillListeners(variables, broker);
   const given = ["listeners", "advertised.listeners"].map((key) => splitList(broker.get(key) ?? "").length);
   const listeners = [...listenersOf(broker)];
   const stated = listenersOf(broker, "advertised.listeners");
@@ -90,8 +90,13 @@ export function completeListeners(
   return isShared ? only.listenerName : undefined;
 }
 
+/** Whether the variables are meant for Bitnami's image, whose defaults differ from the others'. */
+export function isForBitnami(variables: Variables): boolean {
+  return variables.has(/^KAFKA_CFG_|^ALLOW_PLAINTEXT_LISTENER$/);
+}
+
 /** Derives what is missing as the other images do. */
-function fillListeners(broker: Settings): void {
+function fillListeners(variables: Variables, broker: Settings): void {
   const [host, port, advertisedHost, advertisedPort] = [
     "host.name",
     "port",
@@ -100,7 +105,8 @@ function fillListeners(broker: Settings): void {
   ].map((key) => broker.remove(key));
   const advertised = broker.get("advertised.listeners");
   if (advertised !== undefined) {
-    const onAll = advertised.replace(/:\/\/[^,]*:/g, "://:");
+    const hasUsualPort = isForBitnami(variables) && /^PLAINTEXT:[^,]*$/i.test(advertised);
+    const onAll = hasUsualPort ? `PLAINTEXT://:${port?.value ?? 9092}` : advertised.replace(/:\/\/[^,]*:/g, "://:");
     return broker.setDefault("listeners", onAll, broker.originOf("advertised.listeners"));
   }
   broker.setDefault("listeners", `PLAINTEXT://${host?.value ?? ""}:${port?.value ?? 9092}`, (host ?? port)?.name);

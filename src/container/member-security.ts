@@ -1,5 +1,7 @@
 import { JAAS_FILE_PROPERTY } from "../lib/jaas-file.ts";
-import { SASL_PROVIDER } from "../zookeeper/config/security-keys.ts";
+import { isAuthProviderKey, SASL_PROVIDER } from "../zookeeper/config/security-keys.ts";
+import type { Given } from "./given.ts";
+import { isSecured } from "./listeners.ts";
 import { digestSection, takeLogin, takeUsers } from "./logins.ts";
 import type { Settings } from "./settings.ts";
 import type { Variables } from "./variables.ts";
@@ -53,6 +55,27 @@ export function secureMember(variables: Variables, member: Settings, jaasPath: s
     );
   member.set(JAAS_FILE_PROPERTY, jaasPath);
   return text;
+}
+
+export function acceptsLogins(member: Settings): boolean {
+  return member.has("sessionRequireClientSASLAuth") || [...member.properties.keys()].some(isAuthProviderKey);
+}
+
+/** Whether anyone who reaches the members could read and change the users and ACLs of a secured broker. */
+export function isBackDoor({ broker, member }: Given): boolean {
+  const isTrue = (settings: Settings, key: string): boolean => settings.get(key)?.toLowerCase() === "true";
+  const needsLogin = isTrue(member, "sessionRequireClientSASLAuth") || isTrue(member, "enforce.auth.enabled");
+  const needsCertificate = !hasPlaintextPort(member) && !/^(none|want)$/i.test(member.get("ssl.clientAuth") ?? "");
+  return isSecured(broker) && !needsLogin && !needsCertificate && !isTrue(broker, "zookeeper.set.acl");
+}
+
+/** Bitnami's image adds its TLS port to the plaintext one. */
+export function hasPlaintextPort(member: Settings): boolean {
+  return (
+    member.has("clientPort") ||
+    !member.has("secureClientPort") ||
+    member.originOf("secureClientPort").startsWith("ZOO_TLS")
+  );
 }
 
 function readStores(variables: Variables, member: Settings, prefix: string, keyPrefix: string): void {

@@ -88,6 +88,13 @@ describe("roles", () => {
     });
   });
 
+  test("replication follows the stated number of brokers", () => {
+    expect(plan({ ODRADEK_SERVERS: "kafka", ODRADEK_BROKERS: "3" }).brokerKeys).toMatchObject({
+      "default.replication.factor": "3",
+      "offsets.topic.replication.factor": "3",
+    });
+  });
+
   test.for([
     ["ZOO_SERVERS", "server.1=a:2888:3888;2181 server.2=b:2888:3888;2181", "server.2", "b:2888:3888;2181"],
     ["ZOO_SERVERS", "a:2888:3888::1,b:2888:3888::7", "server.7", "b:2888:3888"],
@@ -118,6 +125,15 @@ describe("listeners", () => {
       "advertised.listeners": "PLAINTEXT://[::2]:9095",
     });
     expect(broker?.sharedListener).toBeUndefined();
+  });
+
+  test("a file for Bitnami's image listens on 9092, with one replica", () => {
+    const { brokerKeys } = plan({
+      KAFKA_CFG_ZOOKEEPER_CONNECT: "zookeeper:2181",
+      KAFKA_CFG_ADVERTISED_LISTENERS: "PLAINTEXT://localhost:29092",
+    });
+    expect(brokerKeys?.["listeners"]).toMatch(/^PLAINTEXT:\/\/:9092,/);
+    expect(brokerKeys?.["offsets.topic.replication.factor"]).toBe("1");
   });
 
   test("a broker reaches itself although it advertises a port of the host", () => {
@@ -225,6 +241,37 @@ describe("security", () => {
     );
   });
 
+  test.for<Values>([{ ALLOW_ANONYMOUS_LOGIN: "yes" }, { ZOOKEEPER_TICK_TIME: "2000" }])("nor does %o", (extra) => {
+    const { memberKeys, said } = plan({ ...KRAFT, ...SASL, ...extra });
+    expect(memberKeys?.["clientPortAddress"]).toBe("127.0.0.1");
+    expect(said).not.toContain("accept anyone");
+    expect(plan({ ...SASL, ...extra, ODRADEK_SERVERS: "kafka" }).said).toContain("accept anyone");
+  });
+
+  test("warns of a member that is opened on request, and not of one that asks for a login", () => {
+    expect(plan({ ...SASL, ZOOKEEPER_CLIENT_PORT_ADDRESS: "0.0.0.0" }).said).toContain("accept anyone");
+    const users = { ZOO_ENABLE_AUTH: "yes", ZOO_SERVER_USERS: "a", ZOO_SERVER_PASSWORDS: "b" };
+    expect(plan({ ...SASL, ...users, ODRADEK_SERVERS: "kafka" }).said).toBe("");
+  });
+
+  test("applies the overrides in KAFKA_EXTRA_FLAGS", () => {
+    const name = "kafka.security.authorizer.AclAuthorizer";
+    const flags = `--override authorizer.class.name=${name}  --override=num.partitions=3`;
+    expect(plan({ KAFKA_EXTRA_FLAGS: flags, KAFKA_CFG_NUM_PARTITIONS: "2" }).brokerKeys).toMatchObject({
+      "authorizer.class.name": name,
+      "num.partitions": "3",
+    });
+    expect(() => plan({ KAFKA_EXTRA_FLAGS: "--overide a=b" })).toThrow("expected --override key=value");
+  });
+
+  test("a broker does not log in to a member without logins", () => {
+    const jaas = { KAFKA_OPTS: "-Djava.security.auth.login.config=/jaas" };
+    const optionsOf = (environment: Values) => plan(environment).environment["ODRADEK_JAVA_OPTIONS"] ?? "";
+    for (const extra of [{}, { ZOO_TICK_TIME: "2000" }] as Values[])
+      expect(optionsOf({ ...KRAFT, ...jaas, ...extra })).toContain("-Dzookeeper.sasl.client=false");
+    expect(optionsOf({ KAFKA_ZOOKEEPER_CONNECT: "zookeeper:2181", ...jaas })).toBe("");
+  });
+
   test("a member takes its users from files, and requires a login", () => {
     const environment = { ZOO_ENABLE_AUTH: "yes", ZOO_SERVER_USERS: "a,b", ZOO_SERVER_PASSWORDS_FILE: "/secret" };
     const { member, memberKeys } = plan(environment, { files: { "/secret": "x,y\r\n" } });
@@ -243,8 +290,37 @@ describe("data", () => {
     [connect, ["/bitnami"], ["/bitnami/kafka/data"]],
     [{ ...connect, KAFKA_LOG_DIR: "/logs" }, [], ["/logs"]],
     [{ ZOO_MY_ID: "1" }, ["/data", "/datalog"], ["/data", "/datalog"]],
+    [{}, ["/data"], ["/data"]],
   ])("with %o and volumes at %o is in %o", ([environment, mounts, directories]) => {
     expect(plan(environment, { mounts }).dataDirectories).toEqual(directories);
+  });
+
+  test.for<[Values, string[], string, string[]]>([
+    [{ ...KRAFT, ZOO_TICK_TIME: "2000" }, ["/bitnami"], "/bitnami/kafka/data", []],
+    [{ KAFKA_LOG_DIRS: "/d0,/d1" }, [], "/d1", ["/d0"]],
+    [{ KAFKA_LOG_DIRS: "/var/lib/odradek/kafka" }, [], "/var/lib/odradek", []],
+  ])("with %o and volumes at %o stays in %s", ([environment, mounts, home, before]) => {
+    const files = { [`${home}/kafka/meta.properties`]: "version=0", [`${home}/zookeeper/version-2`]: "" };
+    expect(plan(environment, { mounts, files }).dataDirectories).toEqual([
+      ...before,
+      `${home}/kafka`,
+      `${home}/zookeeper`,
+    ]);
+  });
+
+  test.for<[string | undefined, string, boolean]>([
+    [undefined, "kafka,b,c", false],
+    [undefined, "kafka,b", true],
+    ["\n", "kafka,b,c", false],
+    ["1,2\n", "kafka,b,c", true],
+    ["1,2\n", "kafka,b,c,d,e", false],
+    ["1,2,3\n", "kafka,b,c,d,e", true],
+  ])("a member whose voters were %o joins %s: %s", ([voters, servers, joins]) => {
+    const directory = "/var/lib/odradek/zookeeper";
+    const files = { [`${directory}/version-2`]: "", ...(voters && { [`${directory}/odradek-voters`]: voters }) };
+    const start = () => plan({ ODRADEK_SERVERS: servers }, { files });
+    if (joins) expect(start().member?.voters).toHaveLength(servers.split(",").length);
+    else expect(start).toThrow("are a majority, and would replace the data");
   });
 
   test("refuses data from KRaft mode, and a broker's data without its ZooKeeper", () => {

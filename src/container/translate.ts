@@ -1,6 +1,7 @@
 import { parseDeclaredTopic } from "../admin/declared-topics.ts";
 import type { NewTopic } from "../kafka/client/cluster-admin.ts";
 import { splitList } from "../kafka/config/listeners.ts";
+import { isLoopback } from "../lib/address.ts";
 import { OperationalError } from "../lib/error.ts";
 import { JAAS_FILE_PROPERTY } from "../lib/jaas-file.ts";
 import type { Properties } from "../lib/properties.ts";
@@ -9,12 +10,13 @@ import { secureBroker } from "./broker-security.ts";
 import { brokerVariableNear, readBrokerVariables } from "./broker-variables.ts";
 import { setMemberDefaults, setMemoryDefaults, setReplicationDefaults, setZooKeeperConnect } from "./defaults.ts";
 import { placeData, refuseKraftData } from "./directories.ts";
+import { checkGrowth } from "./ensemble-growth.ts";
 import type { Given, Roles } from "./given.ts";
 import { replaceKraft, type Kraft } from "./kraft.ts";
-import { completeListeners, interBrokerListenerOf, isSecured, protocolsOf } from "./listeners.ts";
+import { completeListeners, interBrokerListenerOf, isForBitnami, isSecured, protocolsOf } from "./listeners.ts";
 import type { Login } from "./logins.ts";
 import type { Machine } from "./machine.ts";
-import { secureMember } from "./member-security.ts";
+import { acceptsLogins, isBackDoor, secureMember } from "./member-security.ts";
 import { memberVariableNear, readMemberVariables } from "./member-variables.ts";
 import { decideRoles } from "./roles.ts";
 import { Variables } from "./variables.ts";
@@ -41,6 +43,7 @@ export interface ServerPlan {
 export interface MemberPlan extends ServerPlan {
   /** Undefined leaves the myid file as it is. */
   readonly id: number | undefined;
+  readonly voters: readonly number[];
 }
 
 export interface BrokerPlan extends ServerPlan {
@@ -56,7 +59,8 @@ export interface BrokerPlan extends ServerPlan {
 }
 
 const MEMBER_VARIABLE = /^(ZOO_|ZOOKEEPER_|ALLOW_ANONYMOUS_LOGIN$)/;
-const BROKER_VARIABLE = /^(KAFKA_|ODRADEK_(HOST|CONSOLE|REGISTRY)|ALLOW_PLAINTEXT_LISTENER$|CLUSTER_ID$|\w+_COMMAND$)/;
+const BROKER_VARIABLE =
+  /^(KAFKA_|ODRADEK_(HOST|CONSOLE|REGISTRY|BROKERS)|ALLOW_PLAINTEXT_LISTENER$|CLUSTER_ID$|\w+_COMMAND$)/;
 const ONLY_JAVA = /^(KAFKA|ZOO|ZOOKEEPER)_\w*(JMX|LOG4J|JVM|HEAP|GC_LOG)|^(JMX_PORT|ZOO_LOG_DIR)$/;
 /** The servers and commands read these themselves. */
 const PASSED_ON = /^(KAFKA_OPTS|JVMFLAGS|ODRADEK_(LOG_LEVEL|LOG_FORMAT|CONSOLE_TOKEN|COMMAND_CONFIG|JAVA_OPTIONS))$/;
@@ -119,7 +123,7 @@ function readProcessVariables(variables: Variables): Record<string, string> {
       variables.takeAll(pattern).map(({ name }) => name),
       reason,
     );
-  setAside(ONLY_JAVA, "there is no JVM here, and memory follows the container's limit");
+  setAside(ONLY_JAVA, "there is no JVM here, so only -D options can apply, and memory follows the container's limit");
   setAside(/^KAFKA_CONFLUENT_(?!.*(AUTHORIZER|SECURITY|METADATA_SERVER))/, "these configure Confluent's additions");
   return environment;
 }
@@ -132,7 +136,8 @@ interface Context extends Given {
   readonly directory: string;
 }
 
-function planMember({ variables, member, roles, kraft, namesBroker, environment, directory }: Context): MemberPlan {
+function planMember(context: Context): MemberPlan {
+  const { variables, broker, member, roles, kraft, namesBroker, environment, directory } = context;
   // With an embedded member, the JVM options are the broker's.
   const options = roles.isEmbedded ? [] : readJavaOptions({ ...variables.machine.environment, ...environment });
   for (const [key, { value, origin }] of options) member.setDefault(key, value, origin);
@@ -140,7 +145,8 @@ function planMember({ variables, member, roles, kraft, namesBroker, environment,
   const text = secureMember(variables, member, jaasPath);
   const isStandalone = roles.servers.length <= 1;
   // A container without settings may stand in for a ZooKeeper image, so only a broker's settings hide the member.
-  const isPrivate = roles.isEmbedded && roles.servers.length === 0 && namesBroker && kraft?.isShared !== true;
+  const isUnwanted = roles.isEmbedded ? namesBroker && kraft?.isShared !== true : isBackDoor(context);
+  const isPrivate = isUnwanted && roles.hasBroker && roles.servers.length === 0 && !broker.has("zookeeper.connect");
   if (isStandalone && /^(ODRADEK|KAFKA)_/.test(member.originOf("server.1"))) member.remove("server.1");
   setMemberDefaults(member, { isPrivate });
   return {
@@ -148,15 +154,17 @@ function planMember({ variables, member, roles, kraft, namesBroker, environment,
     properties: member.properties,
     jaas: text === undefined ? undefined : { path: jaasPath, text },
     id: roles.memberId,
+    voters: checkGrowth(context, roles),
   };
 }
 
 function planBroker(context: Context): BrokerPlan {
-  const { variables, broker, roles, kraft, environment, directory } = context;
+  const { variables, broker, member, roles, kraft, environment, directory } = context;
   const { machine } = variables;
-  const isAlone = roles.hasMember && roles.servers.length <= 1;
-  // Only cp-kafka starts without listeners, and its users count on three replicas.
-  const isConfluent = !broker.has("listeners") && broker.has("advertised.listeners");
+  const statedBrokers = variables.count("ODRADEK_BROKERS");
+  const isAlone = roles.hasMember && roles.servers.length <= 1 && (statedBrokers ?? 1) === 1;
+  // The users of cp-kafka count on three replicas.
+  const isConfluent = !broker.has("listeners") && broker.has("advertised.listeners") && !isForBitnami(variables);
   const ownServer = roles.hasMember ? roles.servers.find(({ id }) => id === roles.memberId) : undefined;
   const name = ownServer === undefined || ownServer.host === "0.0.0.0" ? machine.name : ownServer.host;
   const sharedListener = completeListeners(variables, broker, { name, isAlone });
@@ -164,17 +172,22 @@ function planBroker(context: Context): BrokerPlan {
   const jaas =
     security.jaasText === undefined ? undefined : { path: `${directory}/broker.jaas`, text: security.jaasText };
   const jaasPath = jaas?.path ?? security.jaasPath;
-  if (jaasPath !== undefined)
-    environment["ODRADEK_JAVA_OPTIONS"] =
-      `${environment["ODRADEK_JAVA_OPTIONS"] ?? ""} "-D${JAAS_FILE_PROPERTY}=${jaasPath}"`;
+  const addOption = (option: string): void => {
+    environment["ODRADEK_JAVA_OPTIONS"] = `${environment["ODRADEK_JAVA_OPTIONS"] ?? ""} "-D${option}"`;
+  };
+  if (jaasPath !== undefined) addOption(`${JAAS_FILE_PROPERTY}=${jaasPath}`);
+  // A JAAS file's Client section is left over from a ZooKeeper that has logins.
+  const hasOwnMembers = roles.hasMember || roles.servers.length > 0;
+  if (security.hasJaasFile && hasOwnMembers && !broker.has("zookeeper.connect") && !acceptsLogins(member))
+    addOption("zookeeper.sasl.client=false");
 
   setZooKeeperConnect(context, roles);
-  const hasOwnMembers = roles.hasMember || roles.servers.length > 0;
   const isCpCluster = isConfluent || machine.mountPoints.has("/var/lib/kafka/data");
   const isSizeKnown = kraft === undefined ? hasOwnMembers : roles.hasMember;
   const brokers = isSizeKnown ? Math.max(roles.servers.length, 1) : isCpCluster ? 3 : undefined;
-  setReplicationDefaults(context, brokers, hasOwnMembers && kraft === undefined);
-  if (roles.servers.length > 0 && isSecured(broker) && !context.namesMember)
+  setReplicationDefaults(context, statedBrokers ?? brokers, hasOwnMembers && kraft === undefined);
+  const address = member.get("clientPortAddress") ?? member.get("secureClientPortAddress") ?? "";
+  if (hasOwnMembers && isBackDoor(context) && !isLoopback(address))
     variables.warnings.push(
       "The brokers are secured, but their members accept anyone who reaches port 2181: secure them with ZOOKEEPER_* variables",
     );

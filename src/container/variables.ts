@@ -66,10 +66,19 @@ export class Variables {
   }
 
   port(name: string): number | undefined {
+    return this.count(name, "a port");
+  }
+
+  count(name: string, what = "a number"): number | undefined {
     const value = this.take(name)?.value.trim();
     if (value === undefined) return undefined;
     if (/^\d{1,5}$/.test(value) && Number(value) >= 1 && Number(value) <= 65_535) return Number(value);
-    return this.refuse(name, `expected a port from 1 to 65535, not ${value}`);
+    return this.refuse(name, `expected ${what} from 1 to 65535, not ${value}`);
+  }
+
+  /** Whether a variable with such a name is set, used or not. */
+  has(pattern: RegExp): boolean {
+    return [...this.#values.keys()].some((name) => pattern.test(name));
   }
 
   /** Changes the value of every variable that has not been used. */

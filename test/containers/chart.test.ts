@@ -39,6 +39,13 @@ describe.runIf(hasTools() && noNetwork === undefined)("the chart", () => {
     expect(of("PodMonitor").spec.selector).toEqual(of("StatefulSet").spec.selector);
   });
 
+  test("takes a number as a tag, and replicates by the number of pods", async () => {
+    const objects = await render({ image: { repository: "odradek", tag: 20_260_101 }, members: 1, replicas: 5 });
+    const [container] = objects.find(({ kind }) => kind === "StatefulSet").spec.template.spec.containers;
+    expect(container.image).toBe("odradek:20260101");
+    expect(container.env).toContainEqual({ name: "ODRADEK_BROKERS", value: "3" });
+  });
+
   test.each([
     [{ replica: 3 }, "replica"],
     [{ members: 2 }, "members"],

@@ -47,6 +47,8 @@ KAFKA_{{ . | replace "_" "__" | replace "-" "___" | replace "." "_" | upper }}
   valueFrom: { fieldRef: { fieldPath: metadata.name } }
 - { name: ODRADEK_SERVERS, value: {{ join "," $servers | quote }} }
 - { name: ODRADEK_NODE_ID, value: ordinal }
+{{- /* No default depends on a higher number, and a change would restart every pod. */}}
+- { name: ODRADEK_BROKERS, value: {{ min 3 (int .Values.replicas) | quote }} }
 - { name: ODRADEK_DATA_DIR, value: /var/lib/odradek }
 - { name: ODRADEK_RUN_DIR, value: /run/odradek }
 - { name: ODRADEK_CONSOLE, value: "false" }

@@ -43,7 +43,7 @@ spec:
           {{- end }}
       containers:
         - name: odradek
-          image: {{ printf "%s:%s" .Values.image.repository .Values.image.tag | quote }}
+          image: {{ printf "%s:%s" .Values.image.repository (toJson .Values.image.tag | trimAll "\"") | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           command:
             - bash

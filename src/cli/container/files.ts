@@ -1,6 +1,7 @@
 import fs from "node:fs";
 import { dirname } from "node:path";
 import process from "node:process";
+import { VOTERS_FILE } from "../../container/ensemble-growth.ts";
 import type { MemberPlan, ServerPlan } from "../../container/translate.ts";
 import { ConfigError } from "../../lib/config/read.ts";
 import { isOperational, OperationalError, toError } from "../../lib/error.ts";
@@ -33,8 +34,15 @@ export function writeConfig({ path, properties, jaas }: ServerPlan): void {
   if (jaas !== undefined) fs.writeFileSync(jaas.path, jaas.text, { mode: 0o600 });
 }
 
+export function writeMembership(plan: MemberPlan): void {
+  writeMyId(plan);
+  const path = `${plan.properties.get("dataDir")?.value.trim()}/${VOTERS_FILE}`;
+  fs.writeFileSync(`${path}.tmp`, `${plan.voters.join(",")}\n`, { flush: true });
+  fs.renameSync(`${path}.tmp`, path);
+}
+
 /** A member that took another's id over its own data could vote twice. */
-export function writeMyId({ id, properties }: MemberPlan): void {
+function writeMyId({ id, properties }: MemberPlan): void {
   if (id === undefined) return;
   const path = `${properties.get("dataDir")?.value.trim()}/myid`;
   const stored = fs.existsSync(path) ? fs.readFileSync(path, "utf8").trim() : "";

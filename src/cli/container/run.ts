@@ -24,7 +24,7 @@ import { ownListener } from "../doctor/node-client.ts";
 import { localAddress, nodePropertiesOf } from "../doctor/node-files.ts";
 import { serveConsole } from "../odradek/console-server.ts";
 import { fail, serverHost, type Running } from "../server/process.ts";
-import { loadConfig, prepareDirectory, withVariableNames, writeConfig, writeMyId } from "./files.ts";
+import { loadConfig, prepareDirectory, withVariableNames, writeConfig, writeMembership } from "./files.ts";
 import { serveHealth } from "./health.ts";
 import { coreLimit, inspectContainer } from "./machine.ts";
 import { createTopics } from "./topics.ts";
@@ -97,7 +97,7 @@ async function prepare(host: RealHost, plan: ContainerPlan): Promise<LoadedBroke
   const loaded = broker && (await loadConfig(broker, (path) => loadBrokerConfig(host.disk, path, [], process.env)));
   for (const directory of plan.dataDirectories) prepareDirectory(directory);
   if (member !== undefined) {
-    writeMyId(member);
+    writeMembership(member);
     const { warnings } = await loadConfig(member, (path) => loadMemberConfig(host.disk, path));
     for (const warning of warnings) host.log.warn(withVariableNames(member, warning));
   }
