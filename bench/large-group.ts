@@ -29,7 +29,9 @@ const { values: options } = parseArgs({
 });
 const [MEMBERS, PARTITIONS, JOINS] = [Number(options.members), Number(options.partitions), Number(options.joins)];
 const HEARTBEAT_MS = 1000;
-const SETUP_MS_MAX = 600_000;
+const SETUP_MS_MAX = 180_000;
+/** A KRaft controller refuses a request that writes more than 10,000 records. */
+const PARTITIONS_PER_REQUEST = 5000;
 const SETTINGS = {
   "offsets.topic.replication.factor": 1,
   "offsets.topic.num.partitions": 1,
@@ -90,18 +92,33 @@ class Member {
   }
 }
 
-/** `onJoins` is called when the group is formed, and the measured part begins. */
-async function measure(port: number, onJoins?: () => Promise<unknown>): Promise<string[]> {
+async function createTopic(port: number): Promise<void> {
   const admin = await connect(port);
-  const topics = [{ name: "t", numPartitions: PARTITIONS, replicationFactor: 1, assignments: [], configs: [] }];
+  const check = ([result]: readonly { errorCode: number; errorMessage: string | null }[]): void => {
+    const { errorCode, errorMessage } = must(result, "a result");
+    if (errorCode !== ErrorCode.NONE)
+      throw new Error(`Failed to create partitions: ${errorName(errorCode)}: ${errorMessage}`);
+  };
+  const common = { timeoutMs: SETUP_MS_MAX, validateOnly: false };
+  let count = Math.min(PARTITIONS, PARTITIONS_PER_REQUEST);
+  const topic = { name: "t", numPartitions: count, replicationFactor: 1, assignments: [], configs: [] };
   await admin.send(apis.findCoordinator, 3, { key: "g", coordinatorKeys: [] });
-  await admin.send(apis.createTopics, 7, { topics, timeoutMs: SETUP_MS_MAX, validateOnly: false });
+  check((await admin.send(apis.createTopics, 7, { topics: [topic], ...common })).topics);
+  while (count < PARTITIONS) {
+    count = Math.min(PARTITIONS, count + PARTITIONS_PER_REQUEST);
+    const topics = [{ name: "t", count, assignments: null }];
+    check((await admin.send(apis.createPartitions, 3, { topics, ...common })).results);
+  }
   const logs = async (): Promise<number> =>
     (await admin.send(apis.describeLogDirs, 2, { topics: null })).results[0]?.topics.find(({ name }) => name === "t")
       ?.partitions.length ?? 0;
   await eventually("the logs exist", async () => sleep(1000, (await logs()) === PARTITIONS), SETUP_MS_MAX);
   admin.close();
+}
 
+/** `onJoins` is called when the group is formed, and the measured part begins. */
+async function measure(port: number, onJoins?: () => Promise<unknown>): Promise<string[]> {
+  await createTopic(port);
   const stop = new AbortController();
   const members: Member[] = [];
   const runs: Promise<void>[] = [];
