@@ -15,6 +15,7 @@ import type { KeyMap, KeyMapLimits } from "./key-map.ts";
 import type { Pacer } from "./pacer.ts";
 import { PassEnded, uncleanable, type PassOutcome } from "./pass-outcome.ts";
 import { PassReader, unreadable } from "./pass-reader.ts";
+import { PassRecord } from "./pass-record.ts";
 import { emptyBatch } from "./retain.ts";
 import { groupSegments } from "./segment-groups.ts";
 import { CleanedTransactions } from "./transactions.ts";
@@ -72,7 +73,7 @@ export class CleanerPass {
   }
 
   async #run(): Promise<PassOutcome> {
-    const { firstUncleanable, map, mapLimits, pacer } = this.#options;
+    const { firstDirty, firstUncleanable, truncations, map, mapLimits, pacer } = this.#options;
     for (const steps = map.reset(mapLimits); steps.next().done !== true;) if (pacer.mustPause) await pacer.pause();
     const endOffset = await this.#fillMap();
     const horizonMs = await this.#deleteHorizon();
@@ -85,21 +86,15 @@ export class CleanerPass {
     }
     this.#checkAborted();
     const below = this.#log.segments.find((one) => one.baseOffset >= endOffset)?.baseOffset ?? firstUncleanable;
-    await this.#log.recordCompaction((gaps) => gaps.beginCompaction(this.#options.firstDirty, below));
-    const transactions = new CleanedTransactions();
     const { segmentBytes, segmentIndexBytes } = this.#log.config;
-    for (const group of groupSegments(sized, {
-      logBytes: segmentBytes,
-      indexBytes: segmentIndexBytes,
-      firstUncleanable,
-    })) {
-      await this.#clean(
-        group.map((one) => one.segment),
-        { endOffset, horizonMs, transactions },
-      );
-    }
+    const limits = { logBytes: segmentBytes, indexBytes: segmentIndexBytes, firstUncleanable };
+    const groups = groupSegments(sized, limits).map((group) => group.map((one) => one.segment));
+    const record = new PassRecord(this.#log, { from: firstDirty, below, truncations, groups });
+    await record.begin();
+    const transactions = new CleanedTransactions();
+    for (const group of groups) await this.#clean(group, record, { endOffset, horizonMs, transactions });
     this.#checkAborted();
-    await this.#log.recordCompaction((gaps) => gaps.endCompaction(this.#log.segments, endOffset));
+    await record.end(endOffset);
     this.#checkAborted();
     return { kind: "cleaned", endOffset, bytesBefore: this.#bytesBefore, bytesAfter: this.#bytesAfter };
   }
@@ -153,6 +148,7 @@ export class CleanerPass {
 
   async #clean(
     sources: readonly Segment[],
+    record: PassRecord,
     walk: { readonly endOffset: number; readonly horizonMs: number; readonly transactions: CleanedTransactions },
   ): Promise<void> {
     const [first] = sources;
@@ -168,6 +164,7 @@ export class CleanerPass {
       cleaned.deactivate();
       await cleaned.sync();
       await cleaned.setModified(modifiedMs);
+      await record.beforeSwap(sources);
       replaced = await this.#log.replaceSegments(sources, cleaned, this.#options.truncations);
     } finally {
       // An abandoned log's files are cleaned up at the next startup, or removed with its directory.

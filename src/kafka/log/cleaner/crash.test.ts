@@ -161,7 +161,9 @@ describe("a pass over five segments", () => {
           }
           crashedIn.add(triggered);
           fixture.node.start();
-          await fixture.reopen({ clean: false, recoveryPoint: end, highWatermark: end });
+          const onDamage = () => expect.unreachable(`${crash} ${n} is taken for damage`);
+          const cleanerOffset = fixture.firstDirty;
+          await fixture.reopen({ clean: false, recoveryPoint: end, highWatermark: end, cleanerOffset, onDamage });
           if (fixture.node.log.lines().some((line) => line.includes("Completing interrupted segment swap")))
             completed++;
           await check(state, end, `${crash} ${n}`);

@@ -165,6 +165,17 @@ describe("in a log that has been compacted", () => {
     remove(fixture, /06\./);
     expect(await reopen(fixture, { cleanerOffset: 0 })).toEqual([[6, 9]]);
   });
+
+  test.each([0, undefined])("so it does after a kill, with the cleaner's checkpoint at %s", async (cleanerOffset) => {
+    const fixture = fourSegments("compact");
+    await fixture.ready();
+    void fixture.cleaner.cleanOnce();
+    await fixture.world.run({ until: () => fixture.files().has("compaction.json"), withinMs: 1000 });
+    fixture.node.kill();
+    fixture.node.start();
+    remove(fixture, /03\./);
+    expect(await reopen(fixture, { clean: false, cleanerOffset })).toEqual([[3, 6]]);
+  });
 });
 
 test("retention that is killed at any disk operation leaves no damage", async () => {

@@ -10,8 +10,9 @@ export const COMPACTION_FILE = "compaction.json";
 export interface Compaction {
   /** The cleaner has not touched the segments from this offset on. */
   readonly below: number;
-  /** The result of the last pass. It is outdated if the cleaner's checkpoint differs from `cleanerOffset`. */
+  /** The segments that must exist, with their least sizes. Outdated if the cleaner's checkpoint has neither offset. */
   readonly pass?: {
+    readonly from: number;
     readonly cleanerOffset: number;
     readonly segments: readonly (readonly [baseOffset: number, sizeBytes: number])[];
   };
@@ -22,7 +23,8 @@ export async function readCompaction(disk: Disk, directory: string): Promise<Com
   const text = await readTextFile(disk, `${directory}/${COMPACTION_FILE}`);
   try {
     const found = JSON.parse(text) as Compaction;
-    const numbers = [found.below, ...(found.pass ? [found.pass.cleanerOffset, ...found.pass.segments.flat()] : [])];
+    const { below, pass } = found;
+    const numbers = [below, ...(pass ? [pass.from, pass.cleanerOffset, ...pass.segments.flat()] : [])];
     return numbers.every((one) => Number.isSafeInteger(one)) ? found : undefined;
   } catch {
     return undefined;
@@ -62,19 +64,28 @@ export class KnownGaps {
     return new KnownGaps(this.#disk, this.#directory, this.#compactedBelow, [...this.#lost, ...holes]);
   }
 
-  /** Must be awaited before the cleaner replaces a segment below `offset`. */
-  beginCompaction(cleanerOffset: number, offset: number): Promise<void> {
+  /**
+   * Must be awaited before the cleaner replaces a segment below `offset`, and again before it merges one of `remaining`
+   * into its predecessor.
+   */
+  beginCompaction(from: number, offset: number, remaining: readonly Segment[]): Promise<void> {
     this.#compactedBelow = Math.max(this.#compactedBelow, offset);
-    this.#unfinishedFrom = cleanerOffset;
-    return this.save();
+    this.#unfinishedFrom = from;
+    const segments = this.#cleaned(remaining).map(({ baseOffset }) => [baseOffset, 0] as const);
+    return this.save({ from, cleanerOffset: from, segments });
   }
 
   /** Lists the segments that a pass has left. Without `cleanerOffset`, only if a pass was interrupted. */
   async endCompaction(segments: readonly Segment[], cleanerOffset = this.#unfinishedFrom): Promise<void> {
-    if (cleanerOffset === undefined) return;
+    const from = this.#unfinishedFrom;
+    if (from === undefined || cleanerOffset === undefined) return;
     this.#unfinishedFrom = undefined;
-    const cleaned = segments.filter(({ baseOffset }) => baseOffset < this.#compactedBelow);
-    await this.save({ cleanerOffset, segments: cleaned.map(({ baseOffset, sizeBytes }) => [baseOffset, sizeBytes]) });
+    const sizes = this.#cleaned(segments).map(({ baseOffset, sizeBytes }) => [baseOffset, sizeBytes] as const);
+    await this.save({ from, cleanerOffset, segments: sizes });
+  }
+
+  #cleaned(segments: readonly Segment[]): Segment[] {
+    return segments.filter(({ baseOffset }) => baseOffset < this.#compactedBelow);
   }
 
   /** Records appended after a truncation have not been compacted. */

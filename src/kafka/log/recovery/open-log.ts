@@ -188,6 +188,8 @@ class LogLoader {
     await this.#loadGaps(found, compaction, missing);
     const isEmptied = listed.every(({ kind }) => kind !== "log");
     const marked = await this.#markMissingSegments(found, { file, epochs, compaction, isEmptied });
+    // A repair changes the segments that the cleaner has listed.
+    if (marked !== undefined && compaction?.pass !== undefined) await this.#gaps.save();
     const clean = this.#options.clean && marked === undefined;
     const damage = marked && (await this.#salvage(marked, missing, epochs));
     if (damage !== undefined) found = this.#list();
@@ -287,12 +289,16 @@ class LogLoader {
     const { startOffset, cleanerOffset, recoveryPoint } = this.#options;
     const { damage, missing } = found.file;
     const { pass, below = 0 } = found.compaction ?? {};
+    const firstEpochOffset = found.epochs.entries[0]?.startOffset;
+    // A first pass begins at the log start offset, without a checkpoint.
+    const checkpoint = cleanerOffset ?? Math.max(startOffset, firstEpochOffset ?? 0);
+    const isOwnPass = checkpoint === pass?.from || checkpoint === pass?.cleanerOffset;
     // A truncation lowers the recovery point first, and the cleaner's checkpoint last.
-    const isPassCurrent = damage === undefined && pass?.cleanerOffset === cleanerOffset && below <= recoveryPoint;
+    const isPassCurrent = damage === undefined && isOwnPass && below <= recoveryPoint;
     const holes = missingSegments({
       files,
       startOffset,
-      firstEpochOffset: found.epochs.entries[0]?.startOffset,
+      firstEpochOffset,
       cleaned: isPassCurrent ? (pass?.segments ?? []) : [],
       listed: [...this.#manifest.keys()].filter((base) => damage === undefined && base >= this.#gaps.compactedBelow),
       sizeOf: (offset) => disk.statSync(this.#path({ offset, kind: "log" }))?.size ?? 0,
