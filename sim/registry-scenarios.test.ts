@@ -1,9 +1,11 @@
 import { expect, test } from "vitest";
+import { alterConfigs } from "../src/admin/configs.ts";
 import type { Host } from "../src/host/host.ts";
 import type { SimNode } from "../src/host/sim/node.ts";
 import { sleep } from "../src/host/wait.ts";
 import { ClusterAdmin } from "../src/kafka/client/cluster-admin.ts";
 import { KafkaClient } from "../src/kafka/client/kafka-client.ts";
+import { deleteRecords } from "../src/kafka/protocol/messages/delete-records.ts";
 import { must } from "../src/lib/assert.ts";
 import { ignoreOperational, toError } from "../src/lib/error.ts";
 import { deleteSubject } from "../src/registry/core/deletion.ts";
@@ -32,7 +34,7 @@ async function openRegistry(host: Host, brokers: readonly number[]) {
   return {
     store,
     register: (subject: string, text: string) =>
-      registry.register({ subject, content: { type: "AVRO", text, references: [] } }),
+      registry.register({ subject, content: { type: "AVRO", text, references: [] } }).then(({ id }) => id),
     purge: async (subject: string) => {
       for (const permanent of [false, true]) await store.write((state) => deleteSubject(state, subject, permanent));
     },
@@ -186,6 +188,56 @@ test("follows a topic that is created again, and refuses one that would lose sch
   await expect(open()).rejects.toThrow("has 2 partitions");
   await recreate(1, "compact,delete");
   await expect(open()).rejects.toThrow("cleanup.policy=compact,delete");
+  await expect(world.settle(registry.register("c", avroRecord("C")))).rejects.toThrow(
+    /accepts no changes.*compact,delete/,
+  );
+  expect(await world.settle(registry.text(2))).toBe(avroRecord("B"));
+  expect(await world.settle(registry.register("b", avroRecord("B")))).toBe(2);
+  await expect(world.settle(registry.text(9))).rejects.toThrow(/can't be read.*compact,delete/);
+  await recreate(1, "compact");
+  expect(await world.settle(registry.register("c", avroRecord("C")))).toBe(3);
+});
+
+/** With a running registry, which has registered A and B. */
+async function withTwoSchemas() {
+  const brokers = await SimulatedBrokers.start(1);
+  const { world } = brokers;
+  const open = () => world.settle(openRegistry(brokers.clientNode.host, [1]));
+  const registry = await open();
+  for (const name of ["A", "B"]) await world.settle(registry.register(name, avroRecord(name)));
+  const setPolicy = async (policy: string): Promise<void> => {
+    const change = { set: new Map([["cleanup.policy", policy]]), unset: [] };
+    await world.settle(alterConfigs(new ClusterAdmin(brokers.client()), { type: "topic", name: TOPIC }, change));
+    await world.run({ forMs: 500 });
+  };
+  return { brokers, world, open, registry, setPolicy };
+}
+
+test("accepts no changes while the topic's policy would delete them", async () => {
+  const { world, registry, setPolicy } = await withTwoSchemas();
+  await setPolicy("compact,delete");
+  await expect(world.settle(registry.register("C", avroRecord("C")))).rejects.toThrow("cleanup.policy=compact,delete");
+  expect(await world.settle(registry.text(1))).toBe(avroRecord("A"));
+  await setPolicy("compact");
+  expect(await world.settle(registry.register("C", avroRecord("C")))).toBe(3);
+});
+
+test.each([
+  [2, ["B"]],
+  [4, []],
+])("starts and writes when the topic begins at offset %i", async (offset, subjects) => {
+  const { brokers, world, open, registry, setPolicy } = await withTwoSchemas();
+  await setPolicy("compact,delete");
+  const client = brokers.client();
+  await world.settle(client.metadata([TOPIC]));
+  const topics = [{ name: TOPIC, partitions: [{ partitionIndex: 0, offset }] }];
+  await world.settle(client.send(1, deleteRecords, () => ({ topics, timeoutMs: 5000 })));
+  await setPolicy("compact");
+  const late = await open();
+  expect(late.store.state.subjects()).toEqual(subjects);
+  await world.settle(late.register("C", avroRecord("C")));
+  await world.settle(registry.register("D", avroRecord("D")));
+  expect(await world.settle(late.store.read((state) => state.subjects()))).toEqual([...subjects, "C", "D"]);
 });
 
 test("a backup and a restore carry schemas, deletions and the highest id", async () => {

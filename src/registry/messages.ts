@@ -1,8 +1,9 @@
 import type { Address } from "../lib/address.ts";
 import type { Environment } from "../lib/java-options.ts";
+import { SCHEMAS_TOPIC } from "../schemas/topic.ts";
 
 export const DEFAULT_REGISTRY_PORT = 8081;
-export const DEFAULT_TOPIC = "_schemas";
+export const DEFAULT_TOPIC = SCHEMAS_TOPIC;
 
 export const ACCESS_LEVELS = ["none", "read", "write"] as const;
 export type Access = (typeof ACCESS_LEVELS)[number];

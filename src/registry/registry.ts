@@ -37,12 +37,11 @@ export class Registry {
     this.#work = work;
   }
 
-  /** Resolves with the schema's id. */
-  async register(submission: Submission): Promise<number> {
+  async register(submission: Submission): Promise<Version> {
     const { subject } = submission;
     // Producers register their schema at every start. That must work without the cluster, and not wait for writes.
     const known = await this.store.read((state) => this.#find(state, submission, "live"));
-    if (known !== undefined) return known.id;
+    if (known !== undefined) return known;
     if (submission.content.ruleSet !== undefined)
       throw new ApiError("invalidRuleSet", "Rules can't be registered: leave out ruleSet.");
     let passed: string | undefined;
@@ -50,7 +49,7 @@ export class Registry {
       const isImport = state.mode(subject) === "IMPORT";
       const candidate = await this.#examine(state, submission, isImport ? "all" : "live", !isImport);
       const found = findVersion(state, candidate, "live");
-      if (found !== undefined) return { changes: [], result: found.id };
+      if (found !== undefined) return { changes: [], result: found };
       const decision = addVersion(state, candidate);
       const level = isImport ? "NONE" : state.config(subject).compatibilityLevel;
       const earlier = visible(state.versions(subject), "live");
@@ -116,7 +115,9 @@ export class Registry {
   ): Promise<{ content: Content; form: keyof Forms }> {
     const { subject, content: given, normalize = state.config(subject).normalize } = submission;
     const content = { ...given, references: pinReferences(state, given.references, referable) };
-    const forms = await this.#work.parse(await sourceOf(state, content), isNew);
+    // As in Confluent's registry, only normalization asks for valid Avro defaults.
+    const strictness = !isNew ? "stored" : normalize === true ? "strict" : "new";
+    const forms = await this.#work.parse(await sourceOf(state, content), strictness);
     const form = normalize === true ? "normalized" : "canonical";
     return { content: { ...content, text: forms[form] }, form };
   }
@@ -140,7 +141,7 @@ export class Registry {
 
   async #formsOf(state: RegistryState, stored: Content): Promise<Forms | null> {
     try {
-      const { canonical, normalized } = await this.#work.parse(await sourceOf(state, stored), false);
+      const { canonical, normalized } = await this.#work.parse(await sourceOf(state, stored), "stored");
       const shared = (text: string): string => (text === stored.text ? stored.text : text);
       return { canonical: shared(canonical), normalized: shared(normalized) };
     } catch (error) {

@@ -30,6 +30,34 @@ export function rescale({ unscaled, scale }: Decimal, wanted: number): bigint | 
   return unscaled % factor === 0n ? unscaled / factor : undefined;
 }
 
+/** Undefined unless the text is a whole number, in any notation. */
+export function wholeNumber(text: string): bigint | undefined {
+  const decimal = parseDecimal(text);
+  return decimal && rescale(decimal, 0);
+}
+
+export function compareDecimals(a: Decimal, b: Decimal): number {
+  const scale = Math.max(a.scale, b.scale);
+  return Math.sign(Number((rescale(a, scale) ?? 0n) - (rescale(b, scale) ?? 0n)));
+}
+
+/**
+ * The float or double for a JSON number, and whether it means the same. A fraction may be rounded. Undefined if the
+ * number is out of range, or a whole number that would become another.
+ */
+export function nearestFloat(text: string, kind: "float" | "double"): { value: number; isExact: boolean } | undefined {
+  const given = parseDecimal(text);
+  const value = kind === "float" ? Math.fround(Number(text)) : Number(text);
+  const printed = parseDecimal(String(kind === "float" ? shortestFloat(value) : value));
+  if (given === undefined || printed === undefined || (value === 0 && given.unscaled !== 0n)) return undefined;
+  const printsAlike = compareDecimals(given, printed) === 0;
+  // An exponent that stands for zeros, as in 6.02e23, makes no claim about the last digits.
+  const whole = given.scale < 0 ? undefined : rescale(given, 0);
+  if (whole === undefined) return { value, isExact: printsAlike };
+  const isHeld = BigInt(value) === whole;
+  return isHeld || printsAlike ? { value, isExact: isHeld && printsAlike } : undefined;
+}
+
 /** As few bytes as hold the value, but at least `size`. */
 export function twosComplement(value: bigint, size = 1): Buffer {
   const length = Math.max(size, Math.floor((value < 0n ? ~value : value).toString(2).length / 8) + 1);

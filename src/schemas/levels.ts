@@ -13,12 +13,12 @@ export function levelReasons(
   candidate: SchemaSource,
   earlier: readonly VersionedSource[],
 ): string[] {
-  const schema = parseSchema(candidate, false);
+  const schema = parseSchema(candidate, "stored");
   if (level === "NONE") return [];
   for (const { version, source } of level.endsWith("_TRANSITIVE") ? earlier.toReversed() : earlier.slice(-1)) {
     if (source.type !== candidate.type)
       return [`SCHEMA_TYPE_CHANGED: version ${version} is ${source.type}, and the new schema is ${candidate.type}`];
-    const old = parseSchema(source, false);
+    const old = parseSchema(source, "stored");
     const reasons = new Set([
       ...(level.startsWith("FORWARD") ? [] : schema.reasons(old)).map((reason) =>
         describe(reason, `the new schema reading data of version ${version}`),

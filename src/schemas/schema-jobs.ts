@@ -17,7 +17,7 @@ function cached(source: SchemaSource): ParsedSchema {
     cache.clear();
     cachedCharacters = 0;
   }
-  schema = parseSchema(source, false);
+  schema = parseSchema(source, "stored");
   cache.set(key, schema);
   cachedCharacters += key.length;
   return schema;
@@ -46,8 +46,8 @@ function attempt<T>(work: () => T): Converted<T> {
 }
 
 const JOBS: SchemaJobs = {
-  parse({ source, isNew }) {
-    const schema = parseSchema(source, isNew);
+  parse({ source, strictness }) {
+    const schema = parseSchema(source, strictness);
     return { canonical: schema.canonical(), normalized: schema.normalized() };
   },
   serialized: ({ source }) => cached(source).serialized(),

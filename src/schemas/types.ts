@@ -49,6 +49,12 @@ export interface SchemaSource {
   readonly dependencies: readonly SchemaDependency[];
 }
 
+/**
+ * How much of a schema is checked. A `stored` one was accepted by some registry, so it only has to be usable. A `new` one
+ * must be valid, apart from the defaults of Avro fields, which only `strict` checks.
+ */
+export type Strictness = "stored" | "new" | "strict";
+
 export interface VersionedSource {
   readonly version: number;
   readonly source: SchemaSource;

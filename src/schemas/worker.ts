@@ -1,7 +1,13 @@
 import type { BoundedThread, ThreadLimits } from "../host/threads.ts";
 import { errorCode, OperationalError, toError } from "../lib/error.ts";
 import type { Converted, SchemaJobs } from "./jobs.ts";
-import { invalidSchema, type CompatibilityLevel, type SchemaSource, type VersionedSource } from "./types.ts";
+import {
+  invalidSchema,
+  type CompatibilityLevel,
+  type SchemaSource,
+  type Strictness,
+  type VersionedSource,
+} from "./types.ts";
 
 const LIMITS: ThreadLimits = { timeMs: 5000, heapMb: 256 };
 const WAITING_MAX = 1000;
@@ -18,9 +24,8 @@ export class SchemaWorker {
     this.#thread = createThread(new URL("./schema-jobs.js", import.meta.url), limits);
   }
 
-  /** With `isNew` false, it accepts what some registries have accepted, such as an Avro default of the wrong type. */
-  parse(source: SchemaSource, isNew = true): Promise<{ canonical: string; normalized: string }> {
-    return this.#run("parse", { source, isNew });
+  parse(source: SchemaSource, strictness: Strictness = "new"): Promise<{ canonical: string; normalized: string }> {
+    return this.#run("parse", { source, strictness });
   }
 
   serialized(source: SchemaSource): Promise<string> {

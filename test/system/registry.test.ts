@@ -51,9 +51,9 @@ test("two instances register concurrently while a broker and an instance are kil
 test("reset() empties the kit's registry", async () => {
   const cluster = await startWithRegistry({ nodes: 1, inProcess: true });
   const api = registryApi(cluster.registryUrl ?? "");
-  expect((await api("POST /subjects/a/versions", { schema: '"int"' })).body).toEqual({ id: 1 });
+  expect((await api("POST /subjects/a/versions", { schema: '"int"' })).body).toMatchObject({ id: 1, version: 1 });
   await cluster.reset();
-  expect((await api("POST /subjects/a/versions", { schema: '"string"' })).body).toEqual({ id: 1 });
+  expect((await api("POST /subjects/a/versions", { schema: '"string"' })).body).toMatchObject({ id: 1, version: 1 });
 });
 
 test("the commands do not take the URL that a killed up has left for a registry", async () => {

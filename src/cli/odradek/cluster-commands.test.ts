@@ -90,6 +90,13 @@ test("creates, lists, describes, alters and deletes topics, and exits with 1 for
   // Without --regex, a name is not a pattern.
   expect(await odradek("topics delete t.*")).toEqual([1, "", "topic t.* does not exist\n"]);
   expect(await odradek("topics delete t.* --regex")).toEqual([0, "deleted topic t.a\n", ""]);
+  await odradek("topics create _schemas");
+  await brokers.world.run({ forMs: 1000 });
+  expect(await odradek("topics delete _schemas --json")).toEqual([
+    0,
+    '[{"name":"_schemas"}]\n',
+    expect.stringContaining("Restore it before anything is registered"),
+  ]);
 });
 
 test("lists, describes, resets and deletes groups, and exits with 1 for a missing one", async () => {

@@ -16,6 +16,7 @@ import { outcomeText, type TopicDescription } from "../../kafka/client/cluster-a
 import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { UsageError } from "../../lib/error.ts";
+import { SCHEMAS_TOPIC } from "../../schemas/topic.ts";
 import { printText, type AdminIo } from "../connection/admin-session.ts";
 import { partitionLine, topicLine } from "../print/topics.ts";
 import {
@@ -172,6 +173,11 @@ export async function deleteTopics(
     for (const { name, error } of results) {
       if (error !== undefined) io.err(`topic ${name} can't be deleted: ${error}`);
       else if (options.json !== true) io.out(`deleted topic ${name}`);
+      if (error === undefined && name === SCHEMAS_TOPIC)
+        io.err(
+          `warning: ${name} held the schema registry's schemas. Restore it before anything is registered: a registry ` +
+            "that starts without it gives the same ids to other schemas, and existing records are then decoded wrongly",
+        );
     }
     const absent =
       patterns === undefined

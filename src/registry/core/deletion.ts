@@ -1,7 +1,6 @@
-import { someOf } from "../../lib/wording.ts";
 import { ApiError } from "./errors.ts";
-import type { Change, Decision, Version } from "./model.ts";
-import { requireVersion, requireVersions, visible, type VersionName } from "./queries.ts";
+import type { Change, Decision } from "./model.ts";
+import { requireUnreferenced, requireVersion, requireVersions, visible, type VersionName } from "./queries.ts";
 import { requireWritable } from "./settings.ts";
 import type { RegistryState } from "./state.ts";
 
@@ -46,20 +45,6 @@ export function deleteSubject(state: RegistryState, subject: string, permanent: 
     : // Compaction keeps only a subject's last such record, so it must cover what earlier ones deleted.
       [{ kind: "delete-subject", subject, last: all.at(-1)?.version ?? 0 }];
   return { changes: [...changes, ...forgetSettings(state, subject)], result: targets.map(({ version }) => version) };
-}
-
-/** A soft-deleted schema can still be fetched by id, so what it refers to must not be removed for good. */
-function requireUnreferenced(state: RegistryState, targets: readonly Version[], permanent: boolean): void {
-  const going = new Set(targets);
-  for (const target of targets) {
-    const referrers = visible(state.referrers(target), permanent ? "all" : "live").filter((one) => !going.has(one));
-    if (referrers.length === 0) continue;
-    const names = someOf(referrers.map(({ subject, version }) => `'${subject}' version ${version}`));
-    throw new ApiError(
-      "referenced",
-      `Version ${target.version} of subject '${target.subject}' is referenced by ${names}: delete that first${permanent ? ", with ?permanent=true" : ""}.`,
-    );
-  }
 }
 
 function forgetSettings(state: RegistryState, subject: string): Change[] {

@@ -25,6 +25,9 @@ export interface Version {
   readonly deleted: boolean;
 }
 
+/** What a stored version holds although it can't be served, such as one of an unknown schema type. */
+export type Reservation = Pick<Version, "subject" | "version" | "id">;
+
 /** Settings that only Confluent's registry knows are kept too. */
 export interface Config {
   readonly compatibilityLevel?: CompatibilityLevel | undefined;
@@ -34,12 +37,15 @@ export interface Config {
 /** A subject, or null for the whole registry. */
 export type Scope = string | null;
 
+/** Confluent's context above all others. Its config and mode apply where the registry has none of its own. */
+export const GLOBAL_CONTEXT = ":.__GLOBAL:";
+
 /** One record of the topic. A value of null is a tombstone. */
 export type Change =
   | { readonly kind: "version"; readonly subject: string; readonly version: number; readonly value: Version | null }
   /** Soft-deletes the versions up to `last`. */
   | { readonly kind: "delete-subject"; readonly subject: string; readonly last: number }
-  /** Forgets soft-deleted versions. Only Confluent's registry writes it. */
+  /** Forgets soft-deleted versions. */
   | { readonly kind: "clear"; readonly subject: Scope }
   | { readonly kind: "config"; readonly subject: Scope; readonly value: Config | null }
   | { readonly kind: "mode"; readonly subject: Scope; readonly value: Mode | null }
@@ -55,4 +61,9 @@ export interface Decision<T> {
 /** Confluent's contexts, such as `:.staging:orders`, have ids of their own. */
 export function isInContext(subject: Scope): boolean {
   return subject?.startsWith(":.") === true;
+}
+
+/** `:.:` names the default context. */
+export function plainSubject(subject: string): string {
+  return subject.replace(/^:\.:(?=.)/s, "");
 }

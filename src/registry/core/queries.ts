@@ -1,3 +1,4 @@
+import { someOf } from "../../lib/wording.ts";
 import { ApiError } from "./errors.ts";
 import type { Content, Version } from "./model.ts";
 import type { RegistryState } from "./state.ts";
@@ -68,4 +69,18 @@ export function latestWithProperties(
   });
   if (found === undefined) throw new ApiError("schemaNotFound", "No version has these metadata properties.");
   return found;
+}
+
+/** A soft-deleted schema can still be fetched by id, so what it refers to must not be removed for good. */
+export function requireUnreferenced(state: RegistryState, targets: readonly Version[], permanent: boolean): void {
+  const going = new Set(targets);
+  for (const target of targets) {
+    const referrers = visible(state.referrers(target), permanent ? "all" : "live").filter((one) => !going.has(one));
+    if (referrers.length === 0) continue;
+    const names = someOf(referrers.map(({ subject, version }) => `'${subject}' version ${version}`));
+    throw new ApiError(
+      "referenced",
+      `Version ${target.version} of subject '${target.subject}' is referenced by ${names}: delete that first${permanent ? ", with ?permanent=true" : ""}.`,
+    );
+  }
 }

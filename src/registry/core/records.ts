@@ -1,6 +1,16 @@
 import { z } from "zod";
 import { COMPATIBILITY_LEVELS, SCHEMA_TYPES } from "../../schemas/types.ts";
-import { isInContext, MODES, type Change, type Content, type Version } from "./model.ts";
+import {
+  GLOBAL_CONTEXT,
+  isInContext,
+  MODES,
+  NUMBER_MAX,
+  plainSubject,
+  type Change,
+  type Content,
+  type Reservation,
+  type Version,
+} from "./model.ts";
 
 /** The records of `_schemas`, as Confluent's registry writes them: JSON keys and values. */
 
@@ -61,12 +71,13 @@ export function versionJson({ subject, version, id, content }: Version): object 
   return { subject, version, id, ...contentJson(content) };
 }
 
-const keySchema = z.object({ keytype: z.string(), subject: z.string().nullish(), version: z.int().nullish() });
+const subjectSchema = z.string().transform(plainSubject);
+const keySchema = z.object({ keytype: z.string(), subject: subjectSchema.nullish(), version: z.int().nullish() });
 const opaque = z.record(z.string(), z.unknown()).nullish();
 const versionSchema = z.object({
   id: z.int().min(0),
   schemaType: z.enum(SCHEMA_TYPES).nullish(),
-  references: z.array(z.object({ name: z.string(), subject: z.string(), version: z.int() })).nullish(),
+  references: z.array(z.object({ name: z.string(), subject: subjectSchema, version: z.int() })).nullish(),
   metadata: opaque,
   ruleSet: opaque,
   schema: z.string(),
@@ -78,6 +89,8 @@ const configSchema = z.looseObject({
 });
 const modeSchema = z.object({ mode: z.enum(MODES) });
 const deletionSchema = z.object({ version: z.int() });
+const reservedKeySchema = z.object({ keytype: z.literal("SCHEMA"), subject: subjectSchema, version: z.int() });
+const reservedSchema = z.object({ id: z.int().max(NUMBER_MAX) });
 const sealSchema = z.object({ maxId: z.int(), write: z.string() });
 
 /** Undefined for a record without an effect, and a string that says why if it can't be used. */
@@ -91,10 +104,22 @@ export function decodeRecord(record: TextRecord): Change | string | undefined {
   }
 }
 
+/** For a record that `decodeRecord` can't use. Other contexts have ids of their own. */
+export function reservationOf({ key, value }: TextRecord): Reservation | undefined {
+  try {
+    const { subject, version } = reservedKeySchema.parse(JSON.parse(key));
+    return isInContext(subject) ? undefined : { subject, version, ...reservedSchema.parse(JSON.parse(value ?? "")) };
+  } catch (error) {
+    if (error instanceof SyntaxError || error instanceof z.ZodError) return undefined;
+    throw error;
+  }
+}
+
 function decode({ key, value: text }: TextRecord): Change | string | undefined {
   const { keytype, subject = null, version } = keySchema.parse(JSON.parse(key));
   if (keytype === "NOOP" && key !== SEAL_KEY) return undefined;
-  if (isInContext(subject)) return "contexts are not supported";
+  const isGlobalSetting = subject === GLOBAL_CONTEXT && (keytype === "CONFIG" || keytype === "MODE");
+  if (isInContext(subject) && !isGlobalSetting) return "contexts are not supported";
   const value: unknown = text === null ? null : JSON.parse(text);
   switch (keytype) {
     case "NOOP":

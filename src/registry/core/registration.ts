@@ -59,17 +59,26 @@ export function findVersion(state: RegistryState, candidate: Candidate, visibili
   return found.findLast(({ deleted }) => !deleted) ?? found.at(-1);
 }
 
-/** Adds a version that `findVersion` did not find. The result is its id. The caller checks its compatibility. */
-export function addVersion(state: RegistryState, candidate: Candidate): Decision<number> {
+/** Adds a version that `findVersion` did not find. The caller checks its compatibility. */
+export function addVersion(state: RegistryState, candidate: Candidate): Decision<Version> {
   const { subject } = candidate;
   requireWritable(state, subject);
-  const next = (state.versions(subject).at(-1)?.version ?? 0) + 1;
+  const taken = [...state.versions(subject), ...state.reservations().filter((one) => one.subject === subject)];
+  const next = taken.reduce((last, { version }) => Math.max(last, version), 0) + 1;
   const { version = next } = candidate;
   const { id, content } = (state.mode(subject) === "IMPORT" ? imported : allocated)(state, candidate, next);
-  if (id > NUMBER_MAX || version > NUMBER_MAX)
-    throw new ApiError("notPermitted", `There is no ${id > NUMBER_MAX ? "id" : "version"} above ${NUMBER_MAX}.`);
+  if (id > NUMBER_MAX)
+    throw new ApiError(
+      "notPermitted",
+      `The highest id, ${NUMBER_MAX}, has been used, and a lower one may belong to a deleted schema: set the subject's mode to IMPORT and give an id that no record uses, or import the other schemas into a registry with a new topic.`,
+    );
+  if (version > NUMBER_MAX)
+    throw new ApiError(
+      "notPermitted",
+      `Subject '${subject}' has the highest version, ${NUMBER_MAX}: delete that version permanently, or use another subject.`,
+    );
   const value = { subject, version, id, content, deleted: false };
-  return { changes: [{ kind: "version", subject, version, value }], result: id };
+  return { changes: [{ kind: "version", subject, version, value }], result: value };
 }
 
 type Identity = Pick<Version, "id" | "content">;
@@ -102,6 +111,14 @@ function imported(state: RegistryState, candidate: Candidate, next: number): Ide
   const { subject, id, version = next } = candidate;
   if (id === undefined)
     throw new ApiError("notPermitted", `Subject '${subject}' is in mode IMPORT: give an id, or set READWRITE.`);
+  const reserved = state
+    .reservations()
+    .find((one) => one.id === id || (one.subject === subject && one.version === version));
+  if (reserved !== undefined)
+    throw new ApiError(
+      "notPermitted",
+      `Version ${reserved.version} of subject '${reserved.subject}' has the id ${reserved.id}, in a record that this registry can't serve: choose another id and version.`,
+    );
   const [holder] = state.withId(id);
   if (holder !== undefined && !matches(candidate, holder.content))
     throw new ApiError(

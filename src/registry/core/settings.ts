@@ -1,6 +1,6 @@
 import { ApiError } from "./errors.ts";
-import type { Config, Decision, Mode, Scope } from "./model.ts";
-import { listSubjects, visible } from "./queries.ts";
+import type { Change, Config, Decision, Mode, Scope } from "./model.ts";
+import { requireUnreferenced, visible } from "./queries.ts";
 import type { RegistryState } from "./state.ts";
 
 /** Configs and modes, of a subject or of the whole registry. */
@@ -45,12 +45,25 @@ export function getMode(state: RegistryState, scope: Scope, defaultToGlobal: boo
 export function setMode(state: RegistryState, scope: Scope, mode: Mode, force: boolean): Decision<Mode> {
   if (mode === "READONLY_OVERRIDE" && scope !== null)
     throw new ApiError("invalidMode", "READONLY_OVERRIDE is only for the whole registry: use READONLY.");
-  if (mode === "IMPORT" && !force && state.mode(scope) !== "IMPORT") {
-    const present = scope === null ? listSubjects(state, "", "live") : visible(state.versions(scope), "live");
-    if (present.length > 0)
-      throw new ApiError("notPermitted", `${scopeText(scope)} already has schemas: add ?force=true to import anyway.`);
-  }
-  return { changes: [{ kind: "mode", subject: scope, value: mode }], result: mode };
+  const clears = mode === "IMPORT" && !force && state.mode(scope) !== "IMPORT";
+  const changes = clears ? clearForImport(state, scope) : [];
+  return { changes: [...changes, { kind: "mode", subject: scope, value: mode }], result: mode };
+}
+
+/** Removes soft-deleted versions, whose numbers the import may need. */
+function clearForImport(state: RegistryState, scope: Scope): Change[] {
+  const versions = (scope === null ? state.subjects() : [scope]).flatMap((subject) => state.versions(subject));
+  if (versions.length === 0) return [];
+  if (visible(versions, "live").length > 0)
+    throw new ApiError("notPermitted", `${scopeText(scope)} already has schemas: add ?force=true to import anyway.`);
+  requireUnreferenced(state, versions, true);
+  const tombstones = versions.map(({ subject, version }): Change => ({
+    kind: "version",
+    subject,
+    version,
+    value: null,
+  }));
+  return [...tombstones, { kind: "clear", subject: scope }];
 }
 
 /** The result is the former mode. */

@@ -1,5 +1,13 @@
 import type { CompatibilityLevel } from "../../schemas/types.ts";
-import type { Change, Config, Mode, Scope, Version } from "./model.ts";
+import {
+  GLOBAL_CONTEXT,
+  type Change,
+  type Config,
+  type Mode,
+  type Reservation,
+  type Scope,
+  type Version,
+} from "./model.ts";
 
 export const DEFAULT_LEVEL: CompatibilityLevel = "BACKWARD";
 
@@ -12,6 +20,8 @@ export class RegistryState {
   readonly #referrers = new Index<string>();
   readonly #configs = new Map<Scope, Config>();
   readonly #modes = new Map<Scope, Mode>();
+  /** By their `placeOf`. */
+  readonly #reservations = new Map<string, Reservation>();
   #maxId: number;
 
   constructor(maxId = 0) {
@@ -49,12 +59,21 @@ export class RegistryState {
     return this.#referrers.get(placeOf(target));
   }
 
+  reservations(): Reservation[] {
+    return [...this.#reservations.values()];
+  }
+
+  reserve(reservation: Reservation): void {
+    this.#reservations.set(placeOf(reservation), reservation);
+    this.#maxId = Math.max(this.#maxId, reservation.id);
+  }
+
   ownConfig(scope: Scope): Config | undefined {
     return this.#configs.get(scope);
   }
 
   config(scope: Scope): Config & { readonly compatibilityLevel: CompatibilityLevel } {
-    const config = { ...this.#configs.get(null), ...this.#configs.get(scope) };
+    const config = { ...this.#configs.get(GLOBAL_CONTEXT), ...this.#configs.get(null), ...this.#configs.get(scope) };
     return { ...config, compatibilityLevel: config.compatibilityLevel ?? DEFAULT_LEVEL };
   }
 
@@ -63,7 +82,7 @@ export class RegistryState {
   }
 
   mode(scope: Scope): Mode {
-    const global = this.#modes.get(null) ?? "READWRITE";
+    const global = this.#modes.get(null) ?? this.#modes.get(GLOBAL_CONTEXT) ?? "READWRITE";
     return global === "READONLY_OVERRIDE" ? global : (this.#modes.get(scope) ?? global);
   }
 
@@ -75,6 +94,7 @@ export class RegistryState {
         const [holder] = value === null ? [] : this.withId(value.id);
         if (holder !== undefined && holder.content.text !== value?.content.text)
           return "its id belongs to another schema";
+        this.#reservations.delete(placeOf(change));
         this.#remove(this.version(subject, version));
         if (value !== null) this.#add(value);
         break;

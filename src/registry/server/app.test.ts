@@ -23,7 +23,7 @@ async function serve(initial: readonly TextRecord[] = [], options: Partial<AppOp
   const append = (batch: readonly TextRecord[]): void => {
     const records = batch.map((record) => ({ ...record, offset: topic.push(record) - 1 }));
     const listener = { onSeal: () => undefined, onIgnored: (at: number, why: string) => ignored.push(`${at} ${why}`) };
-    replica.apply({ records, next: topic.length, sequence: undefined }, listener);
+    replica.apply({ records, next: topic.length, turn: undefined }, listener);
   };
   append(initial);
   const registry = new Registry(
@@ -58,8 +58,10 @@ async function serve(initial: readonly TextRecord[] = [], options: Partial<AppOp
     expect(String(reply.body.error_code)).toMatch(new RegExp(`^${reply.status}`));
     return `error ${reply.body.error_code}`;
   };
-  const register = (subject: string, schema: string, more: object = {}): Promise<unknown> =>
-    call(`POST /subjects/${encodeURIComponent(subject)}/versions`, { schema, ...more });
+  const register = async (subject: string, schema: string, more: object = {}): Promise<unknown> => {
+    const result = await call(`POST /subjects/${encodeURIComponent(subject)}/versions`, { schema, ...more });
+    return typeof result === "string" ? result : { id: (result as { id: number }).id };
+  };
   return { api, call, register, topic, ignored };
 }
 
@@ -86,6 +88,25 @@ describe("subjects and versions", () => {
     expect(await call("GET /schemas/ids/1/subjects")).toEqual(["a", "dir/b 100%.proto"]);
     expect(await call("GET /schemas/ids/2/versions")).toEqual([{ subject: "a", version: 2 }]);
     expect(await call("GET /schemas?latestOnly=True")).toMatchObject([{ id: 2 }, { id: 1 }]);
+  });
+
+  test("a registration returns the version and the stored schema, also when it is repeated", async () => {
+    const { call, register } = await serve();
+    await register("other", B);
+    const body = { schemaType: "JSON", schema: '{ "type": "string" }' };
+    const expected = { id: 2, version: 1, schemaType: "JSON", schema: '{"type":"string"}' };
+    expect(await call("POST /subjects/a/versions", body)).toEqual(expected);
+    expect(await call("POST /subjects/a/versions", body)).toEqual(expected);
+  });
+
+  test("an invalid Avro default is refused only with normalization", async () => {
+    const { call, register } = await serve();
+    const loose = (text: string): string => text.replace('"default":0', '"default":null');
+    expect(await register("a", loose(A1))).toEqual({ id: 1 });
+    expect(await register("a", loose(A2))).toEqual({ id: 2 });
+    expect(await call("POST /subjects/b/versions?normalize=true", { schema: loose(A1) })).toBe("error 42201");
+    await call("PUT /config/b", { normalize: true });
+    expect(await register("b", loose(A1))).toBe("error 42201");
   });
 
   test("what does not exist has Confluent's error codes", async () => {
@@ -250,6 +271,31 @@ test("modes: READONLY changes nothing, and IMPORT keeps ids but overwrites none"
   expect(await call("PUT /mode", { mode: "OPEN" })).toBe("error 42204");
 });
 
+test("IMPORT removes soft-deleted versions, unless it is forced or they are referenced", async () => {
+  const { call, register, topic } = await serve();
+  await register("b", B);
+  await register("u", '["B"]', { references: [{ name: "B", subject: "b", version: 1 }] });
+  for (const subject of ["u", "b"]) await call(`DELETE /subjects/${subject}`);
+  expect(await call("PUT /mode/b", { mode: "IMPORT" })).toBe("error 42206");
+  await call("PUT /mode/b?force=true", { mode: "IMPORT" });
+  expect(await call("GET /subjects?deleted=true")).toEqual(["b", "u"]);
+  await call("PUT /mode", { mode: "IMPORT" });
+  expect(await register("b", A1, { id: 500, version: 1 })).toEqual({ id: 500 });
+  expect(await (await serve(compacted(topic))).call("GET /schemas?deleted=true")).toMatchObject([{ id: 500 }]);
+});
+
+test("after the highest id, the error says how to go on", async () => {
+  const { api, call, register } = await serve();
+  await call("PUT /mode/a", { mode: "IMPORT" });
+  await register("a", A1, { id: 2 ** 31 - 1 });
+  expect((await api("POST /subjects/b/versions", { schema: B })).body).toEqual({
+    error_code: 42205,
+    message: containing("IMPORT"),
+  });
+  await call("PUT /mode/b", { mode: "IMPORT" });
+  expect(await register("b", B, { id: 5 })).toEqual({ id: 5 });
+});
+
 describe("the records of the topic", () => {
   const stored = (key: object, value: object | null): TextRecord => ({
     key: JSON.stringify(key),
@@ -302,6 +348,34 @@ describe("the records of the topic", () => {
     expect(await later.call("GET /config")).toEqual({ compatibilityLevel: "NONE", validateFields: true });
   });
 
+  test("keep their id and version although they can't be served", async () => {
+    const { call, register } = await serve([schema("x", 1, 4, "<xs/>", { schemaType: "XML" })]);
+    expect(await call("POST /subjects/x/versions", { schema: B })).toMatchObject({ id: 5, version: 2 });
+    await call("PUT /mode/i", { mode: "IMPORT" });
+    expect(await register("i", A1, { id: 4 })).toBe("error 42205");
+  });
+
+  test("may name the default context", async () => {
+    const references = [{ name: "B", subject: ":.:b", version: 1 }];
+    const { call, topic } = await serve([schema(":.:b", 1, 1, B), schema("u", 1, 2, '["B"]', { references })]);
+    expect(await call("GET /subjects/b/versions/1/referencedby")).toEqual([2]);
+    expect(await call("DELETE /subjects/b")).toBe("error 42206");
+    for (const path of ["u", "u?permanent=true", "b", "b?permanent=true"]) await call(`DELETE /subjects/${path}`);
+    expect(await (await serve(compacted(topic))).call("GET /subjects?deleted=true")).toEqual([]);
+  });
+
+  test("of the global context give the settings that the registry lacks", async () => {
+    const subject = ":.__GLOBAL:";
+    const { call, register } = await serve([
+      stored({ keytype: "CONFIG", subject, magic: 0 }, { subject, compatibilityLevel: "FULL_TRANSITIVE" }),
+      stored({ keytype: "MODE", subject, magic: 0 }, { subject, mode: "READONLY" }),
+    ]);
+    expect(await call("GET /config")).toEqual({ compatibilityLevel: "FULL_TRANSITIVE" });
+    expect(await register("a", A1)).toBe("error 42205");
+    await call("PUT /mode", { mode: "READWRITE" });
+    expect(await register("a", A1)).toEqual({ id: 1 });
+  });
+
   test("may hold a cycle of references, which a new schema can't use", async () => {
     const refer = (name: string) => ({ references: [{ name, subject: name, version: 1 }] });
     const { api } = await serve([schema("A", 1, 1, A1, refer("B")), schema("B", 1, 2, B, refer("A"))]);
@@ -335,7 +409,7 @@ test("bad input gets a 4xx that names the place, and changes nothing", async () 
     });
   expect(topic).toEqual([]);
   const withMark = Buffer.from(`\ufeff${JSON.stringify({ schema: A1 })}`);
-  expect((await api("POST /subjects/a/versions", withMark)).body).toEqual({ id: 1 });
+  expect((await api("POST /subjects/a/versions", withMark)).body).toEqual({ id: 1, version: 1, schema: A1 });
 });
 
 test("refuses web pages, unknown host names, and writes that anonymous users may not make", async () => {

@@ -5,7 +5,7 @@ import { decodeText } from "../../lib/text-file.ts";
 import { sizeText } from "../../lib/wording.ts";
 import { COMPATIBILITY_LEVELS, SCHEMA_LIMITS, SCHEMA_TYPES } from "../../schemas/types.ts";
 import { ApiError } from "../core/errors.ts";
-import { isInContext, MODES, NUMBER_MAX, type Config, type Mode } from "../core/model.ts";
+import { isInContext, MODES, NUMBER_MAX, plainSubject, type Config, type Mode } from "../core/model.ts";
 import type { VersionName } from "../core/queries.ts";
 import type { Submission } from "../registry.ts";
 
@@ -71,9 +71,8 @@ function validated<T>(schema: z.ZodType<T>, body: unknown, kind: ConstructorPara
   throw new ApiError(kind, problems.join("; "));
 }
 
-/** `:.:` names the default context. */
 export function subjectOf(text: string): string {
-  const subject = text.replace(/^:\.:/, "");
+  const subject = plainSubject(text);
   if (isInContext(subject)) throw new ApiError("invalidSubject", "Contexts are not supported: use a plain subject.");
   if (subject === "" || subject.length > NAME_LENGTH_MAX || /\p{Cc}/u.test(subject))
     throw new ApiError("invalidSubject", `A subject has 1 to ${NAME_LENGTH_MAX} characters, and no control character.`);

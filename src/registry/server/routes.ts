@@ -140,9 +140,10 @@ export function routesOf(registry: Registry, clusterId: string | null): Route[] 
     query("/subjects/:subject/versions", (state, request) =>
       page(request, requireVersions(state, subject(request), visibility(request))).map(({ version }) => version),
     ),
-    post("/subjects/:subject/versions", async (request, body) => ({
-      id: await registry.register(submission(request, body)),
-    })),
+    post("/subjects/:subject/versions", async (request, body) => {
+      const { id, version, content } = await registry.register(submission(request, body));
+      return { id, version, ...contentJson(await formatted(request, content)) };
+    }),
     query("/subjects/:subject/versions/:version", (state, request) => shown(request, named(state, request))),
     query(
       "/subjects/:subject/versions/:version/schema",

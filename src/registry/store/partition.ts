@@ -5,7 +5,13 @@ import { fetch } from "../../kafka/protocol/messages/fetch.ts";
 import { listOffsets } from "../../kafka/protocol/messages/list-offsets.ts";
 import { produce } from "../../kafka/protocol/messages/produce.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
-import { addToSequence, batchLastSequence, batchProducerId, wholeBatchSize } from "../../kafka/records/batch.ts";
+import {
+  addToSequence,
+  batchLastSequence,
+  batchProducerEpoch,
+  batchProducerId,
+  wholeBatchSize,
+} from "../../kafka/records/batch.ts";
 import { buildBatch } from "../../kafka/records/build.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { TextRecord } from "../core/records.ts";
@@ -16,11 +22,17 @@ const FETCH_BYTES = 4 * 1024 * 1024;
 const REPLICATION_MS_MAX = 4000;
 const FIRST_BACKOFF_MS = 10;
 
+/** What the broker requires of the next batch. */
+export interface Turn {
+  readonly epoch: number;
+  readonly sequence: number;
+}
+
 export interface Fetched {
   readonly records: readonly (TextRecord & { readonly offset: number })[];
   readonly next: number;
-  /** The sequence number that follows these records; undefined if no instance wrote any of them. */
-  readonly sequence: number | undefined;
+  /** The turn that follows these records; undefined if no instance wrote any of them. */
+  readonly turn: Turn | undefined;
 }
 
 /** The registry's partition, as a log with a conditional append. docs/design/registry.md says why that is safe. */
@@ -40,7 +52,15 @@ export class Partition {
   }
 
   /** From version 5 on, a new leader does not respond until its high watermark covers all acknowledged writes. */
-  async end(): Promise<number> {
+  end(): Promise<number> {
+    return this.#offset("end", -1);
+  }
+
+  start(): Promise<number> {
+    return this.#offset("start", -2);
+  }
+
+  async #offset(what: string, timestamp: number): Promise<number> {
     const { topic: name, partition: partitionIndex } = this.#at;
     const { response } = await this.#client.sendToLeader(
       this.#at,
@@ -48,12 +68,12 @@ export class Partition {
       (_, currentLeaderEpoch) => ({
         replicaId: -1,
         isolationLevel: 0,
-        topics: [{ name, partitions: [{ partitionIndex, currentLeaderEpoch, timestamp: -1 }] }],
+        topics: [{ name, partitions: [{ partitionIndex, currentLeaderEpoch, timestamp }] }],
       }),
       ({ topics }) => codeOf(topics[0]?.partitions[0]),
       { versions: { first: 5 }, firstBackoffMs: FIRST_BACKOFF_MS },
     );
-    return this.#succeeded("find the end of", response.topics[0]?.partitions[0]).offset;
+    return this.#succeeded(`find the ${what} of`, response.topics[0]?.partitions[0]).offset;
   }
 
   async read(from: number): Promise<Fetched> {
@@ -83,15 +103,15 @@ export class Partition {
         value: value?.toString() ?? null,
       })),
       next,
-      sequence: sequenceAfter(bytes),
+      turn: turnAfter(bytes),
     };
   }
 
   /**
-   * Appends the records as one batch, unless an instance has already used this sequence number. The broker may take the
+   * Appends the records as one batch, unless an instance has already used this turn. The broker may take the
    * batch for a duplicate of that one and report success, so only reading the partition tells which happened.
    */
-  async append(records: readonly TextRecord[], baseSequence: number): Promise<void> {
+  async append(records: readonly TextRecord[], { epoch, sequence }: Turn): Promise<void> {
     const { topic: name, partition: index } = this.#at;
     const timestamp = Math.floor(this.#client.host.clock.wallMs());
     const batch = buildBatch(
@@ -100,7 +120,7 @@ export class Partition {
         value: value === null ? null : Buffer.from(value),
         timestamp,
       })),
-      { producerId: PRODUCER_ID, producerEpoch: 0, baseSequence },
+      { producerId: PRODUCER_ID, producerEpoch: epoch, baseSequence: sequence },
     );
     const { response } = await this.#client.sendToLeader(
       this.#at,
@@ -115,7 +135,7 @@ export class Partition {
       { channel: "write", versions: { first: 3 }, firstBackoffMs: FIRST_BACKOFF_MS },
     );
     const result = response.responses[0]?.partitionResponses[0];
-    if (!SEQUENCE_TAKEN.has(codeOf(result))) this.#succeeded("write to", result);
+    if (!TURN_TAKEN.has(codeOf(result))) this.#succeeded("write to", result);
   }
 
   #succeeded<Result extends { readonly errorCode: number }>(action: string, result: Result | undefined): Result {
@@ -124,15 +144,20 @@ export class Partition {
   }
 }
 
-const SEQUENCE_TAKEN = new Set<number>([ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, ErrorCode.DUPLICATE_SEQUENCE_NUMBER]);
+const TURN_TAKEN = new Set<number>([
+  ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
+  ErrorCode.DUPLICATE_SEQUENCE_NUMBER,
+  ErrorCode.INVALID_PRODUCER_EPOCH,
+]);
 
 function codeOf(result: { readonly errorCode: number } | undefined): number {
   return result?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR;
 }
 
-function sequenceAfter(bytes: Buffer): number | undefined {
-  let sequence: number | undefined;
+function turnAfter(bytes: Buffer): Turn | undefined {
+  let turn: Turn | undefined;
   for (let at = 0, size; (size = wholeBatchSize(bytes, at, bytes.length)) > 0; at += size)
-    if (batchProducerId(bytes, at) === PRODUCER_ID) sequence = addToSequence(batchLastSequence(bytes, at), 1);
-  return sequence;
+    if (batchProducerId(bytes, at) === PRODUCER_ID)
+      turn = { epoch: batchProducerEpoch(bytes, at), sequence: addToSequence(batchLastSequence(bytes, at), 1) };
+  return turn;
 }

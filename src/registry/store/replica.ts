@@ -1,7 +1,7 @@
 import type { Change } from "../core/model.ts";
-import { decodeRecord, encodeKey, encodeRecord, type TextRecord } from "../core/records.ts";
+import { decodeRecord, encodeKey, encodeRecord, reservationOf, type TextRecord } from "../core/records.ts";
 import { RegistryState } from "../core/state.ts";
-import type { Fetched } from "./partition.ts";
+import type { Fetched, Turn } from "./partition.ts";
 
 export interface ReplicaListener {
   onSeal(write: string): void;
@@ -13,8 +13,8 @@ export class Replica {
   readonly state: RegistryState;
   /** The offset to read next. */
   next = 0;
-  /** The sequence number of the next write. */
-  sequence = 0;
+  /** Of the next write. Undefined if the last one may be among deleted records. */
+  turn: Turn | undefined = { epoch: 0, sequence: 0 };
   /** Other spellings of our keys, as older registries wrote them. Compaction takes each for a key of its own. */
   readonly #spellings = new Map<string, Set<string>>();
 
@@ -22,11 +22,13 @@ export class Replica {
     this.state = new RegistryState(maxId);
   }
 
-  apply({ records, next, sequence }: Fetched, listener: ReplicaListener): void {
+  apply({ records, next, turn }: Fetched, listener: ReplicaListener): void {
     for (const record of records) {
       const change = decodeRecord(record);
       const problem = typeof change === "object" ? this.state.apply(change) : change;
       if (problem !== undefined) listener.onIgnored(record.offset, problem);
+      const reservation = typeof change === "string" ? reservationOf(record) : undefined;
+      if (reservation !== undefined) this.state.reserve(reservation);
       if (typeof change !== "object") continue;
       if (change.kind === "seal") listener.onSeal(change.write);
       const key = encodeKey(change);
@@ -35,7 +37,13 @@ export class Replica {
       else this.#spellings.set(key, (this.#spellings.get(key) ?? new Set<string>()).add(record.key));
     }
     this.next = next;
-    this.sequence = sequence ?? this.sequence;
+    this.turn = turn ?? this.turn;
+  }
+
+  /** The records before `start` were deleted before they were read. */
+  skipTo(start: number): void {
+    this.next = start;
+    this.turn = undefined;
   }
 
   /** A record under another spelling is removed first. It would come back once our tombstone is compacted away. */

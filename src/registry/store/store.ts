@@ -9,7 +9,7 @@ import type { Decision } from "../core/model.ts";
 import type { RegistryState } from "../core/state.ts";
 import { Partition } from "./partition.ts";
 import { Replica } from "./replica.ts";
-import { prepareTopic, type TopicOptions } from "./topic.ts";
+import { checkTopic, prepareTopic, type TopicOptions } from "./topic.ts";
 
 const POLL_MS = 1000;
 /** How long a read waits for the cluster before it uses what is in memory. */
@@ -35,6 +35,8 @@ export class Store {
   #replica = new Replica();
   #topicId: string | undefined;
   #mustReload = false;
+  /** Why a topic that replaced the known one is not read. */
+  #refusal: string | undefined;
   #readAtMs: number;
   #isBehind = false;
   #lastRead: Promise<void> = Promise.resolve();
@@ -80,7 +82,10 @@ export class Store {
       if (isCurrent || !(error instanceof ApiError)) throw error;
     }
     if (!(await this.#caughtUp(OPERATION_MS_MAX)))
-      throw new ApiError("store", `Topic ${this.#topic} can't be read: check that its brokers are running.`);
+      throw new ApiError(
+        "store",
+        `Topic ${this.#topic} can't be read: ${this.#refusal ?? "check that its brokers are running"}.`,
+      );
     return query(this.state);
   }
 
@@ -109,6 +114,8 @@ export class Store {
     const results = new Map<string, T>();
     const backoff = new Backoff(2, 200);
     let cause = "other writes kept it waiting";
+    let checkedAtMs = -Infinity;
+    let epoch = 0;
     const succeeds = (work: Promise<void>): Promise<boolean> =>
       work.then(
         () => true,
@@ -128,15 +135,28 @@ export class Store {
         continue;
       }
       const replica = this.#replica;
-      const { next, sequence } = replica;
+      const { next, turn } = replica;
       const { changes, result } = await decide(replica.state);
-      if (replica !== this.#replica || replica.next !== next) continue;
+      // An attempt that follows a lost race at once is not delayed by another check.
+      if (changes.length > 0 && clock.monotonicMs() - checkedAtMs > POLL_MS) {
+        if (!(await succeeds(this.#check()))) {
+          triedAt = next;
+          continue;
+        }
+        checkedAtMs = clock.monotonicMs();
+      }
+      if (this.#mustReload || replica !== this.#replica || replica.next !== next) continue;
       if (changes.length === 0) return result;
       const write = random.bytes(12).toString("base64url");
+      triedAt = next;
+      if (turn === undefined) {
+        // A new epoch excludes no other writer, so its first batch changes nothing. Reading it back gives the turn.
+        await succeeds(this.#partition.append(replica.batchFor([], write), { epoch: ++epoch, sequence: 0 }));
+        continue;
+      }
       results.set(write, result);
       this.#sent.set(write, false);
-      triedAt = next;
-      await succeeds(this.#partition.append(replica.batchFor(changes, write), sequence));
+      await succeeds(this.#partition.append(replica.batchFor(changes, write), turn));
     }
     const outcome = results.size === 0 ? "Nothing was changed" : "It may still take effect";
     throw new ApiError("timeout", `The write timed out after ${OPERATION_MS_MAX / 1000} s: ${cause}. ${outcome}.`);
@@ -147,6 +167,8 @@ export class Store {
     const cause = plainMessage(toError(error));
     if (errorCode(error) === "MESSAGE_TOO_LARGE" || errorCode(error) === "RECORD_LIST_TOO_LARGE")
       throw new ApiError("schemaTooLarge", `The change is too large: raise max.message.bytes of topic ${this.#topic}.`);
+    if (errorCode(error) === "ERR_REGISTRY_TOPIC")
+      throw new ApiError("store", `The registry accepts no changes: ${cause}.`);
     if (!this.#client.isRetriable(error)) throw new ApiError("store", `The registry ${cause}.`);
     return cause;
   }
@@ -169,10 +191,17 @@ export class Store {
   }
 
   async #poll(): Promise<void> {
-    const topicId = (await this.#partition.topicId()) ?? this.#topicId;
+    this.#noteTopicId(await this.#partition.topicId());
+    await this.#catchUp();
+  }
+
+  async #check(): Promise<void> {
+    this.#noteTopicId(await checkTopic(this.#client, this.#topic));
+  }
+
+  #noteTopicId(topicId = this.#topicId): void {
     this.#mustReload ||= topicId !== (this.#topicId ?? topicId);
     this.#topicId = topicId;
-    await this.#catchUp();
   }
 
   async #caughtUp(ms: number): Promise<boolean> {
@@ -195,19 +224,20 @@ export class Store {
 
   async #readToEnd(): Promise<void> {
     const { clock, log } = this.#host;
-    const end = await this.#partition.end();
-    const wasTruncated = end < this.#replica.next;
-    const reloads = this.#mustReload || wasTruncated || clock.monotonicMs() - this.#readAtMs > RELOAD_AFTER_MS;
-    const replica = reloads ? new Replica(this.state.maxId) : this.#replica;
-    while (replica.next < end)
-      replica.apply(await this.#partition.read(replica.next), {
-        onSeal: (write) => void (this.#sent.has(write) && this.#sent.set(write, true)),
-        onIgnored: (offset, reason) => {
-          if (this.#reported.has(reason) || this.#reported.size >= REPORTS_MAX) return;
-          this.#reported.add(reason);
-          log.warn("Ignoring records of the registry's topic", { topic: this.#topic, from: offset, reason });
-        },
+    let end = await this.#partition.end();
+    this.#mustReload ||= end < this.#replica.next || clock.monotonicMs() - this.#readAtMs > RELOAD_AFTER_MS;
+    const reloads = this.#mustReload;
+    if (reloads) {
+      // A client may have created the topic again with the brokers' defaults. What is known is better than that.
+      await this.#check().catch((error: unknown) => {
+        if (errorCode(error) === "ERR_REGISTRY_TOPIC") this.#refusal = plainMessage(toError(error));
+        throw error;
       });
+      this.#refusal = undefined;
+      end = await this.#partition.end();
+    }
+    const replica = reloads ? new Replica(this.state.maxId) : this.#replica;
+    while (replica.next < end) await this.#readInto(replica);
     if (reloads) {
       log.warn("The registry has read its topic again from the beginning", { topic: this.#topic, end });
       this.#mustReload = false;
@@ -215,5 +245,29 @@ export class Store {
     this.#replica = replica;
     this.#readAtMs = clock.monotonicMs();
     this.#isBehind = false;
+  }
+
+  async #readInto(replica: Replica): Promise<void> {
+    const { log } = this.#host;
+    const topic = this.#topic;
+    try {
+      replica.apply(await this.#partition.read(replica.next), {
+        onSeal: (write) => void (this.#sent.has(write) && this.#sent.set(write, true)),
+        onIgnored: (offset, reason) => {
+          if (this.#reported.has(reason) || this.#reported.size >= REPORTS_MAX) return;
+          this.#reported.add(reason);
+          log.warn("Ignoring records of the registry's topic", { topic, from: offset, reason });
+        },
+      });
+    } catch (error) {
+      if (errorCode(error) !== "OFFSET_OUT_OF_RANGE") throw error;
+      const start = await this.#partition.start();
+      if (start <= replica.next) throw error;
+      log.warn(
+        "Records of the registry's topic were deleted: their schemas are missing, and their ids may be given again. Restore the topic if records use them",
+        { topic, from: replica.next, start },
+      );
+      replica.skipTo(start);
+    }
   }
 }

@@ -24,7 +24,10 @@ test.each<[unknown, string]>([
   [record({ name: "a", type: "strng" }), '/fields/0/type: unknown type "strng"'],
   [record({ name: "a", type: "int" }, { name: "a", type: "int" }), '/fields/1: R already has a field "a"'],
   [record({ name: "a-b", type: "int" }), "record R: invalid field name: a-b"],
-  [record({ name: "a", type: "string", default: null }), "field R.a: the default null is not a valid string"],
+  [
+    record({ name: "a", type: "string", default: null }),
+    "field R.a: it has the default null, which is not a valid string",
+  ],
   [record({ name: "a", type: ["int", "int"] }), "field R.a: the union has int twice"],
   [{ type: "enum", name: "E", symbols: ["A"], default: "B" }, "enum E: invalid"],
   [{ type: "fixed", name: "F", size: -1 }, "/size: expected a number of bytes"],
@@ -35,7 +38,24 @@ test.each<[unknown, string]>([
 
 test("a schema that another registry accepted can be used although it is not valid", () => {
   const source = sourceOf({ ...record({ name: "a", type: "int", default: null }), namespace: "my-server.db" });
-  expect(parseSchema(source, false).decode(Buffer.from([2]))).toBe('{"a":1}');
+  expect(parseSchema(source, "stored").decode(Buffer.from([2]))).toBe('{"a":1}');
+});
+
+test("an invalid default stands in for no value", () => {
+  const loose = (...fields: object[]): ParsedSchema => parseSchema(sourceOf(record(...fields)), "new");
+  const a = { name: "a", type: "string", default: null };
+  expect(rulesOf(loose(a, { name: "b", type: "int", default: 0 }), loose(a))).toBe("");
+  expect(rulesOf(loose(a), loose())).toBe("READER_FIELD_MISSING_DEFAULT_VALUE");
+  expect(rulesOf(loose({ name: "a", type: "R", default: {} }), loose())).toBe("READER_FIELD_MISSING_DEFAULT_VALUE");
+  expect(loose(a).encode('{"a":"x"}').toString("hex")).toBe("0278");
+  expect(() => loose(a).encode("{}")).toThrow("/a: the field is missing, and has the default null, which is not");
+});
+
+test("a schema may have comments, and an error after one has its place", () => {
+  const text = '/* "[ */ {"type": "string", // x\r\n "url": "a://b/*c*/"} // end';
+  expect(schemaOf("AVRO", text).canonical()).toBe('{"type":"string","url":"a://b/*c*/"}');
+  expect(() => schemaOf("AVRO", "/* a\n b */ x")).toThrow("line 2, column 7");
+  expect(() => schemaOf("AVRO", '"int" /* a')).toThrow("invalid JSON");
 });
 
 describe("compatibility", () => {
@@ -103,6 +123,24 @@ describe("records", () => {
     expect(avro(type).decode(Buffer.from(hex, "hex"))).toBe(json);
   });
 
+  test.each<[unknown, string, string]>([
+    [["null", "double", "long"], "9007199254740993", '{"long":9007199254740993}'],
+    [["double", "long"], "1152921504606847000", '{"long":1152921504606847000}'],
+    [["float", "double"], "0.1234567890123", '{"double":0.1234567890123}'],
+    [["float", "double"], "0.12345678901234567890123", '{"double":0.12345678901234568}'],
+    [["float", "double"], "0.1", '{"float":0.1}'],
+    [["float", "double"], '{"float":0.1234567890123}', '{"float":0.12345679}'],
+    [["double", { type: "bytes", ...decimal }], "12345678901234567.89", '{"bytes":"12345678901234567.89"}'],
+    [
+      [record({ name: "a", type: "float" }), { type: "map", values: "double" }],
+      '{"a":0.1234567890123}',
+      '{"map":{"a":0.1234567890123}}',
+    ],
+    ["double", "1152921504606847000", "1152921504606847000"],
+  ])("%j rounds %s as little as it can", (type, json, printed) => {
+    expect(avro(type).decode(avro(type).encode(json))).toBe(printed);
+  });
+
   test("input may leave out defaults, and name a union's branch or not", () => {
     const schema = avro(
       record(
@@ -119,6 +157,13 @@ describe("records", () => {
     [record({ name: "a", type: "int" }), "{}", "/a: the field is missing"],
     [record(), '{"b":1}', 'R has no field "b"'],
     [{ type: "bytes", ...decimal }, "1.234", "28 digits before the point and 2 after it"],
+    [
+      record({ name: "a", type: ["null", "double"] }),
+      '{"a":9007199254740993}',
+      "/a: expected a number that a double can",
+    ],
+    ["float", "1e-60", "expected a number that a float can hold"],
+    [{ type: "map", values: "int" }, '{"\\ud800":1}', "expected a string"],
     ["bytes", '"not base64"', "expected bytes in base64"],
   ])("rejects input that would lose something (%#)", (type, json, message) => {
     expect(() => avro(type).encode(json)).toThrow(message);

@@ -1,5 +1,6 @@
 import { someOf } from "../../lib/wording.ts";
 import type { Incompatibility } from "../types.ts";
+import { defaultProblem } from "./defaults.ts";
 import { simpleName, typeName, type AvroOf, type AvroType } from "./model.ts";
 
 /** What else a reader's type accepts. */
@@ -70,8 +71,9 @@ export function avroReasons(rootReader: AvroType, rootWriter: AvroType): Incompa
         return [{ rule: "AMBIGUOUS_ALIAS", path: at, detail }];
       }
       if (match !== undefined) return compare(field.type, match.type, at);
-      if (field.json["default"] !== undefined) return [];
-      const detail = `the reader's field ${field.name} has no default, and the writer lacks it`;
+      const problem = defaultProblem(field);
+      if (problem === undefined) return [];
+      const detail = `the reader's field ${field.name} has ${problem}, and the writer lacks it`;
       return [{ rule: "READER_FIELD_MISSING_DEFAULT_VALUE", path: at, detail }];
     });
   }

@@ -1,9 +1,10 @@
 import { BinaryWriter } from "@bufbuild/protobuf/wire";
 import { OperationalError } from "../../lib/error.ts";
 import { someOf } from "../../lib/wording.ts";
-import { parseDecimal, rescale, twosComplement } from "../decimal.ts";
+import { nearestFloat, parseDecimal, rescale, twosComplement, wholeNumber } from "../decimal.ts";
 import { digitsOf, excerpt, isObject, own, type Json } from "../exact-json.ts";
 import { invalidData, SCHEMA_LIMITS } from "../types.ts";
+import { defaultProblem } from "./defaults.ts";
 import { typeName, type AvroOf, type AvroType } from "./model.ts";
 import { decimalOf } from "./values.ts";
 
@@ -12,10 +13,15 @@ interface Place {
   readonly depth: number;
   /** The value is a default from the schema, where bytes and decimals are written one byte to a character. */
   readonly isDefault: boolean;
+  /** The worst `ROUNDING` so far, shared by all places in a union's branch. */
+  readonly loss: { worst: number };
 }
 
+const MAP_KEY: AvroType = { kind: "string", json: {} };
+const ROUNDING = { double: 1, float: 2 } as const;
+
 export function encodeAvro(root: AvroType, value: Json): Buffer {
-  const top = { path: "", depth: 0, isDefault: false };
+  const top = { path: "", depth: 0, isDefault: false, loss: { worst: 0 } };
   if (root.kind === "bytes" && decimalOf(root) === undefined) return bytesOf(root, value, top);
   return Buffer.from(encode(root, value, top));
 }
@@ -26,10 +32,10 @@ function encode(type: AvroType, value: Json, at: Place): Uint8Array {
   return writer.finish();
 }
 
-function inside({ path, depth, isDefault }: Place, step: string | number): Place {
+function inside({ path, depth, isDefault, loss }: Place, step: string | number): Place {
   if (depth >= SCHEMA_LIMITS.depth / 2)
     throw invalidData("", `the record is nested more than ${SCHEMA_LIMITS.depth / 2} levels deep`);
-  return { path: `${path}/${step}`, depth: depth + 1, isDefault };
+  return { path: `${path}/${step}`, depth: depth + 1, isDefault, loss };
 }
 
 function mismatch(at: Place, expected: string, value: Json): Error {
@@ -51,8 +57,7 @@ function write(writer: BinaryWriter, type: AvroType, value: Json, at: Place): Bi
     case "int":
     case "long": {
       const bits = type.kind === "int" ? 32 : 64;
-      const decimal = parseDecimal(digitsOf(value) ?? "");
-      const whole = decimal && rescale(decimal, 0);
+      const whole = wholeNumber(digitsOf(value) ?? "");
       if (whole === undefined || BigInt.asIntN(bits, whole) !== whole)
         throw mismatch(at, `a whole number of ${bits} bits`, value);
       return writer.sint64(whole);
@@ -60,10 +65,12 @@ function write(writer: BinaryWriter, type: AvroType, value: Json, at: Place): Bi
     case "float":
     case "double": {
       const isSpecial = value === "NaN" || value === "Infinity" || value === "-Infinity";
-      const exact = Number(isSpecial ? value : digitsOf(value));
-      const number = type.kind === "float" ? Math.fround(exact) : exact;
-      if (!isSpecial && !Number.isFinite(number)) throw mismatch(at, `a ${type.kind}`, value);
-      return type.kind === "float" ? writer.float(number) : writer.double(number);
+      const number = isSpecial
+        ? { value: Number(value), isExact: true }
+        : nearestFloat(digitsOf(value) ?? "", type.kind);
+      if (number === undefined) throw mismatch(at, `a number that a ${type.kind} can hold`, value);
+      if (!number.isExact && !at.isDefault) at.loss.worst = Math.max(at.loss.worst, ROUNDING[type.kind]);
+      return type.kind === "float" ? writer.float(number.value) : writer.double(number.value);
     }
     case "string":
       if (typeof value !== "string" || /\p{Surrogate}/u.test(value)) throw mismatch(at, "a string", value);
@@ -88,8 +95,7 @@ function write(writer: BinaryWriter, type: AvroType, value: Json, at: Place): Bi
       if (!isObject(value)) throw mismatch(at, "an object", value);
       const entries = Object.entries(value);
       if (entries.length > 0) writer.sint32(entries.length);
-      for (const [key, item] of entries)
-        write(writeBytes(writer, Buffer.from(key)), type.element, item, inside(at, key));
+      for (const [key, item] of entries) write(write(writer, MAP_KEY, key, at), type.element, item, inside(at, key));
       return writer.sint32(0);
     }
     case "record":
@@ -108,15 +114,15 @@ function writeRecord(writer: BinaryWriter, type: AvroOf<"record">, value: Json, 
   for (const field of type.fields) {
     const place = inside(at, field.name);
     const given = own(value, field.name);
-    const fallback = field.json["default"];
+    const problem = given === undefined ? defaultProblem(field) : undefined;
+    if (problem !== undefined) throw invalidData(place.path, `the field is missing, and has ${problem}`);
     if (given !== undefined) write(writer, field.type, given, place);
-    else if (fallback !== undefined) write(writer, field.type, fallback, { ...place, isDefault: true });
-    else throw invalidData(place.path, "the field is missing, and has no default");
+    else write(writer, field.type, field.json["default"] ?? null, { ...place, isDefault: true });
   }
   return writer;
 }
 
-/** The value is `{"branch": value}`, or the plain value of the first branch that takes it. */
+/** The value is `{"branch": value}`, or the plain value of the first branch that rounds it least. */
 function writeUnion(writer: BinaryWriter, { branches }: AvroOf<"union">, value: Json, at: Place): BinaryWriter {
   const plain = branches
     .map((branch) => ({ branch, item: value }))
@@ -128,21 +134,33 @@ function writeUnion(writer: BinaryWriter, { branches }: AvroOf<"union">, value: 
   // The order follows what `decodeAvro` prints, in case a value fits both ways.
   const attempts = plain.length > 1 ? [...tagged, ...plain] : [...plain, ...tagged];
   const errors: OperationalError[] = [];
-  for (const { branch, item } of attempts) {
+  let best: { branch: AvroType; bytes: Uint8Array; worst: number } | undefined;
+  for (const attempt of attempts) {
+    const { branch, item } = attempt;
+    const loss = { worst: 0 };
     try {
-      const bytes = encode(branch, item, at);
-      return writer.sint32(branches.indexOf(branch)).raw(bytes);
+      const bytes = encode(branch, item, { ...at, loss });
+      if (loss.worst < (best?.worst ?? Infinity)) best = { branch, bytes, ...loss };
+      if (loss.worst === 0 || at.isDefault || plain.length === 1 || tagged.includes(attempt)) break;
     } catch (error) {
       if (!(error instanceof OperationalError)) throw error;
       errors.push(error);
     }
+  }
+  if (best !== undefined) {
+    at.loss.worst = Math.max(at.loss.worst, best.worst);
+    return writer.sint32(branches.indexOf(best.branch)).raw(best.bytes);
   }
   if (errors[0] !== undefined && (plain.length === 1 || tagged.length === 1)) throw errors[0];
   throw mismatch(at, `one of ${someOf(branches.map(typeName))}`, value);
 }
 
 function bytesOf(type: AvroType, value: Json, at: Place): Buffer {
-  if (at.isDefault && typeof value === "string") return Buffer.from(value, "latin1");
+  if (at.isDefault && typeof value === "string") {
+    const bytes = Buffer.from(value, "latin1");
+    if (bytes.toString("latin1") !== value) throw mismatch(at, "a default of one character for each byte", value);
+    return bytes;
+  }
   const decimal = decimalOf(type);
   if (decimal === undefined) {
     const bytes = Buffer.from(typeof value === "string" ? value : "", "base64");

@@ -1,4 +1,5 @@
-import { parseJson, printJson } from "../exact-json.ts";
+import stripJsonComments from "strip-json-comments";
+import { parseJson, printJson, type Json } from "../exact-json.ts";
 import {
   inDependency,
   invalidData,
@@ -6,6 +7,7 @@ import {
   type Incompatibility,
   type ParsedSchema,
   type SchemaSource,
+  type Strictness,
 } from "../types.ts";
 import { avroReasons } from "./compatibility.ts";
 import { decodeAvro } from "./decode.ts";
@@ -18,13 +20,12 @@ export class AvroSchema implements ParsedSchema {
   readonly #root: AvroType;
   readonly #referenced: readonly NamedType[];
 
-  constructor({ text, dependencies }: SchemaSource, isNew: boolean) {
+  constructor({ text, dependencies }: SchemaSource, strictness: Strictness) {
     const names = new Map<string, NamedType>();
-    for (const dependency of dependencies)
-      inDependency(dependency, () => linkType(parseJson(dependency.text, invalidSchema), names));
+    for (const dependency of dependencies) inDependency(dependency, () => linkType(readSchema(dependency.text), names));
     this.#referenced = [...names.values()];
-    this.#root = linkType(parseJson(text, invalidSchema), names);
-    if (isNew) validateAvro(this.#root, this.#referenced);
+    this.#root = linkType(readSchema(text), names);
+    if (strictness !== "stored") validateAvro(this.#root, this.#referenced, strictness);
   }
 
   canonical(): string {
@@ -50,4 +51,9 @@ export class AvroSchema implements ParsedSchema {
   encode(json: string): Buffer {
     return encodeAvro(this.#root, parseJson(json, invalidData));
   }
+}
+
+/** Avro's Java parser allows comments. They become spaces, so that a message has the right line and column. */
+function readSchema(text: string): Json {
+  return parseJson(stripJsonComments(text), invalidSchema);
 }

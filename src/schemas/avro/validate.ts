@@ -1,14 +1,14 @@
 import avsc from "avsc/etc/browser/avsc-types.js";
 import { toError } from "../../lib/error.ts";
-import { digitsOf, excerpt, isObject, own, type Json } from "../exact-json.ts";
-import { invalidSchema } from "../types.ts";
+import { invalidSchema, type Strictness } from "../types.ts";
+import { defaultProblem } from "./defaults.ts";
 import { typeName, type AvroType, type NamedType } from "./model.ts";
 
 /**
  * Checks a new schema against the specification. avsc gets each declaration alone, so that an error has a place. It
  * does not get the defaults, because it rounds long ones and allows only a union's first branch.
  */
-export function validateAvro(root: AvroType, known: Iterable<NamedType>): void {
+export function validateAvro(root: AvroType, known: Iterable<NamedType>, strictness: Strictness): void {
   const seen = new Set<AvroType>(known);
 
   function visit(type: AvroType, outer: string): void {
@@ -27,11 +27,12 @@ export function validateAvro(root: AvroType, known: Iterable<NamedType>): void {
       }
     }
     if (type.kind !== "record") return;
-    for (const { name, type: inner, json } of type.fields) {
-      const at = `field ${type.name}.${name}`;
-      visit(inner, at);
-      if (json["default"] !== undefined && !isDefault(inner, json["default"]))
-        throw invalidSchema(at, `the default ${excerpt(json["default"])} is not a valid ${typeName(inner)}`);
+    for (const field of type.fields) {
+      const at = `field ${type.name}.${field.name}`;
+      visit(field.type, at);
+      if (strictness !== "strict" || field.json["default"] === undefined) continue;
+      const problem = defaultProblem(field);
+      if (problem !== undefined) throw invalidSchema(at, `it has ${problem}`);
     }
   }
 
@@ -61,44 +62,5 @@ function check(place: string, schema: object): void {
     avsc.Type.forSchema(schema, { registry: Object.create(null) as object });
   } catch (error) {
     throw invalidSchema(place, toError(error).message.slice(0, 200));
-  }
-}
-
-function isDefault(type: AvroType, value: Json): boolean {
-  switch (type.kind) {
-    case "null":
-      return value === null;
-    case "boolean":
-      return typeof value === "boolean";
-    case "int":
-    case "long": {
-      const digits = digitsOf(value) ?? "";
-      return (
-        /^-?\d{1,19}$/.test(digits) && BigInt.asIntN(type.kind === "int" ? 32 : 64, BigInt(digits)) === BigInt(digits)
-      );
-    }
-    case "float":
-    case "double":
-      return digitsOf(value) !== undefined || value === "NaN" || value === "Infinity" || value === "-Infinity";
-    case "string":
-    case "bytes":
-    case "fixed":
-      return typeof value === "string";
-    case "enum":
-      return typeof value === "string" && type.symbols.includes(value);
-    case "array":
-      return Array.isArray(value) && value.every((item) => isDefault(type.element, item));
-    case "map":
-      return isObject(value) && Object.values(value).every((item) => isDefault(type.element, item));
-    case "union":
-      return type.branches.some((branch) => isDefault(branch, value));
-    case "record":
-      return (
-        isObject(value) &&
-        type.fields.every((field) => {
-          const item = own(value, field.name);
-          return item === undefined ? field.json["default"] !== undefined : isDefault(field.type, item);
-        })
-      );
   }
 }

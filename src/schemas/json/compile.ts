@@ -1,8 +1,9 @@
 import { dereference, type Schema } from "@cfworker/json-schema";
 import { toError } from "../../lib/error.ts";
-import { parseJson, plainJson } from "../exact-json.ts";
+import { parseJson } from "../exact-json.ts";
 import { inDependency, invalidSchema, type SchemaSource } from "../types.ts";
 import { inPlace, JSON_TYPES, type Keywords, type Node } from "./node.ts";
+import { plainSchema, type ToDouble } from "./numbers.ts";
 
 type Raw = Record<string, unknown>;
 
@@ -50,9 +51,9 @@ const BOUNDS = [
 ] as const;
 
 /** Checks a schema's keywords, and links its references. */
-export function compileJsonSchema({ text, dependencies }: SchemaSource): Node {
-  const main = load("", text);
-  const documents = dependencies.map((one) => inDependency(one, () => load(one.name, one.text)));
+export function compileJsonSchema({ text, dependencies }: SchemaSource, toDouble: ToDouble): Node {
+  const main = load("", text, toDouble);
+  const documents = dependencies.map((one) => inDependency(one, () => load(one.name, one.text, toDouble)));
   const compiled = new Map<unknown, Keywords>();
   const places = new Map<Node, string>();
 
@@ -104,8 +105,8 @@ export function compileJsonSchema({ text, dependencies }: SchemaSource): Node {
   return root;
 }
 
-function load(name: string, text: string): Document {
-  const root = plainJson(parseJson(text, invalidSchema), Number);
+function load(name: string, text: string, toDouble: ToDouble): Document {
+  const root = plainSchema(parseJson(text, invalidSchema), toDouble);
   if (typeof root !== "boolean" && !isRaw(root)) throw unexpected("#", "a schema", root);
   const base = resolve(name, BASE) || BASE;
   try {

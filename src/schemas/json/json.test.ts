@@ -151,6 +151,28 @@ describe("compatibility", () => {
     expect(rulesOf(json(reader), json(writer))).toBe(rule);
   });
 
+  test.each([
+    ["ENUM_ARRAY_NARROWED", '{"enum":[9007199254740993]}', '{"enum":[9007199254740992]}'],
+    ["ENUM_ARRAY_NARROWED", '{"const":{"a":9007199254740993}}', '{"const":{"a":9007199254740992}}'],
+    ["ENUM_ARRAY_NARROWED", '{"const":9007199254740993}', '{"maximum":9007199254740992}'],
+    ["MAXIMUM_DECREASED", '{"maximum":9223372036854775807}', '{"maximum":9223372036854775806}'],
+    ["MINIMUM_INCREASED", '{"minimum":-9223372036854775808}', '{"minimum":-9223372036854775807}'],
+    ["MINIMUM_INCREASED", '{"minimum":0.1}', '{"minimum":0.10000000000000000001}'],
+    ["", '{"maximum":9223372036854775806}', '{"maximum":9223372036854775807}'],
+    ["", '{"enum":[9007199254740993]}', '{"enum":[9007199254740992,9007199254740993.0]}'],
+    ["", '{"maximum":99999999999999999999.99,"multipleOf":0.01}', '{"maximum":1e20,"multipleOf":0.01}'],
+    ["NUMBER_NOT_COMPARABLE", '{"const":9007199254740993}', '{"multipleOf":2}'],
+    ["NUMBER_NOT_COMPARABLE", '{"const":9007199254740992.5}', '{"type":"integer"}'],
+  ])("%s: exactly from %s to %s", (rule, writer, reader) => {
+    expect(rulesOf(json(reader), json(writer))).toBe(rule);
+  });
+
+  test("a reason has the numbers as they are written", () => {
+    expect(json('{"maximum":9223372036854775806}').reasons(json('{"maximum":9223372036854775807}'))).toMatchObject([
+      { detail: "the reader's maximum is 9223372036854775806, and the writer's is 9223372036854775807" },
+    ]);
+  });
+
   test("a recursive schema is compared through its references", () => {
     const tree = (value: object): ParsedSchema =>
       json(closed({ children: array({ items: { $ref: "#" } }), value: { $ref: "value" } }), { value });

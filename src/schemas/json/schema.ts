@@ -1,20 +1,31 @@
 import { isUtf8 } from "node:buffer";
+import { isDeepStrictEqual } from "node:util";
 import { parseJson, plainJson, printJson, type Json } from "../exact-json.ts";
-import { invalidData, invalidSchema, type Incompatibility, type ParsedSchema, type SchemaSource } from "../types.ts";
+import {
+  invalidData,
+  invalidSchema,
+  type Incompatibility,
+  type ParsedSchema,
+  type SchemaSource,
+  type Strictness,
+} from "../types.ts";
 import { jsonSchemaReasons } from "./compatibility.ts";
 import { compileJsonSchema } from "./compile.ts";
 import { violations, type Node } from "./node.ts";
+import { isFaithful, standInsFor, type Literal } from "./numbers.ts";
 
 export class JsonSchema implements ParsedSchema {
   readonly #source: SchemaSource;
   readonly #json: Json;
   /** Compiled on demand, since records can be read without it. */
   #compiled: Node | undefined;
+  /** Filled by compiling. */
+  readonly #literals: Literal[] = [];
 
-  constructor(source: SchemaSource, isNew: boolean) {
+  constructor(source: SchemaSource, strictness: Strictness) {
     this.#source = source;
     this.#json = parseJson(source.text, invalidSchema);
-    if (isNew) this.#root();
+    if (strictness !== "stored") this.#root();
   }
 
   canonical(): string {
@@ -30,7 +41,19 @@ export class JsonSchema implements ParsedSchema {
   }
 
   reasons(writer: this): Incompatibility[] {
-    return withPatterns(() => jsonSchemaReasons(this.#root(), writer.#root()));
+    const [reads, writes] = [this.#root(), writer.#root()];
+    const literals = [...this.#literals, ...writer.#literals];
+    if (literals.every(({ digits }) => isFaithful(digits))) return withPatterns(() => jsonSchemaReasons(reads, writes));
+    if (isDeepStrictEqual([this.#json, this.#source.dependencies], [writer.#json, writer.#source.dependencies]))
+      return [];
+    const { toDouble, restore, doubtful } = standInsFor(literals);
+    if (doubtful !== undefined) {
+      const detail = `${doubtful.slice(0, 60)} has too many digits to tell which values the schemas allow`;
+      return [{ rule: "NUMBER_NOT_COMPARABLE", path: "#", detail }];
+    }
+    return withPatterns(() =>
+      jsonSchemaReasons(compileJsonSchema(this.#source, toDouble), compileJsonSchema(writer.#source, toDouble)),
+    ).map((reason) => ({ ...reason, detail: restore(reason.detail) }));
   }
 
   decode(payload: Buffer): string {
@@ -51,7 +74,10 @@ export class JsonSchema implements ParsedSchema {
   }
 
   #root(): Node {
-    return (this.#compiled ??= compileJsonSchema(this.#source));
+    return (this.#compiled ??= compileJsonSchema(this.#source, (literal) => {
+      this.#literals.push(literal);
+      return Number(literal.digits);
+    }));
   }
 }
 

@@ -211,6 +211,44 @@ describe("records", () => {
     });
   });
 
+  const values = proto(`syntax = "proto3";
+    import "google/protobuf/any.proto"; import "google/protobuf/struct.proto";
+    import "google/protobuf/timestamp.proto"; import "google/protobuf/wrappers.proto";
+    message V {
+      optional int64 a = 1; optional int32 i = 2; optional bytes y = 3; optional string t = 4; optional double x = 5;
+      google.protobuf.Struct s = 6; google.protobuf.Int64Value w = 7; google.protobuf.BytesValue b = 8;
+      google.protobuf.Any any = 9; map<int64, uint64> m = 10; google.protobuf.Timestamp at = 11;
+    }`);
+
+  test.each<[string, object]>([
+    ['{"a":9007199254740993.0}', { a: "9007199254740993" }],
+    ['{"w":9.007199254740993e15}', { w: "9007199254740993" }],
+    ['{"m":{"1":9007199254740993.0}}', { m: { 1: "9007199254740993" } }],
+    ['{"s":{"n":[1700000000000000]}}', { s: { n: [1_700_000_000_000_000] } }],
+    ['{"any":{"@type":"x/V","a":9007199254740993.0}}', { any: { a: "9007199254740993" } }],
+    [
+      '{"any":{"@type":"x/google.protobuf.Int64Value","value":9007199254740993.0}}',
+      { any: { value: "9007199254740993" } },
+    ],
+    ['{"y":"_w","x":"NaN","at":"2024-02-29T00:00:00Z"}', { y: "/w==", x: "NaN", at: "2024-02-29T00:00:00Z" }],
+  ])("%s keeps its value", (line, expected) => {
+    expect(JSON.parse(values.decode(values.encode(line)))).toMatchObject(expected);
+  });
+
+  test.each([
+    ['{"a":1.0000000000000000001}', "/a: expected a whole number"],
+    ['{"i":"1.0000000000000000001"}', "/i: expected a whole number"],
+    ['{"y":"hello world"}', "/y: expected bytes in base64"],
+    ['{"any":{"@type":"x/V","b":"hello world"}}', "/any/b: expected bytes in base64"],
+    ['{"s":{"n":9007199254740993}}', "/s/n: expected a number that a double can hold"],
+    ['{"x":9007199254740993}', "/x: expected a number that a double can hold"],
+    ['{"m":{"":1}}', "/m: expected a whole number as the key"],
+    ['{"at":"2023-02-30T00:00:00Z"}', "/at: expected a time"],
+    ['{"t":1234567890123456}', "V.t"],
+  ])("%s is refused with its place", (line, message) => {
+    expect(() => values.encode(line)).toThrow(message);
+  });
+
   test("a record starts with the indexes of its message", () => {
     expect(order.encode('{"id":1}').toString("hex")).toBe("000801");
     expect(order.encode('{"count":1}', "Order.Line").toString("hex")).toBe("0400000801");

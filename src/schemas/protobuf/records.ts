@@ -1,12 +1,9 @@
 import {
   fromBinary,
   fromJson,
-  ScalarType,
   toBinary,
   toJson,
-  type DescField,
   type DescFile,
-  type DescMessage,
   type JsonValue,
   type Registry,
 } from "@bufbuild/protobuf";
@@ -14,12 +11,10 @@ import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import type { DescriptorProto } from "@bufbuild/protobuf/wkt";
 import { OperationalError, toError } from "../../lib/error.ts";
 import { someOf } from "../../lib/wording.ts";
-import { DECIMAL_DIGITS_MAX, decimalText, parseDecimal, shortestFloat, twosComplement } from "../decimal.ts";
-import { digitsOf, excerpt, isObject, parseJson, plainJson, type Json } from "../exact-json.ts";
+import { parseJson, plainJson, type Json } from "../exact-json.ts";
 import { invalidData, invalidSchema } from "../types.ts";
 import { join } from "./descriptors.ts";
-
-const DECIMAL = "confluent.type.Decimal";
+import { mapValues, readable, writable } from "./values.ts";
 
 /** A payload starts with the path to its message in the file: a count and that many indexes, or 0 for the first. */
 export function decodeProtobuf(file: DescFile, registry: Registry, payload: Buffer): string {
@@ -38,7 +33,7 @@ export function decodeProtobuf(file: DescFile, registry: Registry, payload: Buff
     if (type === undefined) throw invalidData("", `the schema has no message at index ${indexes.join(".")}`);
     const message = fromBinary(type, payload.subarray(reader.pos));
     const json = toJson(type, message, { registry, useProtoFieldName: true, alwaysEmitImplicit: true });
-    return JSON.stringify(mapValues(type, json, readable));
+    return JSON.stringify(mapValues(registry, type, json, readable));
   });
 }
 
@@ -52,9 +47,9 @@ export function encodeProtobuf(file: DescFile, registry: Registry, text: string,
       `the schema has no message ${name ?? "at all"}. It has: ${someOf(paths.map((one) => one.name)) || "none"}`,
     );
   return asDataError(() => {
-    const exact = mapValues(type, parseJson(text, invalidData), writable) as Json;
-    // Protobuf's JSON takes a string for any number.
-    const json = plainJson(exact, (digits) => (/^-?\d{16,}$/.test(digits) ? digits : Number(digits)));
+    const exact = mapValues(registry, type, parseJson(text, invalidData), writable) as Json;
+    // The numbers that are left are where none belongs, and `fromJson` refuses them.
+    const json = plainJson(exact, Number);
     const writer = new BinaryWriter();
     for (const number of found.indexes.join() === "0" ? [0] : [found.indexes.length, ...found.indexes])
       writer.sint32(number);
@@ -79,41 +74,4 @@ function asDataError<T>(work: () => T): T {
   } catch (error) {
     throw error instanceof OperationalError ? error : invalidData("", toError(error).message.slice(0, 300));
   }
-}
-
-/** Changes each scalar and each decimal in a message's JSON. */
-function mapValues(type: DescMessage, json: unknown, change: (field: DescField, value: unknown) => unknown): unknown {
-  const mapObject = (object: unknown, each: (value: unknown, key: string) => unknown): unknown =>
-    isObject(object as Json)
-      ? Object.fromEntries(Object.entries(object as object).map(([key, value]) => [key, each(value, key)]))
-      : object;
-  if (type.typeName.startsWith("google.protobuf.")) return json;
-  return mapObject(json, (value, key) => {
-    const field = type.fields.find(({ name, jsonName }) => name === key || jsonName === key);
-    if (field === undefined) return value;
-    const one = (item: unknown): unknown =>
-      field.message === undefined || field.message.typeName === DECIMAL
-        ? change(field, item)
-        : mapValues(field.message, item, change);
-    if (field.fieldKind === "map") return mapObject(value, one);
-    return field.fieldKind === "list" && Array.isArray(value) ? value.map(one) : one(value);
-  });
-}
-
-function readable(field: DescField, value: unknown): unknown {
-  if (field.scalar === ScalarType.FLOAT && typeof value === "number") return shortestFloat(value);
-  if (field.message === undefined) return value;
-  const { value: base64 = "", scale = 0 } = value as { value?: string; scale?: number };
-  if (Math.max(base64.length, Math.abs(scale)) > DECIMAL_DIGITS_MAX) return value;
-  return decimalText(Buffer.from(base64, "base64"), scale);
-}
-
-function writable(field: DescField, value: unknown): unknown {
-  const text = typeof value === "string" ? value : digitsOf(value as Json);
-  if (field.message === undefined || text === undefined) return value;
-  const decimal = parseDecimal(text);
-  if (decimal === undefined) throw invalidData(field.name, `expected a decimal, not ${excerpt(text)}`);
-  const { unscaled, scale } = decimal;
-  const precision = String(unscaled).replace("-", "").length;
-  return { value: twosComplement(unscaled).toString("base64"), precision: String(precision), scale: String(scale) };
 }

@@ -1,7 +1,7 @@
 import { clone, toBinary, type DescFile, type FileRegistry } from "@bufbuild/protobuf";
 import { FileDescriptorProtoSchema } from "@bufbuild/protobuf/wkt";
 import { must } from "../../lib/assert.ts";
-import type { Incompatibility, ParsedSchema, SchemaSource } from "../types.ts";
+import type { Incompatibility, ParsedSchema, SchemaSource, Strictness } from "../types.ts";
 import { protobufReasons } from "./compatibility.ts";
 import { Linker, type ProtoFile } from "./link.ts";
 import { interpretOptions } from "./options.ts";
@@ -16,9 +16,9 @@ export class ProtobufSchema implements ParsedSchema {
   readonly #registry: FileRegistry;
   readonly #file: DescFile;
 
-  constructor({ text, dependencies }: SchemaSource, isNew: boolean) {
+  constructor({ text, dependencies }: SchemaSource, strictness: Strictness) {
     const linker = new Linker(dependencies);
-    this.#proto = linker.read(FILE_NAME, text, isNew);
+    this.#proto = linker.read(FILE_NAME, text, strictness !== "stored");
     this.#registry = linker.registry(this.#proto.linked);
     this.#file = must(this.#registry.getFile(FILE_NAME), "the schema's file");
   }

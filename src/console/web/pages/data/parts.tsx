@@ -1,4 +1,5 @@
 import type { ReactNode } from "react";
+import { SCHEMAS_TOPIC } from "../../../../schemas/topic.ts";
 import { Checkbox, links } from "../../ui/index.ts";
 import type { Text } from "./texts.ts";
 
@@ -80,4 +81,9 @@ export function Meter({
 
 export function largest(values: readonly (number | null | undefined)[]): number {
   return values.reduce<number>((max, value) => Math.max(max, value ?? 0), 1);
+}
+
+/** The brokers do not mark the schema registry's topic, but it needs the same care as theirs. */
+export function isInternal({ name, internal }: { readonly name: string; readonly internal: boolean }): boolean {
+  return internal || name === SCHEMAS_TOPIC;
 }

@@ -21,7 +21,7 @@ import {
 } from "../../ui/index.ts";
 import { call, FormDialog } from "./forms.tsx";
 import { GroupsOfTopic } from "./groups-page.tsx";
-import { largest, recordsPath } from "./parts.tsx";
+import { isInternal, largest, recordsPath } from "./parts.tsx";
 import { useText } from "./texts.ts";
 import { TopicSettings } from "./topic-settings.tsx";
 import { Health } from "./topics-page.tsx";
@@ -41,7 +41,7 @@ export function TopicPage({ topic }: { readonly topic: string }): ReactNode {
       actions={
         view && (
           <>
-            {!view.internal && (
+            {!isInternal(view) && (
               <>
                 <Button changes onClick={() => setDialog("add")}>
                   {t.topics.addPartitions}

@@ -21,7 +21,7 @@ import {
   useParam,
 } from "../../ui/index.ts";
 import { call, FormDialog } from "./forms.tsx";
-import { Check, includes, pairsOf, Pending } from "./parts.tsx";
+import { isInternal, Check, includes, pairsOf, Pending } from "./parts.tsx";
 import { useText } from "./texts.ts";
 
 export function TopicsPage(): ReactNode {
@@ -33,7 +33,7 @@ export function TopicsPage(): ReactNode {
   const list = useApi("GET /topics", {}, { refreshMs: 3000 });
   const usages = useApi("GET /topic-usage", {}, { refreshMs: 5000, enabled: list.data !== undefined });
   const usage = useMemo(() => new Map(usages.data?.topics.map((one) => [one.name, one])), [usages.data]);
-  const all = list.data?.topics.filter((topic) => internal !== "" || !topic.internal) ?? [];
+  const all = list.data?.topics.filter((topic) => internal !== "" || !isInternal(topic)) ?? [];
   const shown = all.filter(({ name }) => includes(name, search));
   const partitions = all.reduce((sum, topic) => sum + topic.partitions, 0);
   return (
@@ -79,7 +79,7 @@ export function TopicsPage(): ReactNode {
                   cell: (topic) => (
                     <>
                       <Link href={links.topic(topic.name)}>{topic.name}</Link>{" "}
-                      {topic.internal && <Badge>{t.topics.internal}</Badge>}
+                      {isInternal(topic) && <Badge>{t.topics.internal}</Badge>}
                     </>
                   ),
                 },
