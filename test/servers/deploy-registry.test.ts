@@ -34,7 +34,7 @@ describe.runIf(missing === undefined)("a cluster with registry: true", { timeout
     await site.init();
     site.edit((file) => (file.registry = true));
     expect(await site.succeed("deploy", "--yes")).toContain(`http://${ADDRESSES[0]}:8081`);
-    expect(await request(ADDRESSES[0], "/subjects/a/versions", ...body('"int"'))).toBe('{"id":1}');
+    expect(await request(ADDRESSES[0], "/subjects/a/versions", ...body('"int"'))).toContain('{"id":1,"version":1,');
     await expectSubjects("a");
     await site.expectNoChange();
   });
@@ -68,7 +68,7 @@ describe.runIf(missing === undefined)("a cluster with registry: true", { timeout
     ]);
     // At no time did its unit name a program that was gone.
     expect(await site.server(1).succeed("journalctl -u odradek-registry")).not.toContain("203/EXEC");
-    expect(await request(ADDRESSES[1], "/subjects/b/versions", ...body('"long"'))).toBe('{"id":2}');
+    expect(await request(ADDRESSES[1], "/subjects/b/versions", ...body('"long"'))).toContain('{"id":2,"version":1,');
     await expectSubjects("a", "b");
     await site.expectNoChange();
   });
@@ -100,7 +100,7 @@ describe.runIf(missing === undefined)("a secured Kafka 4 with registry: true", {
     const register = (...more: readonly string[]): Promise<string> =>
       curl(site, `https://${address}:8081/subjects/a/versions`, "--cacert", clientFiles.ca, ...body('"int"'), ...more);
     expect(await register()).toContain('"error_code":401');
-    expect(await register("-u", `${sasl.username}:${sasl.password}`)).toBe('{"id":1}');
+    expect(await register("-u", `${sasl.username}:${sasl.password}`)).toContain('{"id":1,"version":1,');
     await site.expectNoChange();
     await site.succeed("destroy", "--yes", "--data");
     await site.server(1).succeed("test ! -e /opt/kafka");

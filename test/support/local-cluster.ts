@@ -91,7 +91,8 @@ async function untilReady([command = "", ...args]: readonly string[]): Promise<R
   const ready = await new Promise<Ready>((done, reject) => {
     const started = new ServerProcess(command, args, {
       cwd: packageRoot,
-      onLine: (line) => line.startsWith("{") && done(JSON.parse(line) as Ready),
+      // The lines of stderr come too, where a log line is also JSON.
+      onLine: (line) => line.startsWith("{") && !line.startsWith('{"level":') && done(JSON.parse(line) as Ready),
     });
     process = started;
     started.child.once("exit", () => reject(new Error(`${command} ended: ${started.output}`)));
