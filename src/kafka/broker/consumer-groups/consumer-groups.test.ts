@@ -126,6 +126,18 @@ test("a pattern takes in new topics, and a static member's successor gets its pa
     expect(await bench.beat("a", 3, { instanceId: "i" })).toBe("FENCED_INSTANCE_ID");
   }));
 
+test("after a failover, a silent member's pattern holds up nobody, and keeps its partitions", () =>
+  withTripwires(async () => {
+    const bench = new Bench(await SimulatedBrokers.start(3, SETTINGS));
+    await bench.create("t");
+    await bench.create("other");
+    expect(await bench.beat("a", 0, { ...JOINING, subscribedTopicRegex: "t.*" })).toBe("epoch 2 [[0,1,2,3]]");
+    await bench.create("t2");
+    bench.cluster.kill(bench.coordinator);
+    expect(await bench.beat("b", 0, { ...JOINING, subscribedTopicNames: ["other"] })).toBe("epoch 3 [[0,1,2,3]]");
+    expect(await bench.beat("a", 2)).toBe("epoch 4 [[0,1,2,3],[0,1,2,3]]");
+  }));
+
 test("the longest subscription is handled in short turns, and a longer one is refused", async () => {
   const bench = new Bench(await SimulatedBrokers.start(1, ["num.partitions=4"]));
   await bench.create("t");
@@ -146,12 +158,13 @@ test("a group's config overrides the broker's heartbeat interval, within the bro
   const { cluster } = bench;
   const name = "consumer.heartbeat.interval.ms";
   const resource = { resourceType: 32, resourceName: "g" };
-  const set = async (value: string): Promise<unknown> => {
-    const resources = [{ ...resource, configs: [{ name, configOperation: 0, value }] }];
+  const set = async (value: string, key = name): Promise<unknown> => {
+    const resources = [{ ...resource, configs: [{ name: key, configOperation: 0, value }] }];
     return (await cluster.send(2, apis.incrementalAlterConfigs, 1, { resources, validateOnly: false })).responses[0]
       ?.errorCode;
   };
   expect([await set("1"), await set("7000")]).toEqual([ErrorCode.INVALID_CONFIG, ErrorCode.NONE]);
+  expect(await set("false", "consumer.assignor.offload.enable")).toBe(ErrorCode.NONE);
   const described = await cluster.send(3, apis.describeConfigs, 4, {
     resources: [{ ...resource, configurationKeys: [name] }],
   });

@@ -9,6 +9,8 @@ import type { TopicIds } from "../metadata/topic-ids.ts";
 
 interface Sources {
   readonly config: BrokerConfig;
+  /** With the changes made since the start. */
+  readonly settings: { readonly config: BrokerConfig };
   readonly groupConfigs: Pick<EntityConfigs, "get">;
   readonly metadata: MetadataCache;
   readonly topicIds: TopicIds;
@@ -17,6 +19,7 @@ interface Sources {
 
 export function consumerEnvironment({
   config,
+  settings,
   groupConfigs,
   metadata,
   topicIds,
@@ -26,7 +29,7 @@ export function consumerEnvironment({
     maxSize: config.groupConsumerMaxSize,
     assignors: config.groupConsumerAssignors,
     migrationPolicy: config.groupConsumerMigrationPolicy,
-    timingOf: (groupId) => groupTiming(config, groupConfigs.get(sanitizeName(groupId))),
+    timingOf: (groupId) => groupTiming(settings.config, groupConfigs.get(sanitizeName(groupId))),
     topics: {
       get version() {
         return metadata.version + topicIds.version;

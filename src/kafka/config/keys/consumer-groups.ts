@@ -29,6 +29,7 @@ export const consumerGroupKeys = {
   }),
   "group.consumer.assignment.interval.ms": int(1000, {
     min: 0,
+    update: "cluster-wide",
     doc: "Minimum time between two target assignments of a consumer group",
   }),
   "group.consumer.min.assignment.interval.ms": int(0, {

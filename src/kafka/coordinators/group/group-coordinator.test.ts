@@ -473,6 +473,21 @@ describe("members", () => {
   });
 });
 
+test("a new coordinator removes the offsets of a topic that was deleted while it followed, but no later ones", async () => {
+  const bench = new Bench();
+  await bench.own();
+  await bench.settle(bench.commit("g", { offset: 7 }, { offset: 8 }, { topic: "other", offset: 9 }));
+  bench.follow();
+  bench.coordinator.partitionsDeleted([0, 1].map((partition) => ({ topic: "t", partition })));
+  bench.lead();
+  fill(bench.partition(), 1);
+  await bench.run(100);
+  expect(bench.offsets("g")).toEqual({ "t-0": 0, "other-2": 9 });
+  bench.follow();
+  await bench.own();
+  expect(bench.offsets("g")).toEqual({ "t-0": 0, "other-2": 9 });
+});
+
 test("tombstones are appended in request order, regardless of the ISR size", async () => {
   const bench = new Bench();
   await bench.own();

@@ -19,6 +19,7 @@ import type { ConsumerEnvironment, ConsumerHeartbeat, ConsumerHeartbeatResult } 
 import { GroupCore, type GroupRules } from "./group-core.ts";
 import { GroupLoad } from "./group-load.ts";
 import { encodeRecord } from "./group-records.ts";
+import { MissedDeletions } from "./missed-deletions.ts";
 import type {
   CommitRequest,
   GroupEffect,
@@ -79,6 +80,9 @@ export class GroupCoordinator {
   readonly #tasks: TaskGroup;
   readonly #topic: InternalTopic<GroupLoad>;
   readonly #driver: CoreDriver<GroupEffect, Waiting>;
+  /** The partitions of the offsets topic that have had a replica here. */
+  readonly #hosted = new Set<number>();
+  readonly #missed = new MissedDeletions();
   /** Until the partition count is known, a placeholder that owns no partition and so returns NOT_COORDINATOR. */
   #core: GroupCore;
 
@@ -224,6 +228,12 @@ export class GroupCoordinator {
 
   /** Removes the offsets of partitions that were deleted from the cluster. */
   partitionsDeleted(partitions: readonly TopicPartition[]): void {
+    if (partitions.length === 0) return;
+    const owned = new Set(this.#core.ownedPartitions);
+    for (const partition of this.#hosted) {
+      const found = this.#options.replicas().find(GROUP_METADATA_TOPIC, partition);
+      if (typeof found !== "number" && !owned.has(partition)) this.#missed.add(partition, found.log, partitions);
+    }
     this.#driver.run((now) => this.#core.partitionsDeleted(partitions, now));
   }
 
@@ -317,6 +327,7 @@ export class GroupCoordinator {
 
   /** Call in the same turn as the role change. `leaderEpoch` is undefined if this broker is not the leader. */
   onRole(partition: number, leaderEpoch: number | undefined): void {
+    this.#hosted.add(partition);
     this.#topic.onRole(partition, leaderEpoch);
   }
 
@@ -353,6 +364,10 @@ export class GroupCoordinator {
         records: load.problems,
         first: load.firstProblem,
       });
-    this.#driver.run((now) => this.#core.loaded(partition, leaderEpoch, load.finish(), now));
+    this.#driver.run((now) => {
+      this.#core.loaded(partition, leaderEpoch, load.finish(), now);
+      if (this.#core.ownedPartitions.includes(partition))
+        this.#core.deletionsMissed(partition, this.#missed.take(partition));
+    });
   }
 }

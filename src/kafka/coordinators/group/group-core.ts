@@ -16,8 +16,9 @@ import { Group, type GroupsPartition } from "./group.ts";
 import { joinGroup } from "./join.ts";
 import { Member } from "./member.ts";
 import { heartbeat, leaveGroup } from "./membership.ts";
+import type { MissedDeletion } from "./missed-deletions.ts";
 import { commitOffsets, fetchOffsets, onCommitStored, rejectCommit } from "./offset-commits.ts";
-import { deleteGroup, deleteOffsets, expireOffsets, removeDeletedPartitions } from "./offset-removal.ts";
+import { deleteGroup, deleteOffsets, expireOffsets, removeDeletedPartitions, removeMissed } from "./offset-removal.ts";
 import { onJoinDeadline, onSessionDeadline, onSyncDeadline, prepareRebalance, removePending } from "./rebalance.ts";
 import { onReplacementStored } from "./static-member.ts";
 import { onAssignmentsStored, syncGroup } from "./sync.ts";
@@ -121,6 +122,7 @@ export class GroupCore {
     }
     home.groups.set(group.id, group);
     restoreMembers(this.#context, group, loaded, now);
+    if (loaded.group === undefined) this.#dropIfUnused(group);
     if (group.members.size > this.#context.rules.maxSize)
       prepareRebalance(this.#context, group, "the group exceeds group.max.size", now);
     for (const member of group.members.values()) this.#context.restartSession(group, member, now);
@@ -374,6 +376,13 @@ export class GroupCore {
     const offsets = removeDeletedPartitions(this.#context, this.#partitions.values(), partitions);
     if (offsets > 0)
       this.#context.log("info", "Removed offsets of deleted partitions", { partitions: partitions.length, offsets });
+  }
+
+  /** Call right after `loaded`. */
+  deletionsMissed(partition: number, missed: readonly MissedDeletion[]): void {
+    const home = this.#partitions.get(partition);
+    const offsets = home === undefined || missed.length === 0 ? 0 : removeMissed(this.#context, home, missed);
+    if (offsets > 0) this.#context.log("info", "Removed offsets of deleted partitions", { partition, offsets });
   }
 
   /** Reports the outcome of an append. `error` is the log's error, which is mapped here to the one clients get. */

@@ -3,7 +3,8 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import type { GroupContext } from "./context.ts";
 import type { Group, GroupsPartition } from "./group.ts";
-import type { PartitionsByTopic } from "./group-offsets.ts";
+import type { OffsetEntry, PartitionsByTopic } from "./group-offsets.ts";
+import type { MissedDeletion } from "./missed-deletions.ts";
 import type { CommittedOffset, Now, StoredRecord } from "./types.ts";
 
 /**
@@ -122,6 +123,23 @@ export function removeDeletedPartitions(
     tombstones.finish();
   }
   return removed;
+}
+
+/** Removes the offsets that were committed before a deletion which the previous coordinator missed. */
+export function removeMissed(context: GroupContext, home: GroupsPartition, missed: readonly MissedDeletion[]): number {
+  const deletions = missed.map(({ partitions, belowOffset }) => ({ gone: byTopic(partitions), belowOffset }));
+  const isStale = ({ topic, partition, appendedOffset }: OffsetEntry): boolean =>
+    deletions.some(({ gone, belowOffset }) => appendedOffset < belowOffset && gone.get(topic)?.has(partition) === true);
+  const tombstones = new Tombstones(context, home.partition);
+  let count = 0;
+  for (const group of home.groups.values()) {
+    const removed = group.offsets.expire(isStale);
+    for (const entry of removed) tombstones.offset(group, entry);
+    if (removed.length > 0) deleteIfUnused(context, group, tombstones, "its topics were deleted");
+    count += removed.length;
+  }
+  tombstones.finish();
+  return count;
 }
 
 function removeOffsets(

@@ -26,7 +26,12 @@ const CONSUMER_PROTOCOL_VERSION_MAX = 3;
 export function upgrade(context: GroupContext, group: Group, now: Now): Scope | Refusal {
   const consumer = new ConsumerGroup(now.wallMs, Math.max(group.generation, 1), now.wallMs);
   const refusal = group.members.size === 0 ? undefined : copyMembers(context, group, consumer);
-  if (refusal !== undefined) return refusal;
+  if (refusal !== undefined) {
+    // librdkafka does not show the message.
+    if (refusal.message !== null)
+      context.log("warn", "Refused a member of the consumer protocol", { group: group.id, reason: refusal.message });
+    return refusal;
+  }
   if (group.members.size > 0)
     context.log("info", "Converted group to the consumer protocol", { group: group.id, members: group.members.size });
   for (const member of group.members.values()) {

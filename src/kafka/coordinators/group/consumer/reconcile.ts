@@ -14,6 +14,8 @@ export type Owned = (topic: TopicKey) => readonly number[] | undefined;
 /** Raises the group's epoch if `isChanged` or if its topics have changed, and computes the targets if they are due. */
 export function updateTargets({ context, group, consumer, now }: Scope, isChanged: boolean): void {
   const environment = context.consumers;
+  if (isChanged || consumer.epoch > consumer.assignmentEpoch)
+    consumer.subscriptions.assumeMatches(consumer.members.values());
   const topics = consumer.subscriptions.refresh(environment.topics);
   if (isChanged || topics === "changed") consumer.raiseEpoch();
   const isOutdated = consumer.epoch > consumer.assignmentEpoch;

@@ -1,7 +1,10 @@
-import { topicKey } from "./assignment.ts";
-import type { Subscription } from "./member.ts";
+import { nameOf, topicKey } from "./assignment.ts";
+import type { ConsumerMember, Subscription } from "./member.ts";
 import type { AssignableTopic } from "./pools.ts";
 import type { PatternMatch, TopicCatalog } from "./types.ts";
+
+/** No real match has this version, so the pattern is still matched at its next heartbeat. */
+const ASSUMED = "assumed";
 
 /** What the members of one consumer group subscribe to, and the topics that this currently means. */
 export class Subscriptions {
@@ -56,6 +59,23 @@ export class Subscriptions {
     return before !== undefined;
   }
 
+  /**
+   * Stands in for the matches that a load has left unknown, so that a silent member does not hold up the others. Such a
+   * pattern is taken to match what its members have been assigned.
+   */
+  assumeMatches(members: Iterable<Pick<ConsumerMember, "subscription" | "target">>): void {
+    if (this.#matches.size === this.#patterns.size) return;
+    const assumed = new Map<string, Set<string>>();
+    for (const { subscription, target } of members) {
+      const { names, pattern } = subscription;
+      if (pattern === "" || this.#matches.has(pattern)) continue;
+      const topics = assumed.get(pattern) ?? new Set();
+      for (const name of Array.from(target.keys(), nameOf)) if (!names.has(name)) topics.add(name);
+      assumed.set(pattern, topics);
+    }
+    for (const [pattern, topics] of assumed) this.setMatch({ pattern, version: ASSUMED, topics });
+  }
+
   /** To be safe, a pattern that has not been matched yet includes every topic. */
   includes({ names, pattern }: Subscription, topic: string): boolean {
     return names.has(topic) || (pattern !== "" && this.#mayMatch(pattern, topic));
@@ -66,7 +86,8 @@ export class Subscriptions {
   }
 
   #mayMatch(pattern: string, topic: string): boolean {
-    return this.#matches.get(pattern)?.topics.has(topic) ?? true;
+    const match = this.#matches.get(pattern);
+    return match === undefined || match.version === ASSUMED || match.topics.has(topic);
   }
 
   /**
