@@ -40,7 +40,8 @@ async function run(seed: string, options: RunOptions<FaultKind>): Promise<Outcom
     onEvent: options.onEvent,
   });
   const { world, convergence } = harness;
-  const work = new GroupsWork(harness, drawn, protocolGroup);
+  const consumerGroups = drawn.consumerGroups.map((group) => ({ ...group, commitsLate: true }));
+  const work = new GroupsWork(harness, { ...drawn, consumerGroups }, protocolGroup);
 
   await work.prepare();
   work.start();

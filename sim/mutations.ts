@@ -429,8 +429,7 @@ export const MUTATIONS: readonly Mutation[] = [
     file: "kafka/coordinators/group/offset-commits.ts",
     find: "if (generation !== group.generation)",
     replace: "if (false)",
-    by: "nodes",
-    firstSeed: 18,
+    by: "groups",
   },
   {
     name: "some appended commits never reach the coordinator's memory",

@@ -6,6 +6,7 @@ import type { Host } from "../../src/host/host.ts";
 import type { VersionBounds } from "../../src/kafka/client/api-negotiation.ts";
 import { rangeAssignor, roundRobinAssignor } from "../../src/kafka/client/assignors.ts";
 import { GroupMember, type Assignment } from "../../src/kafka/client/group-member.ts";
+import { commitOffsets, type OffsetToCommit } from "../../src/kafka/client/group-offsets.ts";
 import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { partitionName } from "../../src/kafka/log/files/names.ts";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
@@ -76,7 +77,11 @@ export interface ConsumerOptions {
   readonly commitEveryMs: number;
   readonly joinVersions: VersionBounds | undefined;
   readonly prefersRoundRobin: boolean;
+  /** After a rebalance, it sometimes sends a commit that was prepared before it. */
+  readonly commitsLate?: boolean | undefined;
 }
+
+type Positions = readonly (readonly [name: string, { readonly at: TopicPartition; readonly position: number }])[];
 
 const ROUND_MS = 100;
 const RETRY_MS = 80;
@@ -180,6 +185,8 @@ export class Consumer {
     this.assignment = undefined;
     const assignment = await this.#member.join();
     const positions = await this.#begin(assignment);
+    if (this.options.commitsLate === true && !this.commitsStopped && this.#draws.chance(1, 4))
+      await this.#commitLate(assignment.generation - 1, [...positions]);
     this.assignment = assignment;
     const heartbeats = this.#heartbeatLoop(assignment);
     // A rejection ends the reading, and is rethrown below.
@@ -299,17 +306,26 @@ export class Consumer {
     return position;
   }
 
-  async #commit(
-    positions: readonly (readonly [name: string, { readonly at: TopicPartition; readonly position: number }])[],
-  ): Promise<void> {
-    if (positions.length === 0) return;
-    const offsets = positions.map(([name, { at, position }]) => ({
+  #offsetsOf(positions: Positions): OffsetToCommit[] {
+    return positions.map(([name, { at, position }]) => ({
       ...at,
       offset: position,
       metadata: String(this.options.ledger.nextNumber(name)),
     }));
+  }
+
+  /** The history's check expects a refusal. */
+  async #commitLate(generation: number, positions: Positions): Promise<void> {
+    if (positions.length === 0) return;
+    const { ledger, instanceId } = this.options;
+    const as = { memberId: this.#member.memberId, generation, instanceId };
+    await ignoreRetriable(this.client, commitOffsets(this.client, ledger.group, this.#offsetsOf(positions), as));
+  }
+
+  async #commit(positions: Positions): Promise<void> {
+    if (positions.length === 0) return;
     try {
-      await this.#member.commit(offsets);
+      await this.#member.commit(this.#offsetsOf(positions));
       this.commits += 1;
     } catch (error) {
       const code = errorCode(error) ?? "";
@@ -346,6 +362,7 @@ export interface ConsumerGroupOptions {
   readonly commitEveryMs: number;
   /** The longest time between two membership incidents. */
   readonly incidentMsMax: number;
+  readonly commitsLate?: boolean;
   readonly permanent: (topic: string) => boolean;
 }
 
@@ -449,6 +466,7 @@ export class ConsumerGroup {
       commitEveryMs,
       joinVersions,
       prefersRoundRobin: draws.chance(1, 4),
+      commitsLate: this.options.commitsLate,
     });
     consumer.start();
     return consumer;
