@@ -24,7 +24,7 @@ test.each([
           Promise.all(Array.from({ length: 100 }, (_, value) => client.setData("/value", Buffer.from(String(value))))),
         );
       await s.world.settle(client.close());
-      leader.disk.options.latencyMs = [30, 30];
+      leader.disk.options.latencyMs = [60, 60];
       s.syncs.length = 0;
       s.restart(one);
       await s.until("it serves", () => s.logged(one) === s.logged(leader), 60_000);
