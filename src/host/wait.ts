@@ -51,6 +51,22 @@ export function nextTurn(timers: Timers): Promise<void> {
   return new Promise((resolve) => timers.soon(resolve));
 }
 
+const ITEMS_PER_TURN = 500;
+
+/** For a short task on each of thousands of items, which would otherwise hold the event loop. */
+export async function forEachInTurns<T>(
+  timers: Timers,
+  items: Iterable<T>,
+  task: (item: T) => Promise<void> | void,
+): Promise<void> {
+  let count = 0;
+  for (const item of items) {
+    const pending = task(item);
+    if (pending !== undefined) await pending;
+    if (++count % ITEMS_PER_TURN === 0) await nextTurn(timers);
+  }
+}
+
 /** Settles like `work`, or resolves with undefined after `ms`. The work goes on, and a later failure is ignored. */
 export function within<T>(timers: Timers, ms: number, work: Promise<T>): Promise<T | undefined> {
   return new Promise((resolve, reject) => {

@@ -19,6 +19,7 @@ export interface LogListeners {
 export class LogState {
   readonly topic: string;
   readonly partition: number;
+  readonly name: string;
   readonly logDirectory: string;
   readonly context: LogContext;
   readonly directory: LogPath;
@@ -45,6 +46,7 @@ export class LogState {
   constructor(context: LogContext, parts: LogParts, listeners: LogListeners) {
     this.topic = parts.topic;
     this.partition = parts.partition;
+    this.name = partitionName(parts.topic, parts.partition);
     this.logDirectory = parts.logDirectory;
     this.context = context;
     this.directory = parts.directory;
@@ -77,10 +79,6 @@ export class LogState {
 
   get endOffset(): number {
     return this.appender.offset;
-  }
-
-  get name(): string {
-    return partitionName(this.topic, this.partition);
   }
 
   get lastStableOffset(): number {

@@ -1,5 +1,6 @@
 import { OperationalError, errorCode } from "../../../lib/error.ts";
 import { readFileEagerly, type Disk } from "../../../host/disk.ts";
+import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { LeaderEpochs, type LeaderEpochStart } from "./leader-epochs.ts";
 import { CLEAN_SHUTDOWN_FILE, LEADER_EPOCH_FILE, partitionName, RECOVERY_POINT_FILE } from "./names.ts";
 
@@ -12,13 +13,8 @@ const VERSION = "0";
 /** By partition name (`topic-partition`). */
 export type PartitionOffsets = ReadonlyMap<string, number>;
 
-export function formatOffsets(offsets: PartitionOffsets): string {
-  return format(
-    Array.from(offsets, ([name, offset]) => {
-      const dash = name.lastIndexOf("-");
-      return `${name.slice(0, dash)} ${name.slice(dash + 1)} ${offset}`;
-    }),
-  );
+export function offsetLine({ topic, partition }: TopicPartition, offset: number): string {
+  return `${topic} ${partition} ${offset}`;
 }
 
 /** Throws ERR_CHECKPOINT if the text is malformed. Empty text has no entries. */
@@ -31,7 +27,7 @@ export function parseOffsets(text: string, path: string): Map<string, number> {
 }
 
 export function formatLeaderEpochs(entries: readonly LeaderEpochStart[]): string {
-  return format(entries.map((entry) => `${entry.epoch} ${entry.startOffset}`));
+  return formatCheckpoint(entries.map((entry) => `${entry.epoch} ${entry.startOffset}`));
 }
 
 export function parseLeaderEpochs(text: string, path: string): LeaderEpochStart[] {
@@ -47,7 +43,7 @@ export async function readLeaderEpochs(disk: Disk, directory: string): Promise<L
   return LeaderEpochs.of(parseLeaderEpochs(await readTextFile(disk, path), path));
 }
 
-function format(lines: readonly string[]): string {
+export function formatCheckpoint(lines: readonly string[]): string {
   return [VERSION, String(lines.length), ...lines, ""].join("\n");
 }
 

@@ -1,16 +1,16 @@
 import { describe, expect, test } from "vitest";
-import { formatLeaderEpochs, formatOffsets, parseLeaderEpochs, parseOffsets } from "./checkpoint.ts";
+import { formatCheckpoint, formatLeaderEpochs, offsetLine, parseLeaderEpochs, parseOffsets } from "./checkpoint.ts";
 import { deletedDirectoryName, parsePartitionDirectory, parseSegmentFile, segmentFileName } from "./names.ts";
 
 describe("checkpoints", () => {
   test("offsets are one line each: topic, partition, offset", () => {
-    const offsets = new Map([
-      ["a-topic-3", 42],
-      ["b-0", 0],
+    const text = formatCheckpoint([
+      offsetLine({ topic: "a-topic", partition: 3 }, 42),
+      offsetLine({ topic: "b", partition: 0 }, 0),
     ]);
-    expect(formatOffsets(offsets)).toBe("0\n2\na-topic 3 42\nb 0 0\n");
-    expect(parseOffsets(formatOffsets(offsets), "x")).toEqual(offsets);
-    expect(formatOffsets(new Map())).toBe("0\n0\n");
+    expect(text).toBe("0\n2\na-topic 3 42\nb 0 0\n");
+    expect(Object.fromEntries(parseOffsets(text, "x"))).toEqual({ "a-topic-3": 42, "b-0": 0 });
+    expect(formatCheckpoint([])).toBe("0\n0\n");
   });
 
   test("leader epochs are one line each: epoch, start offset", () => {

@@ -2,10 +2,12 @@ import { syncAncestor } from "../../../host/durable-directory.ts";
 import { replaceTextFile, syncFile } from "../../../host/durable-file.ts";
 import { OperationalError, errorCode } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
+import type { Timers } from "../../../host/clock.ts";
+import { forEachInTurns } from "../../../host/wait.ts";
 import type { Disk, FileLock } from "../../../host/disk.ts";
 import type { Logger } from "../../../host/log.ts";
 import { formatMetaProperties, parseMetaProperties, type DirectoryOwner } from "../../config/meta-properties.ts";
-import { formatOffsets, parseOffsets, readTextFile, type PartitionOffsets } from "./checkpoint.ts";
+import { formatCheckpoint, offsetLine, parseOffsets, readTextFile, type PartitionOffsets } from "./checkpoint.ts";
 import type { PartitionLog } from "../log.ts";
 import {
   CLEANER_FILE,
@@ -50,17 +52,24 @@ export class LogDirectory {
   constructor(options: {
     path: string;
     disk: Disk;
+    timers: Timers;
     tasks: TaskGroup;
     logs: () => Iterable<PartitionLog>;
     onFailure: (error: unknown) => void;
   }) {
-    const { path, disk, tasks, logs, onFailure } = options;
+    const { path, disk, timers, tasks, logs, onFailure } = options;
     this.path = path;
     this.#disk = disk;
     const writer = (name: string, offsetOf: (log: PartitionLog) => number | undefined): CoalescingWriter => {
       let saved: string | undefined;
       return new CoalescingWriter(tasks, async () => {
-        const text = formatOffsets(offsetsOf(logs(), offsetOf));
+        // A change during a pause that must be saved requests another write.
+        const lines: string[] = [];
+        await forEachInTurns(timers, logs(), (log) => {
+          const offset = offsetOf(log);
+          if (offset !== undefined) lines.push(offsetLine(log, offset));
+        });
+        const text = formatCheckpoint(lines);
         if (text === saved || this.failure !== undefined) return;
         try {
           await replaceTextFile(disk, path, name, text);
@@ -176,18 +185,6 @@ export class LogDirectory {
     await syncFile(this.#disk, `${this.path}/${CLEAN_SHUTDOWN_FILE}`);
     await this.#disk.syncDirectory(this.path);
   }
-}
-
-function offsetsOf(
-  logs: Iterable<PartitionLog>,
-  offsetOf: (log: PartitionLog) => number | undefined,
-): Map<string, number> {
-  const offsets = new Map<string, number>();
-  for (const log of logs) {
-    const offset = offsetOf(log);
-    if (offset !== undefined) offsets.set(log.name, offset);
-  }
-  return offsets;
 }
 
 /** Reads meta.properties; undefined if the directory has none yet. Throws ERR_META_PROPERTIES or an I/O error. */

@@ -107,7 +107,7 @@ export class LogManager {
   }
 
   #fewestFirst(directories: readonly LogDirectory[]): readonly LogDirectory[] {
-    const counts = new Map(directories.map((directory) => [directory, [...this.#store.logsIn(directory.path)].length]));
+    const counts = new Map(directories.map((directory) => [directory, this.#store.logsIn(directory.path).length]));
     return directories.toSorted((a, b) => (counts.get(a) ?? 0) - (counts.get(b) ?? 0));
   }
 
@@ -197,9 +197,7 @@ export class LogManager {
   }
 
   async #closeDirectory(directory: LogDirectory): Promise<void> {
-    await forEach([...this.#store.logsIn(directory.path)], LOG_CONCURRENCY, (log) =>
-      this.#store.closeLog(directory, log),
-    );
+    await forEach(this.#store.logsIn(directory.path), LOG_CONCURRENCY, (log) => this.#store.closeLog(directory, log));
     await directory.saveCheckpoints();
     if (directory.failure === undefined) await directory.writeCleanShutdownMarker();
   }

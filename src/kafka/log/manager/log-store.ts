@@ -85,6 +85,7 @@ export class LogStore {
     const directory = new LogDirectory({
       path,
       disk: this.options.host.disk,
+      timers: this.options.host.timers,
       tasks: this.tasks,
       logs: () => this.logsIn(path),
       onFailure: (error) => this.fail(path, toError(error)),
@@ -102,8 +103,8 @@ export class LogStore {
     yield* this.futures.values();
   }
 
-  *logsIn(path: string): Iterable<PartitionLog> {
-    for (const log of this.all()) if (log.logDirectory === path) yield log;
+  logsIn(path: string): PartitionLog[] {
+    return [...this.current.values(), ...this.futures.values()].filter((log) => log.logDirectory === path);
   }
 
   directoryOf(log: PartitionLog): LogDirectory | undefined {
@@ -276,7 +277,7 @@ export class LogStore {
     if (directory === undefined || directory.failure !== undefined) return;
     directory.failure = error;
     this.#reportFailure(path, error);
-    const gone = [...this.logsIn(path)];
+    const gone = this.logsIn(path);
     // A replica whose future log is lost stays where it is.
     const offline = gone.filter((log) => this.current.get(log.name) === log).map((log) => log.name);
     for (const logs of [this.current, this.futures])

@@ -1,7 +1,8 @@
 import { Condition } from "../../../host/condition.ts";
-import { nextTurn } from "../../../host/wait.ts";
+import { forEachInTurns, nextTurn } from "../../../host/wait.ts";
 import type { LogDirectory } from "../files/log-directory.ts";
 import { heldByFutureTimestamp, heldLogsReport, type HeldLog } from "../future-timestamps.ts";
+import type { PartitionLog } from "../log.ts";
 import { Scrubber } from "../scrubber/scrubber.ts";
 import type { LogStore } from "./log-store.ts";
 import { DELAY_MS_MAX } from "./options.ts";
@@ -71,15 +72,15 @@ export class Maintenance {
   async deleteOldSegments(): Promise<number> {
     let count = 0;
     const held: HeldLog[] = [];
-    for (const log of this.#store.all()) {
-      if (this.#store.unconfirmed.has(log.name) || this.#store.damage.has(log)) continue;
+    await this.#forEachLog(async (log) => {
+      if (this.#store.unconfirmed.has(log.name) || this.#store.damage.has(log)) return;
       const gone = await log.deleteOldSegments();
       count += gone;
       const future = await heldByFutureTimestamp(log, this.#store.context.clock.wallMs());
       if (future !== undefined) held.push(future);
       // Deletion renames files synchronously and all logs may be due at once, so yield to let requests run.
       if (gone > 0) await nextTurn(this.#store.options.host.timers);
-    }
+    });
     if (held.length === 0) this.#retentionBlocked.end("Retention is no longer blocked");
     else this.#retentionBlocked.holds(() => heldLogsReport(held), held.map(({ partition }) => partition).join());
     return count;
@@ -87,7 +88,11 @@ export class Maintenance {
 
   async checkpointRecoveryPoints(): Promise<void> {
     await this.#save((directory) => directory.recoveryPoints);
-    for (const log of this.#store.all()) await log.pruneSnapshots();
+    await this.#forEachLog((log) => log.pruneSnapshots());
+  }
+
+  #forEachLog(task: (log: PartitionLog) => Promise<void>): Promise<void> {
+    return forEachInTurns(this.#store.options.host.timers, this.#store.all(), task);
   }
 
   async #save(writerOf: (directory: LogDirectory) => LogDirectory["recoveryPoints"]): Promise<void> {
