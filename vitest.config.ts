@@ -9,25 +9,25 @@ const serial = { ...shared, fileParallelism: false };
 
 /** Unit tests that repeat a run for every disk operation or bit, or are otherwise too slow for `npm test`. */
 const EXHAUSTIVE = [
-  "src/kafka/broker/{request-bounds-full,fuzz}.test.ts",
+  "src/kafka/broker/{request-bounds,request-bounds-full,fuzz}.test.ts",
   "src/kafka/log/{cleaner/cleaner,cleaner/crash,recovery/corruption,recovery/recovery,recovery/lost-markers,cleaner/cleaner.property,manager/log-manager}.test.ts",
-  "src/zookeeper/{quorum/election/simulation,store/store,server/request-bounds}.test.ts",
+  "src/zookeeper/{quorum/election/{simulation,election.property},store/store,server/request-bounds,tree/operations}.test.ts",
   "src/deploy/plan/member-change.test.ts",
   "src/deploy/kraft/kraft.test.ts",
   "src/schemas/{readable,worker}.test.ts",
-  "src/{admin/rebalance/plan,backup/faults,cli/odradek/rebalance-faults}.test.ts",
+  "src/{admin/rebalance/plan,backup/faults,cli/odradek/{rebalance-faults,verify},cli/deploy/move-replicas}.test.ts",
   "src/deploy/security/stages.test.ts",
 ];
 /** Unit tests that use this machine or replace modules. The others share their workers, which halves their time. */
 const ISOLATED = [
   "{src/{host,cli,cluster},bench}/**/*.test.ts",
-  "src/kafka/{broker/request-bounds,log/real-disk,log/work/record-work,network/server}.test.ts",
+  "src/kafka/{log/real-disk,log/work/record-work,network/server}.test.ts",
 ];
 const CONSOLE_SMOKE = "test/console/smoke.test.ts";
 const LIFECYCLE = ["test/servers/lifecycle-*.test.ts", "test/interop/zookeeper-reconfig.test.ts"];
 const onServers = { testTimeout: 180_000, hookTimeout: 600_000 };
 const LONG_SCENARIOS =
-  "sim/{{operator,moves,registry,address}-scenarios,hostile-requests,missing-files-repair}.test.ts";
+  "sim/{{operator,moves,registry,address}-scenarios,hostile-requests,missing-files-repair,replays}.test.ts";
 const SEEDS = "sim/{nodes,cluster,groups,ensemble}.test.ts";
 
 /** docs/testing.md says what each project needs and which check runs it. */
