@@ -236,7 +236,7 @@ export class Convergence {
         const logOf = (id: number) => must(stored[id - 1]?.get(name), `${name} on broker ${id}`);
         // Retention starts 30 s after a broker does, and may have run since `starts` was read.
         const startOf = (id: number): number =>
-          Math.max(must(starts.get(`${id} ${name}`), `start of ${name} on broker ${id}`), logOf(id).baseOffset);
+          Math.max(must(starts.get(`${id} ${name}`), `start of ${name} on broker ${id}`), logOf(id).startOffset);
         checkEqual([leader, ...replicas.filter((id) => id !== leader)].map((id) => [logOf(id), startOf(id)]));
         const startOffset = startOf(leader);
         const records = recordsOf(logOf(leader));

@@ -1,9 +1,10 @@
 import { isSetAsideDirectory } from "../../src/kafka/log/set-aside/entry.ts";
 import { must } from "../../src/lib/assert.ts";
-import { parseLeaderEpochs } from "../../src/kafka/log/files/checkpoint.ts";
+import { parseLeaderEpochs, parseOffsets } from "../../src/kafka/log/files/checkpoint.ts";
 import type { LeaderEpochStart } from "../../src/kafka/log/files/leader-epochs.ts";
 import {
   LEADER_EPOCH_FILE,
+  LOG_START_FILE,
   parsePartitionDirectory,
   parseSegmentFile,
   partitionName,
@@ -49,6 +50,8 @@ export interface StoredLog {
   readonly bytes: Buffer;
   readonly batches: readonly StoredBatch[];
   readonly epochs: readonly LeaderEpochStart[];
+  /** Above `baseOffset` after DeleteRecords, or if a shutdown has interrupted retention. */
+  readonly startOffset: number;
 }
 
 /** The names of partition directories, including those that end in `-delete`. */
@@ -145,7 +148,10 @@ function readLog(files: StoredFiles, name: string): StoredLog {
       `${files.name} has ${bytes.length - at} bytes after the last batch of ${name}`,
     );
   const epochs = parseLeaderEpochs(files.read(`${path}/${LEADER_EPOCH_FILE}`)?.toString() ?? "", path);
-  return { name, broker: files.name, baseOffset: segments[0] ?? 0, bytes, batches, epochs };
+  const starts = parseOffsets(files.read(`${LOG_DIRECTORY}/${LOG_START_FILE}`)?.toString() ?? "", LOG_START_FILE);
+  const [baseOffset = 0] = segments;
+  const startOffset = Math.max(baseOffset, starts.get(name) ?? 0);
+  return { name, broker: files.name, baseOffset, startOffset, bytes, batches, epochs };
 }
 
 export function endOf(log: StoredLog): number {
