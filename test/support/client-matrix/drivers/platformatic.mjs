@@ -54,7 +54,9 @@ const commands = {
       ...instance,
       groupId: options.group,
       deserializers: stringDeserializers,
-      ...(options.consumerProtocol ? { groupProtocol: "consumer" } : { sessionTimeout: 6000, rebalanceTimeout: 10_000, heartbeatInterval: 500 }),
+      ...(options.consumerProtocol
+        ? { groupProtocol: "consumer" }
+        : { sessionTimeout: 6000, rebalanceTimeout: 10_000, heartbeatInterval: 500 }),
       maxWaitTime: 300,
     });
     let assigned = [];
@@ -65,7 +67,9 @@ const commands = {
     });
     // With the consumer protocol, it has no event for a change of the assignment.
     if (options.consumerProtocol)
-      consumer.on("consumer:heartbeat:end", () => tell("assigned", { partitions: consumer.assignments?.[0]?.partitions ?? [] }));
+      consumer.on("consumer:heartbeat:end", () =>
+        tell("assigned", { partitions: consumer.assignments?.[0]?.partitions ?? [] }),
+      );
     const stream = await consumer.consume({
       topics: [options.topic],
       mode: "committed",
