@@ -17,6 +17,8 @@ const EXHAUSTIVE = [
   "src/schemas/{readable,worker}.test.ts",
   "src/{admin/rebalance/plan,backup/faults,cli/odradek/{rebalance-faults,verify},cli/deploy/move-replicas}.test.ts",
   "src/deploy/security/stages.test.ts",
+  "src/kafka/{broker/outage,replication/fetcher-core.property,coordinators/group/group-core.property}.test.ts",
+  "src/{zookeeper/server/fuzz,cli/odradek/rebalance,cli/kafka/perf-tests,host/sim/power-loss}.test.ts",
 ];
 /** Unit tests that use this machine or replace modules. The others share their workers, which halves their time. */
 const ISOLATED = [
