@@ -213,10 +213,10 @@ describe("a token", () => {
 describe("a read-only console", () => {
   const request = serve({ routes: realRoutes, readOnly: true });
 
-  test("refuses every route that is not a GET or a search", async () => {
+  test("refuses every route that is not a GET, a search or a check", async () => {
     for (const [key, { changes }] of Object.entries(realRoutes)) {
       const { method, path } = splitKey(key);
-      expect([key, changes]).toEqual([key, method !== "GET" && !path.endsWith("/search")]);
+      expect([key, changes]).toEqual([key, method !== "GET" && !/\/(search|check)$/.test(path)]);
       if (changes) expect(await outcome(request(`${method} ${path.replace(/:\w+/g, "1")}`))).toBe("403 ERR_READ_ONLY");
     }
   });

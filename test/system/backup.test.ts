@@ -44,7 +44,7 @@ test("a backup and a restore that are killed go on, and copy each record once", 
   const killOnceCopying = async (words: readonly string[], meanwhile?: () => Promise<void>): Promise<void> => {
     const running = new ServerProcess(ODRADEK, [...words, "--throttle", "200K"]);
     onTestFinished(async () => void (await running.stop("SIGKILL")));
-    await eventually("copying has begun", () => /KiB copied/.test(running.output));
+    await eventually("copying has begun", () => /[KM]iB copied/.test(running.output));
     await meanwhile?.();
     expect(await running.stop("SIGKILL")).toBeNull();
   };
