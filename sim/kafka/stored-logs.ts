@@ -44,13 +44,11 @@ interface StoredBatch {
 export interface StoredLog {
   readonly name: string;
   readonly broker: string;
-  /** Of the first segment. */
-  readonly baseOffset: number;
   /** All segments, concatenated. */
   readonly bytes: Buffer;
   readonly batches: readonly StoredBatch[];
   readonly epochs: readonly LeaderEpochStart[];
-  /** Above `baseOffset` after DeleteRecords, or if a shutdown has interrupted retention. */
+  /** Inside or after the first segment following DeleteRecords, or if a shutdown has interrupted retention. */
   readonly startOffset: number;
 }
 
@@ -149,9 +147,8 @@ function readLog(files: StoredFiles, name: string): StoredLog {
     );
   const epochs = parseLeaderEpochs(files.read(`${path}/${LEADER_EPOCH_FILE}`)?.toString() ?? "", path);
   const starts = parseOffsets(files.read(`${LOG_DIRECTORY}/${LOG_START_FILE}`)?.toString() ?? "", LOG_START_FILE);
-  const [baseOffset = 0] = segments;
-  const startOffset = Math.max(baseOffset, starts.get(name) ?? 0);
-  return { name, broker: files.name, baseOffset, startOffset, bytes, batches, epochs };
+  const startOffset = Math.max(segments[0] ?? 0, starts.get(name) ?? 0);
+  return { name, broker: files.name, startOffset, bytes, batches, epochs };
 }
 
 export function endOf(log: StoredLog): number {

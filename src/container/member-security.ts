@@ -62,7 +62,7 @@ export function acceptsLogins(member: Settings): boolean {
 }
 
 /** Whether anyone who reaches the members could read and change the users and ACLs of a secured broker. */
-export function isBackDoor({ broker, member }: Given): boolean {
+export function bypassesBrokerSecurity({ broker, member }: Given): boolean {
   const isTrue = (settings: Settings, key: string): boolean => settings.get(key)?.toLowerCase() === "true";
   const needsLogin = isTrue(member, "sessionRequireClientSASLAuth") || isTrue(member, "enforce.auth.enabled");
   const needsCertificate = !hasPlaintextPort(member) && !/^(none|want)$/i.test(member.get("ssl.clientAuth") ?? "");

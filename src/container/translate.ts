@@ -16,7 +16,7 @@ import { replaceKraft, type Kraft } from "./kraft.ts";
 import { completeListeners, interBrokerListenerOf, isForBitnami, isSecured, protocolsOf } from "./listeners.ts";
 import type { Login } from "./logins.ts";
 import type { Machine } from "./machine.ts";
-import { acceptsLogins, isBackDoor, secureMember } from "./member-security.ts";
+import { acceptsLogins, bypassesBrokerSecurity, secureMember } from "./member-security.ts";
 import { memberVariableNear, readMemberVariables } from "./member-variables.ts";
 import { decideRoles } from "./roles.ts";
 import { Variables } from "./variables.ts";
@@ -145,8 +145,9 @@ function planMember(context: Context): MemberPlan {
   const text = secureMember(variables, member, jaasPath);
   const isStandalone = roles.servers.length <= 1;
   // A container without settings may stand in for a ZooKeeper image, so only a broker's settings hide the member.
-  const isUnwanted = roles.isEmbedded ? namesBroker && kraft?.isShared !== true : isBackDoor(context);
-  const isPrivate = isUnwanted && roles.hasBroker && roles.servers.length === 0 && !broker.has("zookeeper.connect");
+  // A member with settings of its own is hidden only to protect a secured broker.
+  const shouldHide = roles.isEmbedded ? namesBroker && kraft?.isShared !== true : bypassesBrokerSecurity(context);
+  const isPrivate = shouldHide && roles.hasBroker && roles.servers.length === 0 && !broker.has("zookeeper.connect");
   if (isStandalone && /^(ODRADEK|KAFKA)_/.test(member.originOf("server.1"))) member.remove("server.1");
   setMemberDefaults(member, { isPrivate });
   return {
@@ -176,8 +177,8 @@ function planBroker(context: Context): BrokerPlan {
     environment["ODRADEK_JAVA_OPTIONS"] = `${environment["ODRADEK_JAVA_OPTIONS"] ?? ""} "-D${option}"`;
   };
   if (jaasPath !== undefined) addOption(`${JAAS_FILE_PROPERTY}=${jaasPath}`);
-  // A JAAS file's Client section is left over from a ZooKeeper that has logins.
   const hasOwnMembers = roles.hasMember || roles.servers.length > 0;
+  // With a Client section in its JAAS file, the broker would try to log in to members that have no users.
   if (security.hasJaasFile && hasOwnMembers && !broker.has("zookeeper.connect") && !acceptsLogins(member))
     addOption("zookeeper.sasl.client=false");
 
@@ -187,7 +188,7 @@ function planBroker(context: Context): BrokerPlan {
   const brokers = isSizeKnown ? Math.max(roles.servers.length, 1) : isCpCluster ? 3 : undefined;
   setReplicationDefaults(context, statedBrokers ?? brokers, hasOwnMembers && kraft === undefined);
   const address = member.get("clientPortAddress") ?? member.get("secureClientPortAddress") ?? "";
-  if (hasOwnMembers && isBackDoor(context) && !isLoopback(address))
+  if (hasOwnMembers && bypassesBrokerSecurity(context) && !isLoopback(address))
     variables.warnings.push(
       "The brokers are secured, but their members accept anyone who reaches port 2181: secure them with ZOOKEEPER_* variables",
     );

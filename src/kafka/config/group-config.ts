@@ -70,6 +70,7 @@ export function groupTiming(
 export function groupConfigProblem(broker: BrokerValues, overrides: Overrides): string | undefined {
   const keys = groupKeysOf(broker);
   for (const [name, text] of overrides) {
+    // Assignors always run on the event loop.
     if (name === "consumer.assignor.offload.enable" && text.trim().toLowerCase() === "false") continue;
     const key = Object.hasOwn(keys, name) ? keys[name] : undefined;
     if (key === undefined) return `unknown group config ${name}: expected one of ${Object.keys(keys).join(", ")}`;
