@@ -16,7 +16,11 @@ if (isMainThread) {
     const began = usedMicroseconds();
     const due = share * (began - burnt) - burnt;
     let now = began;
-    while (now < began + due) now = usedMicroseconds();
+    while (now < began + due) {
+      // Reading the CPU time is a system call, so most of the time is spent on the clock, which is none.
+      for (const untilMs = performance.now() + (began + due - now) / 1000; performance.now() < untilMs;);
+      now = usedMicroseconds();
+    }
     burnt += now - began;
   }, INTERVAL_MS).unref();
 }
