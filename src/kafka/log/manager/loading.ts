@@ -1,3 +1,4 @@
+import { nextTurn } from "../../../host/wait.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { Slots } from "../../../lib/slots.ts";
 import type { LogDirectory } from "../files/log-directory.ts";
@@ -6,7 +7,6 @@ import { parsePartitionDirectory, partitionName } from "../files/names.ts";
 import type { PartitionLog } from "../log.ts";
 import { isSetAsideDirectory } from "../set-aside/entry.ts";
 import type { FutureLogs } from "./future-logs.ts";
-import { LoadPacer } from "./load-pacer.ts";
 import type { LogStore } from "./log-store.ts";
 import { LOG_CONCURRENCY } from "./options.ts";
 
@@ -60,7 +60,6 @@ class DirectoryLoader {
       });
     const waiting = names.toSorted();
     const recoveries = new Slots(this.#store.options.recoveriesPerDirectory);
-    const pacer = new LoadPacer(host);
     const loadNext = async (): Promise<void> => {
       for (let name = waiting.pop(); name !== undefined && directory.failure === undefined; name = waiting.pop()) {
         const found = parsePartitionDirectory(name, directory.path);
@@ -80,7 +79,9 @@ class DirectoryLoader {
           startOffset: checkpoints.startOffsets.get(key) ?? 0,
           highWatermark: checkpoints.highWatermarks.get(key) ?? 0,
         };
-        const log = await pacer.run(`${directory.path}/${name}`, () => this.#store.open(options));
+        // A load reads synchronously, and the ZooKeeper session needs its heartbeats meanwhile.
+        await nextTurn(host.timers);
+        const log = await this.#store.open(options);
         // An I/O error in another log may have taken the directory offline in the meantime.
         if (directory.failure !== undefined) return log.abandon();
         this.#add(found.kind === "future" ? this.#store.futures : this.#store.current, log);
