@@ -13,12 +13,18 @@ import { scaled } from "../scale.ts";
 import { createPartitionsEverywhere, deleteTopic, retried } from "../topics.ts";
 
 const TOPIC = "compaction";
-const RECORDS = 3_000_000;
 const RECORDS_PER_KEY = 4;
-const BATCH_RECORDS = 150;
 const VALUE_BYTES = 100;
-const SEGMENT_BYTES = 32_000_000;
 const COMPACTION_MS_MAX = 300_000;
+
+interface Shape {
+  readonly codec: "none" | "lz4";
+  readonly records: number;
+  readonly batchRecords: number;
+  readonly segmentBytes: () => number;
+}
+
+const LARGE = { records: 3_000_000, batchRecords: 150, segmentBytes: () => scaled(32_000_000) };
 
 const BROKER_DEFAULTS = { type: "broker", name: "" } as const;
 
@@ -26,7 +32,8 @@ const BROKER_DEFAULTS = { type: "broker", name: "" } as const;
  * Fills a partition, switches it to cleanup.policy=compact, and times until the cleaner's checkpoint reaches the active
  * segment. Keys are random, so nearly every batch is rewritten.
  */
-function compaction(codec: "none" | "lz4"): Case {
+function compaction(shape: Shape): Case {
+  const { codec } = shape;
   return {
     id: `compaction-${codec}`,
     title: `compaction of one partition, 100 B, four records a key, ${codec === "none" ? "uncompressed" : codec}`,
@@ -42,8 +49,8 @@ function compaction(codec: "none" | "lz4"): Case {
       await retried(() => createPartitionsEverywhere(contestant, TOPIC, 1));
       const topic = { type: "topic", name: TOPIC } as const;
       const logDir = must(contestant.logDirs[0], "a log directory");
-      await configure(contestant, topic, "segment.bytes", String(scaled(SEGMENT_BYTES)));
-      await fill(contestant, codec);
+      await configure(contestant, topic, "segment.bytes", String(shape.segmentBytes()));
+      await fill(contestant, shape);
       await run("sync", [], { timeoutMs: COMPACTION_MS_MAX });
       const { bytes, endOffset } = inactiveSegments(logDir);
       const measured = await meter(async () => {
@@ -61,7 +68,17 @@ function compaction(codec: "none" | "lz4"): Case {
   };
 }
 
-export const compactionCases: readonly Case[] = [compaction("none"), compaction("lz4")];
+export const compactionCases: readonly Case[] = [
+  compaction({ ...LARGE, codec: "none" }),
+  compaction({ ...LARGE, codec: "lz4" }),
+  {
+    ...compaction({ codec: "none", records: 36_000, batchRecords: 40, segmentBytes: () => 10_000 }),
+    id: "compaction-segments",
+    title: "compaction of 4 MB in segments of 10 KB",
+    // The newest Kafka allows no segments below 1 MB.
+    peers: ["apache"],
+  },
+];
 
 async function configure(
   contestant: Contestant,
@@ -75,7 +92,7 @@ async function configure(
 }
 
 /** Every contestant gets the same batches. */
-async function fill(contestant: Contestant, codec: "none" | "lz4"): Promise<void> {
+async function fill(contestant: Contestant, { codec, records: count, batchRecords }: Shape): Promise<void> {
   const [host = "", port] = contestant.bootstrap.split(":");
   const leader = await BrokerConnection.connect(realHost({ logLevel: "silent" }), {
     host,
@@ -86,11 +103,11 @@ async function fill(contestant: Contestant, codec: "none" | "lz4"): Promise<void
   });
   const prng = new Prng(1);
   const text = Buffer.from(Array.from({ length: 100_000 }, () => prng.below(5000).toString(36)).join(" "));
-  const keys = scaled(RECORDS / RECORDS_PER_KEY);
+  const keys = scaled(count / RECORDS_PER_KEY);
   try {
-    for (let sent = 0; sent < scaled(RECORDS); sent += BATCH_RECORDS) {
+    for (let sent = 0; sent < scaled(count); sent += batchRecords) {
       const timestamp = Date.now();
-      const records = Array.from({ length: BATCH_RECORDS }, () => {
+      const records = Array.from({ length: batchRecords }, () => {
         const at = prng.below(text.length - VALUE_BYTES);
         return { key: Buffer.from(`key-${prng.below(keys)}`), value: text.subarray(at, at + VALUE_BYTES), timestamp };
       });

@@ -100,7 +100,11 @@ const pathOperations: Omit<Disk, "open" | "openSync"> = {
   },
   rename: (from, to) => fs.promises.rename(from, to),
   renameSync: (from, to) => fs.renameSync(from, to),
-  remove: (path) => fs.promises.rm(path, { force: true }),
+  // Not `rm`, which first makes a trip to the thread pool to look at the file.
+  remove: (path) =>
+    fs.promises.unlink(path).catch((error: unknown) => {
+      if (errorCode(error) !== "ENOENT") throw error;
+    }),
   removeSync: (path) => fs.rmSync(path, { force: true }),
   removeDirectory: (path) => fs.promises.rm(path, { force: true, recursive: true }),
   async syncDirectory(path) {

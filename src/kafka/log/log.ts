@@ -134,6 +134,11 @@ export class PartitionLog {
     return this.#appender.segments.all;
   }
 
+  /** The base offset of the next segment, whether or not `segment` is still part of the log. */
+  baseAfter(segment: Segment): number | undefined {
+    return this.#appender.segments.after(segment)?.baseOffset;
+  }
+
   /** Records below are durable, stable and in inactive segments, so they may be compacted. */
   get cleanableOffset(): number {
     return Math.min(this.recoveryPoint, this.lastStableOffset, this.#appender.segments.active.baseOffset);

@@ -1,3 +1,4 @@
+import { must } from "../../../lib/assert.ts";
 import {
   batchBaseOffset,
   batchIsControl,
@@ -52,6 +53,8 @@ export class CleanerPass {
   #flags = Buffer.allocUnsafe(64);
   /** Whether the records of every mapped batch ascend within its offsets. Some brokers did not check that. */
   #ordered = true;
+  /** Whether the copy in progress has so far kept every batch of a single segment as it is. */
+  #isVerbatim = false;
   #bytesBefore = 0;
   #bytesAfter = 0;
 
@@ -91,8 +94,7 @@ export class CleanerPass {
     const groups = groupSegments(sized, limits).map((group) => group.map((one) => one.segment));
     const record = new PassRecord(this.#log, { from: firstDirty, below, truncations, groups });
     await record.begin();
-    const transactions = new CleanedTransactions();
-    for (const group of groups) await this.#clean(group, record, { endOffset, horizonMs, transactions });
+    await this.#clean(groups, record, { endOffset, horizonMs, transactions: new CleanedTransactions() });
     this.#checkAborted();
     await record.end(endOffset);
     this.#checkAborted();
@@ -146,38 +148,67 @@ export class CleanerPass {
     return lastClean === undefined ? 0 : (await lastClean.modifiedMs()) - this.#log.config.deleteRetentionMs;
   }
 
-  async #clean(
-    sources: readonly Segment[],
-    record: PassRecord,
-    walk: { readonly endOffset: number; readonly horizonMs: number; readonly transactions: CleanedTransactions },
-  ): Promise<void> {
-    const [first] = sources;
-    const last = sources.at(-1);
-    if (first === undefined || last === undefined) return;
-    this.#checkAborted();
-    const cleaned = this.#log.createCleaned(first.baseOffset);
+  /** Writes each group's copy while the previous one is swapped in. The swaps themselves must stay in order. */
+  async #clean(groups: readonly (readonly Segment[])[], record: PassRecord, walk: Walk): Promise<void> {
+    let swapping = Promise.resolve();
+    try {
+      for (const sources of groups) {
+        this.#checkAborted();
+        const cleaned = this.#log.createCleaned(must(sources[0], "a group's first segment").baseOffset);
+        let isSwapping = false;
+        try {
+          const differs = await this.#write(sources, cleaned, walk);
+          for (const source of sources) this.#bytesBefore += source.sizeBytes;
+          this.#bytesAfter += cleaned.sizeBytes;
+          if (!differs) continue;
+          await swapping;
+          isSwapping = true;
+          swapping = this.#swap(sources, cleaned, record);
+          // An error is thrown where the swap is awaited.
+          swapping.catch(() => undefined);
+        } finally {
+          if (!isSwapping) await this.#discard(cleaned);
+        }
+      }
+    } finally {
+      await swapping;
+    }
+  }
+
+  /** Makes `cleaned` complete and durable. Returns false without the latter if it equals its only source. */
+  async #write(sources: readonly Segment[], cleaned: Segment, walk: Walk): Promise<boolean> {
+    let modifiedMs = 0;
+    this.#isVerbatim = sources.length === 1;
+    for (const source of sources) {
+      modifiedMs = await source.modifiedMs();
+      await this.#copy(source, cleaned, { ...walk, retainTombstones: modifiedMs > walk.horizonMs });
+    }
+    if (this.#isVerbatim && cleaned.txns.table.count === sources[0]?.txns.table.count) return false;
+    cleaned.deactivate();
+    await cleaned.sync();
+    await cleaned.setModified(modifiedMs);
+    return true;
+  }
+
+  async #swap(sources: readonly Segment[], cleaned: Segment, record: PassRecord): Promise<void> {
     let replaced = false;
     try {
-      for (const source of sources)
-        await this.#copy(source, cleaned, { ...walk, retainTombstones: (await source.modifiedMs()) > walk.horizonMs });
-      const modifiedMs = await last.modifiedMs();
-      cleaned.deactivate();
-      await cleaned.sync();
-      await cleaned.setModified(modifiedMs);
       await record.beforeSwap(sources);
       replaced = await this.#log.replaceSegments(sources, cleaned, this.#options.truncations);
     } finally {
-      // An abandoned log's files are cleaned up at the next startup, or removed with its directory.
-      if (!replaced) await (this.#log.isOpen ? cleaned.remove() : cleaned.close());
+      if (!replaced) await this.#discard(cleaned);
     }
     if (!replaced) throw new PassEnded({ kind: "aborted" });
-    for (const source of sources) this.#bytesBefore += source.sizeBytes;
-    this.#bytesAfter += cleaned.sizeBytes;
+  }
+
+  /** An abandoned log's files are cleaned up at the next startup, or removed with its directory. */
+  #discard(cleaned: Segment): Promise<void> {
+    return this.#log.isOpen ? cleaned.remove() : cleaned.close();
   }
 
   async #copy(source: Segment, cleaned: Segment, rules: CopyRules): Promise<void> {
     const { pacer, firstUncleanable } = this.#options;
-    const next = this.#log.segments.find((one) => one.baseOffset > source.baseOffset)?.baseOffset ?? firstUncleanable;
+    const next = this.#log.baseAfter(source) ?? firstUncleanable;
     rules.transactions.startSegment(this.#log.abortedTransactions(source.baseOffset, next));
     let kept: Buffer[] = [];
     await this.#reader.batches(
@@ -185,6 +216,7 @@ export class CleanerPass {
       source.baseOffset,
       async (buffer, at, size) => {
         const bytes = await this.#retained(buffer, at, size, cleaned, rules);
+        this.#isVerbatim &&= bytes?.equals(buffer.subarray(at, at + size)) === true;
         if (bytes === undefined) return false;
         if (!fitsSegment(cleaned.baseOffset, batchLastOffset(bytes, 0)))
           throw uncleanable(`segment ${source.baseOffset} has offsets that are too far from its base offset to index`);
@@ -293,9 +325,13 @@ interface Flags {
   readonly keptCount: number;
 }
 
-interface CopyRules {
+interface Walk {
   readonly endOffset: number;
+  readonly horizonMs: number;
   readonly transactions: CleanedTransactions;
+}
+
+interface CopyRules extends Walk {
   /** Whether tombstones and transaction markers are retained. */
   readonly retainTombstones: boolean;
 }

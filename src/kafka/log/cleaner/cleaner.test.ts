@@ -138,9 +138,19 @@ describe("compaction", () => {
     expect([await fixture.clean(), await fixture.stored()]).toEqual([true, before]);
   });
 
-  test("preserves segment modification times, so that tombstones eventually expire", async () => {
+  test("leaves a segment in place if it would not change, and removes its copy", async () => {
     const fixture = new CleanerFixture({ segmentBytes: 400 });
     fixture.put(["a=1"]);
+    await fixture.roll();
+    const [first] = fixture.log.segments;
+    expect(await fixture.clean()).toBe(true);
+    expect(fixture.log.segments[0]).toBe(first);
+    expect([...fixture.files().keys()].filter((name) => /\.(cleaned|swap|deleted)$/.test(name))).toEqual([]);
+  });
+
+  test("preserves segment modification times, so that tombstones eventually expire", async () => {
+    const fixture = new CleanerFixture({ segmentBytes: 400 });
+    fixture.put(["a=0", "a=1"]);
     await fixture.roll();
     const [first] = fixture.log.segments;
     const modified = await fixture.settle(first?.modifiedMs() ?? Promise.resolve(0));

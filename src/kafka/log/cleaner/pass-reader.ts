@@ -54,7 +54,7 @@ export class PassReader {
   batches(segment: Segment, offset: number, visit: Visitor, afterWindow?: () => Promise<void>): Promise<boolean> {
     const { log, pacer, checkAborted } = this.#options;
     checkAborted();
-    const offsetLimit = log.segments.find((one) => one.baseOffset > segment.baseOffset)?.baseOffset ?? Infinity;
+    const offsetLimit = log.baseAfter(segment) ?? Infinity;
     return segment.use(async (file) => {
       const end = segment.writtenBytes;
       let reads = 0;

@@ -14,7 +14,7 @@ export async function replaceSegments(
       if (
         !log.access.isOpen ||
         truncations !== log.truncations ||
-        sources.some((source) => source.active || !segments.all.includes(source))
+        sources.some((source) => source.active || segments.floor(source.baseOffset) !== source)
       )
         return false;
       return swapSegments(log.context.disk, log.directory, cleaned, {
@@ -23,7 +23,8 @@ export async function replaceSegments(
           segments.replace(sources, cleaned);
           log.appender.tail.dropBefore((segments.after(cleaned) ?? segments.active).baseOffset);
           log.deleter.scheduleDeletion(sources, log.appender.config.fileDeleteDelayMs);
-          log.appender.saveManifest();
+          // Entries of merged segments are ignored, so the manifest need not be rewritten for each of a pass's swaps.
+          if (cleaned.txns.table.count !== sources[0]?.txns.table.count) log.appender.saveManifest();
         },
       });
     }),

@@ -212,7 +212,7 @@ export class LogReader {
   abortedTransactions(from: number, to: number): AbortedTxn[] {
     const found: AbortedTxn[] = [];
     for (const segment of this.#segments.from(from)) {
-      if (segment.txns.collect(from, to, found)) break;
+      if (segment.txns.table.count > 0 && segment.txns.collect(from, to, found)) break;
     }
     return found;
   }

@@ -53,7 +53,8 @@ export class SegmentList {
   }
 
   remove(gone: readonly Segment[]): void {
-    this.#segments = this.#segments.filter((segment) => !gone.includes(segment));
+    const set = new Set(gone);
+    this.#segments = this.#segments.filter((segment) => !set.has(segment));
   }
 
   /** Replaces adjacent segments with `by`, which must have the base offset of the first of them. */
@@ -62,9 +63,12 @@ export class SegmentList {
       gone[0]?.baseOffset === by.baseOffset,
       `segment ${by.baseOffset} cannot replace segments that start at ${gone[0]?.baseOffset}`,
     );
-    this.#segments = this.#segments.flatMap((segment) =>
-      segment === gone[0] ? by : gone.includes(segment) ? [] : segment,
+    const start = this.#countTo(by.baseOffset) - 1;
+    assert(
+      gone.every((segment, index) => this.#segments[start + index] === segment),
+      `the segments that ${by.baseOffset} replaces are not adjacent`,
     );
+    this.#segments = this.#segments.toSpliced(start, gone.length, by);
   }
 
   #countTo(offset: number): number {

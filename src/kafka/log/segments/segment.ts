@@ -348,14 +348,16 @@ export class Segment implements Cached {
     this.#log ??= disk.openSync(this.#path("log"), "write");
     this.#indexFiles ??= this.#openIndexFiles("write");
     this.#writeIndexes();
+    this.#indexesChanged = true;
+    this.unsynced = true;
+    // The cleaner's copy is trimmed before anyone sees it.
+    if (this.stage === "cleaned") return;
     // Shrink the file and then grow it, so that everything after the entries is zeros.
     this.#indexFiles.offsets.truncateSync(this.offsetIndex.table.sizeBytes);
     // The size limit may have been lowered since the entries were written.
     this.#indexFiles.offsets.truncateSync(Math.max(this.offsetIndex.maxBytes, this.offsetIndex.table.sizeBytes));
     this.#indexFiles.times.truncateSync(this.timeIndex.table.sizeBytes);
     this.#indexFiles.times.truncateSync(Math.max(this.timeIndex.maxBytes, this.timeIndex.table.sizeBytes));
-    this.#indexesChanged = true;
-    this.unsynced = true;
   }
 
   /** Ends appends: adds the final time index entry with the maximum timestamp, and trims both indexes. */
@@ -530,8 +532,7 @@ export class Segment implements Cached {
       await this.#log?.dataSync();
       if (this.#indexesChanged) {
         this.#indexesChanged = false;
-        await this.#indexFiles?.offsets.dataSync();
-        await this.#indexFiles?.times.dataSync();
+        await Promise.all([this.#indexFiles?.offsets.dataSync(), this.#indexFiles?.times.dataSync()]);
       }
       await this.#txnFile?.dataSync();
       if (!this.#active && !this.unsynced) await closeAll(this.#takeIndexFiles());
