@@ -16,8 +16,9 @@ function readCache() {
   }
 }
 
-// The bundler writes ASCII.
-const source = `(function (exports, require, module, __filename, __dirname) {${readFileSync(code, "latin1")}\n})`;
+// The bundler writes ASCII. Node's globals Buffer and process are getters, which cost a call at each use.
+const program = `(function (exports, require, module, __filename, __dirname) {${readFileSync(code, "latin1")}\n})`;
+const source = `((Buffer, process) => ${program})(Buffer, process)`;
 const script = new Script(source, { filename: code, cachedData: readCache() });
 if (process.env.ODRADEK_KEEP_COMPILED === "yes") {
   process.once("exit", () => {

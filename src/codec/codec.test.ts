@@ -236,3 +236,27 @@ test("round-trips Long.MAX_VALUE and Long.MIN_VALUE timestamps, although a numbe
     expect(decoded === undefined ? undefined : time.encode(decoded).toString("hex")).toBe(hex);
   }
 });
+
+test("messages that share memory stay intact, even if their writers overlap or one is abandoned", () => {
+  const step = fc.record({
+    writer: fc.nat(2),
+    text: fc.string({ maxLength: 90 }),
+    repeats: fc.nat(400),
+    end: fc.nat(5),
+  });
+  fc.assert(
+    fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
+      const open = new Map<number, { writer: Writer; expected: string }>();
+      const finished: [Buffer[], string][] = [];
+      for (const { writer, text, repeats, end } of steps) {
+        const own = open.get(writer) ?? { writer: new Writer(), expected: "" };
+        open.set(writer, own);
+        for (let time = 0; time < repeats; time++) own.writer.utf8(text, Buffer.byteLength(text));
+        own.expected += text.repeat(repeats);
+        if (end < 3) finished.push([own.writer.finish(), own.expected]);
+        if (end < 4) open.delete(writer);
+      }
+      for (const [chunks, expected] of finished) expect(Buffer.concat(chunks).toString()).toBe(expected);
+    }),
+  );
+});

@@ -46,8 +46,18 @@ function generate(record: Declared, version: number, inSteps: boolean): unknown 
   const root = generator.struct(record.fields, inSteps);
   const source = `"use strict";\n${generator.source}return { read: read${root}, write: write${root} };`;
   // oxlint-disable-next-line no-new-func, typescript/no-implied-eval -- compiles only our own schemas
-  const build = new Function("Reader", "Writer", "isDefault", "shortened", "defaultOf", "fields", "empty", source);
-  return build(Reader, Writer, isDefault, shortened, defaultOf, generator.fieldTable, EMPTY);
+  const build = new Function(
+    "Buffer",
+    "Reader",
+    "Writer",
+    "isDefault",
+    "shortened",
+    "defaultOf",
+    "fields",
+    "empty",
+    source,
+  );
+  return build(Buffer, Reader, Writer, isDefault, shortened, defaultOf, generator.fieldTable, EMPTY);
 }
 
 /** An empty buffer is immutable, so all absent byte fields can share this one. */
@@ -251,7 +261,7 @@ class Generator {
     source += "w.uvarint(tags);\n";
     for (const [name, field] of sorted) {
       source +=
-        `if (s${field.tag}) { const v = o.${name};\nconst outer = w;\n{ const w = new Writer();\n` +
+        `if (s${field.tag}) { const v = o.${name};\nconst outer = w;\n{ const w = new Writer(256);\n` +
         `${this.#write("v", field, field.type)}outer.uvarint(${field.tag});\nouter.uvarint(w.length);\n` +
         "for (const b of w.finish()) outer.bytes(b);\n} }\n";
     }

@@ -1,4 +1,6 @@
+import { int32At, readInt64 } from "../lib/int64.ts";
 import type { Long } from "../lib/long.ts";
+import { decodeString } from "./short-strings.ts";
 
 /**
  * The default limit on the items of one frame: millions of empty array elements take few bytes but much memory and time.
@@ -31,7 +33,6 @@ const LONG_STRINGS_MAX = 250;
  */
 export class Reader {
   readonly buffer: Buffer;
-  readonly #view: DataView;
   position: number;
   readonly end: number;
   bad = false;
@@ -51,7 +52,6 @@ export class Reader {
 
   constructor(buffer: Buffer, start = 0, end = buffer.length) {
     this.buffer = buffer;
-    this.#view = new DataView(buffer.buffer, buffer.byteOffset, buffer.length);
     this.position = start;
     this.end = end;
   }
@@ -97,27 +97,25 @@ export class Reader {
 
   int8(): number {
     const at = this.#take(1);
-    return at < 0 ? 0 : this.#view.getInt8(at);
+    return at < 0 ? 0 : ((this.buffer[at] as number) << 24) >> 24;
   }
 
   int16(): number {
-    const at = this.#take(2);
-    return at < 0 ? 0 : this.#view.getInt16(at);
+    return (this.uint16() << 16) >> 16;
   }
 
   uint16(): number {
     const at = this.#take(2);
-    return at < 0 ? 0 : this.#view.getUint16(at);
+    return at < 0 ? 0 : ((this.buffer[at] as number) << 8) | (this.buffer[at + 1] as number);
   }
 
   int32(): number {
     const at = this.#take(4);
-    return at < 0 ? 0 : this.#view.getInt32(at);
+    return at < 0 ? 0 : int32At(this.buffer, at);
   }
 
   uint32(): number {
-    const at = this.#take(4);
-    return at < 0 ? 0 : this.#view.getUint32(at);
+    return this.int32() >>> 0;
   }
 
   /** Sets `bad` unless the value is a safe integer. */
@@ -130,22 +128,22 @@ export class Reader {
 
   timestamp(): number {
     const at = this.#take(8);
-    return at < 0 ? 0 : this.#view.getInt32(at) * 0x1_0000_0000 + this.#view.getUint32(at + 4);
+    return at < 0 ? 0 : readInt64(this.buffer, at);
   }
 
   long(): Long {
     const rounded = this.timestamp();
-    return Number.isSafeInteger(rounded) ? rounded : this.#view.getBigInt64(this.position - 8);
+    return Number.isSafeInteger(rounded) ? rounded : this.buffer.readBigInt64BE(this.position - 8);
   }
 
   int64Exact(): bigint {
     const at = this.#take(8);
-    return at < 0 ? 0n : this.#view.getBigInt64(at);
+    return at < 0 ? 0n : this.buffer.readBigInt64BE(at);
   }
 
   float64(): number {
     const at = this.#take(8);
-    return at < 0 ? 0 : this.#view.getFloat64(at);
+    return at < 0 ? 0 : this.buffer.readDoubleBE(at);
   }
 
   uuid(): string {
@@ -155,10 +153,12 @@ export class Reader {
 
   /** Unsigned LEB128 of at most 32 bits. */
   uvarint(): number {
-    let value = 0;
-    for (let shift = 0; shift < 35; shift += 7) {
+    const first = this.int8();
+    if (first >= 0) return first;
+    let value = first & 0x7f;
+    for (let shift = 7; shift < 35; shift += 7) {
       const byte = this.int8();
-      value += (byte & 0x7f) * 2 ** shift;
+      value += (byte & 0x7f) * (1 << shift);
       if ((byte & 0x80) === 0) {
         if (value <= 0xffff_ffff) return value;
         break;
@@ -173,7 +173,7 @@ export class Reader {
     if (at < 0) return "";
     return length >= ITEM_BYTES && this.#isLimited
       ? this.#longString(at, length)
-      : this.buffer.toString("utf8", at, at + length);
+      : decodeString(this.buffer, at, at + length);
   }
 
   #longString(at: number, length: number): string {

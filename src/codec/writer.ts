@@ -1,5 +1,6 @@
 import { assert } from "../lib/assert.ts";
 import { OperationalError } from "../lib/error.ts";
+import { setInt32At } from "../lib/int64.ts";
 import type { Long } from "../lib/long.ts";
 
 /** Buffers of at least this size are referenced instead of copied. */
@@ -8,7 +9,17 @@ const REFERENCE_BYTES_MIN = 1024;
 /** A larger chunk is closed instead of being copied to a larger buffer. */
 const CHUNK_BYTES = 1024 * 1024;
 
+/** Small messages share a buffer of this size: each begins where the one before it has ended. */
+const SLAB_BYTES = 16 * 1024;
+/** Shorter ASCII is copied here, which is faster than a call into Node. */
+const SHORT_TEXT_BYTES = 64;
+
 const INT16_MAX = 0x7fff;
+
+const EMPTY = Buffer.alloc(0);
+
+/** The unused rest of the last slab, unless a writer has taken it. */
+const spare = { buffer: EMPTY as Buffer, position: 0 };
 
 /** Stands for bytes that the sender of a message gets from elsewhere. */
 export interface Deferred {
@@ -24,7 +35,6 @@ export class Writer {
   /** For writing in steps: the elements that are left of this one. */
   stepLeft = 0;
   #buffer: Buffer;
-  #view: DataView;
   #position = 0;
   /** Where the open chunk begins in #buffer. */
   #chunkStart = 0;
@@ -32,9 +42,12 @@ export class Writer {
   #hasDeferred = false;
   #closedBytes = 0;
 
-  constructor(capacity = 256) {
-    this.#buffer = Buffer.allocUnsafe(capacity);
-    this.#view = new DataView(this.#buffer.buffer, this.#buffer.byteOffset, this.#buffer.length);
+  constructor(capacity?: number) {
+    this.#buffer = capacity === undefined ? spare.buffer : Buffer.allocUnsafe(capacity);
+    if (capacity !== undefined) return;
+    this.#position = this.#chunkStart = spare.position;
+    spare.buffer = EMPTY;
+    spare.position = 0;
   }
 
   /** Bytes written so far, referenced ones included. */
@@ -51,6 +64,11 @@ export class Writer {
   /** Like `finish`, for a message that may have deferred bytes. A buffer precedes each of those. */
   finishDeferred(): (Buffer | Deferred)[] {
     this.#closeChunk();
+    if (this.#buffer.length === SLAB_BYTES) {
+      spare.buffer = this.#buffer;
+      spare.position = this.#position;
+    }
+    this.#buffer = EMPTY;
     return this.#chunks;
   }
 
@@ -72,10 +90,9 @@ export class Writer {
   #grow(length: number): number {
     if (this.#position - this.#chunkStart >= CHUNK_BYTES) this.#closeChunk();
     const open = this.#position - this.#chunkStart;
-    const grown = Buffer.allocUnsafe(2 * Math.max(Math.min(this.#buffer.length, CHUNK_BYTES), open + length));
+    const grown = Buffer.allocUnsafeSlow(Math.max(SLAB_BYTES, 2 * (open + length)));
     this.#buffer.copy(grown, 0, this.#chunkStart, this.#position);
     this.#buffer = grown;
-    this.#view = new DataView(grown.buffer, grown.byteOffset, grown.length);
     this.#chunkStart = 0;
     this.#position = open + length;
     return open;
@@ -94,12 +111,13 @@ export class Writer {
 
   int8(value: number): void {
     const at = this.#reserve(1);
-    this.#view.setInt8(at, value);
+    this.#buffer[at] = value;
   }
 
   int16(value: number): void {
     const at = this.#reserve(2);
-    this.#view.setInt16(at, value);
+    this.#buffer[at] = value >> 8;
+    this.#buffer[at + 1] = value;
   }
 
   /**
@@ -116,18 +134,16 @@ export class Writer {
   }
 
   uint16(value: number): void {
-    const at = this.#reserve(2);
-    this.#view.setUint16(at, value);
+    this.int16(value);
   }
 
   int32(value: number): void {
     const at = this.#reserve(4);
-    this.#view.setInt32(at, value);
+    setInt32At(this.#buffer, at, value);
   }
 
   uint32(value: number): void {
-    const at = this.#reserve(4);
-    this.#view.setUint32(at, value);
+    this.int32(value);
   }
 
   int64(value: number): void {
@@ -138,14 +154,9 @@ export class Writer {
   /** Java's Long.MAX_VALUE decodes to 2^63 as a number, so 2^63 is written back as Long.MAX_VALUE. */
   timestamp(value: number): void {
     const at = this.#reserve(8);
-    if (value >= 2 ** 63) {
-      this.#view.setInt32(at, 0x7fff_ffff);
-      this.#view.setUint32(at + 4, 0xffff_ffff);
-      return;
-    }
-    const high = Math.floor(value / 0x1_0000_0000);
-    this.#view.setInt32(at, high);
-    this.#view.setUint32(at + 4, value - high * 0x1_0000_0000);
+    const isMax = value >= 2 ** 63;
+    setInt32At(this.#buffer, at, isMax ? 0x7fff_ffff : Math.floor(value / 0x1_0000_0000));
+    setInt32At(this.#buffer, at + 4, isMax ? -1 : Math.floor(value) | 0);
   }
 
   long(value: Long): void {
@@ -155,12 +166,12 @@ export class Writer {
 
   int64Exact(value: bigint): void {
     const at = this.#reserve(8);
-    this.#view.setBigInt64(at, value);
+    this.#buffer.writeBigInt64BE(BigInt.asIntN(64, value), at);
   }
 
   float64(value: number): void {
     const at = this.#reserve(8);
-    this.#view.setFloat64(at, value);
+    this.#buffer.writeDoubleBE(value, at);
   }
 
   uuid(value: string): void {
@@ -182,7 +193,9 @@ export class Writer {
   utf8(value: string, byteLength: number): void {
     const at = this.#reserve(byteLength);
     this.stepLeft -= byteLength >> 8;
-    this.#buffer.write(value, at, byteLength, "utf8");
+    const buffer = this.#buffer;
+    if (byteLength !== value.length || byteLength > SHORT_TEXT_BYTES) buffer.write(value, at, byteLength, "utf8");
+    else for (let index = 0; index < byteLength; index++) buffer[at + index] = value.charCodeAt(index);
   }
 
   bytes(value: Buffer): void {
@@ -193,7 +206,7 @@ export class Writer {
       return;
     }
     const at = this.#reserve(value.length);
-    value.copy(this.#buffer, at);
+    this.#buffer.set(value, at);
   }
 
   records(value: Buffer | Deferred): void {

@@ -81,11 +81,13 @@ export class BufferPool {
     return copy;
   }
 
-  retain(view: Buffer): void {
+  /** Returns false if the buffer is not from the pool. */
+  retain(view: Buffer): boolean {
     const pooled = this.#pooled.get(view.buffer);
-    if (pooled === undefined) return;
+    if (pooled === undefined) return false;
     assert(pooled.references > 0, "buffer retained after its last release");
     pooled.references += 1;
+    return true;
   }
 
   release(view: Buffer): void {

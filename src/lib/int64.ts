@@ -1,9 +1,31 @@
+/** Like `Buffer.readInt32BE`, but cheaper: the caller has checked that the bytes exist. */
+export function int32At(buffer: Buffer, at: number): number {
+  return (
+    ((buffer[at] as number) << 24) |
+    ((buffer[at + 1] as number) << 16) |
+    ((buffer[at + 2] as number) << 8) |
+    (buffer[at + 3] as number)
+  );
+}
+
+/** Stores the low 32 bits of an integer, in bytes that the caller knows to exist. */
+export function setInt32At(buffer: Buffer, at: number, value: number): void {
+  buffer[at] = value >> 24;
+  buffer[at + 1] = value >> 16;
+  buffer[at + 2] = value >> 8;
+  buffer[at + 3] = value;
+}
+
 /**
  * A big-endian int64 as a number: exact between -2^53 and 2^53, rounded beyond. Two 32-bit halves, because
  * Buffer.readBigInt64BE costs thirty times as much.
  */
 export function readInt64(buffer: Buffer, at: number): number {
-  return buffer.readInt32BE(at) * 0x1_0000_0000 + buffer.readUInt32BE(at + 4);
+  if (!(at >= 0 && at + 8 <= buffer.length)) throw new RangeError(`an int64 at ${at} is outside of its buffer`);
+  const high = int32At(buffer, at);
+  const low = int32At(buffer, at + 4);
+  // A small integer that is computed as a float would be stored as one, in an object of its own.
+  return high === low >> 31 ? low : high * 0x1_0000_0000 + (low >>> 0);
 }
 
 /** Writes a number as a big-endian int64, clamping values outside its range. */

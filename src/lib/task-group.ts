@@ -17,11 +17,15 @@ export class TaskGroup {
   }
 
   run(task: () => Promise<void>): void {
-    const promise = Promise.resolve()
+    const promise: Promise<void> = Promise.resolve()
       .then(task)
-      .catch((thrown: unknown) => this.#onError(toError(thrown)))
-      .finally(() => this.#running.delete(promise))
-      .then(() => undefined);
+      .then(
+        () => void this.#running.delete(promise),
+        (thrown: unknown) => {
+          this.#running.delete(promise);
+          this.#onError(toError(thrown));
+        },
+      );
     this.#running.add(promise);
   }
 
