@@ -103,6 +103,11 @@ class Descriptors {
     this.#count--;
   }
 
+  /** Until then no file is about to be evicted, and the order of `idle` need not be kept exactly. */
+  get isHalfFull(): boolean {
+    return 2 * this.#count >= this.#max;
+  }
+
   /** Starts asynchronous operations strictly in call order, a bounded number at a time. */
   schedule<T>(operation: () => Promise<T>): Promise<T> {
     if (this.#freeSlots === 0)
@@ -199,7 +204,7 @@ class CachedFile implements File {
   /** Scheduled writes and truncations. */
   #changes = 0;
   /** Why the file can no longer be opened. */
-  #gone: Error | undefined;
+  #gone: Error | "closed" | undefined;
   /** A close can report a lost write, as on NFS. If it was an eviction, the next sync or close reports it. */
   #closeError: Error | undefined;
 
@@ -215,7 +220,7 @@ class CachedFile implements File {
   async open(): Promise<File> {
     try {
       await this.#descriptors.schedule(async () => {
-        if (this.#gone !== undefined) throw this.#gone;
+        this.#checkNotGone();
         if (this.#file !== undefined) return;
         this.#descriptors.take();
         this.#opening = true;
@@ -365,13 +370,14 @@ class CachedFile implements File {
 
   /** Returns the underlying file. Reopening is synchronous, so that no rename or other operation can overtake it. */
   #use(): File {
+    if (this.#file !== undefined && this.#running === 0 && !this.#descriptors.isHalfFull) return this.#file;
     const file = this.#file ?? this.#reopen();
     this.#touch();
     return file;
   }
 
   #reopen(): File {
-    if (this.#gone !== undefined) throw this.#gone;
+    this.#checkNotGone();
     this.#descriptors.take();
     try {
       return this.#opened(this.#disk.openSync(this.path, this.#mode));
@@ -379,6 +385,11 @@ class CachedFile implements File {
       this.#descriptors.release();
       throw error;
     }
+  }
+
+  #checkNotGone(): void {
+    if (this.#gone === "closed") throw new OperationalError("EBADF", `${this.path} is closed`);
+    if (this.#gone !== undefined) throw this.#gone;
   }
 
   #opened(file: File): File {
@@ -397,7 +408,7 @@ class CachedFile implements File {
   #forget(): File | undefined {
     const file = this.#file;
     this.#file = undefined;
-    this.#gone = new OperationalError("EBADF", `${this.path} is closed`);
+    this.#gone = "closed";
     this.#descriptors.unlist(this);
     this.#descriptors.idle.delete(this);
     this.#descriptors.pinned.delete(this);

@@ -1,32 +1,28 @@
 import { performance } from "node:perf_hooks";
 import type { Clock, Timers } from "../clock.ts";
+import { Timeouts } from "./timeouts.ts";
 
 export const realClock: Clock = {
   monotonicMs: () => performance.now(),
   wallMs: () => Date.now(),
 };
 
-/** Node fires a timer with a longer delay immediately. */
-const DELAY_MS_MAX = 0x7fff_ffff;
+/** Shorter timers usually fire. */
+const TIMEOUT_MS_MIN = 100;
 
 /** `enter` is called at the start of each callback. */
 export function realTimers(enter: () => void = () => undefined): Timers {
+  const timeouts = new Timeouts(enter);
+  const run = (callback: () => void): void => {
+    enter();
+    callback();
+  };
   return {
     after(delayMs, callback) {
-      const handle = setTimeout(
-        () => {
-          enter();
-          callback();
-        },
-        Math.min(delayMs, DELAY_MS_MAX),
-      );
+      if (delayMs >= TIMEOUT_MS_MIN) return timeouts.add(Math.min(delayMs, Number.MAX_SAFE_INTEGER), callback);
+      const handle = setTimeout(run, delayMs, callback);
       return { cancel: () => clearTimeout(handle) };
     },
-    soon(callback) {
-      setImmediate(() => {
-        enter();
-        callback();
-      });
-    },
+    soon: (callback) => void setImmediate(run, callback),
   };
 }

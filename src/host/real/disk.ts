@@ -163,12 +163,14 @@ export function createDisk({ enter = () => undefined, dataSync = fs.fdatasync }:
   };
 }
 
+type Done = (error: Error | null | undefined) => void;
+
 class DescriptorFile implements File {
   readonly path: string;
   readonly #fd: number;
   readonly #hooks: DiskHooks;
-  /** Serializes asynchronous writes, truncations and syncs in call order. */
-  #tail: Promise<void> = Promise.resolve();
+  /** Asynchronous writes, truncations and syncs run one at a time, in call order. The first one is running. */
+  readonly #queue: (() => void)[] = [];
   /** Number of writes and truncations in flight. */
   #changes = 0;
 
@@ -212,16 +214,15 @@ class DescriptorFile implements File {
   }
 
   write(chunks: readonly Buffer[], position: number): Promise<void> {
-    return this.#changing(async () => {
-      let at = position;
-      let rest = chunks;
-      while (rest.length > 0) {
-        const head = rest.slice(0, WRITEV_CHUNKS_MAX);
-        const offset = at;
-        const written = await this.#callAsync<number>((done) => fs.writev(this.#fd, head, offset, done));
-        at += written;
-        rest = dropBytes(rest, written);
-      }
+    return this.#inOrder((done) => this.#writeAll(chunks, position, done), 1);
+  }
+
+  #writeAll(chunks: readonly Buffer[], position: number, done: Done): void {
+    const head = chunks.length > WRITEV_CHUNKS_MAX ? chunks.slice(0, WRITEV_CHUNKS_MAX) : chunks;
+    fs.writev(this.#fd, head, position, (error, written) => {
+      const rest = error === null ? dropBytes(chunks, written) : [];
+      if (rest.length === 0) done(error);
+      else this.#writeAll(rest, position + written, done);
     });
   }
 
@@ -243,7 +244,7 @@ class DescriptorFile implements File {
   }
 
   truncate(size: number): Promise<void> {
-    return this.#changing(() => this.#callAsync<void>((done) => fs.ftruncate(this.#fd, size, done)));
+    return this.#inOrder((done) => fs.ftruncate(this.#fd, size, done), 1);
   }
 
   truncateSync(size: number): void {
@@ -252,15 +253,15 @@ class DescriptorFile implements File {
   }
 
   sync(): Promise<void> {
-    return this.#inOrder(() => this.#callAsync<void>((done) => fs.fsync(this.#fd, done)));
+    return this.#inOrder((done) => fs.fsync(this.#fd, done));
   }
 
   dataSync(): Promise<void> {
-    return this.#inOrder(() => this.#callAsync<void>((done) => this.#hooks.dataSync(this.#fd, done)));
+    return this.#inOrder((done) => this.#hooks.dataSync(this.#fd, done));
   }
 
   close(): Promise<void> {
-    return this.#inOrder(() => this.#callAsync<void>((done) => fs.close(this.#fd, done)));
+    return this.#inOrder((done) => fs.close(this.#fd, done));
   }
 
   closeSync(): void {
@@ -294,24 +295,31 @@ class DescriptorFile implements File {
     return error;
   }
 
-  #inOrder(operation: () => Promise<void>): Promise<void> {
-    const result = this.#tail.then(operation);
-    this.#tail = result.catch(() => undefined);
-    return result;
-  }
-
-  #changing(operation: () => Promise<void>): Promise<void> {
-    this.#changes += 1;
-    return this.#inOrder(operation).finally(() => {
-      this.#changes -= 1;
+  #inOrder(operation: (done: Done) => void, changes = 0): Promise<void> {
+    this.#changes += changes;
+    return new Promise((resolve, reject) => {
+      const done: Done = (error) => {
+        this.#hooks.enter();
+        this.#changes -= changes;
+        if (error === null || error === undefined) resolve();
+        else reject(this.#withPath(error));
+        this.#queue.shift();
+        this.#queue[0]?.();
+      };
+      const start = (): void => {
+        try {
+          operation(done);
+        } catch (error) {
+          done(toError(error));
+        }
+      };
+      if (this.#queue.push(start) === 1) start();
     });
   }
 
   #assertIdle(): void {
-    assert(
-      this.#changes === 0,
-      `a synchronous operation on ${this.path} would overtake ${this.#changes} asynchronous ones`,
-    );
+    if (this.#changes > 0)
+      assert(false, `a synchronous operation on ${this.path} would overtake ${this.#changes} asynchronous ones`);
   }
 }
 

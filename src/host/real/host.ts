@@ -15,7 +15,7 @@ import { realRandom } from "./random.ts";
 import { SendFile } from "./send-file.ts";
 import { threadedDataSync } from "./sync-thread.ts";
 import { realThreads } from "./threads.ts";
-import { realTls } from "./tls.ts";
+import { threadedTls } from "./tls-threads/threaded-tls.ts";
 
 /** Matches Kafka's exit code when all log directories have failed, and ZooKeeper's ExitCode.UNEXPECTED_ERROR. */
 const EXIT_CODE_FAILED = 1;
@@ -57,7 +57,7 @@ export function realHost(options: RealHostOptions): RealHost {
     clock: realClock,
     timers,
     net: createNetwork(callbacks.enter, new ConnectionLimit(netLog), new SendFile(callbacks.enter, netLog)),
-    tls: realTls,
+    tls: threadedTls(callbacks.enter, netLog),
     disk,
     fileIdentity: realFileIdentity,
     http: realHttpClient({ disk, log, environment: process.env }),

@@ -16,6 +16,7 @@ import {
 import { ConnectionLimit } from "./descriptors.ts";
 import { sharedLookup } from "./lookup.ts";
 import { SendFile } from "./send-file.ts";
+import { coalesce, writeDirectly, type PendingWrite } from "./socket-writes.ts";
 import { decryptInto } from "./tls-read.ts";
 import { writeLargeBuffersAlone } from "./tls-write.ts";
 
@@ -28,7 +29,7 @@ const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: 60_000 };
 const END_LINGER_MS = 2000;
 
 /** Upper bound on `end`, however slowly the peer reads. */
-const END_MS_MAX = 30_000;
+export const END_MS_MAX = 30_000;
 
 /** For port 0: how many ephemeral ports to try until one is free on all of a host name's addresses. */
 const FREE_PORT_TRIES = 20;
@@ -208,11 +209,6 @@ class ServerListener implements Listener {
   }
 }
 
-/** Smaller writes are concatenated: Node's overhead per buffer exceeds the cost of copying them. */
-const COALESCE_BELOW_BYTES = 2048;
-/** Maximum size of a concatenated buffer. */
-const COALESCED_BYTES_MAX = 64 * 1024;
-
 /** Size of the shared read buffer. */
 const READ_BUFFER_BYTES = 256 * 1024;
 
@@ -222,48 +218,24 @@ const DIRECT_READ_BYTES_MIN = 32 * 1024;
 const LARGE_READ_BYTES = 64 * 1024;
 const FRAME_START_BYTES = 4096;
 
-interface PendingWrite {
-  readonly bytes: Buffer;
-  readonly taken: (() => void) | undefined;
-}
-
-/** Concatenates runs of small writes into fewer buffers. */
-function coalesce(writes: readonly PendingWrite[]): readonly PendingWrite[] {
-  if (writes.length === 1) return writes;
-  const merged: PendingWrite[] = [];
-  let small: Buffer[] = [];
-  let smallBytes = 0;
-  const closeSmall = (): void => {
-    if (small.length > 0)
-      merged.push({
-        bytes: small.length === 1 ? (small[0] as Buffer) : Buffer.concat(small, smallBytes),
-        taken: undefined,
-      });
-    small = [];
-    smallBytes = 0;
-  };
-  for (const write of writes) {
-    const { bytes, taken } = write;
-    const alone = taken !== undefined || bytes.length >= COALESCE_BELOW_BYTES;
-    if (alone || smallBytes + bytes.length > COALESCED_BYTES_MAX) closeSmall();
-    if (alone) merged.push(write);
-    else {
-      small.push(bytes);
-      smallBytes += bytes.length;
-    }
-  }
-  closeSmall();
-  return merged;
-}
-
 /** State shared by all connections of one host. */
 interface Shared {
   readonly enter: () => void;
-  readonly limit: ConnectionLimit;
+  readonly limit: Pick<ConnectionLimit, "opened" | "closed">;
   readonly sendFile: SendFile;
   /** One read buffer suffices, because each chunk is consumed within its callback. */
   readBuffer: Buffer | undefined;
 }
+
+/** Returns a function that makes connections of the descriptors that another thread has handed over, and still counts. */
+export function socketAdopter(): (fd: number) => SocketConnection {
+  const limit = { opened: ignore, closed: ignore };
+  const shared: Shared = { enter: ignore, limit, sendFile: new SendFile(ignore), readBuffer: undefined };
+  return (fd) =>
+    new SocketConnection(new Socket({ fd, allowHalfOpen: true, pauseOnCreate: true } as SocketConstructorOpts), shared);
+}
+
+function ignore(): void {}
 
 export class SocketConnection implements Connection {
   readonly remoteHost: string;
@@ -284,6 +256,7 @@ export class SocketConnection implements Connection {
   #ending = false;
   #error: Error | undefined;
   #fileSender: FileSender | undefined;
+  #successor: Connection | undefined;
 
   constructor(socket: Socket, shared: Shared, onClosed?: () => void) {
     this.remoteHost = plainAddress(socket.remoteAddress ?? "");
@@ -302,7 +275,7 @@ export class SocketConnection implements Connection {
   }
 
   get closed(): boolean {
-    return this.#socket.destroyed;
+    return (this.#successor?.closed ?? true) && this.#socket.destroyed;
   }
 
   get fileSender(): FileSender | undefined {
@@ -324,6 +297,21 @@ export class SocketConnection implements Connection {
       this.#error ??= explain(error);
       secure.destroy();
     });
+  }
+
+  /**
+   * Closes this descriptor, once `successor` has a duplicate of it. The connection counts as open until the returned
+   * function is called, and `destroy` and `reset` still end it.
+   */
+  handOver(successor: Connection): () => void {
+    this.#successor = successor;
+    this.#socket.destroy();
+    return () => this.#forget();
+  }
+
+  #forget(): void {
+    this.#shared.limit.closed();
+    this.#onClosed?.();
   }
 
   start(handlers: ConnectionHandlers): void {
@@ -368,8 +356,7 @@ export class SocketConnection implements Connection {
       this.#error = error;
     });
     this.#socket.on("close", () => {
-      this.#shared.limit.closed();
-      this.#onClosed?.();
+      if (this.#successor === undefined) this.#forget();
     });
   }
 
@@ -410,10 +397,13 @@ export class SocketConnection implements Connection {
     this.#writeBytes = 0;
     const socket = this.#socket;
     if (socket.destroyed) return;
+    const all = coalesce(writes);
+    const rest = this.#transport === undefined ? writeDirectly(socket, all) : all;
+    if (rest.length === 0) return this.#drained();
     // Send all writes of this turn in one writev.
     socket.cork();
     let room = true;
-    for (const { bytes, taken } of coalesce(writes)) room = socket.write(bytes, taken);
+    for (const { bytes, taken } of rest) room = socket.write(bytes, taken);
     socket.uncork();
     // `write` may have returned false for bytes that the socket has now accepted. Node emits no drain then.
     if (room && this.#full) this.#drained();
@@ -452,10 +442,12 @@ export class SocketConnection implements Connection {
   }
 
   destroy(): void {
+    this.#successor?.destroy();
     this.#socket.destroy();
   }
 
   reset(): void {
+    if (this.#successor !== undefined) return this.#successor.reset();
     (this.#transport ?? this.#socket).resetAndDestroy();
     if (this.#transport !== undefined) this.#socket.destroy();
   }

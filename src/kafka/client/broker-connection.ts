@@ -94,10 +94,11 @@ export class BrokerConnection {
     const timeoutMs = options.connectTimeoutMs;
     let connection = await host.net.connect({ host: options.host, port: options.port, timeoutMs });
     if (tls !== undefined) {
-      const { credentials, verifiesHostName } = tls;
+      const { credentials, verifiesHostName, threads } = tls;
       const [serverName, plain] = [options.host, connection];
       options.onHandshake?.(() => plain.destroy());
-      ({ connection } = await host.tls.connect(connection, { credentials, serverName, verifiesHostName, timeoutMs }));
+      const settings = { credentials, serverName, verifiesHostName, timeoutMs, threads };
+      ({ connection } = await host.tls.connect(connection, settings));
     }
     const opened = new BrokerConnection(host, options, connection);
     options.onHandshake?.(() => opened.close());

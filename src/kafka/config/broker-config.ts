@@ -57,6 +57,7 @@ interface Derived {
   /** Undefined if it is disabled. */
   readonly scrubber: { readonly periodMs: number; readonly bytesPerSecond: number } | undefined;
   readonly odradekSendfileEnable: boolean;
+  readonly odradekSslThreads: number;
   readonly odradekSslAllowWeakCertificates: boolean;
 }
 
@@ -171,6 +172,7 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
       ? { periodMs: own.values.odradekScrubberPeriodMs, bytesPerSecond: own.values.odradekScrubberIoMaxBytesPerSecond }
       : undefined,
     odradekSendfileEnable: own.values.odradekSendfileEnable,
+    odradekSslThreads: own.values.odradekSslThreads,
     odradekSslAllowWeakCertificates: own.values.odradekSslAllowWeakCertificates,
   };
   return { config, warnings: reading.warnings.map((warning) => warning.message) };

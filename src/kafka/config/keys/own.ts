@@ -22,6 +22,11 @@ export const ownKeys = {
     doc: "Whether unset replication factors and minimum ISR sizes follow the number of servers in zookeeper.connect, up to 3 and 2",
   }),
   ...weakCertificateKeys,
+  "odradek.ssl.threads": int(0, {
+    min: 0,
+    max: 16,
+    doc: "Threads that do the socket I/O and encryption of TLS connections, for a server with spare cores; with 0 the main thread does",
+  }),
   "odradek.sendfile.enable": boolean(true, {
     doc: "Whether bytes that were written or verified within odradek.scrubber.period.ms may go to plaintext consumers without another check; needs the scrubber",
   }),

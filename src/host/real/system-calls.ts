@@ -1,0 +1,38 @@
+import process from "node:process";
+import type * as Koffi from "koffi";
+import { nativeModule } from "../../lib/native-module.ts";
+
+const F_DUPFD_CLOEXEC = 1030;
+
+/** Koffi's binary alone. Its main package has an install script, which some package managers refuse. */
+const koffi = nativeModule<Pick<typeof Koffi, "load">>(`@koromix/koffi-linux-${process.arch}`);
+
+export const hasSystemCalls: boolean = process.platform === "linux" && ["x64", "arm64"].includes(process.arch);
+
+/** What Node lacks. */
+export interface SystemCalls {
+  /** These return -1 on failure. */
+  duplicate(fd: number): number;
+  /** Runs on the thread pool. */
+  sendfile(socket: number, file: number, position: number, length: number): Promise<number>;
+  close(fd: number): void;
+}
+
+/** `enter` is called at the start of each callback. Throws ERR_NATIVE_MODULE. */
+export function loadSystemCalls(enter: () => void): SystemCalls {
+  const libc = koffi().load(null);
+  const fcntl = libc.func("int fcntl(int fd, int command, ...)");
+  const sendfile = libc.func("long sendfile(int to, int from, int64_t *position, size_t count)");
+  const close = libc.func("int close(int fd)");
+  return {
+    duplicate: (fd) => Number(fcntl(fd, F_DUPFD_CLOEXEC, "int", 0)),
+    sendfile: (socket, file, position, length) =>
+      new Promise((resolve) => {
+        sendfile.async(socket, file, [position], length, (error: unknown, sent: number) => {
+          enter();
+          resolve(error === null || error === undefined ? sent : -1);
+        });
+      }),
+    close: (fd) => void close(fd),
+  };
+}
