@@ -2,7 +2,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { describe, expect, test, vi } from "vitest";
 import { BufferPool } from "../../../lib/buffer-pool.ts";
-import { TailBudget, TailCache } from "./tail-cache.ts";
+import { ENTRY_BYTES, TailBudget, TailCache } from "./tail-cache.ts";
 import { testBatch } from "../testing.ts";
 
 const BATCH = testBatch({ bytes: 5000 });
@@ -12,7 +12,7 @@ const collectGarbage = runInNewContext("gc") as () => void;
 
 function stage(batches: number) {
   const pool = new BufferPool({ poisons: true });
-  const budget = new TailBudget(batches * BATCH.length, pool);
+  const budget = new TailBudget(batches * (BATCH.length + ENTRY_BYTES), pool);
   const tail = new TailCache(budget, 0);
   let offset = 0;
   /** Appends like a produce request, which releases its own reference immediately. */
@@ -107,7 +107,32 @@ describe("tail cache memory", () => {
     expect(keptAlive).toBeLessThan(1.1 * sent.length * small.length);
   });
 
-  test("for a small part of a large request is a copy, and the request is held until the part is written", () => {
+  test("for the batches of one request is that request, counted once until the last of them is evicted", () => {
+    const { pool, budget, tail, append } = stage(40);
+    const request = pool.take(10 * BATCH.length);
+    const batches = Array.from({ length: 10 }, (_, at) => request.subarray(at * BATCH.length, (at + 1) * BATCH.length));
+    const tails = batches.map((batch) => {
+      BATCH.copy(batch);
+      const own = new TailCache(budget, 0);
+      own.add(batch, 0)();
+      return own;
+    });
+    pool.release(request);
+    const chunk = tails[9]?.read({ offset: 0, maxBytes: 1e6, maxOffset: 1, minOneMessage: true })?.chunks[0];
+    expect([chunk?.buffer === request.buffer, budget.bytes]).toEqual([
+      true,
+      request.buffer.byteLength + 10 * ENTRY_BYTES,
+    ]);
+    pool.release(request);
+    for (const each of tails.slice(1)) each.truncateTo(0);
+    expect([pool.freeBytes, budget.bytes]).toEqual([0, request.buffer.byteLength + ENTRY_BYTES]);
+    while (tails[0]?.startOffset === 0) append()();
+    expect(pool.freeBytes).toBe(request.buffer.byteLength);
+    tail.truncateTo(0);
+    expect(budget.bytes).toBe(0);
+  });
+
+  test("for a small part of a request that would fill the cache is a copy, and the request is held until the part is written", () => {
     const { pool, tail, read } = stage(9);
     const request = pool.take(20 * BATCH.length);
     BATCH.copy(request);

@@ -2,15 +2,21 @@ import type { BufferPool } from "../../../lib/buffer-pool.ts";
 import { assert } from "../../../lib/assert.ts";
 import { BATCH_HEADER_BYTES, batchLastOffset, declaredBatchSize } from "../../records/batch.ts";
 
-/** A view keeps its whole backing buffer alive, so copy it if that buffer is more than this many times larger. */
+/** A view keeps its whole backing buffer alive. Up to this many times its own size, that is not counted. */
 const KEPT_ALIVE_FACTOR_MAX = 4;
 /** Batches too small for the buffer pool are packed into slabs of this size. */
 const SLAB_BYTES = 8192;
+/** What an entry takes on the heap. For single records that is more than their bytes. */
+export const ENTRY_BYTES = 256;
 
 interface TailEntry {
   readonly tail: TailCache;
   /** The entry holds a reference until it is both dropped and written. */
   readonly bytes: Buffer;
+  /** The much larger buffer that the bytes are part of, which the budget counts in their place. */
+  readonly frame: ArrayBufferLike | undefined;
+  /** The bytes are not the pool's, so they need no references. */
+  readonly isInSlab: boolean;
   readonly lastOffset: number;
   /** Not in the file yet, so readers can only find it here. */
   unwritten: boolean;
@@ -30,7 +36,9 @@ export class TailBudget {
   #bytes = 0;
   /** How many entries in the queue are dropped but still reference their bytes. */
   #dropped = 0;
-  #slab = Buffer.alloc(0);
+  /** How many counted entries are in each frame. */
+  readonly #frames = new Map<ArrayBufferLike, number>();
+  #slab = new ArrayBuffer(0);
   #slabEnd = 0;
 
   constructor(bytesMax: number, buffers: BufferPool) {
@@ -42,32 +50,52 @@ export class TailBudget {
     return this.#bytes;
   }
 
+  isSmall(bytes: Buffer): boolean {
+    return bytes.length < Math.min(this.buffers.bytesMin, SLAB_BYTES);
+  }
+
+  /** Whether to keep all of a request or response. Its other batches are usually cached too, and evicted together. */
+  keepsFrame(frame: ArrayBufferLike): boolean {
+    return 2 * frame.byteLength <= this.#bytesMax;
+  }
+
   /**
    * Returns a long-lived copy, which the caller owns. Small copies avoid Node's shared buffer pool, where they would
    * keep alive the neighbouring requests and responses, many times their own size.
    */
   copyOf(bytes: Buffer): Buffer {
-    if (bytes.length >= Math.min(this.buffers.bytesMin, SLAB_BYTES)) return this.buffers.copyOf(bytes);
-    if (this.#slabEnd + bytes.length > this.#slab.length) {
-      this.#slab = Buffer.allocUnsafeSlow(SLAB_BYTES);
+    if (!this.isSmall(bytes)) return this.buffers.copyOf(bytes);
+    if (this.#slabEnd + bytes.length > this.#slab.byteLength) {
+      this.#slab = new ArrayBuffer(SLAB_BYTES);
       this.#slabEnd = 0;
     }
-    const start = this.#slabEnd;
-    this.#slabEnd += bytes.copy(this.#slab, start);
-    return this.#slab.subarray(start, this.#slabEnd);
+    const copy = Buffer.from(this.#slab, this.#slabEnd, bytes.length);
+    copy.set(bytes);
+    this.#slabEnd += bytes.length;
+    return copy;
   }
 
   /** Starts counting an entry that is written and still cached. */
   add(entry: TailEntry): void {
     this.#queue.push(entry);
-    this.#bytes += entry.bytes.length;
+    this.#count(entry, 1);
     this.#shrink();
   }
 
   /** Stops counting an entry that its tail cache has dropped. */
   dropped(entry: TailEntry): void {
-    this.#bytes -= entry.bytes.length;
+    this.#count(entry, -1);
     this.#dropped++;
+  }
+
+  #count({ bytes, frame }: TailEntry, step: 1 | -1): void {
+    this.#bytes += step * (ENTRY_BYTES + (frame === undefined ? bytes.length : 0));
+    if (frame === undefined) return;
+    const before = this.#frames.get(frame) ?? 0;
+    const after = before + step;
+    if (before === 0 || after === 0) this.#bytes += step * frame.byteLength;
+    if (after === 0) this.#frames.delete(frame);
+    else this.#frames.set(frame, after);
   }
 
   #shrink(): void {
@@ -109,17 +137,22 @@ export class TailCache {
 
   /** Adds complete batches, which must not be modified afterwards. Call the returned function once they are written. */
   add(bytes: Buffer, lastOffset: number): () => void {
-    const { buffers } = this.#budget;
-    const kept = bytes.buffer.byteLength > KEPT_ALIVE_FACTOR_MAX * bytes.length ? this.#budget.copyOf(bytes) : bytes;
+    const budget = this.#budget;
+    const { buffers } = budget;
+    const backing = bytes.buffer;
+    const isPart = backing.byteLength > KEPT_ALIVE_FACTOR_MAX * bytes.length;
+    const isInSlab = isPart && budget.isSmall(bytes);
+    const frame = isPart && !isInSlab && budget.keepsFrame(backing) ? backing : undefined;
+    const kept = isPart && frame === undefined ? budget.copyOf(bytes) : bytes;
     // Retain the original bytes even if they were copied, because they still have to be written.
-    buffers.retain(bytes);
-    const entry: TailEntry = { tail: this, bytes: kept, lastOffset, unwritten: true, dropped: false };
+    const isPooled = buffers.retain(bytes);
+    const entry: TailEntry = { tail: this, bytes: kept, frame, isInSlab, lastOffset, unwritten: true, dropped: false };
     this.#entries.push(entry);
     return () => {
       entry.unwritten = false;
-      if (kept !== bytes) buffers.release(bytes);
+      if (kept !== bytes && isPooled) buffers.release(bytes);
       if (entry.dropped) buffers.release(kept);
-      else this.#budget.add(entry);
+      else budget.add(entry);
     };
   }
 
@@ -153,7 +186,7 @@ export class TailCache {
         ? { start: 0, end: entry.bytes.length, nextOffset: entry.lastOffset + 1 }
         : batchRange(entry.bytes, limits);
       if (range.end > range.start) {
-        this.#budget.buffers.retain(entry.bytes);
+        if (!entry.isInSlab) this.#budget.buffers.retain(entry.bytes);
         chunks.push(
           range.start === 0 && range.end === entry.bytes.length
             ? entry.bytes
@@ -206,7 +239,7 @@ export class TailCache {
     entry.dropped = true;
     if (entry.unwritten) return;
     this.#budget.dropped(entry);
-    this.#budget.buffers.release(entry.bytes);
+    if (!entry.isInSlab) this.#budget.buffers.release(entry.bytes);
   }
 
   /** The first entry that ends at or above `offset`. */
