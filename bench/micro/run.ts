@@ -16,6 +16,7 @@ import { buildBatch } from "../../src/kafka/records/build.ts";
 import { crc32c } from "../../src/kafka/records/crc.ts";
 import { SetAsideStore } from "../../src/kafka/log/set-aside/set-aside-store.ts";
 import { RecordWork } from "../../src/kafka/log/work/record-work.ts";
+import { Slots } from "../../src/lib/slots.ts";
 import { TaskGroup } from "../../src/lib/task-group.ts";
 import { addAuthorization } from "./authorization.ts";
 
@@ -137,6 +138,7 @@ function addAppends(bench: Bench): { end(): void } {
     tasks,
     buffers: host.buffers,
     tails: new TailBudget(16 * KB * KB, host.buffers),
+    epochWrites: new Slots(1),
     cache: new SegmentCache(KB * KB, tasks),
     work: new RecordWork(host),
     times: new LogLatencies(),

@@ -3,6 +3,7 @@ import type { Disk } from "../../host/disk.ts";
 import type { Logger } from "../../host/log.ts";
 import type { Random } from "../../host/random.ts";
 import type { BufferPool } from "../../lib/buffer-pool.ts";
+import type { Slots } from "../../lib/slots.ts";
 import type { TaskGroup } from "../../lib/task-group.ts";
 import type { Long } from "../../lib/long.ts";
 import type { Validated } from "../records/validate.ts";
@@ -29,6 +30,8 @@ export interface LogContext {
   readonly tasks: TaskGroup;
   readonly buffers: BufferPool;
   readonly tails: TailBudget;
+  /** Limits the writes of leader epoch checkpoints that nothing waits for. Recovery would restore those epochs. */
+  readonly epochWrites: Slots;
   readonly cache: SegmentCache;
   readonly work: RecordWork;
   readonly times: LogLatencies;

@@ -115,10 +115,11 @@ export class LogState {
     const first = this.appender.producers.firstUnstableOffset;
     this.#firstUnstableOffset = first === undefined ? undefined : Math.max(first, this.startOffset);
     const stable = this.lastStableOffset;
-    assert(
-      this.startOffset <= stable && stable <= this.highWatermark && this.highWatermark <= this.endOffset,
-      `the offsets of ${this.name} are out of order: ${this.startOffset}, ${stable}, ${this.highWatermark}, ${this.endOffset}`,
-    );
+    if (!(this.startOffset <= stable && stable <= this.highWatermark && this.highWatermark <= this.endOffset))
+      assert(
+        false,
+        `the offsets of ${this.name} are out of order: ${this.startOffset}, ${stable}, ${this.highWatermark}, ${this.endOffset}`,
+      );
   }
 
   lowerCheckpoints(offset: number): Promise<void> {

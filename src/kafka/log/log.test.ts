@@ -81,7 +81,7 @@ describe("appends and reads", () => {
   });
 
   test("availableBytes counts the bytes between two offsets", () => {
-    const fixture = new LogFixture({}, { tailBytesMax: 500 });
+    const fixture = new LogFixture({}, { tailBytesMax: 1500 });
     for (let index = 0; index < 10; index++) fixture.append({ bytes: 29 });
     const one = fixture.log.sizeBytes / 10;
     expect(fixture.log.availableBytes(8, 10)).toBe(2 * one);
@@ -680,6 +680,26 @@ describe("retention", () => {
     expect([fixture.log.startOffset, fixture.log.endOffset, fixture.log.segments.length]).toEqual([12, 12, 1]);
     expect(await fixture.settle(fixture.log.deleteOldSegments())).toBe(0);
     expect(fixture.append()).toBe(12);
+  });
+
+  test("of many segments takes several turns of the event loop, and ends when the log is closed", async () => {
+    const many = (): LogFixture => {
+      const fixture = new LogFixture({ segmentBytes: testBatch().length, segmentIndexBytes: 100, retentionMs: 1 });
+      for (let index = 0; index < 250; index++) fixture.append();
+      fixture.log.setHighWatermark(250);
+      return fixture;
+    };
+    const [whole, closed] = [many(), many()];
+    expect(await whole.settle(whole.log.deleteOldSegments())).toBe(250);
+    expect([whole.log.startOffset, whole.log.segments.length]).toEqual([250, 1]);
+
+    const deleting = closed.log.deleteOldSegments();
+    await closed.world.run({ until: () => closed.log.segments.length < 200 });
+    expect(closed.log.segments.length).toBe(151);
+    await closed.settle(Promise.all([closed.log.close(), deleting]));
+    await closed.reopen({ clean: true, recoveryPoint: 250, highWatermark: 250 });
+    await closed.settle(closed.log.deleteOldSegments());
+    expect([closed.log.startOffset, closed.log.endOffset, closed.log.segments.length]).toEqual([250, 250, 1]);
   });
 
   test("by size: deletes the oldest segments as long as retention.bytes remain", async () => {

@@ -285,10 +285,8 @@ export class PartitionLog {
 
   /** Moves the high watermark forward only. Returns true if it moved. */
   advanceHighWatermark(offset: number): boolean {
-    assert(
-      offset <= this.endOffset,
-      `the high watermark ${offset} of ${this.name} exceeds the log end offset ${this.endOffset}`,
-    );
+    if (!(offset <= this.endOffset))
+      assert(false, `the high watermark ${offset} of ${this.name} exceeds the log end offset ${this.endOffset}`);
     return offset > this.#state.highWatermark && this.setHighWatermark(offset) === offset;
   }
 

@@ -19,8 +19,8 @@ export interface RetentionRule {
  * The segments that the rule allows deleting, oldest first. Only segments entirely below the high watermark qualify,
  * and an empty active segment never does. Source: Log.deletableSegments.
  */
-export function deletableSegments(view: RetentionView, rule: RetentionRule): readonly Segment[] {
-  const { all } = view.segments;
+export function deletableSegments(view: RetentionView, rule: RetentionRule, countMax = Infinity): readonly Segment[] {
+  const all = view.segments.all.slice(0, countMax);
   const kept = all.findIndex((segment) => {
     const next = view.segments.after(segment);
     return (

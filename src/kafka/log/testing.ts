@@ -37,6 +37,7 @@ export function testContext(host: Host, limits: TestLimits = {}): TestContext {
     tasks,
     buffers: host.buffers,
     tails: new TailBudget(limits.tailBytesMax ?? 1024 * 1024, host.buffers),
+    epochWrites: new Slots(1),
     cache: new SegmentCache(limits.cacheBytesMax ?? 1024 * 1024, tasks),
     work: new RecordWork(host),
     times: new LogLatencies(),

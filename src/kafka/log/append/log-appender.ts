@@ -1,6 +1,7 @@
 import { replaceTextFile, writeFileSync } from "../../../host/durable-file.ts";
 import { assert } from "../../../lib/assert.ts";
 import { toError } from "../../../lib/error.ts";
+import type { Slots } from "../../../lib/slots.ts";
 import {
   NO_PRODUCER_ID,
   batchBaseOffset,
@@ -124,7 +125,8 @@ export class LogAppender {
       this.#applyBatch(bytes, at, size);
       at += size;
     }
-    this.saveEpochs();
+    // After an election every log gets a new epoch, and thousands of syncs would hold up all other file I/O.
+    this.saveEpochs(this.epochs.entries.length > 1 ? this.#context.epochWrites : undefined);
     const durable = !this.defersFlushes && this.offset - this.flusher.recoveryPoint >= this.config.flushMessages;
     this.#write(chunkAt === 0 ? bytes : bytes.subarray(chunkAt), durable ? this.#afterFlush(done) : done);
   }
@@ -132,10 +134,11 @@ export class LogAppender {
   #applyBatch(bytes: Buffer, at: number, size: number): void {
     const segment = this.segments.active;
     const lastOffset = batchLastOffset(bytes, at);
-    assert(
-      lastOffset >= this.offset,
-      `cannot append offset ${lastOffset} to ${this.#directory.path}: the log end offset is ${this.offset}`,
-    );
+    if (!(lastOffset >= this.offset))
+      assert(
+        false,
+        `cannot append offset ${lastOffset} to ${this.#directory.path}: the log end offset is ${this.offset}`,
+      );
     if (batchMagic(bytes, at) < 2) this.epochs.clear();
     else if (batchLeaderEpoch(bytes, at) >= 0)
       this.epochs.assign(batchLeaderEpoch(bytes, at), batchBaseOffset(bytes, at));
@@ -228,10 +231,15 @@ export class LogAppender {
   }
 
   /** Schedules a write of the leader epoch checkpoint if the epochs have changed. */
-  saveEpochs(): void {
+  saveEpochs(turns?: Slots): void {
     if (!this.epochs.changed) return;
     this.epochs.changed = false;
-    this.#epochWriter.request();
+    this.#epochWriter.request(turns);
+  }
+
+  /** For a log that is about to lose its directory. */
+  hurryEpochs(): void {
+    this.#epochWriter.hurry();
   }
 
   /** Resolves when the leader epoch checkpoint is up to date and durable, or the log has failed. */

@@ -1,3 +1,4 @@
+import type { Slots } from "../../../lib/slots.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 
 /**
@@ -9,6 +10,8 @@ export class CoalescingWriter {
   readonly #write: () => Promise<void>;
   #wanted = false;
   #saving: Promise<void> | undefined;
+  /** Set while a write waits for its turn. Starts it. */
+  #start: (() => void) | undefined;
 
   constructor(tasks: TaskGroup, write: () => Promise<void>) {
     this.#tasks = tasks;
@@ -19,22 +22,39 @@ export class CoalescingWriter {
     return this.#saving === undefined;
   }
 
-  request(): void {
+  /** With `turns`, the write waits for one of them, until something needs it. */
+  request(turns?: Slots): void {
     this.#wanted = true;
+    if (turns === undefined) this.hurry();
     if (this.#saving !== undefined) return;
-    const saving = this.#save();
+    // Yields in any case, so that requests from one event loop turn share a write.
+    let start: (() => void) | undefined;
+    const saving = this.#save(turns === undefined ? Promise.resolve() : new Promise((resolve) => (start = resolve)));
     this.#saving = saving;
-    this.#tasks.run(() => saving);
+    this.#start = start;
+    const inTurn = (): Promise<void> => {
+      start?.();
+      return saving;
+    };
+    this.#tasks.run(() => turns?.run(inTurn) ?? saving);
+  }
+
+  /** Starts a write that waits for its turn. */
+  hurry(): void {
+    this.#start?.();
+    this.#start = undefined;
   }
 
   /** Resolves when all requested writes are done, or rejects with the error from `write`. */
   async settled(): Promise<void> {
-    while (this.#saving !== undefined) await this.#saving;
+    while (this.#saving !== undefined) {
+      this.hurry();
+      await this.#saving;
+    }
   }
 
-  async #save(): Promise<void> {
-    // Yield, so that requests from one event loop turn share a write and `#saving` is set before this returns.
-    await Promise.resolve();
+  async #save(started: Promise<void>): Promise<void> {
+    await started;
     try {
       while (this.#wanted) {
         this.#wanted = false;

@@ -44,7 +44,7 @@ export class LeaderEpochs {
 
   /** Records an epoch's start, unless it is already the latest and started earlier. Drops conflicting entries. */
   assign(epoch: number, startOffset: number): void {
-    assert(epoch >= 0 && startOffset >= 0, `leader epoch ${epoch} cannot start at offset ${startOffset}`);
+    if (!(epoch >= 0 && startOffset >= 0)) assert(false, `leader epoch ${epoch} cannot start at offset ${startOffset}`);
     const latest = this.#entries.at(-1);
     if (latest !== undefined && latest.epoch === epoch && startOffset >= latest.startOffset) return;
     this.#dropFromEnd((entry) => entry.epoch >= epoch || entry.startOffset >= startOffset);

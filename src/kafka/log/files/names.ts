@@ -13,8 +13,18 @@ const MARKED = /^\S+-\S+\.\S+-(future|delete)$/;
 
 /** `topic-partition`; also the key of a partition in this folder's maps. */
 export function partitionName(topic: string, partition: number): string {
-  return `${topic}-${partition}`;
+  const slot = (partition + 31 * (topic.length + topic.charCodeAt(topic.length - 1))) & (NAME_SLOTS - 1);
+  const known = recentNames[slot];
+  if (known?.partition === partition && known.topic === topic) return known.name;
+  const name = `${topic}-${partition}`;
+  if (topic.length <= CACHED_TOPIC_LENGTH_MAX) recentNames[slot] = { topic, partition, name };
+  return name;
 }
+
+/** A name is a key several times in each request, and a new string would have to be flattened and hashed first. */
+const NAME_SLOTS = 256;
+const CACHED_TOPIC_LENGTH_MAX = 249;
+const recentNames = Array.from<{ topic: string; partition: number; name: string } | undefined>({ length: NAME_SLOTS });
 
 /** Throws ERR_LOG_DIRECTORY_NAME if the name is not a partition directory's. No other subdirectories are allowed. */
 export function parsePartitionDirectory(name: string, parent: string): PartitionDirectory {

@@ -39,12 +39,11 @@ export class OffsetIndex {
   }
 
   append(offset: number, position: number): void {
-    assert(!this.isFull, `the offset index of segment ${this.baseOffset} is full`);
-    assert(fitsSegment(this.baseOffset, offset), `offset ${offset} is out of range for segment ${this.baseOffset}`);
-    assert(
-      this.table.count === 0 || offset > this.lastOffset,
-      `offset ${offset} is not above ${this.lastOffset} in the index of segment ${this.baseOffset}`,
-    );
+    if (this.isFull) assert(false, `the offset index of segment ${this.baseOffset} is full`);
+    if (!fitsSegment(this.baseOffset, offset))
+      assert(false, `offset ${offset} is out of range for segment ${this.baseOffset}`);
+    if (this.table.count > 0 && offset <= this.lastOffset)
+      assert(false, `offset ${offset} is not above ${this.lastOffset} in the index of segment ${this.baseOffset}`);
     assert(position > 0, "an entry of an offset index must not point to position 0");
     const at = this.table.append();
     this.table.bytes.writeInt32BE(offset - this.baseOffset, at);

@@ -46,12 +46,11 @@ export class TimeIndex {
   /** Ignored unless the timestamp is above the last one. With `closing`, the entry may use the reserved slot. */
   append(timestamp: Long, offset: number, closing = false): void {
     if (timestamp <= this.lastTimestamp) return;
-    assert(closing || !this.isFull, `the time index of segment ${this.baseOffset} is full`);
-    assert(fitsSegment(this.baseOffset, offset), `offset ${offset} is out of range for segment ${this.baseOffset}`);
-    assert(
-      offset >= this.lastOffset,
-      `offset ${offset} is below ${this.lastOffset} in the time index of segment ${this.baseOffset}`,
-    );
+    if (this.isFull && !closing) assert(false, `the time index of segment ${this.baseOffset} is full`);
+    if (!fitsSegment(this.baseOffset, offset))
+      assert(false, `offset ${offset} is out of range for segment ${this.baseOffset}`);
+    if (offset < this.lastOffset)
+      assert(false, `offset ${offset} is below ${this.lastOffset} in the time index of segment ${this.baseOffset}`);
     const at = this.table.append();
     writeLong(this.table.bytes, timestamp, at);
     this.table.bytes.writeInt32BE(offset - this.baseOffset, at + 8);

@@ -1,6 +1,7 @@
 import type { Timer } from "../../../host/clock.ts";
 import { Condition } from "../../../host/condition.ts";
 import { errorCode, isSystemError, OperationalError, plainMessage, toError } from "../../../lib/error.ts";
+import { Slots } from "../../../lib/slots.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import { LogCleaner } from "../cleaner/cleaner.ts";
 import { LogDirectory } from "../files/log-directory.ts";
@@ -60,6 +61,7 @@ export class LogStore {
       tasks: this.tasks,
       buffers: options.host.buffers,
       tails: new TailBudget(options.tailBytesMax, options.host.buffers),
+      epochWrites: new Slots(1),
       cache: new SegmentCache(options.openSegmentBytesMax, this.tasks),
       work: new RecordWork(host),
       times: new LogLatencies(),

@@ -23,6 +23,7 @@ export async function close(log: LogState): Promise<void> {
 
 export async function abandon(log: LogState): Promise<void> {
   if (log.access.isOpen) log.access.state = "retired";
+  log.appender.hurryEpochs();
   while (log.access.busy !== undefined) await log.access.busy;
   await log.appender.queue.settled();
   // Errors from closing the files no longer matter.

@@ -1,3 +1,4 @@
+import { nextTurn } from "../../../host/wait.ts";
 import {
   belowOffset,
   deletableSegments,
@@ -7,6 +8,9 @@ import {
   type RetentionView,
 } from "../retention.ts";
 import type { LogState } from "../log-state.ts";
+
+/** Each segment takes three renames, during which the broker does nothing else. */
+const SEGMENTS_PER_TURN = 100;
 
 export async function deleteOldSegments(log: LogState): Promise<number> {
   const rules =
@@ -38,10 +42,15 @@ async function deleteBy(log: LogState, rule: RetentionRule): Promise<number> {
   const truncations = log.truncations;
   // An epoch history that starts before the first segment would show that segments are missing.
   await log.appender.epochsSaved();
-  if (!log.isIdle || truncations !== log.truncations) return 0;
-  const gone = deletableSegments(retentionView(log), belowOffset(segments, startOffset));
-  log.deleteSegments(gone, rule.why);
-  return gone.length;
+  let count = 0;
+  while (log.isIdle && truncations === log.truncations) {
+    const gone = deletableSegments(retentionView(log), belowOffset(segments, startOffset), SEGMENTS_PER_TURN);
+    log.deleteSegments(gone, rule.why);
+    count += gone.length;
+    if (gone.length < SEGMENTS_PER_TURN) break;
+    await nextTurn(log.context.timers);
+  }
+  return count;
 }
 
 export async function pruneSnapshots(log: LogState): Promise<void> {

@@ -98,6 +98,7 @@ export class ProducerState {
 
   /** First offset of the oldest transaction that is open or whose marker is not replicated yet. */
   get firstUnstableOffset(): number | undefined {
+    if (this.#open.size === 0 && this.#unreplicated.length === 0) return undefined;
     const [open] = this.#open.keys();
     let first = open;
     for (const txn of this.#unreplicated) {
@@ -208,7 +209,7 @@ export class ProducerState {
    * Markers below the high watermark are replicated, so their transactions no longer hold back the last stable offset.
    */
   onHighWatermark(highWatermark: number): void {
-    const [oldest] = this.#unreplicated;
+    const oldest = this.#unreplicated[0];
     if (oldest === undefined || oldest.lastOffset >= highWatermark) return;
     this.#unreplicated = this.#unreplicated.filter((txn) => txn.lastOffset >= highWatermark);
   }

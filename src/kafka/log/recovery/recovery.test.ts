@@ -63,7 +63,7 @@ describe("a log that was closed cleanly", () => {
     return fixture;
   }
 
-  test("is loaded without a write, and its indexes are preallocated by the first append", async () => {
+  test("is loaded without a write, and its indexes are preallocated for their next entry", async () => {
     const fixture = filled({ segmentBytes: 100_000, segmentIndexBytes: 1200 });
     const before = await observableState(fixture);
     await reopened(fixture);
@@ -76,6 +76,23 @@ describe("a log that was closed cleanly", () => {
     fixture.append({ leaderEpoch: 3 });
     expect([name(0, "index"), name(0, "timeindex")].map((file) => fixture.content(file).length)).toEqual([1200, 1200]);
   });
+
+  test.each([true, false])(
+    "needs no index file for a small append, and finds it by time (clean stop: %s)",
+    async (clean) => {
+      const fixture = await reopened(filled({ segmentBytes: 100_000, indexIntervalBytes: 4096 }));
+      const paths: string[] = [];
+      fixture.node.disk.inject = ({ path }) => void paths.push(path);
+      const offset = fixture.append({ leaderEpoch: 4, timestamp: 9000 });
+      await fixture.settle(fixture.log.flush());
+      expect([paths.length > 0, paths.filter((path) => path.endsWith("index") && !path.endsWith(".txnindex"))]).toEqual(
+        [true, []],
+      );
+      await fixture.settle(clean ? fixture.log.close() : fixture.log.abandon());
+      await fixture.reopen({ clean, recoveryPoint: offset + 1 });
+      expect(await fixture.settle(fixture.log.offsetForTimestamp(9000))).toMatchObject({ offset, leaderEpoch: 4 });
+    },
+  );
 
   test("fails its first append, and writes nothing, if its indexes cannot be opened", async () => {
     const fixture = await reopened(filled({ segmentBytes: 100_000 }));

@@ -1,4 +1,4 @@
-import { assert, AssertionFailure, must } from "../../../lib/assert.ts";
+import { assert, AssertionFailure } from "../../../lib/assert.ts";
 import { closeAll } from "../../../lib/close-all.ts";
 import { readFileEagerly, type Disk, type File, type OpenMode } from "../../../host/disk.ts";
 import type { Long } from "../../../lib/long.ts";
@@ -64,7 +64,7 @@ export class SegmentGone extends Error {
 /**
  * A log segment: a `.log` file and its three indexes, named after the base offset. The last segment of a log is active:
  * it takes appends, its files stay open and its indexes are preallocated, as in Kafka, though after a restart only from
- * the first append on. Other segments are opened on demand and released by the SegmentCache. The log's WriteQueue writes
+ * their next entry on. Other segments are opened on demand and released by the SegmentCache. The log's WriteQueue writes
  * `.log`; this class writes the indexes. Source: kafka.log.LogSegment, AbstractIndex.
  */
 export class Segment implements Cached {
@@ -151,20 +151,24 @@ export class Segment implements Cached {
 
   /** The open `.log` file. */
   get file(): File {
-    return must(this.#log, `the open file of segment ${this.baseOffset}`);
+    return this.#log ?? this.#lacks("open file");
   }
 
   get offsetIndex(): OffsetIndex {
-    return must(this.#indexes, `the indexes of segment ${this.baseOffset}`).offsets;
+    return (this.#indexes ?? this.#lacks("indexes")).offsets;
   }
 
   get timeIndex(): TimeIndex {
-    return must(this.#indexes, `the indexes of segment ${this.baseOffset}`).times;
+    return (this.#indexes ?? this.#lacks("indexes")).times;
   }
 
   /** -1 if no record has a timestamp. The segment must have been opened. */
   get maxTimestamp(): Long {
-    return must(this.#maxTimestamp, `the max timestamp of segment ${this.baseOffset}`);
+    return this.#maxTimestamp ?? this.#lacks("max timestamp");
+  }
+
+  #lacks(what: string): never {
+    throw new AssertionFailure(`missing the ${what} of segment ${this.baseOffset}`);
   }
 
   #path(kind: SegmentFileKind, stage = this.stage): string {
@@ -241,7 +245,7 @@ export class Segment implements Cached {
       next = batchLastOffset(buffer, at) + 1;
     });
     this.#bytesSinceEntry = 0;
-    // Trimmed index files are complete, so they can stay closed until the first append.
+    // Trimmed index files are complete, so they can stay closed until they get an entry.
     if (this.#indexFiles !== undefined || this.offsetIndex.untrimmed || this.timeIndex.untrimmed) this.activate();
     return next;
   }
@@ -364,9 +368,9 @@ export class Segment implements Cached {
   deactivate(): void {
     this.#active = false;
     this.unsynced = true;
-    const files = this.#indexFiles;
-    // Nothing was appended since the segment was resumed.
-    if (files === undefined) return;
+    // Nothing that was appended since the segment was resumed needs an entry.
+    if (this.#indexFiles === undefined && this.maxTimestamp <= this.timeIndex.lastTimestamp) return;
+    const files = (this.#indexFiles ??= this.#openIndexFiles("write"));
     this.timeIndex.append(this.maxTimestamp, this.#offsetOfMaxTimestamp, true);
     this.#writeIndexes();
     files.offsets.truncateSync(this.offsetIndex.table.sizeBytes);
@@ -407,7 +411,6 @@ export class Segment implements Cached {
     const timestamp = batchMaxTimestamp(buffer, at);
     if (!fitsSegment(this.baseOffset, lastOffset))
       assert(false, `offset ${lastOffset} is out of range for segment ${this.baseOffset}`);
-    if (this.#indexFiles === undefined) this.activate();
     const position = this.sizeBytes;
     if (position === 0) this.firstTimestamp = timestamp;
     if (timestamp > this.maxTimestamp) {
@@ -419,6 +422,7 @@ export class Segment implements Cached {
       !this.offsetIndex.isFull &&
       !this.timeIndex.isFull
     ) {
+      if (this.#indexFiles === undefined) this.activate();
       this.offsetIndex.append(lastOffset, position);
       this.timeIndex.append(this.maxTimestamp, this.#offsetOfMaxTimestamp);
       this.#bytesSinceEntry = 0;
@@ -511,7 +515,7 @@ export class Segment implements Cached {
   }
 
   #writeIndexes(): void {
-    const files = must(this.#indexFiles, `the index files of segment ${this.baseOffset}`);
+    const files = this.#indexFiles ?? this.#lacks("index files");
     for (const [file, { table }] of [
       [files.offsets, this.offsetIndex],
       [files.times, this.timeIndex],
