@@ -197,8 +197,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "an acknowledged write is counted before it is written",
     file: PARTITION,
-    find: "this.#state?.highWatermark(log.writtenOffset,",
-    replace: "this.#state?.highWatermark(log.endOffset,",
+    find: "this.#leaderState()?.highWatermark(log.writtenOffset,",
+    replace: "this.#leaderState()?.highWatermark(log.endOffset,",
     by: "nodes",
     firstSeed: 78,
   },
@@ -463,8 +463,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "a fetch lists no aborted transactions",
     file: "kafka/replication/fetch.ts",
-    find: 'options.bound === "lastStableOffset" ? aborted : null',
-    replace: 'options.bound === "lastStableOffset" ? [] : null',
+    find: "empty.abortedTransactions && log.abortedTransactions(fetchOffset, read.nextOffset)",
+    replace: "empty.abortedTransactions",
     by: "nodes",
   },
   {

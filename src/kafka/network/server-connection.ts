@@ -222,7 +222,7 @@ export class ServerConnection {
     this.#advance();
   }
 
-  get #principal(): Principal {
+  #principal(): Principal {
     return this.#session?.principal ?? this.#options.principal;
   }
 
@@ -238,7 +238,7 @@ export class ServerConnection {
       dropInput: () => this.#reader.close(),
       onAuthenticated: () => {
         this.#reader.setFrameBytesMax(requestBytesMax);
-        this.#client = `${connection.remoteHost} ${this.#principal.name}`;
+        this.#client = `${connection.remoteHost} ${this.#principal().name}`;
       },
       onReady: () => this.#advance(),
       end: () => this.#endAfterResponses(),
@@ -379,7 +379,7 @@ export class ServerConnection {
   async #decodeLarge(request: IncomingRequest, received: ReceivedRequest, receivedMs: number): Promise<void> {
     const { host, pacer, authorizer, connection } = this.#options;
     const { itemsMax, brokerItemsMax } = request.route.limits;
-    const peer = { authorizer, principal: this.#principal, clientHost: connection.remoteHost };
+    const peer = { authorizer, principal: this.#principal(), clientHost: connection.remoteHost };
     const isBroker = brokerItemsMax !== undefined && isAuthorized(peer, onCluster("ClusterAction"));
     // The cluster's own requests never wait behind those of a client on the same machine.
     const pace = new Pace(pacer, isBroker ? "" : this.#client);
@@ -423,7 +423,7 @@ export class ServerConnection {
     const context: RequestContext = {
       listenerName: this.#options.listenerName,
       clientHost: this.#options.connection.remoteHost,
-      principal: this.#principal,
+      principal: this.#principal(),
       authorizer: this.#options.authorizer,
       clientId: header.clientId,
       apiVersion: version,

@@ -26,7 +26,8 @@ export class Acknowledgements {
     // The latest append needs the highest offset, so a new entry nearly always goes at the end.
     let at = this.#waiters.length;
     while (at > this.#head && (this.#waiters[at - 1]?.requiredOffset ?? -1) > requiredOffset) at--;
-    this.#waiters.splice(at, 0, waiter);
+    if (at === this.#waiters.length) this.#waiters.push(waiter);
+    else this.#waiters.splice(at, 0, waiter);
     return () => {
       if (waiter.settle === undefined) return;
       waiter.settle = undefined;
@@ -62,7 +63,10 @@ export class Acknowledgements {
   }
 
   #compact(): void {
-    this.#waiters = this.#waiters.filter(({ settle }, index) => index >= this.#head && settle !== undefined);
+    this.#waiters =
+      this.#head === this.#waiters.length
+        ? []
+        : this.#waiters.filter(({ settle }, index) => index >= this.#head && settle !== undefined);
     this.#head = 0;
     this.#cancelled = 0;
   }

@@ -8,15 +8,19 @@ export interface DataWaitOptions<T> {
   availableIn(target: T): number;
 }
 
+/** A few targets cost less to check than to put off, or to rid of repetitions. */
+const CHECKED_AT_ONCE_MAX = 64;
+
 /** A fetch's wait for `minBytes`. A change costs work only for the target that changed. Source: DelayedFetch.scala. */
 export class DataWait<T> {
   /** Resolves when there is enough data, when `maxWaitMs` has elapsed, or on `finish`. */
   readonly done: Promise<void>;
   readonly #options: DataWaitOptions<T>;
   readonly #timer: Timer;
-  readonly #changed = new Set<T>();
+  /** May list a target more than once. */
+  #changed: T[] = [];
   /** The targets that have data, and the sum of their bytes. */
-  readonly #available = new Map<T, number>();
+  #available: Map<T, number> | undefined;
   #bytes = 0;
   #resolve: (() => void) | undefined;
 
@@ -25,17 +29,21 @@ export class DataWait<T> {
     this.#options = options;
     this.done = new Promise((resolve) => (this.#resolve = resolve));
     this.#timer = options.timers.after(options.maxWaitMs, () => this.finish());
-    if (read.length > 0) options.timers.soon(() => this.#check(read));
+    if (read.length <= CHECKED_AT_ONCE_MAX) this.#check(read);
+    else options.timers.soon(() => this.#check(read));
   }
 
-  /** Checks the target once per event loop turn, however many appends the turn makes. */
+  /** Checks the target after this turn of the event loop, so that one response takes all appends of the turn. */
   changed(target: T): void {
-    if (this.#changed.size === 0)
-      this.#options.timers.soon(() => {
-        this.#check(this.#changed);
-        this.#changed.clear();
-      });
-    this.#changed.add(target);
+    if (this.#changed.length === 0) this.#options.timers.soon(() => this.#checkChanged());
+    else if (this.#changed.at(-1) === target) return;
+    this.#changed.push(target);
+  }
+
+  #checkChanged(): void {
+    const changed = this.#changed;
+    this.#changed = [];
+    this.#check(changed.length <= CHECKED_AT_ONCE_MAX ? changed : [...new Set(changed)]);
   }
 
   finish(): void {
@@ -44,15 +52,15 @@ export class DataWait<T> {
     this.#resolve = undefined;
   }
 
-  #check(targets: Iterable<T>): void {
+  #check(targets: readonly T[]): void {
     for (const target of targets) {
       if (this.#resolve === undefined) return;
       const bytes = this.#options.availableIn(target);
-      const before = this.#available.get(target) ?? 0;
+      const before = this.#available?.get(target) ?? 0;
       if (bytes === before) continue;
-      this.#available.set(target, bytes);
       this.#bytes += bytes - before;
       if (this.#bytes >= this.#options.minBytes) this.finish();
+      else (this.#available ??= new Map()).set(target, bytes);
     }
   }
 }

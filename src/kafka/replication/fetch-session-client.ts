@@ -5,6 +5,12 @@ export function nextSessionEpoch(epoch: number): number {
   return epoch === 0x7fff_ffff ? 1 : epoch + 1;
 }
 
+function isDistinct(names: readonly string[]): boolean {
+  return names.length <= 8
+    ? names.every((name, at) => names.indexOf(name) === at)
+    : new Set(names).size === names.length;
+}
+
 /**
  * The session fields of the next Fetch. Epoch 0 creates a session and lists all partitions; later epochs list changes.
  */
@@ -29,7 +35,7 @@ export class FetchSessionClient<P> {
   /** The parameters last sent for each partition. */
   #requested = new Map<string, P>();
   /** Keys of `#wanted` that may differ from `#requested`, in request order. */
-  readonly #changed = new Set<string>();
+  #changed = new Set<string>();
   /** Partitions to remove from the session. */
   readonly #forgotten = new Set<string>();
 
@@ -56,14 +62,14 @@ export class FetchSessionClient<P> {
     } else {
       this.#wanted.set(name, wanted);
       this.#changed.add(name);
-      this.#forgotten.delete(name);
+      if (this.#forgotten.size > 0) this.#forgotten.delete(name);
     }
   }
 
   build(): SessionRequest<P> {
     const { send, forget } = this.#epoch === 0 ? this.#all() : this.#difference();
-    this.#changed.clear();
-    this.#forgotten.clear();
+    if (this.#changed.size > 0) this.#changed = new Set();
+    if (this.#forgotten.size > 0) this.#forgotten.clear();
     return { sessionId: this.#sessionId, epoch: this.#epoch, send, forget };
   }
 
@@ -101,7 +107,7 @@ export class FetchSessionClient<P> {
       return false;
     }
     const full = this.#epoch === 0;
-    const once = new Set(names).size === names.length;
+    const once = isDistinct(names);
     if (!once || !names.every((name) => this.#requested.has(name)) || (full && names.length !== this.#requested.size)) {
       this.#begin(full ? 0 : this.#sessionId);
       return false;

@@ -68,6 +68,18 @@ export interface EntryResult<E> {
   readonly fetched: Fetched;
 }
 
+/** Undefined if the session was closed meanwhile. */
+type Results<E> = EntryResult<E>[] | undefined;
+
+/** One pass over a session's dirty entries. */
+interface Read<E> {
+  readonly entries: readonly E[];
+  readonly results: EntryResult<E>[];
+  readonly budget: ReadBudget;
+  /** What the entries with a finite allowance have returned. */
+  limitedBytes: number;
+}
+
 /**
  * A fetch session (KIP-227): a client lists its partitions once and then sends only changes, and a response holds only
  * what is new. The session watches its partitions, so a fetch costs time only for those that it lists or that have
@@ -197,7 +209,8 @@ export abstract class FetchSession<K, E extends SessionEntry<K & PartitionFetch>
    * undefined if the session was closed meanwhile.
    */
   protected async readOrWait(options: FetchOptions): Promise<EntryResult<E>[] | undefined> {
-    const first = await this.#read(options);
+    const reading = this.#read(options);
+    const first = reading instanceof Promise ? await reading : reading;
     if (first === undefined || this.isClosed) return undefined;
     const minBytes = minBytesOf(options);
     const bytes = first.reduce((sum, { fetched }) => sum + fetched.bytes, 0);
@@ -219,21 +232,40 @@ export abstract class FetchSession<K, E extends SessionEntry<K & PartitionFetch>
     return isUrgent(fetched);
   }
 
-  async #read(options: FetchOptions): Promise<EntryResult<E>[] | undefined> {
-    const results: EntryResult<E>[] = [];
-    const budget = new ReadBudget(options);
-    let limitedBytes = 0;
-    for (const entry of this.inReadOrder()) {
-      if (this.isClosed) break;
+  /** Returns a promise only if it has to read a file. */
+  #read(options: FetchOptions): Results<E> | Promise<Results<E>> {
+    const read: Read<E> = {
+      entries: this.inReadOrder(),
+      results: [],
+      budget: new ReadBudget(options),
+      limitedBytes: 0,
+    };
+    const waiting = this.#advance(read);
+    return waiting === undefined ? this.#finish(read, options) : this.#readOn(waiting, read, options);
+  }
+
+  async #readOn(first: Promise<void>, read: Read<E>, options: FetchOptions): Promise<Results<E>> {
+    for (let waiting: Promise<void> | undefined = first; waiting !== undefined; waiting = this.#advance(read))
+      await waiting;
+    return this.#finish(read, options);
+  }
+
+  /** Reads entries until one has to wait, and returns the promise of that one's read. */
+  #advance(read: Read<E>): Promise<void> | undefined {
+    while (read.results.length < read.entries.length && !this.isClosed) {
+      const entry = read.entries[read.results.length] as E;
       // A change during the read marks the entry dirty again.
       this.dirty.delete(entry);
       entry.unreadChanges = 0;
-      const allowance = this.allowanceOf(entry, limitedBytes);
-      const fetched = await readPartition(entry.found, entry.requested, budget.limits(allowance));
-      budget.spend(fetched.bytes);
-      if (allowance < Infinity) limitedBytes += fetched.bytes;
-      results.push({ entry, fetched: withPreferredReplica(fetched, entry.preferredReplica) });
+      const allowance = this.allowanceOf(entry, read.limitedBytes);
+      const fetched = readPartition(entry.found, entry.requested, read.budget.limits(allowance));
+      if (fetched instanceof Promise) return fetched.then((late) => addResult(read, entry, allowance, late));
+      addResult(read, entry, allowance, fetched);
     }
+    return undefined;
+  }
+
+  #finish({ results }: Read<E>, options: FetchOptions): Results<E> {
     if (this.isClosed) return undefined;
     this.#requeue(results, options);
     return results;
@@ -246,17 +278,23 @@ export abstract class FetchSession<K, E extends SessionEntry<K & PartitionFetch>
    */
   #requeue(results: readonly EntryResult<E>[], options: FetchOptions): void {
     const { dirty } = this;
-    const changed = [...dirty];
+    const changed = dirty.size === 0 ? [] : [...dirty];
     if (changed.length > 0) dirty.clear();
     for (const { entry, fetched } of results)
       if (fetched.bytes === 0 && (isUrgent(fetched) || this.staysDirty(entry, options))) dirty.add(entry);
     for (const entry of changed) dirty.add(entry);
     for (const { entry, fetched } of results) {
       if (fetched.bytes === 0) continue;
-      dirty.delete(entry);
+      if (changed.length > 0) dirty.delete(entry);
       dirty.add(entry);
     }
   }
+}
+
+function addResult<E extends SessionEntry>(read: Read<E>, entry: E, allowance: number, fetched: Fetched): void {
+  read.budget.spend(fetched.bytes);
+  if (allowance < Infinity) read.limitedBytes += fetched.bytes;
+  read.results.push({ entry, fetched: withPreferredReplica(fetched, entry.preferredReplica) });
 }
 
 function detach(entry: SessionEntry, error: ErrorCode): void {

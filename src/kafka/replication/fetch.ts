@@ -3,7 +3,10 @@ import type { FileRange } from "../../host/file-range.ts";
 import type { Pace } from "../../host/request-pacer.ts";
 import type { EpochEnd } from "../log/files/leader-epochs.ts";
 import type { AbortedTxn } from "../log/indexes/txn-index.ts";
+import type { PartitionLog } from "../log/log.ts";
+import type { LogRead } from "../log/read/log-reader.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
+import type { Refusal } from "../records/validate.ts";
 import { DataWait } from "./data-wait.ts";
 import type { Partition, ReadBound } from "./partition.ts";
 
@@ -162,11 +165,8 @@ async function readAll(targets: readonly FetchTarget[], options: FetchOptions): 
   for (const target of targets) {
     if (options.pace?.spend(1) === true) await options.pace.pause();
     const { partition, preferredReplica } = target;
-    const fetched = await readPartition(
-      partition,
-      target,
-      budget.limits(preferredReplica === undefined ? Infinity : 0),
-    );
+    const read = readPartition(partition, target, budget.limits(preferredReplica === undefined ? Infinity : 0));
+    const fetched = read instanceof Promise ? await read : read;
     budget.spend(fetched.bytes);
     results.push(withPreferredReplica(fetched, preferredReplica));
   }
@@ -175,13 +175,13 @@ async function readAll(targets: readonly FetchTarget[], options: FetchOptions): 
 
 /**
  * Reads up to the smaller of the partition's and the response's size limit; with `minOneMessage`, the first batch may
- * exceed it. Source: Partition.readRecords.
+ * exceed it. Returns a promise only if it has to read a file. Source: Partition.readRecords.
  */
-export async function readPartition(
+export function readPartition(
   partition: Partition | ErrorCode,
   requested: PartitionFetch,
   options: ReadOptions,
-): Promise<Fetched> {
+): Fetched | Promise<Fetched> {
   if (typeof partition === "number") return failedFetch(partition);
   const { fetchOffset, currentLeaderEpoch } = requested;
   const maxBytes = Math.min(requested.maxBytes, options.maxBytes);
@@ -194,27 +194,22 @@ export async function readPartition(
   if (diverging === "unknown") return failedFetch(ErrorCode.OFFSET_OUT_OF_RANGE);
   // Captured before the read, so that changes during the read still count as new for a waiting fetch.
   const { highWatermark, lastStableOffset, startOffset: logStartOffset } = log;
-  const found = (
-    chunks: readonly Buffer[],
-    bytes: number,
-    aborted: readonly AbortedTxn[],
-    range?: FileRange,
-  ): Fetched => ({
+  const empty: Fetched = {
     error,
     highWatermark,
     lastStableOffset,
     logStartOffset,
-    chunks,
-    range,
-    bytes,
-    abortedTransactions: options.bound === "lastStableOffset" ? aborted : null,
+    chunks: NO_CHUNKS,
+    range: undefined,
+    bytes: 0,
+    abortedTransactions: options.bound === "lastStableOffset" ? [] : null,
     diverging,
-  });
-  if (diverging !== undefined) return found([], 0, []);
+  };
+  if (diverging !== undefined) return empty;
   // The response is full, so skip the file read.
   if (maxBytes <= 0 && !options.minOneMessage)
     return fetchOffset >= logStartOffset && fetchOffset <= log.endOffset
-      ? found([], 0, [])
+      ? empty
       : failedFetch(ErrorCode.OFFSET_OUT_OF_RANGE);
   const limits = {
     offset: fetchOffset,
@@ -223,18 +218,38 @@ export async function readPartition(
     minOneMessage: options.minOneMessage,
     acceptsRange: options.acceptsRange,
   };
-  const read = log.readTail(limits) ?? (await log.read(limits));
+  const tail = log.readTail(limits);
+  if (tail !== undefined) return withRecords(empty, tail, partition, log, requested);
+  return log.read(limits).then((read) => withRecords(empty, read, partition, log, requested));
+}
+
+const NO_CHUNKS: readonly Buffer[] = [];
+
+function withRecords(
+  empty: Fetched,
+  read: LogRead | Refusal,
+  partition: Partition,
+  log: PartitionLog,
+  { fetchOffset, currentLeaderEpoch }: PartitionFetch,
+): Fetched {
   if (read.kind === "refused") {
     // Deleting a replica also fails its pending reads, which is no disk failure.
     const stopped = read.error === ErrorCode.KAFKA_STORAGE_ERROR && !partition.isRunning;
     return failedFetch(stopped ? partition.check({ currentLeaderEpoch, leaderOnly: false }) : read.error);
   }
-  const aborted =
-    options.bound === "lastStableOffset"
-      ? log.abortedTransactions(fetchOffset, Math.max(fetchOffset, read.nextOffset))
-      : [];
   // Drop a lone partial batch: the client may expect whole batches.
-  return read.nextOffset === fetchOffset ? found([], 0, aborted) : found(read.chunks, read.bytes, aborted, read.range);
+  if (read.nextOffset === fetchOffset) return empty;
+  return {
+    error: empty.error,
+    highWatermark: empty.highWatermark,
+    lastStableOffset: empty.lastStableOffset,
+    logStartOffset: empty.logStartOffset,
+    chunks: read.chunks,
+    range: read.range,
+    bytes: read.bytes,
+    abortedTransactions: empty.abortedTransactions && log.abortedTransactions(fetchOffset, read.nextOffset),
+    diverging: undefined,
+  };
 }
 
 /** Resolves when a read would return `minBytes` or an error, or when `maxWaitMs` has elapsed. */

@@ -237,6 +237,7 @@ export class FetcherCore {
   }
 
   #localWork(): FetcherStep | undefined {
+    if (this.#truncating.size + this.#truncations.length + this.#restarts.length === 0) return undefined;
     for (const followed of this.#truncating) {
       if (followed.replica.log.latestEpoch === undefined) this.#truncateTo(followed, followed.offset, true);
     }
@@ -302,10 +303,6 @@ export class FetcherCore {
     // Return in time for the next delayed partition, so that it does not wait behind this long poll.
     const maxWaitMs = Math.min(this.#rules.maxWaitMs, Math.ceil(this.#delaysEndMs - nowMs));
     const { sessionId, epoch, send, forget } = this.#session.build();
-    const forgottenTopicsData = byTopic(forget.map(({ followed }) => followed)).map(([topic, partitions]) => ({
-      topic,
-      partitions: partitions.map(({ replica }) => replica.partition),
-    }));
     return {
       kind: "fetch",
       request: {
@@ -317,7 +314,7 @@ export class FetcherCore {
         sessionId,
         sessionEpoch: epoch,
         topics: this.#inOrder(send),
-        forgottenTopicsData,
+        forgottenTopicsData: forget.length === 0 ? [] : forgottenTopics(forget),
         rackId: "",
       },
     };
@@ -467,17 +464,22 @@ export class FetcherCore {
     nowMs: number,
   ): { readonly followed: Followed; readonly data: FollowerData }[] {
     const { errorCode, sessionId, responses } = response;
-    const results = responses.flatMap(({ topic, partitions }) =>
-      partitions.map((result) => [partitionName(topic, result.partitionIndex), result] as const),
-    );
-    const names = results.map(([name]) => name);
+    const results: FetchResult[] = [];
+    const names: string[] = [];
+    for (const { topic, partitions } of responses)
+      for (const result of partitions) {
+        results.push(result);
+        names.push(partitionName(topic, result.partitionIndex));
+      }
     if (!this.#session.onResponse(errorCode, sessionId, names)) {
       this.#discardResponse(errorCode, nowMs);
       return [];
     }
     this.#discardedInRow = 0;
     const data: { followed: Followed; data: FollowerData }[] = [];
-    for (const [name, result] of results) {
+    for (let at = 0; at < results.length; at++) {
+      const name = names[at] as string;
+      const result = results[at] as FetchResult;
       const followed = this.#byName.get(name);
       // An unchanged assignment still has the state it was requested with: only steps change it, and this step is still
       // in progress.
@@ -501,7 +503,7 @@ export class FetcherCore {
     followed.leaderHighWatermark = highWatermark;
     if (records.length > 0 && throttle?.covers(followed.replica) === true) throttle.record(records.length, !lags);
     if (lags) this.#lagging.add(followed);
-    else this.#lagging.delete(followed);
+    else if (this.#lagging.size > 0) this.#lagging.delete(followed);
   }
 
   #discardResponse(errorCode: number, nowMs: number): void {
@@ -596,7 +598,7 @@ export class FetcherCore {
     if (phase !== "fetching") this.#leave(followed);
     followed.phase = phase;
     if (phase === "fetching") {
-      this.#outOfRange.delete(followed);
+      if (this.#outOfRange.size > 0) this.#outOfRange.delete(followed);
       this.#want(followed);
     } else {
       (phase === "truncating" ? this.#truncating : this.#outOfRange).add(followed);
@@ -638,8 +640,15 @@ export class FetcherCore {
  * watermark and log start offset must be applied.
  */
 function dataOf({ records, highWatermark, logStartOffset }: FetchResult): FollowerData {
-  const [first = EMPTY, ...more] = records ?? [];
-  return { records: more.length === 0 ? first : Buffer.concat([first, ...more]), highWatermark, logStartOffset };
+  const joined = records !== null && records.length > 1 ? Buffer.concat(records) : records?.[0];
+  return { records: joined ?? EMPTY, highWatermark, logStartOffset };
+}
+
+function forgottenTopics(forget: readonly FetchParams[]): { topic: string; partitions: number[] }[] {
+  return byTopic(forget.map(({ followed }) => followed)).map(([topic, partitions]) => ({
+    topic,
+    partitions: partitions.map(({ replica }) => replica.partition),
+  }));
 }
 
 function byTopic(partitions: readonly Followed[]): [string, Followed[]][] {

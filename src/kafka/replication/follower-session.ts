@@ -28,6 +28,7 @@ export interface Follower {
   readonly replicaId: number;
   /** Identifies one fetcher of one broker. */
   readonly owner: string;
+  readonly clientId: string;
   /** The longest that the follower's fetch may wait at present. */
   waitMsMax(): number;
 }
@@ -36,8 +37,8 @@ class Entry extends SessionEntry<FollowerPartition> {
   /** The fetching broker is not a replica of this partition, so it gets no records. */
   isNonReplica = false;
   /**
-   * Whether the fetch offset has been reported to the partition. The read runs in a later event loop turn, so it can
-   * succeed even when this is false.
+   * Whether the fetch offset has been reported to the partition. The read may run in a later event loop turn, so it
+   * can succeed even when this is false.
    */
   isAcknowledged = false;
 }
@@ -59,11 +60,9 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
    * Records the follower's position before the first await, and not again after a wait: it dates from when the follower
    * sent the request. Returns undefined if the session was closed meanwhile.
    */
-  async fetch(options: FetchOptions): Promise<EntryResult<Entry>[] | undefined> {
+  fetch(options: FetchOptions): Promise<EntryResult<Entry>[] | undefined> {
     this.#acknowledge();
-    const results = await this.readOrWait(options);
-    if (results !== undefined) this.#recordThrottled(results);
-    return results;
+    return this.readOrWait(options);
   }
 
   /** Reports the follower's fetch offset to each dirty partition for which the request is valid. */
@@ -152,7 +151,8 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
     return isCovered && typeof found !== "number" && !found.waitsFor(this.follower.replicaId);
   }
 
-  #recordThrottled(results: readonly EntryResult<Entry>[]): void {
+  /** Counts what a fetch has returned against the throttle. */
+  recordThrottled(results: readonly EntryResult<Entry>[]): void {
     const { throttle } = this.#options;
     if (throttle?.bytesPerSecond === undefined) return;
     for (const { entry, fetched } of results)

@@ -338,8 +338,9 @@ describe("fetch cost", () => {
 
 describe("an acknowledgement", () => {
   test("that arrived before its leader epoch is repeated, even if the epoch starts before the read and nothing is written", async () => {
-    const bench = new Bench();
-    bench.led({}, "before");
+    // The first partition is read from its file, so the second is read later.
+    const bench = new Bench({ tailBytesMax: 0 });
+    append(bench.led({}, "before"));
     const t = bench.led({ isr: [1, 2] });
     const reading = bench.start({ "before-0": {}, "t-0": { currentLeaderEpoch: 1 } }, { sessionEpoch: 0 });
     t.become({ leader: 1, leaderEpoch: 1, isr: [1, 2], replicas: [1, 2, 3], zkVersion: 1 });

@@ -87,6 +87,7 @@ export class FollowerSessions {
       });
       if (results === undefined)
         return { errorCode: ErrorCode.INVALID_FETCH_SESSION_EPOCH, sessionId: session.id, partitions: [] };
+      session.recordThrottled(results);
       const partitions = toSend(results, isFull).map(({ entry: { requested }, fetched }) => ({
         topic: requested.topic,
         partition: requested.partition,
@@ -138,7 +139,7 @@ export class FollowerSessions {
     if (before !== undefined) this.#drop(before);
     const waitMsMax = (): number => (this.#expected.has(replicaId) ? WAIT_MS_MAX_WHILE_EXPECTED : Infinity);
     const create = (id: number): FollowerSession =>
-      new FollowerSession(id, { replicaId, owner, waitMsMax }, this.#options);
+      new FollowerSession(id, { replicaId, owner, clientId, waitMsMax }, this.#options);
     const isCached = sessionEpoch === INITIAL_EPOCH && partitions.length > 0 && this.#reserveSlot();
     const session = isCached ? this.#cache.add(create) : create(NO_SESSION);
     if (isCached) this.#byOwner.set(owner, session);
@@ -149,7 +150,8 @@ export class FollowerSessions {
   /** Returns the request's session, or the top-level error code. */
   #resume({ replicaId, clientId, sessionId, sessionEpoch }: FollowerFetch): FollowerSession | ErrorCode {
     const session = this.#cache.get(sessionId);
-    if (session?.follower.owner !== ownerOf(replicaId, clientId)) return ErrorCode.FETCH_SESSION_ID_NOT_FOUND;
+    if (session?.follower.replicaId !== replicaId || session.follower.clientId !== clientId)
+      return ErrorCode.FETCH_SESSION_ID_NOT_FOUND;
     if (!session.accepts(sessionEpoch)) return ErrorCode.INVALID_FETCH_SESSION_EPOCH;
     this.#cache.resume(session);
     return session;

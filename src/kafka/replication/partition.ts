@@ -125,33 +125,33 @@ export class Partition implements FollowedReplica, IsrSubject {
     return this.#role.kind === "follower" ? this.#role.leader : -1;
   }
 
-  get #state(): LeaderState | undefined {
+  #leaderState(): LeaderState | undefined {
     return this.#role.kind === "leader" ? this.#role.state : undefined;
   }
 
   /** The first offset of the current leader epoch; undefined unless this broker is the leader. */
   get epochStartOffset(): number | undefined {
-    return this.#state?.epochStartOffset;
+    return this.#leaderState()?.epochStartOffset;
   }
 
   /** The committed ISR; empty unless this broker is the leader. */
   get inSync(): readonly number[] {
-    return this.#state?.isr ?? [];
+    return this.#leaderState()?.isr ?? [];
   }
 
   /** 0 unless this broker is the leader. */
   get replicaCount(): number {
-    return this.#state?.replicaCount ?? 0;
+    return this.#leaderState()?.replicaCount ?? 0;
   }
 
   /** The size of the committed ISR; 0 unless this broker is the leader. */
   get inSyncCount(): number {
-    return this.#state?.inSyncCount ?? 0;
+    return this.#leaderState()?.inSyncCount ?? 0;
   }
 
   /** The size of the committed ISR plus the replicas that a pending change would add. */
   get maximalIsrSize(): number {
-    return this.#state?.maximalIsrSize ?? 0;
+    return this.#leaderState()?.maximalIsrSize ?? 0;
   }
 
   /**
@@ -164,7 +164,7 @@ export class Partition implements FollowedReplica, IsrSubject {
       `leader epoch of ${this.log.name} must increase, but went from ${this.#leaderEpoch} to ${leadership.leaderEpoch}`,
     );
     // Discard follower state if this broker missed an epoch: followers may have truncated during it.
-    const previous = leadership.leaderEpoch === this.#leaderEpoch + 1 ? this.#state : undefined;
+    const previous = leadership.leaderEpoch === this.#leaderEpoch + 1 ? this.#leaderState() : undefined;
     const epoch = toLeaderEpoch(leadership.leaderEpoch);
     const { localId, clock, isr } = this.#options;
     this.#leaderEpoch = epoch;
@@ -249,7 +249,7 @@ export class Partition implements FollowedReplica, IsrSubject {
     options: Pick<LeaderAppend, "origin" | "validated"> & { readonly inSyncMin: number },
     onWritten: (error: ErrorCode) => void,
   ): Appended | Refusal {
-    const state = this.#state;
+    const state = this.#leaderState();
     if (state === undefined)
       return refused(
         ErrorCode.NOT_LEADER_OR_FOLLOWER,
@@ -289,7 +289,7 @@ export class Partition implements FollowedReplica, IsrSubject {
     broker: number,
     fetch: { readonly fetchOffset: number; readonly logStartOffset: number; readonly clock: FetchClock },
   ): boolean {
-    const state = this.#state;
+    const state = this.#leaderState();
     if (state === undefined || !state.isFollower(broker)) return false;
     const startBefore = state.logStartOf(broker);
     const { fetchOffset, logStartOffset, clock } = fetch;
@@ -308,7 +308,7 @@ export class Partition implements FollowedReplica, IsrSubject {
 
   /** The lowest log start offset of the live replicas; the local one unless this broker is the leader. */
   lowWatermark(isAlive: (broker: number) => boolean): number {
-    return this.#state?.lowWatermark(this.log.startOffset, isAlive) ?? this.log.startOffset;
+    return this.#leaderState()?.lowWatermark(this.log.startOffset, isAlive) ?? this.log.startOffset;
   }
 
   /**
@@ -316,33 +316,33 @@ export class Partition implements FollowedReplica, IsrSubject {
    * be reported through `fetchedBy`.
    */
   mayJoin(broker: number): boolean {
-    return this.#state?.mayJoin(broker) === true;
+    return this.#leaderState()?.mayJoin(broker) === true;
   }
 
   /** Whether this broker is the leader and commits wait for the follower: it is in the ISR or about to join it. */
   waitsFor(broker: number): boolean {
     const { clock, lagMsMax } = this.#options;
-    return this.#state?.waitsFor(broker, clock.monotonicMs(), lagMsMax) === true;
+    return this.#leaderState()?.waitsFor(broker, clock.monotonicMs(), lagMsMax) === true;
   }
 
   /** Undefined unless this broker is the leader and `broker` is a follower. */
   positionOf(broker: number): FollowerPosition | undefined {
-    return this.#state?.positionOf(broker);
+    return this.#leaderState()?.positionOf(broker);
   }
 
   /** Called when a follower's session stops fetching this partition, or its fetches are failing. */
   fetchEnded(broker: number, clock: FetchClock): void {
-    this.#state?.fetchEnded(broker, clock);
+    this.#leaderState()?.fetchEnded(broker, clock);
   }
 
   /** Proposes removing lagging followers from the ISR. Call this every replica.lag.time.max.ms / 2. */
   maybeShrink(): void {
     const { clock, lagMsMax } = this.#options;
-    this.#propose(this.#state?.shrink(this.log.writtenOffset, clock.monotonicMs(), lagMsMax));
+    this.#propose(this.#leaderState()?.shrink(this.log.writtenOffset, clock.monotonicMs(), lagMsMax));
   }
 
   isrDecided(proposal: IsrProposal, result: IsrResult): "done" | "again" {
-    const state = this.#state;
+    const state = this.#leaderState();
     if (state === undefined) return "done";
     const isCurrent = state.pending === proposal;
     const grows = proposal.isr.length > state.inSyncCount;
@@ -383,7 +383,7 @@ export class Partition implements FollowedReplica, IsrSubject {
   #advance(): void {
     const { log } = this;
     const { clock, lagMsMax } = this.#options;
-    const candidate = this.#state?.highWatermark(log.writtenOffset, clock.monotonicMs(), lagMsMax);
+    const candidate = this.#leaderState()?.highWatermark(log.writtenOffset, clock.monotonicMs(), lagMsMax);
     if (candidate === undefined || !log.advanceHighWatermark(candidate)) return;
     this.#acknowledgements.reached(log.highWatermark);
     this.#wake("highWatermark");

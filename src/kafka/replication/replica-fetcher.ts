@@ -3,7 +3,7 @@ import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
 import { Sleeper } from "../../host/wait.ts";
-import { AssertionFailure } from "../../lib/assert.ts";
+import { AssertionFailure, assertNever } from "../../lib/assert.ts";
 import { isOperational, toError } from "../../lib/error.ts";
 import type { Link, PeerLink } from "../client/peer-link.ts";
 import type { Api } from "../protocol/api.ts";
@@ -109,7 +109,7 @@ export class ReplicaFetcher {
   async run(): Promise<void> {
     try {
       while (!this.#closed) {
-        const step = this.#core.next(this.#nowMs);
+        const step = this.#core.next(this.#nowMs());
         this.#flushLog();
         await this.#execute(step);
         this.#flushLog();
@@ -121,65 +121,54 @@ export class ReplicaFetcher {
     }
   }
 
-  get #nowMs(): number {
+  #nowMs(): number {
     return this.#options.host.clock.monotonicMs();
   }
 
-  async #execute(step: FetcherStep): Promise<void> {
+  #execute(step: FetcherStep): Promise<unknown> {
     switch (step.kind) {
       case "idle":
-        await this.#sleeper.sleep(Math.max(0, step.untilMs - this.#nowMs));
-        break;
+        return this.#sleeper.sleep(Math.max(0, step.untilMs - this.#nowMs()));
       case "truncate":
-        await Promise.all(step.truncations.map((truncation) => this.#truncate(truncation)));
-        break;
+        return Promise.all(step.truncations.map((truncation) => this.#truncate(truncation)));
       case "restart":
-        await this.#restart(step.followed, step.offset);
-        break;
+        return this.#restart(step.followed, step.offset);
       case "epochs":
-        await this.#exchange(offsetForLeaderEpoch, versions.offsetForLeaderEpoch, step.request, (response) =>
-          this.#core.onEpochsResponse(step.requested, response, this.#nowMs),
+        return this.#exchange(offsetForLeaderEpoch, versions.offsetForLeaderEpoch, step.request, (response) =>
+          this.#core.onEpochsResponse(step.requested, response, this.#nowMs()),
         );
-        break;
       case "offsets":
-        await this.#exchange(listOffsets, versions.listOffsets, step.request, (response) =>
-          this.#core.onOffsetsResponse(step.requested, response, this.#nowMs),
+        return this.#exchange(listOffsets, versions.listOffsets, step.request, (response) =>
+          this.#core.onOffsetsResponse(step.requested, response, this.#nowMs()),
         );
-        break;
       case "fetch":
-        await this.#exchange(fetch, versions.fetch, step.request, (response) => this.#append(response));
-        break;
+        return this.#exchange(fetch, versions.fetch, step.request, (response) => this.#append(response));
+      default:
+        return assertNever(step);
     }
   }
 
   // ---- requests to the leader
 
+  /** After a failure, the next request reconnects to the leader's latest known address. */
   async #exchange<A extends Api>(
     api: A,
     version: number,
     request: Input<A["request"]>,
     onResponse: (response: Decoded<A["response"]>) => void | Promise<void>,
   ): Promise<void> {
-    const response = await this.#send(api, version, request);
-    if (response === undefined) this.#core.unreachable(this.#nowMs);
-    else await onResponse(response);
-  }
-
-  /** Returns undefined on failure. The next request then reconnects to the leader's latest known address. */
-  async #send<A extends Api>(
-    api: A,
-    version: number,
-    request: Input<A["request"]>,
-  ): Promise<Decoded<A["response"]> | undefined> {
+    let response: Decoded<A["response"]>;
     try {
-      const response = await this.#options.link.send(api, version, request);
-      this.#unreachable.end("Leader is reachable again", { leader: this.#options.leader });
-      return response;
+      response = await this.#options.link.send(api, version, request);
     } catch (thrown) {
       if (!isOperational(thrown)) throw thrown;
       this.#reportUnreachable(api, toError(thrown).message);
-      return undefined;
+      this.#core.unreachable(this.#nowMs());
+      return;
     }
+    this.#unreachable.end("Leader is reachable again", { leader: this.#options.leader });
+    const pending = onResponse(response);
+    if (pending !== undefined) await pending;
   }
 
   #reportUnreachable(api: Api, reason: string): void {
@@ -214,18 +203,22 @@ export class ReplicaFetcher {
   }
 
   /**
-   * Starts all appends synchronously and resolves when they are written. The logs retain any buffers they still need,
-   * so the response buffer is then released.
+   * Starts all appends synchronously, and returns a promise if some are not written yet. The logs retain any buffers
+   * they still need, so the response buffer is then released.
    */
-  async #append(response: Decoded<typeof fetch.response>): Promise<void> {
+  #append(response: Decoded<typeof fetch.response>): Promise<void> | void {
     const unwritten: Promise<void>[] = [];
-    for (const { followed, data } of this.#core.fetched(response, this.#nowMs)) {
+    for (const { followed, data } of this.#core.fetched(response, this.#nowMs())) {
       // An earlier append may have failed and taken a whole log directory offline.
       if (!this.#core.isCurrent(followed)) continue;
       const work = this.#appendOne(followed, data);
       if (work !== undefined) unwritten.push(this.#work(followed, () => work));
     }
-    if (unwritten.length > 0) await Promise.all(unwritten);
+    if (unwritten.length > 0) return Promise.all(unwritten).then(() => this.#release(response));
+    return this.#release(response);
+  }
+
+  #release(response: Decoded<typeof fetch.response>): void {
     const records = anyRecordsOf(response);
     if (records !== undefined) this.#options.host.buffers.release(records);
   }
@@ -287,7 +280,7 @@ export class ReplicaFetcher {
   }
 
   #reportAppend(followed: Followed, outcome: FollowerOutcome): void {
-    this.#core.appended(followed, outcome, this.#nowMs);
+    this.#core.appended(followed, outcome, this.#nowMs());
   }
 
   async #outcome(followed: Followed, task: () => Promise<void>): Promise<"done" | "failed"> {
@@ -309,6 +302,7 @@ export class ReplicaFetcher {
   }
 
   #flushLog(): void {
+    if (this.#core.messages.length === 0) return;
     for (const { level, message, fields } of this.#core.messages.splice(0))
       this.#log[level](message, { leader: this.#options.leader, ...fields });
   }

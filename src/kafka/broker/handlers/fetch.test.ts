@@ -130,8 +130,8 @@ test("passes a follower's fetch to the follower sessions, capped at fetch.max.by
         },
       ],
       forgotten: [
-        { topic: "u", partition: 5 },
-        { topic: "u", partition: 6 },
+        { topic: "u", topicId: ZERO_UUID, partition: 5 },
+        { topic: "u", topicId: ZERO_UUID, partition: 6 },
       ],
     },
   ]);

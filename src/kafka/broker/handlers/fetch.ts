@@ -75,16 +75,17 @@ type TopicResponse = Input<typeof fetchResponse>["responses"][number];
 export function fetchRoute(services: FetchServices): Route {
   /** Fetches from consumers and followers whose responses have not been sent yet. */
   let requestsInFlight = 0;
-  const handle: Handler<typeof fetch> = async (request, context) => {
+  const failed = (error: unknown): never => {
+    requestsInFlight -= 1;
+    throw error;
+  };
+  const handle: Handler<typeof fetch> = (request, context) => {
     requestsInFlight += 1;
-    try {
-      return replicaIdOf(request) >= 0
-        ? await fetchAsReplica(services, request, context)
-        : await fetchAsConsumer(services, request, context, requestsInFlight);
-    } catch (error) {
-      requestsInFlight -= 1;
-      throw error;
-    }
+    const response =
+      replicaIdOf(request) >= 0
+        ? fetchAsReplica(services, request, context)
+        : fetchAsConsumer(services, request, context, requestsInFlight);
+    return response.catch(failed);
   };
   return route(fetch, "byHandler", handle, {
     purposeOf: (request) => (replicaIdOf(request) >= 0 ? "FetchFollower" : "FetchConsumer"),
@@ -202,19 +203,15 @@ async function fetchAsReplica(
     maxBytes: Math.min(request.maxBytes, fetchBytesMax),
     maxWaitMs: unknown.length > 0 ? 0 : request.maxWaitMs,
     partitions: requested,
-    forgotten: forgottenOf(request).map(({ topic, partition }) => ({ topic, partition })),
+    forgotten: forgottenOf(request),
   });
-  for (const { fetched } of partitions) replicas.traffic.replicationBytesOut += fetched.bytes;
-  return {
-    errorCode,
-    sessionId,
-    responses: grouped(
-      partitions
-        .map(({ topic, partition, fetched }) => ({ topic, topicId: ZERO_UUID, partition, fetched }))
-        .concat(unknown),
-      context.apiVersion,
-    ),
-  };
+  const results: PartitionResult[] = [];
+  for (const { topic, partition, fetched } of partitions) {
+    replicas.traffic.replicationBytesOut += fetched.bytes;
+    results.push({ topic, topicId: ZERO_UUID, partition, fetched });
+  }
+  for (const result of unknown) results.push(result);
+  return { errorCode, sessionId, responses: grouped(results, context.apiVersion) };
 }
 
 /**

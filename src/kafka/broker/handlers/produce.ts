@@ -10,6 +10,7 @@ import {
   eachItem,
   noResponse,
   route,
+  type Reply,
   type RequestContext,
   type Route,
 } from "../../network/request.ts";
@@ -87,10 +88,10 @@ export function produceRoute(services: ProduceServices): Route {
   return route(
     produce,
     produceRequirement,
-    async (request, context) => {
+    (request, context) => {
       const { connectionId } = context;
       const appends = new Appends(services, request, context);
-      const earlier = backlogs.get(connectionId);
+      const earlier = backlogs.size === 0 ? undefined : backlogs.get(connectionId);
       const turn = appends.validateAhead()?.then(() => earlier) ?? earlier;
       const waiting = turn === undefined ? appends.run() : turn.then(() => appends.run());
       if (waiting !== undefined) {
@@ -99,16 +100,8 @@ export function produceRoute(services: ProduceServices): Route {
         };
         const backlog = waiting.then(forget, forget);
         backlogs.set(connectionId, backlog);
-        await waiting;
       }
-      const responses = await appends.responses();
-      if (request.acks !== 0) return { responses };
-      // With acks=0 there is no response, so closing the connection is the only way to report an error.
-      return responses.some((topic) =>
-        topic.partitionResponses.some((partition) => partition.errorCode !== ErrorCode.NONE),
-      )
-        ? closeConnection
-        : noResponse;
+      return appends.reply(waiting);
     },
     // The log's tail retains the appended bytes until they are written, so the frame can be released.
     { pipelinedFrom: BATCHES_FROM, releasesFrame: true },
@@ -172,8 +165,9 @@ class Appends {
     return waiting === undefined ? undefined : this.#finish(waiting);
   }
 
-  /** Resolves when `acks` is satisfied for every partition. */
-  async responses(): Promise<{ name: string; partitionResponses: PartitionResponse[] }[]> {
+  /** Resolves when the batches are appended and `acks` is satisfied for every partition. */
+  async reply(appending: Promise<void> | undefined): Promise<Reply<typeof produce>> {
+    if (appending !== undefined) await appending;
     const responses = [];
     const { pace } = this.#context;
     let next = 0;
@@ -181,11 +175,16 @@ class Appends {
       const partitionResponses: PartitionResponse[] = [];
       for (const { index } of partitionData) {
         if (pace.spend(PARTITION_ITEMS)) await pace.pause();
-        partitionResponses.push(describe(index, await must(this.#outcomes[next++], "the outcome of an append")));
+        const outcome = must(this.#outcomes[next++], "the outcome of an append");
+        partitionResponses.push(describe(index, outcome instanceof Promise ? await outcome : outcome));
       }
       responses.push({ name, partitionResponses });
     }
-    return responses;
+    if (this.#request.acks !== 0) return { responses };
+    // With acks=0 there is no response, so closing the connection is the only way to report an error.
+    return responses.some((topic) => topic.partitionResponses.some(({ errorCode }) => errorCode !== ErrorCode.NONE))
+      ? closeConnection
+      : noResponse;
   }
 
   async #finish(first: Promise<void>): Promise<void> {
