@@ -73,6 +73,7 @@ describe("a log that was closed cleanly", () => {
     expect([...operations].toSorted()).toEqual(["list", "open", "read", "stat", "sync", "syncDirectory"]);
     expect(await observableState(fixture)).toEqual(before);
     expect(fixture.log.segments[0]?.firstTimestamp).toBe(1000);
+    fixture.append({ leaderEpoch: 3, bytes: 200 });
     fixture.append({ leaderEpoch: 3 });
     expect([name(0, "index"), name(0, "timeindex")].map((file) => fixture.content(file).length)).toEqual([1200, 1200]);
   });
@@ -94,8 +95,9 @@ describe("a log that was closed cleanly", () => {
     },
   );
 
-  test("fails its first append, and writes nothing, if its indexes cannot be opened", async () => {
+  test("fails the append that needs an entry, and writes nothing, if its indexes cannot be opened", async () => {
     const fixture = await reopened(filled({ segmentBytes: 100_000 }));
+    fixture.append({ leaderEpoch: 3, bytes: 200 });
     const files = fixture.files();
     fixture.node.disk.inject = ({ path }) => (path.endsWith(".timeindex") ? "EACCES" : undefined);
     expect(() => fixture.append({ leaderEpoch: 3 })).toThrow("Disk error");
