@@ -54,7 +54,7 @@ export type DiskFailure = "fullDisk" | "readOnlyDisk" | "badDisk" | "deadDisk" |
 export const BROKER_PORT = 9092;
 export const LOG_DIRECTORY = "/kafka-logs";
 /** Tail cache sizes, one per broker in rotation, so that entries are evicted at once, soon or rarely. */
-const TAILS_BYTES_MAX = [1000, 30_000, 1_000_000];
+const TAILS_BYTES_MAX = [2000, 30_000, 1_000_000];
 /** File cache sizes, one per seed. With a small cache, brokers close and reopen files often. */
 const FILE_DESCRIPTORS_MAX = [undefined, undefined, 8, 32];
 const MEMBER_DATA = "/zookeeper";
