@@ -194,6 +194,7 @@ export class ServerConnection {
       chunksAreBorrowed: true,
       space: () => this.#reader.space,
       drain: () => this.#drained(),
+      end: () => this.#writer.end(),
       close: () => {
         this.#isClosed = true;
         this.#writer.closed();
