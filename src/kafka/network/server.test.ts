@@ -1,10 +1,9 @@
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
 import { createConnection } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { afterEach, describe, expect, test, vi } from "vitest";
+import { temporaryDirectory } from "../../../test/support/processes.ts";
 import { realHost } from "../../host/real/host.ts";
 import { World } from "../../host/sim/world.ts";
 import type { Connection } from "../../host/net.ts";
@@ -91,16 +90,17 @@ test("requests that arrive together are handled over several turns of the event 
 });
 
 test("a response with a file range is completed after the client has closed its side", async () => {
-  const directory = mkdtempSync(join(tmpdir(), "odradek-server-"));
-  closing.push(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory();
+  closing.push(() => directory.remove());
   const content = Buffer.alloc(16_000_000, "records");
-  const file = host.disk.openSync(join(directory, "segment"), "truncate");
+  const file = host.disk.openSync(join(directory.path, "segment"), "truncate");
   closing.push(() => file.closeSync());
   file.writeSync([content], 0);
   const records = [{ isDeferred: true, length: content.length, use: (task) => task(file, 0) }];
   const partitions = [{ partitionIndex: 0, errorCode: 0, highWatermark: 1, records }];
   const server = await serve([route(fetch, "none", () => ({ responses: [{ topic: "t", partitions }] }))]);
 
+  // The host's connections stop reading once they end.
   const socket = createConnection({ host: "127.0.0.1", port: server.port, allowHalfOpen: true });
   // Fetch version 0, for no topic.
   socket.write(Buffer.from("0000001a0001000000000001ffffffffffff000000000000000000000000", "hex"));
