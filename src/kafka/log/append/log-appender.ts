@@ -57,6 +57,8 @@ export class LogAppender {
   readonly #directory: LogPath;
   readonly #hooks: LogAppenderHooks;
   readonly #epochWriter: CoalescingWriter;
+  /** As of the last request. A later epoch may have no records, and the next start would rewrite the file to drop it. */
+  #epochsText = "";
   /**
    * Whether the first segment's directory entry is durable, which it becomes shortly after the first record at the
    * latest. No second segment may be created before then: if only the second survived a crash, it would look as if
@@ -87,12 +89,7 @@ export class LogAppender {
     this.tail = new TailCache(context.tails, parts.endOffset);
     this.#epochWriter = new CoalescingWriter(context.tasks, async () => {
       try {
-        await replaceTextFile(
-          context.disk,
-          parts.directory.path,
-          LEADER_EPOCH_FILE,
-          formatLeaderEpochs(this.epochs.entries),
-        );
+        await replaceTextFile(context.disk, parts.directory.path, LEADER_EPOCH_FILE, this.#epochsText);
         this.#firstSegmentDurable = true;
       } catch (error) {
         hooks.onFailure(toError(error));
@@ -234,6 +231,7 @@ export class LogAppender {
   saveEpochs(turns?: Slots): void {
     if (!this.epochs.changed) return;
     this.epochs.changed = false;
+    this.#epochsText = formatLeaderEpochs(this.epochs.entries);
     this.#epochWriter.request(turns);
   }
 

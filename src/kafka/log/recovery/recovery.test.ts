@@ -78,6 +78,18 @@ describe("a log that was closed cleanly", () => {
     expect([name(0, "index"), name(0, "timeindex")].map((file) => fixture.content(file).length)).toEqual([1200, 1200]);
   });
 
+  test("is loaded without a write if it was elected while its epochs waited to be written", async () => {
+    const fixture = filled({ segmentBytes: 100_000 });
+    fixture.append({ leaderEpoch: 4 });
+    fixture.log.assignEpoch(5, fixture.log.endOffset);
+    await fixture.settle(fixture.log.close());
+    const operations = new Set<string>();
+    fixture.node.disk.inject = ({ operation }) => void operations.add(operation);
+    await fixture.reopen({ clean: true, recoveryPoint: fixture.log.endOffset });
+    expect([...operations].toSorted()).toEqual(["list", "open", "read", "stat"]);
+    expect(fixture.log.latestEpoch).toBe(4);
+  });
+
   test.each([true, false])(
     "needs no index file for a small append, and finds it by time (clean stop: %s)",
     async (clean) => {
