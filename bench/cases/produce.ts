@@ -119,7 +119,7 @@ const oneBrokerReplayed: Case = {
 export const produceCases: readonly Case[] = [
   // The first case after the warm-up, whose small requests do not reach the code for large ones.
   { ...replayed(1024, "none", [throughput(2.5), cpuPerGigabyte(0.4)]), warmups: 1 },
-  replayed(100, "none", [throughput(2.5), cpuPerGigabyte(0.4)]),
+  { ...replayed(100, "none", [throughput(2.5), cpuPerGigabyte(0.4)]), core: false },
   ...(["lz4", "zstd"] as const).map((codec) => replayed(1024, codec, [throughput(1.5), cpuPerGigabyte(1)])),
   ...[1024, 100].map((size) => ({
     ...librdkafka(size, "none", [throughput(1), cpuPerGigabyte(1)]),

@@ -18,10 +18,7 @@ export const restartCase: Case = {
   id: "restart-5000",
   title: "Restart after a clean stop, 5,000 partitions",
   topology: "none",
-  core: true,
   peers: ["apache"],
-  // Apache needs two minutes a round.
-  corePeers: [],
   stepSecondsMax: 600,
   rounds: 1,
   figures: [
