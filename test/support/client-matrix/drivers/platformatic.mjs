@@ -31,6 +31,24 @@ async function withAdmin(use) {
   await admin.close();
 }
 
+// The client acknowledges a revocation at once, but still delivers what a pending fetch returns. Until that fetch ends,
+// the partition has two readers.
+function trackFetches(consumer) {
+  const pending = new Set();
+  const fetch = consumer.fetch.bind(consumer);
+  consumer.fetch = (request, callback) => {
+    pending.add(request);
+    fetch(request, (...result) => {
+      pending.delete(request);
+      callback(...result);
+    });
+  };
+  return () =>
+    [...pending].flatMap(({ topics }) =>
+      topics.flatMap(({ partitions }) => partitions.map(({ partition }) => partition)),
+    );
+}
+
 const commands = {
   create: () =>
     withAdmin((admin) =>
@@ -66,10 +84,14 @@ const commands = {
       tell("assigned", { partitions: assigned });
     });
     // With the consumer protocol, it has no event for a change of the assignment.
-    if (options.consumerProtocol)
+    if (options.consumerProtocol) {
+      const fetching = trackFetches(consumer);
       consumer.on("consumer:heartbeat:end", () =>
-        tell("assigned", { partitions: consumer.assignments?.[0]?.partitions ?? [] }),
+        tell("assigned", {
+          partitions: [...new Set([...(consumer.assignments?.[0]?.partitions ?? []), ...fetching()])],
+        }),
       );
+    }
     const stream = await consumer.consume({
       topics: [options.topic],
       mode: "committed",
