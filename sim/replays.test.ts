@@ -236,3 +236,7 @@ test("segments that the cleaner was replacing are closed when the disk fails dur
 test("a server that is a partition's last in-sync replica is not replaced by an empty one", async () => {
   await replay("nodes", "110668", []);
 });
+
+test("a coordinator's log may lack the empty generation whose append failed", async () => {
+  await must(WORLDS.get("nodes"), "nodes").run("45148", { minutes: 0 });
+});

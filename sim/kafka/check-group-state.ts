@@ -102,11 +102,13 @@ export function uncompacted(
 
 /**
  * Invariant 3. A commit that timed out in the coordinator has an unknown outcome: it may be in the log, and reaches
- * memory only with the next load, as with GroupMetadata.failPendingOffsetWrite.
+ * memory only with the next load, as with GroupMetadata.failPendingOffsetWrite. A classic group whose empty generation
+ * could not be appended keeps its previous generation in the log, as with GroupCoordinator.onCompleteJoin.
  */
 export function checkCoordinators(
   brokers: readonly { readonly broker: Broker; readonly logs: ReadonlyMap<string, StoredLog> }[],
   isUnknown: (groupAndPartition: string, number: number) => boolean = () => false,
+  isUnstored: (group: string, generation: number) => boolean = () => false,
 ): number {
   let compared = 0;
   for (const { broker, logs } of brokers) {
@@ -119,6 +121,9 @@ export function checkCoordinators(
         linesOf(inMemory(broker, partition)),
         fold(log),
         (key, known, logged) => {
+          const group = [...broker.groups.core.groups()].find(({ id }) => id === key);
+          if (group !== undefined && group.consumer === undefined)
+            return group.members.size === 0 && isUnstored(key, group.generation);
           // The numbers may be equal, because clients retry a commit that got no response.
           return (
             logged !== undefined &&

@@ -77,6 +77,8 @@ export class GroupsWork {
   readonly #harness: Harness;
   readonly #draw: GroupsDraw;
   readonly #history: GroupHistory;
+  /** Each group's last generation without members, and whether an append has failed since. */
+  readonly #emptied = new Map<unknown, { readonly generation: unknown; hasFailed: boolean }>();
   readonly #coverage = new GroupCoverage();
   readonly #consumerGroups: ConsumerGroup[];
   readonly #protocolGroup: ProtocolWork | undefined;
@@ -96,6 +98,12 @@ export class GroupsWork {
     this.#draw = drawn;
     const { world } = harness;
     harness.logListeners.push((line) => this.#coverage.record(line));
+    harness.logListeners.push(({ message, fields }) => {
+      const emptied = this.#emptied.get(fields["group"]);
+      if (message === "Failed to store group metadata" && emptied !== undefined) emptied.hasFailed = true;
+      if (message === "Group is empty")
+        this.#emptied.set(fields["group"], { generation: fields["generation"], hasFailed: false });
+    });
     this.#history = new GroupHistory((group) => this.#ownerOf(group));
     this.#consumerGroups = [...drawn.consumerGroups, drawn.transientGroup].map((options, index) => {
       const node = harness.clientNode(index);
@@ -278,6 +286,10 @@ export class GroupsWork {
         logs: offsetsLogs(cluster.node(id)),
       })),
       (key, number) => this.#history.isUnknown(key, number) || this.#protocolGroup?.isUnknown(key, number) === true,
+      (group, generation) => {
+        const emptied = this.#emptied.get(group);
+        return emptied?.generation === generation && emptied.hasFailed;
+      },
     );
     checkReplicas(
       brokers.map((node) => offsetsLogs(node)),
