@@ -193,7 +193,9 @@ describe.skipIf(missing !== undefined)("the container image", () => {
     await engine.whenHealthy(nodes[0]);
     expect(await consume(client, "orders")).toEqual(["1 before", "2 without one", "3 after"]);
     expect(await engine.logs(nodes[2])).not.toContain("cannot reach an advertised address");
-    await stopCleanly(...nodes);
+    // The last node waits 6 s for a quorum that is gone, so this takes the file's stop_grace_period.
+    await Promise.all(nodes.map((node) => engine.podman("stop", "--time", "60", node)));
+    for (const node of nodes) await expectSuccess(node);
   });
 
   describe("with compose files for other images", () => {
