@@ -3,7 +3,7 @@ import type { TaskGroup } from "../../../lib/task-group.ts";
 
 /**
  * Keeps a file up to date in the background. One write runs at a time, and requests that arrive during it share the
- * next one. `write` must save the state at the time it is called.
+ * next one. `write` must save a state that is no older than the last request.
  */
 export class CoalescingWriter {
   readonly #tasks: TaskGroup;
