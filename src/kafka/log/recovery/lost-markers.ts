@@ -67,8 +67,7 @@ export interface MarkerOptions {
 }
 
 /**
- * For each hole that needs any, the markers to put into it. A marker whose bytes could be read keeps its outcome. A
- * transaction that may have ended in the hole in any other way is aborted.
+ * For each hole that needs any, the markers to put into it. A marker whose bytes could be read keeps its outcome.
  */
 export async function replacementMarkers(
   context: LogContext,
@@ -77,7 +76,7 @@ export async function replacementMarkers(
 ): Promise<Buffer[][]> {
   const holes = options.holes.filter((hole) => {
     const lost = markersIn(options.damage, hole);
-    return lost?.isComplete !== true || lost.markers.length > 0;
+    return lost !== undefined && lost.markers.length > 0;
   });
   if (holes[0] === undefined) return [];
   const { disk, directory } = files;
@@ -136,13 +135,7 @@ interface Hole {
 function markersFor({ clock, log }: LogContext, { directory, hole, lost, state, epoch }: Hole): Buffer[] {
   const outcomeOf = (id: number): LostMarker | undefined => lost?.markers.find(({ producerId }) => producerId === id);
   const open = [...state.producers.values()].filter((entry) => entry.currentTxnFirstOffset >= 0);
-  // A marker of an unknown producer may have a damaged producer id.
-  const isComplete =
-    lost?.isComplete === true && lost.markers.every(({ producerId }) => state.producers.has(producerId));
-  const ended = [
-    ...open.filter(({ producerId }) => outcomeOf(producerId) !== undefined),
-    ...open.filter(({ producerId }) => !isComplete && outcomeOf(producerId) === undefined),
-  ];
+  const ended = open.filter(({ producerId }) => outcomeOf(producerId) !== undefined);
   const markers: Buffer[] = [];
   for (const { producerId, epoch: producerEpoch, coordinatorEpoch, currentTxnFirstOffset } of ended) {
     const outcome = outcomeOf(producerId);
@@ -162,8 +155,7 @@ function markersFor({ clock, log }: LogContext, { directory, hole, lost, state, 
     setBatchOffsetAndEpoch(batch, 0, offset, epoch);
     state.apply(batch, 0, batch.length);
     markers.push(batch);
-    if (outcome === undefined) log.error("Aborted a transaction whose outcome was lost", { ...fields, offset });
-    else log.warn("Replaced a damaged transaction marker", { ...fields, offset, committed });
+    log.warn("Replaced a damaged transaction marker", { ...fields, offset, committed });
   }
   return markers;
 }
