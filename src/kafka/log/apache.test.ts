@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { buildBatch } from "../records/build.ts";
 import { buildEndTxnMarker } from "../records/control.ts";
+import { decodeSnapshot, encodeSnapshot } from "./producers/producer-snapshot.ts";
 import { LogFixture } from "./testing.ts";
 
 /**
@@ -61,10 +62,14 @@ function appendAll(fixture: LogFixture): void {
   }
 }
 
-/** Without our own file, which Apache Kafka ignores. */
+/** Without what Apache Kafka ignores: our own file, and all but a producer's last entry in a snapshot. */
 function files(fixture: LogFixture): Record<string, string> {
   const names = [...fixture.files().keys()].filter((name) => name !== "segment-manifest");
-  return Object.fromEntries(names.map((name) => [name, fixture.content(name).toString("base64")]));
+  const contentOf = (name) =>
+    name.endsWith(".snapshot")
+      ? encodeSnapshot(new Map(decodeSnapshot(fixture.content(name)).map((entry) => [entry.producerId, entry])))
+      : fixture.content(name);
+  return Object.fromEntries(names.map((name) => [name, contentOf(name).toString("base64")]));
 }
 
 test("the same appends produce the same files as Apache Kafka, byte for byte", async () => {

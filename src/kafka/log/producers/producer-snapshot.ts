@@ -13,26 +13,43 @@ const ENTRY_BYTES = 46;
  * `.snapshot`: int16 version 1 · uint32 CRC-32C of all that follows · int32 count · entries of int64 producer id, int16
  * epoch, int32 last sequence, int64 last offset, int32 offset delta, int64 timestamp, int32 coordinator epoch, int64
  * first offset of the open transaction. Absent values are -1. Source: kafka.log.ProducerStateManager.
+ *
+ * Apache Kafka writes one entry for each producer. Pipelining leaves several batches unacknowledged, so this writes one
+ * for each retained batch, oldest first. Apache Kafka loads them all, and each replaces the one before.
  */
 export function encodeSnapshot(producers: ReadonlyMap<number, ProducerEntry>): Buffer {
-  const bytes = Buffer.alloc(HEADER_BYTES + producers.size * ENTRY_BYTES);
+  let count = 0;
+  for (const { batches } of producers.values()) count += Math.max(1, batches.length);
+  const bytes = Buffer.alloc(HEADER_BYTES + count * ENTRY_BYTES);
   bytes.writeInt16BE(VERSION, 0);
-  bytes.writeInt32BE(producers.size, CHECKED_FROM);
+  bytes.writeInt32BE(count, CHECKED_FROM);
   let at = HEADER_BYTES;
   for (const entry of producers.values()) {
-    const newest = entry.batches.at(-1);
-    writeInt64(bytes, entry.producerId, at);
-    bytes.writeInt16BE(entry.epoch, at + 8);
-    bytes.writeInt32BE(newest?.lastSequence ?? -1, at + 10);
-    writeInt64(bytes, newest?.lastOffset ?? -1, at + 14);
-    bytes.writeInt32BE(newest?.offsetDelta ?? 0, at + 22);
-    writeLong(bytes, entry.lastTimestamp, at + 26);
-    bytes.writeInt32BE(entry.coordinatorEpoch, at + 34);
-    writeInt64(bytes, entry.currentTxnFirstOffset, at + 38);
-    at += ENTRY_BYTES;
+    for (const batch of entry.batches.length > 0 ? entry.batches : [undefined]) {
+      writeInt64(bytes, entry.producerId, at);
+      bytes.writeInt16BE(entry.epoch, at + 8);
+      bytes.writeInt32BE(batch?.lastSequence ?? -1, at + 10);
+      writeInt64(bytes, batch?.lastOffset ?? -1, at + 14);
+      bytes.writeInt32BE(batch?.offsetDelta ?? 0, at + 22);
+      // Not the batch's own: Apache Kafka expires the entries one by one, and none may outlive the last.
+      writeLong(bytes, entry.lastTimestamp, at + 26);
+      bytes.writeInt32BE(entry.coordinatorEpoch, at + 34);
+      writeInt64(bytes, entry.currentTxnFirstOffset, at + 38);
+      at += ENTRY_BYTES;
+    }
   }
   bytes.writeUInt32BE(crc32c(bytes, CHECKED_FROM), CRC_AT);
   return bytes;
+}
+
+/** Combines each producer's entries into one. */
+export function mergeEntries(entries: readonly ProducerEntry[]): ProducerEntry[] {
+  const merged = new Map<number, ProducerEntry>();
+  for (const entry of entries) {
+    entry.batches.unshift(...(merged.get(entry.producerId)?.batches ?? []));
+    merged.set(entry.producerId, entry);
+  }
+  return [...merged.values()];
 }
 
 /** Returns undefined if the file is corrupt or has another version. The caller falls back to an older snapshot. */

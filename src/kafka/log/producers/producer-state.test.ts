@@ -3,7 +3,7 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import { setBatchOffsetAndEpoch } from "../../records/batch.ts";
 import { buildBatch } from "../../records/build.ts";
 import { buildEndTxnMarker } from "../../records/control.ts";
-import { decodeSnapshot, encodeSnapshot } from "./producer-snapshot.ts";
+import { decodeSnapshot, encodeSnapshot, mergeEntries } from "./producer-snapshot.ts";
 import { ProducerState, type CompletedTxn } from "./producer-state.ts";
 
 interface Step {
@@ -184,14 +184,17 @@ describe("snapshots", () => {
     return log;
   };
 
-  test("keep each producer's newest batch and open transaction", () => {
+  test("keep each producer's batches and open transaction", () => {
     const log = filled();
-    const entries = decodeSnapshot(encodeSnapshot(log.state.producers));
+    const entries = mergeEntries(decodeSnapshot(encodeSnapshot(log.state.producers)));
     expect(entries).toEqual([
       {
         producerId: 1,
         epoch: 2,
-        batches: [{ lastSequence: 4, lastOffset: 4, offsetDelta: 1, timestamp: 1235 }],
+        batches: [
+          { lastSequence: 2, lastOffset: 2, offsetDelta: 2, timestamp: 1235 },
+          { lastSequence: 4, lastOffset: 4, offsetDelta: 1, timestamp: 1235 },
+        ],
         coordinatorEpoch: -1,
         lastTimestamp: 1235,
         currentTxnFirstOffset: 3,
@@ -204,6 +207,14 @@ describe("snapshots", () => {
     expect(again.data({ pid: 1, epoch: 2, sequence: 3, count: 2, transactional: true })).toBe("duplicate of 3");
     expect(again.data({ pid: 1, epoch: 2, sequence: 5, transactional: true })).toBe("at 6");
     expect(again.data({ pid: 2, epoch: 1, sequence: 0 })).toBe("at 7");
+  });
+
+  test("end with the entry that Apache Kafka would write, and all expire with it", () => {
+    const log = new Producers();
+    for (const [sequence, timestamp] of [10, 9000, 20].entries()) log.data({ sequence, timestamp });
+    const entries = decodeSnapshot(encodeSnapshot(log.state.producers));
+    expect(entries.map(({ batches }) => batches[0].lastSequence)).toEqual([0, 1, 2]);
+    expect(entries.map(({ lastTimestamp }) => lastTimestamp)).toEqual([20, 20, 20]);
   });
 
   test("decode to undefined if corrupt, truncated or of another version", () => {

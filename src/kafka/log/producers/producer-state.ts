@@ -20,7 +20,7 @@ import { readEndTxnMarker } from "../../records/control.ts";
 import { refused, type Refusal } from "../../records/validate.ts";
 
 /** A producer may have this many batches in flight, so this many are kept to detect duplicates. */
-const RETAINED_BATCHES = 5;
+export const RETAINED_BATCHES = 5;
 const NO_OFFSET = -1;
 
 export interface AppendedBatch {
@@ -33,7 +33,7 @@ export interface AppendedBatch {
 export interface ProducerEntry {
   readonly producerId: number;
   epoch: number;
-  /** Batches of the current epoch, oldest first. A snapshot keeps only the newest. */
+  /** Batches of the current epoch, oldest first. */
   batches: AppendedBatch[];
   coordinatorEpoch: number;
   lastTimestamp: Long;

@@ -1,7 +1,7 @@
 import { readFileEagerly, type Disk } from "../../../host/disk.ts";
 import { writeFileSync } from "../../../host/durable-file.ts";
 import { segmentFileName } from "../files/names.ts";
-import { decodeSnapshot, encodeSnapshot } from "./producer-snapshot.ts";
+import { decodeSnapshot, encodeSnapshot, mergeEntries } from "./producer-snapshot.ts";
 import { isExpired, type ProducerState } from "./producer-state.ts";
 
 /** The `.snapshot` files of a log. Source: kafka.log.ProducerStateManager. */
@@ -51,7 +51,7 @@ export class SnapshotFiles {
       if (entries !== undefined) {
         state.reset(
           offset,
-          entries.filter((entry) => !isExpired(entry, wallMs, expirationMs)),
+          mergeEntries(entries).filter((entry) => !isExpired(entry, wallMs, expirationMs)),
         );
         this.#lastSnapshotOffset = offset;
         return;
