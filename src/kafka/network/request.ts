@@ -96,6 +96,12 @@ export function eachItem<A extends Api, Items extends Lists<Decoded<A["request"]
  */
 export type Requirement<A extends Api> = "none" | "byHandler" | RequiredActions<A> | ItemRequirement;
 
+/**
+ * A retry of a pipelined request is recognized only while it is among the last so many that were handled. Infinity if
+ * that does not apply to the request.
+ */
+type RetryWindow<A extends Api> = (request: Decoded<A["request"]>) => number;
+
 /** One served API, with its message types erased. */
 export interface Route {
   readonly api: Api;
@@ -103,6 +109,7 @@ export interface Route {
   readonly versions: VersionRange;
   /** From this version on, a request is handled without waiting for earlier responses on its connection. */
   readonly pipelinedFrom: number;
+  readonly retryWindowOf: RetryWindow<Api> | undefined;
   readonly limits: RequestLimits;
   readonly requires: Requirement<Api>;
   readonly handle: Handler<Api>;
@@ -117,6 +124,7 @@ export interface Route {
 
 interface RouteOptions<A extends Api> {
   readonly pipelinedFrom?: number;
+  readonly retryWindowOf?: RetryWindow<A>;
   readonly firstVersion?: number;
   readonly purposeOf?: Purpose<A>;
   readonly releasesFrame?: boolean;
@@ -134,6 +142,7 @@ export function route<A extends Api>(
     api,
     versions: { first: options.firstVersion ?? first, last },
     pipelinedFrom: options.pipelinedFrom ?? Infinity,
+    retryWindowOf: options.retryWindowOf,
     limits: requestLimitsOf(api),
     requires,
     handle,

@@ -82,6 +82,8 @@ class Slot {
   readonly route: Route;
   readonly version: number;
   readonly pipelined: boolean;
+  /** The most requests that may be in flight until this one's response is sent. */
+  retryWindow = Infinity;
   readonly metrics: ApiMetrics;
   readonly requestBytes: number;
   /** The request, if its memory counts until the handler has finished. */
@@ -144,7 +146,7 @@ export class ServerConnection {
   #ended = false;
   /**
    * The socket is closed, so responses are lost. Requests already received are still handled, up to the first one that
-   * is not pipelined: the client may have reconnected and resumed from there.
+   * is not pipelined or has a retry window: the client may have reconnected and resumed from there.
    * Source: Selector.close (closingChannels).
    */
   #isClosed = false;
@@ -200,7 +202,7 @@ export class ServerConnection {
         this.#writer.closed();
         this.#reader.close();
         this.#session?.close();
-        if (this.#ended) this.#dropPending();
+        if (this.#ended || this.#slots.some((slot) => slot.retryWindow < Infinity)) this.#dropPending();
         for (const release of this.#unreleased) release(false);
         this.#options.onClose();
         this.#advance();
@@ -334,7 +336,7 @@ export class ServerConnection {
     return (
       route !== undefined &&
       frame.readInt16BE(2) >= route.pipelinedFrom &&
-      this.#slots.every((slot) => slot.pipelined) &&
+      this.#slots.every((slot) => slot.pipelined && this.#slots.length < slot.retryWindow) &&
       !this.#yields()
     );
   }
@@ -439,6 +441,7 @@ export class ServerConnection {
     const meter = (context.meter = this.#options.meters?.meterOf(api, body, context));
     const metrics = this.#options.metrics.of(api, body === undefined ? undefined : route.purposeOf?.(body));
     const slot = new Slot(route, version, metrics, frame.length, receivedMs, begunMs);
+    if (body !== undefined) slot.retryWindow = route.retryWindowOf?.(body) ?? Infinity;
     // Other handlers may wait for as long as their client likes, so they must not keep memory from the budget.
     if (route.releasesFrame) slot.held = received;
     const responseVersion = body === undefined ? 0 : version;
@@ -474,7 +477,7 @@ export class ServerConnection {
     };
     this.#slots.push(slot);
     this.#inFlightBytes += frame.length;
-    if (this.#isClosed && !slot.pipelined) this.#dropPending();
+    if (this.#isClosed && (!slot.pipelined || slot.retryWindow < Infinity)) this.#dropPending();
     try {
       // An ApiVersions request of an unknown version gets a version 0 response; its body is not read (KIP-511).
       const reply = this.#isPreparing

@@ -2,6 +2,7 @@ import type { Decoded, Input } from "../../../codec/schema.ts";
 import type { Clock, Timers } from "../../../host/clock.ts";
 import { must } from "../../../lib/assert.ts";
 import { produceRules } from "../../log/log-config.ts";
+import { RETAINED_BATCHES } from "../../log/producers/producer-state.ts";
 import { ParallelValidation, type ProducedBatch } from "../../log/work/parallel-validation.ts";
 import type { RecordWork } from "../../log/work/record-work.ts";
 import { onCluster, onTopic, onTransactionalId, type Action } from "../../network/authorizer.ts";
@@ -104,8 +105,20 @@ export function produceRoute(services: ProduceServices): Route {
       return appends.reply(waiting);
     },
     // The log's tail retains the appended bytes until they are written, so the frame can be released.
-    { pipelinedFrom: BATCHES_FROM, releasesFrame: true },
+    { pipelinedFrom: BATCHES_FROM, retryWindowOf, releasesFrame: true },
   );
+}
+
+/** Some idempotent producers have more requests in flight than a partition remembers batches. */
+function retryWindowOf({ acks, topicData }: Request): number {
+  const batch = topicData[0]?.partitionData[0]?.records?.[0] ?? NO_BATCH;
+  return acks !== 0 && hasBatchHeader(batch) && batchProducerId(batch, 0) !== NO_PRODUCER_ID
+    ? RETAINED_BATCHES
+    : Infinity;
+}
+
+function hasBatchHeader(records: Buffer): boolean {
+  return records.length >= BATCH_HEADER_BYTES && batchMagic(records, 0) >= 2;
 }
 
 interface Target {
@@ -282,7 +295,7 @@ function producerActions({ transactionalId, topicData }: Request, apiVersion: nu
   for (const { partitionData } of topicData) {
     for (const { records } of partitionData) {
       const batch = records?.[0] ?? NO_BATCH;
-      if (batch.length < BATCH_HEADER_BYTES || batchMagic(batch, 0) < 2) continue;
+      if (!hasBatchHeader(batch)) continue;
       if (batchIsTransactional(batch, 0)) return [onTransactionalId("Write", transactionalId ?? "")];
       isIdempotent ||= apiVersion < WRITE_SUFFICES_FROM && batchProducerId(batch, 0) !== NO_PRODUCER_ID;
     }
