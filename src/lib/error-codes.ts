@@ -27,7 +27,7 @@ export const ERROR_CODES = {
     ERR_LOG_DIRECTORY_LOCKED: "Another broker is using the log directory. Stop it, or use another directory.",
     ERR_LOG_DIRECTORY_NAME: "`log.dirs` contains a directory that is not a partition. Move it elsewhere. For `lost+found`, set `log.dirs` to a subdirectory of the mount point.",
     ERR_DUPLICATE_LOG: "Two log directories hold the same partition. Remove the older copy.",
-    ERR_LOG_EXISTS: "A partition's directory appeared after the broker started. Restart the broker.",
+    ERR_LOG_EXISTS: "A partition's directory is in use. If it appeared after the broker started, restart the broker. On a disk that ignores case, topic names must differ by more than case.",
     ERR_LOG_STORAGE: "A log is closed, or its directory is offline. [Fix the disk](operations.md#a-failed-or-full-disk) and restart.",
     ERR_NO_LOG_DIRECTORY: "All log directories are offline. [Fix the disk](operations.md#a-failed-or-full-disk) and restart.",
     ERR_SEGMENT_OVERFLOW: "A segment from before Kafka 2.0 overflows its index. See [Migration](migration.md#replace-the-nodes).",

@@ -4,6 +4,7 @@ import { replaceTextFile } from "../../host/durable-file.ts";
 import { readFetched } from "../../kafka/client/fetched-batches.ts";
 import { Producer } from "../../kafka/client/producer.ts";
 import { readTextFile } from "../../kafka/log/files/checkpoint.ts";
+import { otherSpelling } from "../../kafka/log/files/directory-conflict.ts";
 import { LOCK_FILE, TOPIC_IDENTITY_FILE, partitionName } from "../../kafka/log/files/names.ts";
 import { ProducerState } from "../../kafka/log/producers/producer-state.ts";
 import { SegmentFiles } from "../../kafka/log/recovery/segment-files.ts";
@@ -165,6 +166,9 @@ export async function moveEntryBack(disk: Disk, entry: SetAsideEntry): Promise<s
     const target = `${logDirectory}/${partitionName(entry.topic, entry.partition)}`;
     if ((await disk.stat(target)) === undefined)
       throw refuse(`there is no ${target}. Create the topic with a replica in that log directory, or use --topic`);
+    const other = otherSpelling(disk, logDirectory, basename(target));
+    if (other !== undefined)
+      throw refuse(`${target} is the directory of ${other}, because the disk ignores case. Use --topic`);
     const segments = await new SegmentFiles(disk, target).from(0);
     if (segments.some(({ baseOffset, sizeBytes }) => baseOffset > 0 || sizeBytes > 0))
       throw refuse(`${target} has had records since. Use --topic`);

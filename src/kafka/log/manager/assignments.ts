@@ -1,4 +1,5 @@
 import { Slots } from "../../../lib/slots.ts";
+import { directoryConflict } from "../files/directory-conflict.ts";
 import { partitionName } from "../files/names.ts";
 import {
   isOtherTopic,
@@ -83,7 +84,10 @@ export class Assignments {
         const stored = await readTopicIdentity(disk, entry.directory);
         // Without proof either way, a log that was merely unassigned comes back, as it would under Apache Kafka.
         if (!isSameTopic(stored, identity) && (entry.reason !== "unassigned" || isOtherTopic(stored, identity))) return;
-        await disk.rename(entry.directory, `${directory.path}/${name}`);
+        const error = directoryConflict(disk, directory.path, name);
+        if (error !== undefined)
+          return logger.error("Failed to bring back a log that was set aside", { partition: name, error });
+        disk.renameSync(entry.directory, `${directory.path}/${name}`);
         await directory.syncEntries();
         const { startOffset, endOffset, highWatermark } = entry;
         const offsets = { startOffset, recoveryPoint: endOffset, highWatermark };

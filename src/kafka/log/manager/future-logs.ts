@@ -1,4 +1,5 @@
 import { toError } from "../../../lib/error.ts";
+import { directoryConflict } from "../files/directory-conflict.ts";
 import { removeMoveMarker, writeMoveMarker } from "../files/move-marker.ts";
 import { partitionName } from "../files/names.ts";
 import { readTopicIdentity, writeTopicIdentity } from "../files/topic-identity.ts";
@@ -17,13 +18,28 @@ export class FutureLogs {
     return this.#store.futures.get(partitionName(topic, partition));
   }
 
-  /** Creates an empty future log, which pauses the partition's compaction. False if a disk failed or the log is gone. */
+  /** Creates an empty future log, which pauses the partition's compaction. False if the log cannot move there. */
   async create(topic: string, partition: number, path: string): Promise<boolean> {
     const name = partitionName(topic, partition);
     const directory = this.#store.live().find((one) => one.path === path);
     if (directory === undefined || !this.#store.current.has(name)) return false;
+    // During loading, the directory may be the partition's own, left by an interrupted move.
+    if (this.#store.state !== "loading" && !this.#mayMove(name, path)) return false;
     this.#store.cleaner?.abort(name);
     return (await this.#store.createIn(directory, topic, partition, true)) !== undefined;
+  }
+
+  #mayMove(name: string, to: string): boolean {
+    const { disk, log } = this.#store.context;
+    try {
+      const error = directoryConflict(disk, to, name);
+      if (error === undefined) return true;
+      log.error("Cannot move a replica between log directories", { partition: name, to, error });
+    } catch (error) {
+      if (!isDiskError(error)) throw error;
+      this.#store.fail(to, toError(error));
+    }
+    return false;
   }
 
   async delete(future: PartitionLog): Promise<void> {
@@ -58,10 +74,14 @@ export class FutureLogs {
 
   /**
    * Puts a prepared future log that is level with `source` in its place, and calls `onSwitch`, both synchronously.
-   * `source` is deleted only once its successor is durable. Resolves with false if the new disk failed.
+   * `source` is deleted only once its successor is durable. Resolves with false if the move has failed.
    */
   async promote(source: PartitionLog, future: PartitionLog, onSwitch: () => void): Promise<boolean> {
     const { name, logDirectory } = future;
+    if (!this.#mayMove(name, logDirectory)) {
+      await this.delete(future);
+      return false;
+    }
     try {
       future.takeOver(source, `${logDirectory}/${name}`);
     } catch (error) {

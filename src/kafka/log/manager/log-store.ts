@@ -4,6 +4,7 @@ import { errorCode, isSystemError, OperationalError, plainMessage, toError } fro
 import { Slots } from "../../../lib/slots.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import { LogCleaner } from "../cleaner/cleaner.ts";
+import { directoryConflict } from "../files/directory-conflict.ts";
 import { LogDirectory } from "../files/log-directory.ts";
 import { deletedDirectoryName, futureDirectoryName, partitionName } from "../files/names.ts";
 import type { LogContext } from "../log-context.ts";
@@ -127,6 +128,8 @@ export class LogStore {
   ): Promise<PartitionLog | undefined> {
     const name = isFuture ? futureDirectoryName(topic, partition, this.#uniqueId()) : partitionName(topic, partition);
     try {
+      const conflict = directoryConflict(this.context.disk, directory.path, name);
+      if (conflict !== undefined) throw conflict;
       const log = createLog(this.context, {
         topic,
         partition,
