@@ -1,7 +1,8 @@
 import type { Differences } from "./differences.ts";
 import type { LatestRecords } from "./latest-records.ts";
+import { Markers } from "./markers.ts";
 import type { ReplicaReader } from "./replica-reader.ts";
-import { isSameRecord, type StoredBatch, type StoredRecord } from "./stored-batch.ts";
+import { isSameRecord, type Copy, type StoredBatch } from "./stored-batch.ts";
 
 export type Replica = Pick<ReplicaReader, "broker" | "head" | "drop" | "covers">;
 
@@ -10,18 +11,17 @@ interface Head {
   readonly batch: StoredBatch;
 }
 
-interface Copy {
-  readonly broker: number;
-  readonly record: StoredRecord;
-}
-
 export interface ComparisonOptions {
   readonly replicas: readonly Replica[];
   /** Records from this offset on are not compared. They only supersede earlier ones. */
   readonly endOffset: number;
   readonly differences: Differences;
-  /** Undefined unless the topic is compacted. */
+  /** If undefined, no gap is attributed to compaction. */
   readonly latest: LatestRecords | undefined;
+  /** Whether the topic's policy is to compact it now. */
+  readonly isCompacted: boolean;
+  /** Called with the key of each record that a replica lacks. */
+  readonly onGap: ((key: Buffer) => void) | undefined;
 }
 
 /** Merges the replicas' batches by offset and notes where they differ. It does no I/O. */
@@ -31,9 +31,11 @@ export class Comparison {
   /** Whether a replica lacked any record, with or without good reason. */
   hasGaps = false;
   readonly #options: ComparisonOptions;
+  readonly #markers: Markers;
 
   constructor(options: ComparisonOptions) {
     this.#options = options;
+    this.#markers = new Markers(options.differences);
   }
 
   /**
@@ -79,12 +81,14 @@ export class Comparison {
   }
 
   #compareCopies(offset: number, copies: readonly Copy[]): void {
-    const { replicas, endOffset, differences, latest } = this.#options;
+    const { replicas, endOffset, differences, latest, isCompacted, onGap } = this.#options;
     const committed = copies.filter(({ record }) => record.batch.standing === "committed");
     const { key = null, value } = committed[0]?.record ?? {};
     if (offset >= endOffset) return key === null ? undefined : latest?.supersede(key);
     const having = brokersOf(copies);
-    const usual = mostUsual(copies);
+    // A marker in the place of another replica's record was written into a gap, however many replicas have it.
+    const data = copies.filter(({ record }) => record.batch.standing !== "marker");
+    const usual = mostUsual(data.length > 0 ? data : copies);
     if (usual.length < copies.length)
       differences.add("content", brokersOf(copies.filter((copy) => !usual.includes(copy))), brokersOf(usual), offset);
     const aborted = copies.filter(({ record }) => record.batch.standing === "aborted");
@@ -92,9 +96,18 @@ export class Comparison {
       differences.add("outcome", brokersOf(aborted), brokersOf(committed), offset);
     const lacking = brokersOf(replicas.filter((replica) => replica.covers(offset) && !having.includes(replica.broker)));
     this.hasGaps ||= lacking.length > 0;
-    // Compaction also removes markers, aborted records and records without a key.
-    if (latest === undefined && lacking.length > 0) differences.add("missing", lacking, having, offset);
-    else if (key !== null && aborted.length === 0) latest?.add(key, value === null, { offset, having, lacking });
+    if (key !== null && lacking.length > 0) onGap?.(key);
+    let losers = lacking;
+    if (latest !== undefined) {
+      losers = this.#markers.add(copies, lacking);
+      if (key !== null && aborted.length > 0) latest.supersede(key);
+      else if (key !== null) latest.add(key, value === null, { offset, having, lacking });
+      // One compacted replica explains the gap in all, since followers copy their leader's gaps.
+      const isUnexplained =
+        (key === null && committed.length > 0) || lacking.every((broker) => latest.uncompacted.has(broker));
+      if (!isCompacted && data.length > 0 && isUnexplained) losers = lacking;
+    }
+    if (losers.length > 0) differences.add("missing", losers, having, offset);
   }
 }
 

@@ -1,8 +1,9 @@
 /**
  * `corrupt`: the brokers sent a corrupt batch. `missing`: they lack records that the others have. `content`: their
  * records are not the others'. `outcome`: they treat a transaction as aborted, and the others as committed.
+ * `marker`: they have abort markers that no coordinator wrote, which count once for each transaction.
  */
-export type DifferenceKind = "corrupt" | "missing" | "content" | "outcome";
+export type DifferenceKind = "corrupt" | "missing" | "content" | "outcome" | "marker";
 
 export interface Difference {
   readonly kind: DifferenceKind;

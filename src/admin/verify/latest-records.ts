@@ -34,11 +34,16 @@ interface KeyState {
  */
 export class LatestRecords {
   readonly rest: KeyShare[] = [];
+  /** The brokers that have a value which a record so far supersedes. Their cleaners have not got this far. */
+  readonly uncompacted = new Set<number>();
+  readonly #only: ReadonlySet<number> | undefined;
   readonly #keys = new Map<string, KeyState>();
   readonly #keysMax: number;
   #share: KeyShare;
 
-  constructor(share: KeyShare, keysMax: number) {
+  /** `only` has the CRC-32C of the keys to follow. */
+  constructor(share: KeyShare, keysMax: number, only?: ReadonlySet<number>) {
+    this.#only = only;
     this.#share = share;
     this.#keysMax = keysMax;
   }
@@ -50,9 +55,11 @@ export class LatestRecords {
   /** Called for each committed record, in the order of offsets. */
   add(key: Buffer, isTombstone: boolean, { offset, having, lacking }: Sighting): void {
     const hash = crc32c(key);
-    if (hash % this.#share.modulus !== this.#share.remainder) return;
+    if (hash % this.#share.modulus !== this.#share.remainder || this.#only?.has(hash) === false) return;
     const name = nameOf(key);
-    const stale = this.#keys.get(name)?.withValue.filter((broker) => !having.includes(broker)) ?? [];
+    const earlier = this.#keys.get(name)?.withValue ?? [];
+    for (const broker of earlier) this.uncompacted.add(broker);
+    const stale = earlier.filter((broker) => !having.includes(broker));
     // Tombstones expire, but never before the values that they delete.
     const wrong = isTombstone ? lacking.filter((broker) => stale.includes(broker)) : lacking;
     const withValue = isTombstone ? stale : stale.length === 0 ? having : [...having, ...stale];
@@ -62,7 +69,7 @@ export class LatestRecords {
     while (this.#keys.size > this.#keysMax && this.#share.modulus < HASHES) this.#halve();
   }
 
-  /** Called for a committed record beyond the offsets that are compared. */
+  /** Called for a committed record whose absence is not judged. */
   supersede(key: Buffer): void {
     this.#keys.delete(nameOf(key));
   }

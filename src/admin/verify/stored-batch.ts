@@ -25,6 +25,11 @@ export interface StoredRecord {
   readonly batch: StoredBatch;
 }
 
+export interface Copy {
+  readonly broker: number;
+  readonly record: StoredRecord;
+}
+
 /** A batch with a valid checksum, as one replica has it. */
 export class StoredBatch {
   readonly bytes: Buffer;

@@ -1,4 +1,5 @@
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
+import { crc32c } from "../../kafka/records/crc.ts";
 import { Comparison } from "./comparison.ts";
 import { Differences, isSameDifference, type Difference } from "./differences.ts";
 import { ALL_KEYS, LatestRecords, type KeyShare, type Sighting } from "./latest-records.ts";
@@ -13,7 +14,7 @@ export interface VerifiedPartition extends TopicPartition {
 }
 
 export interface PartitionContext extends ReaderContext {
-  /** How many keys of a compacted partition are held in memory. */
+  /** How many keys of a partition are held in memory. */
   readonly keysMax: number;
   /** Called with the share of the partition's offsets that the current reading has covered. */
   onProgress(fraction: number): void;
@@ -63,8 +64,53 @@ export async function verifyPartition(
   }
 }
 
-/** Reads a compacted partition once for each share of its keys. */
+/**
+ * Any log may once have been compacted. Following keys means decompressing every batch, so a topic that is not compacted
+ * now is first compared without them.
+ */
 async function readPartition(context: PartitionContext, at: VerifiedPartition): Promise<PartitionResult | undefined> {
+  if (at.isCompacted) return compare(context, at, { followsKeys: true });
+  const hashes = new Set<number>();
+  const onGap = (key: Buffer): void => {
+    if (hashes.size <= context.keysMax) hashes.add(crc32c(key));
+  };
+  const plain = await compare(context, at, { followsKeys: false, onGap });
+  if (plain === undefined || plain.differences.every(({ kind }) => kind === "corrupt")) return plain;
+  const gaps = plain.differences.filter(({ kind }) => kind === "missing");
+  const keyed = await compare(context, at, {
+    followsKeys: true,
+    only: hashes.size <= context.keysMax ? hashes : undefined,
+    suffices: (found) => gaps.every((gap) => showsLoss(found, gap)),
+  });
+  if (keyed === undefined) return undefined;
+  // Where records are lost, those that later ones supersede may be lost too.
+  const lost = gaps.filter((gap) => showsLoss(keyed.differences, gap));
+  const rest = keyed.differences.filter((one) => !lost.some((gap) => isSameDifference(one, gap)));
+  return { ...keyed, differences: [...lost, ...rest].toSorted((a, b) => a.firstOffset - b.firstOffset) };
+}
+
+function showsLoss(found: readonly Difference[], gap: Difference): boolean {
+  return gap.brokers.every((broker) =>
+    found.some(({ kind, brokers }) => kind === "missing" && brokers.includes(broker)),
+  );
+}
+
+interface Method {
+  readonly followsKeys: boolean;
+  /** See `LatestRecords`. */
+  readonly only?: ReadonlySet<number> | undefined;
+  readonly onGap?: (key: Buffer) => void;
+  /** Whether the remaining shares of the keys need not be read. */
+  readonly suffices?: (found: readonly Difference[]) => boolean;
+}
+
+/** Reads the partition once for each share of the keys that it follows. */
+async function compare(
+  context: PartitionContext,
+  at: VerifiedPartition,
+  { followsKeys, only, onGap, suffices }: Method,
+): Promise<PartitionResult | undefined> {
+  const { isCompacted } = at;
   const known = context.client.partition(at);
   if (known === undefined) return undefined;
   const { replicas, isr, leader } = known;
@@ -84,10 +130,10 @@ async function readPartition(context: PartitionContext, at: VerifiedPartition): 
   const shares: KeyShare[] = [ALL_KEYS];
   for (let share = shares.pop(); share !== undefined; share = shares.pop()) {
     if (share !== ALL_KEYS) readers = await open();
-    const latest = at.isCompacted ? new LatestRecords(share, context.keysMax) : undefined;
+    const latest = followsKeys ? new LatestRecords(share, context.keysMax, only) : undefined;
     // Later readings only follow other keys, and must not count the first one's differences again.
     const noted = share === ALL_KEYS ? differences : new Differences();
-    const comparison = new Comparison({ replicas: readers, endOffset, differences: noted, latest });
+    const comparison = new Comparison({ replicas: readers, endOffset, differences: noted, latest, isCompacted, onGap });
     await compareUpTo(endOffset, { context, comparison, readers, range });
     if (latest !== undefined && comparison.hasGaps) {
       for (const { offset, having, lacking } of await lostRecords(latest, { context, comparison, readers, range }))
@@ -97,6 +143,7 @@ async function readPartition(context: PartitionContext, at: VerifiedPartition): 
     for (const { broker, stop, position: offset } of readers)
       if (stop !== undefined && (stop.kind !== "behind" || (offset < endOffset && !stops.has(broker))))
         stops.set(broker, { ...stop, offset });
+    if (suffices?.(differences.all) === true) break;
   }
   const intact = brokers.filter((broker) => (stops.get(broker)?.kind ?? "behind") === "behind");
   for (const [broker, { kind, offset }] of stops)

@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { ScriptedCluster, topicLedBy } from "../../../test/support/scripted-cluster.ts";
 import { verificationLines } from "../../cli/print/verification.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
@@ -7,7 +7,7 @@ import { fetch } from "../../kafka/protocol/messages/fetch.ts";
 import { listOffsets } from "../../kafka/protocol/messages/list-offsets.ts";
 import { batchBaseOffset, batchLastOffset, Codec, setBatchOffsetAndEpoch } from "../../kafka/records/batch.ts";
 import { BatchBuilder } from "../../kafka/records/batch-builder.ts";
-import type { BatchOptions } from "../../kafka/records/build.ts";
+import { buildBatch, type BatchOptions } from "../../kafka/records/build.ts";
 import { buildEndTxnMarker } from "../../kafka/records/control.ts";
 import { adminOf } from "../admin.ts";
 import { verifyReplicas } from "./verify.ts";
@@ -17,7 +17,7 @@ interface Replica {
   start?: number;
   end?: number;
   stable?: number;
-  aborted?: { producerId: number; firstOffset: number }[];
+  aborted?: { producerId: number; firstOffset: number; lastOffset?: number }[];
   error?: number;
 }
 
@@ -77,7 +77,7 @@ async function verify(
         highWatermark: end,
         lastStableOffset: stable,
         logStartOffset: start,
-        abortedTransactions: aborted,
+        abortedTransactions: aborted.filter(({ lastOffset = Infinity }) => lastOffset >= fetchOffset),
         records: records.filter((one) => isolationLevel === 0 || stable === end || batchBaseOffset(one, 0) < stable),
       };
       return { responses: [{ topic: "t", partitions: [partition] }] };
@@ -151,13 +151,33 @@ test.each([
   ["a lost tombstone", ["- a= b=1", "- - b=1", "a=1 - b=1"], "offset 1 is missing on broker 3"],
   ["a value that outlived its tombstone", ["- - b=1", "- - b=1", "a=1 - b=1"], "offset 0 is missing on brokers 1, 2"],
   ["a changed old record", [WHOLE, WHOLE, "a=7 - a=2 b=2 c=1 a=3"], "offset 0 is not the same on broker 3"],
-])("compacted replicas with %s", async (_, logs, line) => {
-  expect(
-    await verify(
-      "compact",
-      logs.map((text) => log(text)),
-    ),
-  ).toEqual(line === undefined ? ["equal"] : ["different", expect.stringContaining(line)]);
+  ["gaps copied from a leader", ["- - - c=1 a=4", "a=1 a=2 - c=1 a=4", "a=1 a=2 a=3 c=1 a=4"], undefined],
+])("compacted and formerly compacted replicas with %s", async (_, logs, line) => {
+  const replicas = logs.map((text) => log(text));
+  const expected = (text) => (text === undefined ? ["equal"] : ["different", expect.stringContaining(text)]);
+  expect(await verify("compact", replicas)).toEqual(expected(line));
+  expect(await verify("delete", replicas)).toEqual(expected(line?.replace(/.* is /, "")));
+});
+
+test.each(["compact", "delete"])(
+  "with the policy %s, compacted replicas may start at different offsets",
+  async (policy) => {
+    const replicas = [log("- - - b=2 c=1 a=3"), log("- - a=2 b=2 c=1 a=3", { start: 2 }), log(WHOLE)];
+    expect(await verify(policy, replicas)).toEqual(["equal"]);
+  },
+);
+
+test("a superseded record is missing where an older one shows that no cleaner removed it", async () => {
+  expect(await verify("delete", [log(WHOLE), log(WHOLE), log("a=1 b=1 - b=2 c=1 a=3")])).toEqual([
+    "different",
+    "the record at offset 2 is missing on broker 3 and present on brokers 1, 2",
+  ]);
+});
+
+test("a record without a key is missing unless the topic is compacted", async () => {
+  const keyless = buildBatch([{ key: null, value: Buffer.from("v"), timestamp: 1 }]);
+  const replicas = [{ batches: [keyless, batch(1, "a=1")] }, log("- a=1"), log("- a=1")];
+  expect([(await verify("delete", replicas))[0], await verify("compact", replicas)]).toEqual(["different", ["equal"]]);
 });
 
 test("compaction may thin and re-encode a batch, and use records appended during the reading", async () => {
@@ -193,10 +213,14 @@ test("with more keys than fit in memory, several readings find each lost record 
 
 const TRANSACTION = { producerId: 7, producerEpoch: 0, baseSequence: 0, transactional: true };
 
+function marker(offset: number, committed: boolean, timestamp = 1): Buffer {
+  const bytes = buildEndTxnMarker(7, 0, { committed, coordinatorEpoch: 0, timestamp });
+  setBatchOffsetAndEpoch(bytes, 0, offset, 0);
+  return bytes;
+}
+
 function withAbort(): Replica {
-  const marker = buildEndTxnMarker(7, 0, { committed: false, coordinatorEpoch: 0, timestamp: 1 });
-  setBatchOffsetAndEpoch(marker, 0, 2, 0);
-  const batches = [batch(0, "a=1"), batch(1, "a=2", TRANSACTION), marker, batch(3, "b=1")];
+  const batches = [batch(0, "a=1"), batch(1, "a=2", TRANSACTION), marker(2, false), batch(3, "b=1")];
   return { batches, aborted: [{ producerId: 7, firstOffset: 1 }] };
 }
 
@@ -221,4 +245,41 @@ test("records behind an open transaction are compared too", async () => {
     "different",
     "the record at offset 2 is not the same on broker 3 as on brokers 1, 2",
   ]);
+});
+
+describe.each(["compact", "delete"])("with the policy %s", (policy) => {
+  const [first, superseded, last] = ["a=1", "b=1", "b=2"].map((text, offset) => batch(offset, text, TRANSACTION));
+  const whole = { batches: [first, superseded, last, marker(3, true)] };
+  const compacted = { batches: [first, last, marker(3, true)] };
+  const falselyAborted = (timestamp) => ({
+    batches: [first, marker(1, false, timestamp), last, marker(3, true)],
+    aborted: [{ producerId: 7, firstOffset: 0, lastOffset: 1 }],
+  });
+  const FALSE = "a transaction has a false abort marker at offset 1 on broker";
+
+  test("names the replica that has a false abort marker in a gap", async () => {
+    expect(await verify(policy, [falselyAborted(9), compacted, compacted])).toEqual([
+      "different",
+      "the record at offset 0 is aborted on broker 1 and committed on brokers 2, 3",
+      `${FALSE} 1`,
+    ]);
+    expect(await verify(policy, [falselyAborted(9), falselyAborted(9), whole])).toContain(
+      "the record at offset 1 is not the same on brokers 1, 2 as on broker 3",
+    );
+  });
+
+  test("names every replica if each wrote its own false marker", async () => {
+    expect(await verify(policy, [7, 8, 9].map(falselyAborted))).toEqual(
+      expect.arrayContaining([1, 2, 3].map((broker) => `${FALSE} ${broker}`)),
+    );
+  });
+
+  test("a marker may expire after its records, but not before", async () => {
+    const aborted = { ...withAbort(), batches: [...withAbort().batches, marker(4, true)] };
+    expect(await verify(policy, [aborted, aborted, log("a=1 - - b=1 -")])).toEqual(["equal"]);
+    expect(await verify(policy, [compacted, compacted, { batches: [first, last], end: 4, stable: 0 }])).toEqual([
+      "different",
+      "the record at offset 3 is missing on broker 3 and present on brokers 1, 2",
+    ]);
+  });
 });

@@ -49,6 +49,10 @@ function summary({ verdict, partitions, bytes }: Verification): string[] {
 function differenceText({ kind, brokers, others, firstOffset, lastOffset, records }: Difference): string {
   const [these, those] = [brokersText(brokers), brokersText(others)];
   if (kind === "corrupt") return `corrupt batch at offset ${firstOffset} on ${these}, which was read no further`;
+  if (kind === "marker")
+    return records === 1
+      ? `a transaction has a false abort marker at offset ${firstOffset} on ${these}`
+      : `${records} transactions have false abort markers at offsets ${firstOffset} to ${lastOffset} on ${these}`;
   const what =
     records === 1
       ? `the record at offset ${firstOffset} is`
