@@ -12,7 +12,7 @@ import { addSetAside } from "./set-aside.ts";
 const headers = [{ key: "h", value: Buffer.from("v") }];
 
 /** One broker with an empty topic `t`, and an entry in its log directory with plain, committed, aborted and open records. */
-async function setUp(reason = "recreated") {
+async function setUp(reason = "recreated", startOffset = 0) {
   const { brokers, world, create, bootstrap } = await movingCluster(1);
   await create("t", "1");
   const logOf = () => brokers.broker(1).partitions[0]?.log;
@@ -36,7 +36,7 @@ async function setUp(reason = "recreated") {
     inTransaction("open", 2),
   ];
   for (const [offset, batch] of batches.entries()) setBatchOffsetAndEpoch(batch, 0, offset, 7);
-  const note = { topic: "t", partition: 0, reason, startOffset: 0, endOffset: 6, highWatermark: 6, setAsideMs: 0 };
+  const note = { topic: "t", partition: 0, reason, startOffset, endOffset: 6, highWatermark: 6, setAsideMs: 0 };
   const path = await world.settle(createEntry(node.host.disk, logDirectory, "1-a", note));
   node.host.disk.makeDirectorySync(`${path}/t-0`);
   const file = node.host.disk.openSync(`${path}/t-0/00000000000000000000.log`, "truncate");
@@ -71,8 +71,8 @@ test("lists an entry, writes its committed records to a topic, and removes it on
   expect(await run(`list --log-dir ${logDirectory} --json`)).toBe("[]\n");
 });
 
-test("moves a whole log back while its broker is stopped", async () => {
-  const { brokers, world, node, logOf, path, run, cluster } = await setUp();
+test("moves a whole log back with its start offset while its broker is stopped", async () => {
+  const { brokers, world, node, logOf, path, run, cluster } = await setUp("recreated", 1);
   await expect(run(`restore ${path} --in-place ${cluster}`)).rejects.toThrow("its broker is running");
   await brokers.stop(1);
   await run(`restore ${path} --in-place ${cluster}`);
@@ -81,6 +81,6 @@ test("moves a whole log back while its broker is stopped", async () => {
   await world.run({ until: () => brokers.broker(1).partitions[0]?.isLeader === true, withinMs: 30_000 });
   // A leader epoch that the log has used must not be used again, or replicas could diverge unnoticed.
   expect(brokers.broker(1).partitions[0].leaderEpoch).toBeGreaterThan(7);
-  expect(logOf().highWatermark).toBe(6);
+  expect([logOf().startOffset, logOf().highWatermark]).toEqual([1, 6]);
   expect(logOf().abortedTransactions(0, 6)).toMatchObject([{ producerId: 2, firstOffset: 2 }]);
 });

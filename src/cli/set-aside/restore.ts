@@ -3,9 +3,9 @@ import type { Disk } from "../../host/disk.ts";
 import { replaceTextFile } from "../../host/durable-file.ts";
 import { readFetched } from "../../kafka/client/fetched-batches.ts";
 import { Producer } from "../../kafka/client/producer.ts";
-import { readTextFile } from "../../kafka/log/files/checkpoint.ts";
+import { readTextFile, withOffset } from "../../kafka/log/files/checkpoint.ts";
 import { otherSpelling } from "../../kafka/log/files/directory-conflict.ts";
-import { LOCK_FILE, TOPIC_IDENTITY_FILE, partitionName } from "../../kafka/log/files/names.ts";
+import { LOCK_FILE, LOG_START_FILE, TOPIC_IDENTITY_FILE, partitionName } from "../../kafka/log/files/names.ts";
 import { ProducerState } from "../../kafka/log/producers/producer-state.ts";
 import { SegmentFiles } from "../../kafka/log/recovery/segment-files.ts";
 import { scanBatches } from "../../kafka/log/segments/scan.ts";
@@ -172,12 +172,16 @@ export async function moveEntryBack(disk: Disk, entry: SetAsideEntry): Promise<s
     const segments = await new SegmentFiles(disk, target).from(0);
     if (segments.some(({ baseOffset, sizeBytes }) => baseOffset > 0 || sizeBytes > 0))
       throw refuse(`${target} has had records since. Use --topic`);
+    const startsPath = `${logDirectory}/${LOG_START_FILE}`;
+    const starts = withOffset(await readTextFile(disk, startsPath), startsPath, entry, entry.startOffset);
     const restored = await readTextFile(disk, `${logDirectory}/${RESTORED_FILE}`);
     await replaceTextFile(disk, logDirectory, RESTORED_FILE, `${restored}${basename(target)}\n`);
     // Without an identity, the log belongs to whichever topic has its name.
     await disk.remove(`${entry.directory}/${TOPIC_IDENTITY_FILE}`);
     await disk.syncDirectory(entry.directory);
     await disk.removeDirectory(target);
+    // The start offset must never apply to the empty log, and the restored one must never be without it.
+    await replaceTextFile(disk, logDirectory, LOG_START_FILE, starts);
     await disk.rename(entry.directory, target);
     await disk.syncDirectory(logDirectory);
     await disk.removeDirectory(entry.path);

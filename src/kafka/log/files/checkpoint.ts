@@ -26,6 +26,14 @@ export function parseOffsets(text: string, path: string): Map<string, number> {
   return offsets;
 }
 
+/** Returns the checkpoint with this offset for the partition. Throws like `parseOffsets`. */
+export function withOffset(text: string, path: string, at: TopicPartition, offset: number): string {
+  const others = parse(text, 3, path).filter(
+    ([topic, partition]) => topic !== at.topic || partition !== `${at.partition}`,
+  );
+  return formatCheckpoint([...others.map((fields) => fields.join(" ")), offsetLine(at, offset)]);
+}
+
 export function formatLeaderEpochs(entries: readonly LeaderEpochStart[]): string {
   return formatCheckpoint(entries.map((entry) => `${entry.epoch} ${entry.startOffset}`));
 }

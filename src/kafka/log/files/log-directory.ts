@@ -43,6 +43,8 @@ export class LogDirectory {
    * not compact, in case a broker that does later takes over the directory.
    */
   readonly cleanerOffsets = new Map<string, number>();
+  /** Logs that are being moved into the directory. A crash must not find them there without their start offsets. */
+  readonly arriving = new Set<Pick<PartitionLog, "topic" | "partition" | "startOffset">>();
   readonly #disk: Disk;
   #lock: FileLock | undefined;
   #entriesSync: Promise<void> | undefined;
@@ -64,7 +66,8 @@ export class LogDirectory {
       let saved: string | undefined;
       return new CoalescingWriter(tasks, async () => {
         // A change during a pause that must be saved requests another write.
-        const lines: string[] = [];
+        const lines =
+          name === LOG_START_FILE ? Array.from(this.arriving, (log) => offsetLine(log, log.startOffset)) : [];
         await forEachInTurns(timers, logs(), (log) => {
           const offset = offsetOf(log);
           if (offset !== undefined) lines.push(offsetLine(log, offset));

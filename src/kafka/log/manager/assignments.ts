@@ -84,9 +84,15 @@ export class Assignments {
         const stored = await readTopicIdentity(disk, entry.directory);
         // Without proof either way, a log that was merely unassigned comes back, as it would under Apache Kafka.
         if (!isSameTopic(stored, identity) && (entry.reason !== "unassigned" || isOtherTopic(stored, identity))) return;
+        directory.arriving.add(entry);
+        await directory.saveCheckpoints();
+        if (directory.failure !== undefined) return;
         const error = directoryConflict(disk, directory.path, name);
-        if (error !== undefined)
-          return logger.error("Failed to bring back a log that was set aside", { partition: name, error });
+        if (error !== undefined) {
+          logger.error("Failed to bring back a log that was set aside", { partition: name, error });
+          directory.arriving.delete(entry);
+          return directory.saveCheckpoints();
+        }
         disk.renameSync(entry.directory, `${directory.path}/${name}`);
         await directory.syncEntries();
         const { startOffset, endOffset, highWatermark } = entry;
@@ -95,6 +101,7 @@ export class Assignments {
         const log = await store.open({ ...place, ...offsets, clean: false, recoveries: this.#recoveries });
         if (store.state === "closed" || directory.failure !== undefined) return log.abandon();
         store.current.set(name, store.watchTruncation(log));
+        directory.arriving.delete(entry);
         logger.info("Brought back a log that was set aside", { partition: name, path: entry.path });
         await directory.saveCheckpoints();
         await store.setAside.remove(entry);

@@ -91,6 +91,18 @@ test("a log comes back after a restart only for its own topic", async () => {
   expect([again.setAside, await entries()]).toEqual([[], []]);
 });
 
+test.each([false, true])("a log comes back with its start offset (killed on its arrival: %s)", async (isKilled) => {
+  const { world, node, settle, logs, log, open } = await machine();
+  log.advanceStartOffset(4);
+  await settle(logs.assignments.setAside("t-0", "unknown"));
+  const restoring = logs.assignments.restore("t", 0, IDENTITY);
+  if (isKilled) await world.run({ until: () => node.disk.files.find("/d/t-0") !== undefined, withinMs: 1000 });
+  else await settle(restoring);
+  node.kill();
+  node.start();
+  expect((await open()).get("t", 0).startOffset).toBe(4);
+});
+
 test("no two log directories use the same name for entries, which Apache Kafka would refuse", async () => {
   const { node, settle, logs, open } = await machine();
   const note = {
