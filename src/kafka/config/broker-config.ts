@@ -57,6 +57,7 @@ interface Derived {
   /** Undefined if it is disabled. */
   readonly scrubber: { readonly periodMs: number; readonly bytesPerSecond: number } | undefined;
   readonly odradekSendfileEnable: boolean;
+  readonly setAsideBytesMax: number | undefined;
   readonly odradekSslThreads: number;
   readonly odradekSslAllowWeakCertificates: boolean;
 }
@@ -172,6 +173,7 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
       ? { periodMs: own.values.odradekScrubberPeriodMs, bytesPerSecond: own.values.odradekScrubberIoMaxBytesPerSecond }
       : undefined,
     odradekSendfileEnable: own.values.odradekSendfileEnable,
+    setAsideBytesMax: own.values.odradekSetAsideMaxBytes ?? undefined,
     odradekSslThreads: own.values.odradekSslThreads,
     odradekSslAllowWeakCertificates: own.values.odradekSslAllowWeakCertificates,
   };

@@ -145,8 +145,8 @@ export class LogState {
     });
   }
 
-  /** Takes segments out of the log; their files are removed after file.delete.delay.ms. */
-  deleteSegments(gone: readonly Segment[], why: string, keptIn?: string): void {
+  /** Takes segments out of the log; their files are removed after `delayMs` or file.delete.delay.ms. */
+  deleteSegments(gone: readonly Segment[], why: string, keptIn?: string, delayMs?: number): void {
     if (gone.length === 0) return;
     this.context.log.info("Deleted log segments", {
       log: this.name,
@@ -154,6 +154,6 @@ export class LogState {
       baseOffsets: gone.map((segment) => segment.baseOffset),
     });
     this.appender.segments.remove(gone);
-    this.deleter.scheduleDeletion(gone, this.appender.config.fileDeleteDelayMs, keptIn);
+    this.deleter.scheduleDeletion(gone, delayMs ?? this.appender.config.fileDeleteDelayMs, keptIn);
   }
 }

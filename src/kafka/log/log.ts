@@ -420,9 +420,9 @@ export class PartitionLog {
    * ends at its base offset, so that the batch is fetched again in full. (Apache's log would end at `offset` and reject
    * that batch.)
    * Returns false if the log already ends at or below `offset`; only leader epochs without records are dropped then.
-   * Rejects if the log is unusable (ERR_LOG_STORAGE) or on an I/O error. `setsAside` keeps the removed records.
+   * Rejects if the log is unusable (ERR_LOG_STORAGE) or on an I/O error. `setsAside` keeps the records if they fit.
    */
-  truncateTo(offset: number, { setsAside = false } = {}): Promise<boolean> {
+  truncateTo(offset: number, { setsAside = false }: { setsAside?: boolean | "damaged" } = {}): Promise<boolean> {
     return truncateTo(this.#state, offset, setsAside);
   }
 

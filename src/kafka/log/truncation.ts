@@ -2,7 +2,6 @@ import type { LogAppender } from "./append/log-appender.ts";
 import type { LogContext } from "./log-context.ts";
 import { replayProducers } from "./producers/producer-replay.ts";
 import { ProducerState } from "./producers/producer-state.ts";
-import { SegmentFiles } from "./recovery/segment-files.ts";
 import type { Segment } from "./segments/segment.ts";
 
 /** The parts of a log that a truncation changes. The caller has exclusive access, and no writes are pending. */
@@ -14,11 +13,14 @@ export interface TruncatedLog {
   readonly lowerCheckpoints: (offset: number) => Promise<void>;
   readonly epochsSaved: () => Promise<void>;
   readonly background: (task: () => Promise<void>) => void;
-  readonly directory: string;
-  /** Where the removed records go. Undefined if they are deleted. */
-  readonly keptIn: string | undefined;
   readonly deleteSegments: (gone: readonly Segment[]) => void;
   readonly moveEnd: (startOffset: number, endOffset: number, producers: ProducerState) => void;
+}
+
+/** Where a truncation to `target` cuts the segment. */
+export async function cutIn(segment: Segment, target: number): Promise<{ position: number; offset: number }> {
+  const first = await segment.locate(target);
+  return { position: first?.position ?? segment.sizeBytes, offset: Math.min(target, first?.baseOffset ?? target) };
 }
 
 /** Removes the batch that contains `target`, and all after it. */
@@ -28,17 +30,7 @@ export async function truncateLog(log: TruncatedLog, target: number): Promise<vo
   const segment = segments.floor(target);
   if (segment === undefined) return resetLog(log, target);
   await segment.use(async () => {
-    const first = await segment.locate(target);
-    const position = first?.position ?? segment.sizeBytes;
-    const offset = Math.min(target, first?.baseOffset ?? target);
-    if (log.keptIn !== undefined && position < segment.sizeBytes) {
-      const source = new SegmentFiles(context.disk, log.directory).empty(segment.baseOffset);
-      await new SegmentFiles(context.disk, log.keptIn).copy(
-        source,
-        { start: position, end: segment.sizeBytes },
-        offset,
-      );
-    }
+    const { position, offset } = await cutIn(segment, target);
     await log.lowerCheckpoints(offset);
     const max = await segment.maxTimestampBefore(offset, position);
     await segment.loadFirstTimestamp();

@@ -30,6 +30,10 @@ export const ownKeys = {
   "odradek.sendfile.enable": boolean(true, {
     doc: "Whether bytes that were written or verified within odradek.scrubber.period.ms may go to plaintext consumers without another check; needs the scrubber",
   }),
+  "odradek.set.aside.max.bytes": long(null, {
+    min: 0,
+    doc: "Most bytes of truncated records that each log directory keeps set aside, not counting whole logs; a tenth of its disk if unset",
+  }),
   "odradek.scrubber.enable": boolean(true, {
     doc: "Whether the broker verifies all its log segments in the background, and repairs the damage that it finds",
   }),

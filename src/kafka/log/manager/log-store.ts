@@ -52,7 +52,7 @@ export class LogStore {
     this.tasks = new TaskGroup((error) => host.fail(error));
     this.directories = options.directories.map((path) => this.#directory(path));
     for (const [path, error] of options.failed) this.#reportFailure(path, error);
-    this.setAside = new SetAsideStore(host);
+    this.setAside = new SetAsideStore(host, options.setAsideBytesMax);
     this.context = {
       clock: host.clock,
       timers: host.timers,

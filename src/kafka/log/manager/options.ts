@@ -37,6 +37,8 @@ export interface LogManagerOptions {
   readonly openSegmentBytesMax: number;
   /** Retention and compaction leave a loaded log alone until `assignments.confirm` is called for it. */
   readonly awaitsAssignments?: boolean;
+  /** odradek.set.aside.max.bytes */
+  readonly setAsideBytesMax?: number | undefined;
   /** Undefined disables compaction. */
   readonly cleaner: CleanerConfig | undefined;
   /** Undefined disables the scrubber. */

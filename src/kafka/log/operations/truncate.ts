@@ -1,9 +1,9 @@
 import { assert } from "../../../lib/assert.ts";
-import { makeDirectoryDurably } from "../../../host/durable-directory.ts";
-import { resetLog, truncateLog, type TruncatedLog } from "../truncation.ts";
+import { SegmentFiles } from "../recovery/segment-files.ts";
+import { cutIn, resetLog, truncateLog, type TruncatedLog } from "../truncation.ts";
 import type { LogState } from "../log-state.ts";
 
-export function truncateTo(log: LogState, offset: number, setsAside: boolean): Promise<boolean> {
+export function truncateTo(log: LogState, offset: number, setsAside: boolean | "damaged"): Promise<boolean> {
   assert(offset >= 0, `${log.name} cannot be truncated to ${offset}`);
   return log.exclusively(async () => {
     if (offset >= log.endOffset) {
@@ -11,8 +11,8 @@ export function truncateTo(log: LogState, offset: number, setsAside: boolean): P
       log.appender.saveEpochs();
       return false;
     }
-    await (setsAside && log.appender.segments.sizeBytes > 0
-      ? setAsideFrom(log, offset)
+    await (setsAside !== false && log.appender.segments.sizeBytes > 0
+      ? setAsideFrom(log, offset, setsAside === "damaged")
       : truncate(log, truncateLog, offset));
     return true;
   });
@@ -22,18 +22,31 @@ export function truncateFullyAndStartAt(log: LogState, offset: number): Promise<
   return log.exclusively(() => truncate(log, resetLog, offset));
 }
 
-function setAsideFrom(log: LogState, offset: number): Promise<void> {
+async function setAsideFrom(log: LogState, offset: number, isDamaged: boolean): Promise<void> {
   const { disk, setAside } = log.context;
   const { topic, partition, endOffset, highWatermark } = log;
   const startOffset = Math.max(offset, log.startOffset);
-  const reason = startOffset < highWatermark ? "truncated" : "uncommitted";
+  const reason = isDamaged ? "damaged" : startOffset < highWatermark ? "truncated" : "uncommitted";
   const note = { topic, partition, reason, startOffset, endOffset, highWatermark } as const;
-  return setAside.add(log.logDirectory, note, async (keptIn) => {
-    await makeDirectoryDurably(disk, keptIn);
-    for (const segment of log.appender.segments.all)
-      if (segment.baseOffset > offset && segment.unsynced) await segment.sync();
-    log.access.checkOpen();
-    await truncate(log, truncateLog, offset, keptIn);
+  const whole = log.appender.segments.all.filter(({ baseOffset }) => baseOffset > offset);
+  const partial = log.appender.segments.floor(offset);
+  const cut = partial === undefined ? { position: 0, offset } : await cutIn(partial, offset);
+  const copyBytes = (partial?.sizeBytes ?? 0) - cut.position;
+  await setAside.addTail(log.logDirectory, note, {
+    sizeBytes: whole.reduce((sum, { sizeBytes }) => sum + sizeBytes, copyBytes),
+    copyBytes,
+    copy: async (keptIn) => {
+      log.access.checkOpen();
+      if (partial === undefined || copyBytes === 0) return;
+      const source = new SegmentFiles(disk, log.directory.path).empty(partial.baseOffset);
+      await new SegmentFiles(disk, keptIn).copy(source, { start: cut.position, end: partial.sizeBytes }, cut.offset);
+    },
+    run: async (keptIn) => {
+      if (keptIn !== undefined) for (const segment of whole) if (segment.unsynced) await segment.sync();
+      log.access.checkOpen();
+      // A delayed deletion keeps the files open, and their space may be needed at once.
+      await truncate(log, truncateLog, offset, { keptIn, delayMs: 0 });
+    },
   });
 }
 
@@ -41,7 +54,7 @@ async function truncate(
   log: LogState,
   change: (log: TruncatedLog, offset: number) => Promise<void>,
   offset: number,
-  keptIn?: string,
+  { keptIn, delayMs }: { keptIn?: string | undefined; delayMs?: number } = {},
 ): Promise<void> {
   log.truncations++;
   const sending = log.ranges.beginTruncation();
@@ -62,9 +75,7 @@ async function truncate(
       await log.appender.epochsSaved();
       log.access.checkOpen();
     },
-    directory: log.directory.path,
-    keptIn,
-    deleteSegments: (gone) => log.deleteSegments(gone, "truncated", keptIn),
+    deleteSegments: (gone) => log.deleteSegments(gone, "truncated", keptIn, delayMs),
     moveEnd: (startOffset, endOffset, producers) => {
       log.startOffset = startOffset;
       log.appender.resetEndOffset(endOffset, producers);

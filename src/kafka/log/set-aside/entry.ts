@@ -21,6 +21,7 @@ export const SET_ASIDE_REASONS = {
   recreated: "the topic was deleted, and its name is in use again",
   truncated: "the leader does not have these committed records",
   uncommitted: "the leader does not have these records, and they were not known to be committed",
+  damaged: "the replica was damaged, and was rebuilt from the leader",
 } as const;
 export type SetAsideReason = keyof typeof SET_ASIDE_REASONS;
 
@@ -49,21 +50,24 @@ export function isSetAsideDirectory(name: string): boolean {
 
 /** False for the end of a log that was truncated. */
 export function isWholeLog({ reason }: SetAsideNote): boolean {
-  return reason !== "truncated" && reason !== "uncommitted";
+  return reason !== "truncated" && reason !== "uncommitted" && reason !== "damaged";
 }
 
-/** An ordinary change of leader leaves uncommitted records, which expire. The others wait for an operator. */
-export function needsOperator({ reason }: SetAsideNote): boolean {
-  return reason !== "uncommitted";
+/** The records left by an ordinary change of leader or by a rebuild expire. The others wait for an operator. */
+export function needsOperator({ reason }: Pick<SetAsideNote, "reason">): boolean {
+  return reason !== "uncommitted" && reason !== "damaged";
+}
+
+export function entryPath(logDirectory: string, id: string): string {
+  return `${logDirectory}/${PREFIX}${javaAbs(javaHash(logDirectory))}/${id}`;
 }
 
 /** Durably creates an entry without records, and returns its path. */
 export async function createEntry(disk: Disk, logDirectory: string, id: string, note: SetAsideNote): Promise<string> {
-  const parent = `${logDirectory}/${PREFIX}${javaAbs(javaHash(logDirectory))}`;
-  const path = `${parent}/${id}`;
+  const path = entryPath(logDirectory, id);
   await disk.makeDirectory(path);
   await replaceTextFile(disk, path, NOTE_FILE, `${JSON.stringify({ version: 1, ...note })}\n`);
-  await disk.syncDirectory(parent);
+  await disk.syncDirectory(path.slice(0, path.lastIndexOf("/")));
   await disk.syncDirectory(logDirectory);
   return path;
 }

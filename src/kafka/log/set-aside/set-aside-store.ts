@@ -1,9 +1,15 @@
 import { Condition } from "../../../host/condition.ts";
+import { makeDirectoryDurably } from "../../../host/durable-directory.ts";
 import type { Host } from "../../../host/host.ts";
+import { errorCode } from "../../../lib/error.ts";
+import { Slots } from "../../../lib/slots.ts";
+import { spaceOf } from "../files/disk-room.ts";
 import { partitionName } from "../files/names.ts";
+import { overBudget, type Tail } from "./budget.ts";
 import {
   SET_ASIDE_REASONS,
   createEntry,
+  entryPath,
   isWholeLog,
   needsOperator,
   readEntry,
@@ -14,8 +20,18 @@ import {
 /** A follower's high watermark lags, so uncommitted records are kept too, in case the new leader should have had them. */
 const UNCOMMITTED_KEPT_MS = 24 * 3_600_000;
 const ID_BYTES = 4;
+const NO_ROOM = "the disk is nearly full, or they exceed odradek.set.aside.max.bytes";
 
 type StoreHost = Pick<Host, "clock" | "timers" | "disk" | "random" | "log">;
+
+export interface Truncation {
+  readonly sizeBytes: number;
+  /** The end of the segment that stays in the log, which `copy` must copy. */
+  readonly copyBytes: number;
+  copy(directory: string): Promise<void>;
+  /** Truncates the log, and moves whole segments to `directory` if there is one. */
+  run(directory: string | undefined): Promise<void>;
+}
 
 /** The records that a broker has set aside in its log directories. */
 export class SetAsideStore {
@@ -23,8 +39,14 @@ export class SetAsideStore {
   /** By path, oldest first. */
   readonly #entries = new Map<string, SetAsideEntry>();
   readonly #waiting: Condition;
+  readonly #bytesMax: number | undefined;
+  /** Tails that were given room and have no entry yet, with their log directories. */
+  readonly #admitted = new Map<Tail, string>();
+  readonly #turn = new Slots(1);
 
-  constructor(host: StoreHost) {
+  /** `bytesMax`: odradek.set.aside.max.bytes. */
+  constructor(host: StoreHost, bytesMax?: number) {
+    this.#bytesMax = bytesMax;
     this.#host = host;
     this.#waiting = new Condition(host, host.log, { lasting: true, graceMs: 5000 });
   }
@@ -63,24 +85,88 @@ export class SetAsideStore {
     what: Omit<SetAsideNote, "setAsideMs">,
     move: (directory: string) => Promise<void>,
   ): Promise<void> {
-    const { disk, clock, random, log } = this.#host;
-    const note = { ...what, setAsideMs: Math.floor(clock.wallMs()) };
-    const partition = partitionName(note.topic, note.partition);
-    const path = await createEntry(
-      disk,
-      logDirectory,
-      `${note.setAsideMs}-${random.bytes(ID_BYTES).toString("hex")}`,
-      note,
-    );
-    await move(`${path}/${partition}`);
+    const { id, note } = this.#stamp(what);
+    const path = await createEntry(this.#host.disk, logDirectory, id, note);
+    await move(`${path}/${partitionName(note.topic, note.partition)}`);
+    await this.#register(path);
+  }
+
+  /** Runs a truncation, and keeps its records if there is room for them. */
+  async addTail(logDirectory: string, what: Omit<SetAsideNote, "setAsideMs">, truncation: Truncation): Promise<void> {
+    const { disk, log } = this.#host;
+    const { id, note } = this.#stamp(what);
+    const path = entryPath(logDirectory, id);
+    const directory = `${path}/${partitionName(note.topic, note.partition)}`;
+    const tail = { ...note, sizeBytes: truncation.sizeBytes, copyBytes: truncation.copyBytes };
+    const prepare = async (): Promise<boolean> => {
+      try {
+        await createEntry(disk, logDirectory, id, note);
+        await makeDirectoryDurably(disk, directory);
+        await truncation.copy(directory);
+        tail.copyBytes = 0;
+        return true;
+      } catch (error) {
+        // The free space does not show quotas, or what others are about to write.
+        if (errorCode(error) !== "ENOSPC" && errorCode(error) !== "EDQUOT") throw error;
+        await disk.removeDirectory(path);
+        return false;
+      }
+    };
+    try {
+      const isKept = (await this.#makeRoom(logDirectory, tail)) && (await prepare());
+      await truncation.run(isKept ? directory : undefined);
+      if (!isKept) return log[levelOf(note)]("Truncated a log without setting its records aside", lossFields(tail));
+      await this.#register(path);
+    } finally {
+      this.#admitted.delete(tail);
+    }
+    // Concurrent truncations may have exceeded the budget together.
+    if (this.#admitted.size === 0) await this.#makeRoom(logDirectory);
+  }
+
+  /** Removes the log directory's tails that are over the budget. Returns whether `wanted` fits. */
+  #makeRoom(logDirectory: string, wanted?: Tail): Promise<boolean> {
+    return this.#turn.run(async () => {
+      const { disk, log } = this.#host;
+      const stored = this.#entriesIn(logDirectory).filter((entry) => !isWholeLog(entry));
+      if (stored.length === 0 && wanted === undefined) return false;
+      // Truncations in progress cannot give their room back.
+      const running = [...this.#admitted].flatMap(([tail, place]) => (place === logDirectory ? tail : []));
+      const copying = running.reduce((sum, { copyBytes = 0 }) => sum + copyBytes, 0);
+      const { totalBytes, usableBytes } = await spaceOf(disk, logDirectory);
+      const space = { totalBytes, usableBytes: usableBytes - copying };
+      const over = new Set(overBudget(wanted === undefined ? stored : [wanted, ...stored], space, this.#bytesMax));
+      for (const entry of stored.filter((one) => over.has(one))) {
+        await this.remove(entry);
+        log[levelOf(entry)]("Deleted records that were set aside", lossFields(entry));
+      }
+      if (wanted === undefined || over.has(wanted)) return false;
+      this.#admitted.set(wanted, logDirectory);
+      return true;
+    });
+  }
+
+  #entriesIn(logDirectory: string): SetAsideEntry[] {
+    return [...this.#entries.values()].filter(({ path }) => path.startsWith(`${logDirectory}/`));
+  }
+
+  #stamp(what: Omit<SetAsideNote, "setAsideMs">): { id: string; note: SetAsideNote } {
+    const { clock, random } = this.#host;
+    const setAsideMs = Math.floor(clock.wallMs());
+    return { id: `${setAsideMs}-${random.bytes(ID_BYTES).toString("hex")}`, note: { ...what, setAsideMs } };
+  }
+
+  async #register(path: string): Promise<void> {
+    const { disk, log } = this.#host;
     const entry = await readEntry(disk, path);
     if (entry === undefined) return;
     this.#entries.set(path, entry);
-    const fields = { partition, offsets: `${note.startOffset}-${note.endOffset - 1}`, path };
-    if (!needsOperator(note)) return log.info("Keeping a follower's uncommitted records for a day", fields);
+    const fields = { ...fieldsOf(entry), path };
+    if (entry.reason === "damaged") return log.info("Keeping a damaged replica's segments for a day", fields);
+    if (!needsOperator(entry)) return log.info("Keeping a follower's uncommitted records for a day", fields);
     log.error("Set records aside; they are not served", {
       ...fields,
-      reason: SET_ASIDE_REASONS[note.reason],
+      reason: SET_ASIDE_REASONS[entry.reason],
       action: `Bring them back with "odradek set-aside restore ${path} --topic TOPIC", or delete them with "odradek set-aside remove"`,
     });
     this.#report();
@@ -92,15 +178,15 @@ export class SetAsideStore {
     await this.#host.disk.removeDirectory(path);
   }
 
-  /** Removes the log directory's expired entries, and forgets those that an operator has removed. */
+  /** Removes the log directory's expired and excess entries, and forgets those that an operator has removed. */
   async refresh(logDirectory: string): Promise<void> {
     const { disk, clock } = this.#host;
-    const own = [...this.#entries.values()].filter(({ path }) => path.startsWith(`${logDirectory}/`));
-    for (const entry of own) {
+    for (const entry of this.#entriesIn(logDirectory)) {
       if ((await disk.stat(entry.path)) === undefined) this.#entries.delete(entry.path);
       else if (!needsOperator(entry) && clock.wallMs() - entry.setAsideMs > UNCOMMITTED_KEPT_MS)
         await this.remove(entry);
     }
+    await this.#makeRoom(logDirectory);
     this.#report();
   }
 
@@ -120,4 +206,16 @@ export class SetAsideStore {
       };
     });
   }
+}
+
+function fieldsOf({ topic, partition, startOffset, endOffset }: SetAsideNote): Record<string, string> {
+  return { partition: partitionName(topic, partition), offsets: `${startOffset}-${endOffset - 1}` };
+}
+
+function lossFields(tail: SetAsideNote & Tail): Record<string, string | number> {
+  return { ...fieldsOf(tail), records: tail.reason, bytes: tail.sizeBytes, reason: NO_ROOM };
+}
+
+function levelOf(note: SetAsideNote): "error" | "info" {
+  return needsOperator(note) ? "error" : "info";
 }

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { World } from "../../../host/sim/world.ts";
+import { hasRoom } from "../files/disk-room.ts";
 import { defaultLogConfig } from "../log-config.ts";
 import { LogManager } from "../manager/log-manager.ts";
 import { logManagerDefaults } from "../manager/options.ts";
@@ -10,7 +11,7 @@ const IDENTITY = { cluster: "1@1", topic: "5@2" };
 const ALL = Array.from({ length: 10 }, (_, offset) => offset);
 
 /** A broker's logs with `t-0`: offsets 0 to 9 in segments of three, committed below 7. */
-async function machine(seed = 1) {
+async function machine(seed = 1, setAsideBytesMax?: number) {
   const world = new World({ seed, expected: () => true });
   const node = world.addNode("broker");
   const settle = (promise) => world.settle(promise, 600_000);
@@ -21,6 +22,7 @@ async function machine(seed = 1) {
         host: node.host,
         directories: ["/d"],
         failed: new Map(),
+        setAsideBytesMax,
         awaitsAssignments: true,
         configOf: () => ({ ...defaultLogConfig, segmentBytes: 3 * testBatch().length }),
         onDirectoryFailed: () => undefined,
@@ -124,10 +126,12 @@ test("no two log directories use the same name for entries, which Apache Kafka w
   expect(node.host.disk.readDirectorySync("/d").filter(({ name }) => name.startsWith("@"))).toEqual([]);
 });
 
-test("uncommitted records expire after a day, and committed ones do not", async () => {
+test("uncommitted and damaged records expire after a day, and committed ones do not", async () => {
   const { world, node, settle, logs, log, entries } = await machine();
   await settle(log.truncateTo(8, { setsAside: true }));
   await settle(log.truncateTo(5, { setsAside: true }));
+  await settle(log.truncateTo(3, { setsAside: "damaged" }));
+  expect([(await entries()).at(-1).reason, logs.setAside.length]).toEqual(["damaged", 1]);
   logs.maintenance.start();
   node.clock.step(25 * 3_600_000);
   await world.run({ forMs: 11_000 });
@@ -145,4 +149,55 @@ test("retention leaves a loaded log alone until the controller has assigned it",
   expect(await settle(again.maintenance.deleteOldSegments())).toBe(0);
   await settle(again.assignments.confirm(again.get("t", 0), IDENTITY));
   expect(await settle(again.maintenance.deleteOldSegments())).toBe(2);
+});
+
+test("over the budget, uncommitted records go first, then the oldest committed ones", async () => {
+  const { settle, log, entries } = await machine(1, 2 * testBatch().length);
+  const keptAfter = async (offset, setsAside = true) => {
+    await settle(log.truncateTo(offset, { setsAside }));
+    return (await entries()).map(({ startOffset }) => startOffset);
+  };
+  for (const offset of [9, 8]) await keptAfter(offset);
+  expect(await keptAfter(7)).toEqual([8, 7]);
+  expect(await keptAfter(6)).toEqual([7, 6]);
+  expect(await keptAfter(5)).toEqual([6, 5]);
+  expect(await keptAfter(4, "damaged")).toEqual([6, 5]);
+  expect(await keptAfter(3)).toEqual([5, 3]);
+  expect(await keptAfter(0)).toEqual([5, 3]);
+});
+
+test.each([
+  ["the disk is nearly full", (disk) => (disk.options.capacityBytes = (disk.files.usedBytes += 64e6) + 1e6)],
+  [
+    "the copy runs out of space",
+    (disk) => (disk.inject = ({ path }) => (/@.*\.log$/.test(path) ? "ENOSPC" : undefined)),
+  ],
+])("a truncation deletes its records at once if %s", async (_, limit) => {
+  const { world, node, settle, log, entries } = await machine(1, Infinity);
+  limit(node.disk);
+  await settle(log.truncateTo(0, { setsAside: true }));
+  expect([log.isOpen, log.endOffset, await entries()]).toEqual([true, 0, []]);
+  expect(node.log.lines().join()).toContain("Truncated a log without setting its records aside");
+  const names = () => [...node.disk.files.directory("/d/t-0").entries.keys()];
+  await world.run({ until: () => !names().some((name) => name.endsWith(".deleted")), withinMs: 1000 });
+});
+
+test("a disk that fills up later loses truncated records, and never a whole log", async () => {
+  const { world, node, settle, logs, log, entries } = await machine(1, Infinity);
+  await settle(log.truncateTo(5, { setsAside: true }));
+  await settle(logs.assignments.setAside("t-0", "unknown"));
+  node.disk.options.capacityBytes = node.disk.files.usedBytes;
+  logs.maintenance.start();
+  await world.run({ forMs: 11_000 });
+  expect(await entries()).toMatchObject([{ reason: "unknown" }]);
+});
+
+test.each([
+  [64e6, 30e6, 20e6, true],
+  [64e6, 30e6, 28e6, false],
+  [4e12, 50e9, 30e9, true],
+  [4e12, 50e9, 45e9, false],
+  [0, 0, 1, true],
+])("a disk of %d bytes with %d free has room for %d more: %s", async (totalBytes, usableBytes, bytes, fits) => {
+  expect(await hasRoom({ space: () => Promise.resolve({ totalBytes, usableBytes }) }, "/d", bytes)).toBe(fits);
 });
