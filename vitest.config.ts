@@ -53,6 +53,7 @@ const projects = [
   // Two files at a time: half of their time is spent waiting for sessions to expire.
   { ...shared, name: "interop", include: ["test/interop/*.test.ts"], exclude: LIFECYCLE, maxWorkers: 2 },
   { ...serial, name: "nemesis", include: ["test/nemesis/*.test.ts"] },
+  { ...serial, name: "twins", include: ["test/twins/*.test.ts"], testTimeout: 600_000, maxConcurrency: 2 },
   { ...serial, ...onServers, name: "servers", include: ["test/servers/*.test.ts"], exclude: LIFECYCLE },
   { ...serial, ...onServers, name: "containers", include: ["test/containers/*.test.ts"] },
   // The way to Kafka 4 takes as long as the other files together.

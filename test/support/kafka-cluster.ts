@@ -1,5 +1,5 @@
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
 import type { ZooKeeperClient } from "../../src/zookeeper/client/client.ts";
@@ -7,6 +7,7 @@ import { dumpLog } from "./apache-kafka.ts";
 import { startApacheZooKeeper } from "./apache-zookeeper.ts";
 import { BrokersView, type BrokerAt } from "./brokers-view.ts";
 import { jvm } from "./jvm.ts";
+import { packageRoot } from "./package-root.ts";
 import { eventually, freePort, run, ServerProcess, temporaryDirectory, type Finished } from "./processes.ts";
 import { connectClient } from "./zookeeper-clients.ts";
 
@@ -19,6 +20,8 @@ interface BrokerPlace {
   readonly port: number;
   readonly directory: string;
   readonly classPath: string;
+  readonly installation: string;
+  readonly javaOptions: readonly string[];
   /** Overrides the settings that all test brokers share. */
   readonly settings: Settings;
 }
@@ -36,9 +39,11 @@ export interface ClusterOptions {
   readonly settings?: Settings;
   /** Defaults to a standalone Apache ZooKeeper server. */
   readonly zookeeper?: SharedZooKeeper;
+  /** The built copy of Odradek that our brokers run. Defaults to this one. */
+  readonly installation?: string;
+  /** For Apache's brokers. */
+  readonly javaOptions?: readonly string[];
 }
-
-const SCRIPT = resolve(import.meta.dirname, "../../bin/kafka-server-start.sh");
 
 /** Apache's broker starts in 3 s, but takes many times longer on a busy machine. */
 const JVM_START_MS_MAX = 60_000;
@@ -120,12 +125,16 @@ export class ClusterBroker implements BrokerAt {
   }
 
   /** Resolves when the broker serves requests. */
-  async start(): Promise<void> {
+  async start(overrides: Settings = {}): Promise<void> {
+    const args = [
+      this.#config,
+      ...Object.entries(overrides).flatMap(([key, value]) => ["--override", `${key}=${value}`]),
+    ];
     this.#said += `${this.output}\n`;
     const started =
       this.kind === "odradek"
-        ? new ServerProcess(SCRIPT, [this.#config])
-        : new ServerProcess("java", [...jvm(this.#place.classPath, "kafka.Kafka", ["-Xmx512m"]), this.#config]);
+        ? new ServerProcess(join(this.#place.installation, "bin/kafka-server-start.sh"), args)
+        : new ServerProcess("java", [...jvm(this.#place.classPath, "kafka.Kafka", this.#place.javaOptions), ...args]);
     this.#process = started;
     const ready = this.kind === "odradek" ? "Broker started" : `[KafkaServer id=${this.id}] started`;
     const serves = (): boolean => {
@@ -211,12 +220,21 @@ export class KafkaCluster extends BrokersView<ClusterBroker> {
     const directory = temporaryDirectory();
     const zookeeper = options.zookeeper ?? (await apacheZooKeeper(classPath));
     const connect = `${zookeeper.connect}/kafka`;
-    const settings = options.settings ?? {};
+    const { settings = {}, installation = packageRoot, javaOptions = ["-Xmx512m"] } = options;
     const brokers: ClusterBroker[] = [];
     for (const [index, kind] of kinds.entries()) {
       brokers.push(
         new ClusterBroker(
-          { id: index + 1, kind, port: await freePort(), directory: directory.path, classPath, settings },
+          {
+            id: index + 1,
+            kind,
+            port: await freePort(),
+            directory: directory.path,
+            classPath,
+            installation,
+            javaOptions,
+            settings,
+          },
           connect,
         ),
       );

@@ -1,0 +1,124 @@
+"""The stock clients of a twin run.
+
+Usage: clients.py <host:port,...> <bytes in a value>
+
+Reads one JSON array a line: a function's name and its arguments. Prints its result, or the error that ended a client.
+"""
+
+import json
+import sys
+import time
+
+from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
+
+TIMEOUT_S = 45
+VALUE_BYTES = int(sys.argv[2])
+COMMON = {
+    "bootstrap.servers": sys.argv[1],
+    "reconnect.backoff.ms": 50,
+    "reconnect.backoff.max.ms": 300,
+    "topic.metadata.refresh.interval.ms": 1000,
+    "socket.nagle.disable": True,
+}
+producers, in_transaction, acknowledged = {}, set(), {}
+
+
+def producer(name):
+    if name not in producers:
+        config = {"enable.idempotence": True, "batch.num.messages": 1, "linger.ms": 0, "retry.backoff.ms": 20}
+        if name != "idempotent":
+            config.update({"transactional.id": name, "transaction.timeout.ms": 300000})
+        if name == "second":
+            config.update({"batch.num.messages": 3, "linger.ms": 2})
+        producers[name] = Producer({**COMMON, **config})
+        if name != "idempotent":
+            producers[name].init_transactions(TIMEOUT_S)
+    return producers[name]
+
+
+def delivered(error, message):
+    if error is None:
+        offset = message.offset()
+        acknowledged[int(message.value())] = -1 if offset is None else offset
+
+
+def send(name, records):
+    client = producer(name)
+    if name != "idempotent" and name not in in_transaction:
+        client.begin_transaction()
+        in_transaction.add(name)
+    try:
+        for record in records:
+            value = str(record["id"]).rjust(VALUE_BYTES)
+            client.produce(record["topic"], value, record["key"], partition=0, on_delivery=delivered)
+    except KafkaException as error:
+        # The transaction has failed, which end() reports.
+        if error.args[0].code() != KafkaError._STATE:
+            raise
+
+
+def flush(name):
+    producer(name).flush(TIMEOUT_S)
+    offsets = list(acknowledged.items())
+    acknowledged.clear()
+    return offsets
+
+
+def end(name, outcome):
+    in_transaction.remove(name)
+    if outcome == "commit":
+        try:
+            producer(name).commit_transaction(TIMEOUT_S)
+            return "committed"
+        except KafkaException as error:
+            if not error.args[0].txn_requires_abort():
+                raise
+    producer(name).abort_transaction(TIMEOUT_S)
+    return "aborted"
+
+
+def forget_producers():
+    producers.clear()
+
+
+def read(ends):
+    consumer = Consumer({
+        **COMMON,
+        "group.id": "reader",
+        "enable.auto.commit": False,
+        "auto.offset.reset": "earliest",
+        "isolation.level": "read_committed",
+        "enable.partition.eof": True,
+        "check.crcs": True,
+        "fetch.wait.max.ms": 20,
+        "fetch.error.backoff.ms": 50,
+    })
+    consumer.assign([TopicPartition(topic, 0, OFFSET_BEGINNING) for topic in ends])
+    topics = {topic: {"records": [], "reachedEnd": False} for topic in ends}
+    deadline = time.monotonic() + TIMEOUT_S
+    while time.monotonic() < deadline and not all(topic["reachedEnd"] for topic in topics.values()):
+        message = consumer.poll(0.1)
+        if message is None:
+            continue
+        if message.error() is None:
+            record = {"id": int(message.value()), "key": message.key().decode(), "offset": message.offset()}
+            topics[message.topic()]["records"].append(record)
+        elif message.error().code() == KafkaError._PARTITION_EOF:
+            topics[message.topic()]["reachedEnd"] = message.offset() >= ends[message.topic()]
+        elif message.error().fatal() or message.error().code() == KafkaError._BAD_MSG:
+            raise KafkaException(message.error())
+    consumer.close()
+    return topics
+
+
+COMMANDS = {command.__name__: command for command in (send, flush, end, forget_producers, read)}
+for line in sys.stdin:
+    command, *arguments = json.loads(line)
+    try:
+        response = {"result": COMMANDS[command](*arguments)}
+    except (KafkaException, SystemError) as failure:
+        # The binding wraps an error that it raises between callbacks in a SystemError.
+        while failure.__cause__ is not None:
+            failure = failure.__cause__
+        response = {"error": str(failure)}
+    print(json.dumps(response), flush=True)

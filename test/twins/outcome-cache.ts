@@ -1,0 +1,25 @@
+import { createHash } from "node:crypto";
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { CACHE } from "../support/cache.ts";
+import type { Step } from "./history.ts";
+import type { Outcome } from "./outcome.ts";
+
+const SUPPORT = ["apache-zookeeper", "brokers-view", "jvm", "kafka-cluster"].map((name) => `../support/${name}.ts`);
+const SOURCE = [...readdirSync(import.meta.dirname).toSorted(), ...SUPPORT]
+  .map((name) => readFileSync(join(import.meta.dirname, name), "utf8"))
+  .join("");
+
+/** Apache's outcome for this history and this harness. A run that ended early is not stored. */
+export async function cachedOutcome(history: readonly Step[], run: () => Promise<Outcome>): Promise<Outcome> {
+  const key = createHash("sha256").update(SOURCE).update(JSON.stringify(history)).digest("hex");
+  const path = join(CACHE, "twins", `${key}.json`);
+  if (existsSync(path)) return JSON.parse(readFileSync(path, "utf8"));
+  const outcome = await run();
+  if (outcome.seconds.length === history.length) {
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(`${path}.${process.pid}`, JSON.stringify(outcome));
+    renameSync(`${path}.${process.pid}`, path);
+  }
+  return outcome;
+}

@@ -1,0 +1,40 @@
+import { join, resolve } from "node:path";
+import { test } from "vitest";
+import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
+import type { BrokerKind } from "../support/kafka-cluster.ts";
+import { packageRoot } from "../support/package-root.ts";
+import { hasConfluentKafka } from "../support/producer-history.ts";
+import { generateHistory } from "./generate.ts";
+import { canMountLoopDisk } from "./loop-disk.ts";
+import { cachedOutcome } from "./outcome-cache.ts";
+import { describeFindings, describeSteps, worseThanApache } from "./outcome.ts";
+import { runHistory } from "./run.ts";
+
+const { TWINS_SEEDS = "1..20", TWINS_KEEP, TWINS_OURS = packageRoot } = process.env;
+const classPath = (await apacheKafkaClassPath("2.7.1")) ?? "";
+const canRun = classPath !== "" && hasConfluentKafka && canMountLoopDisk();
+
+const seeds = TWINS_SEEDS.split(",").flatMap((range) => {
+  const [first = 0, last = first] = range.split("..").map(Number);
+  if (!/^\d+(\.\.\d+)?$/.test(range) || last < first)
+    throw new Error(`TWINS_SEEDS is "${TWINS_SEEDS}". Give numbers and ranges, such as 3,7..9`);
+  return Array.from({ length: last - first + 1 }, (_, at) => first + at);
+});
+
+test.runIf(canRun).concurrent.for(seeds)("seed %i: we do no worse than Apache", async (seed, { expect }) => {
+  const history = generateHistory(seed);
+  const run = (kind: BrokerKind) => {
+    const keep = TWINS_KEEP ? join(TWINS_KEEP, `seed-${seed}`, kind) : undefined;
+    return runHistory(history, { kind, classPath, installation: resolve(TWINS_OURS) }, keep);
+  };
+  const twins = [run("odradek"), cachedOutcome(history, () => run("apache"))] as const;
+  // Each must have unmounted its disks before the other's failure ends the test.
+  await Promise.allSettled(twins);
+  const [ours, apache] = await Promise.all(twins);
+
+  const ofApache = `Apache's findings for seed ${seed}:\n${describeFindings(apache.findings)}`;
+  if (apache.findings.length > 0) console.warn(ofApache);
+  const worse = worseThanApache(ours, apache);
+  const report = [`TWINS_SEEDS=${seed} failed:`, describeFindings(worse), ofApache, describeSteps(history, ours)];
+  expect(worse.length, `${report.join("\n")}\n`).toBe(0);
+});
