@@ -10,8 +10,9 @@ const serial = { ...shared, fileParallelism: false };
 /** Unit tests that repeat a run for every disk operation or bit, or are otherwise too slow for `npm test`. */
 const EXHAUSTIVE = [
   "src/kafka/broker/{request-bounds,request-bounds-full,fuzz}.test.ts",
-  "src/kafka/log/{cleaner/cleaner,cleaner/crash,recovery/corruption,recovery/recovery,recovery/lost-markers,cleaner/cleaner.property,manager/log-manager}.test.ts",
+  "src/kafka/log/{cleaner/cleaner,cleaner/crash,recovery/corruption,recovery/recovery,cleaner/cleaner.property,manager/log-manager}.test.ts",
   "src/zookeeper/{quorum/election/{simulation,election.property},store/store,server/request-bounds,tree/operations}.test.ts",
+  "src/kafka/broker/repair-faults.test.ts",
   "src/deploy/plan/member-change.test.ts",
   "src/deploy/kraft/kraft.test.ts",
   "src/schemas/{readable,worker}.test.ts",

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { must } from "../src/lib/assert.ts";
 import { LOG_DIRECTORY } from "./kafka/cluster-world.ts";
-import { DAMAGE_FOUND } from "./kafka/log-coverage.ts";
+import { DAMAGE_FOUND, DAMAGE_REPORTS, RECORDS_LOST as LOST } from "./kafka/log-coverage.ts";
 import { Scenario } from "./kafka/scenario.ts";
 import { recordsOf, storedLogs } from "./kafka/stored-logs.ts";
 import { filesOfNode } from "./stored-files.ts";
@@ -11,7 +11,6 @@ const { NONE, NOT_LEADER_OR_FOLLOWER } = ErrorCode;
 const DIRECTORY = `${LOG_DIRECTORY}/t-0`;
 const SEGMENT = `${DIRECTORY}/00000000000000000000.log`;
 const VALUES = Array.from({ length: 20 }, (_, index) => `value-${10 + index}`);
-const LOST = "Records are lost: no replica has them. The partition goes on with the remaining records";
 
 /** Writes the values to three replicas, kills all brokers, and flips a bit in each listed broker's given batch. */
 async function crash(s: Scenario, flips: Readonly<Record<number, number>>): Promise<void> {
@@ -152,5 +151,47 @@ test("a follower that is killed just after truncating flushed records does not r
     s.kill(1);
     expect((await s.finish()).get("t-0")).toEqual(VALUES.slice(0, 10));
     expect(s.logLines(DAMAGE_FOUND)).toEqual([]);
+  });
+});
+
+/** All brokers go down after checkpointing their high watermarks, and each keeps the given number of batches. */
+async function cutPower(s: Scenario, kept: readonly number[]): Promise<void> {
+  await s.topic("t");
+  expect(await s.write(1, "t", VALUES)).toBe(NONE);
+  await s.run(6000);
+  for (const [index, batches] of kept.entries()) {
+    s.kill(index + 1);
+    const { content } = s.cluster.node(index + 1).disk.files.file(SEGMENT);
+    content.resize(Math.floor((content.size / VALUES.length) * batches));
+  }
+}
+
+test.each([
+  ["before the sessions expire", 0, [1, 2]],
+  ["after the sessions expired", 8000, [1, 2]],
+  ["without the old leader", 0, [3, 2]],
+])("after a power cut, the most complete of a majority leads: %s", async (_, downMs, returning) => {
+  await Scenario.play({ topics: ["t"], unsynced: true }, async (s) => {
+    await cutPower(s, returning[0] === 1 ? [5.5, 12, 16] : [16, 12, 5.5]);
+    await s.run(downMs);
+    s.start(returning[0]);
+    if (downMs > 0) await s.run(10_000);
+    expect(s.leader("t")).toBeUndefined();
+    s.start(returning[1]);
+    await s.until("two are in sync", () => s.isr("t").length === 2, 15_000);
+    expect(await s.write(2, "t", ["next"])).toBe(NONE);
+    expect((await s.finish()).get("t-0")).toEqual([...VALUES.slice(0, 12), "next"]);
+    expect(s.logLines("Set records aside; they are not served")).toMatchObject([{ fields: { offsets: "12-15" } }]);
+    expect([...DAMAGE_REPORTS, "Repaired a damaged replica"].flatMap((message) => s.logLines(message))).toEqual([]);
+  });
+});
+
+test("with odradek.recovery.wait.ms=-1, a partition waits for all its replicas after a power cut", async () => {
+  await Scenario.play({ topics: ["t"], unsynced: true, settings: ["odradek.recovery.wait.ms=-1"] }, async (s) => {
+    await cutPower(s, [5, 12, 16]);
+    for (const id of [1, 2]) s.start(id);
+    await s.run(20_000);
+    expect(s.leader("t")).toBeUndefined();
+    expect((await s.finish()).get("t-0")).toEqual(VALUES.slice(0, 16));
   });
 });

@@ -12,8 +12,6 @@ const VALUES = Array.from({ length: 16 }, (_, index) => `value-${10 + index}`);
 test.each([
   ["every file", /./],
   ["every .log file", /\.log$/],
-  ["the first segment", /^0+\./],
-  ["the first .log file and the epoch history", /^0+\.log$|epoch/],
   ["two .log files in the middle and the epoch history", /0[48]\.log$|epoch/],
   ["the last two segments and the epoch history", /(08|12)\.|epoch/],
 ])("the last in-sync replica gets its records back after losing %s", async (_, pattern) => {

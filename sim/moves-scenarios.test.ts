@@ -427,7 +427,8 @@ describe("moves between log directories", () => {
         .then(({ results }) => (accepted = results[0]?.partitions[0]?.errorCode === NONE))
         .catch(() => undefined);
       const isDone = (): boolean =>
-        c.directories(1).join() === "/a/t-0.ID-delete,/b/t-0" && node.disk.peek("/b/t-0/moved-from") === undefined;
+        c.directories(1).join() === "/a/t-0.ID-delete,/b/t-0" &&
+        !node.disk.peek("/b/t-0/odradek-state")?.includes("movedFrom");
       await c.until(() => calls >= step || isDone());
       isOver = calls < step;
       await c.run(20);

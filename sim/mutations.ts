@@ -246,8 +246,8 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "a damaged replica serves without a repair",
-    file: "kafka/replication/repairs.ts",
-    find: "if (this.#options.logs.damageOf(log) !== undefined) this.#start(log, -1);",
+    file: "kafka/replication/repair/repairs.ts",
+    find: "else this.#repairOf(log);",
     replace: "",
     by: "nodes",
     firstSeed: 15,
@@ -262,9 +262,10 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "an emptied last in-sync replica leads, and the others truncate to match it",
-    file: "kafka/replication/repair-plan.ts",
-    find: "if (isEmpty && best !== undefined && best.offset > 0) return handOver(inputs, best);",
-    replace: 'if (isEmpty) return { kind: "step", step: { kind: "end", cutAt: OPEN_END }, lost: [] };',
+    file: "kafka/replication/repair/plan.ts",
+    find: "const isInSync = isr.includes(self.broker);",
+    replace:
+      'const isInSync = isr.includes(self.broker); if (isInSync && self.offset === 0 && damage.isSalvaged) return { kind: "fill", peers: [], silent: [], mayLose, leads: true };',
     by: "nodes",
   },
   {
@@ -281,23 +282,27 @@ export const MUTATIONS: readonly Mutation[] = [
     file: "kafka/log/append/log-appender.ts",
     find: 'old.stage === "live" && old.writtenBytes === old.sizeBytes; if (isWritten) old.trim();',
     replace: "true; this.queue.afterWritten(old, (error) => error ?? old.trim());",
-    also: { file: "kafka/log/recovery/known-gaps.ts", find: "to <= this.#compactedBelow", replace: "true" },
+    also: {
+      file: "kafka/log/recovery/open-log.ts",
+      find: "clean ? [] : await this.#unflushedGaps(judgement)",
+      replace: "[] as Hole[]",
+    },
     by: "nodes",
     firstSeed: 123,
   },
   {
-    name: "a repair cuts out an abort marker and does not replace it",
-    file: "kafka/log/recovery/lost-markers.ts",
-    find: "const committed = outcome?.committed === true;",
-    replace: "const committed = outcome?.committed === true; if (!committed) continue;",
+    name: "a repair cuts out a marker, and lets the next one decide its transaction",
+    file: "kafka/log/recovery/survey.ts",
+    find: '=== MARKER_BYTES ? "anything" : "records"',
+    replace: '=== MARKER_BYTES ? "records" : "records"',
     by: "nodes",
     firstSeed: 108,
   },
   {
     name: "sequence numbers are lost after a restart",
     file: "kafka/log/recovery/open-log.ts",
-    find: "await replayProducers(this.#context, { state, snapshots, segments, startOffset, upTo: endOffset });",
-    replace: "state.endOffset = endOffset;",
+    find: "const state = await this.#producersAt(endOffset, startOffset);",
+    replace: "const state = new ProducerState(); state.endOffset = endOffset;",
     by: "nodes",
   },
   {
@@ -317,7 +322,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "a broker trusts its logs after a crash",
     file: "kafka/log/recovery/open-log.ts",
-    find: "if (recoverFrom !== undefined) await this.#recover(recoverFrom, rebuild);",
+    find: "await this.#recover(await this.#unindexed(judgement));",
     replace: "",
     by: "nodes",
   },

@@ -149,7 +149,7 @@ function drawStorageFaults(draws: Prng, untilMs: number, maintenance: readonly M
     fault(kind, draws.below(draws.pick([1000, 1000, untilMs])), draws.between(...STORAGE_LENGTHS[kind])),
   );
   const afterwards = maintenance.flatMap((kind) =>
-    draws.chance(1, kind === "headerRot" ? 3 : 8) ? fault(kind, 0, 0) : [],
+    draws.chance(1, kind === "headerRot" || kind === "staleFiles" ? 3 : 8) ? fault(kind, 0, 0) : [],
   );
   return [...during, ...afterwards];
 }

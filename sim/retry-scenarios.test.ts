@@ -48,7 +48,7 @@ test.each(Object.keys(histories))("an idempotent producer's retries are stored o
         const response = await orUndefined(client.send(s.leader("t"), produce, 8, request, timeoutMs));
         return response?.responses[0].partitionResponses[0];
       });
-      return s.world.settle(Promise.all(sending).finally(() => client.close()));
+      return s.world.settle(Promise.all(sending).finally(() => void client.close()));
     };
     for (const id of [2, 3]) s.cluster.node(id).pause();
     expect(await sendAll(500)).toEqual(values.map(() => undefined));

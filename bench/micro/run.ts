@@ -7,7 +7,7 @@ import { realHost } from "../../src/host/real/host.ts";
 import { LogLatencies } from "../../src/kafka/log/log-latencies.ts";
 import { defaultLogConfig } from "../../src/kafka/log/log-config.ts";
 import { OffsetIndex } from "../../src/kafka/log/indexes/offset-index.ts";
-import { createLog } from "../../src/kafka/log/recovery/open-log.ts";
+import { createLog } from "../../src/kafka/log/create-log.ts";
 import { SegmentCache } from "../../src/kafka/log/segments/segment-cache.ts";
 import { TailBudget } from "../../src/kafka/log/read/tail-cache.ts";
 import { fetch } from "../../src/kafka/protocol/messages/fetch.ts";

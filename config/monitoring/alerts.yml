@@ -161,6 +161,14 @@ groups:
         annotations:
           summary: "{{ $value }} replicas on {{ $labels.instance }} wait for a repair"
           runbook: docs/alerts.md#odradekreplicadamaged
+      - alert: OdradekTransactionUndecided
+        expr: odradek_undecided_replicas{job=~"odradek.*"} > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} replicas on {{ $labels.instance }} have a transaction whose outcome is unknown"
+          runbook: docs/alerts.md#odradektransactionundecided
       - alert: OdradekRecordsLost
         expr: |
           odradek_repair_losses_total{job=~"odradek.*"} > 0

@@ -25,7 +25,6 @@ export interface RecordSource extends TopicPartition {
 /** The records that check-last-copies.ts and check-every-replica.ts look for. */
 export class Acknowledged {
   readonly sources = new Set<RecordSource>();
-  readonly #excused = new Set<string>();
   readonly #destroyed = new Set<string>();
 
   /** Returns a function to call before the topic's deletion is requested. */
@@ -40,31 +39,15 @@ export class Acknowledged {
     return this.watch({ topic, partition, retained, records: () => acknowledgedBy(producer) });
   }
 
-  /**
-   * The chosen records of the partition, among those acknowledged so far, need no longer be served. They must still be
-   * on some disk. This is for a fault after which a broker cannot know better than to set them aside.
-   */
-  excuseService(at: TopicPartition, chosen: (record: AcknowledgedRecord) => boolean = () => true): void {
-    for (const source of this.sources) {
-      if (source.topic !== at.topic || source.partition !== at.partition) continue;
-      for (const record of source.records()) if (chosen(record)) this.#excused.add(keyOf(source, record));
-    }
-  }
-
   /** A fault has removed the last copy. */
   writeOff(source: RecordSource, record: AcknowledgedRecord): void {
     this.#destroyed.add(keyOf(source, record));
   }
 
-  /** The records that some disk must hold. */
+  /** The records that some disk must hold, and every replica must serve. */
   toKeep(source: RecordSource): readonly AcknowledgedRecord[] {
     const records = source.records();
     return this.#destroyed.size === 0 ? records : records.filter((one) => !this.#destroyed.has(keyOf(source, one)));
-  }
-
-  /** The records that every replica must serve. */
-  toServe(source: RecordSource): readonly AcknowledgedRecord[] {
-    return this.toKeep(source).filter((record) => !this.#excused.has(keyOf(source, record)));
   }
 }
 

@@ -11,7 +11,7 @@ import type { Harness } from "./harness.ts";
 /**
  * Invariants, checked once the cluster has healed and nobody writes:
  * 1. Every replica, leader or not, answers read_committed Fetch requests with valid batches up to its log's end.
- * 2. Each of them serves every acknowledged record, unless a fault has excused or destroyed it.
+ * 2. Each of them serves every acknowledged record, unless a fault has destroyed it.
  */
 
 const READ_COMMITTED = 1;
@@ -27,7 +27,7 @@ export async function checkEveryReplica(
     const { records, startOffset } = await readReplica(harness, broker, source);
     const served = new Set(records.map(idOf));
     const [first, ...more] = acknowledged
-      .toServe(source)
+      .toKeep(source)
       .filter(({ id, offset }) => !served.has(id) && (source.retained !== true || offset >= startOffset));
     if (first === undefined) return;
     throw new Violation(

@@ -89,9 +89,18 @@ export class Convergence {
   async agreed({ preferred }: { readonly preferred: boolean }): Promise<void> {
     const { cluster } = this.#options;
     for (const flip of cluster.flips.splice(0)) await this.until("the scrubber finds damage", flip);
-    await this.#untilMetadata("the cluster converges", cluster.brokerIds, (response, id) =>
-      metadataProblem(response, id, cluster.brokers.length, preferred),
+    await this.#untilMetadata(
+      "the cluster converges",
+      cluster.brokerIds,
+      (response, id) => metadataProblem(response, id, cluster.brokers.length, preferred) ?? this.#stoppedReplica(),
     );
+  }
+
+  /** A damaged replica stays in the ISR until it has found a successor. */
+  #stoppedReplica(): string | undefined {
+    const replicas = this.running.flatMap(({ partitions }) => partitions);
+    const stopped = replicas.find(({ topic, isRunning }) => !isRunning && this.#options.topics.includes(topic));
+    return stopped && `a replica of ${stopped.log.name} is out of service`;
   }
 
   /**

@@ -2,6 +2,8 @@ import type { BrokerLogLine } from "./cluster-world.ts";
 
 export const DAMAGE_FOUND = "Found damage in a log; this replica is out of service until it is repaired";
 
+export const RECORDS_LOST = "Records are lost: no replica has them. The partition goes on with the remaining records";
+
 /** A broker must not log these while its disk is intact. */
 export const DAMAGE_REPORTS: readonly string[] = [
   DAMAGE_FOUND,
@@ -9,6 +11,9 @@ export const DAMAGE_REPORTS: readonly string[] = [
   "Scrubber found a damaged segment",
   "Segments of a log are missing; this replica is out of service until it is repaired",
   "Corrected the header of a batch; no records were lost",
+  "The oldest segments of a log were removed; the other replicas keep theirs",
+  "A log has a gap where it had segments, and no other replica has records there",
+  RECORDS_LOST,
 ];
 
 /** Log messages of rare branches that a set of seeds must cover. */

@@ -1,10 +1,14 @@
+import { adminOf } from "../../src/admin/admin.ts";
+import { decideTransaction, describeUndecided } from "../../src/admin/undecided.ts";
 import type { SimNode } from "../../src/host/sim/node.ts";
 import { META_PROPERTIES_FILE, partitionName } from "../../src/kafka/log/files/names.ts";
+import { MANIFEST_FILE } from "../../src/kafka/log/files/side-format.ts";
 import { batchIsControl, BATCH_PREFIX_BYTES } from "../../src/kafka/records/batch.ts";
 import type { Partition } from "../../src/kafka/replication/partition.ts";
 import { assertNever, must } from "../../src/lib/assert.ts";
 import { Prng } from "../../src/lib/prng.ts";
 import type { Fault } from "../fault-plan.ts";
+import { filesOfNode } from "../stored-files.ts";
 import type { RecordSource } from "./acknowledged.ts";
 import { checkEveryReplica, readReplica } from "./check-every-replica.ts";
 import { LOG_DIRECTORY } from "./cluster-world.ts";
@@ -13,7 +17,7 @@ import { removablePartitions, removeFiles } from "./removals.ts";
 import { batchesOf, rotHeader } from "./rot.ts";
 import type { Harness } from "./harness.ts";
 import type { StorageFaultContext } from "./storage-faults.ts";
-import { isCompacted } from "./stored-logs.ts";
+import { isCompacted, partitionDirectories } from "./stored-logs.ts";
 import { ensureTopic, removeTopic } from "./topic-churn.ts";
 import { kafkaClient, transactionalProducer } from "./transaction-clients.ts";
 import { TransactionHistory } from "./transaction-history.ts";
@@ -24,7 +28,14 @@ import { record } from "./transaction-workload.ts";
  * since it could be assigned to a broker id that never returns.
  */
 
-export const MAINTENANCE_KINDS = ["shutdown", "newId", "markerRot", "headerRot", "unsyncedPower"] as const;
+export const MAINTENANCE_KINDS = [
+  "shutdown",
+  "newId",
+  "markerRot",
+  "headerRot",
+  "unsyncedPower",
+  "staleFiles",
+] as const;
 export type MaintenanceKind = (typeof MAINTENANCE_KINDS)[number];
 export type MaintenanceFault = Fault<MaintenanceKind, "any">;
 
@@ -45,6 +56,8 @@ export function maintain({ harness, burst }: StorageFaultContext, { kind, dice }
       return Promise.resolve(rotHeaders(harness, draws));
     case "unsyncedPower":
       return cutPower(harness, burst, draws);
+    case "staleFiles":
+      return outdateManifests(harness, burst, draws);
     default:
       return assertNever(kind);
   }
@@ -107,7 +120,7 @@ async function startUnderNewId(harness: Harness, draws: Prng): Promise<boolean> 
 
 /**
  * A bit flips in the same transaction marker on every replica. No aborted record may appear, also after the producer's
- * next commit. Only the transaction of that marker may turn from committed to aborted.
+ * next commit. An operator gives the transaction its true outcome, and every committed record is then served.
  */
 async function rotMarker(harness: Harness, draws: Prng): Promise<boolean> {
   const { cluster, world, convergence, acknowledged } = harness;
@@ -152,16 +165,52 @@ async function rotMarker(harness: Harness, draws: Prng): Promise<boolean> {
   const byte = draws.next();
   for (const id of replicas) flipMarker(cluster.node(id), partitionName(at.topic, at.partition), index, byte);
   harness.note(`flipped a bit in the marker of ${transaction.name}, which is ${transaction.outcome}`);
-  const affected = new Set(history.committed(at).flatMap((one) => (one.transaction === transaction ? one.id : [])));
-  acknowledged.excuseService(at, ({ id }) => affected.has(id));
   for (const id of replicas) cluster.restart(cluster.node(id));
 
-  await convergence.agreed({ preferred: false });
+  // Reads find the damage if recovery has not.
+  const firstReads = Promise.all(replicas.map((broker) => readReplica(harness, broker, at)));
+  const isUndecided = ({ topic, isLeader, log }: Partition): boolean =>
+    topic === at.topic && isLeader && log.undecided.length > 0;
+  await convergence.until("a lost outcome waits for an operator", () =>
+    convergence.running.some(({ partitions }) => partitions.some(isUndecided)) ? undefined : at.topic,
+  );
+  if (draws.chance(1, 2)) await world.settle(transact(true));
+  const admin = adminOf(client, TRANSACTION_TIMEOUT_MS);
+  for (const undecided of await world.settle(describeUndecided(admin, at)))
+    await world.settle(
+      decideTransaction(admin, undecided, transaction.outcome === "committed" ? "committed" : "aborted"),
+    );
+  await convergence.within("every replica can be read", firstReads, () => at.topic);
   await check();
   await world.settle(transact(true));
   await check();
   await world.settle(client.close());
   await deleteTopic(harness, at.topic, unwatch);
+  return true;
+}
+
+/** A broker finds its manifests as they were some time ago, as it does after another engine has run. That is no harm. */
+async function outdateManifests(harness: Harness, burst: () => void, draws: Prng): Promise<boolean> {
+  const { cluster, world } = harness;
+  const id = draws.pick(cluster.brokerIds);
+  const node = cluster.node(id);
+  await stop(harness, id);
+  const older = partitionDirectories(filesOfNode(node))
+    .map((name) => `${LOG_DIRECTORY}/${name}/${MANIFEST_FILE}`)
+    .map((path) => ({ path, bytes: Buffer.from(node.disk.peek(path) ?? []) }));
+  cluster.restart(node);
+  burst();
+  await world.run({ forMs: draws.between(2000, 8000) });
+  if (draws.chance(1, 2)) node.kill();
+  else await stop(harness, id);
+  for (const { path, bytes } of older) {
+    const file = node.disk.files.find(path);
+    if (file?.kind !== "file") continue;
+    node.disk.files.sync(file);
+    file.content.resize(0);
+    file.content.write(bytes, 0);
+  }
+  cluster.restart(node);
   return true;
 }
 

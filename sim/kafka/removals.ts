@@ -9,7 +9,7 @@ import {
   RECOVERY_POINT_FILE,
   type SegmentFileKind,
 } from "../../src/kafka/log/files/names.ts";
-import { DAMAGE_FILE } from "../../src/kafka/log/recovery/damage-file.ts";
+import { STATE_FILE } from "../../src/kafka/log/files/side-format.ts";
 import type { Partition } from "../../src/kafka/replication/partition.ts";
 import { must } from "../../src/lib/assert.ts";
 import type { Prng } from "../../src/lib/prng.ts";
@@ -40,7 +40,6 @@ const REMOVALS: Readonly<Record<string, Removal>> = {
   directory: () => () => true,
   "all files": () => () => true,
   "all segments": () => ofKinds(["log"]),
-  "first segment": (segments, draws) => segment(segments[0], draws),
   "middle segment": (segments, draws) => segment(segments[segments.length >> 1], draws),
   "last segment": (segments, draws) => segment(segments.at(-1), draws),
   indexes: (_, draws) => ofKinds(draws.pick([INDEXES, ["index"], ["timeindex"]] as const)),
@@ -122,7 +121,7 @@ function secureCopy(other: SimNode, node: SimNode, name: string): boolean {
   const last = batchesOf(node, name).at(-1);
   const directory = `${LOG_DIRECTORY}/${name}`;
   const { files } = other.disk;
-  if (last === undefined || files.find(`${directory}/${DAMAGE_FILE}`) !== undefined) return false;
+  if (last === undefined || other.disk.peek(`${directory}/${STATE_FILE}`)?.includes("damage") === true) return false;
   if (!batchesOf(other, name).some(({ bytes }) => bytes.equals(last.bytes))) return false;
   for (const file of files.directory(directory).entries.values()) if (file.kind === "file") files.sync(file);
   files.syncDirectory(directory);

@@ -64,8 +64,9 @@ export function rotBatch(cluster: ClusterWorld, node: SimNode, options: RotOptio
   const recoveryPoint = Number(new RegExp(`^${topic} ${partition} (\\d+)$`, "m").exec(checkpoint)?.[1] ?? 0);
   const nextBase = segmentsIn(files, name).find((base) => base > batch.baseOfSegment) ?? Infinity;
   const recovered = crashes && nextBase > recoveryPoint;
-  // A base offset that moves within a gap of a compacted log cannot be detected by a read.
-  const headerFrom = recovered || !isCompacted(name) ? 0 : BASE_OFFSET_BYTES;
+  // A base offset that moves within a gap cannot be detected, nor after a crash one that moves beyond the log's end.
+  const isLast = batchesOf(node, name).at(-1)?.lastOffset === batch.lastOffset;
+  const headerFrom = isLast || isCompacted(name) ? BASE_OFFSET_BYTES : 0;
   const headerByte = headerFrom + ((dice[1] >>> 1) % (RECORDS_AT - LEADER_EPOCH_BYTES - headerFrom));
   const byte =
     dice[1] % 2 === 0

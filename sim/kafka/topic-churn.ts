@@ -3,6 +3,7 @@ import { toBrokerId } from "../../src/kafka/protocol/ids.ts";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
 import { createPartitions } from "../../src/kafka/protocol/messages/create-partitions.ts";
 import { createTopics } from "../../src/kafka/protocol/messages/create-topics.ts";
+import { incrementalAlterConfigs } from "../../src/kafka/protocol/messages/incremental-alter-configs.ts";
 import { deleteTopics } from "../../src/kafka/protocol/messages/delete-topics.ts";
 import { produce } from "../../src/kafka/protocol/messages/produce.ts";
 import { buildBatch } from "../../src/kafka/records/build.ts";
@@ -38,6 +39,7 @@ const GROWN_OR_GONE = new Set<number>([
 ]);
 /** The most partitions that are added to the permanent topic in a run. */
 const GROWTH_MAX = 2;
+const TOPIC_RESOURCE = 2;
 
 /** Retries CreateTopics until the topic exists. Returns false if `isOver` ends the retries first. */
 export async function ensureTopic(
@@ -102,6 +104,20 @@ export async function growTopic(
     const code = response.results[0]?.errorCode ?? -1;
     return GROWN_OR_GONE.has(code) ? "done" : check("CreatePartitions", code);
   });
+}
+
+/** One attempt, which may fail. */
+export async function setTopicConfig(
+  client: ClusterClient,
+  broker: number,
+  topic: string,
+  name: string,
+  value: string,
+): Promise<void> {
+  const resources = [
+    { resourceType: TOPIC_RESOURCE, resourceName: topic, configs: [{ name, value, configOperation: 0 }] },
+  ];
+  await orUndefined(client.send(broker, incrementalAlterConfigs, 1, { resources, validateOnly: false }));
 }
 
 function check(what: string, code: number): "again" {

@@ -4,6 +4,7 @@ import type { ActiveProducer, DescribedTransaction, ListedTransaction } from "..
 import { ErrorCode } from "../kafka/protocol/error-codes.ts";
 import { TRANSACTION_STATE_TOPIC } from "../kafka/protocol/internal-topics.ts";
 import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
+import { isUndecidedTag } from "../kafka/protocol/undecided.ts";
 import { OperationalError } from "../lib/error.ts";
 import type { Long } from "../lib/long.ts";
 import type { Admin } from "./admin.ts";
@@ -14,6 +15,8 @@ export const OPEN_STATES: readonly string[] = ["Ongoing", "PrepareCommit", "Prep
 
 /** Not one of Kafka's states: the transaction is open in a partition, but no coordinator will end it. */
 export const HANGING = "Hanging";
+/** Nor is this: its marker may have been in damaged bytes, and an operator must decide its outcome. */
+export const UNDECIDED = "Undecided";
 
 /** A transaction as one of its partitions sees it. */
 export interface OpenTransaction extends TopicPartition {
@@ -25,7 +28,7 @@ export interface OpenTransaction extends TopicPartition {
   readonly lastTimestamp: Long;
   /** Null if no coordinator knows the producer id. */
   readonly transactionalId: string | null;
-  /** One of `OPEN_STATES`, or `HANGING`. */
+  /** One of `OPEN_STATES`, `HANGING` or `UNDECIDED`. */
   readonly state: string;
 }
 
@@ -89,10 +92,13 @@ export async function openTransactions(
   partitions: readonly TopicPartition[],
   brokerId?: number,
 ): Promise<OpenTransaction[]> {
-  const open = (await admin.transactions.producers(partitions, brokerId)).filter(isInTransaction);
+  const all = (await admin.transactions.producers(partitions, brokerId)).filter(isInTransaction);
+  // An undecided transaction is listed last, and also as an open one if its producer has written no marker since.
+  const open = [...new Map(all.map((producer) => [transactionKey(producer), producer])).values()];
   if (open.length === 0) return [];
   const owners = await ownersOf(admin, [...new Set(open.map(({ producerId }) => producerId))]);
   const stateOf = (producer: ActiveProducer): string => {
+    if (isUndecidedTag(producer.coordinatorEpoch)) return UNDECIDED;
     const owner = owners.get(producer.producerId);
     return owner?.partitions.some((at) => comparePartitions(at, producer) === 0) === true ? owner.state : HANGING;
   };
@@ -160,7 +166,7 @@ async function statePartitions({ client }: Admin): Promise<TopicPartition[]> {
 
 export async function findHanging(admin: Admin, scope: PartitionScope): Promise<OpenTransaction[]> {
   const open = await openTransactions(admin, await partitionsIn(admin, scope), scope.brokerId);
-  return open.filter(({ state }) => state === HANGING);
+  return open.filter(({ state }) => state === HANGING || state === UNDECIDED);
 }
 
 /** How far read_committed consumers can read in each partition, and the transactions that stop them. */
@@ -205,6 +211,8 @@ export async function planAbort(admin: Admin, target: AbortTarget): Promise<Abor
       `no open transaction starts at offset ${target.startOffset} of ${partitionName(target)}` +
         (open.length === 0 ? "" : `; the oldest starts at ${open[0]?.startOffset}`),
     );
+  if (found.state === UNDECIDED)
+    throw nothingToAbort("the marker of this transaction may be lost; use odradek transactions decide");
   if (found.transactionalId === null) return { fence: null, marker: found };
   if (found.state !== HANGING) return { fence: await ongoing(admin, found.transactionalId), marker: null };
   // With the same epoch, the producer could write here again before the marker, and commit without those records.

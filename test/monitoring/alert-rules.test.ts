@@ -82,6 +82,7 @@ const CASES: Readonly<Record<string, Case>> = {
   DiskAlmostFull: { minute: 2, fires: disk(4), quiet: [disk(6)] },
   LogDirectoryOffline: aboveZero("kafka_log_logmanager_offlinelogdirectorycount", 1),
   ReplicaDamaged: aboveZero("odradek_damaged_replicas", 15),
+  TransactionUndecided: aboveZero("odradek_undecided_replicas", 1),
   RecordsLost: event("odradek_repair_losses_total"),
   RecordsSetAside: aboveZero("odradek_set_aside_logs", 5),
   ScrubberFoundDamage: event("odradek_scrubber_damage_total"),

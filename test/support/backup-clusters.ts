@@ -9,7 +9,8 @@ import { readFetched, type ConsumedRecord } from "../../src/kafka/client/fetched
 import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { produce } from "../../src/kafka/protocol/messages/produce.ts";
 import { buildBatch, type BatchOptions, type RecordToWrite } from "../../src/kafka/records/build.ts";
-import { fetchPartition, readBounds, readSettings } from "../../src/backup/cluster-reads.ts";
+import { fetchPartition } from "../../src/kafka/client/fetch-partition.ts";
+import { readBounds, readSettings } from "../../src/backup/cluster-reads.ts";
 import { must } from "../../src/lib/assert.ts";
 import { errorCode, errorText, toError } from "../../src/lib/error.ts";
 import { PrintedIo } from "./admin-io.ts";

@@ -12,7 +12,8 @@ import {
 } from "../../kafka/records/batch.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError, toError } from "../../lib/error.ts";
-import { fetchPartition, readBounds, type Bounds } from "../cluster-reads.ts";
+import { fetchPartition } from "../../kafka/client/fetch-partition.ts";
+import { readBounds, type Bounds } from "../cluster-reads.ts";
 import type { RecordFile } from "../format/manifest.ts";
 import { readRecordFile } from "../format/record-files.ts";
 import type { Meter, Transfer } from "../transfer.ts";

@@ -1,4 +1,4 @@
-import type { Command } from "commander";
+import { Option, type Command } from "commander";
 import {
   abortTransaction,
   describeTransaction,
@@ -6,12 +6,22 @@ import {
   listTransactions,
   planAbort,
   stableOffsets,
+  UNDECIDED,
   type AbortTarget,
 } from "../../admin/transactions.ts";
+import { decideTransaction, describeUndecided } from "../../admin/undecided.ts";
+import { OUTCOMES, type Outcome } from "../../kafka/protocol/undecided.ts";
 import { UsageError } from "../../lib/error.ts";
 import { exactJson } from "../../lib/long-text.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
-import { abortPlanLines, describedLines, hangingLines, listedLines, stableOffsetLines } from "../print/transactions.ts";
+import {
+  abortPlanLines,
+  describedLines,
+  hangingLines,
+  listedLines,
+  stableOffsetLines,
+  undecidedLines,
+} from "../print/transactions.ts";
 import { clusterCommand, withCluster, type ClusterOptions, type RunAdmin } from "./cluster-command.ts";
 import { wholeNumber } from "./consume.ts";
 import { ExitCode } from "../io/command-io.ts";
@@ -22,6 +32,7 @@ export interface TransactionsOptions extends ClusterOptions {
   readonly partition?: number;
   readonly startOffset?: number;
   readonly yes?: boolean;
+  readonly outcome?: Outcome;
 }
 
 function print<T>(
@@ -77,6 +88,8 @@ export async function findHangingCommand(options: TransactionsOptions, io: Admin
         ? "no hanging transactions"
         : "to abort one: odradek transactions abort --topic TOPIC --partition PARTITION --start-offset START-OFFSET",
     );
+  if (options.json !== true && hanging.some(({ state }) => state === UNDECIDED))
+    io.err("for an undecided one: odradek transactions decide --topic TOPIC --partition PARTITION");
   return hanging.length === 0 ? ExitCode.ok : ExitCode.failed;
 }
 
@@ -95,6 +108,31 @@ export async function abortCommand(id: string | undefined, options: Transactions
   });
 }
 
+/** Shows the records at stake. Without --outcome it changes nothing, and exits with 1 if there are any. */
+export async function decideCommand(options: TransactionsOptions, io: AdminIo): Promise<number> {
+  const { topic, partition, startOffset, outcome, json = false } = options;
+  if (topic === undefined || partition === undefined) throw new UsageError("give --topic and --partition");
+  if ((startOffset === undefined) !== (outcome === undefined))
+    throw new UsageError("give both --start-offset and --outcome, or neither to list the undecided transactions");
+  if (startOffset !== undefined && outcome !== undefined) {
+    const at = { topic, partition, startOffset };
+    const decided = await withCluster(options, io, (admin) => decideTransaction(admin, at, outcome));
+    print([{ ...decided, outcome }], undecidedLines, options, io);
+    if (!json) io.out(`decided: ${outcome}`);
+    return ExitCode.ok;
+  }
+  const undecided = await withCluster(options, io, (admin) => describeUndecided(admin, { topic, partition }));
+  print(undecided, undecidedLines, options, io);
+  if (!json)
+    io.err(
+      undecided.length === 0
+        ? "no undecided transactions"
+        : "nothing was changed: add --start-offset N, and --outcome committed or aborted for a transaction that ended " +
+            "in the damage, or --outcome continued for one that its producer's next marker ends",
+    );
+  return undecided.length === 0 ? ExitCode.ok : ExitCode.failed;
+}
+
 function targetOf(
   transactionalId: string | undefined,
   { topic, partition, startOffset }: TransactionsOptions,
@@ -108,7 +146,7 @@ function targetOf(
 export function addTransactions(program: Command, directory: string, run: RunAdmin): void {
   const parent = program
     .command("transactions")
-    .description("list, describe or abort transactions, and find hanging ones");
+    .description("list, describe, abort or decide transactions, and find hanging ones");
   clusterCommand(parent, "list", "list transactional IDs and their states", directory)
     .option("--open", "only those with an open transaction")
     .action((options: TransactionsOptions) => run((io) => listCommand(options, io)));
@@ -126,4 +164,15 @@ export function addTransactions(program: Command, directory: string, run: RunAdm
     .option("--start-offset <n>", "the offset at which the transaction starts", wholeNumber)
     .option("--yes", "abort it (default: only print what would be done)")
     .action((id: string | undefined, options: TransactionsOptions) => run((io) => abortCommand(id, options, io)));
+  clusterCommand(
+    parent,
+    "decide",
+    "show or decide the transactions whose markers were lost in a damaged log",
+    directory,
+  )
+    .option("--topic <topic>", "the damaged topic")
+    .option("--partition <n>", "the damaged partition", wholeNumber)
+    .option("--start-offset <n>", "the offset at which the transaction starts", wholeNumber)
+    .addOption(new Option("--outcome <outcome>", "its outcome (default: only show the records)").choices(OUTCOMES))
+    .action((options: TransactionsOptions) => run((io) => decideCommand(options, io)));
 }

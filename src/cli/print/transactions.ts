@@ -1,5 +1,6 @@
 import { partitionName } from "../../admin/partitions.ts";
 import { OPEN_STATES, type AbortPlan, type OpenTransaction, type StableOffset } from "../../admin/transactions.ts";
+import type { UndecidedTransaction } from "../../admin/undecided.ts";
 import type { DescribedTransaction, ListedTransaction } from "../../kafka/client/transaction-admin.ts";
 import { fittedTable, type Cell } from "./table.ts";
 
@@ -60,6 +61,19 @@ export function stableOffsetLines(partitions: readonly StableOffset[]): string[]
       ]),
     ),
   );
+}
+
+export function undecidedLines(undecided: readonly UndecidedTransaction[]): string[] {
+  return undecided.flatMap(({ producerId, startOffset, gapOffset, wasIndexedAsAborted, recordCount, records }) => [
+    `start offset ${startOffset}: the transaction of producer ${producerId} has ${recordCount} ` +
+      `${recordCount === 1 ? "record" : "records"} before the damage at offset ${gapOffset}`,
+    ...(wasIndexedAsAborted ? ["the transaction index says that it was aborted there"] : []),
+    ...fittedTable(
+      ["OFFSET", "KEY", "VALUE"],
+      records.map(({ offset, key, value }) => [offset, key, value]),
+    ),
+    ...(recordCount > records.length ? [`and ${recordCount - records.length} more`] : []),
+  ]);
 }
 
 export function abortPlanLines({ fence, marker }: AbortPlan): string[] {

@@ -5,8 +5,9 @@ import { readFetched } from "../../kafka/client/fetched-batches.ts";
 import { Producer } from "../../kafka/client/producer.ts";
 import { readTextFile, withOffset } from "../../kafka/log/files/checkpoint.ts";
 import { otherSpelling } from "../../kafka/log/files/directory-conflict.ts";
-import { LOCK_FILE, LOG_START_FILE, TOPIC_IDENTITY_FILE, partitionName } from "../../kafka/log/files/names.ts";
+import { LOCK_FILE, LOG_START_FILE, partitionName } from "../../kafka/log/files/names.ts";
 import { ProducerState } from "../../kafka/log/producers/producer-state.ts";
+import { SideFiles } from "../../kafka/log/files/side-files.ts";
 import { SegmentFiles } from "../../kafka/log/recovery/segment-files.ts";
 import { scanBatches } from "../../kafka/log/segments/scan.ts";
 import {
@@ -177,8 +178,7 @@ export async function moveEntryBack(disk: Disk, entry: SetAsideEntry): Promise<s
     const restored = await readTextFile(disk, `${logDirectory}/${RESTORED_FILE}`);
     await replaceTextFile(disk, logDirectory, RESTORED_FILE, `${restored}${basename(target)}\n`);
     // Without an identity, the log belongs to whichever topic has its name.
-    await disk.remove(`${entry.directory}/${TOPIC_IDENTITY_FILE}`);
-    await disk.syncDirectory(entry.directory);
+    await (await SideFiles.load(disk, { path: entry.directory })).update({ identity: undefined });
     await disk.removeDirectory(target);
     // The start offset must never apply to the empty log, and the restored one must never be without it.
     await replaceTextFile(disk, logDirectory, LOG_START_FILE, starts);

@@ -71,13 +71,15 @@ export function javaProblems(output: string | undefined, version = SHARED_PROTOC
 
 /**
  * For one server that is to change to Apache's engine. `paths` are the entries of its log directories that end with
- * -future, and the damage.json files in their partitions.
+ * -future, and the side files that record damage or an undecided transaction.
  */
 export function logDirectoryProblems(paths: readonly string[]): EngineProblem[] {
   return paths.map((path) =>
     path.endsWith("-future")
       ? error(`${path} is being moved between log directories: wait until that is done (kafka-log-dirs.sh)`)
-      : error(`${path} marks a replica under repair, which Apache would serve with gaps: wait until it is repaired`),
+      : error(
+          `${path} marks a replica under repair, which Apache would serve with gaps: wait until it is repaired, and decide any transaction that odradek transactions find-hanging shows`,
+        ),
   );
 }
 

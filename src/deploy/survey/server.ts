@@ -291,7 +291,10 @@ async function surveyDirectories(ssh: Ssh, spec: ClusterSpec, paths: readonly st
         inside "$1" sh -c 'ls -d "$@"; ls -A | head -n $0' \
           ${ENTRIES_MAX} meta.properties .lock myid version-2 .deploy ${PROGRAM_ENTRIES}
       }
-      unsettled() { inside "$1" sh -c 'ls -d -- *-future */damage.json | head -n $0' ${ENTRIES_MAX}; }
+      unsettled() {
+        inside "$1" sh -c '{ ls -d -- *-future */damage.json; grep -lE "damage.:|undecided.:.[{]" -- */odradek-state; } |
+          head -n $0' ${ENTRIES_MAX}
+      }
       index=0
       for path in ${paths}; do
         near=$path

@@ -1,6 +1,6 @@
 import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Address } from "../../lib/address.ts";
-import { OperationalError, toError } from "../../lib/error.ts";
+import { isOperational, OperationalError, toError } from "../../lib/error.ts";
 import type { Api } from "../protocol/api.ts";
 import type { BrokerConnection } from "./broker-connection.ts";
 
@@ -9,6 +9,16 @@ export interface Link {
   /** Rejects with an operational error if the broker is unknown, unreachable or does not respond in time. */
   send<A extends Api>(api: A, version: number, request: Input<A["request"]>): Promise<Decoded<A["response"]>>;
   close(): void;
+}
+
+/** Undefined if the broker is unknown, unreachable or does not respond in time. */
+export async function responseOf<T>(sent: Promise<T> | undefined): Promise<T | undefined> {
+  try {
+    return await sent;
+  } catch (error) {
+    if (!isOperational(error)) throw error;
+    return undefined;
+  }
 }
 
 /** A connection closes itself when it fails. */

@@ -9,6 +9,7 @@ import { initProducerId } from "../protocol/messages/init-producer-id.ts";
 import { listTransactions } from "../protocol/messages/list-transactions.ts";
 import { writeTxnMarkers } from "../protocol/messages/write-txn-markers.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
+import { OUTCOMES, type Outcome } from "../protocol/undecided.ts";
 import { perTopic } from "./group-offsets.ts";
 import { brokerError, isCoordinatorMoving, isLeaderMoving, type KafkaClient } from "./kafka-client.ts";
 import type { Identity } from "./producer.ts";
@@ -188,9 +189,18 @@ export class TransactionAdmin {
   }
 
   /** Bypasses the coordinator, which may still commit the transaction's other partitions. */
-  async writeAbortMarker({ topic, partition, producerId, producerEpoch, ...marker }: AbortMarker): Promise<void> {
+  writeAbortMarker(marker: AbortMarker): Promise<void> {
+    return this.#writeMarker({ ...marker, coordinatorEpoch: Math.max(marker.coordinatorEpoch, 0) }, "abort");
+  }
+
+  /** For an entry of `producers` that stands for an undecided transaction. The leader applies it after its response. */
+  decide(undecided: ActiveProducer, outcome: Outcome): Promise<void> {
+    return this.#writeMarker({ ...undecided, producerEpoch: OUTCOMES.indexOf(outcome) }, "decide");
+  }
+
+  async #writeMarker(marker: AbortMarker, verb: string): Promise<void> {
+    const { topic, partition, producerId, producerEpoch, coordinatorEpoch } = marker;
     const topics = [{ name: topic, partitionIndexes: [partition] }];
-    const coordinatorEpoch = Math.max(marker.coordinatorEpoch, 0);
     const codeOf = ({ markers }: Decoded<typeof writeTxnMarkers.response>): number =>
       markers[0]?.topics[0]?.partitions[0]?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR;
     const { response } = await this.#client.sendToLeader(
@@ -201,7 +211,7 @@ export class TransactionAdmin {
     );
     if (codeOf(response) !== ErrorCode.NONE)
       throw brokerError(
-        `failed to abort the transaction of producer ${producerId} in ${topic}-${partition}`,
+        `failed to ${verb} the transaction of producer ${producerId} in ${topic}-${partition}`,
         codeOf(response),
       );
   }

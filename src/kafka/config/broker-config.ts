@@ -56,6 +56,7 @@ interface Derived {
   readonly fastFailoverEnable: boolean;
   /** Undefined if it is disabled. */
   readonly scrubber: { readonly periodMs: number; readonly bytesPerSecond: number } | undefined;
+  readonly repairs: { readonly bytesPerSecond: number; readonly recoveryWaitMs: number };
   readonly odradekSendfileEnable: boolean;
   readonly setAsideBytesMax: number | undefined;
   readonly odradekSslThreads: number;
@@ -172,6 +173,10 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
     scrubber: own.values.odradekScrubberEnable
       ? { periodMs: own.values.odradekScrubberPeriodMs, bytesPerSecond: own.values.odradekScrubberIoMaxBytesPerSecond }
       : undefined,
+    repairs: {
+      bytesPerSecond: own.values.odradekRepairIoMaxBytesPerSecond,
+      recoveryWaitMs: own.values.odradekRecoveryWaitMs,
+    },
     odradekSendfileEnable: own.values.odradekSendfileEnable,
     setAsideBytesMax: own.values.odradekSetAsideMaxBytes ?? undefined,
     odradekSslThreads: own.values.odradekSslThreads,

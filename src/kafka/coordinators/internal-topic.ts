@@ -178,6 +178,7 @@ export class InternalTopic<Loader extends PartitionLoader> {
     const loader = this.#listener.createLoader();
     const found = this.#options.replicas().find(this.#options.topic, partition);
     if (typeof found === "number") return this.#finishLoad(term, loader, errorName(found));
+    if (found.log.gapCheck !== undefined) await found.log.gapCheck;
     let failure: string | undefined;
     try {
       // Nothing may be awaited between the last look at the log end offset and `loaded`: a transaction marker that is

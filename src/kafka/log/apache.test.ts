@@ -64,7 +64,7 @@ function appendAll(fixture: LogFixture): void {
 
 /** Without what Apache Kafka ignores: our own file, and all but a producer's last entry in a snapshot. */
 function files(fixture: LogFixture): Record<string, string> {
-  const names = [...fixture.files().keys()].filter((name) => name !== "segment-manifest");
+  const names = [...fixture.files().keys()].filter((name) => name !== "odradek-segments");
   const contentOf = (name) =>
     name.endsWith(".snapshot")
       ? encodeSnapshot(new Map(decodeSnapshot(fixture.content(name)).map((entry) => [entry.producerId, entry])))

@@ -11,7 +11,7 @@ import type { LogLatencies } from "./log-latencies.ts";
 import type { LeaderEpochs } from "./files/leader-epochs.ts";
 import type { LogConfig } from "./log-config.ts";
 import type { ProducerState } from "./producers/producer-state.ts";
-import type { KnownGaps } from "./recovery/known-gaps.ts";
+import type { SideFiles } from "./files/side-files.ts";
 import type { SegmentCache } from "./segments/segment-cache.ts";
 import type { SegmentList } from "./segments/segment-list.ts";
 import type { SegmentOptions } from "./segments/segment.ts";
@@ -61,9 +61,7 @@ export interface LogParts {
   readonly config: LogConfig;
   readonly segments: SegmentList;
   readonly epochs: LeaderEpochs;
-  readonly gaps: KnownGaps;
-  /** The content of the segment manifest. */
-  readonly manifest: string;
+  readonly sideFiles: SideFiles;
   readonly producers: ProducerState;
   readonly snapshots: SnapshotFiles;
   readonly startOffset: number;

@@ -4,11 +4,14 @@ import type { LogContext, LogParts, LogPath } from "./log-context.ts";
 import { LogAppender } from "./append/log-appender.ts";
 import { LogReader } from "./read/log-reader.ts";
 import { RangeReader } from "./read/range-reader.ts";
+import type { UndecidedGap } from "./files/damage.ts";
 import { partitionName } from "./files/names.ts";
 import type { CheckedLog } from "./recovery/batch-checker.ts";
-import type { KnownGaps } from "./recovery/known-gaps.ts";
+import type { SideFiles } from "./files/side-files.ts";
 import { SegmentDeleter } from "./segments/segment-deleter.ts";
 import type { Segment } from "./segments/segment.ts";
+
+const NONE: readonly never[] = [];
 
 export interface LogListeners {
   readonly onStartMoved: (() => void) | undefined;
@@ -26,7 +29,7 @@ export class LogState {
   readonly access: LogAccess;
   readonly appender: LogAppender;
   readonly checked: CheckedLog;
-  readonly gaps: KnownGaps;
+  readonly sideFiles: SideFiles;
   readonly ranges: RangeReader;
   readonly reader: LogReader;
   readonly deleter: SegmentDeleter;
@@ -50,7 +53,7 @@ export class LogState {
     this.logDirectory = parts.logDirectory;
     this.context = context;
     this.directory = parts.directory;
-    this.gaps = parts.gaps;
+    this.sideFiles = parts.sideFiles;
     this.listeners = listeners;
     this.skipFlushIfEmpty = parts.skipFlushIfEmpty;
     this.startOffset = parts.startOffset;
@@ -67,8 +70,6 @@ export class LogState {
     this.checked = {
       segments: parts.segments,
       epochs: parts.epochs,
-      gaps: parts.gaps,
-      startOffset: () => this.startOffset,
       endOffset: () => this.endOffset,
     };
     this.ranges = new RangeReader(this.checked, this.access, context);
@@ -85,6 +86,10 @@ export class LogState {
     return this.#firstUnstableOffset === undefined
       ? this.highWatermark
       : Math.min(this.#firstUnstableOffset, this.highWatermark);
+  }
+
+  get undecided(): readonly UndecidedGap[] {
+    return this.sideFiles.state.undecided?.filter(({ from }) => from > this.startOffset) ?? NONE;
   }
 
   get isIdle(): boolean {
@@ -112,7 +117,9 @@ export class LogState {
   }
 
   refreshUnstable(): void {
-    const first = this.appender.producers.firstUnstableOffset;
+    let first = this.appender.producers.firstUnstableOffset;
+    const undecided = this.undecided[0]?.transactions[0];
+    if (undecided !== undefined) first = Math.min(first ?? Infinity, undecided.firstOffset);
     this.#firstUnstableOffset = first === undefined ? undefined : Math.max(first, this.startOffset);
     const stable = this.lastStableOffset;
     if (!(this.startOffset <= stable && stable <= this.highWatermark && this.highWatermark <= this.endOffset))

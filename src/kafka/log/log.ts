@@ -10,7 +10,9 @@ import {
   setBatchTimestamp,
 } from "../records/batch.ts";
 import { checkReplicated, refused, validateRecords, type Refusal } from "../records/validate.ts";
-import type { EpochEnd } from "./files/leader-epochs.ts";
+import type { Damage, UndecidedGap } from "./files/damage.ts";
+import type { SideFiles } from "./files/side-files.ts";
+import type { EpochEnd, LeaderEpochStart } from "./files/leader-epochs.ts";
 import type { LogAccess } from "./log-access.ts";
 import { produceRules, type LogConfig } from "./log-config.ts";
 import {
@@ -25,7 +27,6 @@ import type { LogAppender } from "./append/log-appender.ts";
 import type { LogRead, LogReader, TimestampOffset } from "./read/log-reader.ts";
 import type { ProducerEntry } from "./producers/producer-state.ts";
 import { BatchChecker } from "./recovery/batch-checker.ts";
-import type { KnownGaps } from "./recovery/known-gaps.ts";
 import { Segment } from "./segments/segment.ts";
 import type { ReadLimits } from "./read/tail-cache.ts";
 import type { AbortedTxn } from "./indexes/txn-index.ts";
@@ -55,6 +56,9 @@ export class PartitionLog {
   onTruncated: ((activeBase: number) => void) | undefined;
   /** Called when a read finds a corrupt batch, with the base offset of its segment. */
   onCorrupt: ((baseOffset: number) => void) | undefined;
+  /** Set while readers wait at the suspect gaps for the other replicas' answers. */
+  gapCheck: Promise<void> | undefined;
+  readonly sideFiles: SideFiles;
   readonly #state: LogState;
   readonly #access: LogAccess;
   readonly #appender: LogAppender;
@@ -66,6 +70,7 @@ export class PartitionLog {
     this.topic = parts.topic;
     this.partition = parts.partition;
     this.logDirectory = parts.logDirectory;
+    this.sideFiles = parts.sideFiles;
     this.#state = new LogState(context, parts, this);
     this.#access = this.#state.access;
     this.#appender = this.#state.appender;
@@ -98,6 +103,12 @@ export class PartitionLog {
 
   get startOffset(): number {
     return this.#state.startOffset;
+  }
+
+  /** The start offset that followers are told. It leaves out what only this replica lacks, so that they keep it. */
+  get sharedStartOffset(): number {
+    const { absentStart } = this.sideFiles;
+    return absentStart?.to === this.startOffset ? absentStart.from : this.startOffset;
   }
 
   get endOffset(): number {
@@ -298,6 +309,8 @@ export class PartitionLog {
         `The log of ${this.name} cannot start at ${offset}: the high watermark is ${this.#state.highWatermark}.`,
       );
     }
+    if (offset > this.sharedStartOffset)
+      this.sideFiles.absentStart = offset < this.startOffset ? { from: offset, to: this.startOffset } : undefined;
     if (offset > this.#state.startOffset) this.#state.moveStart(offset);
     return undefined;
   }
@@ -307,6 +320,10 @@ export class PartitionLog {
   }
 
   // ---- leader epochs
+
+  get epochs(): readonly LeaderEpochStart[] {
+    return [...this.#appender.epochs.entries];
+  }
 
   get latestEpoch(): number | undefined {
     return this.#appender.epochs.latestEpoch;
@@ -427,8 +444,11 @@ export class PartitionLog {
   }
 
   /** Removes all records, leaving an empty log that starts at `offset`. */
-  truncateFullyAndStartAt(offset: number): Promise<void> {
-    return truncateFullyAndStartAt(this.#state, offset);
+  async truncateFullyAndStartAt(offset: number): Promise<void> {
+    const from = this.sharedStartOffset;
+    await truncateFullyAndStartAt(this.#state, offset);
+    // Until the leader says that the records before were deleted, it may merely lack them.
+    this.sideFiles.absentStart = from < offset ? { from, to: offset } : undefined;
   }
 
   /** No checkpoint of the recovery point or the high watermark may exceed this offset. */
@@ -436,17 +456,37 @@ export class PartitionLog {
     return this.#state.checkpointMax;
   }
 
-  /** Must precede the removal of the records from `offset` on, or recovery would take them for lost. */
-  lowerCheckpoints(offset: number): Promise<void> {
-    return this.#state.lowerCheckpoints(offset);
+  saveCheckpoints(): Promise<void> {
+    return this.#state.context.saveCheckpoints(this.logDirectory);
+  }
+
+  // ---- side files
+
+  /** Undefined if the log is fit for use. */
+  get damage(): Damage | undefined {
+    return this.sideFiles.state.damage;
+  }
+
+  /** Ascending. The last stable offset stays before their transactions. */
+  get undecided(): readonly UndecidedGap[] {
+    return this.#state.undecided;
+  }
+
+  async closeGaps(left: Pick<SideFiles["state"], "suspects" | "undecided">): Promise<void> {
+    await this.guarded(() => this.sideFiles.update(left));
+    this.#state.refreshUnstable();
+  }
+
+  /** Whether another replica or an operator has yet to account for a gap. */
+  get hasOpenGaps(): boolean {
+    return this.sideFiles.suspects.length + this.undecided.length > 0;
+  }
+
+  saveManifest(): Promise<void> {
+    return this.guarded(() => Promise.resolve(this.sideFiles.saveManifest(this.segments)));
   }
 
   // ---- compaction
-
-  /** Updates the record of what the cleaner has changed. No truncation or close overlaps with the write. */
-  async recordCompaction(update: (gaps: KnownGaps) => Promise<void>): Promise<void> {
-    await this.#access.swap(() => update(this.#state.gaps));
-  }
 
   /** Creates a `.cleaned` segment that will replace the one at `baseOffset` and possibly those that follow it. */
   createCleaned(baseOffset: number): Segment {
@@ -490,6 +530,7 @@ export class PartitionLog {
     takeOver(this.#state, source.#state, path);
     this.setHighWatermark(source.highWatermark);
     this.advanceStartOffset(source.startOffset);
+    this.sideFiles.absentStart = source.sideFiles.absentStart;
     this.onStartMoved = source.onStartMoved;
     this.onCorrupt = source.onCorrupt;
     source.#successor = this;

@@ -9,7 +9,11 @@ import { defaultLogConfig, type LogConfig } from "./log-config.ts";
 import type { Appended, LogContext, UnexpectedOffset } from "./log-context.ts";
 import type { PartitionLog } from "./log.ts";
 import { LogLatencies } from "./log-latencies.ts";
-import { createLog, openLog, type OpenLogOptions } from "./recovery/open-log.ts";
+import { createLog } from "./create-log.ts";
+import { openLog, type OpenLogOptions } from "./recovery/open-log.ts";
+import { repairLog, type LogRepair } from "./recovery/repair-log.ts";
+import { SegmentFiles } from "./recovery/segment-files.ts";
+import { surveyLog } from "./recovery/survey.ts";
 import { SegmentCache } from "./segments/segment-cache.ts";
 import { SetAsideStore } from "./set-aside/set-aside-store.ts";
 import { TailBudget, type ReadLimits } from "./read/tail-cache.ts";
@@ -176,6 +180,22 @@ export class LogFixture {
         ...options,
       }),
     );
+  }
+
+  /** Closes the log, applies one step of a repair, and loads it again. */
+  async repair(step: LogRepair): Promise<void> {
+    const { endOffset: recoveryPoint, highWatermark } = this.log;
+    await this.settle(this.log.close());
+    const options = await this.settle(repairLog(this.context, this.log, step));
+    await this.reopen({ clean: true, recoveryPoint, highWatermark, ...options });
+  }
+
+  /** Removes the corrupt bytes of a damaged log. Returns its holes as [from, to], or undefined if it is fit for use. */
+  async salvage(): Promise<[number, number][] | undefined> {
+    if (this.log.damage === undefined) return undefined;
+    const survey = await this.settle(surveyLog(new SegmentFiles(this.context.disk, this.directory), this.log.damage));
+    await this.repair({ kind: "salvage", survey });
+    return survey.holes.map(({ from, to }) => [from, to]);
   }
 
   /** Advances simulated time. */

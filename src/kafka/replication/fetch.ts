@@ -190,6 +190,9 @@ export function readPartition(
   const error = isCopy ? ErrorCode.NONE : partition.check({ currentLeaderEpoch, leaderOnly: options.leaderOnly });
   if (error !== ErrorCode.NONE) return failedFetch(error);
   const { log } = partition;
+  const isFollower = options.bound === "end" && !isCopy;
+  if (!isCopy && log.hasOpenGaps && isHeldAt(log, fetchOffset, isFollower))
+    return failedFetch(isFollower ? ErrorCode.REPLICA_NOT_AVAILABLE : ErrorCode.NOT_LEADER_OR_FOLLOWER);
   const diverging = partition.divergence(requested.lastFetchedEpoch, fetchOffset);
   if (diverging === "unknown") return failedFetch(ErrorCode.OFFSET_OUT_OF_RANGE);
   // Captured before the read, so that changes during the read still count as new for a waiting fetch.
@@ -197,8 +200,8 @@ export function readPartition(
   const empty: Fetched = {
     error,
     highWatermark,
-    lastStableOffset,
-    logStartOffset,
+    lastStableOffset: isCopy ? firstOpenGap(log, fetchOffset) : lastStableOffset,
+    logStartOffset: isFollower ? log.sharedStartOffset : logStartOffset,
     chunks: NO_CHUNKS,
     range: undefined,
     bytes: 0,
@@ -221,6 +224,20 @@ export function readPartition(
   const tail = log.readTail(limits);
   if (tail !== undefined) return withRecords(empty, tail, partition, log, requested);
   return log.read(limits).then((read) => withRecords(empty, read, partition, log, requested));
+}
+
+/** A replica that copies may trust the gaps below the last stable offset, so it is told where this log's doubts begin. */
+function firstOpenGap(log: PartitionLog, offset: number): number {
+  if (log.damage?.isSalvaged === false) return 0;
+  const suspects = log.sideFiles.suspects.filter((gap) => !gap.mayBeCompacted);
+  const gaps = [...(log.damage?.holes ?? []), ...log.undecided, ...suspects];
+  return gaps.reduce((first, { from, to }) => (to > offset ? Math.min(first, from) : first), log.endOffset);
+}
+
+/** A follower that copied an undecided gap would know nothing of it, and could not take a marker in it later. */
+function isHeldAt(log: PartitionLog, offset: number, isFollower: boolean): boolean {
+  const suspects = log.gapCheck === undefined ? [] : log.sideFiles.suspects.filter((gap) => !gap.mayBeCompacted);
+  return [...suspects, ...(isFollower ? log.undecided : [])].some(({ from, to }) => from <= offset && offset < to);
 }
 
 const NO_CHUNKS: readonly Buffer[] = [];

@@ -167,10 +167,11 @@ export class LogMoves {
     return true;
   }
 
-  /** The replica that the log will belong to, unless it is absent or being repaired. */
+  /** The replica that the log will belong to, unless it is absent, being repaired, or has gaps that a copy would hide. */
   #replicaOf(future: PartitionLog): Partition | undefined {
     const { replicas } = this.#options;
     const found = replicas.find(future.topic, future.partition);
-    return typeof found === "number" || !future.isOpen || replicas.repairs.has(future.name) ? undefined : found;
+    if (typeof found === "number" || !future.isOpen || replicas.repairs.has(future.name)) return undefined;
+    return found.log.undecided.length > 0 || found.log.gapCheck !== undefined ? undefined : found;
   }
 }

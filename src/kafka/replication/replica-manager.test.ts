@@ -126,6 +126,7 @@ class Bench {
         closeLinks: () => undefined,
         notifyController: () => undefined,
       },
+      repairs: { bytesPerSecond: 1e8, recoveryWaitMs: 5000 },
       sessions: { slots: 10 },
       isKnown: (topic, partition) => bench.known.has(`${topic}-${partition}`),
       beforeCreate: (topics) => Promise.resolve(void bench.calls.push(`configs of ${topics.join(" ")}`)),

@@ -2,13 +2,14 @@ import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
-import { isOperational, toError } from "../../lib/error.ts";
+import { errorCode, isOperational, toError } from "../../lib/error.ts";
 import { forEach } from "../../lib/for-each.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import type { LogManager } from "../log/manager/log-manager.ts";
 import type { PartitionLog } from "../log/log.ts";
 import { partitionName } from "../log/files/names.ts";
 import type { TopicIdentity } from "../log/files/topic-identity.ts";
+import { markOutdated } from "../log/recovery/repair-log.ts";
 import type { SetAsideReason } from "../log/set-aside/entry.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { leaderAndIsrRequest, leaderAndIsrResponse } from "../protocol/messages/leader-and-isr.ts";
@@ -16,7 +17,8 @@ import type { stopReplicaRequest, stopReplicaResponse } from "../protocol/messag
 import { FollowerSessions } from "./follower-sessions.ts";
 import { Partition } from "./partition.ts";
 import type { Followers, IsrPort } from "./ports.ts";
-import { Repairs, type RepairCluster } from "./repairs.ts";
+import type { RepairCluster, RepairConfig } from "./repair/context.ts";
+import { Repairs } from "./repair/repairs.ts";
 import type { ReplicaThrottle } from "./throttle.ts";
 import { BrokerTraffic } from "./traffic.ts";
 
@@ -39,12 +41,13 @@ const LOGS_AT_ONCE = 100;
 export interface ReplicaManagerOptions {
   readonly host: Host;
   readonly brokerId: number;
-  readonly logs: Pick<LogManager, "get" | "getOrCreate" | "delete" | "damageOf" | "repair" | "assignments">;
+  readonly logs: Pick<LogManager, "get" | "getOrCreate" | "delete" | "isCompacted" | "repair" | "assignments">;
   /** replica.lag.time.max.ms */
   readonly lagMsMax: number;
   readonly isr: IsrPort;
   readonly followers: Followers;
   readonly cluster: RepairCluster;
+  readonly repairs: RepairConfig;
   /** max.incremental.fetch.session.cache.slots */
   readonly sessions: { readonly slots: number };
   /** leader.replication.throttled.rate */
@@ -91,6 +94,8 @@ export class ReplicaManager {
   readonly #tasks: TaskGroup;
   /** Keyed by `topic-partition`; `offline` if the disk has failed. */
   readonly #partitions = new Map<string, Partition | "offline">();
+  /** The offline partitions that never got a log, because its directory is in use. They can still be deleted. */
+  readonly #refused = new Set<string>();
   #controllerEpoch = 0;
   #hasReplicaList = false;
   /** Of the last LeaderAndIsr request. */
@@ -107,10 +112,15 @@ export class ReplicaManager {
     this.#tasks = new TaskGroup((error) => host.fail(error));
     this.repairs = new Repairs({
       ...options,
-      log: this.#log,
+      config: options.repairs,
+      logger: this.#log,
       tasks: this.#tasks,
       unfollow: (name) => options.followers.unfollow([name]),
-      onLog: (log) => this.#install(log),
+      install: (log) => this.#install(log),
+      ledEpochOf: (name) => {
+        const partition = this.#partitions.get(name);
+        return typeof partition === "object" && partition.isLeader ? partition.leaderEpoch : -1;
+      },
     });
     this.sessions = new FollowerSessions({
       slots: sessions.slots,
@@ -248,7 +258,7 @@ export class ReplicaManager {
     if (log === undefined) return;
     const predatesPartition =
       state.isNew && state.leaderEpoch === 0 && !this.#partitions.has(name) && log.endOffset > 0;
-    if (!predatesPartition && !(await logs.assignments.isOtherTopic(log, identity)))
+    if (!predatesPartition && !logs.assignments.isOtherTopic(log, identity))
       return logs.assignments.confirm(log, identity);
     await this.#drop(name);
     if (!this.#isClosed && !(await logs.assignments.setAside(name, "recreated"))) this.#partitions.set(name, "offline");
@@ -262,17 +272,18 @@ export class ReplicaManager {
     const { logs } = this.#options;
     if (this.#isClosed) return;
     try {
-      const created = await logs.getOrCreate(topic, state.partitionIndex, state.isNew);
-      await logs.assignments.confirm(created, identity);
-      const log = vanished ? await logs.repair(created, { kind: "outdated" }) : created;
+      const log = await logs.getOrCreate(topic, state.partitionIndex, state.isNew);
+      await logs.assignments.confirm(log, identity);
+      if (vanished) await markOutdated(log);
       // The log directory may have failed since the log was created.
-      if (log !== undefined && logs.get(topic, state.partitionIndex) === log) {
+      if (logs.get(topic, state.partitionIndex) === log) {
         this.#install(log);
         if (!this.#isClosed) this.repairs.opened(log);
       } else this.#partitions.set(name, "offline");
     } catch (thrown) {
       if (!isOperational(thrown)) throw thrown;
       this.#log.error("Failed to open partition log", { partition: name, error: toError(thrown) });
+      if (errorCode(thrown) === "ERR_LOG_EXISTS") this.#refused.add(name);
       this.#partitions.set(name, "offline");
     }
   }
@@ -308,9 +319,8 @@ export class ReplicaManager {
     this.#partitions.set(log.name, partition);
     if (typeof before === "object") this.#stopPartition(before, ErrorCode.NOT_LEADER_OR_FOLLOWER);
     log.onCorrupt = (baseOffset) => {
-      if (this.#partitions.get(log.name) !== partition || this.#isClosed) return;
-      this.repairs.corrupt(partition.log, baseOffset, partition.isLeader ? partition.leaderEpoch : -1);
-      this.#install(partition.log);
+      if (this.#partitions.get(log.name) === partition && !this.#isClosed)
+        this.repairs.corrupt(partition.log, baseOffset);
     };
   }
 
@@ -350,12 +360,28 @@ export class ReplicaManager {
           replicas.filter((id) => id !== brokerId),
         );
       if (leader < 0 || leader === brokerId) continue;
+      if (partition.log.gapCheck !== undefined && !partition.wasInSync) {
+        this.#followLater(partition, item.state);
+        continue;
+      }
       const others = followed.get(leader);
       if (others === undefined) followed.set(leader, [{ replica: partition, leaderEpoch }]);
       else others.push({ replica: partition, leaderEpoch });
     }
     if (this.#phase !== "running") return;
     for (const [leader, replicas] of followed) followers.follow(leader, replicas);
+  }
+
+  /** A replica that has probably lost a segment should not join the ISR before it has asked the others. */
+  #followLater(replica: Partition, { leader, leaderEpoch }: PartitionState): void {
+    this.#tasks.run(async () => {
+      await replica.log.gapCheck;
+      void this.#serialized(() => {
+        if (this.#phase === "running" && replica.isRunning && replica.leaderEpoch === leaderEpoch)
+          this.#options.followers.follow(leader, [{ replica, leaderEpoch }]);
+        return Promise.resolve();
+      });
+    });
   }
 
   // ---- StopReplica
@@ -367,6 +393,8 @@ export class ReplicaManager {
     return this.#serialized(async () => {
       if (!this.acceptsController(request.controllerEpoch)) return ErrorCode.STALE_CONTROLLER_EPOCH;
       const items = itemsOf(request.topicStates);
+      for (const { name, state } of items)
+        if (state.deletePartition && this.#refused.delete(name)) this.#partitions.delete(name);
       for (const item of items) item.error = this.#mayStop(item);
       const { followers, logs } = this.#options;
       await followers.unfollow(items.filter((item) => item.error === ErrorCode.NONE).map((item) => item.name));
@@ -403,7 +431,7 @@ export class ReplicaManager {
     if (unchecked.length === 0) return others;
     const identities = await this.#options.identitiesOf(topicsOf(unchecked));
     for (const log of unchecked)
-      if (await logs.assignments.isOtherTopic(log, identities.get(log.topic))) others.add(log.name);
+      if (logs.assignments.isOtherTopic(log, identities.get(log.topic))) others.add(log.name);
     return others;
   }
 

@@ -3,6 +3,7 @@ import { onTopic } from "../../network/authorizer.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { describeProducers } from "../../protocol/messages/describe-producers.ts";
+import { INDEXED_ABORT_EPOCH, undecidedTag, UNKNOWN_OUTCOME_EPOCH } from "../../protocol/undecided.ts";
 import { NO_SEQUENCE } from "../../records/batch.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 
@@ -39,6 +40,16 @@ export function describeProducersRoute(replicas: Pick<ReplicaManager, "find">): 
       coordinatorEpoch: entry.coordinatorEpoch,
       currentTxnStartOffset: entry.currentTxnFirstOffset,
     }));
+    for (const { from, to, aborted, transactions } of found.log.undecided)
+      for (const { producerId, firstOffset } of transactions)
+        activeProducers.push({
+          producerId,
+          producerEpoch: aborted.includes(producerId) ? INDEXED_ABORT_EPOCH : UNKNOWN_OUTCOME_EPOCH,
+          lastSequence: Math.min(from - firstOffset, 0x7fff_ffff),
+          lastTimestamp: -1,
+          coordinatorEpoch: undecidedTag(to),
+          currentTxnStartOffset: firstOffset,
+        });
     return { partitionIndex, errorCode: ErrorCode.NONE, activeProducers };
   }
 }

@@ -64,9 +64,11 @@ export function listOffsetsRoute(replicas: ReplicaManager): Route {
         if (repeated?.has(requested) === true && context.apiVersion > 0) return failed(ErrorCode.INVALID_REQUEST);
         const partition = replicas.find(topic, partitionIndex);
         if (typeof partition === "number") return failed(partition);
-        // Damaged replicas are stopped, and still ask each other.
+        // Damaged replicas are stopped, and still ask each other once they know what they have.
         const error =
-          leaderOnly || partition.isRunning ? partition.check({ currentLeaderEpoch, leaderOnly }) : ErrorCode.NONE;
+          leaderOnly || partition.isRunning || partition.log.damage?.isSalvaged === false
+            ? partition.check({ currentLeaderEpoch, leaderOnly })
+            : ErrorCode.NONE;
         if (error !== ErrorCode.NONE) return failed(error);
         if (context.apiVersion === 0) {
           const offsets = await segmentStarts(partition, timestamp, maxNumOffsets, fromConsumer);

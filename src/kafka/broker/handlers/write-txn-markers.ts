@@ -4,6 +4,8 @@ import { BrokerConnections } from "../../network/broker-connections.ts";
 import { closeConnection, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { writeTxnMarkers } from "../../protocol/messages/write-txn-markers.ts";
+import { isUndecidedTag, OUTCOMES } from "../../protocol/undecided.ts";
+import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import type { MarkerWriter } from "../producers/marker-writer.ts";
 
 type RequestedMarker = Decoded<typeof writeTxnMarkers.request>["markers"][number];
@@ -15,10 +17,10 @@ const ALTER_SUFFICES_FROM = 1;
 const COORDINATOR = /^broker-(\d{1,10})-txn-marker-sender$/;
 
 /**
- * WriteTxnMarkers, versions 0 and 1, from a coordinator or from a tool that aborts a hanging transaction.
+ * WriteTxnMarkers, versions 0 and 1, from a coordinator or from a tool that ends a hanging or undecided transaction.
  * Source: KafkaApis.handleWriteTxnMarkersRequest.
  */
-export function writeTxnMarkersRoute(writer: MarkerWriter): Route {
+export function writeTxnMarkersRoute(writer: MarkerWriter, replicas: Pick<ReplicaManager, "find" | "repairs">): Route {
   const connections = new BrokerConnections();
   return route(
     writeTxnMarkers,
@@ -54,6 +56,13 @@ export function writeTxnMarkersRoute(writer: MarkerWriter): Route {
     const { producerId, producerEpoch, transactionResult: committed, coordinatorEpoch } = marker;
     if (typeof producerId !== "number" || producerId < 0) return ErrorCode.INVALID_PRODUCER_ID_MAPPING;
     if (producerEpoch < 0) return ErrorCode.INVALID_PRODUCER_EPOCH;
-    return writer.write({ producerId, producerEpoch, committed, coordinatorEpoch }, topic, partition);
+    if (!isUndecidedTag(coordinatorEpoch))
+      return writer.write({ producerId, producerEpoch, committed, coordinatorEpoch }, topic, partition);
+    const [found, outcome] = [replicas.find(topic, partition), OUTCOMES[producerEpoch]];
+    if (typeof found === "number") return found;
+    if (!found.isLeader) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
+    if (outcome === undefined) return ErrorCode.INVALID_REQUEST;
+    replicas.repairs.decide(found.log, producerId, coordinatorEpoch, outcome);
+    return ErrorCode.NONE;
   }
 }

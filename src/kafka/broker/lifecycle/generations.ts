@@ -8,6 +8,7 @@ import type { TaskGroup } from "../../../lib/task-group.ts";
 import { readTextFile } from "../../log/files/checkpoint.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
+import { markOutdated } from "../../log/recovery/repair-log.ts";
 import { RESTORED_FILE } from "../../log/set-aside/entry.ts";
 import { raiseLeaderEpochs, readGeneration, skipProducerIds, writeGeneration } from "../../znodes/generation.ts";
 import { paths } from "../../znodes/paths.ts";
@@ -31,7 +32,7 @@ export interface GenerationsOptions {
   readonly clusterId: string;
   readonly zookeeper: ZooKeeperSession;
   readonly zookeeperTasks: TaskGroup;
-  readonly logs: Pick<LogManager, "directories" | "logs" | "repair">;
+  readonly logs: Pick<LogManager, "directories" | "logs">;
 }
 
 /** The generations that ZooKeeper may have. They differ while a write to it is under way. */
@@ -86,7 +87,7 @@ export class Generations {
       ({ name, directory }) =>
         isZooKeeperOlder || restored.names.has(name) || older.includes(directory.slice(0, directory.lastIndexOf("/"))),
     );
-    await forEach(doubtful, LOGS_AT_ONCE, async (one) => void (await logs.repair(one, { kind: "outdated" })));
+    await forEach(doubtful, LOGS_AT_ONCE, markOutdated);
     for (const path of restored.files) await options.host.disk.remove(path);
     return new Generations(options, stored, Math.max(stored, ...Array.from(expected.values(), ({ to }) => to)));
   }

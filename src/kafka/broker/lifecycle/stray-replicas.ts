@@ -3,11 +3,13 @@ import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import { isOperational } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
+import { responseOf } from "../../client/peer-link.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
 import type { PartitionLog } from "../../log/log.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
 import { toBrokerId } from "../../protocol/ids.ts";
-import { readEpochEnd } from "../../replication/repair-source.ts";
-import type { RepairCluster } from "../../replication/repairs.ts";
+import { offsetForLeaderEpoch } from "../../protocol/messages/offset-for-leader-epoch.ts";
+import type { RepairCluster } from "../../replication/repair/context.ts";
 import type { ReplicaManager, StrayVerdict } from "../../replication/replica-manager.ts";
 import { readAssignments, readTopicIdentities } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
@@ -17,6 +19,7 @@ import type { MetadataCache } from "../metadata/metadata-cache.ts";
 const DELAY_MS = 2000;
 /** How long the partition may take to get a leader that responds. */
 const PROOF_WAIT_MS = 10_000;
+const EPOCH_VERSION = 3;
 
 export interface StrayReplicasOptions {
   readonly host: Pick<Host, "clock" | "timers">;
@@ -86,7 +89,7 @@ export class StrayReplicas {
       for (const { log, leaderEpoch } of suspects) {
         const assignment = stored.get(log.topic)?.get(log.partition);
         if (this.#closed || assignment?.replicas.includes(brokerId) === true) continue;
-        const isRecreated = await logs.assignments.isOtherTopic(log, identities.get(log.topic));
+        const isRecreated = logs.assignments.isOtherTopic(log, identities.get(log.topic));
         const reason = assignment === undefined ? "unknown" : isRecreated ? "recreated" : undefined;
         const verdict = reason === undefined ? await this.#askLeader(log, silent) : ({ reason } as const);
         if (verdict === undefined) this.#schedule();
@@ -112,16 +115,18 @@ export class StrayReplicas {
     if (log.latestEpoch === undefined || log.sizeBytes === 0) return unproven;
     const { leader = -1, leaderEpoch = -1 } = metadata.partition(log.topic, log.partition) ?? {};
     const link = this.#closed || silent.has(leader) ? undefined : peers.linkTo(leader);
-    const request = { replicaId: brokerId, currentLeaderEpoch: leaderEpoch, leaderEpoch: log.latestEpoch };
-    const theirs = link && (await readEpochEnd(link, log, request));
-    if (theirs === undefined) {
+    const partitions = [{ partition: log.partition, currentLeaderEpoch: leaderEpoch, leaderEpoch: log.latestEpoch }];
+    const request = { replicaId: brokerId, topics: [{ topic: log.topic, partitions }] };
+    const theirs = (await responseOf(link?.send(offsetForLeaderEpoch, EPOCH_VERSION, request)))?.topics[0]
+      ?.partitions[0];
+    if (theirs?.errorCode !== ErrorCode.NONE) {
       silent.add(leader);
       const nowMs = host.clock.monotonicMs();
       if (!this.#firstAskedMs.has(log)) this.#firstAskedMs.set(log, nowMs);
       return nowMs - (this.#firstAskedMs.get(log) ?? nowMs) < PROOF_WAIT_MS ? undefined : unproven;
     }
-    const mine = log.endOffsetForEpoch(theirs.epoch);
-    const sharedEnd = mine?.epoch === theirs.epoch ? Math.min(mine.endOffset, theirs.endOffset) : -1;
+    const mine = log.endOffsetForEpoch(theirs.leaderEpoch);
+    const sharedEnd = mine?.epoch === theirs.leaderEpoch ? Math.min(mine.endOffset, theirs.endOffset) : -1;
     return sharedEnd >= log.highWatermark ? { sharedEnd } : unproven;
   }
 }

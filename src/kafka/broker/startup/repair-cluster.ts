@@ -1,7 +1,7 @@
 import type { Address } from "../../../lib/address.ts";
 import { isOperational } from "../../../lib/error.ts";
 import type { Link } from "../../client/peer-link.ts";
-import type { RepairCluster } from "../../replication/repairs.ts";
+import type { RepairCluster } from "../../replication/repair/context.ts";
 import { announceLogDirFailure } from "../../znodes/operations.ts";
 import { addressOf } from "../metadata/endpoints.ts";
 import type { StartupContext } from "./context.ts";

@@ -62,6 +62,7 @@ export function createReplication(context: StartupContext, storage: Storage): Re
     throttle: throttles.leader,
     isRackAware: config.replicaSelectorClass === RACK_AWARE_SELECTOR,
     cluster: createRepairCluster(context),
+    repairs: config.repairs,
     sessions: { slots: config.maxIncrementalFetchSessionCacheSlots },
     isKnown: (topic, partition) => metadata.partition(topic, partition) !== undefined,
     beforeCreate: async (created) => {

@@ -278,7 +278,7 @@ function transactionRoutes({ host, metadata }: StartupContext, { replication, co
     addPartitionsToTxnRoute(transactions, metadata),
     addOffsetsToTxnRoute(transactions, offsetsTopic),
     endTxnRoute(transactions),
-    writeTxnMarkersRoute(markerWriter),
+    writeTxnMarkersRoute(markerWriter, replication.replicas),
     txnOffsetCommitRoute({ groups, metadata, verifier }),
     describeProducersRoute(replication.replicas),
     describeTransactionsRoute(transactions),

@@ -34,6 +34,14 @@ export const ownKeys = {
     min: 0,
     doc: "Most bytes of truncated records that each log directory keeps set aside, not counting whole logs; a tenth of its disk if unset",
   }),
+  "odradek.recovery.wait.ms": long(5000, {
+    min: -1,
+    doc: "After a power cut, how long a partition that lacks unflushed records waits for its other replicas once half of them are back; -1 waits for all",
+  }),
+  "odradek.repair.io.max.bytes.per.second": long(100 * 1024 * 1024, {
+    min: 1024,
+    doc: "Most that all repairs together read per second, from the disks and from other replicas, while their partitions have a working leader",
+  }),
   "odradek.scrubber.enable": boolean(true, {
     doc: "Whether the broker verifies all its log segments in the background, and repairs the damage that it finds",
   }),

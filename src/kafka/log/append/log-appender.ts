@@ -1,4 +1,4 @@
-import { replaceTextFile, writeFileSync } from "../../../host/durable-file.ts";
+import { replaceTextFile } from "../../../host/durable-file.ts";
 import { assert } from "../../../lib/assert.ts";
 import { toError } from "../../../lib/error.ts";
 import type { Slots } from "../../../lib/slots.ts";
@@ -19,7 +19,7 @@ import { fitsSegment } from "../indexes/offset-index.ts";
 import type { LogConfig } from "../log-config.ts";
 import { segmentOptions, type LogContext, type LogParts, type LogPath } from "../log-context.ts";
 import { LEADER_EPOCH_FILE } from "../files/names.ts";
-import { SEGMENT_MANIFEST_FILE, formatSegmentManifest } from "../files/segment-manifest.ts";
+import type { SideFiles } from "../files/side-files.ts";
 import type { ProducerState } from "../producers/producer-state.ts";
 import { CoalescingWriter } from "../files/coalescing-writer.ts";
 import type { SegmentList } from "../segments/segment-list.ts";
@@ -65,7 +65,7 @@ export class LogAppender {
    * retention had deleted the earlier records.
    */
   #firstSegmentDurable: boolean;
-  #manifest: string;
+  readonly #sideFiles: SideFiles;
 
   constructor(context: LogContext, parts: LogParts, hooks: LogAppenderHooks) {
     this.#context = context;
@@ -77,7 +77,7 @@ export class LogAppender {
     this.config = parts.config;
     this.producers = parts.producers;
     this.offset = parts.endOffset;
-    this.#manifest = parts.manifest;
+    this.#sideFiles = parts.sideFiles;
     this.#firstSegmentDurable = parts.endOffset > 0;
     this.queue = new WriteQueue({
       writtenOffset: parts.endOffset,
@@ -192,7 +192,7 @@ export class LogAppender {
     this.producers.endOffset = base;
     this.snapshots.take(this.producers);
     this.addSegment(base, isWritten ? "live" : "pending");
-    this.saveManifest();
+    this.#sideFiles.saveManifest(this.segments.all);
     const { active } = this.segments;
     if (!isWritten)
       this.queue.afterWritten(old, (error) => {
@@ -214,13 +214,6 @@ export class LogAppender {
   addSegment(baseOffset: number, stage: "live" | "pending" = "live"): void {
     this.segments.add(Segment.create(segmentOptions(this.#context, this.#directory, this.config, baseOffset), stage));
     this.flusher.newFiles = true;
-  }
-
-  saveManifest(): void {
-    const text = formatSegmentManifest(this.segments.all);
-    if (text === this.#manifest) return;
-    writeFileSync(this.#context.disk, `${this.#directory.path}/${SEGMENT_MANIFEST_FILE}`, Buffer.from(text));
-    this.#manifest = text;
   }
 
   get isSavingEpochs(): boolean {
@@ -261,7 +254,7 @@ export class LogAppender {
 
 /**
  * A segment starts where the previous one ends, also on a follower that is copying a gap, because a gap between segments
- * shows damage. Only a batch too far ahead to index gets a later base; a v0/v1 wrapper does not store its first offset.
+ * is suspect. Only a batch too far ahead to index gets a later base; a v0/v1 wrapper does not store its first offset.
  */
 function rollBase(bytes: Buffer, at: number, endOffset: number): number {
   if (fitsSegment(endOffset, batchLastOffset(bytes, at))) return endOffset;

@@ -16,7 +16,6 @@ import type { KeyMap, KeyMapLimits } from "./key-map.ts";
 import type { Pacer } from "./pacer.ts";
 import { PassEnded, uncleanable, type PassOutcome } from "./pass-outcome.ts";
 import { PassReader, unreadable } from "./pass-reader.ts";
-import { PassRecord } from "./pass-record.ts";
 import { emptyBatch } from "./retain.ts";
 import { groupSegments } from "./segment-groups.ts";
 import { CleanedTransactions } from "./transactions.ts";
@@ -76,7 +75,7 @@ export class CleanerPass {
   }
 
   async #run(): Promise<PassOutcome> {
-    const { firstDirty, firstUncleanable, truncations, map, mapLimits, pacer } = this.#options;
+    const { firstUncleanable, map, mapLimits, pacer } = this.#options;
     for (const steps = map.reset(mapLimits); steps.next().done !== true;) if (pacer.mustPause) await pacer.pause();
     const endOffset = await this.#fillMap();
     const horizonMs = await this.#deleteHorizon();
@@ -88,15 +87,15 @@ export class CleanerPass {
       sized.push({ segment, offsetIndexBytes: offsets, timeIndexBytes: times });
     }
     this.#checkAborted();
-    const below = this.#log.segments.find((one) => one.baseOffset >= endOffset)?.baseOffset ?? firstUncleanable;
     const { segmentBytes, segmentIndexBytes } = this.#log.config;
     const limits = { logBytes: segmentBytes, indexBytes: segmentIndexBytes, firstUncleanable };
     const groups = groupSegments(sized, limits).map((group) => group.map((one) => one.segment));
-    const record = new PassRecord(this.#log, { from: firstDirty, below, truncations, groups });
-    await record.begin();
-    await this.#clean(groups, record, { endOffset, horizonMs, transactions: new CleanedTransactions() });
+    // After a crash, a gap is suspect if the manifest is final, or if it is above the recovery point's checkpoint.
+    await this.#log.saveManifest();
+    await this.#log.saveCheckpoints();
+    await this.#clean(groups, { endOffset, horizonMs, transactions: new CleanedTransactions() });
     this.#checkAborted();
-    await record.end(endOffset);
+    await this.#log.saveManifest();
     this.#checkAborted();
     return { kind: "cleaned", endOffset, bytesBefore: this.#bytesBefore, bytesAfter: this.#bytesAfter };
   }
@@ -149,7 +148,7 @@ export class CleanerPass {
   }
 
   /** Writes each group's copy while the previous one is swapped in. The swaps themselves must stay in order. */
-  async #clean(groups: readonly (readonly Segment[])[], record: PassRecord, walk: Walk): Promise<void> {
+  async #clean(groups: readonly (readonly Segment[])[], walk: Walk): Promise<void> {
     let swapping = Promise.resolve();
     try {
       for (const sources of groups) {
@@ -163,7 +162,7 @@ export class CleanerPass {
           if (!differs) continue;
           await swapping;
           isSwapping = true;
-          swapping = this.#swap(sources, cleaned, record);
+          swapping = this.#swap(sources, cleaned);
           // An error is thrown where the swap is awaited.
           swapping.catch(() => undefined);
         } finally {
@@ -190,10 +189,9 @@ export class CleanerPass {
     return true;
   }
 
-  async #swap(sources: readonly Segment[], cleaned: Segment, record: PassRecord): Promise<void> {
+  async #swap(sources: readonly Segment[], cleaned: Segment): Promise<void> {
     let replaced = false;
     try {
-      await record.beforeSwap(sources);
       replaced = await this.#log.replaceSegments(sources, cleaned, this.#options.truncations);
     } finally {
       if (!replaced) await this.#discard(cleaned);

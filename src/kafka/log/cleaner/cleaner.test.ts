@@ -10,7 +10,7 @@ import {
 import { BatchBuilder } from "../../records/batch-builder.ts";
 import { buildBatch } from "../../records/build.ts";
 import { buildEndTxnMarker } from "../../records/control.ts";
-import { createLog } from "../recovery/open-log.ts";
+import { createLog } from "../create-log.ts";
 import { LogCleaner } from "./cleaner.ts";
 import { CleanerFixture } from "./testing.ts";
 

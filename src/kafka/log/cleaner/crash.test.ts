@@ -161,9 +161,10 @@ describe("a pass over five segments", () => {
           }
           crashedIn.add(triggered);
           fixture.node.start();
-          const onDamage = () => expect.unreachable(`${crash} ${n} is taken for damage`);
           const cleanerOffset = fixture.firstDirty;
-          await fixture.reopen({ clean: false, recoveryPoint: end, highWatermark: end, cleanerOffset, onDamage });
+          await fixture.reopen({ clean: false, recoveryPoint: end, highWatermark: end, cleanerOffset });
+          const certain = fixture.log.sideFiles.suspects.filter((gap) => !gap.mayBeCompacted);
+          expect([crash, n, fixture.log.damage, certain]).toEqual([crash, n, undefined, []]);
           if (fixture.node.log.lines().some((line) => line.includes("Completing interrupted segment swap")))
             completed++;
           await check(state, end, `${crash} ${n}`);

@@ -103,8 +103,6 @@ export function parseSegmentFile(name: string): SegmentFile | undefined {
 }
 
 export const LEADER_EPOCH_FILE = "leader-epoch-checkpoint";
-/** Odradek's own; see topic-identity.ts. */
-export const TOPIC_IDENTITY_FILE = "topic-identity";
 export const CLEAN_SHUTDOWN_FILE = ".kafka_cleanshutdown";
 export const LOCK_FILE = ".lock";
 export const META_PROPERTIES_FILE = "meta.properties";

@@ -1,13 +1,8 @@
 import { Slots } from "../../../lib/slots.ts";
 import { directoryConflict } from "../files/directory-conflict.ts";
 import { partitionName } from "../files/names.ts";
-import {
-  isOtherTopic,
-  isSameTopic,
-  readTopicIdentity,
-  writeTopicIdentity,
-  type TopicIdentity,
-} from "../files/topic-identity.ts";
+import { SideFiles } from "../files/side-files.ts";
+import { isOtherTopic, isSameTopic, type TopicIdentity } from "../files/topic-identity.ts";
 import type { PartitionLog } from "../log.ts";
 import type { SetAsideReason } from "../set-aside/entry.ts";
 import type { LogStore } from "./log-store.ts";
@@ -15,7 +10,6 @@ import type { LogStore } from "./log-store.ts";
 /** Matches the logs on the disks with the partitions that the controller assigns, and sets aside those that do not fit. */
 export class Assignments {
   readonly #store: LogStore;
-  readonly #identities = new WeakMap<PartitionLog, TopicIdentity | undefined>();
   readonly #recoveries = new Slots(1);
 
   constructor(store: LogStore) {
@@ -23,22 +17,15 @@ export class Assignments {
   }
 
   /** Whether the log is known to belong to an earlier topic of the same name. */
-  async isOtherTopic(log: PartitionLog, identity: TopicIdentity | undefined): Promise<boolean> {
-    return isOtherTopic(await this.#identityOf(log), identity);
+  isOtherTopic(log: PartitionLog, identity: TopicIdentity | undefined): boolean {
+    return isOtherTopic(log.sideFiles.state.identity, identity);
   }
 
   /** Records that the log belongs to this topic. Retention and compaction may then change it. */
   async confirm(log: PartitionLog, identity: TopicIdentity | undefined): Promise<void> {
     this.#store.unconfirmed.delete(log.name);
-    if (identity === undefined || isSameTopic(await this.#identityOf(log), identity)) return;
-    this.#identities.set(log, identity);
-    await log.guarded(() => Promise.resolve(writeTopicIdentity(this.#store.context.disk, log.directory, identity)));
-  }
-
-  async #identityOf(log: PartitionLog): Promise<TopicIdentity | undefined> {
-    if (!this.#identities.has(log))
-      this.#identities.set(log, await log.guarded(() => readTopicIdentity(this.#store.context.disk, log.directory)));
-    return this.#identities.get(log);
+    if (identity === undefined || isSameTopic(log.sideFiles.state.identity, identity)) return;
+    await log.guarded(() => log.sideFiles.setIdentity(identity));
   }
 
   /** Takes the partition's logs out of service, and keeps the records. False if the disk failed or they are closing. */
@@ -81,7 +68,7 @@ export class Assignments {
       if (directory === undefined || store.current.has(name)) continue;
       await store.onDisk(directory.path, async () => {
         if ((await disk.stat(entry.directory)) === undefined) return;
-        const stored = await readTopicIdentity(disk, entry.directory);
+        const stored = (await SideFiles.load(disk, { path: entry.directory })).state.identity;
         // Without proof either way, a log that was merely unassigned comes back, as it would under Apache Kafka.
         if (!isSameTopic(stored, identity) && (entry.reason !== "unassigned" || isOtherTopic(stored, identity))) return;
         directory.arriving.add(entry);

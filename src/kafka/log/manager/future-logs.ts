@@ -1,8 +1,6 @@
 import { toError } from "../../../lib/error.ts";
 import { directoryConflict } from "../files/directory-conflict.ts";
-import { removeMoveMarker, writeMoveMarker } from "../files/move-marker.ts";
 import { partitionName } from "../files/names.ts";
-import { readTopicIdentity, writeTopicIdentity } from "../files/topic-identity.ts";
 import type { PartitionLog } from "../log.ts";
 import { isDiskError, type LogStore } from "./log-store.ts";
 
@@ -54,8 +52,9 @@ export class FutureLogs {
    */
   canResume(future: PartitionLog): boolean {
     const source = this.#store.current.get(future.name);
-    if (source === undefined || source.logDirectory === future.logDirectory || this.#store.damage.has(future))
+    if (source === undefined || source.logDirectory === future.logDirectory || future.damage !== undefined)
       return false;
+    if (future.hasOpenGaps) return false;
     return future.sizeBytes === 0 || future.endOffset >= (this.#store.cleanerOffsetOf(source) ?? 0);
   }
 
@@ -63,12 +62,9 @@ export class FutureLogs {
   async prepare(source: PartitionLog, future: PartitionLog): Promise<void> {
     future.deferFlushes();
     await future.flush();
-    const { disk } = this.#store.context;
-    const identity = await source.guarded(() => readTopicIdentity(disk, source.directory));
-    await future.guarded(() => {
-      if (identity !== undefined) writeTopicIdentity(disk, future.directory, identity);
-      return writeMoveMarker(disk, future, source);
-    });
+    const { identity, suspects, absentStart } = source.sideFiles.state;
+    const state = { identity, suspects, absentStart, movedFrom: encodeURI(source.directory) };
+    await future.guarded(() => future.sideFiles.update(state));
     await this.#store.directoryOf(future)?.saveCheckpoints();
   }
 
@@ -115,7 +111,7 @@ export class FutureLogs {
       await old.abandon();
       return false;
     }
-    if (await this.#store.discard(old)) await kept.guarded(() => removeMoveMarker(this.#store.context.disk, kept));
+    if (await this.#store.discard(old)) await kept.guarded(() => kept.sideFiles.update({ movedFrom: undefined }));
     return true;
   }
 }

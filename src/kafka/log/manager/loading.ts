@@ -2,11 +2,11 @@ import { nextTurn } from "../../../host/wait.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { Slots } from "../../../lib/slots.ts";
 import type { LogDirectory } from "../files/log-directory.ts";
-import { interruptedMove } from "../files/move-marker.ts";
 import { parsePartitionDirectory, partitionName } from "../files/names.ts";
 import type { PartitionLog } from "../log.ts";
 import { isSetAsideDirectory } from "../set-aside/entry.ts";
 import type { FutureLogs } from "./future-logs.ts";
+import { interruptedMove } from "./interrupted-move.ts";
 import type { LogStore } from "./log-store.ts";
 import { LOG_CONCURRENCY } from "./options.ts";
 
@@ -118,7 +118,7 @@ class DirectoryLoader {
       if (this.#store.directoryOf(log)?.failure !== undefined) await log.abandon();
       else if (other === undefined) this.#store.current.set(log.name, log);
       else {
-        const move = await interruptedMove(this.#store.context.disk, log, other, (one) => this.#store.damage.get(one));
+        const move = interruptedMove(log, other);
         if (move === undefined) throw duplicateError(log, other);
         const [kept, dropped] = move.keepsMoved ? [move.moved, move.old] : [move.old, move.moved];
         this.#store.context.log.info("Resolving an interrupted move", { partition: log.name, kept: kept.directory });

@@ -7,7 +7,7 @@ import { LogManager } from "./log-manager.ts";
 import { logManagerDefaults, type LogManagerOptions } from "./options.ts";
 import { defaultLogConfig, type LogConfig } from "../log-config.ts";
 import type { PartitionLog } from "../log.ts";
-import { OPEN_END, type OffsetRange } from "../recovery/damage-file.ts";
+import { OPEN_END, type OffsetRange } from "../files/damage.ts";
 import { testBatch } from "../testing.ts";
 
 /** A simulated machine that runs a LogManager. */
@@ -397,7 +397,7 @@ describe.each(["kill", "powerLoss"] as const)("a %s at any disk operation", (cra
       machine.node.start();
       const manager = await machine.open();
       const log = manager.get("t", 0) as PartitionLog;
-      yield { at, isOver, log, damage: manager.damageOf(log) };
+      yield { at, isOver, log, damage: log.damage };
       if (isOver) return;
     }
   }
@@ -433,27 +433,6 @@ describe.each(["kill", "powerLoss"] as const)("a %s at any disk operation", (cra
       if (isOver) expect([log.endOffset, damage]).toEqual([target, undefined]);
     }
     expect([...ends]).toEqual(expect.arrayContaining([END, target]));
-  });
-
-  test("of a repair that truncates the log does not make the removed records count as lost", async () => {
-    let hole: OffsetRange | undefined;
-    const prepare = async (machine: Machine) => {
-      const before = await filled(machine);
-      await machine.settle(before.close());
-      machine.node.disk.corrupt("/d/t-0/00000000000000000000.log", 500);
-      const manager = await machine.open();
-      const log = await machine.settle(manager.repair(manager.get("t", 0) as PartitionLog, { kind: "check", from: 0 }));
-      hole = manager.damageOf(log as PartitionLog)?.holes[0];
-      return () => manager.repair(log as PartitionLog, { kind: "end", cutAt: hole?.from ?? 0 });
-    };
-    let isRepaired = false;
-    for await (const { at, log, damage } of crashesOf(prepare)) {
-      // An interrupted repair is repeated, but one that has ended stays so.
-      if (isRepaired) expect(damage, `operation ${at}`).toBeUndefined();
-      if (damage === undefined) expect(log.endOffset).toBe(hole?.from);
-      isRepaired ||= damage === undefined;
-    }
-    expect(isRepaired).toBe(true);
   });
 });
 

@@ -6,8 +6,8 @@ import type { LogDirectory } from "../files/log-directory.ts";
 import { partitionName } from "../files/names.ts";
 import type { LogLatencies } from "../log-latencies.ts";
 import type { PartitionLog } from "../log.ts";
-import type { Damage } from "../recovery/damage-file.ts";
 import { repairLog, type LogRepair } from "../recovery/repair-log.ts";
+import type { ScanOptions } from "../segments/scan.ts";
 import type { SetAsideEntry } from "../set-aside/entry.ts";
 import type { RecordWork } from "../work/record-work.ts";
 import { Assignments } from "./assignments.ts";
@@ -31,11 +31,9 @@ export class LogManager {
   readonly #store: LogStore;
   /** The log directories requested for replicas that do not exist yet, by partition name. */
   readonly #preferred = new Map<string, string>();
-  readonly #repairRecoveries: Slots;
 
   private constructor(store: LogStore, futures: FutureLogs) {
     this.#store = store;
-    this.#repairRecoveries = new Slots(() => store.options.recoveriesPerDirectory);
     this.assignments = new Assignments(store);
     this.futures = futures;
     this.maintenance = new Maintenance(store);
@@ -45,7 +43,7 @@ export class LogManager {
 
   /**
    * Locks the directories and loads all logs. Rejects if a directory is in use (ERR_LOG_DIRECTORY_LOCKED), if it has
-   * unexpected contents (ERR_LOG_DIRECTORY_NAME, ERR_DUPLICATE_LOG, ERR_SEGMENT_OVERFLOW), or if all directories fail
+   * unexpected contents (ERR_LOG_DIRECTORY_NAME, ERR_DUPLICATE_LOG), or if all directories fail
    * (ERR_NO_LOG_DIRECTORY).
    */
   static async open(options: LogManagerOptions): Promise<LogManager> {
@@ -139,50 +137,53 @@ export class LogManager {
       if (topic === undefined || log.topic === topic) log.config = this.#store.options.configOf(log.topic);
   }
 
-  /** The records that the log has lost and that another replica may have. Undefined if the log is fit for use. */
-  damageOf(log: PartitionLog): Damage | undefined {
-    return this.#store.damage.get(log);
+  /** False does not prove that the log was never compacted. */
+  isCompacted(log: PartitionLog): boolean {
+    return log.config.cleanupPolicy.includes("compact") || this.#store.cleanerOffsetOf(log) !== undefined;
   }
 
   /**
    * Closes the log, applies one step of a repair to its files, and returns the log that replaces it. Returns undefined
    * if the log was deleted or its directory has failed.
    */
-  async repair(log: PartitionLog, repair: LogRepair): Promise<PartitionLog | undefined> {
+  async repair(log: PartitionLog, repair: LogRepair, pace?: ScanOptions["pace"]): Promise<PartitionLog | undefined> {
     if (this.#store.busy.has(log.name)) await this.#store.busy.get(log.name);
     const directory = this.#store.directoryOf(log);
     if (this.#store.current.get(log.name) !== log || directory === undefined || this.#store.state === "closed")
       return undefined;
-    const step = this.#store.onDisk(directory.path, () => this.#reload(directory, log, repair));
+    const step = this.#store.onDisk(directory.path, () => this.#reload(directory, log, repair, pace));
     this.#store.busy.set(log.name, step);
     await step.finally(() => this.#store.busy.delete(log.name));
     return this.#store.current.get(log.name);
   }
 
-  async #reload(directory: LogDirectory, old: PartitionLog, repair: LogRepair): Promise<void> {
+  async #reload(
+    directory: LogDirectory,
+    old: PartitionLog,
+    repair: LogRepair,
+    pace: ScanOptions["pace"],
+  ): Promise<void> {
     this.#store.cleaner?.abort(old.name);
     await this.#store.closeLog(directory, old);
-    const endOffset = repair.kind === "end" ? Math.min(repair.cutAt, old.endOffset) : old.endOffset;
-    if (endOffset < old.endOffset) await old.lowerCheckpoints(endOffset);
     if (directory.failure !== undefined) return;
-    await repairLog(this.#store.context, old, repair);
     const log = await this.#store.open({
       topic: old.topic,
       partition: old.partition,
       logDirectory: directory.path,
       name: old.name,
       clean: true,
-      recoveries: this.#repairRecoveries,
-      recoveryPoint: endOffset,
-      startOffset: old.startOffset,
-      highWatermark: Math.min(old.highWatermark, endOffset),
+      recoveries: new Slots(1),
+      recoveryPoint: old.endOffset,
+      highWatermark: old.highWatermark,
+      pace,
+      ...(await repairLog(this.#store.context, old, repair)),
     });
     if (this.#store.current.get(old.name) !== old) return log.abandon();
     log.config = this.#store.options.configOf(log.topic);
     this.#store.current.set(log.name, this.#store.watchTruncation(log));
     // Records from another replica may be superseded here, so the whole log must be compacted again.
     log.onTruncated?.(log.startOffset);
-    // A scan may have shortened the log, and a stale recovery point would mark the next writes as flushed.
+    // A repair may have shortened the log, and a stale recovery point would mark the next writes as flushed.
     await directory.saveCheckpoints();
   }
 

@@ -4,15 +4,14 @@ import { errorCode, isSystemError, OperationalError, plainMessage, toError } fro
 import { Slots } from "../../../lib/slots.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import { LogCleaner } from "../cleaner/cleaner.ts";
-import { directoryConflict } from "../files/directory-conflict.ts";
 import { LogDirectory } from "../files/log-directory.ts";
 import { deletedDirectoryName, futureDirectoryName, partitionName } from "../files/names.ts";
 import type { LogContext } from "../log-context.ts";
 import { LogLatencies } from "../log-latencies.ts";
 import type { PartitionLog } from "../log.ts";
 import { TailBudget } from "../read/tail-cache.ts";
-import type { Damage } from "../recovery/damage-file.ts";
-import { createLog, openLog, type OpenLogOptions } from "../recovery/open-log.ts";
+import { createLog } from "../create-log.ts";
+import { openLog, type OpenLogOptions } from "../recovery/open-log.ts";
 import { SegmentCache } from "../segments/segment-cache.ts";
 import { SetAsideStore } from "../set-aside/set-aside-store.ts";
 import { RecordWork } from "../work/record-work.ts";
@@ -32,7 +31,6 @@ export class LogStore {
   readonly futures = new Map<string, PartitionLog>();
   /** Repair steps in progress, during which the log is closed, and the last steps of moves. */
   readonly busy = new Map<string, Promise<unknown>>();
-  readonly damage = new WeakMap<PartitionLog, Damage>();
   /**
    * The partitions whose logs were loaded and that the controller has not assigned yet. They may belong to a topic that
    * ZooKeeper lacks, so the configs for their retention and compaction are unknown.
@@ -128,8 +126,6 @@ export class LogStore {
   ): Promise<PartitionLog | undefined> {
     const name = isFuture ? futureDirectoryName(topic, partition, this.#uniqueId()) : partitionName(topic, partition);
     try {
-      const conflict = directoryConflict(this.context.disk, directory.path, name);
-      if (conflict !== undefined) throw conflict;
       const log = createLog(this.context, {
         topic,
         partition,
@@ -147,15 +143,11 @@ export class LogStore {
     }
   }
 
-  async open(options: Omit<OpenLogOptions, "config">): Promise<PartitionLog> {
-    let damage: Damage | undefined;
+  open(options: Omit<OpenLogOptions, "config">): Promise<PartitionLog> {
     const config = this.options.configOf(options.topic);
     const { cleanerOffsets } = this.directories.find((one) => one.path === options.logDirectory) ?? {};
     const cleanerOffset = cleanerOffsets?.get(options.name);
-    const onDamage = (found: Damage): void => void (damage = found);
-    const log = await openLog(this.context, { config, cleanerOffset, onDamage, ...options });
-    if (damage !== undefined) this.damage.set(log, damage);
-    return log;
+    return openLog(this.context, { config, cleanerOffset, ...options });
   }
 
   /** Unregisters the partition's logs. They must not be `busy`. */
@@ -240,7 +232,7 @@ export class LogStore {
 
   *#compactedLogs(): Iterable<PartitionLog> {
     for (const log of this.current.values()) {
-      if (this.damage.has(log) || this.busy.has(log.name) || this.futures.has(log.name)) continue;
+      if (log.damage !== undefined || this.busy.has(log.name) || this.futures.has(log.name)) continue;
       if (log.config.cleanupPolicy.includes("compact") && !this.unconfirmed.has(log.name)) yield log;
     }
   }

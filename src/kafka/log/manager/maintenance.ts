@@ -29,7 +29,7 @@ export class Maintenance {
         host,
         config,
         logs: store.current,
-        isUnderRepair: (log) => store.damage.has(log) || store.busy.has(log.name),
+        isUnderRepair: (log) => log.damage !== undefined || store.busy.has(log.name),
         directory: () => store.live()[0]?.path,
       });
   }
@@ -73,7 +73,7 @@ export class Maintenance {
     let count = 0;
     const held: HeldLog[] = [];
     await this.#forEachLog(async (log) => {
-      if (this.#store.unconfirmed.has(log.name) || this.#store.damage.has(log)) return;
+      if (this.#store.unconfirmed.has(log.name) || log.damage !== undefined) return;
       const gone = await log.deleteOldSegments();
       count += gone;
       const future = await heldByFutureTimestamp(log, this.#store.context.clock.wallMs());

@@ -10,8 +10,10 @@ export async function close(log: LogState): Promise<void> {
     // A log that never had a record has nothing to flush.
     if (log.endOffset > 0 || !log.skipFlushIfEmpty) {
       await flusher.flush(log.endOffset);
-      log.appender.saveManifest();
-      await log.gaps.endCompaction(segments.all);
+      log.sideFiles.saveManifest(segments.all, true);
+      const { absentStart, state } = log.sideFiles;
+      if (absentStart !== state.absentStart) await log.sideFiles.update({ absentStart });
+      await log.sideFiles.settled();
       const snapshot = snapshots.take(producers);
       if (snapshot !== undefined) await syncFile(log.context.disk, snapshot);
       await log.context.disk.syncDirectory(log.directory.path);

@@ -23,8 +23,6 @@ export async function replaceSegments(
           segments.replace(sources, cleaned);
           log.appender.tail.dropBefore((segments.after(cleaned) ?? segments.active).baseOffset);
           log.deleter.scheduleDeletion(sources, log.appender.config.fileDeleteDelayMs);
-          // Entries of merged segments are ignored, so the manifest need not be rewritten for each of a pass's swaps.
-          if (cleaned.txns.table.count !== sources[0]?.txns.table.count) log.appender.saveManifest();
         },
       });
     }),

@@ -88,7 +88,8 @@ async function truncate(
   // The truncation must be durable before any append, or a crash could bring back old records among the new ones.
   await log.appender.segments.active.sync();
   await log.context.disk.syncDirectory(log.directory.path);
-  await log.gaps.truncated(log.appender.segments.active.baseOffset);
+  await log.sideFiles.truncated(log.endOffset);
+  log.refreshUnstable();
   log.checkpointMax = Infinity;
   log.listeners.onTruncated?.(log.appender.segments.active.baseOffset);
   // The log start offset and the cleaner's offset may have moved back, and must not cover the next appends.

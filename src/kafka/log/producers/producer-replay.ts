@@ -1,7 +1,7 @@
 import { NO_PRODUCER_ID, batchLastOffset, batchProducerId } from "../../records/batch.ts";
 import type { LogContext } from "../log-context.ts";
 import type { ProducerState } from "./producer-state.ts";
-import { scanBatches } from "../segments/scan.ts";
+import { scanBatches, type ScanOptions } from "../segments/scan.ts";
 import type { SegmentList } from "../segments/segment-list.ts";
 import type { SnapshotFiles } from "./snapshot-files.ts";
 
@@ -17,6 +17,7 @@ export interface Replay {
   readonly startOffset: number;
   /** Batches that end below this offset are replayed. */
   readonly upTo: number;
+  readonly pace?: ScanOptions["pace"];
 }
 
 /** Rebuilds `state` from the newest usable snapshot and the batches after it. */
@@ -36,7 +37,7 @@ export async function replayProducers(context: LogContext, replay: Replay): Prom
         file,
         start,
         segment.writtenBytes,
-        { bodies: "control", windowBytes: WINDOW_BYTES },
+        { bodies: "control", windowBytes: WINDOW_BYTES, pace: replay.pace },
         (buffer, at, size) => {
           const lastOffset = batchLastOffset(buffer, at);
           if (lastOffset >= upTo) return true;

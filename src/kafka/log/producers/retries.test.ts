@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { LogCopy } from "../log-copy.ts";
-import { createLog } from "../recovery/open-log.ts";
+import { createLog } from "../create-log.ts";
 import { LogFixture, testBatch } from "../testing.ts";
 
 const steps = {

@@ -106,15 +106,11 @@ export class LogReader {
       segment = this.#segments.after(segment)
     ) {
       const truncations = this.#truncations;
-      const wasClosed = !segment.active && segment.writtenBytes === segment.sizeBytes;
       const read = (await this.#range(segment, limits)) ?? (await this.#file(segment, limits));
       if (read?.kind === "corrupt") segment.verified.isRevoked = true;
       if (read !== undefined) return read;
       // The cleaner may have replaced this segment and its neighbours in the meantime.
       if (segment.stage === "deleted" || truncations !== this.#truncations) throw new SegmentGone();
-      const from = Math.max(limits.offset, segment.baseOffset);
-      if (wasClosed && !this.#log.gaps.explains({ from, to: this.#segments.after(segment)?.baseOffset ?? from }))
-        return { kind: "corrupt", baseOffset: segment.baseOffset };
     }
     return nothingAt(limits.offset);
   }

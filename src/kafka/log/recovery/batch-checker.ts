@@ -14,7 +14,6 @@ import { readEndTxnMarker } from "../../records/control.ts";
 import type { LeaderEpochs } from "../files/leader-epochs.ts";
 import type { SegmentList } from "../segments/segment-list.ts";
 import type { Segment } from "../segments/segment.ts";
-import type { KnownGaps } from "./known-gaps.ts";
 
 export interface EpochOfBatch {
   readonly lastOffset: number;
@@ -45,8 +44,6 @@ export function correctEpoch(
 export interface CheckedLog {
   readonly segments: SegmentList;
   readonly epochs: LeaderEpochs;
-  readonly gaps: KnownGaps;
-  startOffset(): number;
   endOffset(): number;
 }
 
@@ -88,10 +85,7 @@ export class BatchChecker {
   /** Call after the last batch. The end of a segment that has grown meanwhile is not checked. */
   acceptsEnd(): boolean {
     if (this.#bytes < this.#segment.sizeBytes || this.#segment.stage === "deleted") return true;
-    const { segments, gaps } = this.#log;
-    const to = segments.after(this.#segment)?.baseOffset ?? this.#nextOffset;
-    const from = Math.max(this.#nextOffset, this.#log.startOffset());
-    return gaps.explains({ from, to }) && this.#isLastEpochRight(undefined);
+    return this.#isLastEpochRight(undefined);
   }
 
   #isLastEpochRight(after: EpochOfBatch | undefined): boolean {

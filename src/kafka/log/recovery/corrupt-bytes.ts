@@ -1,15 +1,12 @@
 import type { File } from "../../../host/disk.ts";
-import {
-  BATCH_PREFIX_BYTES,
-  batchBaseOffset,
-  batchLeaderEpoch,
-  declaredBatchSize,
-  isBatchChecksumValid,
-} from "../../records/batch.ts";
+import { BATCH_PREFIX_BYTES, batchBaseOffset, declaredBatchSize, isBatchChecksumValid } from "../../records/batch.ts";
 import { scanBatches } from "../segments/scan.ts";
-import type { OffsetRange } from "./damage-file.ts";
+import type { OffsetRange } from "../files/damage.ts";
 
 const WINDOW_BYTES = 1024 * 1024;
+const SECTOR_BYTES = 512;
+/** An intact batch may start or end with fewer. */
+const ZEROS_MIN = 12;
 const LENGTH_AT = 8;
 const LENGTH_END = 12;
 /** A batch is never longer than a request, and socket.request.max.bytes is 100 MiB by default. */
@@ -19,12 +16,8 @@ const BATCH_BYTES_MAX = 128 * 1024 * 1024;
 export interface CorruptBytes {
   /** The position of the next valid batch, or the end of the file. */
   readonly end: number;
-  /** The bytes start with a batch that was written in full, so an interrupted write does not explain them. */
-  readonly complete: boolean;
-  /** The bytes are that batch and nothing more. */
-  readonly isOneBatch: boolean;
-  /** The leader epoch in that batch's header, if the header is in place. */
-  readonly leaderEpoch: number | undefined;
+  /** `batch`: one that was written in full. `more`: such a batch, and other bytes. `partial`: perhaps an interrupted write. */
+  readonly kind: "batch" | "more" | "partial";
 }
 
 /** Measures the corrupt bytes at `start`. `offsets` is where the base offset of the next batch must lie. */
@@ -36,35 +29,36 @@ export async function measureCorruptBytes(
 ): Promise<CorruptBytes> {
   const header = Buffer.alloc(BATCH_PREFIX_BYTES);
   if ((await file.read(header, start)) < header.length || header.every((byte) => byte === 0))
-    return {
-      end: await findBatch(file, start + 1, fileBytes, offsets),
-      complete: false,
-      isOneBatch: false,
-      leaderEpoch: undefined,
-    };
+    return { end: await findBatch(file, start + 1, fileBytes, offsets), kind: "partial" };
   const inPlace = batchBaseOffset(header, 0) === offsets.from;
-  const leaderEpoch = inPlace && declaredBatchSize(header, 0, header.length) > 0 ? batchLeaderEpoch(header, 0) : -1;
-  const found = (end: number, complete: boolean, isOneBatch = complete): CorruptBytes => ({
-    end,
-    complete,
-    isOneBatch,
-    leaderEpoch: leaderEpoch < 0 ? undefined : leaderEpoch,
-  });
   const declaredEnd = start + LENGTH_END + header.readInt32BE(LENGTH_AT);
   const fits = declaredEnd >= start + BATCH_PREFIX_BYTES && declaredEnd <= fileBytes;
-  if (fits && declaredEnd === fileBytes) return found(declaredEnd, true);
+  const lastSector = Math.floor((declaredEnd - ZEROS_MIN) / SECTOR_BYTES) * SECTOR_BYTES;
+  const isWritten = fits && !(await hasZeroSector(file, lastSector, lastSector + SECTOR_BYTES));
+  if (fits && declaredEnd === fileBytes) return { end: declaredEnd, kind: isWritten ? "batch" : "partial" };
   const end = await findBatch(file, start + 1, fileBytes, offsets);
   // The checksum does not cover the length field, so it still matches if only that is wrong.
-  if (await hasValidChecksum(file, start, end)) return found(end, true);
+  if (await hasValidChecksum(file, start, end)) return { end, kind: "batch" };
   // A record's value may itself contain a batch. Prefer the header's word that the bytes belong to this batch.
-  if (fits && (await isBatchAt(file, declaredEnd, fileBytes))) return found(declaredEnd, true);
-  if (inPlace && declaredEnd > fileBytes && declaredEnd - start <= BATCH_BYTES_MAX) return found(fileBytes, false);
-  return found(end, fits && inPlace, false);
+  if (fits && (await isBatchAt(file, declaredEnd, fileBytes))) return { end: declaredEnd, kind: "batch" };
+  if (inPlace && declaredEnd > fileBytes && declaredEnd - start <= BATCH_BYTES_MAX)
+    return { end: fileBytes, kind: "partial" };
+  return { end, kind: isWritten && inPlace ? "more" : "partial" };
+}
+
+/** Whether a sector's share of the bytes is all zeros, as it may be after a power cut. */
+export async function hasZeroSector(file: File, start: number, end: number): Promise<boolean> {
+  const bytes = Buffer.alloc(Math.min(end - start, 2 * WINDOW_BYTES));
+  await file.read(bytes, start);
+  for (let at = 0, to = SECTOR_BYTES - (start % SECTOR_BYTES); to <= bytes.length; at = to, to += SECTOR_BYTES)
+    if (to - at >= ZEROS_MIN && bytes.subarray(at, to).every((byte) => byte === 0)) return true;
+  return false;
 }
 
 /** The position of the first valid batch from `start` on whose base offset is in range; `fileBytes` if none is. */
 async function findBatch(file: File, start: number, fileBytes: number, offsets: OffsetRange): Promise<number> {
   const window = Buffer.allocUnsafe(Math.min(WINDOW_BYTES, Math.max(0, fileBytes - start)));
+  const to = Math.min(offsets.to, offsets.from + 2 ** 31);
   const zeros = Buffer.alloc(window.length);
   for (let position = start; position + BATCH_PREFIX_BYTES <= fileBytes;) {
     const filled = await file.read(window, position);
@@ -75,7 +69,7 @@ async function findBatch(file: File, start: number, fileBytes: number, offsets: 
     for (let at = 0; at < candidates; at++) {
       if (declaredBatchSize(window, at, filled) <= 0) continue;
       const baseOffset = batchBaseOffset(window, at);
-      if (baseOffset >= offsets.from && baseOffset < offsets.to && (await isBatchAt(file, position + at, fileBytes)))
+      if (baseOffset >= offsets.from && baseOffset < to && (await isBatchAt(file, position + at, fileBytes)))
         return position + at;
     }
     position += starts;

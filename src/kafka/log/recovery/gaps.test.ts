@@ -1,11 +1,10 @@
 import { describe, expect, test } from "vitest";
 import { buildEndTxnMarker } from "../../records/control.ts";
 import { CleanerFixture } from "../cleaner/testing.ts";
+import { OPEN_END } from "../files/damage.ts";
 import { segmentFileName } from "../files/names.ts";
 import { scanBatches } from "../segments/scan.ts";
 import { LogFixture, testBatch } from "../testing.ts";
-import { OPEN_END } from "./damage-file.ts";
-import { repairLog } from "./repair-log.ts";
 
 const SIZE = testBatch().length;
 const POLICIES = ["delete", "compact"];
@@ -24,10 +23,12 @@ function remove(fixture, pattern) {
 
 /** Returns the holes as [from, to], or undefined if the log is fit for use. */
 async function reopen(fixture, options = {}) {
-  let holes;
-  const onDamage = (damage) => (holes = damage.holes.map(({ from, to }) => [from, to]));
-  await fixture.reopen({ clean: true, recoveryPoint: fixture.log.endOffset, onDamage, ...options });
-  return holes;
+  await fixture.reopen({ clean: true, recoveryPoint: fixture.log.endOffset, ...options });
+  return fixture.salvage();
+}
+
+function suspects({ log }) {
+  return log.sideFiles.suspects.map(({ from, to, mayBeCompacted }) => [from, to, mayBeCompacted]);
 }
 
 /** The base offsets of the segments that the log's checker rejects. */
@@ -45,9 +46,10 @@ async function rejected(fixture) {
 }
 
 async function check(fixture, from) {
-  await fixture.settle(fixture.log.close());
-  await fixture.settle(repairLog(fixture.context, fixture.log, { kind: "check", from }));
-  return reopen(fixture);
+  await fixture.repair({ kind: "check", from });
+  const holes = await fixture.salvage();
+  await fixture.repair({ kind: "end" });
+  return holes.length === 0 ? undefined : holes;
 }
 
 test.each(POLICIES)("a kill at any moment of queued rolls leaves a prefix of a %s log", async (policy) => {
@@ -80,10 +82,6 @@ describe.each(POLICIES)("in a %s log that the cleaner has not touched", (policy)
   test.each([
     ["every file", /./, [[0, OPEN_END]]],
     ["every .log file", /\.log$/, [[0, OPEN_END]]],
-    ["the first segment", /^0+\./, [[0, 3]]],
-    ["the first .log file and the epochs", /^0+\.log$|epoch/, [[0, 3]]],
-    ["a .log file in the middle", /03\.log$/, [[3, 6]]],
-    ["a segment in the middle", /03\./, [[3, 6]]],
     ["the last .log file", /09\.log$/, [[9, OPEN_END]]],
   ])("loading reports the loss of %s, even without checkpoints", async (_, pattern, holes) => {
     const fixture = fourSegments(policy);
@@ -96,17 +94,47 @@ describe.each(POLICIES)("in a %s log that the cleaner has not touched", (policy)
     }
   });
 
-  test("a read and the checker find a segment that has left no trace", async () => {
+  test.each([/03\.log$/, /03\./])(
+    "a segment that is gone (%s) is a suspect gap in a log that serves",
+    async (pattern) => {
+      const fixture = fourSegments(policy);
+      await fixture.settle(fixture.log.close());
+      remove(fixture, pattern);
+      for (let life = 0; life < 2; life++) {
+        expect([await reopen(fixture), suspects(fixture)]).toEqual([undefined, [[3, 6, false]]]);
+        expect([(await fixture.readAll()).length, await rejected(fixture)]).toEqual([9, []]);
+        await fixture.settle(fixture.log.close());
+      }
+    },
+  );
+
+  test.each([/^0+\./, /^0+\.log$|epoch/])(
+    "followers are not told that the oldest segment is gone (%s)",
+    async (pattern) => {
+      const fixture = fourSegments(policy);
+      const starts = () => [fixture.log.startOffset, fixture.log.sharedStartOffset];
+      for (const [gone, start] of [
+        [pattern, 3],
+        [/nothing/, 3],
+        [/03\./, 6],
+      ]) {
+        await fixture.settle(fixture.log.close());
+        remove(fixture, gone);
+        expect([await reopen(fixture, { highWatermark: 12 }), starts()]).toEqual([undefined, [start, 0]]);
+      }
+      for (const offset of [2, 7]) {
+        fixture.log.advanceStartOffset(offset);
+        expect(starts()).toEqual([Math.max(6, offset), offset]);
+      }
+    },
+  );
+
+  test("a power cut just after a roll leaves no empty segment after the lost records", async () => {
     const fixture = fourSegments(policy);
     await fixture.settle(fixture.log.close());
-    remove(fixture, /03\./);
-    fixture.write("segment-manifest", Buffer.from("0 0\n6 0\n9 0\n"));
-    await reopen(fixture);
-    const reported = [];
-    fixture.log.onCorrupt = (base) => reported.push(base);
-    await expect(fixture.read(3)).rejects.toThrow("damaged");
-    expect([reported, await rejected(fixture)]).toEqual([[0], [0]]);
-    expect(await check(fixture, 0)).toEqual([[3, 6]]);
+    for (const base of [6, 9]) fixture.write(segmentFileName(base, "log"), Buffer.alloc(0));
+    await fixture.reopen({ recoveryPoint: 3, highWatermark: 12 });
+    expect([fixture.log.endOffset, fixture.log.damage]).toMatchObject([6, { isUnflushed: true, isCorrupt: false }]);
   });
 });
 
@@ -131,7 +159,7 @@ describe("in a log that has been compacted", () => {
 
   test("nor are those that Apache Kafka or an earlier release has left", async () => {
     const fixture = await compacted();
-    remove(fixture, /compaction|manifest/);
+    remove(fixture, /odradek/);
     expect(await reopen(fixture)).toBeUndefined();
     expect(await rejected(fixture)).toEqual([]);
   });
@@ -148,33 +176,24 @@ describe("in a log that has been compacted", () => {
     }
   });
 
-  test("loading reports a compacted segment that is gone", async () => {
+  test("a manifest from before the cleaner ran makes its gaps suspect, and no more", async () => {
+    const before = fourSegments("compact");
+    await before.settle(before.log.close());
+    const fixture = await compacted();
+    fixture.write("odradek-segments", before.content("odradek-segments"));
+    expect([await reopen(fixture), suspects(fixture)]).toEqual([
+      undefined,
+      [
+        [0, 3, true],
+        [3, 6, true],
+      ],
+    ]);
+  });
+
+  test("compaction does not explain a segment that is gone since a clean shutdown", async () => {
     const fixture = await compacted();
     remove(fixture, /06\./);
-    expect(await reopen(fixture, { cleanerOffset: fixture.firstDirty })).toEqual([[3, 9]]);
-  });
-
-  test("loading reports a segment that is gone after a shutdown interrupted the cleaner", async () => {
-    const fixture = fourSegments("compact");
-    await fixture.ready();
-    const cleaning = fixture.cleaner.cleanOnce();
-    await fixture.world.run({ until: () => fixture.files().has("compaction.json"), withinMs: 1000 });
-    await fixture.settle(Promise.all([cleaning, fixture.cleaner.close()]));
-    expect(fixture.firstDirty).toBe(0);
-    await fixture.settle(fixture.log.close());
-    remove(fixture, /06\./);
-    expect(await reopen(fixture, { cleanerOffset: 0 })).toEqual([[6, 9]]);
-  });
-
-  test.each([0, undefined])("so it does after a kill, with the cleaner's checkpoint at %s", async (cleanerOffset) => {
-    const fixture = fourSegments("compact");
-    await fixture.ready();
-    void fixture.cleaner.cleanOnce();
-    await fixture.world.run({ until: () => fixture.files().has("compaction.json"), withinMs: 1000 });
-    fixture.node.kill();
-    fixture.node.start();
-    remove(fixture, /03\./);
-    expect(await reopen(fixture, { clean: false, cleanerOffset })).toEqual([[3, 6]]);
+    expect([await reopen(fixture), suspects(fixture)]).toEqual([undefined, [[3, 9, false]]]);
   });
 });
 
@@ -232,9 +251,56 @@ test("the checker finds an aborted transaction that the index lacks, and a check
   );
   expect(await rejected(fixture)).toEqual([]);
   await fixture.settle(fixture.log.close());
-  remove(fixture, /txnindex|manifest/);
+  remove(fixture, /txnindex|odradek/);
   await reopen(fixture);
   expect(await rejected(fixture)).toEqual([0]);
   expect(await check(fixture, 0)).toBeUndefined();
   expect(fixture.log.abortedTransactions(0, 2)).toHaveLength(1);
+});
+
+test("a side file with any bit flipped is ignored", async () => {
+  const fixture = fourSegments();
+  await fixture.settle(fixture.log.sideFiles.setIdentity({ cluster: "1", topic: "2" }));
+  await fixture.settle(fixture.log.close());
+  for (const name of ["odradek-state", "odradek-segments"]) {
+    const intact = Buffer.from(fixture.content(name));
+    for (let at = 0; at < intact.length; at++) {
+      fixture.write(
+        name,
+        intact.map((byte, index) => (index === at ? byte ^ 1 : byte)),
+      );
+      expect([await reopen(fixture), suspects(fixture), fixture.log.sideFiles.unreadable]).toEqual([
+        undefined,
+        [],
+        [name],
+      ]);
+    }
+    fixture.write(name, intact);
+  }
+});
+
+test("a segment whose offsets overflow its index is split without a loss", async () => {
+  const fixture = new LogFixture();
+  const offsets = [0, 2 ** 31 + 5, 2 ** 31 + 6];
+  await fixture.settle(fixture.log.close());
+  fixture.write(segmentFileName(0, "log"), Buffer.concat(offsets.map((baseOffset) => testBatch({ baseOffset }))));
+  expect(await reopen(fixture, { clean: false })).toEqual([]);
+  await fixture.repair({ kind: "end" });
+  expect([fixture.log.damage, (await fixture.readAll()).map(([first]) => first)]).toEqual([undefined, offsets]);
+});
+
+test("sectors that a power cut left unwritten are told from a flipped bit", async () => {
+  for (const [harm, isUnflushed] of [
+    [(bytes) => bytes.fill(0, 512, 1024), true],
+    [(bytes) => (bytes[600] ^= 1), false],
+  ]) {
+    const fixture = new LogFixture();
+    for (let count = 0; count < 20; count++) fixture.append({ bytes: 1 });
+    await fixture.settle(fixture.log.close());
+    const bytes = Buffer.from(fixture.content(segmentFileName(0, "log")));
+    harm(bytes);
+    fixture.write(segmentFileName(0, "log"), bytes);
+    await fixture.reopen({});
+    expect([fixture.log.damage?.isUnflushed, fixture.content(segmentFileName(0, "log"))]).toEqual([isUnflushed, bytes]);
+  }
 });

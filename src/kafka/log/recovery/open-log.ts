@@ -1,257 +1,154 @@
-import { replaceFile, replaceTextFile, syncFile } from "../../../host/durable-file.ts";
+import { replaceTextFile } from "../../../host/durable-file.ts";
 import { closeAll } from "../../../lib/close-all.ts";
-import { OperationalError, errorCode } from "../../../lib/error.ts";
-import {
-  NO_LEADER_EPOCH,
-  NO_PRODUCER_ID,
-  batchBaseOffset,
-  isBatchChecksumValid,
-  batchLastOffset,
-  batchLeaderEpoch,
-  batchMagic,
-  batchMaxTimestamp,
-  batchProducerId,
-} from "../../records/batch.ts";
 import type { Slots } from "../../../lib/slots.ts";
-import { formatLeaderEpochs, readLeaderEpochs, readTextFile } from "../files/checkpoint.ts";
+import type { NewLogOptions } from "../create-log.ts";
+import { formatLeaderEpochs, readLeaderEpochs } from "../files/checkpoint.ts";
+import { combineDamage, formatRanges, OPEN_END, type Hole, type Suspect } from "../files/damage.ts";
+import { hasRoom } from "../files/disk-room.ts";
 import { LeaderEpochs } from "../files/leader-epochs.ts";
-import type { LogConfig } from "../log-config.ts";
+import { LEADER_EPOCH_FILE, segmentFileName, type SegmentFile, type SegmentFileKind } from "../files/names.ts";
+import { SideFiles } from "../files/side-files.ts";
 import { segmentOptions, type LogContext, type LogPath } from "../log-context.ts";
 import { PartitionLog } from "../log.ts";
-import { LEADER_EPOCH_FILE, segmentFileName, type SegmentFile } from "../files/names.ts";
-import { SEGMENT_MANIFEST_FILE, parseSegmentManifest } from "../files/segment-manifest.ts";
-import { fitsSegment } from "../indexes/offset-index.ts";
 import { replayProducers } from "../producers/producer-replay.ts";
 import { ProducerState } from "../producers/producer-state.ts";
-import { scanBatches } from "../segments/scan.ts";
+import { SnapshotFiles } from "../producers/snapshot-files.ts";
+import type { ScanOptions } from "../segments/scan.ts";
 import { SegmentList } from "../segments/segment-list.ts";
 import { Segment } from "../segments/segment.ts";
-import { SnapshotFiles } from "../producers/snapshot-files.ts";
-import { measureCorruptBytes } from "./corrupt-bytes.ts";
-import {
-  DAMAGE_FILE,
-  formatRanges,
-  markSuspect,
-  OPEN_END,
-  readDamageFile,
-  UNDAMAGED,
-  writeDamageFile,
-  type Damage,
-  type DamageFile,
-} from "./damage-file.ts";
 import { completeInterrupted, segmentFilesIn } from "./interrupted.ts";
-import { COMPACTION_FILE, KnownGaps, readCompaction, type Compaction } from "./known-gaps.ts";
-import { missingSegments } from "./missing-files.ts";
-import { salvage } from "./salvage.ts";
+import { judgeFiles, type Judgement } from "./judge-files.ts";
+import { inspectEnd, recoverSegment, type RecoveredSegment } from "./recover-segment.ts";
 
-const WINDOW_BYTES = 1024 * 1024;
-/** How often a load may find new damage in segments that it has just salvaged. */
-const SALVAGES_MAX = 3;
-
-export interface NewLogOptions {
-  readonly topic: string;
-  readonly partition: number;
-  readonly logDirectory: string;
-  /** Name of the partition's directory in `logDirectory`. */
-  readonly name: string;
-  readonly config: LogConfig;
-}
+const INDEXES = ["index", "timeindex", "txnindex"] as const;
 
 export interface OpenLogOptions extends NewLogOptions {
   /** The last shutdown was clean, so no recovery is needed. */
   readonly clean: boolean;
   /** Limits how many segments are recovered concurrently. */
   readonly recoveries: Slots;
-  /** The next three come from the checkpoints, and are 0 if the log has no entry. */
+  /** The next four come from the checkpoints. The first three are 0 if the log has no entry. */
   readonly recoveryPoint: number;
   readonly startOffset: number;
   readonly highWatermark: number;
-  /** From the cleaner's checkpoint. A log that has one may have gaps, whatever its cleanup.policy is now. */
   readonly cleanerOffset?: number | undefined;
-  /** Called before the log is returned if it has lost records. It must then be repaired before it is used. */
-  readonly onDamage?: (damage: Damage) => void;
-}
-
-/** Creates an empty log. Throws ERR_LOG_EXISTS if the directory already contains one. */
-export function createLog(context: LogContext, options: NewLogOptions): PartitionLog {
-  const directory: LogPath = { path: `${options.logDirectory}/${options.name}` };
-  context.disk.makeDirectorySync(directory.path);
-  if (exists(context, `${directory.path}/${segmentFileName(0, "log")}`)) {
-    throw new OperationalError(
-      "ERR_LOG_EXISTS",
-      `${directory.path} already contains a log that was not there when this broker started. ` +
-        "Restart the broker to load it, or move it elsewhere",
-    );
-  }
-  const segment = Segment.create(segmentOptions(context, directory, options.config, 0));
-  return new PartitionLog(context, {
-    ...options,
-    directory,
-    segments: new SegmentList([segment]),
-    epochs: new LeaderEpochs(),
-    gaps: new KnownGaps(context.disk, directory),
-    manifest: "",
-    producers: new ProducerState(),
-    snapshots: new SnapshotFiles(context.disk, directory, []),
-    startOffset: 0,
-    endOffset: 0,
-    recoveryPoint: 0,
-    highWatermark: 0,
-    skipFlushIfEmpty: !options.config.preallocate,
-  });
-}
-
-function exists(context: LogContext, path: string): boolean {
-  try {
-    context.disk.openSync(path, "read").closeSync();
-    return true;
-  } catch (error) {
-    if (errorCode(error) === "ENOENT") return false;
-    throw error;
-  }
+  /** A repair has just changed the files. If it `ends`, the log is recovered from its damage on. */
+  readonly repair?: "continues" | "ends" | undefined;
+  readonly pace?: ScanOptions["pace"];
 }
 
 /**
  * Loads a log written by this broker or by Apache Kafka. After an unclean shutdown, validates every batch from the
- * recovery point on. A torn tail is truncated; any other damage is salvaged and reported. Source: Log.loadSegments.
+ * recovery point on. A torn tail is truncated. Anything else is left as it is, and recorded in `log.damage` or as a
+ * suspect gap. Source: Log.loadSegments.
  */
 export async function openLog(context: LogContext, options: OpenLogOptions): Promise<PartitionLog> {
-  const directory = `${options.logDirectory}/${options.name}`;
-  for (let salvages = 0; salvages < SALVAGES_MAX;) {
-    const loader = new LogLoader(context, options);
-    try {
-      return await loader.open();
-    } catch (error) {
-      await closeAll(loader.segmentsSeen).catch(() => undefined);
-      if (!(error instanceof Suspect)) throw error;
-      if (error.from >= loader.salvagedFrom) salvages++;
-      const from = options.clean ? error.from : Math.min(error.from, options.recoveryPoint);
-      await markSuspect(context.disk, directory, from, knownOffset(options));
-    }
+  const { disk, log } = context;
+  const directory = { path: `${options.logDirectory}/${options.name}` };
+  const entries = disk.readDirectorySync(directory.path);
+  const files = await completeInterrupted(context, directory.path, segmentFilesIn(entries));
+  const sideFiles = await SideFiles.load(disk, directory, entries);
+  for (const file of sideFiles.unreadable)
+    log.warn("Ignoring a side file with a wrong checksum or version", { log: directory.path, file });
+  const hasHistory = entries.some(({ name }) => name === LEADER_EPOCH_FILE);
+  const history = hasHistory ? await readLeaderEpochs(disk, directory.path) : undefined;
+  const loader = new LogLoader(context, options, { directory, files, sideFiles, history });
+  try {
+    return await loader.open();
+  } catch (error) {
+    await closeAll(loader.segments.all).catch(() => undefined);
+    throw error;
   }
-  throw new OperationalError("EIO", `${directory} has new corrupt batches each time it is read. Replace the disk`);
 }
 
-function isCompacted({ config, cleanerOffset, startOffset }: OpenLogOptions): boolean {
-  return (cleanerOffset ?? -1) >= startOffset || config.cleanupPolicy.includes("compact");
-}
-
-/** Everything below was flushed or committed. */
-function knownOffset({ recoveryPoint, highWatermark }: OpenLogOptions): number {
-  return Math.max(recoveryPoint, highWatermark);
-}
-
-/** Ends a load that has met something other than valid, consecutive batches in the segment at `from`. */
-class Suspect extends Error {
-  readonly from: number;
-
-  constructor(from: number) {
-    super(`segment ${from} may be damaged`);
-    this.from = from;
-  }
+interface FoundFiles {
+  readonly directory: LogPath;
+  readonly files: readonly SegmentFile[];
+  readonly sideFiles: SideFiles;
+  readonly history: LeaderEpochs | undefined;
 }
 
 class LogLoader {
-  /** Every segment that may have files open. */
-  readonly segmentsSeen: Segment[] = [];
-  /** From the segment with this base offset on, gaps are accounted for. */
-  salvagedFrom = Infinity;
+  readonly segments: SegmentList;
   readonly #context: LogContext;
   readonly #options: OpenLogOptions;
-  readonly #directory: LogPath;
-  #gaps: KnownGaps;
-  #manifest: ReadonlyMap<number, number> = new Map();
-  /** Of the last batch that recovery has read. */
-  #lastEpoch = NO_LEADER_EPOCH;
+  readonly #found: FoundFiles;
+  readonly #snapshots: SnapshotFiles;
+  readonly #epochs: LeaderEpochs;
+  /** Everything below was flushed or committed. */
+  readonly #knownOffset: number;
+  readonly #isCompacted: boolean;
+  readonly #recovered = new Map<Segment, RecoveredSegment>();
+  #undecided: SideFiles["state"]["undecided"];
 
-  constructor(context: LogContext, options: OpenLogOptions) {
+  constructor(context: LogContext, options: OpenLogOptions, found: FoundFiles) {
+    const offsetsOf = (kind: SegmentFileKind): number[] =>
+      found.files.filter((file) => file.kind === kind).map(({ offset }) => offset);
     this.#context = context;
     this.#options = options;
-    this.#directory = { path: `${options.logDirectory}/${options.name}` };
-    this.#gaps = new KnownGaps(context.disk, this.#directory);
+    this.#found = found;
+    this.#snapshots = new SnapshotFiles(context.disk, found.directory, offsetsOf("snapshot"));
+    this.#epochs = LeaderEpochs.of(found.history?.entries ?? []);
+    this.#knownOffset = Math.max(options.recoveryPoint, options.highWatermark);
+    this.#isCompacted = options.cleanerOffset !== undefined || options.config.cleanupPolicy.includes("compact");
+    this.#undecided = found.sideFiles.state.undecided;
+    this.segments = new SegmentList(
+      offsetsOf("log").map((base) => {
+        const sizeBytes = context.disk.statSync(this.#path(base, "log"))?.size ?? 0;
+        return new Segment(segmentOptions(context, found.directory, options.config, base, sizeBytes));
+      }),
+    );
   }
 
   async open(): Promise<PartitionLog> {
-    const { config, startOffset: checkpointedStart } = this.#options;
+    const { config, clean, repair } = this.#options;
+    const { directory, files, sideFiles, history } = this.#found;
     const { disk } = this.#context;
-    const entries = disk.readDirectorySync(this.#directory.path);
-    const has = (name: string): boolean => entries.some((entry) => entry.name === name);
-    const listed = segmentFilesIn(entries);
-    let found = await completeInterrupted(this.#context, this.#directory.path, listed);
-    const file = has(DAMAGE_FILE) ? await readDamageFile(disk, this.#directory.path) : UNDAMAGED;
-    const { missing } = file;
-    const epochs = has(LEADER_EPOCH_FILE) ? await readLeaderEpochs(disk, this.#directory.path) : new LeaderEpochs();
-    const compaction = has(COMPACTION_FILE) ? await readCompaction(disk, this.#directory.path) : undefined;
-    const manifestPath = `${this.#directory.path}/${SEGMENT_MANIFEST_FILE}`;
-    const manifest = has(SEGMENT_MANIFEST_FILE) ? await readTextFile(disk, manifestPath) : "";
-    this.#manifest = parseSegmentManifest(manifest);
-    await this.#loadGaps(found, compaction, missing);
-    const isEmptied = listed.every(({ kind }) => kind !== "log");
-    const marked = await this.#markMissingSegments(found, { file, epochs, compaction, isEmptied });
-    // A repair changes the segments that the cleaner has listed.
-    if (marked !== undefined && compaction?.pass !== undefined) await this.#gaps.save();
-    const clean = this.#options.clean && marked === undefined;
-    const damage = marked && (await this.#salvage(marked, missing, epochs));
-    if (damage !== undefined) found = this.#list();
-    const { segments, damaged } = await this.#segmentsOf(found);
-    if (damage !== undefined) this.salvagedFrom = segments.floor(damage.recoverFrom)?.baseOffset ?? 0;
-    const snapshots = new SnapshotFiles(
-      this.#context.disk,
-      this.#directory,
-      found.filter(({ kind }) => kind === "snapshot").map(({ offset }) => offset),
-    );
-    const rebuild = { segments, snapshots, epochs, startOffset: checkpointedStart };
-    const recoveryPoint = damage?.recoverFrom ?? this.#options.recoveryPoint;
-    // Only the batches can restore a lost epoch history. The file is written even if they have no epochs.
-    const lacksEpochs = !has(LEADER_EPOCH_FILE) && segments.sizeBytes > 0;
-    if (lacksEpochs) epochs.changed = true;
-    const recoverFrom =
-      clean && !lacksEpochs
-        ? undefined
-        : await this.#firstToRecover(segments, damaged, lacksEpochs ? 0 : recoveryPoint);
-    for (const segment of damaged) {
-      if (recoverFrom !== undefined && segment.baseOffset >= recoverFrom) continue;
-      const producers = await this.#producersAt(segment.baseOffset, rebuild);
-      await this.#rebuild(segment, producers, undefined, segments.after(segment));
-      // Lets the next rebuild replay from here instead of from the log start.
-      snapshots.take(producers);
+    const [segments, epochs] = [this.segments, this.#epochs];
+    const orphans = new Set(files.filter(({ kind }) => kind !== "snapshot"));
+    for (const file of orphans) {
+      const segment = segments.floor(file.offset);
+      if (segment?.baseOffset !== file.offset) continue;
+      orphans.delete(file);
+      if (file.kind === "txnindex") await segment.loadTxns();
     }
-    if (recoverFrom !== undefined) await this.#recover(recoverFrom, rebuild);
-
-    const endOffset = await this.#resume(segments);
-    // After a clean shutdown the log ends exactly at its recovery point, if it has one.
-    const overruns = clean && recoveryPoint > 0 && endOffset > recoveryPoint;
-    if (damage === undefined && (overruns || endOffset < knownOffset(this.#options)))
-      throw new Suspect(segments.active.baseOffset);
-    const startOffset = Math.max(checkpointedStart, segments.first.baseOffset);
+    const judgement = judgeFiles({
+      files,
+      segments: segments.all.map((one) => [one.baseOffset, one.sizeBytes, one.txns.table.sizeBytes]),
+      manifest: repair === undefined ? sideFiles.manifest : { ...sideFiles.manifest, segments: [] },
+      startOffset: this.#options.startOffset,
+      historyStart: history && (history.entries[0]?.startOffset ?? Infinity),
+      isCompacted: this.#isCompacted,
+    });
+    await this.#recover(await this.#unindexed(judgement));
+    const unflushed = clean ? [] : await this.#unflushedGaps(judgement);
+    const endOffset = await this.#resume();
+    const startOffset = Math.max(this.#options.startOffset, segments.first.baseOffset);
+    await this.#recordDamage(judgement, unflushed, endOffset);
+    await this.#recordSuspects(judgement, unflushed);
+    for (const { offset, kind } of orphans)
+      if (offset !== segments.active.baseOffset) await disk.remove(this.#path(offset, kind));
     epochs.truncateFromEnd(endOffset);
     epochs.truncateFromStart(startOffset);
-    if (epochs.changed) {
-      await replaceTextFile(
-        this.#context.disk,
-        this.#directory.path,
-        LEADER_EPOCH_FILE,
-        formatLeaderEpochs(epochs.entries),
-      );
-      epochs.changed = false;
-    }
-    const producers = await this.#finalProducers({ segments, snapshots, epochs, startOffset }, endOffset, clean);
+    // The file is written even if the batches have no epochs, so that the next load need not read them.
+    if (epochs.changed || (history === undefined && segments.sizeBytes > 0))
+      await replaceTextFile(disk, directory.path, LEADER_EPOCH_FILE, formatLeaderEpochs(epochs.entries));
+    epochs.changed = false;
+    const producers = await this.#finalProducers(startOffset, endOffset);
     // The recovery point now covers these files, but the previous process may have died before syncing the directory.
-    if (!clean && endOffset > 0) await this.#context.disk.syncDirectory(this.#directory.path);
-    await this.#report({ damage, missing }, startOffset);
+    if (this.#recovered.size > 0 && endOffset > 0) await disk.syncDirectory(directory.path);
+    const undecided = this.#undecided?.filter(({ to }) => to > startOffset && segments.floor(to)?.baseOffset === to);
+    if (repair === "ends" && this.#corrupt.length === 0) await sideFiles.update({ damage: undefined, undecided });
+    else if (sideFiles.state.damage === undefined && undecided?.length !== sideFiles.state.undecided?.length)
+      await sideFiles.update({ undecided });
     return new PartitionLog(this.#context, {
-      topic: this.#options.topic,
-      partition: this.#options.partition,
-      logDirectory: this.#options.logDirectory,
-      config,
-      highWatermark: this.#options.highWatermark,
-      directory: this.#directory,
+      ...this.#options,
+      directory,
       segments,
       epochs,
-      manifest,
-      gaps: this.#gaps.including(damage?.holes ?? []),
+      sideFiles,
       producers,
-      snapshots,
+      snapshots: this.#snapshots,
       startOffset,
       endOffset,
       recoveryPoint: endOffset,
@@ -259,342 +156,260 @@ class LogLoader {
     });
   }
 
-  /** Determines how far the cleaner may have got, and records it unless the log's own file already does. */
-  async #loadGaps(
-    files: readonly SegmentFile[],
-    compaction: Compaction | undefined,
-    lost: DamageFile["missing"],
-  ): Promise<void> {
-    const { cleanerOffset, recoveryPoint } = this.#options;
-    const bases = files.filter((file) => file.kind === "log").map((file) => file.offset);
-    // Apache Kafka and earlier releases keep neither that file nor the manifest, and their followers leave gaps between
-    // segments too. So the gaps before a durable segment that one of them may have created are trusted.
-    const isUnrecorded = compaction === undefined && cleanerOffset !== undefined;
-    const isForeign = (base: number): boolean => base <= recoveryPoint && (isUnrecorded || !this.#manifest.has(base));
-    const below = Math.max(
-      bases.find((base) => base >= (cleanerOffset ?? 0)) ?? bases.at(-1) ?? 0,
-      (isCompacted(this.#options) ? bases.findLast(isForeign) : undefined) ?? 0,
-      compaction?.below ?? 0,
-    );
-    this.#gaps = new KnownGaps(this.#context.disk, this.#directory, below > (bases[0] ?? 0) ? below : 0, lost);
-    if (below > Math.max(bases[0] ?? 0, compaction?.below ?? 0)) await this.#gaps.save();
+  #path(offset: number, kind: SegmentFileKind): string {
+    return `${this.#found.directory.path}/${segmentFileName(offset, kind)}`;
   }
 
-  /** Adds the offsets of missing segments to the log's damage, and returns that. */
-  async #markMissingSegments(
-    files: readonly SegmentFile[],
-    found: { file: DamageFile; epochs: LeaderEpochs; compaction: Compaction | undefined; isEmptied: boolean },
-  ): Promise<Damage | undefined> {
-    const { disk, log } = this.#context;
-    const { startOffset, cleanerOffset, recoveryPoint } = this.#options;
-    const { damage, missing } = found.file;
-    const { pass, below = 0 } = found.compaction ?? {};
-    const firstEpochOffset = found.epochs.entries[0]?.startOffset;
-    // A first pass begins at the log start offset, without a checkpoint.
-    const checkpoint = cleanerOffset ?? Math.max(startOffset, firstEpochOffset ?? 0);
-    const isOwnPass = checkpoint === pass?.from || checkpoint === pass?.cleanerOffset;
-    // A truncation lowers the recovery point first, and the cleaner's checkpoint last.
-    const isPassCurrent = damage === undefined && isOwnPass && below <= recoveryPoint;
-    const holes = missingSegments({
-      files,
-      startOffset,
-      firstEpochOffset,
-      cleaned: isPassCurrent ? (pass?.segments ?? []) : [],
-      listed: [...this.#manifest.keys()].filter((base) => damage === undefined && base >= this.#gaps.compactedBelow),
-      sizeOf: (offset) => disk.statSync(this.#path({ offset, kind: "log" }))?.size ?? 0,
-    }).filter((hole) => !missing.some((lost) => lost.from <= hole.from && hole.to <= lost.to));
-    if (found.isEmptied && holes.length === 0) holes.push({ from: startOffset, to: OPEN_END });
-    const [first] = holes;
-    if (first === undefined) return damage;
-    log.error("Segments of a log are missing; this replica is out of service until it is repaired", {
-      log: this.#directory.path,
-      lostOffsets: formatRanges(holes),
-    });
-    // The scan starts in the segment before, so that it sees the gap.
-    const from = Math.max(0, first.from - 1);
-    const marked = await markSuspect(disk, this.#directory.path, from, knownOffset(this.#options), holes);
-    // An empty segment keeps the log start offset in place. Followers would delete their records below a later one.
-    if (!files.some((file) => file.kind === "log" && file.offset <= first.from)) {
-      await syncFile(disk, this.#path({ offset: first.from, kind: "log" }));
-      await disk.syncDirectory(this.#directory.path);
-    }
-    return marked;
+  #inspectEnd(segment: Segment): ReturnType<typeof inspectEnd> {
+    return inspectEnd(segment, this.#options.config.indexIntervalBytes);
   }
 
-  async #salvage(marked: Damage, missing: DamageFile["missing"], stored: LeaderEpochs): Promise<Damage> {
-    const { clean, recoveryPoint, startOffset, recoveries } = this.#options;
-    const directory = this.#directory.path;
-    const damage = clean ? marked : { ...marked, recoverFrom: Math.min(marked.recoverFrom, recoveryPoint) };
-    const epochs = LeaderEpochs.of(stored.entries);
-    const log = { directory, damage, missing, epochs, startOffset, clean, gaps: this.#gaps };
-    return recoveries.run(() => salvage(this.#context, { ...log, compacted: isCompacted(this.#options) }));
+  get #corrupt(): Segment[] {
+    return this.segments.all.filter((segment) => this.#recovered.get(segment)?.kind === "corrupt");
   }
 
-  /** Called once the log is recovered and durable. A repair that has no holes left ends here. */
-  async #report(file: DamageFile, startOffset: number): Promise<void> {
-    const log = this.#directory.path;
-    const missing = file.missing.filter(({ to }) => to > startOffset);
-    const [hole] = file.damage?.holes ?? [];
-    const damage = file.damage && hole && { ...file.damage, recoverFrom: hole.from };
-    if (file.damage !== undefined || missing.length < file.missing.length)
-      await writeDamageFile(this.#context.disk, log, { damage, missing });
-    if (damage !== undefined) this.#options.onDamage?.(damage);
-    else if (missing.length > 0)
-      this.#context.log.warn("Log has gaps where damaged records were lost", { log, offsets: formatRanges(missing) });
-  }
-
-  #path(file: Pick<SegmentFile, "offset" | "kind">): string {
-    return `${this.#directory.path}/${segmentFileName(file.offset, file.kind)}`;
-  }
-
-  #list(): SegmentFile[] {
-    return segmentFilesIn(this.#context.disk.readDirectorySync(this.#directory.path));
-  }
-
-  /** `damaged` lists the segments whose indexes must be rebuilt. */
-  async #segmentsOf(files: readonly SegmentFile[]): Promise<{ segments: SegmentList; damaged: Segment[] }> {
-    const { disk } = this.#context;
-    const kindsOf = new Map<number, Set<string>>();
-    for (const { offset, kind } of files) kindsOf.set(offset, (kindsOf.get(offset) ?? new Set()).add(kind));
-    const damaged: Segment[] = [];
-    for (const [baseOffset, kinds] of kindsOf) {
-      if (!kinds.has("log")) {
-        for (const kind of ["index", "timeindex", "txnindex"] as const)
-          if (kinds.has(kind)) await disk.remove(this.#path({ offset: baseOffset, kind }));
-        continue;
-      }
-      const sizeBytes = disk.statSync(this.#path({ offset: baseOffset, kind: "log" }))?.size ?? 0;
-      const segment = new Segment(
-        segmentOptions(this.#context, this.#directory, this.#options.config, baseOffset, sizeBytes),
-      );
-      this.segmentsSeen.push(segment);
-      if (kinds.has("txnindex")) await segment.loadTxns();
-      if (!kinds.has("timeindex"))
-        await (await disk.open(this.#path({ offset: baseOffset, kind: "timeindex" }), "write")).close();
-      const problem = indexProblem(segment, kinds, this.#manifest.get(baseOffset) ?? 0);
+  /** The segments whose indexes must be rebuilt. */
+  async #unindexed({ lackingAborts, doubtful }: Judgement): Promise<Set<Segment>> {
+    const { directory, files } = this.#found;
+    const names = new Set(files.map(({ offset, kind }) => `${offset}.${kind}`));
+    const unindexed = new Set<Segment>();
+    for (const segment of this.segments.all) {
+      const { baseOffset } = segment;
+      let problem = segment.txns.problem(baseOffset);
+      if (!names.has(`${baseOffset}.index`)) problem = "the offset index is missing";
+      else if (!names.has(`${baseOffset}.timeindex`)) problem = "the time index is missing";
+      else if (lackingAborts.has(baseOffset)) problem = "the transaction index is missing or has shrunk";
+      else if (doubtful.has(baseOffset) && (await this.#inspectEnd(segment)) === undefined)
+        problem = "the segment ends early";
       if (problem === undefined) continue;
-      damaged.push(segment);
-      this.#context.log.warn("Rebuilding segment indexes", { log: this.#directory.path, baseOffset, problem });
+      unindexed.add(segment);
+      if (this.#options.repair === undefined)
+        this.#context.log.warn("Rebuilding segment indexes", { log: directory.path, baseOffset, problem });
     }
-    return { segments: new SegmentList(this.segmentsSeen), damaged };
+    return unindexed;
   }
 
-  /** Base offset of the segment with the recovery point, or of the previous segment if its indexes are incomplete. */
-  async #firstToRecover(
-    segments: SegmentList,
-    damaged: readonly Segment[],
-    recoveryPoint: number,
-  ): Promise<number | undefined> {
-    const [first] = segments.from(recoveryPoint);
-    if (first === undefined) return undefined;
-    const previous = segments.all[segments.all.indexOf(first) - 1];
-    const trusted =
-      previous === undefined || damaged.includes(previous) || (await isComplete(previous, this.#options.config));
-    return trusted ? first.baseOffset : previous.baseOffset;
+  /** The first segment whose batches must be read again, with all after it. */
+  async #firstToRecover(unindexed: ReadonlySet<Segment>): Promise<Segment | undefined> {
+    const { clean, recoveryPoint, repair } = this.#options;
+    const { history, sideFiles } = this.#found;
+    // Only the batches can restore a lost epoch history.
+    if (history === undefined && this.segments.sizeBytes > 0) return this.segments.first;
+    if (repair === "ends") return this.segments.from(sideFiles.state.damage?.from ?? 0)[0];
+    const [first] = clean ? [] : this.segments.from(recoveryPoint);
+    const previous = first && this.segments.floor(first.baseOffset - 1);
+    if (previous === undefined || unindexed.has(previous)) return first;
+    return (await this.#inspectEnd(previous))?.isIndexed === true ? first : previous;
   }
 
-  async #recover(from: number, log: Rebuild): Promise<void> {
-    await log.snapshots.prune((offset) => offset > from);
-    const producers = await this.#producersAt(from, log);
-    for (const segment of log.segments.from(from)) {
+  async #recover(unindexed: ReadonlySet<Segment>): Promise<void> {
+    const first = await this.#firstToRecover(unindexed);
+    for (const segment of unindexed) {
+      if (segment.baseOffset >= (first?.baseOffset ?? Infinity)) break;
+      const producers = await this.#producersAt(segment.baseOffset);
+      // Lets the next rebuild replay from here instead of from the log start.
+      this.#snapshots.take(producers);
+      await this.#rebuild(segment, producers, undefined);
+      this.#snapshots.take(producers);
+    }
+    if (first !== undefined) await this.#recoverFrom(first.baseOffset);
+  }
+
+  async #recoverFrom(from: number): Promise<void> {
+    const isRepaired = this.#options.repair === "ends";
+    if (isRepaired) this.#epochs.truncateFromEnd(from);
+    await this.#snapshots.prune((offset) => offset > from);
+    const producers = await this.#producersAt(from);
+    for (const segment of this.segments.from(from)) {
       producers.endOffset = Math.max(producers.endOffset, segment.baseOffset);
-      log.snapshots.take(producers);
-      await this.#rebuild(segment, producers, log.epochs, log.segments.after(segment));
+      this.#snapshots.take(producers);
+      await this.#rebuild(segment, producers, this.#epochs);
+      if (isRepaired) this.#findUndecided(this.segments.after(segment)?.baseOffset ?? OPEN_END, producers);
     }
-    log.snapshots.take(producers);
+    this.#snapshots.take(producers);
   }
 
-  async #producersAt(offset: number, log: Rebuild): Promise<ProducerState> {
+  async #producersAt(offset: number, startOffset = this.#options.startOffset): Promise<ProducerState> {
     const state = new ProducerState();
-    await replayProducers(this.#context, {
-      state,
-      snapshots: log.snapshots,
-      segments: log.segments,
-      startOffset: log.startOffset,
-      upTo: Math.max(offset, log.startOffset),
-    });
+    const replay = { state, snapshots: this.#snapshots, segments: this.segments, pace: this.#options.pace };
+    await replayProducers(this.#context, { ...replay, startOffset, upTo: Math.max(offset, startOffset) });
     state.endOffset = offset;
     return state;
   }
 
-  /** Rebuilds the segment's indexes from its batches, and truncates a torn tail. Throws Suspect on other damage. */
-  #rebuild(
-    segment: Segment,
-    producers: ProducerState,
-    epochs: LeaderEpochs | undefined,
-    next: Segment | undefined,
-  ): Promise<void> {
-    const { table } = segment.txns;
-    const rebuild = async (): Promise<void> => {
-      try {
-        await this.#rebuildNow(segment, producers, epochs, next?.baseOffset);
-      } catch (error) {
-        // The old transaction index tells the repair which abort markers were in the damaged bytes.
-        if (error instanceof Suspect && table.count > 0) {
-          const name = segmentFileName(segment.baseOffset, "txnindex");
-          await replaceFile(this.#context.disk, this.#directory.path, name, [table.bytes.subarray(0, table.sizeBytes)]);
-        }
-        throw error;
-      }
-    };
-    return segment.sizeBytes === 0 ? rebuild() : this.#options.recoveries.run(rebuild);
+  async #rebuild(segment: Segment, producers: ProducerState, epochs: LeaderEpochs | undefined): Promise<void> {
+    const { recoveries, recoveryPoint, clean, repair, pace } = this.#options;
+    const { directory, sideFiles } = this.#found;
+    const nextBase = this.segments.after(segment)?.baseOffset;
+    const mayBeTorn = sideFiles.state.damage?.isCorrupt !== true && (!clean || nextBase === undefined);
+    const recover = (): Promise<RecoveredSegment> =>
+      recoverSegment(this.#context, segment, {
+        directory: directory.path,
+        producers,
+        epochs,
+        nextBase,
+        flushedOffset: mayBeTorn ? recoveryPoint : Infinity,
+        knownOffset: this.#knownOffset,
+        checksHeaders: repair === undefined,
+        pace,
+      });
+    this.#recovered.set(segment, await (segment.sizeBytes === 0 ? recover() : recoveries.run(recover)));
   }
 
-  async #rebuildNow(
-    segment: Segment,
-    producers: ProducerState,
-    epochs: LeaderEpochs | undefined,
-    nextBase: number | undefined,
-  ): Promise<void> {
-    const { sizeBytes, baseOffset } = segment;
-    const salvaged = baseOffset >= this.salvagedFrom;
-    const allowsGaps = salvaged || isCompacted(this.#options);
-    let endOffset = baseOffset;
-    segment.startRecovery();
-    await segment.use(async (file) => {
-      const options = { bodies: "all", windowBytes: WINDOW_BYTES } as const;
-      const scan = await scanBatches(file, 0, sizeBytes, options, (buffer, at, size) => {
-        if (!isBatchChecksumValid(buffer, at, size)) return true;
-        const first = batchBaseOffset(buffer, at);
-        const last = batchLastOffset(buffer, at);
-        const skips = first > endOffset && !allowsGaps && batchMagic(buffer, at) >= 2;
-        if (skips || first < endOffset || last < first || last >= (nextBase ?? Infinity)) throw new Suspect(baseOffset);
-        if (!fitsSegment(baseOffset, last)) throw salvaged ? this.#overflow(baseOffset, last) : new Suspect(baseOffset);
-        if (epochs !== undefined && batchMagic(buffer, at) >= 2) {
-          const epoch = batchLeaderEpoch(buffer, at);
-          if (epoch < this.#lastEpoch && !salvaged) throw new Suspect(baseOffset);
-          this.#lastEpoch = epoch;
-        }
-        endOffset = last + 1;
-        segment.trackBatch(buffer, at, size);
-        applyBatch(segment, producers, epochs, buffer, at, size);
-        return false;
-      });
-      if (scan.reason !== "end") {
-        if (nextBase !== undefined || endOffset < knownOffset(this.#options)) throw new Suspect(baseOffset);
-        const rest = await measureCorruptBytes(file, scan.position, sizeBytes, {
-          from: endOffset,
-          to: endOffset + 2 ** 31,
-        });
-        if (rest.complete || rest.end < sizeBytes) throw new Suspect(baseOffset);
-        this.#context.log.warn("Truncated log at an incomplete write", {
-          log: this.#directory.path,
-          endOffset,
-          bytesCut: sizeBytes - scan.position,
-        });
-      }
-      if (!salvaged && !this.#gaps.explains({ from: endOffset, to: nextBase ?? 0 })) throw new Suspect(baseOffset);
-      await segment.finishRecovery(sizeBytes);
+  /** If a repair has left a gap that ends at `to`, finds the transactions that may have ended in it. */
+  #findUndecided(to: number, { producers, endOffset: from }: ProducerState): void {
+    this.#undecided = this.#undecided?.flatMap((gap) => {
+      if (gap.to !== to) return [gap];
+      const transactions = [...producers.values()]
+        .filter((one) => one.currentTxnFirstOffset >= 0 && !gap.continued.includes(one.producerId))
+        .map(({ producerId, epoch, coordinatorEpoch, currentTxnFirstOffset }) => ({
+          producerId,
+          producerEpoch: epoch,
+          coordinatorEpoch,
+          firstOffset: currentTxnFirstOffset,
+        }))
+        .toSorted((a, b) => a.firstOffset - b.firstOffset);
+      if (from >= to || transactions.length === 0) return [];
+      // At the end of the log, each of them keeps an offset for its marker.
+      if (to === OPEN_END) this.#addSegment(from + transactions.length);
+      return [{ ...gap, from, to: Math.min(to, this.segments.active.baseOffset), transactions }];
     });
   }
 
-  #overflow(baseOffset: number, offset: number): OperationalError {
-    return new OperationalError(
-      "ERR_SEGMENT_OVERFLOW",
-      `${this.#path({ offset: baseOffset, kind: "log" })} contains offset ${offset}, which is too far from the base offset to index. ` +
-        "Kafka versions before 2.0 could write such segments. Start Apache Kafka 2.7 on the directory once to split it",
-    );
+  /**
+   * Without an fsync, a power cut can lose the end of one segment and keep the next. Removes the empty segments after
+   * such a gap, and returns the gaps that have records after them.
+   */
+  async #unflushedGaps({ unchanged }: Judgement): Promise<Hole[]> {
+    const { recoveryPoint, cleanerOffset = 0, startOffset } = this.#options;
+    const hasRecords = (one: Segment): boolean => one.sizeBytes > 0 || this.#recovered.get(one)?.kind === "corrupt";
+    const lastBase = this.segments.all.findLast(hasRecords)?.baseOffset ?? -1;
+    const gaps: Hole[] = [];
+    for (const [segment, { kind, endOffset: from }] of this.#recovered) {
+      const to = this.segments.after(segment)?.baseOffset ?? from;
+      if (kind === "corrupt" || to <= Math.max(from, recoveryPoint, startOffset)) continue;
+      const mayBeCompacted = this.#isCompacted && (to <= cleanerOffset || this.#knownOffset === 0);
+      if (kind === "intact" && (mayBeCompacted || unchanged.has(segment.baseOffset))) continue;
+      if (to > lastBase) await this.#remove(this.segments.from(to));
+      else gaps.push({ from, to, lost: kind === "torn" ? "anything" : "unproven" });
+    }
+    return gaps;
+  }
+
+  /** Apache's cleaner does not wait for a checkpoint of the recovery point, but it stays below the high watermark. */
+  #mayBeCompacted({ lost, to }: Hole): boolean {
+    return lost === "unproven" && this.#isCompacted && to <= this.#knownOffset;
   }
 
   /** Gives the log an active segment, and returns the log end offset. */
-  async #resume(segments: SegmentList): Promise<number> {
-    const { startOffset, config } = this.#options;
-    if (segments.all.length > 0) {
-      const endOffset = await segments.active.resume();
-      if (endOffset >= startOffset) return endOffset;
+  async #resume(): Promise<number> {
+    const { startOffset, recoveryPoint, repair } = this.#options;
+    const active = this.segments.all.at(-1);
+    if (active !== undefined) {
+      const endOffset = await active.resume();
+      // After a clean shutdown the log ends exactly at its recovery point, if it has one.
+      const isDamaged = this.#found.sideFiles.state.damage !== undefined;
+      const isOdd = repair === undefined && endOffset !== recoveryPoint && (recoveryPoint > 0 || isDamaged);
+      if (isOdd && !this.#recovered.has(active)) {
+        active.deactivate();
+        await this.#recoverFrom(active.baseOffset);
+        return this.#resume();
+      }
+      if (endOffset >= startOffset || this.#corrupt.includes(active)) return Math.max(endOffset, startOffset);
       this.#context.log.warn("Emptying log that ends below its start offset; segments are missing", {
-        log: this.#directory.path,
+        log: this.#found.directory.path,
         startOffset,
       });
-      const gone = segments.all;
-      segments.remove(gone);
-      for (const segment of gone) await this.#remove(segment);
+      await this.#remove(this.segments.all);
     }
-    segments.add(Segment.create(segmentOptions(this.#context, this.#directory, config, startOffset)));
-    this.segmentsSeen.push(segments.active);
+    this.#addSegment(startOffset);
     return startOffset;
   }
 
-  async #remove(segment: Segment): Promise<void> {
-    await segment.close();
-    for (const kind of ["index", "timeindex", "txnindex", "log"] as const)
-      await this.#context.disk.remove(this.#path({ offset: segment.baseOffset, kind }));
+  #addSegment(baseOffset: number): void {
+    const options = segmentOptions(this.#context, this.#found.directory, this.#options.config, baseOffset);
+    this.segments.add(Segment.create(options));
   }
 
-  async #finalProducers(
-    { segments, snapshots, epochs, startOffset }: Rebuild,
-    endOffset: number,
-    clean: boolean,
-  ): Promise<ProducerState> {
-    const state = new ProducerState();
-    if (clean && snapshots.offsets.length === 0 && epochs.entries.length === 0) {
+  async #remove(gone: readonly Segment[]): Promise<void> {
+    await closeAll(gone);
+    this.segments.remove(gone);
+    for (const { baseOffset } of gone.toReversed())
+      for (const kind of [...INDEXES, "log"] as const) await this.#context.disk.remove(this.#path(baseOffset, kind));
+  }
+
+  async #recordDamage({ lacksEnd }: Judgement, unflushed: readonly Hole[], endOffset: number): Promise<void> {
+    const { recoveryPoint, clean, repair } = this.#options;
+    const { sideFiles, history } = this.#found;
+    const corrupt = this.#corrupt;
+    const holes = unflushed.filter((gap) => !this.#mayBeCompacted(gap));
+    const isShort = endOffset < this.#knownOffset && !corrupt.includes(this.segments.active);
+    const lacksFlushed = isShort && endOffset < recoveryPoint;
+    if (isShort || lacksEnd)
+      holes.push({ from: endOffset, to: OPEN_END, lost: lacksFlushed ? "anything" : "unproven" });
+    // A crash may have come in the middle of a step, so an earlier repair starts over.
+    const isAffected = repair === undefined && (holes.length > 0 || sideFiles.state.damage !== undefined);
+    if (!isAffected && corrupt.length === 0) return;
+    const damage = combineDamage(sideFiles.state.damage, {
+      isCorrupt: corrupt.length > 0 || lacksFlushed,
+      isUnflushed:
+        !lacksFlushed && !(clean && holes.length > 0) && corrupt.every((one) => this.#recovered.get(one)?.isUnwritten),
+      from: Math.min(corrupt[0]?.baseOffset ?? endOffset, Math.max(0, (holes[0]?.from ?? Infinity) - 1)),
+      knownOffset: this.#knownOffset,
+      holes,
+      epochs: history?.entries ?? [],
+      hasAllEpochs: clean,
+    });
+    await sideFiles.update({ damage });
+  }
+
+  async #recordSuspects({ doubtful, removedStart }: Judgement, unflushed: readonly Hole[]): Promise<void> {
+    const { config, repair } = this.#options;
+    const { directory, sideFiles } = this.#found;
+    const suspects = new Map<number, Suspect>();
+    for (const { from, to } of unflushed) suspects.set(to, { from, to, mayBeCompacted: true });
+    for (const [base, mayBeCompacted] of doubtful) {
+      const segment = this.segments.floor(base) ?? this.segments.active;
+      const to = this.segments.after(segment)?.baseOffset ?? 0;
+      const from = (await this.#inspectEnd(segment))?.endOffset ?? to;
+      if (from < to) suspects.set(to, { from, to, mayBeCompacted });
+    }
+    if (removedStart !== undefined) {
+      this.#context.log.warn("The oldest segments of a log were removed; the other replicas keep theirs", {
+        log: directory.path,
+        offsets: formatRanges([removedStart]),
+      });
+      const { absentStart, manifest } = sideFiles;
+      const from = absentStart?.to === removedStart.from ? absentStart.from : removedStart.from;
+      sideFiles.absentStart = { from, to: removedStart.to };
+      // A compacted topic's oldest records are as current as its newest, so they come back if there is ample room.
+      const listedBytes = manifest.segments.reduce((sum, [, sizeBytes]) => sum + sizeBytes, 0);
+      const bytes = 2 * Math.max(listedBytes, this.segments.sizeBytes);
+      if (!config.cleanupPolicy.includes("delete") && (await hasRoom(this.#context.disk, directory.path, bytes)))
+        suspects.set(removedStart.to, { ...sideFiles.absentStart, mayBeCompacted: false });
+    }
+    for (const earlier of sideFiles.suspects) suspects.set(earlier.to, earlier);
+    const holes = repair === undefined ? (sideFiles.state.damage?.holes ?? []) : [];
+    const left = [...suspects.values()].filter(({ from, to }) => !holes.some((one) => one.from < to && from < one.to));
+    if (suspects.size > 0 || removedStart)
+      await sideFiles.update({ suspects: left, absentStart: sideFiles.absentStart });
+    if (doubtful.size > 0 || repair !== undefined) sideFiles.saveManifest(this.segments.all);
+  }
+
+  async #finalProducers(startOffset: number, endOffset: number): Promise<ProducerState> {
+    const snapshots = this.#snapshots;
+    if (this.#options.clean && snapshots.offsets.length === 0 && this.#epochs.entries.length === 0) {
       // The log predates producer state, so there is nothing to replay. Empty snapshots avoid a scan next time.
-      for (const offset of [...segments.all.slice(-2).map((segment) => segment.baseOffset), endOffset]) {
+      const state = new ProducerState();
+      for (const offset of [...this.segments.all.slice(-2).map((segment) => segment.baseOffset), endOffset]) {
         state.reset(offset);
         snapshots.take(state);
       }
       return state;
     }
     await snapshots.prune((offset) => offset > endOffset || offset <= startOffset);
-    await replayProducers(this.#context, { state, snapshots, segments, startOffset, upTo: endOffset });
+    const state = await this.#producersAt(endOffset, startOffset);
     snapshots.take(state);
     return state;
   }
-}
-
-function indexProblem(segment: Segment, kinds: ReadonlySet<string>, txnBytesMin: number): string | undefined {
-  if (!kinds.has("index")) return "the offset index is missing";
-  if (!kinds.has("timeindex")) return "the time index is missing";
-  if (segment.txns.table.sizeBytes < txnBytesMin) return "the transaction index is missing or has shrunk";
-  return segment.txns.problem(segment.baseOffset);
-}
-
-interface Rebuild {
-  readonly segments: SegmentList;
-  readonly snapshots: SnapshotFiles;
-  readonly epochs: LeaderEpochs;
-  readonly startOffset: number;
-}
-
-function applyBatch(
-  segment: Segment,
-  producers: ProducerState,
-  epochs: LeaderEpochs | undefined,
-  buffer: Buffer,
-  at: number,
-  size: number,
-): void {
-  if (batchMagic(buffer, at) >= 2) {
-    const epoch = batchLeaderEpoch(buffer, at);
-    if (epochs !== undefined && epoch > (epochs.latestEpoch ?? -1)) epochs.assign(epoch, batchBaseOffset(buffer, at));
-    if (batchProducerId(buffer, at) > NO_PRODUCER_ID) {
-      const completed = producers.apply(buffer, at, size);
-      if (completed?.aborted === true) segment.addAbortedTxn(completed);
-    }
-  }
-  producers.endOffset = batchLastOffset(buffer, at) + 1;
-}
-
-/**
- * Whether a segment below the recovery point was finalized before the shutdown. If it was rolled after the last flush,
- * its records are durable but its last index entries may not be.
- */
-function isComplete(segment: Segment, config: LogConfig): Promise<boolean> {
-  return segment.use(async (file) => {
-    const { offsetIndex, timeIndex } = segment;
-    if (offsetIndex.untrimmed || timeIndex.untrimmed) return false;
-    const start = offsetIndex.positionFor(offsetIndex.lastOffset);
-    let complete = true;
-    const scan = await scanBatches(
-      file,
-      start,
-      segment.sizeBytes,
-      { bodies: "none", windowBytes: WINDOW_BYTES },
-      (buffer, at, _size, position) => {
-        if (batchMaxTimestamp(buffer, at) > timeIndex.lastTimestamp || position - start > config.indexIntervalBytes)
-          complete = false;
-      },
-    );
-    return complete && scan.reason === "end";
-  });
 }

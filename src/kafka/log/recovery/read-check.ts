@@ -1,7 +1,7 @@
 import { batchBaseOffset, batchLastOffset, declaredBatchSize, isBatchChecksumValid } from "../../records/batch.ts";
 import { scanBatches } from "../segments/scan.ts";
 import type { Segment } from "../segments/segment.ts";
-import type { OffsetRange } from "./damage-file.ts";
+import type { OffsetRange } from "../files/damage.ts";
 
 /** Checks on reads from segment files. Recovery reads only the end of a log, so these find the damage in the rest. */
 

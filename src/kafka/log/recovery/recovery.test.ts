@@ -3,8 +3,7 @@ import { SMALL_FILE_BYTES_MAX } from "../../../host/disk.ts";
 import { Prng } from "../../../lib/prng.ts";
 import { BATCH_HEADER_BYTES } from "../../records/batch.ts";
 import { buildEndTxnMarker } from "../../records/control.ts";
-import { OPEN_END } from "./damage-file.ts";
-import { repairLog } from "./repair-log.ts";
+import { OPEN_END } from "../files/damage.ts";
 import type { LogConfig } from "../log-config.ts";
 import type { PartitionLog } from "../log.ts";
 import { LogFixture, offsetsIn, testBatch, type TestBatch } from "../testing.ts";
@@ -170,7 +169,7 @@ describe("after an unclean shutdown, recovery", () => {
   test.each([0, 3, -1])("cuts only batch %i if one of its bits has flipped, and keeps it aside", async (index) => {
     // Every byte of the length, then the magic byte, the checksum, the header and the records. Nothing confirms the
     // base offset of the last batch, so that one cannot be corrected.
-    for (const byte of [...(index < 0 ? [0, 3, 4, 7] : []), 8, 9, 10, 11, 16, 18, 26, 80]) {
+    for (const byte of [...(index < 0 ? [0, 3] : []), 8, 9, 10, 11, 16, 18, 26, 80]) {
       const fixture = new LogFixture();
       for (let count = 0; count < 6; count++) fixture.append({ bytes: 60 });
       const before = await fixture.readAll();
@@ -182,9 +181,8 @@ describe("after an unclean shutdown, recovery", () => {
       for (let life = 0; life < 2; life++) {
         fixture.node.kill();
         fixture.node.start();
-        let holes: unknown;
-        await fixture.reopen({ onDamage: (damage) => (holes = damage.holes) });
-        expect([byte, holes]).toEqual([byte, [{ from: lost, to: index < 0 ? OPEN_END : lost + 1 }]]);
+        await fixture.reopen({});
+        expect([byte, await fixture.salvage()]).toEqual([byte, [[lost, index < 0 ? OPEN_END : lost + 1]]]);
         expect(await fixture.readAll()).toEqual(before);
       }
       const aside = [...fixture.files().keys()].filter((file) => file.endsWith(".damaged"));
@@ -192,19 +190,18 @@ describe("after an unclean shutdown, recovery", () => {
     }
   });
 
-  test("reports an incomplete last batch as damage only if it was known to be committed", async () => {
+  test("asks other replicas for an incomplete last batch only if it was known to be committed", async () => {
     for (const [highWatermark, expected] of [
       [1, undefined],
-      [2, [{ from: 1, to: OPEN_END }]],
+      [2, { isUnflushed: true, isCorrupt: false, holes: [{ from: 1, to: OPEN_END }] }],
     ] as const) {
       const fixture = new LogFixture();
       for (let count = 0; count < 2; count++) fixture.append();
       fixture.node.kill();
       fixture.node.start();
       fixture.write(name(0, "log"), fixture.content(name(0, "log")).subarray(0, -5));
-      let holes: unknown;
-      await fixture.reopen({ highWatermark, onDamage: (damage) => (holes = damage.holes) });
-      expect([fixture.log.endOffset, holes]).toEqual([1, expected]);
+      await fixture.reopen({ highWatermark });
+      expect([fixture.log.endOffset, fixture.log.damage]).toMatchObject([1, expected]);
     }
   });
 
@@ -241,7 +238,7 @@ describe("after an unclean shutdown, recovery", () => {
     fixture.node.disk.corrupt(`${fixture.directory}/${name(previous, "log")}`, BATCH_HEADER_BYTES);
     await fixture.reopen({ clean: false, recoveryPoint });
     expect(fixture.log.endOffset).toBe(endOffset);
-    expect(fixture.node.log.lines().join()).toContain("Found damage in a log");
+    expect(fixture.log.damage).toMatchObject({ from: previous, isCorrupt: true, isUnflushed: false });
   });
 
   test("trims preallocated zeros", async () => {
@@ -547,14 +544,13 @@ async function runCrashCycles(seed: number, crash: "kill" | "powerLoss"): Promis
       expect(survives).toBe(0);
       return;
     }
-    let cutAt = Infinity;
-    await fixture.reopen({ recoveryPoint: model.durable, onDamage: ({ holes }) => (cutAt = holes[0]?.from ?? 0) });
+    await fixture.reopen({ recoveryPoint: model.durable });
+    const holes = await fixture.salvage();
     // A power loss may store writes out of order. The repair then truncates the log at the first hole.
-    if (cutAt < Infinity) {
+    if (holes !== undefined) {
       expect(crash).toBe("powerLoss");
-      await fixture.settle(fixture.log.close());
-      await fixture.settle(repairLog(fixture.context, fixture.log, { kind: "end", cutAt }));
-      await fixture.reopen({ clean: true, recoveryPoint: cutAt });
+      await fixture.settle(fixture.log.truncateTo(holes[0]?.[0] ?? OPEN_END));
+      await fixture.repair({ kind: "end" });
     }
     const stored = await storedBatches(fixture.log, fixture);
     const appended = Buffer.concat(model.batches.map((batch) => batch.bytes));

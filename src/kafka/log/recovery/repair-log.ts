@@ -1,178 +1,192 @@
-import { replaceTextFile } from "../../../host/durable-file.ts";
+import { syncFile, writeFileSync } from "../../../host/durable-file.ts";
 import { assertNever, must } from "../../../lib/assert.ts";
-import { batchBaseOffset, batchLastOffset } from "../../records/batch.ts";
-import { formatLeaderEpochs, readLeaderEpochs } from "../files/checkpoint.ts";
-import { LEADER_EPOCH_FILE } from "../files/names.ts";
-import { fitsSegment } from "../indexes/offset-index.ts";
-import type { LogConfig } from "../log-config.ts";
+import type { Outcome } from "../../protocol/undecided.ts";
+import { buildEndTxnMarker } from "../../records/control.ts";
+import { BATCH_PREFIX_BYTES, setBatchOffsetAndEpoch } from "../../records/batch.ts";
+import {
+  combineDamage,
+  OPEN_END,
+  type Damage,
+  type Hole,
+  type OffsetRange,
+  type UndecidedGap,
+} from "../files/damage.ts";
+import { hasRoom } from "../files/disk-room.ts";
 import type { LogContext } from "../log-context.ts";
-import { scanBatches } from "../segments/scan.ts";
-import { OPEN_END, markSuspect, readDamageFile, writeDamageFile, type OffsetRange } from "./damage-file.ts";
-import { markersIn, replacementMarkers } from "./lost-markers.ts";
-import { SegmentFiles, type Span, type StoredSegment } from "./segment-files.ts";
+import type { PartitionLog } from "../log.ts";
+import type { OpenLogOptions } from "./open-log.ts";
+import { SegmentFiles, stagedPath } from "./segment-files.ts";
+import type { DamagedSegment, Survey } from "./survey.ts";
 
-const WINDOW_BYTES = 256 * 1024;
-
-/** One step of a repair. */
+/** One step of a repair, for which the log is closed and loaded again. */
 export type LogRepair =
-  /** Scan for damage from the segment with this offset on. */
-  | { readonly kind: "check"; readonly from: number }
-  /** Another replica may have committed records after the end: the log is an old copy, or replaces a vanished one. */
-  | { readonly kind: "outdated" }
-  /** Insert batches from another replica: for each hole that gets any, single batches in ascending order. */
-  | { readonly kind: "fill"; readonly fills: readonly (readonly Buffer[])[] }
-  /** End the repair. The log is truncated at `cutAt`, and the holes below that stay as gaps. */
+  /** Records that the log is damaged from the segment with offset `from` on. */
+  | { readonly kind: "check"; readonly from: number; readonly holes?: readonly Hole[] }
+  /** Removes the corrupt bytes, and keeps every valid batch. */
+  | { readonly kind: "salvage"; readonly survey: Survey }
+  /** Deletes the segments in these ranges, to make room for their copies. */
+  | { readonly kind: "delete"; readonly ranges: readonly OffsetRange[] }
+  /** The only step that creates a batch: the marker that an operator has ordered. */
+  | { readonly kind: "decide"; readonly gap: UndecidedGap; readonly index: number; readonly outcome: Outcome }
   | EndOfRepair;
 
 interface EndOfRepair {
   readonly kind: "end";
-  readonly cutAt: number;
-  readonly lastInSync?: LastInSync;
-  /** The holes that another replica has too, with the same records after them. */
-  readonly shared?: readonly OffsetRange[];
+  /** The segments in these ranges are set aside. */
+  readonly ranges?: readonly OffsetRange[];
+  /** The base offsets of the staged segments that join the log. */
+  readonly staged?: readonly number[];
+  readonly startOffset?: number;
+  /** Gaps that are new or have changed. The load finds their transactions. */
+  readonly undecided?: readonly UndecidedGap[];
 }
 
-/** The partition goes on from the end of this log, instead of from another replica's. */
-interface LastInSync {
-  readonly leaderEpoch: number;
-  /** Records after the end may have been committed. */
-  readonly isEndLost: boolean;
+/** While a repair changes files, a crash must lead to a new survey. What caused the damage stays as it was. */
+const REWRITTEN = { isUnflushed: true, isCorrupt: true };
+
+/** Another replica may have committed records after the end: the log is an old copy, or replaces a vanished one. */
+export function markOutdated(log: PartitionLog): Promise<void> {
+  const from = log.endOffset;
+  return log.guarded(() =>
+    mark(log, { isUnflushed: false, isCorrupt: false }, from, [{ from, to: OPEN_END, lost: "unproven" }]),
+  );
 }
 
-/** Applies the step to the files of a closed log that ends at `endOffset`. After a crash it can be applied again. */
+function mark(
+  log: PartitionLog,
+  cause: Pick<Damage, "isUnflushed" | "isCorrupt">,
+  from: number,
+  holes: readonly Hole[] = [],
+): Promise<void> {
+  const found = { ...cause, from, holes, knownOffset: log.endOffset, epochs: log.epochs, hasAllEpochs: true };
+  return log.sideFiles.update({ damage: combineDamage(log.damage, found) });
+}
+
+/** Applies the step to a closed log's files, and returns how to load them. After a crash the repair starts over. */
 export async function repairLog(
   context: LogContext,
-  log: { readonly directory: string; readonly endOffset: number; readonly config: Pick<LogConfig, "cleanupPolicy"> },
-  repair: LogRepair,
-): Promise<void> {
+  log: PartitionLog,
+  step: LogRepair,
+): Promise<Pick<OpenLogOptions, "repair" | "startOffset">> {
   const files = new SegmentFiles(context.disk, log.directory);
-  switch (repair.kind) {
+  const { startOffset, sideFiles } = log;
+  switch (step.kind) {
     case "check":
-      await markSuspect(context.disk, log.directory, repair.from, log.endOffset);
-      return;
-    case "outdated": {
-      const { directory, endOffset } = log;
-      const { damage, missing } = await readDamageFile(context.disk, directory);
-      const holes = [...(damage?.holes ?? []), { from: endOffset, to: OPEN_END }];
-      const suspected = { recoverFrom: endOffset, knownOffset: 0, epochs: [], isUnproven: true };
-      return writeDamageFile(context.disk, directory, { damage: { ...(damage ?? suspected), holes }, missing });
+      await mark(log, { isUnflushed: false, isCorrupt: true }, step.from, step.holes);
+      return { startOffset };
+    case "salvage":
+      await sideFiles.update({ damage: { ...must(log.damage, "damage"), holes: step.survey.holes, isSalvaged: true } });
+      for (const segment of step.survey.damaged) await salvage(context, files, segment);
+      return { startOffset, repair: "continues" };
+    case "delete":
+      await clear(context, log, step.ranges, false);
+      return { startOffset, repair: "continues" };
+    case "decide": {
+      const { gap, index, outcome } = step;
+      const { producerId, producerEpoch, coordinatorEpoch } = must(gap.transactions[index], "the transaction");
+      const timestamp = Math.floor(context.clock.wallMs());
+      const marker = { committed: outcome === "committed", coordinatorEpoch: Math.max(0, coordinatorEpoch), timestamp };
+      const batch = buildEndTxnMarker(producerId, producerEpoch, marker);
+      setBatchOffsetAndEpoch(batch, 0, gap.from, log.epochs.findLast((one) => one.startOffset < gap.from)?.epoch ?? 0);
+      const staged = outcome === "continued" ? [] : [gap.from];
+      const continued = outcome === "continued" ? [...gap.continued, producerId] : gap.continued;
+      for (const path of staged.map((base) => stagedPath(files.empty(base)))) {
+        writeFileSync(files.disk, path, batch);
+        await syncFile(files.disk, path);
+      }
+      // No follower could reach the end of a log that ends in a gap, so unused offsets are given back.
+      const ranges = gap.to === log.endOffset ? [{ from: gap.to, to: OPEN_END }] : [];
+      const undecided = [{ ...gap, to: ranges[0]?.to ?? gap.to, continued }];
+      return repairLog(context, log, { kind: "end", ranges, staged, undecided });
     }
-    case "fill":
-      for (const batches of repair.fills) await fill(files, batches);
-      return;
-    case "end":
-      return end(context, files, {
-        cutAt: repair.cutAt < log.endOffset ? repair.cutAt : undefined,
-        lastInSync: repair.lastInSync,
-        cleaned: log.config.cleanupPolicy.includes("compact") ? (repair.shared ?? []) : [],
+    case "end": {
+      const { ranges = [], staged = [], undecided = [] } = step;
+      const kept = log.undecided.filter(
+        (gap) =>
+          !undecided.some(({ from, to }) => from === gap.from || to === gap.to) &&
+          !ranges.some((range) => contains(range, gap.from)),
+      );
+      await mark(log, REWRITTEN, Math.max(0, (undecided[0]?.from ?? OPEN_END) - 1));
+      await clear(context, log, ranges, true);
+      await sideFiles.update({
+        undecided: [...kept, ...undecided].toSorted((a, b) => a.to - b.to),
+        // The history may lack the epochs of the copied batches.
+        damage: { ...must(log.damage, "damage"), hasAllEpochs: false },
       });
+      for (const baseOffset of staged) await files.adopt(files.empty(baseOffset));
+      const [first, second] = await files.from(0);
+      const start = step.startOffset ?? startOffset;
+      if (first?.sizeBytes === 0 && (second?.baseOffset ?? start) <= start) await files.remove(first);
+      return { startOffset: start, repair: "ends" };
+    }
     default:
-      return assertNever(repair);
+      return assertNever(step);
   }
 }
 
-async function fill(files: SegmentFiles, batches: readonly Buffer[]): Promise<void> {
-  const firstOffset = batchBaseOffset(must(batches[0], "a batch"), 0);
-  // Recovery learns the later epochs from the batches again, including one that starts in the hole.
-  const epochs = await readLeaderEpochs(files.disk, files.directory);
-  epochs.truncateFromEnd(firstOffset);
-  await replaceTextFile(files.disk, files.directory, LEADER_EPOCH_FILE, formatLeaderEpochs(epochs.entries));
-  const segments = await files.from(firstOffset);
-  // Retention may have deleted the segment in which the hole began, or the log may start inside the first batch.
-  if (segments[0] !== undefined && firstOffset < segments[0].baseOffset)
-    segments[0] = await files.rebase(segments[0], firstOffset);
-  for (const [index, segment] of segments.entries()) {
-    const from = segment.baseOffset;
-    const to = segments[index + 1]?.baseOffset ?? OPEN_END;
-    const own = batches.filter((batch) => batchLastOffset(batch, 0) >= from && batchLastOffset(batch, 0) < to);
-    if (own[0] === undefined) continue;
-    const baseOffset = batchBaseOffset(own[0], 0);
-    const lastOffset = batchLastOffset(own.at(-1) ?? own[0], 0);
-    const { position, endOffset } = await locate(files, segment, baseOffset);
-    const before: Span = { start: 0, end: position };
-    const after: Span = { start: position, end: segment.sizeBytes };
-    // A segment of their own saves copying this one, and keeps it within its size limit.
-    if (position > 0 && position === segment.sizeBytes)
-      await files.rewrite(files.empty(fitsSegment(endOffset, lastOffset) ? endOffset : baseOffset), [
-        Buffer.concat(own),
-      ]);
-    else await files.rewrite(segment, [before, Buffer.concat(own), after]);
-  }
+function contains({ from, to }: OffsetRange, offset: number): boolean {
+  return from <= offset && offset < to;
 }
 
-interface EndOptions {
-  readonly cutAt: number | undefined;
-  readonly lastInSync: LastInSync | undefined;
-  /** The holes that compaction explains, unless a marker is known to have been in them. */
-  readonly cleaned: readonly OffsetRange[];
-}
-
-async function end(
-  context: LogContext,
-  files: SegmentFiles,
-  { cutAt, lastInSync, cleaned }: EndOptions,
+/** Turns the ranges into holes. */
+async function clear(
+  { disk, setAside }: LogContext,
+  log: PartitionLog,
+  ranges: readonly OffsetRange[],
+  setsAside: boolean,
 ): Promise<void> {
-  const { disk, directory } = files;
-  const { damage, missing } = await readDamageFile(disk, directory);
-  if (damage === undefined) return;
-  const isKept = ({ to }: OffsetRange): boolean => to < OPEN_END && to <= (cutAt ?? to);
-  const endsLog = (hole: OffsetRange): boolean =>
-    cutAt === undefined &&
-    lastInSync !== undefined &&
-    (lastInSync.isEndLost || markersIn(damage, hole)?.markers[0] !== undefined);
-  // A transaction may span such a gap, and be committed after it.
-  const isCleaned = (hole: OffsetRange): boolean =>
-    cleaned.some(({ from, to }) => from === hole.from && to === hole.to) && !markersIn(damage, hole)?.markers[0];
-  const holes = damage.holes.filter((hole) => (isKept(hole) || endsLog(hole)) && !isCleaned(hole));
-  const markers = await replacementMarkers(context, files, {
-    damage,
-    holes,
-    leaderEpoch: lastInSync?.leaderEpoch ?? 0,
-  });
-  for (const batches of markers) await fill(files, batches);
-  if (cutAt !== undefined) await truncate(context, files, cutAt);
-  const gaps = [...missing, ...damage.holes].filter(isKept);
-  // If the files have changed, their indexes are still to be rebuilt, so the next load ends the repair.
-  const rest = cutAt === undefined && markers.length === 0 ? undefined : { ...damage, knownOffset: 0, holes: [] };
-  await writeDamageFile(disk, directory, { damage: rest, missing: gaps });
-  // An empty segment stood in for the lost start of the log. Its age would hold back retention.
-  const [first, second] = await files.from(0);
-  if (first?.sizeBytes === 0 && gaps.some(({ from, to }) => from <= first.baseOffset && to === second?.baseOffset))
-    await files.remove(first);
+  if (ranges[0] === undefined) return;
+  const files = new SegmentFiles(disk, log.directory);
+  const holes = ranges.map(({ from, to }) => ({ from, to, lost: "anything" }) as const);
+  await mark(log, REWRITTEN, ranges[0].from, holes);
+  const all = await files.from(0);
+  const gone = all.filter(({ baseOffset }) => ranges.some((range) => contains(range, baseOffset)));
+  const remove = async (keptIn?: string): Promise<void> => {
+    for (const segment of gone.toReversed()) await files.remove(segment, keptIn);
+    // An empty segment keeps the log start offset in place.
+    if (all[0] !== undefined && all[0] === gone[0]) await syncFile(disk, all[0].path);
+  };
+  const sizeBytes = gone.reduce((sum, segment) => sum + segment.sizeBytes, 0);
+  if (!setsAside || sizeBytes === 0) return remove();
+  const { topic, partition, highWatermark } = log;
+  const endOffset = Math.min(ranges.at(-1)?.to ?? 0, must(log.damage, "damage").knownOffset);
+  const offsets = { startOffset: gone[0]?.baseOffset ?? 0, endOffset, highWatermark };
+  const removal = { sizeBytes, copyBytes: 0, copy: () => Promise.resolve(), run: remove };
+  await setAside.addTail(log.logDirectory, { topic, partition, reason: "damaged", ...offsets }, removal);
 }
 
-async function truncate(context: LogContext, files: SegmentFiles, cutAt: number): Promise<void> {
-  const keptIn: string[] = [];
-  for (const [index, segment] of [...(await files.from(cutAt)).entries()].toReversed()) {
-    const { position: start } = await locate(files, segment, cutAt);
-    const rest = { start, end: segment.sizeBytes };
-    if (start < rest.end) keptIn.push(await files.setAside(segment, rest, context.clock.wallMs()));
-    await (index === 0 ? files.rewrite(segment, [{ start: 0, end: start }]) : files.remove(segment));
-  }
-  context.log.warn("Truncated log at the damage; no replica confirms the records after it", {
-    log: files.directory,
-    endOffset: cutAt,
-    keptIn,
-  });
-}
-
-/** The position of the first batch that ends at or above `offset`, or the segment's size; and the end of those before. */
-async function locate(
-  { disk }: SegmentFiles,
-  segment: StoredSegment,
-  offset: number,
-): Promise<{ position: number; endOffset: number }> {
-  let endOffset = segment.baseOffset;
-  const file = await disk.open(segment.path, "read");
+/** Splits the segment at its damage, from the end. Each run leaves the file only once its copy is durable. */
+async function salvage({ disk, clock, log }: LogContext, files: SegmentFiles, segment: DamagedSegment): Promise<void> {
+  const { path, runs, corrected } = segment;
+  const modifiedMs = (await disk.stat(path))?.modifiedMs ?? clock.wallMs();
+  await files.removeIndexes(segment);
+  const file = await disk.open(path, "update");
   try {
-    const options = { bodies: "none", windowBytes: WINDOW_BYTES } as const;
-    const scan = await scanBatches(file, 0, segment.sizeBytes, options, (buffer, at) => {
-      if (batchLastOffset(buffer, at) >= offset) return true;
-      endOffset = batchLastOffset(buffer, at) + 1;
-      return false;
-    });
-    return { position: scan.position, endOffset };
+    for (const { start, baseOffset, leaderEpoch } of corrected) {
+      const header = Buffer.alloc(BATCH_PREFIX_BYTES);
+      await file.read(header, start);
+      setBatchOffsetAndEpoch(header, 0, baseOffset, leaderEpoch);
+      await file.write([header], start);
+      log.warn("Corrected the header of a batch; no records were lost", { file: path, baseOffset, leaderEpoch });
+    }
+    let end = segment.sizeBytes;
+    for (const run of runs.toReversed()) {
+      const kept = `${path}.${Math.floor(clock.wallMs())}-${run.end}.damaged`;
+      if (run.end < end && (await hasRoom(disk, files.directory, end - run.end)))
+        await files.copyTo(kept, segment, { start: run.end, end });
+      const piece = files.empty(run.baseOffset);
+      if (run !== runs[0]) {
+        await files.copyTo(stagedPath(piece), segment, run);
+        await files.adopt(piece);
+        // The corrupt bytes came before the segment's first offset, so the piece has replaced it.
+        if (piece.path === path) break;
+      }
+      await file.truncate((end = run === runs[0] ? run.end : run.start));
+      await file.sync();
+    }
   } finally {
     await file.close();
   }
+  // Retention goes by this time if no record is left.
+  await disk.setModifiedTime(path, modifiedMs);
 }

@@ -1,5 +1,8 @@
-import type { Disk } from "../../../host/disk.ts";
-import { parseSegmentFile, segmentFileName } from "../files/names.ts";
+import type { Disk, File } from "../../../host/disk.ts";
+import { closeAll } from "../../../lib/close-all.ts";
+import type { OffsetRange } from "../files/damage.ts";
+import { parseSegmentFile, segmentFileName, stageSuffix } from "../files/names.ts";
+import { TxnIndex, type AbortedTxn } from "../indexes/txn-index.ts";
 
 const COPY_BYTES = 1024 * 1024;
 
@@ -45,78 +48,63 @@ export class SegmentFiles {
     return { baseOffset, path: `${this.directory}/${segmentFileName(baseOffset, "log")}`, sizeBytes: 0 };
   }
 
-  /** Copies the bytes to a `.damaged` file beside the segment, and returns its path. Nothing ever reads that file. */
-  async setAside(segment: StoredSegment, span: Span, wallMs: number): Promise<string> {
-    const path = `${segment.path}.${Math.floor(wallMs)}-${span.start}.damaged`;
-    await this.#write(path, segment, [span]);
-    await this.disk.syncDirectory(this.directory);
-    return path;
+  /** The producers whose abort markers the segment's transaction index has in the range. */
+  async abortedIn(segment: StoredSegment, { from, to }: OffsetRange): Promise<number[]> {
+    const path = `${this.directory}/${segmentFileName(segment.baseOffset, "txnindex")}`;
+    const found: AbortedTxn[] = [];
+    if ((await this.disk.stat(path)) !== undefined)
+      new TxnIndex(await this.disk.readFile(path)).collect(from, from, found);
+    return found.filter(({ lastOffset }) => lastOffset < to).map(({ producerId }) => producerId);
   }
 
   /** Creates a segment from a span of one in another directory. */
-  async copy(source: StoredSegment, span: Span, baseOffset: number): Promise<void> {
-    await this.#write(this.empty(baseOffset).path, source, [span]);
+  copy(source: StoredSegment, span: Span, baseOffset: number): Promise<void> {
+    return this.copyTo(this.empty(baseOffset).path, source, span);
+  }
+
+  async copyTo(path: string, segment: StoredSegment, { start, end }: Span): Promise<void> {
+    const source = await this.disk.open(segment.path, "read");
+    let target: File | undefined;
+    try {
+      target = await this.disk.open(path, "truncate");
+      for (let position = start; position < end; position += COPY_BYTES) {
+        const chunk = Buffer.allocUnsafe(Math.min(COPY_BYTES, end - position));
+        await target.write([chunk.subarray(0, await source.read(chunk, position))], position - start);
+      }
+      await target.sync();
+    } finally {
+      await closeAll([source, target]);
+    }
     await this.disk.syncDirectory(this.directory);
   }
 
-  /** Replaces the segment's content with `parts`: spans of its current content, and new bytes. */
-  async rewrite(segment: StoredSegment, parts: readonly (Span | Buffer)[]): Promise<void> {
-    const temporary = `${this.directory}/repair.tmp`;
-    await this.#write(temporary, segment, parts);
-    await this.disk.remove(`${this.directory}/${segmentFileName(segment.baseOffset, "index")}`);
-    await this.disk.syncDirectory(this.directory);
-    await this.disk.rename(temporary, segment.path);
+  /** Gives a staged file the segment's name. */
+  async adopt(segment: StoredSegment): Promise<void> {
+    if ((await this.disk.stat(segment.path)) !== undefined) await this.removeIndexes(segment);
+    await this.disk.rename(stagedPath(segment), segment.path);
     await this.disk.syncDirectory(this.directory);
   }
 
-  async remove(segment: StoredSegment): Promise<void> {
-    await this.#removeIndexes(segment);
-    await this.disk.remove(segment.path);
+  /** With `keptIn`, the `.log` file moves to that directory. */
+  async remove(segment: StoredSegment, keptIn?: string): Promise<void> {
+    await this.removeIndexes(segment);
+    if (keptIn === undefined) await this.disk.remove(segment.path);
+    else {
+      await this.disk.rename(segment.path, `${keptIn}/${segmentFileName(segment.baseOffset, "log")}`);
+      await this.disk.syncDirectory(keptIn);
+    }
     await this.disk.syncDirectory(this.directory);
   }
 
-  /** Renames the segment to an earlier base offset. */
-  async rebase(segment: StoredSegment, baseOffset: number): Promise<StoredSegment> {
-    const moved = { ...this.empty(baseOffset), sizeBytes: segment.sizeBytes };
-    await this.#removeIndexes(segment);
-    await this.disk.rename(segment.path, moved.path);
-    await this.disk.syncDirectory(this.directory);
-    return moved;
-  }
-
-  /** Must be durable before the `.log` file goes: an index without one shows that a segment has been lost. */
-  async #removeIndexes({ baseOffset }: StoredSegment): Promise<void> {
+  /** Must be durable before the `.log` file changes. */
+  async removeIndexes({ baseOffset }: StoredSegment): Promise<void> {
     for (const kind of ["index", "timeindex", "txnindex"] as const)
       await this.disk.remove(`${this.directory}/${segmentFileName(baseOffset, kind)}`);
     await this.disk.syncDirectory(this.directory);
   }
+}
 
-  async #write(path: string, source: StoredSegment, parts: readonly (Span | Buffer)[]): Promise<void> {
-    const file = await this.disk.open(path, "truncate");
-    try {
-      let position = 0;
-      for (const part of parts) {
-        for await (const chunk of Buffer.isBuffer(part) ? [part] : this.#read(source, part)) {
-          await file.write([chunk], position);
-          position += chunk.length;
-        }
-      }
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-  }
-
-  async *#read(segment: StoredSegment, { start, end }: Span): AsyncGenerator<Buffer> {
-    if (start >= end) return;
-    const file = await this.disk.open(segment.path, "read");
-    try {
-      for (let position = start; position < end; position += COPY_BYTES) {
-        const chunk = Buffer.allocUnsafe(Math.min(COPY_BYTES, end - position));
-        yield chunk.subarray(0, await file.read(chunk, position));
-      }
-    } finally {
-      await file.close();
-    }
-  }
+/** Every version of Kafka discards a file of this name at startup. */
+export function stagedPath({ path }: StoredSegment): string {
+  return path + stageSuffix("cleaned");
 }

@@ -1,253 +1,194 @@
 import type { File } from "../../../host/disk.ts";
 import {
   batchBaseOffset,
-  batchLastOffset,
   batchLastOffsetDelta,
   batchLeaderEpoch,
   batchMagic,
+  batchRecordCount,
   isBatchChecksumValid,
 } from "../../records/batch.ts";
+import { buildEndTxnMarker } from "../../records/control.ts";
+import { OPEN_END, type Damage, type Hole } from "../files/damage.ts";
 import { LeaderEpochs } from "../files/leader-epochs.ts";
 import { fitsSegment } from "../indexes/offset-index.ts";
-import { scanBatches } from "../segments/scan.ts";
+import { scanBatches, type ScanOptions } from "../segments/scan.ts";
 import { correctEpoch } from "./batch-checker.ts";
 import { measureCorruptBytes } from "./corrupt-bytes.ts";
-import { OPEN_END, type Damage, type OffsetRange } from "./damage-file.ts";
-import type { KnownGaps } from "./known-gaps.ts";
-import type { Span, StoredSegment } from "./segment-files.ts";
+import type { SegmentFiles, Span, StoredSegment } from "./segment-files.ts";
 
 const WINDOW_BYTES = 1024 * 1024;
+/** Salvage moves one run at a time, so it needs no more free space than this share of a segment. */
+const RUNS_PER_SEGMENT = 16;
+/** Every transaction marker has this size. */
+const MARKER_BYTES = buildEndTxnMarker(0, 0, { committed: false, coordinatorEpoch: 0, timestamp: 0 }).length;
 
-export interface SalvageOptions {
-  readonly directory: string;
-  readonly damage: Damage;
-  readonly missing: readonly OffsetRange[];
-  /** From the leader epoch checkpoint. */
-  readonly epochs: LeaderEpochs;
-  readonly startOffset: number;
-  /** The log was closed cleanly, so its epoch history and its end offset are exact. */
-  readonly clean: boolean;
-  readonly gaps: KnownGaps;
-  /** Gaps inside a segment are normal. */
-  readonly compacted: boolean;
-}
-
-export interface Cut extends Span {
-  readonly segment: StoredSegment;
-  /** An interrupted write explains these bytes. */
-  torn: boolean;
-  readonly isOneBatch: boolean;
-  /** Set if the bytes are a batch with a valid checksum whose offsets do not fit. */
-  readonly batch?: Batch;
-}
-
-export interface Batch extends Span {
-  readonly segment: StoredSegment;
+/** Valid batches without a hole between them. */
+export interface Run extends Span {
   readonly baseOffset: number;
+}
+
+export interface Batch extends Run {
   readonly lastOffset: number;
   readonly offsetCount: number;
-  /** The base offset of the next segment. */
-  readonly offsetLimit: number;
   readonly leaderEpoch: number;
   /** v0 and v1 store only their last offset. */
-  readonly legacy: boolean;
+  readonly isLegacy: boolean;
 }
 
-interface Findings {
-  readonly holes: readonly OffsetRange[];
-  readonly cuts: readonly Cut[];
-  /** Batches with the base offset and leader epoch that they must have. */
+export interface DamagedSegment extends StoredSegment {
+  /** The base offset of the next segment, or OPEN_END. */
+  readonly to: number;
+  /** The first one starts the file, and may be empty. */
+  readonly runs: readonly Run[];
+  /** Batches with the base offset and leader epoch that their neighbours determine. No checksum covers those. */
   readonly corrected: readonly Batch[];
-  /** The segments after the last valid batch, which must go so that the log ends with that batch. */
-  readonly emptied: readonly StoredSegment[];
 }
 
-/** Sorts a log's bytes into valid batches and cuts, and collects the offsets that are lost. */
-export class Survey {
-  readonly epochs: LeaderEpochs;
-  readonly #options: SalvageOptions;
-  /** With the cuts that have left each. */
-  readonly #holes = new Map<OffsetRange, readonly Cut[]>();
-  readonly #cuts: Cut[] = [];
-  /** The cuts since the last accepted batch. */
-  #recent: Cut[] = [];
+export interface Survey {
+  readonly damaged: DamagedSegment[];
+  readonly holes: Hole[];
+  /** Apart from the holes, every offset from here on has its record. */
+  denseFrom: number;
+  endOffset: number;
+}
+
+/** Reads a log from its damage on, and sorts its bytes into valid batches and holes. Changes nothing. */
+export async function surveyLog(files: SegmentFiles, damage: Damage, pace?: ScanOptions["pace"]): Promise<Survey> {
+  const segments = await files.from(damage.from);
+  const holes = damage.holes.filter(({ to }) => to <= (segments[0]?.baseOffset ?? 0));
+  const survey: Survey = { damaged: [], holes, denseFrom: 0, endOffset: 0 };
+  const history = LeaderEpochs.of(damage.epochs);
+  for (const [index, segment] of segments.entries()) {
+    const to = segments[index + 1]?.baseOffset ?? OPEN_END;
+    const known = holes.length;
+    const file = await files.disk.open(segment.path, "read");
+    try {
+      await new SegmentSurvey({ ...segment, to }, damage, history, survey).scan(file, pace);
+    } finally {
+      await file.close();
+    }
+    for (const hole of holes.splice(known)) holes.push({ aborted: await files.abortedIn(segment, hole), ...hole });
+  }
+  return survey;
+}
+
+class SegmentSurvey {
+  readonly #segment: StoredSegment & { readonly to: number };
+  readonly #damage: Damage;
+  readonly #history: LeaderEpochs;
+  readonly #survey: Survey;
+  readonly #runs: Run[] = [];
+  readonly #corrected: Batch[] = [];
+  #run: { start: number; end: number; baseOffset: number };
+  /** What the bytes since the last accepted batch may have been. */
+  #losses: Hole["lost"][] = [];
   /** The offset after the last accepted batch. */
   #next: number;
-  /** The checksum does not cover the base offset, so a batch is accepted only once its successor agrees with it. */
+  /** A batch is accepted only once its successor agrees with its base offset. */
   #held: Batch | undefined;
   /** The last two accepted batches. The leader epoch of the later one is not checked yet. */
   #before: Batch | undefined;
   #last: Batch | undefined;
-  readonly #corrected: Batch[] = [];
 
-  constructor(options: SalvageOptions, baseOffset: number) {
-    this.#options = options;
-    this.#next = baseOffset;
-    this.epochs = options.damage.epochs.length > 0 ? LeaderEpochs.of(options.damage.epochs) : options.epochs;
+  constructor(segment: StoredSegment & { readonly to: number }, damage: Damage, history: LeaderEpochs, survey: Survey) {
+    this.#segment = segment;
+    this.#damage = damage;
+    this.#history = history;
+    this.#survey = survey;
+    this.#next = segment.baseOffset;
+    this.#run = { start: 0, end: 0, baseOffset: segment.baseOffset };
   }
 
-  async scan(file: File, segment: StoredSegment, nextBase: number | undefined): Promise<void> {
-    const { sizeBytes, baseOffset } = segment;
+  async scan(file: File, pace: ScanOptions["pace"]): Promise<void> {
+    const { sizeBytes, to } = this.#segment;
+    const { knownOffset, hasAllEpochs } = this.#damage;
+    const options = { bodies: "all", windowBytes: WINDOW_BYTES, pace } as const;
     for (let position = 0; position < sizeBytes;) {
-      const options = { bodies: "all", windowBytes: WINDOW_BYTES } as const;
-      const scan = await scanBatches(file, position, sizeBytes, options, (buffer, at, size, start) => {
-        if (!isBatchChecksumValid(buffer, at, size)) return true;
-        const batch = {
-          segment,
-          start,
-          end: start + size,
-          baseOffset: batchBaseOffset(buffer, at),
-          lastOffset: batchLastOffset(buffer, at),
-          offsetCount: batchMagic(buffer, at) < 2 ? 1 : batchLastOffsetDelta(buffer, at) + 1,
-          leaderEpoch: batchLeaderEpoch(buffer, at),
-          offsetLimit: nextBase ?? OPEN_END,
-          legacy: batchMagic(buffer, at) < 2,
-        };
-        this.#visit(batch);
-        return false;
-      });
+      const scan = await scanBatches(file, position, sizeBytes, options, (...batch) => !this.#visit(...batch));
       if (scan.reason === "end") break;
-      this.#acceptHeld();
-      this.#settleEpoch(undefined);
-      const from = Math.max(this.#next, baseOffset);
-      const to = nextBase ?? baseOffset + 2 ** 31;
-      const corrupt = await measureCorruptBytes(file, scan.position, sizeBytes, { from, to });
-      if (corrupt.complete) this.#sawEpoch(corrupt.leaderEpoch ?? -1, from);
-      this.#cut({
-        segment,
-        start: scan.position,
-        end: corrupt.end,
-        torn: !corrupt.complete,
-        isOneBatch: corrupt.isOneBatch,
-      });
-      position = corrupt.end;
+      this.#settleHeld(Infinity);
+      const { end, kind } = await measureCorruptBytes(file, scan.position, sizeBytes, { from: this.#next, to });
+      const isTorn = to === OPEN_END && end === sizeBytes && kind === "partial" && this.#next >= knownOffset;
+      if (!isTorn) this.#losses.push(kind === "batch" ? lossOf({ start: scan.position, end }) : "anything");
+      position = end;
     }
-    if (nextBase === undefined && this.#held !== undefined && this.#hasFlippedOffset(this.#held)) this.#rejectHeld();
-    this.#acceptHeld();
+    this.#settleHeld(to, to === OPEN_END ? knownOffset : to);
+    this.#reach(to);
+    if (hasAllEpochs) this.#checkEpoch(undefined);
+    this.#survey.endOffset = this.#next;
+    if (this.#runs.length + this.#corrected.length > 0 || this.#run.end < sizeBytes)
+      this.#survey.damaged.push({ ...this.#segment, runs: [...this.#runs, this.#run], corrected: this.#corrected });
   }
 
-  #visit(batch: Batch): void {
-    const { baseOffset, lastOffset, offsetLimit, segment } = batch;
-    const held = this.#held;
-    const overtaken = held !== undefined && held.baseOffset > this.#next && baseOffset <= held.lastOffset;
-    if (overtaken && baseOffset > this.#next) this.#rejectHeld();
-    this.#acceptHeld();
-    this.#held = batch;
-    if (baseOffset < Math.max(this.#next, segment.baseOffset) || lastOffset < baseOffset || lastOffset >= offsetLimit)
-      this.#rejectHeld();
+  /** False if the checksum is wrong. */
+  #visit(buffer: Buffer, at: number, size: number, start: number): boolean {
+    if (!isBatchChecksumValid(buffer, at, size)) return false;
+    const isLegacy = batchMagic(buffer, at) < 2;
+    const baseOffset = batchBaseOffset(buffer, at);
+    const offsetCount = isLegacy ? 1 : batchLastOffsetDelta(buffer, at) + 1;
+    const lastOffset = baseOffset + offsetCount - 1;
+    this.#settleHeld(baseOffset);
+    const leaderEpoch = batchLeaderEpoch(buffer, at);
+    this.#held = { start, end: start + size, baseOffset, lastOffset, offsetCount, leaderEpoch, isLegacy };
+    if (!isLegacy && batchRecordCount(buffer, at) < offsetCount) this.#survey.denseFrom = lastOffset + 1;
+    return true;
   }
 
-  /** For the log's last batch, which has no successor: whether an unexplained gap of one bit precedes it. */
-  #hasFlippedOffset({ baseOffset, lastOffset, legacy, segment }: Batch): boolean {
-    const gap = { from: Math.max(this.#next, segment.baseOffset), to: baseOffset };
-    if (this.#isExact && gap.to > gap.from && isPowerOfTwo(lastOffset + 1 - this.#options.damage.knownOffset))
-      return true;
-    if (legacy || !isPowerOfTwo(gap.to - gap.from)) return false;
-    if (this.#options.compacted) return !fitsSegment(segment.baseOffset, lastOffset);
-    return this.#recent.length === 0 && !overlaps([...this.#options.missing, ...this.#options.damage.holes], gap);
-  }
-
-  #rejectHeld(): void {
-    if (this.#held !== undefined) this.#cut({ ...this.#held, torn: false, isOneBatch: true, batch: this.#held });
+  /** `limit`: where the next batch starts. `end`: where the held one ends, unless a gap follows it. */
+  #settleHeld(limit: number, end = limit): void {
+    const [held, next] = [this.#held, this.#next];
+    if (held === undefined) return;
+    const { baseOffset, lastOffset, offsetCount } = held;
     this.#held = undefined;
+    const isOvertaken = baseOffset > next && limit > next && limit <= lastOffset;
+    const isFarAhead = limit === OPEN_END && !fitsSegment(next, lastOffset);
+    const fits = baseOffset >= next && lastOffset < this.#segment.to && !isOvertaken && !isFarAhead;
+    const followsHole = baseOffset > next && this.#damage.holes.some(({ to }) => to === baseOffset);
+    if (baseOffset !== next && next + offsetCount === end && !held.isLegacy && !followsHole && !this.#losses[0]) {
+      const restored = { ...held, baseOffset: next, lastOffset: end - 1 };
+      this.#corrected.push(restored);
+      this.#accept(restored, false);
+    } else if (fits) this.#accept(held, this.#reach(baseOffset));
+    else this.#losses.push(lossOf(held));
   }
 
-  #cut(cut: Cut): void {
-    this.#cuts.push(cut);
-    this.#recent.push(cut);
+  /** Accounts for the offsets between the last accepted batch and `to`. Returns whether they are a hole. */
+  #reach(to: number): boolean {
+    const from = this.#next;
+    if (from >= to) return false;
+    const known = this.#damage.holes.filter((hole) => hole.to === to || (from <= hole.from && hole.to <= to));
+    const losses = [...known.map(({ lost }) => lost), ...this.#losses];
+    if (losses.length === 0 && to < OPEN_END) this.#survey.denseFrom = Math.max(this.#survey.denseFrom, to);
+    if (losses.length === 0 && (to < OPEN_END || from >= this.#damage.knownOffset)) return false;
+    const lost = (["anything", "records"] as const).find((one) => losses.includes(one)) ?? "unproven";
+    this.#survey.holes.push({ ...known[0], from, to, lost });
+    return true;
   }
 
-  #acceptHeld(): void {
-    const batch = this.#held;
-    if (batch === undefined) return;
-    const { damage, gaps, startOffset } = this.#options;
-    this.#restoreOffset(batch.baseOffset);
-    const gap = { from: this.#next, to: batch.baseOffset };
-    // Without an fsync, a crash can lose the end of one segment and keep the next.
-    const lostSegmentEnd = !gaps.explains({ from: Math.max(gap.from, startOffset), to: batch.segment.baseOffset });
-    if (gap.to > gap.from && (this.#recent.length > 0 || lostSegmentEnd || overlaps(damage.holes, gap))) {
-      this.#holes.set(gap, this.#recent);
-      for (const cut of this.#recent) cut.torn = false;
-    }
-    this.#accept(batch);
-    this.#held = undefined;
-  }
-
-  #accept(batch: Batch): void {
-    this.#settleEpoch(batch);
+  #accept(batch: Batch, followsHole: boolean): void {
+    const run = this.#run;
+    const bytesMax = Math.max(WINDOW_BYTES, this.#segment.sizeBytes / RUNS_PER_SEGMENT);
+    // Kafka versions before 2.0 could write offsets that do not fit their segment.
+    const isApart = followsHole || !fitsSegment(run.baseOffset, batch.lastOffset);
+    if (isApart || batch.start > run.end || (this.#runs.length > 0 && batch.end - run.start > bytesMax)) {
+      this.#runs.push(run);
+      this.#run = { start: batch.start, end: batch.end, baseOffset: isApart ? batch.baseOffset : this.#next };
+    } else run.end = batch.end;
+    this.#checkEpoch(batch);
     this.#last = batch;
-    this.#recent = [];
+    this.#losses = [];
     this.#next = batch.lastOffset + 1;
   }
 
-  /** Takes back the batch that was just rejected, if it exactly fills the offsets below `to` but for one bit. */
-  #restoreOffset(to: number): void {
-    const batch = this.#recent.length === 1 ? this.#recent[0]?.batch : undefined;
-    const baseOffset = this.#next;
-    if (batch === undefined || batch.legacy || baseOffset + batch.offsetCount !== to) return;
-    const isOneBit = !Number.isSafeInteger(batch.baseOffset) || isPowerOfTwo(Math.abs(batch.baseOffset - baseOffset));
-    if (!isOneBit || baseOffset < batch.segment.baseOffset || to > batch.offsetLimit) return;
-    const restored = { ...batch, baseOffset, lastOffset: to - 1 };
-    this.#cuts.pop();
-    this.#corrected.push(restored);
-    this.#accept(restored);
-  }
-
-  /** Checks the leader epoch of the last accepted batch, now that the next one is known or there is none. */
-  #settleEpoch(after: Batch | undefined): void {
+  #checkEpoch(after: Batch | undefined): void {
     let batch = this.#last;
     if (batch === undefined) return;
-    // Once a repair has begun, the history may lack the epochs of the batches that it has copied.
-    const canCheck = this.#isFirstScan && (after !== undefined || this.#isExact);
-    const leaderEpoch = canCheck ? correctEpoch(this.epochs, this.#before, batch, after) : batch.leaderEpoch;
+    const leaderEpoch = correctEpoch(this.#history, this.#before, batch, after);
     if (leaderEpoch !== batch.leaderEpoch) this.#corrected.push((batch = { ...batch, leaderEpoch }));
-    this.#sawEpoch(leaderEpoch, batch.baseOffset);
     this.#before = batch;
-    this.#last = undefined;
-  }
-
-  /** Whether the epoch history and `knownOffset` describe the log exactly as it was before the damage. */
-  get #isExact(): boolean {
-    return this.#options.clean && this.#isFirstScan && this.#options.damage.knownOffset > 0;
-  }
-
-  get #isFirstScan(): boolean {
-    const { holes, epochs } = this.#options.damage;
-    return holes.length === 0 && epochs.length === 0;
-  }
-
-  /** The checkpoint is written in the background, so it may lack the latest epochs. */
-  #sawEpoch(epoch: number, offset: number): void {
-    if (epoch > (this.epochs.latestEpoch ?? -1)) this.epochs.assign(epoch, offset);
-  }
-
-  /** Empty if the hole has another cause as well. */
-  cutsOf(hole: OffsetRange): readonly Cut[] {
-    return overlaps(this.#options.damage.holes, hole) ? [] : (this.#holes.get(hole) ?? []);
-  }
-
-  finish(segments: readonly StoredSegment[]): Findings {
-    const { damage, startOffset, gaps } = this.#options;
-    this.#restoreOffset(damage.knownOffset);
-    this.#settleEpoch(undefined);
-    const wasOpen = overlaps(damage.holes, { from: this.#next, to: OPEN_END });
-    const lastGap = { from: Math.max(this.#next, startOffset), to: segments.at(-1)?.baseOffset ?? 0 };
-    const keepsEnd = gaps.explains(lastGap) && !wasOpen && this.#recent.length === 0;
-    const emptied = keepsEnd ? [] : segments.filter((segment) => segment.baseOffset > this.#next);
-    const endOffset = Math.max(this.#next, startOffset, keepsEnd ? (segments.at(-1)?.baseOffset ?? 0) : 0);
-    if (wasOpen || endOffset < damage.knownOffset || this.#recent.some((cut) => !cut.torn)) {
-      this.#holes.set({ from: endOffset, to: OPEN_END }, this.#recent);
-      for (const cut of this.#recent) cut.torn = false;
-    }
-    const holes = [...this.#holes.keys()].filter((hole) => hole.to > startOffset);
-    return { holes, cuts: this.#cuts, corrected: this.#corrected, emptied };
   }
 }
 
-function isPowerOfTwo(value: number): boolean {
-  return Number.isInteger(Math.log2(value));
-}
-
-function overlaps(ranges: readonly OffsetRange[], { from, to }: OffsetRange): boolean {
-  return ranges.some((range) => range.from < to && from < range.to);
+function lossOf(batch: Span): Hole["lost"] {
+  return batch.end - batch.start === MARKER_BYTES ? "anything" : "records";
 }

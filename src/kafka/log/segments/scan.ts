@@ -10,6 +10,8 @@ export interface ScanOptions {
   readonly windowBytes: number;
   /** How many of the first reads are synchronous. Only for small windows. */
   readonly syncReads?: number;
+  /** Awaited before each read. */
+  readonly pace?: ((bytes: number) => Promise<void>) | undefined;
 }
 
 export interface ScanResult {
@@ -42,6 +44,7 @@ export async function scanBatches(
     if (available < needed) {
       if (window.length < needed) window = Buffer.allocUnsafe(needed);
       const into = window.subarray(0, Math.min(window.length, end - position));
+      if (options.pace !== undefined) await options.pace(into.length);
       filled = syncReads-- > 0 ? file.readSync(into, position) : await file.read(into, position);
       windowAt = position;
       if (filled < needed) return { position, reason: "truncated" };

@@ -1,7 +1,7 @@
 import type { SimNode } from "../../../host/sim/node.ts";
 import { World } from "../../../host/sim/world.ts";
 import { defaultLogConfig, type LogConfig } from "../../log/log-config.ts";
-import { createLog } from "../../log/recovery/open-log.ts";
+import { createLog } from "../../log/create-log.ts";
 import { testBatch, testContext, type TestBatch, type TestContext } from "../../log/testing.ts";
 import type { FetchClock } from "../leader-state.ts";
 import { Partition, type Leadership } from "../partition.ts";

@@ -1,0 +1,93 @@
+import { fetchPartition } from "../kafka/client/fetch-partition.ts";
+import { readFetched } from "../kafka/client/fetched-batches.ts";
+import { partitionOffsets } from "../kafka/client/partition-offsets.ts";
+import type { ActiveProducer } from "../kafka/client/transaction-admin.ts";
+import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
+import { INDEXED_ABORT_EPOCH, isUndecidedTag, type Outcome } from "../kafka/protocol/undecided.ts";
+import { batchBaseOffset, batchLastOffset, batchProducerId, wholeBatchSize } from "../kafka/records/batch.ts";
+import { OperationalError } from "../lib/error.ts";
+import type { Admin } from "./admin.ts";
+import { partitionName } from "./partitions.ts";
+import { partitionsIn } from "./transactions.ts";
+
+const RECORDS_SHOWN_MAX = 20;
+const TEXT_BYTES_MAX = 60;
+const FETCH_BYTES = 1024 * 1024;
+
+/** A transaction whose marker may have been in damaged bytes, with the records that its outcome applies to. */
+export interface UndecidedTransaction extends TopicPartition {
+  readonly producerId: number;
+  readonly startOffset: number;
+  /** The first offset that was lost. */
+  readonly gapOffset: number;
+  /** The transaction index, which has no checksum, had its abort marker there. */
+  readonly wasIndexedAsAborted: boolean;
+  readonly recordCount: number;
+  /** The first ones, with the beginnings of their keys and values. */
+  readonly records: readonly { readonly offset: number; readonly key: string | null; readonly value: string | null }[];
+}
+
+/** Oldest first. */
+export async function describeUndecided(admin: Admin, at: TopicPartition): Promise<UndecidedTransaction[]> {
+  const described: UndecidedTransaction[] = [];
+  for (const entry of await undecidedIn(admin, at)) described.push(await withRecords(admin, entry));
+  return described;
+}
+
+/** Resolves once the partition's leader has applied the outcome. */
+export async function decideTransaction(
+  admin: Admin,
+  at: TopicPartition & { readonly startOffset: number },
+  outcome: Outcome,
+): Promise<UndecidedTransaction> {
+  const all = await undecidedIn(admin, at);
+  const entry = all.find(({ currentTxnStartOffset }) => currentTxnStartOffset === at.startOffset);
+  if (entry === undefined)
+    throw new OperationalError(
+      "ERR_NOT_DECIDED",
+      `no undecided transaction starts at offset ${at.startOffset} of ${partitionName(at)}` +
+        (all[0] === undefined ? "" : `; the oldest starts at ${all[0].currentTxnStartOffset}`),
+    );
+  const described = await withRecords(admin, entry);
+  await admin.transactions.decide(entry, outcome);
+  const isLeft = await admin.client.retry({ again: (left: boolean) => left }, async () => {
+    // The leadership may move meanwhile, and this outcome leaves no marker that the next leader could copy.
+    if (outcome === "continued") await admin.transactions.decide(entry, outcome);
+    const left = await undecidedIn(admin, at);
+    return left.some((one) => one.producerId === entry.producerId && one.coordinatorEpoch === entry.coordinatorEpoch);
+  });
+  if (!isLeft) return described;
+  throw new OperationalError(
+    "ERR_NOT_DECIDED",
+    `the leader of ${partitionName(at)} has not applied the decision yet; check its log, and list the transactions again`,
+  );
+}
+
+async function undecidedIn(admin: Admin, at: TopicPartition): Promise<ActiveProducer[]> {
+  const producers = await admin.transactions.producers(await partitionsIn(admin, at));
+  return producers.filter(({ coordinatorEpoch }) => isUndecidedTag(coordinatorEpoch));
+}
+
+async function withRecords({ client }: Admin, entry: ActiveProducer): Promise<UndecidedTransaction> {
+  const { topic, partition, producerId, currentTxnStartOffset: startOffset } = entry;
+  const gapOffset = startOffset + entry.lastSequence;
+  const records: UndecidedTransaction["records"][number][] = [];
+  const textOf = (bytes: Buffer | null): string | null => bytes?.toString("utf8", 0, TEXT_BYTES_MAX) ?? null;
+  const [earliest] = await partitionOffsets(client, [{ topic, partition, at: "earliest" }]);
+  let recordCount = 0;
+  for (let offset = Math.max(startOffset, earliest?.offset ?? 0), from = -1; from < offset && offset < gapOffset;) {
+    from = offset;
+    const query = { topic, partition, offset, bytesMax: FETCH_BYTES, readCommitted: false, channel: "undecided" };
+    let { bytes = Buffer.alloc(0) } = await fetchPartition(client, query);
+    for (let size; (size = wholeBatchSize(bytes, 0, bytes.length)) > 0; bytes = bytes.subarray(size)) {
+      offset = batchLastOffset(bytes, 0) + 1;
+      if (batchProducerId(bytes, 0) !== producerId || batchBaseOffset(bytes, 0) >= gapOffset) continue;
+      for (const record of readFetched({ topic, partition, bytes: bytes.subarray(0, size), from, aborted: undefined })
+        .records)
+        if (recordCount++ < RECORDS_SHOWN_MAX)
+          records.push({ offset: record.offset, key: textOf(record.key), value: textOf(record.value) });
+    }
+  }
+  const wasIndexedAsAborted = entry.producerEpoch === INDEXED_ABORT_EPOCH;
+  return { topic, partition, producerId, startOffset, gapOffset, wasIndexedAsAborted, recordCount, records };
+}

@@ -1,0 +1,211 @@
+import { describe, expect, test } from "vitest";
+import { PrintedIo } from "../../../test/support/admin-io.ts";
+import { damagedCluster } from "../../../test/support/damaged-cluster.ts";
+import { movingCluster } from "../../../test/support/moving-cluster.ts";
+import { decideCommand, findHangingCommand } from "../../cli/odradek/transactions.ts";
+
+const REPAIRED = "Repaired a damaged replica";
+
+/** Twelve transactions, each with a record that the next one supersedes. Every fourth is aborted. */
+async function filled(count, configs = {}, settings = [], padding = "") {
+  const c = await damagedCluster(count, configs, settings);
+  const producer = await c.producer();
+  for (let n = 0; n < 12; n++)
+    await producer[n % 4 === 1 ? "abort" : "commit"](`a${n}=${padding}`, `total=${n}`, `b${n}`);
+  await c.world.run({ forMs: 1500 });
+  return { ...c, committed: await c.cluster.read("t") };
+}
+
+describe("with a healthy leader", () => {
+  test.each([
+    ["a flipped bit", (c) => c.flip(2, 15)],
+    ["a missing segment", (c) => c.remove(2, 1)],
+  ])("a replica with %s replaces only that segment, and reads the log at most twice", async (what, harm) => {
+    const c = await filled(2);
+    const lastFile = () => c.brokers.node(2).disk.files.file(c.segments(2).at(-1));
+    const before = lastFile();
+    await c.whileStopped([2], () => harm(c));
+    await c.settle();
+    expect([c.stored(2), await c.cluster.read("t", 2)]).toEqual([c.stored(1), c.committed]);
+    expect(lastFile()).toBe(before);
+    if (what === "a missing segment")
+      expect(c.said("Expanding ISR").filter((line) => line.includes("'t-0"))).toHaveLength(1);
+    expect(Number(/bytesRead: (\d+)/.exec(c.said(REPAIRED).join())[1])).toBeLessThan(2 * (c.stored(1).length + 1000));
+  });
+
+  test("a formerly compacted replica ends equal to the leader", async () => {
+    const c = await filled(2, { "cleanup.policy": "compact" });
+    await c.setConfig("cleanup.policy", "delete");
+    expect(c.committed).not.toContain("total=0");
+    await c.whileStopped([2], () => c.remove(2, 1));
+    await c.settle();
+    expect([c.said(REPAIRED).length, c.stored(2), await c.cluster.read("t", 2)]).toEqual([1, c.stored(1), c.committed]);
+  });
+
+  test("a repair keeps to its rate, and reports its progress", async () => {
+    const c = await filled(2, {}, ["odradek.repair.io.max.bytes.per.second=1024"], "x".repeat(500));
+    const beganMs = c.world.nowMs;
+    c.flip(2, 0);
+    await c.settle();
+    expect(c.world.nowMs - beganMs).toBeGreaterThan((2000 * c.stored(1).length) / 1024);
+    expect(c.said("Repair in progress")).not.toEqual([]);
+  });
+
+  test("on a nearly full disk a damaged segment makes room for its copy, and a missing one waits for room", async () => {
+    const c = await filled(2, { "segment.bytes": "1700000" }, [], "x".repeat(400_000));
+    const { disk } = c.brokers.node(2);
+    const fill = () => (disk.options.capacityBytes = disk.files.usedBytes + 1_200_000);
+    fill();
+    c.flip(2, 0);
+    await c.settle();
+    expect([c.said(REPAIRED).length, c.stored(2).equals(c.stored(1))]).toEqual([1, true]);
+    await c.whileStopped([2], () => [c.remove(2, 1), fill()]);
+    await c.world.run({ forMs: 5000 });
+    expect(c.said("Free space on this disk")).not.toEqual([]);
+    expect(c.names(2).filter((name) => name.endsWith(".cleaned"))).toEqual([]);
+    disk.options.capacityBytes = Infinity;
+    await c.settle();
+    expect(c.stored(2).equals(c.stored(1))).toBe(true);
+  });
+});
+
+describe("the oldest segments of a leader", () => {
+  test("stay away, and the follower keeps its own", async () => {
+    const c = await filled(2);
+    await c.whileStopped([2, 1], () => c.remove(1, 0));
+    await c.settle();
+    expect([c.cluster.leaderId("t"), c.said(REPAIRED), c.said("oldest segments").length]).toEqual([1, [], 1]);
+    expect(c.cluster.leader("t").log.startOffset).toBeGreaterThan(0);
+    expect(await c.cluster.read("t", 2)).toEqual(c.committed);
+  });
+
+  test.each([[[2, 1]], [[1]]])("come back if the topic is compacted (stopped: %j)", async (stopped) => {
+    const c = await filled(2, { "cleanup.policy": "compact" });
+    await c.whileStopped(stopped, () => c.remove(1, 0));
+    await c.settle();
+    expect([await c.cluster.read("t", 1), c.said("Records are lost")]).toEqual([c.committed, []]);
+  });
+});
+
+test.each([false, true])("a stale manifest starts a repair only if records are gone: %s", async (isGone) => {
+  const c = await filled(2);
+  const path = "/kafka/t-0/odradek-segments";
+  const { disk } = c.brokers.node(1);
+  const stale = Buffer.from(disk.peek(path));
+  await c.brokers.stop(2);
+  c.brokers.kill(2);
+  await c.setConfig("cleanup.policy", "compact");
+  await c.world.run({ forMs: 2000 });
+  await c.setConfig("cleanup.policy", "delete");
+  await c.whileStopped([1], () => {
+    disk.files.file(path).content.resize(0);
+    disk.files.file(path).content.write(stale, 0);
+    if (isGone) c.remove(1, 1);
+  });
+  await c.settle();
+  expect(c.cluster.leader("t").log.sideFiles.suspects).not.toEqual([]);
+  await c.brokers.start(2);
+  await c.settle();
+  expect([c.said(REPAIRED).length, c.cluster.replica(1, "t").log.hasOpenGaps]).toEqual([Number(isGone), false]);
+  expect(await c.cluster.read("t", 1)).toEqual(
+    expect.arrayContaining(c.committed.filter((one) => !one.startsWith("total"))),
+  );
+});
+
+describe("without a healthy copy", () => {
+  async function run(c, command, options = {}) {
+    const io = new PrintedIo(c.brokers.clientNode.host);
+    const at = { bootstrap: "kafka1:9092", dir: "none", timeout: 5000, topic: "t", partition: 0 };
+    const code = await c.world.settle(command({ ...at, ...options }, io));
+    return { code, out: io.stdout.replaceAll(/ +/g, " ") };
+  }
+
+  test("a damaged data batch costs only its records", async () => {
+    const c = await filled(1);
+    c.flip(1, 8);
+    await c.settle();
+    expect(await c.cluster.read("t")).toEqual(c.committed.filter((value) => value !== "a2="));
+    expect(c.said("Records are lost")).toEqual([expect.stringContaining("8-8")]);
+  });
+
+  test.each([
+    [1, 7, "aborted"],
+    [2, 3, "committed"],
+    [2, 47, "committed"],
+  ])(
+    "readers stop at a marker that %i replicas have lost at offset %i, until it is %s",
+    async (count, offset, outcome) => {
+      const c = await filled(count);
+      const [startOffset, first] = [offset - 3, `a${(offset - 3) / 4}=`];
+      for (const id of c.brokers.ids) c.flip(id, offset);
+      await c.world.run({ forMs: 10_000 });
+      await c.whileStopped([c.cluster.leaderId("t")], () => undefined);
+      await c.world.run({ forMs: 2000 });
+      expect(c.cluster.leader("t").log.lastStableOffset).toBe(startOffset);
+      expect(await run(c, findHangingCommand)).toEqual({ code: 1, out: expect.stringContaining("x Undecided") });
+      const listed = await run(c, decideCommand);
+      expect(listed).toEqual({
+        code: 1,
+        out: expect.stringContaining(`3 records before the damage at offset ${offset}`),
+      });
+      expect([listed.out.includes(first), listed.out.includes("it was aborted")]).toEqual([
+        true,
+        outcome === "aborted",
+      ]);
+      await expect(run(c, decideCommand, { startOffset: 1, outcome })).rejects.toThrow(
+        "no undecided transaction starts",
+      );
+      expect((await run(c, decideCommand, { startOffset, outcome })).code).toBe(0);
+      await c.settle();
+      for (const id of c.brokers.ids)
+        expect([await c.cluster.read("t", id), c.stored(id)]).toEqual([c.committed, c.stored(1)]);
+    },
+  );
+
+  test("a transaction that spans the lost marker of another can be continued", async () => {
+    const c = await damagedCluster(2);
+    const [x, y] = [await c.producer("x"), await c.producer("y")];
+    await y.write("y1");
+    await x.abort("x1");
+    await y.commit("y2");
+    await x.commit("x2");
+    await c.settle();
+    for (const id of [1, 2]) c.flip(id, 2);
+    await c.settle();
+    await run(c, decideCommand, { startOffset: 0, outcome: "continued" });
+    await c.settle();
+    expect(await c.cluster.read("t")).toEqual(["y1"]);
+    await run(c, decideCommand, { startOffset: 1, outcome: "aborted" });
+    await c.settle();
+    for (const id of [1, 2]) expect(await c.cluster.read("t", id)).toEqual(["y1", "y2", "x2"]);
+  });
+
+  test("a replica that returns after the loss was accepted still supplies the marker", async () => {
+    const c = await filled(2);
+    await c.brokers.stop(2);
+    c.brokers.kill(2);
+    c.brokers.node(1).host.disk.openSync("/kafka/t-0/accept-data-loss", "write").closeSync();
+    c.flip(1, 7);
+    await c.settle();
+    expect(c.cluster.leader("t").log.lastStableOffset).toBe(4);
+    await c.brokers.start(2);
+    await c.settle();
+    expect([await c.cluster.read("t", 1), c.stored(1)]).toEqual([c.committed, c.stored(2)]);
+  });
+});
+
+test("a topic whose directory is in use gets no log there, and can be deleted", async () => {
+  const { brokers, world, odradek } = await movingCluster(1);
+  const { host, disk } = brokers.node(1);
+  host.disk.makeDirectorySync("/kafka/u-0");
+  host.disk.openSync("/kafka/u-0/00000000000000000007.log", "write").closeSync();
+  await odradek("topics create u");
+  await world.run({
+    until: () => brokers.node(1).log.lines().join().includes("already contains a log"),
+    withinMs: 5000,
+  });
+  expect(await odradek("topics delete u")).toMatchObject({ code: 0 });
+  expect([...disk.files.directory("/kafka/u-0").entries.keys()]).toEqual(["00000000000000000007.log"]);
+  await world.settle(host.disk.removeDirectory("/kafka/u-0"));
+  expect(await odradek("topics create u")).toMatchObject({ code: 0 });
+});

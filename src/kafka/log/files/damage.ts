@@ -1,0 +1,88 @@
+import type { LeaderEpochStart } from "./leader-epochs.ts";
+
+/** What a log's side files say about its records. docs/design/repair.md explains the terms. */
+
+/** The end of a range that runs from the log end offset on: the log may have been longer, by an unknown amount. */
+export const OPEN_END = Number.MAX_SAFE_INTEGER;
+
+/** `to` is exclusive. */
+export interface OffsetRange {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** Offsets that a replica must ask the others for before it serves again. */
+export interface Hole extends OffsetRange {
+  /** `unproven`: perhaps nothing. `records`: no transaction marker. `anything`: perhaps markers too. */
+  readonly lost: "unproven" | "records" | "anything";
+  /** The producers whose abort markers the transaction index had in the hole. */
+  readonly aborted?: readonly number[];
+}
+
+/** Why a replica is out of service. It is durable before a repair changes any file, and until the repair has ended. */
+export interface Damage {
+  /** A power cut explains it: only writes that were not flushed are affected. */
+  readonly isUnflushed: boolean;
+  /** Stored bytes are wrong or gone. Otherwise the files are sound, but another replica may have more. */
+  readonly isCorrupt: boolean;
+  /** The segments before the one with this offset are not affected. */
+  readonly from: number;
+  /** Everything below was known to be flushed or committed. */
+  readonly knownOffset: number;
+  /** Ascending. */
+  readonly holes: readonly Hole[];
+  /** The files have no corrupt bytes left, and each hole is at the end of a segment. */
+  readonly isSalvaged: boolean;
+  /** The leader epochs before the loss. An offset and its epoch identify a record on every replica. */
+  readonly epochs: readonly LeaderEpochStart[];
+  /** False after a crash, which may lose the latest ones. */
+  readonly hasAllEpochs: boolean;
+}
+
+/** A gap that a log has had since its segments were listed. The replica stays in service while it asks the others. */
+export interface Suspect extends OffsetRange {
+  readonly mayBeCompacted: boolean;
+}
+
+/** A hole that no replica could fill, and in which transactions may have ended. A segment starts at `to`. */
+export interface UndecidedGap extends OffsetRange {
+  /** Those that are open at `from`, oldest first. */
+  readonly transactions: readonly UndecidedTransaction[];
+  /** See `Hole`. */
+  readonly aborted: readonly number[];
+  /** The producers whose transactions, as an operator has decided, did not end in the gap. */
+  readonly continued: readonly number[];
+}
+
+export interface UndecidedTransaction {
+  readonly producerId: number;
+  readonly producerEpoch: number;
+  readonly coordinatorEpoch: number;
+  readonly firstOffset: number;
+}
+
+export function combineDamage(earlier: Damage | undefined, found: Omit<Damage, "isSalvaged">): Damage {
+  const first = earlier ?? found;
+  const isCorrupt = first.isCorrupt || found.isCorrupt;
+  const known = earlier?.holes ?? [];
+  const added = found.holes.filter((hole) => !known.some(({ from, to }) => from <= hole.from && to === hole.to));
+  const holes = [...known, ...added].toSorted((a, b) => a.to - b.to);
+  return {
+    ...first,
+    isCorrupt,
+    isUnflushed: first.isUnflushed && found.isUnflushed,
+    from: Math.min(first.from, found.from),
+    knownOffset: Math.max(first.knownOffset, found.knownOffset),
+    holes,
+    isSalvaged: !isCorrupt && holes.every(isOpenEnded),
+  };
+}
+
+export function isOpenEnded({ to }: OffsetRange): boolean {
+  return to === OPEN_END;
+}
+
+/** For log messages. Both ends are inclusive, as in "5-9, 20-end". */
+export function formatRanges(ranges: readonly OffsetRange[]): string {
+  return ranges.map(({ from, to }) => `${from}-${to === OPEN_END ? "end" : to - 1}`).join(", ");
+}

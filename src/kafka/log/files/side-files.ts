@@ -1,0 +1,118 @@
+import type { Disk } from "../../../host/disk.ts";
+import { replaceTextFile, writeFileSync } from "../../../host/durable-file.ts";
+import { Slots } from "../../../lib/slots.ts";
+import type { Segment } from "../segments/segment.ts";
+import { readTextFile } from "./checkpoint.ts";
+import type { OffsetRange, Suspect } from "./damage.ts";
+import { convertEarlierFiles, EARLIER_FILES } from "./earlier-side-files.ts";
+import {
+  decodeSideFile,
+  encodeSideFile,
+  MANIFEST_FILE,
+  NO_MANIFEST,
+  STATE_FILE,
+  type Manifest,
+  type StoredState,
+} from "./side-format.ts";
+import type { TopicIdentity } from "./topic-identity.ts";
+
+const NONE: readonly never[] = [];
+
+/** Reads and writes a log's two side files. */
+export class SideFiles {
+  state: StoredState = {};
+  /** As it was last read or written. */
+  manifest: Manifest = NO_MANIFEST;
+  /** It joins `state` when the log is closed. */
+  absentStart: OffsetRange | undefined;
+  /** The files that loading has ignored because of their version or checksum. */
+  readonly unreadable: string[] = [];
+  readonly #disk: Disk;
+  readonly #directory: { readonly path: string };
+  readonly #writes = new Slots(1);
+
+  constructor(disk: Disk, directory: { readonly path: string }) {
+    this.#disk = disk;
+    this.#directory = directory;
+  }
+
+  static async load(
+    disk: Disk,
+    directory: { readonly path: string },
+    entries = disk.readDirectorySync(directory.path),
+  ): Promise<SideFiles> {
+    const files = new SideFiles(disk, directory);
+    const has = (name: string): boolean => entries.some((entry) => entry.name === name);
+    const read = async (name: string): Promise<string> =>
+      has(name) ? readTextFile(disk, `${directory.path}/${name}`) : "";
+    const decode = async (name: string): Promise<unknown> => {
+      const text = await read(name);
+      const content = decodeSideFile(text);
+      if (content === undefined && text !== "") files.unreadable.push(name);
+      return content;
+    };
+    files.state = ((await decode(STATE_FILE)) as StoredState | undefined) ?? {};
+    files.manifest = ((await decode(MANIFEST_FILE)) as Manifest | undefined) ?? NO_MANIFEST;
+    files.absentStart = files.state.absentStart;
+    if (!EARLIER_FILES.some(has)) return files;
+    const earlier = await convertEarlierFiles(read);
+    const { identity, ...rest } = earlier.state;
+    if (Object.keys(rest).length > 0) await files.update(earlier.state);
+    else if (identity !== undefined) await files.setIdentity(identity);
+    if (earlier.manifest.segments.length > 0) files.#writeManifest(earlier.manifest);
+    for (const name of EARLIER_FILES.filter(has)) disk.removeSync(`${directory.path}/${name}`);
+    return files;
+  }
+
+  get suspects(): readonly Suspect[] {
+    return this.state.suspects ?? NONE;
+  }
+
+  /** Changes `state` at once, and resolves when that is durable. */
+  update(change: StoredState): Promise<void> {
+    this.state = { ...this.state, ...change };
+    return this.#writes.run(() =>
+      replaceTextFile(this.#disk, this.#directory.path, STATE_FILE, encodeSideFile(this.state)),
+    );
+  }
+
+  /** Resolves when no write is in progress. */
+  settled(): Promise<void> {
+    return this.#writes.run(() => Promise.resolve());
+  }
+
+  /** A first write has no fsync, because a broker does this for thousands of logs, and again if the file is lost. */
+  async setIdentity(identity: TopicIdentity): Promise<void> {
+    if (Object.keys(this.state).length > 0) return this.update({ identity });
+    this.state = { identity };
+    this.#write(STATE_FILE, this.state);
+  }
+
+  saveManifest(all: readonly Segment[], isFinal = false): void {
+    // Most logs have one segment without an aborted transaction, and need no file.
+    const isListed = all.length > 1 || all[0]?.txns.table.count !== 0;
+    const segments = isListed
+      ? all.map((one) => [one.baseOffset, one.sizeBytes, one.txns.table.sizeBytes] as const)
+      : [];
+    const manifest = { segments, isFinal: isFinal && isListed };
+    if (segments.length !== this.manifest.segments.length || JSON.stringify(manifest) !== JSON.stringify(this.manifest))
+      this.#writeManifest(manifest);
+  }
+
+  /** Forgets the gaps that a truncation has removed. */
+  async truncated(endOffset: number): Promise<void> {
+    const { undecided = [] } = this.state;
+    const isKept = ({ to }: OffsetRange): boolean => to <= endOffset;
+    if (![...undecided, ...this.suspects].every(isKept))
+      await this.update({ undecided: undecided.filter(isKept), suspects: this.suspects.filter(isKept) });
+  }
+
+  #writeManifest(manifest: Manifest): void {
+    this.#write(MANIFEST_FILE, manifest);
+    this.manifest = manifest;
+  }
+
+  #write(name: string, content: StoredState | Manifest): void {
+    writeFileSync(this.#disk, `${this.#directory.path}/${name}`, Buffer.from(encodeSideFile(content)));
+  }
+}

@@ -1,0 +1,121 @@
+import { replaceFile } from "../../../host/durable-file.ts";
+import {
+  NO_LEADER_EPOCH,
+  NO_PRODUCER_ID,
+  batchBaseOffset,
+  batchLastOffset,
+  batchLeaderEpoch,
+  batchMagic,
+  batchMaxTimestamp,
+  batchProducerId,
+  isBatchChecksumValid,
+} from "../../records/batch.ts";
+import type { LeaderEpochs } from "../files/leader-epochs.ts";
+import { segmentFileName } from "../files/names.ts";
+import { fitsSegment } from "../indexes/offset-index.ts";
+import type { LogContext } from "../log-context.ts";
+import type { ProducerState } from "../producers/producer-state.ts";
+import { scanBatches, type ScanOptions } from "../segments/scan.ts";
+import type { Segment } from "../segments/segment.ts";
+import { hasZeroSector, measureCorruptBytes } from "./corrupt-bytes.ts";
+
+const WINDOW_BYTES = 1024 * 1024;
+
+export interface SegmentRecovery {
+  readonly directory: string;
+  /** These two learn from the batches. */
+  readonly producers: ProducerState;
+  readonly epochs: LeaderEpochs | undefined;
+  readonly nextBase: number | undefined;
+  /** An incomplete write is possible from this offset on. */
+  readonly flushedOffset: number;
+  /** A batch once ended here. */
+  readonly knownOffset: number;
+  /** False after a repair, which has checked the fields that no checksum covers. */
+  readonly checksHeaders: boolean;
+  readonly pace: ScanOptions["pace"];
+}
+
+export interface RecoveredSegment {
+  /** A `torn` segment is truncated. A `corrupt` one keeps its file, but only the batches before the damage are served. */
+  readonly kind: "intact" | "torn" | "corrupt";
+  readonly endOffset: number;
+  /** The damage looks like sectors that a power cut left unwritten. */
+  readonly isUnwritten: boolean;
+}
+
+/** Rebuilds a segment's indexes from its batches. Source: LogSegment.recover. */
+export function recoverSegment(
+  { disk, log }: LogContext,
+  segment: Segment,
+  recovery: SegmentRecovery,
+): Promise<RecoveredSegment> {
+  const { directory, producers, epochs, nextBase = Infinity, checksHeaders, pace } = recovery;
+  const { sizeBytes, baseOffset } = segment;
+  const aborts = segment.txns.table;
+  let endOffset = baseOffset;
+  let lastEpoch = NO_LEADER_EPOCH;
+  let isMisplaced = false;
+  const visit = (buffer: Buffer, at: number, size: number, position: number): boolean => {
+    if (!isBatchChecksumValid(buffer, at, size)) return true;
+    const first = batchBaseOffset(buffer, at);
+    const last = batchLastOffset(buffer, at);
+    const epoch = batchLeaderEpoch(buffer, at);
+    isMisplaced = first < endOffset || last < first || last >= nextBase || !fitsSegment(baseOffset, last);
+    if (checksHeaders && batchMagic(buffer, at) >= 2) {
+      const isLast = nextBase === Infinity && position + size === sizeBytes;
+      const hasMoved = isLast && first > endOffset && endOffset + last + 1 - first === recovery.knownOffset;
+      isMisplaced ||= hasMoved || (epochs !== undefined && epoch < lastEpoch);
+    }
+    if (isMisplaced) return true;
+    producers.endOffset = endOffset = last + 1;
+    lastEpoch = epoch;
+    segment.trackBatch(buffer, at, size);
+    if (epochs !== undefined && epoch > (epochs.latestEpoch ?? -1)) epochs.assign(epoch, first);
+    const completed = batchProducerId(buffer, at) > NO_PRODUCER_ID ? producers.apply(buffer, at, size) : undefined;
+    if (completed?.aborted === true) segment.addAbortedTxn(completed);
+    return false;
+  };
+  segment.startRecovery();
+  return segment.use(async (file) => {
+    const scan = await scanBatches(file, 0, sizeBytes, { bodies: "all", windowBytes: WINDOW_BYTES, pace }, visit);
+    let kind: RecoveredSegment["kind"] = scan.reason === "end" ? "intact" : "corrupt";
+    let isUnwritten = false;
+    if (kind === "corrupt" && !isMisplaced && endOffset >= recovery.flushedOffset) {
+      const rest = await measureCorruptBytes(file, scan.position, sizeBytes, { from: endOffset, to: nextBase });
+      if (rest.kind === "partial" && rest.end === sizeBytes) kind = "torn";
+      else isUnwritten = await hasZeroSector(file, scan.position, rest.end);
+    }
+    await segment.finishRecovery(kind === "corrupt" ? scan.position : sizeBytes);
+    const bytesCut = sizeBytes - scan.position;
+    if (kind === "torn") log.warn("Truncated log at an incomplete write", { log: directory, endOffset, bytesCut });
+    // The old transaction index tells which abort markers were in the damaged bytes.
+    if (kind === "corrupt" && aborts.count > 0) {
+      const name = segmentFileName(baseOffset, "txnindex");
+      await replaceFile(disk, directory, name, [aborts.bytes.subarray(0, aborts.sizeBytes)]);
+    }
+    return { kind, endOffset, isUnwritten };
+  });
+}
+
+/**
+ * Reads the batches after a segment's last index entry. Undefined if they do not end with the file. The indexes of a
+ * segment that was rolled after the last flush may lack their last entries.
+ */
+export function inspectEnd(
+  segment: Segment,
+  indexIntervalBytes: number,
+): Promise<{ readonly endOffset: number; readonly isIndexed: boolean } | undefined> {
+  return segment.use(async (file) => {
+    const { offsetIndex, timeIndex, sizeBytes } = segment;
+    const start = offsetIndex.positionFor(offsetIndex.lastOffset);
+    const end = { endOffset: segment.baseOffset, isIndexed: !offsetIndex.untrimmed && !timeIndex.untrimmed };
+    const options = { bodies: "none", windowBytes: WINDOW_BYTES } as const;
+    const scan = await scanBatches(file, start, sizeBytes, options, (buffer, at, _size, position) => {
+      end.endOffset = batchLastOffset(buffer, at) + 1;
+      end.isIndexed &&=
+        batchMaxTimestamp(buffer, at) <= timeIndex.lastTimestamp && position - start <= indexIntervalBytes;
+    });
+    return scan.reason === "end" && (start === 0 || start < sizeBytes) ? end : undefined;
+  });
+}

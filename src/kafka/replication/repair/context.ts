@@ -1,0 +1,50 @@
+import type { Host } from "../../../host/host.ts";
+import type { Logger } from "../../../host/log.ts";
+import type { Sleeper } from "../../../host/wait.ts";
+import type { Slots } from "../../../lib/slots.ts";
+import type { Link } from "../../client/peer-link.ts";
+import type { PartitionLog } from "../../log/log.ts";
+import type { LogManager } from "../../log/manager/log-manager.ts";
+import type { Leadership } from "../partition.ts";
+import type { IsrPort } from "../ports.ts";
+
+/** What repairs need from the rest of the cluster. */
+export interface RepairCluster {
+  /** From the controller's latest UpdateMetadata, which also covers replicas that it considers offline. */
+  assignmentOf(topic: string, partition: number): Leadership | undefined;
+  /** Undefined if the broker is not live. */
+  linkTo(broker: number): Link | undefined;
+  closeLinks(): void;
+  /** Makes the controller send LeaderAndIsr for this broker's replicas again. */
+  notifyController(): void;
+}
+
+export interface RepairConfig {
+  /** odradek.repair.io.max.bytes.per.second */
+  readonly bytesPerSecond: number;
+  /** odradek.recovery.wait.ms */
+  readonly recoveryWaitMs: number;
+}
+
+export interface RepairServices {
+  readonly host: Host;
+  readonly logger: Logger;
+  readonly brokerId: number;
+  readonly config: RepairConfig;
+  readonly logs: Pick<LogManager, "repair" | "isCompacted">;
+  readonly cluster: RepairCluster;
+  readonly isr: IsrPort;
+  /** Gives the partition this log, and no role until the next LeaderAndIsr. */
+  install(log: PartitionLog): void;
+}
+
+/** Shared by a broker's repairs and comparisons. */
+export interface RepairContext extends RepairServices {
+  readonly counts: { losses: number; bytes: number };
+  /** For work that reads a log: `background` while the partition is available, `urgent` while it is not. */
+  readonly turns: Readonly<Record<"background" | "urgent" | "probes", Slots>>;
+  /** Resolves when the rate allows more reading, or the sleeper is closed. */
+  throttle(bytes: number, sleeper: Sleeper): Promise<void>;
+  /** The pause between two attempts. It grows with the number of repairs. */
+  retryMs(): number;
+}

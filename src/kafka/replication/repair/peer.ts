@@ -1,0 +1,149 @@
+import type { FetchedBytes } from "../../client/fetched-batches.ts";
+import { responseOf, type Link } from "../../client/peer-link.ts";
+import type { PartitionLog } from "../../log/log.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import { fetch } from "../../protocol/messages/fetch.ts";
+import { listOffsets } from "../../protocol/messages/list-offsets.ts";
+import type { TopicPartition } from "../../protocol/topic-partition.ts";
+import {
+  batchBaseOffset,
+  batchLastOffset,
+  batchLeaderEpoch,
+  isBatchChecksumValid,
+  wholeBatchSize,
+} from "../../records/batch.ts";
+import { LOG_COPY_REPLICA_ID } from "../fetch.ts";
+
+const FETCH_VERSION = 11;
+const LIST_OFFSETS_VERSION = 5;
+/** With this replica id, followers answer too. */
+const DEBUGGING_REPLICA_ID = -2;
+const LATEST = -1;
+const EARLIEST = -2;
+const FETCH_BYTES = 1024 * 1024;
+const NOTHING = Buffer.alloc(0);
+
+export interface LogEnd {
+  /** The leader epoch of the last batch, or -1. */
+  readonly epoch: number;
+  readonly offset: number;
+}
+
+export interface PeerState extends LogEnd {
+  readonly broker: number;
+  /** The leader epoch in which it leads or follows; -1 if it is out of service. */
+  readonly leaderEpoch: number;
+}
+
+/** Reads another replica of a partition, in any role, with requests that Kafka 2.7.1 answers too. */
+export class Peer {
+  /** A request has failed, so an empty result proves nothing. */
+  hasFailed = false;
+  /** It has sent a corrupt batch, as Apache's brokers do. */
+  isCorrupt = false;
+  /** As of the last fetch. */
+  highWatermark = -1;
+  lastStableOffset = -1;
+  readonly broker: number;
+  readonly #link: () => Link | undefined;
+  readonly #at: TopicPartition;
+  readonly #pace: ((bytes: number) => Promise<void>) | undefined;
+  /** The batches from `#bufferedFrom` on. */
+  #buffer: Buffer = NOTHING;
+  #bufferedFrom = 0;
+
+  constructor(
+    broker: number,
+    link: () => Link | undefined,
+    at: TopicPartition,
+    pace?: (bytes: number) => Promise<void>,
+  ) {
+    this.broker = broker;
+    this.#link = link;
+    this.#at = at;
+    this.#pace = pace;
+  }
+
+  async state(): Promise<PeerState | undefined> {
+    const end = await this.#listOffset(LATEST);
+    const last = end !== undefined && end.offset > 0 ? await this.batchAt(end.offset - 1, 1) : undefined;
+    if (end === undefined || this.hasFailed) return undefined;
+    return { broker: this.broker, offset: end.offset, leaderEpoch: end.leaderEpoch, epoch: epochOf(last) };
+  }
+
+  async startOffset(): Promise<number> {
+    return (await this.#listOffset(EARLIEST))?.offset ?? 0;
+  }
+
+  /** The first batch that ends at or above `offset`. Ascending calls share their fetches. */
+  async batchAt(offset: number, maxBytes = FETCH_BYTES): Promise<Buffer | undefined> {
+    if (offset < this.#bufferedFrom || this.#skipTo(offset) === 0)
+      this.#buffer = (await this.fetch(offset, { maxBytes })).bytes;
+    this.#bufferedFrom = offset;
+    const size = this.#skipTo(offset);
+    if (size > 0 && isBatchChecksumValid(this.#buffer, 0, size)) return this.#buffer.subarray(0, size);
+    this.isCorrupt ||= this.#buffer.length > 0;
+    this.#buffer = NOTHING;
+    return undefined;
+  }
+
+  /** Whether it has the log's first batch from `offset` on. Two logs that share a batch share their history up to it. */
+  async shares(log: PartitionLog, offset: number): Promise<boolean> {
+    const mine = await localBatchAt(log, offset);
+    const theirs = mine && (await this.batchAt(batchLastOffset(mine, 0), 1));
+    if (mine === undefined || theirs === undefined) return false;
+    return batchBaseOffset(mine, 0) === batchBaseOffset(theirs, 0) && epochOf(mine) === epochOf(theirs);
+  }
+
+  /** Reads up to its log end offset, or what a read_committed consumer would get. */
+  async fetch(from: number, { maxBytes = FETCH_BYTES, committed = false }): Promise<FetchedBytes> {
+    const { topic, partition } = this.#at;
+    const response = await responseOf(
+      (this.hasFailed ? undefined : this.#link())?.send(fetch, FETCH_VERSION, {
+        replicaId: committed ? DEBUGGING_REPLICA_ID : LOG_COPY_REPLICA_ID,
+        isolationLevel: committed ? 1 : 0,
+        maxWaitMs: 0,
+        minBytes: 0,
+        maxBytes,
+        topics: [{ topic, partitions: [{ partition, fetchOffset: from, partitionMaxBytes: maxBytes }] }],
+        forgottenTopicsData: [],
+      }),
+    );
+    const result = response?.responses[0]?.partitions[0];
+    if (result?.errorCode === ErrorCode.NONE) {
+      this.highWatermark = result.highWatermark;
+      this.lastStableOffset = result.lastStableOffset;
+    } else this.hasFailed ||= result?.errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE;
+    const bytes = Buffer.concat(result?.records ?? []);
+    await this.#pace?.(bytes.length);
+    return { topic, partition, from, bytes, aborted: result?.abortedTransactions ?? [] };
+  }
+
+  /** Returns the size of the batch that is then first in the buffer: 0 if it is incomplete, -1 if it is invalid. */
+  #skipTo(offset: number): number {
+    for (;;) {
+      const size = wholeBatchSize(this.#buffer, 0, this.#buffer.length);
+      if (size <= 0 || batchLastOffset(this.#buffer, 0) >= offset) return size;
+      this.#buffer = this.#buffer.subarray(size);
+    }
+  }
+
+  async #listOffset(timestamp: number): Promise<{ offset: number; leaderEpoch: number } | undefined> {
+    const topics = [{ name: this.#at.topic, partitions: [{ partitionIndex: this.#at.partition, timestamp }] }];
+    const request = { replicaId: DEBUGGING_REPLICA_ID, isolationLevel: 0, topics };
+    const response = await responseOf(this.#link()?.send(listOffsets, LIST_OFFSETS_VERSION, request));
+    const result = response?.topics[0]?.partitions[0];
+    this.hasFailed ||= result?.errorCode !== ErrorCode.NONE;
+    return this.hasFailed ? undefined : result;
+  }
+}
+
+/** The first batch that ends at or above `offset`. */
+export async function localBatchAt(log: PartitionLog, offset: number): Promise<Buffer | undefined> {
+  const read = await log.read({ offset, maxBytes: 1, maxOffset: log.endOffset, minOneMessage: true });
+  return read.kind === "read" && read.bytes > 0 ? Buffer.concat(read.chunks, read.bytes) : undefined;
+}
+
+export function epochOf(batch: Buffer | undefined): number {
+  return batch === undefined ? -1 : batchLeaderEpoch(batch, 0);
+}

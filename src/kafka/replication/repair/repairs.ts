@@ -1,0 +1,138 @@
+import { Slots } from "../../../lib/slots.ts";
+import type { TaskGroup } from "../../../lib/task-group.ts";
+import { formatRanges } from "../../log/files/damage.ts";
+import type { PartitionLog } from "../../log/log.ts";
+import type { ErrorCode } from "../../protocol/error-codes.ts";
+import { undecidedTag, type Outcome } from "../../protocol/undecided.ts";
+import type { Leadership } from "../partition.ts";
+import type { RepairContext, RepairServices } from "./context.ts";
+import { GapCheck } from "./gap-check.ts";
+import { Repair } from "./repair.ts";
+
+const RETRY_MS = 250;
+/** Timers are too coarse for shorter pauses. */
+const PAUSE_MS_MIN = 20;
+
+export interface RepairsOptions extends RepairServices {
+  readonly tasks: TaskGroup;
+  /** The epoch in which this broker leads the partition, or -1. */
+  ledEpochOf(name: string): number;
+  /** Resolves when the partition's fetcher has finished its work in progress. */
+  unfollow(name: string): Promise<void>;
+}
+
+/** A broker's repairs and checks of gaps (docs/design/repair.md). A partition has at most one of them. */
+export class Repairs {
+  /** Repairs that gave up records, and the bytes that all repairs have read. */
+  readonly counts = { losses: 0, bytes: 0 };
+  readonly #options: RepairsOptions;
+  readonly #context: RepairContext;
+  /** By partition name. */
+  readonly #repairs = new Map<string, Repair>();
+  readonly #checks = new Map<string, GapCheck>();
+  #nextReadMs = 0;
+
+  constructor(options: RepairsOptions) {
+    this.#options = options;
+    this.#context = {
+      ...options,
+      counts: this.counts,
+      turns: { background: new Slots(2), urgent: new Slots(4), probes: new Slots(100) },
+      retryMs: () => RETRY_MS + this.size / 2,
+      throttle: async (bytes, sleeper) => {
+        const nowMs = options.host.clock.monotonicMs();
+        this.#nextReadMs = Math.max(this.#nextReadMs, nowMs) + (1000 * bytes) / options.config.bytesPerSecond;
+        if (this.#nextReadMs - nowMs >= PAUSE_MS_MIN) await sleeper.sleep(this.#nextReadMs - nowMs);
+      },
+    };
+  }
+
+  /** The number of replicas that are out of service for a repair. */
+  get size(): number {
+    return this.#repairs.size;
+  }
+
+  has(name: string): boolean {
+    return this.#repairs.has(name);
+  }
+
+  /** Called for each log that has been loaded, before it gets a role. */
+  opened(log: PartitionLog): void {
+    if (log.damage === undefined) this.#check(log, true);
+    else this.#repairOf(log);
+  }
+
+  /** Called when a read has found a corrupt batch in the segment at `from`. */
+  corrupt(log: PartitionLog, from: number): void {
+    const { damage } = log;
+    const { pending } = this.#repairOf(log);
+    const isCovered = damage?.isCorrupt === true && !damage.isSalvaged && damage.from <= from;
+    if (isCovered || pending.some((one) => "from" in one && one.from <= from)) return;
+    this.#options.logger.error("Read a corrupt batch; checking the log", { partition: log.name, segment: from });
+    pending.push({ kind: "check", from });
+  }
+
+  /** Begins to apply an operator's decision, unless it is a repetition. The replica is out of service meanwhile. */
+  decide(log: PartitionLog, producerId: number, tag: number, outcome: Outcome): void {
+    const gap = log.undecided.find(({ to }) => undecidedTag(to) === tag);
+    const index = gap?.transactions.findIndex((one) => one.producerId === producerId) ?? -1;
+    if (gap === undefined || index < 0) return;
+    this.#options.logger.warn("An operator has decided a transaction", { partition: log.name, producerId, outcome });
+    this.#repairOf(log).pending.push({ kind: "decide", gap, index, outcome });
+  }
+
+  /** The response to a LeaderAndIsr state that the replica must not act on. Undefined if it may, which ends a repair. */
+  refusal(name: string, leadership: Leadership): ErrorCode | undefined {
+    const repair = this.#repairs.get(name);
+    const refusal = repair?.refusal(leadership);
+    if (repair === undefined || refusal !== undefined) return refusal;
+    this.cancel(name);
+    this.#check(repair.log, false);
+    return undefined;
+  }
+
+  /** Called when the replica is deleted or its disk has failed. */
+  cancel(name: string): void {
+    const found = this.#repairs.get(name) ?? this.#checks.get(name);
+    if (found === undefined) return;
+    found.close();
+    this.#repairs.delete(name);
+    this.#checks.delete(name);
+    if (this.#repairs.size + this.#checks.size === 0) this.#options.cluster.closeLinks();
+  }
+
+  close(): void {
+    for (const name of [...this.#repairs.keys(), ...this.#checks.keys()]) this.cancel(name);
+  }
+
+  /** Takes the replica out of service, unless it already is. */
+  #repairOf(log: PartitionLog): Repair {
+    const options = this.#options;
+    const running = this.#repairs.get(log.name);
+    if (running !== undefined) return running;
+    this.cancel(log.name);
+    const repair = new Repair(this.#context, log, options.ledEpochOf(log.name));
+    this.#repairs.set(log.name, repair);
+    options.install(log);
+    options.tasks.run(() => options.unfollow(log.name).then(() => repair.run()));
+    return repair;
+  }
+
+  #check(log: PartitionLog, holdsReaders: boolean): void {
+    if (!log.hasOpenGaps) return;
+    const check = new GapCheck(this.#context, log);
+    this.#checks.set(log.name, check);
+    this.#options.tasks.run(async () => {
+      const missing = await check.run(holdsReaders);
+      if (this.#checks.get(log.name) !== check) return;
+      if (missing.length === 0) return this.cancel(log.name);
+      this.#options.logger.error("Segments of a log are missing; this replica is out of service until it is repaired", {
+        log: log.directory,
+        lostOffsets: formatRanges(missing),
+      });
+      const holes = missing.map(({ from, to }) => ({ from, to, lost: "anything" }) as const);
+      const from = Math.max(0, Math.min(...holes.map((hole) => hole.from)) - 1);
+      this.#repairOf(log).pending.push({ kind: "check", from, holes });
+    });
+  }
+}
