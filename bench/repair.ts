@@ -1,0 +1,87 @@
+import { readdirSync, readFileSync, rmSync, statSync } from "node:fs";
+import { join } from "node:path";
+import process from "node:process";
+import { parseArgs } from "node:util";
+import { must } from "../src/lib/assert.ts";
+import { eventually, run } from "../test/support/processes.ts";
+import { runAlone } from "./alone.ts";
+import type { Case, Figure, Measured } from "./case.ts";
+import type { Contestant } from "./contestants/contestant.ts";
+import { cpuMs } from "./processes.ts";
+import { deleteTopic, untilEveryPartition } from "./topics.ts";
+
+/** Measures a broker that starts without the second of a log's five segments, at one size and at ten times that. */
+
+const { values } = parseArgs({
+  options: { megabytes: { type: "string", default: "100" }, rounds: { type: "string", default: "3" } },
+});
+const MEGABYTES = Number(values.megabytes);
+const TOPIC = "repaired";
+const STEP_MS_MAX = 600_000;
+
+async function repair(cluster: Contestant, megabytes: number, suffix: string): Promise<Measured> {
+  const inSync = (): Promise<void> =>
+    untilEveryPartition(
+      [cluster.bootstrap.split(",")[1] ?? ""],
+      TOPIC,
+      1,
+      "is in sync",
+      ({ isrNodes }) => isrNodes.length === 3,
+    );
+  const configs = new Map([["segment.bytes", String((megabytes * 1e6) / 5)]]);
+  await cluster.admin.createTopic({ name: TOPIC, partitions: 1, replicationFactor: 3, configs });
+  await inSync();
+  const fill = `yes "$(printf %0980d 0)" | head -n ${megabytes * 1000} | kcat -P -b ${cluster.bootstrap} -t ${TOPIC}`;
+  const { code, stderr } = await run("bash", ["-c", fill], { timeoutMs: STEP_MS_MAX });
+  if (code !== 0) throw new Error(`kcat failed: ${stderr}`);
+
+  const index = cluster.brokerProcess(1);
+  const directory = join(must(cluster.logDirs[0], "a log directory"), `${TOPIC}-0`);
+  const segments = (): string[] => readdirSync(directory).filter((name) => name.endsWith(".log"));
+  const size = (): number => segments().reduce((sum, name) => sum + statSync(join(directory, name)).size, 0);
+  const { roots } = cluster;
+  process.kill(must(roots[index], "the broker"), "SIGTERM");
+  await eventually("the broker stops", () => cluster.roots.length < roots.length, STEP_MS_MAX);
+  const bytes = size();
+  rmSync(join(directory, must(segments().toSorted()[1], "a second segment")));
+
+  const began = performance.now();
+  cluster.startNode(index);
+  await eventually("the segment is back", () => size() === bytes, STEP_MS_MAX);
+  await inSync();
+  const pid = must(cluster.roots[index], "the broker");
+  const io = (key: string): number =>
+    Number(new RegExp(`${key}: (\\d+)`).exec(readFileSync(`/proc/${pid}/io`, "utf8"))?.[1]) / 1e6;
+  const measured = {
+    time: (performance.now() - began) / 1000,
+    cpu: cpuMs(pid) / 1000,
+    read: io("rchar"),
+    written: io("wchar"),
+  };
+  await deleteTopic(cluster, TOPIC);
+  return Object.fromEntries(Object.entries(measured).map(([key, value]) => [key + suffix, value]));
+}
+
+const figure = (key: string, unit: string): Figure => ({
+  key,
+  title: key,
+  unit,
+  better: "less",
+  goal: 10,
+  against: { key: `${key}Small`, title: `${MEGABYTES} MB` },
+});
+
+const repairCase: Case = {
+  id: "repair",
+  title: `Repair of a log of ${10 * MEGABYTES} MB`,
+  topology: "apart",
+  rounds: Number(values.rounds),
+  stepSecondsMax: STEP_MS_MAX / 1000,
+  figures: [figure("time", "s"), figure("cpu", "s"), figure("read", "MB"), figure("written", "MB")],
+  run: async (cluster) => ({
+    ...(await repair(cluster, MEGABYTES, "Small")),
+    ...(await repair(cluster, 10 * MEGABYTES, "")),
+  }),
+};
+
+process.exit(await runAlone([repairCase]));
