@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { BUILD_FILE } from "../../src/lib/build.ts";
@@ -21,12 +21,15 @@ async function installationOf(commit: string, directory: string): Promise<Buffer
   return readFileSync(archive);
 }
 
-describe.runIf(missing === undefined).each(["5b67834", "75a75f0"])(
+describe.runIf(missing === undefined).each(["5b67834", "75a75f0", "bc76ada"])(
   "a cluster of %s",
   { timeout: 600_000 },
   (commit) => {
     const deployment = Deployment.forSuite(ADDRESSES);
     const { build } = JSON.parse(readFileSync(join(packageRoot, BUILD_FILE), "utf8"));
+
+    /** The first two releases do not report their builds. */
+    let earlier = "0.1.0";
 
     /** Exits with 1 while a node restarts. */
     async function builds(): Promise<{ members: unknown[]; brokers: unknown[] }> {
@@ -41,17 +44,19 @@ describe.runIf(missing === undefined).each(["5b67834", "75a75f0"])(
       return { members: ofEach(members), brokers: ofEach(brokers) };
     }
 
-    test("that was set up by hand is shown as 0.1.0", async () => {
+    test("that was set up by hand is shown with its version", async () => {
       const site = deployment();
       const [installation, node] = [await installationOf(commit, site.path), readFileSync(process.execPath)];
+      const stamp = join(await earlierRelease(commit), BUILD_FILE);
+      if (existsSync(stamp)) earlier = JSON.parse(readFileSync(stamp, "utf8")).build;
       await site.setUpByHand(async (server) => {
         await server.succeed("cat >/usr/local/bin/node; chmod 755 /usr/local/bin/node", node);
         await server.succeed("tar -x --no-same-owner -C /opt", installation);
       });
       await site.startClients();
       await site.init();
-      expect(await builds()).toEqual({ members: ["0.1.0", "0.1.0", "0.1.0"], brokers: ["0.1.0", "0.1.0", "0.1.0"] });
-      expect(await site.succeed("deploy", "--plan")).toContain(`replace Odradek 0.1.0 with Odradek ${build}`);
+      expect(await builds()).toEqual({ members: [earlier, earlier, earlier], brokers: [earlier, earlier, earlier] });
+      expect(await site.succeed("deploy", "--plan")).toContain(`replace Odradek ${earlier} with Odradek ${build}`);
     });
 
     test("is upgraded by deploy, while status shows each node's build", async () => {
@@ -64,8 +69,8 @@ describe.runIf(missing === undefined).each(["5b67834", "75a75f0"])(
       };
       await Promise.all([deployed, watch()]);
       const mixed = {
-        members: expect.arrayContaining(["0.1.0", build]),
-        brokers: expect.arrayContaining(["0.1.0", build]),
+        members: expect.arrayContaining([earlier, build]),
+        brokers: expect.arrayContaining([earlier, build]),
       };
       expect(seen).toContainEqual(mixed);
       expect(await builds()).toEqual({ members: [build, build, build], brokers: [build, build, build] });
