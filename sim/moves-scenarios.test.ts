@@ -352,7 +352,7 @@ describe("moves between log directories", () => {
     await c.run(1000);
     expect(c.replica(1).log.sizeBytes).toBeGreaterThan(59 * KB);
     await c.moved(1);
-    await c.until(() => c.replica(1).log.sizeBytes < 10 * KB);
+    await c.until(() => c.replica(1).log.sizeBytes < 2 * KB);
     const before = await c.content(1);
     expect(await c.move(1, "/a")).toBe(NONE);
     await c.moved(1, "/a");

@@ -25,7 +25,7 @@ export interface Judgement {
   readonly unchanged: ReadonlySet<number>;
   /** The segments whose transaction index has shrunk. Consumers would read aborted records there. */
   readonly lackingAborts: ReadonlySet<number>;
-  /** There is no `.log` file, or there is an index after the last one. */
+  /** There is an index after the last `.log` file. */
   readonly lacksEnd: boolean;
 }
 
@@ -65,6 +65,6 @@ export function judgeFiles(evidence: FileEvidence): Judgement {
       (one, index) => growth(one) === 0 && !doubtful.has(one[0]) && listed.has(segments[index + 1]?.[0] ?? -1),
     ),
     lackingAborts: basesOf(([base, , txnIndexBytes]) => txnIndexBytes < (listed.get(base)?.[2] ?? 0)),
-    lacksEnd: last < 0 || [...orphans].some((base) => base > last),
+    lacksEnd: [...orphans].some((base) => base > last),
   };
 }

@@ -52,7 +52,8 @@ export async function openLog(context: LogContext, options: OpenLogOptions): Pro
     log.warn("Ignoring a side file with a wrong checksum or version", { log: directory.path, file });
   const hasHistory = entries.some(({ name }) => name === LEADER_EPOCH_FILE);
   const history = hasHistory ? await readLeaderEpochs(disk, directory.path) : undefined;
-  const loader = new LogLoader(context, options, { directory, files, sideFiles, history });
+  const isEmptied = segmentFilesIn(entries).every(({ kind }) => kind !== "log");
+  const loader = new LogLoader(context, options, { directory, files, sideFiles, history, isEmptied });
   try {
     return await loader.open();
   } catch (error) {
@@ -66,6 +67,8 @@ interface FoundFiles {
   readonly files: readonly SegmentFile[];
   readonly sideFiles: SideFiles;
   readonly history: LeaderEpochs | undefined;
+  /** There was no `.log` file, not even one that was being deleted. */
+  readonly isEmptied: boolean;
 }
 
 class LogLoader {
@@ -340,12 +343,12 @@ class LogLoader {
 
   async #recordDamage({ lacksEnd }: Judgement, unflushed: readonly Hole[], endOffset: number): Promise<void> {
     const { recoveryPoint, clean, repair } = this.#options;
-    const { sideFiles, history } = this.#found;
+    const { sideFiles, history, isEmptied } = this.#found;
     const corrupt = this.#corrupt;
     const holes = unflushed.filter((gap) => !this.#mayBeCompacted(gap));
     const isShort = endOffset < this.#knownOffset && !corrupt.includes(this.segments.active);
     const lacksFlushed = isShort && endOffset < recoveryPoint;
-    if (isShort || lacksEnd)
+    if (isShort || lacksEnd || isEmptied)
       holes.push({ from: endOffset, to: OPEN_END, lost: lacksFlushed ? "anything" : "unproven" });
     // A crash may have come in the middle of a step, so an earlier repair starts over.
     const isAffected = repair === undefined && (holes.length > 0 || sideFiles.state.damage !== undefined);

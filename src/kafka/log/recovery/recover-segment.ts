@@ -65,7 +65,7 @@ export function recoverSegment(
     if (checksHeaders && batchMagic(buffer, at) >= 2) {
       const isLast = nextBase === Infinity && position + size === sizeBytes;
       const hasMoved = isLast && first > endOffset && endOffset + last + 1 - first === recovery.knownOffset;
-      isMisplaced ||= hasMoved || (epochs !== undefined && epoch < lastEpoch);
+      isMisplaced ||= hasMoved || (epochs !== undefined && epoch < lastEpoch && epoch !== NO_LEADER_EPOCH);
     }
     if (isMisplaced) return true;
     producers.endOffset = endOffset = last + 1;
