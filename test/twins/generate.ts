@@ -176,13 +176,13 @@ class HistoryGenerator {
   #cutAll(mayStayDown: boolean): void {
     this.#steps.push({ kind: "sync" });
     this.#cut(SERVERS);
-    if (this.#random.chance(1, 3)) this.#steps.push({ kind: "start", servers: SERVERS });
+    if (this.#random.chance(1, 4)) this.#steps.push({ kind: "start", servers: SERVERS });
     else {
       const late = this.#random.pick(SERVERS);
       this.#steps.push({ kind: "start", servers: SERVERS.filter((server) => server !== late) });
       this.#check(late);
       this.#write(this.#availableWithout(late), 40);
-      if (mayStayDown && this.#random.chance(1, 2)) return this.#check(late);
+      if (mayStayDown && this.#random.chance(3, 4)) return this.#check(late);
       this.#steps.push({ kind: "start", servers: [late] });
     }
     this.#check();

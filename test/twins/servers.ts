@@ -29,8 +29,6 @@ const SETTINGS = {
   "num.io.threads": 3,
   "odradek.scrubber.period.ms": 20_000,
 };
-/** These brokers live for seconds, and spend most of their CPU time loading and compiling classes. */
-const JAVA_OPTIONS = ["-Xms64m", "-Xmx192m", "-Xverify:none", "-XX:CompileThresholdScaling=5", "-XX:-UsePerfData"];
 /** Makes a pass outlast a clean shutdown. */
 const SLOW_CLEANER = { "log.cleaner.io.max.bytes.per.second": 30_000 };
 
@@ -39,6 +37,7 @@ export interface Engine {
   readonly installation: string;
   /** Apache Kafka's. */
   readonly classPath: string;
+  readonly javaOptions: readonly string[];
 }
 
 /** Three brokers, each on a disk of its own, and a ZooKeeper server of the same engine that stays up. */
@@ -54,13 +53,10 @@ export class Servers {
     this.#disks = new Map(cluster.brokers.map(({ id, logDir }) => [id, new LoopDisk(logDir)]));
   }
 
-  static async plan({ kind, installation, classPath }: Engine): Promise<Servers> {
+  static async plan({ kind, installation, classPath, javaOptions }: Engine): Promise<Servers> {
     const ours = kind === "odradek" ? { zookeeper: await startMember(installation), installation } : {};
     const kinds = SERVERS.map(() => kind);
-    return new Servers(
-      await KafkaCluster.plan(kinds, classPath, { settings: SETTINGS, javaOptions: JAVA_OPTIONS, ...ours }),
-      kind,
-    );
+    return new Servers(await KafkaCluster.plan(kinds, classPath, { settings: SETTINGS, javaOptions, ...ours }), kind);
   }
 
   /** The brokers that have exited although no step stopped them. */

@@ -1,16 +1,18 @@
 import { join, resolve } from "node:path";
-import { test } from "vitest";
+import { beforeAll, test } from "vitest";
 import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
 import type { BrokerKind } from "../support/kafka-cluster.ts";
 import { packageRoot } from "../support/package-root.ts";
 import { hasConfluentKafka } from "../support/producer-history.ts";
 import { generateHistory } from "./generate.ts";
+import { fastJavaOptions } from "./java-options.ts";
 import { canMountLoopDisk } from "./loop-disk.ts";
 import { cachedOutcome } from "./outcome-cache.ts";
 import { describeFindings, describeSteps, worseThanApache } from "./outcome.ts";
 import { runHistory } from "./run.ts";
 
 const { TWINS_SEEDS = "1..20", TWINS_KEEP, TWINS_OURS = packageRoot } = process.env;
+const installation = resolve(TWINS_OURS);
 const classPath = (await apacheKafkaClassPath("2.7.1")) ?? "";
 const canRun = classPath !== "" && hasConfluentKafka && canMountLoopDisk();
 
@@ -21,11 +23,18 @@ const seeds = TWINS_SEEDS.split(",").flatMap((range) => {
   return Array.from({ length: last - first + 1 }, (_, at) => first + at);
 });
 
+let javaOptions: string[];
+beforeAll(async () => {
+  javaOptions = await fastJavaOptions(classPath, (options) =>
+    runHistory(generateHistory(7), { kind: "apache", classPath, installation, javaOptions: options }),
+  );
+}, 600_000);
+
 test.runIf(canRun).concurrent.for(seeds)("seed %i: we do no worse than Apache", async (seed, { expect }) => {
   const history = generateHistory(seed);
   const run = (kind: BrokerKind) => {
     const keep = TWINS_KEEP ? join(TWINS_KEEP, `seed-${seed}`, kind) : undefined;
-    return runHistory(history, { kind, classPath, installation: resolve(TWINS_OURS) }, keep);
+    return runHistory(history, { kind, classPath, installation, javaOptions }, keep);
   };
   const twins = [run("odradek"), cachedOutcome(history, () => run("apache"))] as const;
   // Each must have unmounted its disks before the other's failure ends the test.
