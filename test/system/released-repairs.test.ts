@@ -63,8 +63,7 @@ test("opens a cluster directory of format 3 with finished and unfinished repairs
   // A repair may set more aside.
   const [setAside] = JSON.parse(await expected("set-aside.json"));
   expect(JSON.parse(await printed("set-aside list"))).toContainEqual(expect.objectContaining(setAside));
-  const verified = await odradek(["verify", "--dir", place.directory]);
-  expect(verified.code, verified.stdout + verified.stderr).toBe(0);
+  expect(await odradek(["verify", "--dir", place.directory])).toMatchObject({ code: 0 });
 
   for (const [topic, offset] of Object.entries({ gap: 30, follower: 48, last: 48 })) {
     const produced = await run(ODRADEK, ["produce", topic, "--dir", place.directory], { input: "new\n" });
