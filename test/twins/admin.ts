@@ -118,7 +118,7 @@ export class Admin {
       } catch (error) {
         if (performance.now() > deadline) throw error;
       } finally {
-        client.close();
+        await client.close();
       }
     }
   }

@@ -26,7 +26,10 @@ producers, in_transaction, acknowledged = {}, set(), {}
 def producer(name):
     if name not in producers:
         config = {"enable.idempotence": True, "batch.num.messages": 1, "linger.ms": 0, "retry.backoff.ms": 20}
-        if name != "idempotent":
+        if name == "idempotent":
+            # Shows whether the client or a broker holds up a record.
+            config["debug"] = "topic,msg,eos"
+        else:
             config.update({"transactional.id": name, "transaction.timeout.ms": 300000})
         if name == "second":
             config.update({"batch.num.messages": 3, "linger.ms": 2})
@@ -42,6 +45,20 @@ def delivered(error, message):
         acknowledged[int(message.value())] = -1 if offset is None else offset
 
 
+def produce(client, record):
+    value = str(record["id"]).rjust(VALUE_BYTES)
+    deadline = time.monotonic() + TIMEOUT_S
+    while True:
+        try:
+            return client.produce(record["topic"], value, record["key"], partition=0, on_delivery=delivered)
+        except KafkaException as error:
+            # An Apache broker that has just started knows no topics, and the client believes it until its next refresh.
+            unknown = error.args[0].code() in (KafkaError._UNKNOWN_TOPIC, KafkaError._UNKNOWN_PARTITION)
+            if not unknown or time.monotonic() > deadline:
+                raise
+            client.poll(0.1)
+
+
 def send(name, records):
     client = producer(name)
     if name != "idempotent" and name not in in_transaction:
@@ -49,8 +66,7 @@ def send(name, records):
         in_transaction.add(name)
     try:
         for record in records:
-            value = str(record["id"]).rjust(VALUE_BYTES)
-            client.produce(record["topic"], value, record["key"], partition=0, on_delivery=delivered)
+            produce(client, record)
     except KafkaException as error:
         # The transaction has failed, which end() reports.
         if error.args[0].code() != KafkaError._STATE:
