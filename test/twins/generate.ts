@@ -215,13 +215,13 @@ class HistoryGenerator {
     this.#steps.push({ kind: "configure", topic, configs, until: { workingOn: server } });
   }
 
-  /** A partition whose replicas have all lost power needs a majority of them. Any other needs one. */
+  /** A partition whose replicas have all lost power needs half of them. Any other needs one. */
   #availableWithout(down: number | undefined): Topic[] {
     const cut = this.#steps.findLast((step) => step.kind === "powerCut")?.servers ?? [];
     return TOPICS.filter((topic) => {
       const replicas = this.#replicasOf(topic);
       const running = replicas.filter((server) => server !== down);
-      return running.some((server) => !cut.includes(server)) || running.length > replicas.length / 2;
+      return running.some((server) => !cut.includes(server)) || running.length >= replicas.length / 2;
     });
   }
 
