@@ -195,3 +195,28 @@ test("with odradek.recovery.wait.ms=-1, a partition waits for all its replicas a
     expect((await s.finish()).get("t-0")).toEqual(VALUES.slice(0, 16));
   });
 });
+
+test("a power cut that undoes the creation of logs needs no operator", async () => {
+  await Scenario.play({ topics: ["old", "t"] }, async (s) => {
+    for (const topic of ["old", "t"]) await s.topic(topic);
+    for (const id of [1, 2, 3]) {
+      s.kill(id);
+      for (const step of s.cluster.node(id).disk.files.removalSteps(DIRECTORY)) step();
+    }
+    for (const id of [1, 2]) s.start(id);
+    await s.until("two are in sync", () => s.isr("t").length === 2);
+    expect(s.logLines(LOST)).toEqual([]);
+  });
+});
+
+test("an only replica ends at a sector that a power cut left unwritten, and sets the rest aside", async () => {
+  await Scenario.play({ topics: ["t"], unsynced: true }, async (s) => {
+    await s.topic("t", { assignments: [[1]] });
+    expect(await s.write(1, "t", VALUES)).toBe(NONE);
+    await s.run(6000);
+    s.kill(1);
+    s.cluster.node(1).disk.files.file(SEGMENT).content.zero(512, 1024);
+    expect((await s.finish()).get("t-0")).toEqual(VALUES.slice(0, 6));
+    expect([s.logLines(LOST).length, s.logLines("Set records aside; they are not served").length]).toEqual([0, 1]);
+  });
+});

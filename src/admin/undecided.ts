@@ -4,7 +4,14 @@ import { partitionOffsets } from "../kafka/client/partition-offsets.ts";
 import type { ActiveProducer } from "../kafka/client/transaction-admin.ts";
 import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
 import { INDEXED_ABORT_EPOCH, isUndecidedTag, type Outcome } from "../kafka/protocol/undecided.ts";
-import { batchBaseOffset, batchLastOffset, batchProducerId, wholeBatchSize } from "../kafka/records/batch.ts";
+import {
+  batchBaseOffset,
+  batchIsControl,
+  batchLastOffset,
+  batchProducerId,
+  wholeBatchSize,
+} from "../kafka/records/batch.ts";
+import { readEndTxnMarker } from "../kafka/records/control.ts";
 import { OperationalError } from "../lib/error.ts";
 import type { Admin } from "./admin.ts";
 import { partitionName } from "./partitions.ts";
@@ -22,6 +29,8 @@ export interface UndecidedTransaction extends TopicPartition {
   readonly gapOffset: number;
   /** The transaction index, which has no checksum, had its abort marker there. */
   readonly wasIndexedAsAborted: boolean;
+  /** What the producer's first marker after the damage says; null if there is none. */
+  readonly nextMarker: "committed" | "aborted" | null;
   readonly recordCount: number;
   /** The first ones, with the beginnings of their keys and values. */
   readonly records: readonly { readonly offset: number; readonly key: string | null; readonly value: string | null }[];
@@ -49,10 +58,10 @@ export async function decideTransaction(
         (all[0] === undefined ? "" : `; the oldest starts at ${all[0].currentTxnStartOffset}`),
     );
   const described = await withRecords(admin, entry);
-  await admin.transactions.decide(entry, outcome);
+  // A marker that changes nothing must not take an offset that another transaction's marker needs.
+  const isShared = all.length > 1 && all.every((one) => one === entry || one.producerId !== entry.producerId);
+  await admin.transactions.decide(entry, isShared && described.nextMarker === outcome ? "continued" : outcome);
   const isLeft = await admin.client.retry({ again: (left: boolean) => left }, async () => {
-    // The leadership may move meanwhile, and this outcome leaves no marker that the next leader could copy.
-    if (outcome === "continued") await admin.transactions.decide(entry, outcome);
     const left = await undecidedIn(admin, at);
     return left.some((one) => one.producerId === entry.producerId && one.coordinatorEpoch === entry.coordinatorEpoch);
   });
@@ -74,14 +83,22 @@ async function withRecords({ client }: Admin, entry: ActiveProducer): Promise<Un
   const records: UndecidedTransaction["records"][number][] = [];
   const textOf = (bytes: Buffer | null): string | null => bytes?.toString("utf8", 0, TEXT_BYTES_MAX) ?? null;
   const [earliest] = await partitionOffsets(client, [{ topic, partition, at: "earliest" }]);
+  const [latest] = await partitionOffsets(client, [{ topic, partition, at: "latest" }]);
   let recordCount = 0;
-  for (let offset = Math.max(startOffset, earliest?.offset ?? 0), from = -1; from < offset && offset < gapOffset;) {
+  let nextMarker: UndecidedTransaction["nextMarker"] = null;
+  for (
+    let offset = Math.max(startOffset, earliest?.offset ?? 0), from = -1;
+    from < offset && offset < Math.max(gapOffset, latest?.offset ?? 0) && nextMarker === null;
+  ) {
     from = offset;
     const query = { topic, partition, offset, bytesMax: FETCH_BYTES, readCommitted: false, channel: "undecided" };
     let { bytes = Buffer.alloc(0) } = await fetchPartition(client, query);
     for (let size; (size = wholeBatchSize(bytes, 0, bytes.length)) > 0; bytes = bytes.subarray(size)) {
       offset = batchLastOffset(bytes, 0) + 1;
-      if (batchProducerId(bytes, 0) !== producerId || batchBaseOffset(bytes, 0) >= gapOffset) continue;
+      if (batchProducerId(bytes, 0) !== producerId) continue;
+      const marker = batchIsControl(bytes, 0) ? readEndTxnMarker(bytes, 0, size) : undefined;
+      if (marker !== undefined) nextMarker ??= marker.committed ? "committed" : "aborted";
+      if (batchBaseOffset(bytes, 0) >= gapOffset) continue;
       for (const record of readFetched({ topic, partition, bytes: bytes.subarray(0, size), from, aborted: undefined })
         .records)
         if (recordCount++ < RECORDS_SHOWN_MAX)
@@ -89,5 +106,15 @@ async function withRecords({ client }: Admin, entry: ActiveProducer): Promise<Un
     }
   }
   const wasIndexedAsAborted = entry.producerEpoch === INDEXED_ABORT_EPOCH;
-  return { topic, partition, producerId, startOffset, gapOffset, wasIndexedAsAborted, recordCount, records };
+  return {
+    topic,
+    partition,
+    producerId,
+    startOffset,
+    gapOffset,
+    wasIndexedAsAborted,
+    nextMarker,
+    recordCount,
+    records,
+  };
 }

@@ -127,8 +127,8 @@ export async function decideCommand(options: TransactionsOptions, io: AdminIo): 
     io.err(
       undecided.length === 0
         ? "no undecided transactions"
-        : "nothing was changed: add --start-offset N, and --outcome committed or aborted for a transaction that ended " +
-            "in the damage, or --outcome continued for one that its producer's next marker ends",
+        : "nothing was changed: add --start-offset N, and --outcome committed or aborted; or --outcome continued " +
+            "for a transaction that its producer has not ended yet",
     );
   return undecided.length === 0 ? ExitCode.ok : ExitCode.failed;
 }

@@ -64,16 +64,19 @@ export function stableOffsetLines(partitions: readonly StableOffset[]): string[]
 }
 
 export function undecidedLines(undecided: readonly UndecidedTransaction[]): string[] {
-  return undecided.flatMap(({ producerId, startOffset, gapOffset, wasIndexedAsAborted, recordCount, records }) => [
-    `start offset ${startOffset}: the transaction of producer ${producerId} has ${recordCount} ` +
-      `${recordCount === 1 ? "record" : "records"} before the damage at offset ${gapOffset}`,
-    ...(wasIndexedAsAborted ? ["the transaction index says that it was aborted there"] : []),
-    ...fittedTable(
-      ["OFFSET", "KEY", "VALUE"],
-      records.map(({ offset, key, value }) => [offset, key, value]),
-    ),
-    ...(recordCount > records.length ? [`and ${recordCount - records.length} more`] : []),
-  ]);
+  return undecided.flatMap(
+    ({ producerId, startOffset, gapOffset, wasIndexedAsAborted, nextMarker, recordCount, records }) => [
+      `start offset ${startOffset}: the transaction of producer ${producerId} has ${recordCount} ` +
+        `${recordCount === 1 ? "record" : "records"} before the damage at offset ${gapOffset}`,
+      nextMarker === null ? "the producer has no later marker" : `the producer's next marker says ${nextMarker}`,
+      ...(wasIndexedAsAborted ? ["the transaction index says that it was aborted there"] : []),
+      ...fittedTable(
+        ["OFFSET", "KEY", "VALUE"],
+        records.map(({ offset, key, value }) => [offset, key, value]),
+      ),
+      ...(recordCount > records.length ? [`and ${recordCount - records.length} more`] : []),
+    ],
+  );
 }
 
 export function abortPlanLines({ fence, marker }: AbortPlan): string[] {

@@ -77,6 +77,9 @@ describe("the oldest segments of a leader", () => {
     expect([c.cluster.leaderId("t"), c.said(REPAIRED), c.said("oldest segments").length]).toEqual([1, [], 1]);
     expect(c.cluster.leader("t").log.startOffset).toBeGreaterThan(0);
     expect(await c.cluster.read("t", 2)).toEqual(c.committed);
+    c.flip(2, 1);
+    await c.settle();
+    expect(await c.cluster.read("t", 2)).toEqual(c.committed.filter((value) => value !== "total=0"));
   });
 
   test.each([[[2, 1]], [[1]]])("come back if the topic is compacted (stopped: %j)", async (stopped) => {
@@ -155,14 +158,16 @@ describe("without a healthy copy", () => {
       await expect(run(c, decideCommand, { startOffset: 1, outcome })).rejects.toThrow(
         "no undecided transaction starts",
       );
+      const leader = c.cluster.leaderId("t");
       expect((await run(c, decideCommand, { startOffset, outcome })).code).toBe(0);
       await c.settle();
+      expect(c.cluster.leaderId("t")).toBe(leader);
       for (const id of c.brokers.ids)
         expect([await c.cluster.read("t", id), c.stored(id)]).toEqual([c.committed, c.stored(1)]);
     },
   );
 
-  test("a transaction that spans the lost marker of another can be continued", async () => {
+  test("a transaction that spans the lost marker of another takes no offset from it", async () => {
     const c = await damagedCluster(2);
     const [x, y] = [await c.producer("x"), await c.producer("y")];
     await y.write("y1");
@@ -172,12 +177,57 @@ describe("without a healthy copy", () => {
     await c.settle();
     for (const id of [1, 2]) c.flip(id, 2);
     await c.settle();
-    await run(c, decideCommand, { startOffset: 0, outcome: "continued" });
+    await run(c, decideCommand, { startOffset: 0, outcome: "committed" });
     await c.settle();
     expect(await c.cluster.read("t")).toEqual(["y1"]);
     await run(c, decideCommand, { startOffset: 1, outcome: "aborted" });
     await c.settle();
     for (const id of [1, 2]) expect(await c.cluster.read("t", id)).toEqual(["y1", "y2", "x2"]);
+  });
+
+  test("readers go on once the undecided records are deleted", async () => {
+    const c = await filled(1);
+    await (await c.producer("y")).commit("later");
+    c.flip(1, 47);
+    await c.settle();
+    expect(c.cluster.leader("t").log.lastStableOffset).toBe(44);
+    c.cluster.leader("t").log.advanceStartOffset(48);
+    await c.whileStopped([1], () => undefined);
+    await c.settle();
+    expect(await c.cluster.read("t")).toEqual(["later"]);
+  });
+
+  test("a fill from a lagging replica brings back nothing that the cleaner has removed", async () => {
+    const c = await filled(2);
+    await c.brokers.stop(2);
+    c.brokers.kill(2);
+    await (await c.producer("y")).commit("later");
+    await c.setConfig("cleanup.policy", "compact");
+    await c.settle();
+    await c.setConfig("cleanup.policy", "delete");
+    const before = c.stored(1);
+    c.flip(1, 2);
+    await c.world.run({ forMs: 5000 });
+    await c.brokers.start(2);
+    await c.settle();
+    expect(c.stored(1).equals(before)).toBe(true);
+  });
+
+  test("a follower that has copied a gap gets its records when a third replica returns", async () => {
+    const c = await damagedCluster(3);
+    for (const id of [2, 3]) {
+      await c.brokers.stop(id);
+      c.brokers.kill(id);
+      await c.cluster.ready();
+      await (await c.producer()).commit(...Array.from({ length: 40 }, (_, n) => `k${id}.${n}`));
+    }
+    const before = c.stored(1);
+    await c.whileStopped([1], () => c.remove(1, 1));
+    for (const id of [2, 3, 0]) {
+      if (id > 0) await c.brokers.start(id);
+      await c.settle();
+    }
+    expect([1, 2, 3].map((id) => c.stored(id).equals(before))).toEqual([true, true, true]);
   });
 
   test("a replica that returns after the loss was accepted still supplies the marker", async () => {

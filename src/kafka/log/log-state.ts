@@ -106,6 +106,10 @@ export class LogState {
   moveStart(offset: number): void {
     const { flusher, epochs, producers, snapshots } = this.appender;
     const moved = offset > this.startOffset;
+    for (const { transactions } of this.undecided.filter(({ from }) => from <= offset)) {
+      for (const { producerId } of transactions) producers.forgetTransaction(producerId, offset);
+      snapshots.resetLastSnapshotOffset(0);
+    }
     this.startOffset = offset;
     flusher.recoveryPoint = Math.max(flusher.recoveryPoint, offset);
     epochs.truncateFromStart(offset);

@@ -5,12 +5,13 @@ import {
   NO_PRODUCER_ID,
   NO_TIMESTAMP,
   batchBaseOffset,
+  batchMagic,
   batchProducerId,
   setBatchOffsetAndEpoch,
   setBatchTimestamp,
 } from "../records/batch.ts";
 import { checkReplicated, refused, validateRecords, type Refusal } from "../records/validate.ts";
-import type { Damage, UndecidedGap } from "./files/damage.ts";
+import type { Damage, OffsetRange, UndecidedGap } from "./files/damage.ts";
 import type { SideFiles } from "./files/side-files.ts";
 import type { EpochEnd, LeaderEpochStart } from "./files/leader-epochs.ts";
 import type { LogAccess } from "./log-access.ts";
@@ -56,6 +57,8 @@ export class PartitionLog {
   onTruncated: ((activeBase: number) => void) | undefined;
   /** Called when a read finds a corrupt batch, with the base offset of its segment. */
   onCorrupt: ((baseOffset: number) => void) | undefined;
+  /** Called when a follower's next batches start beyond its end. */
+  onGap: ((gap: OffsetRange) => void) | undefined;
   /** Set while readers wait at the suspect gaps for the other replicas' answers. */
   gapCheck: Promise<void> | undefined;
   readonly sideFiles: SideFiles;
@@ -230,6 +233,8 @@ export class PartitionLog {
     if (checked.size === 0) return this.#appendNothing(-1, -1, NO_TIMESTAMP, false, onWritten);
     const firstOffset = batchBaseOffset(records, 0);
     if (firstOffset < this.endOffset) return { kind: "unexpected-offset", firstOffset, lastOffset: checked.lastOffset };
+    if (firstOffset > this.endOffset && batchMagic(records, 0) >= 2)
+      this.onGap?.({ from: this.endOffset, to: firstOffset });
     return this.#append(
       checked.size === records.length ? records : records.subarray(0, checked.size),
       this.#state.context.clock.wallMs(),
@@ -448,7 +453,8 @@ export class PartitionLog {
     const from = this.sharedStartOffset;
     await truncateFullyAndStartAt(this.#state, offset);
     // Until the leader says that the records before were deleted, it may merely lack them.
-    this.sideFiles.absentStart = from < offset ? { from, to: offset } : undefined;
+    const absentStart = (this.sideFiles.absentStart = from < offset ? { from, to: offset } : undefined);
+    await this.guarded(() => this.sideFiles.update({ absentStart }));
   }
 
   /** No checkpoint of the recovery point or the high watermark may exceed this offset. */
@@ -472,7 +478,7 @@ export class PartitionLog {
     return this.#state.undecided;
   }
 
-  async closeGaps(left: Pick<SideFiles["state"], "suspects" | "undecided">): Promise<void> {
+  async setGaps(left: Pick<SideFiles["state"], "suspects" | "undecided">): Promise<void> {
     await this.guarded(() => this.sideFiles.update(left));
     this.#state.refreshUnstable();
   }
@@ -532,6 +538,7 @@ export class PartitionLog {
     this.advanceStartOffset(source.startOffset);
     this.sideFiles.absentStart = source.sideFiles.absentStart;
     this.onStartMoved = source.onStartMoved;
+    this.onGap = source.onGap;
     this.onCorrupt = source.onCorrupt;
     source.#successor = this;
     source.#state.isReplaced = true;

@@ -201,7 +201,7 @@ export function readPartition(
     error,
     highWatermark,
     lastStableOffset: isCopy ? firstOpenGap(log, fetchOffset) : lastStableOffset,
-    logStartOffset: isFollower ? log.sharedStartOffset : logStartOffset,
+    logStartOffset: options.bound === "end" ? log.sharedStartOffset : logStartOffset,
     chunks: NO_CHUNKS,
     range: undefined,
     bytes: 0,

@@ -139,6 +139,10 @@ export class Partition implements FollowedReplica, IsrSubject {
     return this.#leaderState()?.isr ?? [];
   }
 
+  get isChangingIsr(): boolean {
+    return this.#leaderState()?.pending !== undefined;
+  }
+
   /** 0 unless this broker is the leader. */
   get replicaCount(): number {
     return this.#leaderState()?.replicaCount ?? 0;

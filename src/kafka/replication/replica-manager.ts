@@ -41,7 +41,10 @@ const LOGS_AT_ONCE = 100;
 export interface ReplicaManagerOptions {
   readonly host: Host;
   readonly brokerId: number;
-  readonly logs: Pick<LogManager, "get" | "getOrCreate" | "delete" | "isCompacted" | "repair" | "assignments">;
+  readonly logs: Pick<
+    LogManager,
+    "get" | "getOrCreate" | "delete" | "isCompacted" | "mayBeUnflushed" | "repair" | "assignments"
+  >;
   /** replica.lag.time.max.ms */
   readonly lagMsMax: number;
   readonly isr: IsrPort;
@@ -274,7 +277,7 @@ export class ReplicaManager {
     try {
       const log = await logs.getOrCreate(topic, state.partitionIndex, state.isNew);
       await logs.assignments.confirm(log, identity);
-      if (vanished) await markOutdated(log);
+      if (vanished) await markOutdated(log, logs.mayBeUnflushed(name));
       // The log directory may have failed since the log was created.
       if (logs.get(topic, state.partitionIndex) === log) {
         this.#install(log);
@@ -318,6 +321,7 @@ export class ReplicaManager {
     });
     this.#partitions.set(log.name, partition);
     if (typeof before === "object") this.#stopPartition(before, ErrorCode.NOT_LEADER_OR_FOLLOWER);
+    log.onGap = (gap) => this.repairs.copiedGap(partition.log, gap);
     log.onCorrupt = (baseOffset) => {
       if (this.#partitions.get(log.name) === partition && !this.#isClosed)
         this.repairs.corrupt(partition.log, baseOffset);

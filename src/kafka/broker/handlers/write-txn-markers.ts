@@ -60,7 +60,8 @@ export function writeTxnMarkersRoute(writer: MarkerWriter, replicas: Pick<Replic
       return writer.write({ producerId, producerEpoch, committed, coordinatorEpoch }, topic, partition);
     const [found, outcome] = [replicas.find(topic, partition), OUTCOMES[producerEpoch]];
     if (typeof found === "number") return found;
-    if (!found.isLeader) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
+    // The leader would forget a pending ISR change, so the client is made to retry.
+    if (!found.isLeader || found.isChangingIsr) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
     if (outcome === undefined) return ErrorCode.INVALID_REQUEST;
     replicas.repairs.decide(found.log, producerId, coordinatorEpoch, outcome);
     return ErrorCode.NONE;

@@ -87,7 +87,7 @@ export class Generations {
       ({ name, directory }) =>
         isZooKeeperOlder || restored.names.has(name) || older.includes(directory.slice(0, directory.lastIndexOf("/"))),
     );
-    await forEach(doubtful, LOGS_AT_ONCE, markOutdated);
+    await forEach(doubtful, LOGS_AT_ONCE, (one) => markOutdated(one, false));
     for (const path of restored.files) await options.host.disk.remove(path);
     return new Generations(options, stored, Math.max(stored, ...Array.from(expected.values(), ({ to }) => to)));
   }

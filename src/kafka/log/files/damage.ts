@@ -17,6 +17,8 @@ export interface Hole extends OffsetRange {
   readonly lost: "unproven" | "records" | "anything";
   /** The producers whose abort markers the transaction index had in the hole. */
   readonly aborted?: readonly number[];
+  /** The base offsets of its batches, if all their headers were legible. The other offsets were gaps before. */
+  readonly batches?: readonly number[] | undefined;
 }
 
 /** Why a replica is out of service. It is durable before a repair changes any file, and until the repair has ended. */
@@ -37,11 +39,15 @@ export interface Damage {
   readonly epochs: readonly LeaderEpochStart[];
   /** False after a crash, which may lose the latest ones. */
   readonly hasAllEpochs: boolean;
+  /** What the repair has deleted to make room, and may therefore write. */
+  readonly freedBytes?: number;
 }
 
 /** A gap that a log has had since its segments were listed. The replica stays in service while it asks the others. */
 export interface Suspect extends OffsetRange {
   readonly mayBeCompacted: boolean;
+  /** It came from the leader instead, in a topic that is not compacted now. */
+  readonly isCopied?: boolean;
 }
 
 /** A hole that no replica could fill, and in which transactions may have ended. A segment starts at `to`. */

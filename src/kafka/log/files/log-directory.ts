@@ -34,6 +34,8 @@ export class LogDirectory {
   readonly path: string;
   /** The error that took the directory offline. */
   failure: Error | undefined;
+  /** If it was in use and not shut down cleanly: the high watermarks that it had saved. */
+  beforeCrash: PartitionOffsets | undefined;
   readonly recoveryPoints: CoalescingWriter;
   readonly startOffsets: CoalescingWriter;
   readonly highWatermarks: CoalescingWriter;

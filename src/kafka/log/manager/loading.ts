@@ -2,7 +2,7 @@ import { nextTurn } from "../../../host/wait.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { Slots } from "../../../lib/slots.ts";
 import type { LogDirectory } from "../files/log-directory.ts";
-import { parsePartitionDirectory, partitionName } from "../files/names.ts";
+import { HIGH_WATERMARK_FILE, parsePartitionDirectory, partitionName } from "../files/names.ts";
 import type { PartitionLog } from "../log.ts";
 import { isSetAsideDirectory } from "../set-aside/entry.ts";
 import type { FutureLogs } from "./future-logs.ts";
@@ -53,6 +53,8 @@ class DirectoryLoader {
     const all = entries.filter((entry) => entry.kind === "directory").map((entry) => entry.name);
     const names = all.filter((name) => !isSetAsideDirectory(name));
     for (const name of all.filter(isSetAsideDirectory)) await this.#store.setAside.load(`${directory.path}/${name}`);
+    if (!clean && (names.length > 0 || entries.some(({ name }) => name === HIGH_WATERMARK_FILE)))
+      directory.beforeCrash = checkpoints.highWatermarks;
     if (names.length > 0)
       host.log.info(clean ? "Loading logs after a clean shutdown" : "Recovering logs after an unclean shutdown", {
         directory: directory.path,

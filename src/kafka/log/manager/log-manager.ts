@@ -137,6 +137,11 @@ export class LogManager {
       if (topic === undefined || log.topic === topic) log.config = this.#store.options.configOf(log.topic);
   }
 
+  /** Whether a power cut explains that the partition has no log: it came before the log's first checkpoint. */
+  mayBeUnflushed(name: string): boolean {
+    return this.#store.directories.every(({ beforeCrash }) => beforeCrash && (beforeCrash.get(name) ?? 0) === 0);
+  }
+
   /** False does not prove that the log was never compacted. */
   isCompacted(log: PartitionLog): boolean {
     return log.config.cleanupPolicy.includes("compact") || this.#store.cleanerOffsetOf(log) !== undefined;

@@ -220,6 +220,14 @@ export class ProducerState {
     this.endOffset = Math.max(this.endOffset, offset);
   }
 
+  /** Ends an open transaction whose marker was lost, if all its records are below `offset`. */
+  forgetTransaction(producerId: number, offset: number): void {
+    const entry = this.#producers.get(producerId);
+    if (entry === undefined || (entry.batches.at(-1)?.lastOffset ?? NO_OFFSET) >= offset) return;
+    this.#open.delete(entry.currentTxnFirstOffset);
+    entry.currentTxnFirstOffset = NO_OFFSET;
+  }
+
   /** Drops producers that have no open transaction and have been idle for `expirationMs`. */
   expire(wallMs: number, expirationMs: number): void {
     for (const entry of this.#producers.values()) {

@@ -18,6 +18,8 @@ export interface CorruptBytes {
   readonly end: number;
   /** `batch`: one that was written in full. `more`: such a batch, and other bytes. `partial`: perhaps an interrupted write. */
   readonly kind: "batch" | "more" | "partial";
+  /** Of a `batch`. */
+  readonly baseOffset?: number;
 }
 
 /** Measures the corrupt bytes at `start`. `offsets` is where the base offset of the next batch must lie. */
@@ -30,17 +32,18 @@ export async function measureCorruptBytes(
   const header = Buffer.alloc(BATCH_PREFIX_BYTES);
   if ((await file.read(header, start)) < header.length || header.every((byte) => byte === 0))
     return { end: await findBatch(file, start + 1, fileBytes, offsets), kind: "partial" };
-  const inPlace = batchBaseOffset(header, 0) === offsets.from;
+  const baseOffset = batchBaseOffset(header, 0);
+  const inPlace = baseOffset === offsets.from;
   const declaredEnd = start + LENGTH_END + header.readInt32BE(LENGTH_AT);
   const fits = declaredEnd >= start + BATCH_PREFIX_BYTES && declaredEnd <= fileBytes;
   const lastSector = Math.floor((declaredEnd - ZEROS_MIN) / SECTOR_BYTES) * SECTOR_BYTES;
   const isWritten = fits && !(await hasZeroSector(file, lastSector, lastSector + SECTOR_BYTES));
-  if (fits && declaredEnd === fileBytes) return { end: declaredEnd, kind: isWritten ? "batch" : "partial" };
+  if (fits && declaredEnd === fileBytes) return { end: declaredEnd, kind: isWritten ? "batch" : "partial", baseOffset };
   const end = await findBatch(file, start + 1, fileBytes, offsets);
   // The checksum does not cover the length field, so it still matches if only that is wrong.
-  if (await hasValidChecksum(file, start, end)) return { end, kind: "batch" };
+  if (await hasValidChecksum(file, start, end)) return { end, kind: "batch", baseOffset };
   // A record's value may itself contain a batch. Prefer the header's word that the bytes belong to this batch.
-  if (fits && (await isBatchAt(file, declaredEnd, fileBytes))) return { end: declaredEnd, kind: "batch" };
+  if (fits && (await isBatchAt(file, declaredEnd, fileBytes))) return { end: declaredEnd, kind: "batch", baseOffset };
   if (inPlace && declaredEnd > fileBytes && declaredEnd - start <= BATCH_BYTES_MAX)
     return { end: fileBytes, kind: "partial" };
   return { end, kind: isWritten && inPlace ? "more" : "partial" };

@@ -304,3 +304,36 @@ test("sectors that a power cut left unwritten are told from a flipped bit", asyn
     expect([fixture.log.damage?.isUnflushed, fixture.content(segmentFileName(0, "log"))]).toEqual([isUnflushed, bytes]);
   }
 });
+
+test("a lost end no longer counts once another engine has gone on from it", async () => {
+  const fixture = fourSegments();
+  await fixture.settle(fixture.log.close());
+  remove(fixture, /09\./);
+  expect(await reopen(fixture)).toEqual([[9, OPEN_END]]);
+  await fixture.settle(fixture.log.close());
+  fixture.write(segmentFileName(9, "log"), testBatch({ baseOffset: 9, count: 5, leaderEpoch: 4 }));
+  expect(await reopen(fixture, { recoveryPoint: 14 })).toEqual([]);
+});
+
+test("a compacted log's segment may have been merged away if another engine has loaded the log", async () => {
+  const fixture = fourSegments("compact");
+  await fixture.settle(fixture.log.close());
+  await fixture.run(1000);
+  remove(fixture, /03\./);
+  await fixture.settle(
+    fixture.context.disk.setModifiedTime(
+      `${fixture.directory}/${segmentFileName(9, "index")}`,
+      fixture.context.clock.wallMs(),
+    ),
+  );
+  expect([await reopen(fixture), suspects(fixture)]).toEqual([undefined, [[3, 6, true]]]);
+});
+
+test("a follower that has started over remembers, after a kill, that the others may keep more", async () => {
+  const fixture = fourSegments();
+  await fixture.settle(fixture.log.truncateFullyAndStartAt(100));
+  fixture.node.kill();
+  fixture.node.start();
+  await fixture.reopen({});
+  expect([fixture.log.startOffset, fixture.log.sharedStartOffset]).toEqual([100, 0]);
+});

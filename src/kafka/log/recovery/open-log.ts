@@ -8,6 +8,7 @@ import { hasRoom } from "../files/disk-room.ts";
 import { LeaderEpochs } from "../files/leader-epochs.ts";
 import { LEADER_EPOCH_FILE, segmentFileName, type SegmentFile, type SegmentFileKind } from "../files/names.ts";
 import { SideFiles } from "../files/side-files.ts";
+import { MANIFEST_FILE, NO_MANIFEST } from "../files/side-format.ts";
 import { segmentOptions, type LogContext, type LogPath } from "../log-context.ts";
 import { PartitionLog } from "../log.ts";
 import { replayProducers } from "../producers/producer-replay.ts";
@@ -118,7 +119,7 @@ class LogLoader {
     const judgement = judgeFiles({
       files,
       segments: segments.all.map((one) => [one.baseOffset, one.sizeBytes, one.txns.table.sizeBytes]),
-      manifest: repair === undefined ? sideFiles.manifest : { ...sideFiles.manifest, segments: [] },
+      manifest: repair === undefined ? { ...sideFiles.manifest, isFinal: this.#isManifestFinal } : NO_MANIFEST,
       startOffset: this.#options.startOffset,
       historyStart: history && (history.entries[0]?.startOffset ?? Infinity),
       isCompacted: this.#isCompacted,
@@ -165,6 +166,14 @@ class LogLoader {
 
   #inspectEnd(segment: Segment): ReturnType<typeof inspectEnd> {
     return inspectEnd(segment, this.#options.config.indexIntervalBytes);
+  }
+
+  /** Apache Kafka resizes the last index whenever it loads a log. */
+  get #isManifestFinal(): boolean {
+    const { directory, sideFiles } = this.#found;
+    const timeOf = (path: string): number => this.#context.disk.statSync(path)?.modifiedMs ?? 0;
+    const index = this.#path(this.segments.all.at(-1)?.baseOffset ?? 0, "index");
+    return sideFiles.manifest.isFinal && timeOf(index) <= timeOf(`${directory.path}/${MANIFEST_FILE}`);
   }
 
   get #corrupt(): Segment[] {
@@ -353,7 +362,11 @@ class LogLoader {
     // A crash may have come in the middle of a step, so an earlier repair starts over.
     const isAffected = repair === undefined && (holes.length > 0 || sideFiles.state.damage !== undefined);
     if (!isAffected && corrupt.length === 0) return;
-    const damage = combineDamage(sideFiles.state.damage, {
+    // Another engine may have gone on from a lost end.
+    const { damage: stored } = sideFiles.state;
+    const isPast = ({ from, to }: Hole): boolean =>
+      to === OPEN_END && endOffset > Math.max(from, stored?.knownOffset ?? 0);
+    const damage = combineDamage(stored && { ...stored, holes: stored.holes.filter((hole) => !isPast(hole)) }, {
       isCorrupt: corrupt.length > 0 || lacksFlushed,
       isUnflushed:
         !lacksFlushed && !(clean && holes.length > 0) && corrupt.every((one) => this.#recovered.get(one)?.isUnwritten),

@@ -25,7 +25,7 @@ export type LogRepair =
   /** Removes the corrupt bytes, and keeps every valid batch. */
   | { readonly kind: "salvage"; readonly survey: Survey }
   /** Deletes the segments in these ranges, to make room for their copies. */
-  | { readonly kind: "delete"; readonly ranges: readonly OffsetRange[] }
+  | { readonly kind: "delete"; readonly ranges: readonly OffsetRange[]; readonly freedBytes: number }
   /** The only step that creates a batch: the marker that an operator has ordered. */
   | { readonly kind: "decide"; readonly gap: UndecidedGap; readonly index: number; readonly outcome: Outcome }
   | EndOfRepair;
@@ -45,10 +45,10 @@ interface EndOfRepair {
 const REWRITTEN = { isUnflushed: true, isCorrupt: true };
 
 /** Another replica may have committed records after the end: the log is an old copy, or replaces a vanished one. */
-export function markOutdated(log: PartitionLog): Promise<void> {
+export function markOutdated(log: PartitionLog, isUnflushed: boolean): Promise<void> {
   const from = log.endOffset;
   return log.guarded(() =>
-    mark(log, { isUnflushed: false, isCorrupt: false }, from, [{ from, to: OPEN_END, lost: "unproven" }]),
+    mark(log, { isUnflushed, isCorrupt: false }, from, [{ from, to: OPEN_END, lost: "unproven" }]),
   );
 }
 
@@ -79,6 +79,7 @@ export async function repairLog(
       for (const segment of step.survey.damaged) await salvage(context, files, segment);
       return { startOffset, repair: "continues" };
     case "delete":
+      await sideFiles.update({ damage: { ...must(log.damage, "damage"), freedBytes: step.freedBytes } });
       await clear(context, log, step.ranges, false);
       return { startOffset, repair: "continues" };
     case "decide": {

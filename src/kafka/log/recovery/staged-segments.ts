@@ -15,8 +15,8 @@ export class StagedSegments {
   bytes = 0;
   /** The disk had no room. The files are gone, and further batches are only counted. */
   isOverflowed = false;
-  /** What may be written even into the disk's reserve, so that a few batches keep no partition offline. */
-  allowanceBytes = WRITE_BYTES;
+  /** What may be written even into the disk's reserve, besides a few batches that must keep no partition offline. */
+  allowanceBytes = 0;
   readonly #files: SegmentFiles;
   readonly #segmentBytes: number;
   #file: File | undefined;
@@ -69,7 +69,7 @@ export class StagedSegments {
     this.#writtenBytes = this.#sizeBytes;
     if (this.isOverflowed || this.#sizeBytes === 0) return;
     try {
-      if (this.bytes <= this.allowanceBytes || (await hasRoom(disk, directory, bytes.length))) {
+      if (this.bytes <= WRITE_BYTES + this.allowanceBytes || (await hasRoom(disk, directory, bytes.length))) {
         if (this.#file === undefined) this.baseOffsets.push(this.#baseOffset);
         this.#file ??= await disk.open(stagedPath(this.#files.empty(this.#baseOffset)), "truncate");
         await this.#file.write([bytes], position);

@@ -81,7 +81,7 @@ class SegmentSurvey {
   readonly #corrected: Batch[] = [];
   #run: { start: number; end: number; baseOffset: number };
   /** What the bytes since the last accepted batch may have been. */
-  #losses: Hole["lost"][] = [];
+  #losses: Pick<Hole, "lost" | "batches">[] = [];
   /** The offset after the last accepted batch. */
   #next: number;
   /** A batch is accepted only once its successor agrees with its base offset. */
@@ -107,9 +107,11 @@ class SegmentSurvey {
       const scan = await scanBatches(file, position, sizeBytes, options, (...batch) => !this.#visit(...batch));
       if (scan.reason === "end") break;
       this.#settleHeld(Infinity);
-      const { end, kind } = await measureCorruptBytes(file, scan.position, sizeBytes, { from: this.#next, to });
+      const from = this.#next;
+      const { end, kind, baseOffset = -1 } = await measureCorruptBytes(file, scan.position, sizeBytes, { from, to });
       const isTorn = to === OPEN_END && end === sizeBytes && kind === "partial" && this.#next >= knownOffset;
-      if (!isTorn) this.#losses.push(kind === "batch" ? lossOf({ start: scan.position, end }) : "anything");
+      if (kind === "batch") this.#losses.push({ lost: lossOf({ start: scan.position, end }), batches: [baseOffset] });
+      else if (!isTorn) this.#losses.push({ lost: "anything" });
       position = end;
     }
     this.#settleHeld(to, to === OPEN_END ? knownOffset : to);
@@ -149,7 +151,7 @@ class SegmentSurvey {
       this.#corrected.push(restored);
       this.#accept(restored, false);
     } else if (fits) this.#accept(held, this.#reach(baseOffset));
-    else this.#losses.push(lossOf(held));
+    else this.#losses.push({ lost: lossOf(held) });
   }
 
   /** Accounts for the offsets between the last accepted batch and `to`. Returns whether they are a hole. */
@@ -157,11 +159,14 @@ class SegmentSurvey {
     const from = this.#next;
     if (from >= to) return false;
     const known = this.#damage.holes.filter((hole) => hole.to === to || (from <= hole.from && hole.to <= to));
-    const losses = [...known.map(({ lost }) => lost), ...this.#losses];
+    const losses = [...known, ...this.#losses];
     if (losses.length === 0 && to < OPEN_END) this.#survey.denseFrom = Math.max(this.#survey.denseFrom, to);
     if (losses.length === 0 && (to < OPEN_END || from >= this.#damage.knownOffset)) return false;
-    const lost = (["anything", "records"] as const).find((one) => losses.includes(one)) ?? "unproven";
-    this.#survey.holes.push({ ...known[0], from, to, lost });
+    const lost =
+      (["anything", "records"] as const).find((one) => losses.some((loss) => loss.lost === one)) ?? "unproven";
+    const batches = losses.flatMap((loss) => loss.batches ?? -1);
+    const areLegible = batches.every((base) => base >= Math.min(from, known[0]?.from ?? from) && base < to);
+    this.#survey.holes.push({ ...known[0], from, to, lost, batches: areLegible ? batches : undefined });
     return true;
   }
 

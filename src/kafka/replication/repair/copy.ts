@@ -52,10 +52,21 @@ export async function copyFromLeader(
   const head = wanted.findLast(({ from }) => from <= start);
   const ranges = head ? [{ from: 0, to: head.to }, ...wanted.filter(({ from }) => from > start)] : wanted;
   const isExact = survey.denseFrom <= wanted[0].from && (boundary < start || (await leader.shares(log, boundary)));
+  // Records that only the leader lacks, because its disk was freed, must stay here.
+  await leader.batchAt(start, 1);
+  const lacksStart = start > Math.max(ownStart, leader.sharedStartOffset);
+  if (lacksStart && head) return undefined;
   if (isExact && (await copy(ranges, false)))
     return { ranges, startOffset: head ? Math.max(ownStart, Math.min(start, head.to)) : ownStart };
+  // A leader that has merely copied the gap is no source for it.
+  for (const { from, to } of survey.damaged[0] || log.config.cleanupPolicy.includes("compact") ? [] : survey.holes) {
+    const batch = await leader.batchAt(from, 1);
+    if (batch !== undefined && batchBaseOffset(batch, 0) >= to) return undefined;
+  }
   const whole = [{ from: 0, to: OPEN_END }];
-  return !leader.isCorrupt && (await copy(whole, true)) ? { ranges: whole, startOffset: start } : undefined;
+  return !leader.isCorrupt && !lacksStart && (await copy(whole, true))
+    ? { ranges: whole, startOffset: start }
+    : undefined;
 }
 
 /** Ascending and apart. Ordinary replication restores a lost end. */
@@ -99,10 +110,10 @@ export async function fillHole(
   for (const peer of peers)
     sources.push({ peer, start: await peer.startOffset(), shares: await peer.shares(log, hole.to) });
   const gaps: Hole[] = [];
-  let next = from;
+  let [next, end] = [from, from];
   let isContinued = sources.some(({ shares }) => shares);
   await staged.roll(next);
-  while (next < hole.to) {
+  while (end < hole.to) {
     let best: Buffer | undefined;
     let accountedTo = next;
     for (const { peer, start, shares } of sources) {
@@ -118,12 +129,16 @@ export async function fillHole(
       if (first <= next) break;
     }
     const to = best === undefined ? hole.to : batchBaseOffset(best, 0);
-    const isGap = to > accountedTo && (!best || (gaps.length < GAPS_PER_HOLE_MAX && batchMagic(best, 0) >= 2));
-    if (isGap) gaps.push({ ...hole, from: next, to });
+    if (best !== undefined) next = batchLastOffset(best, 0) + 1;
+    // Where it is known which batches the log had, another cleaner's work neither adds to them nor excuses one.
+    if (best !== undefined && hole.batches?.includes(to) === false) continue;
+    const isLacking = hole.batches?.some((base) => end <= base && base < to) ?? to > accountedTo;
+    const isGap = isLacking && (!best || (gaps.length < GAPS_PER_HOLE_MAX && batchMagic(best, 0) >= 2));
+    if (isGap) gaps.push({ ...hole, from: end, to });
     if (best === undefined) break;
     if (isGap) await staged.roll(to);
     await staged.append(best);
-    next = batchLastOffset(best, 0) + 1;
+    end = next;
   }
   await staged.roll();
   return { gaps, isContinued };

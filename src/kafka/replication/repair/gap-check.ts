@@ -20,7 +20,7 @@ export class GapCheck {
   readonly #sleeper: Sleeper;
   readonly #undecided: Condition;
   /** The cleaner cannot have relied on any record from here on. */
-  readonly #cleanedBelow: number;
+  #cleanedBelow: number;
   /** The replicas that have nothing that is missing from the suspect gaps. */
   readonly #agreed = new Set<number>();
   #isClosed = false;
@@ -30,7 +30,9 @@ export class GapCheck {
     this.#log = log;
     this.#sleeper = new Sleeper(context.host.timers);
     this.#undecided = new Condition(context.host, context.logger, { level: "error", lasting: true });
-    this.#cleanedBelow = log.segments.at(-1)?.baseOffset ?? 0;
+    this.#cleanedBelow = log.sideFiles.suspects.some((gap) => gap.isCopied)
+      ? Infinity
+      : (log.segments.at(-1)?.baseOffset ?? 0);
   }
 
   close(): void {
@@ -53,13 +55,19 @@ export class GapCheck {
       if (log.hasOpenGaps && missing.length === 0) await this.#sleeper.sleep(backoff.next());
     }
     hold.close();
+    // Retention may have passed an undecided gap.
+    if (!this.#isClosed && !log.hasOpenGaps && log.sideFiles.state.undecided?.[0]) await log.setGaps({ undecided: [] });
     return missing;
   }
 
   async #askAll(): Promise<readonly OffsetRange[]> {
     const { cluster, brokerId, logger } = this.#context;
     const log = this.#log;
-    const others = cluster.assignmentOf(log.topic, log.partition)?.replicas.filter((id) => id !== brokerId);
+    const { replicas, isr } = cluster.assignmentOf(log.topic, log.partition) ?? {};
+    // A gap that was copied is the work of a cleaner that knew later records, which this log has once it is in sync.
+    if (this.#cleanedBelow === Infinity && isr?.includes(brokerId) !== true) return [];
+    this.#cleanedBelow = Math.min(this.#cleanedBelow, log.endOffset);
+    const others = replicas?.filter((id) => id !== brokerId);
     for (const broker of others ?? []) {
       const link = () => (this.#isClosed ? undefined : cluster.linkTo(broker));
       const missing = await this.#ask(
@@ -75,7 +83,7 @@ export class GapCheck {
         partition: log.name,
         offsets: formatRanges(gone),
       });
-    if (!this.#isClosed) await log.closeGaps({ suspects: [] });
+    if (!this.#isClosed) await log.setGaps({ suspects: [] });
     return [];
   }
 
@@ -110,7 +118,7 @@ export class GapCheck {
     if (missing[0] || state.leaderEpoch < 0 || peer.hasFailed || peer.isCorrupt || this.#isClosed) return missing;
     // An operator has decided there that no transaction ended in the gap.
     const undecided = log.undecided.filter((gap) => !accounted.has(gap));
-    if (undecided.length < log.undecided.length) await log.closeGaps({ undecided });
+    if (undecided.length < log.undecided.length) await log.setGaps({ undecided });
     if (Math.max(start, peer.highWatermark) < (suspects.at(-1)?.to ?? 0)) return [];
     const gaps = suspects.filter((gap) => gap.mayBeCompacted && gap.to > start);
     const lost = gaps[0] && (await this.#context.turns.background.run(() => this.#unexplained(peer, gaps, start)));
@@ -131,7 +139,7 @@ export class GapCheck {
       const from = latest.size > 0 ? next : Math.max(next, gaps[index]?.from ?? Infinity);
       if (from === Infinity) return undefined;
       const read = readFetched(await peer.fetch(from, { committed: true }));
-      peer.hasFailed ||= peer.lastStableOffset < Math.min(this.#cleanedBelow, this.#log.endOffset);
+      peer.hasFailed ||= peer.lastStableOffset < this.#cleanedBelow;
       if (peer.hasFailed || read.problem !== undefined || read.next === from) return undefined;
       for (const { offset, key, value } of read.records) {
         while (offset >= (gaps[index]?.to ?? Infinity)) index++;

@@ -44,6 +44,7 @@ export class Peer {
   /** As of the last fetch. */
   highWatermark = -1;
   lastStableOffset = -1;
+  sharedStartOffset = -1;
   readonly broker: number;
   readonly #link: () => Link | undefined;
   readonly #at: TopicPartition;
@@ -111,6 +112,7 @@ export class Peer {
     );
     const result = response?.responses[0]?.partitions[0];
     if (result?.errorCode === ErrorCode.NONE) {
+      this.sharedStartOffset = result.logStartOffset;
       this.highWatermark = result.highWatermark;
       this.lastStableOffset = result.lastStableOffset;
     } else this.hasFailed ||= result?.errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE;

@@ -12,6 +12,7 @@ export interface RepairInputs {
   /** The other replicas that respond. */
   readonly peers: readonly PeerState[];
   readonly elapsedMs: number;
+  readonly isCompacted: boolean;
   /** False once copies from a working leader have failed. */
   readonly mayCopy: boolean;
   /** `hasQuorum` has held for odradek.recovery.wait.ms. */
@@ -72,6 +73,10 @@ export function planRepair(inputs: RepairInputs): RepairPlan {
     const best = peers.find((peer) => compareEnds(peer, self) > 0 && peer.offset >= self.highWatermark);
     if (best !== undefined) return { kind: "handOver", to: best };
   }
+  // A whole copy is safer than a mixture of two cleaners' work.
+  const equal = peers.find((peer) => peer.leaderEpoch >= 0 && compareEnds(peer, self) === 0);
+  if (equal && inputs.isCompacted && damage.isCorrupt && !damage.holes.every(isOpenEnded))
+    return { kind: "handOver", to: equal };
   return { kind: "fill", peers, silent, mayLose, leads: true };
 }
 

@@ -161,6 +161,7 @@ export class Repair {
       damage,
       peers,
       mayCopy,
+      isCompacted: this.#context.logs.isCompacted(log),
       elapsedMs: this.#nowMs - this.#beganMs,
       hasWaited: this.#nowMs - this.#quorumSinceMs >= config.recoveryWaitMs,
       acceptsLoss: (await log.guarded(() => host.disk.stat(this.#acceptLossPath))) !== undefined,

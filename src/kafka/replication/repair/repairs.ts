@@ -1,6 +1,6 @@
 import { Slots } from "../../../lib/slots.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
-import { formatRanges } from "../../log/files/damage.ts";
+import { formatRanges, type OffsetRange } from "../../log/files/damage.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import type { ErrorCode } from "../../protocol/error-codes.ts";
 import { undecidedTag, type Outcome } from "../../protocol/undecided.ts";
@@ -10,6 +10,7 @@ import { GapCheck } from "./gap-check.ts";
 import { Repair } from "./repair.ts";
 
 const RETRY_MS = 250;
+const COPIED_GAPS_MAX = 16;
 /** Timers are too coarse for shorter pauses. */
 const PAUSE_MS_MIN = 20;
 
@@ -72,13 +73,24 @@ export class Repairs {
     pending.push({ kind: "check", from });
   }
 
+  /** The leader may have lost records there that a third replica still has. */
+  copiedGap(log: PartitionLog, gap: OffsetRange): void {
+    const suspects = [...log.sideFiles.suspects, { ...gap, mayBeCompacted: true, isCopied: true }];
+    if (this.#options.logs.isCompacted(log) || suspects.length > COPIED_GAPS_MAX) return;
+    const saved = log.setGaps({ suspects });
+    this.#options.tasks.run(() => saved);
+    this.cancel(log.name);
+    this.#check(log, false);
+  }
+
   /** Begins to apply an operator's decision, unless it is a repetition. The replica is out of service meanwhile. */
   decide(log: PartitionLog, producerId: number, tag: number, outcome: Outcome): void {
     const gap = log.undecided.find(({ to }) => undecidedTag(to) === tag);
     const index = gap?.transactions.findIndex((one) => one.producerId === producerId) ?? -1;
     if (gap === undefined || index < 0) return;
     this.#options.logger.warn("An operator has decided a transaction", { partition: log.name, producerId, outcome });
-    this.#repairOf(log).pending.push({ kind: "decide", gap, index, outcome });
+    // It goes on in its epoch. Another leader could put the next marker at the same offset.
+    this.#repairOf(log, -1).pending.push({ kind: "decide", gap, index, outcome });
   }
 
   /** The response to a LeaderAndIsr state that the replica must not act on. Undefined if it may, which ends a repair. */
@@ -106,12 +118,12 @@ export class Repairs {
   }
 
   /** Takes the replica out of service, unless it already is. */
-  #repairOf(log: PartitionLog): Repair {
+  #repairOf(log: PartitionLog, ledEpoch = this.#options.ledEpochOf(log.name)): Repair {
     const options = this.#options;
     const running = this.#repairs.get(log.name);
     if (running !== undefined) return running;
     this.cancel(log.name);
-    const repair = new Repair(this.#context, log, options.ledEpochOf(log.name));
+    const repair = new Repair(this.#context, log, ledEpoch);
     this.#repairs.set(log.name, repair);
     options.install(log);
     options.tasks.run(() => options.unfollow(log.name).then(() => repair.run()));

@@ -41,6 +41,7 @@ export class RepairSteps {
 
   async prepare(log: PartitionLog, damage: Damage, work: Work): Promise<StepResult> {
     let result: StepResult;
+    this.#staged.allowanceBytes = damage.freedBytes ?? 0;
     await this.#staged.reset();
     try {
       if (work.kind === "copy") return (result = await this.#copy(log, damage, work.leader));
@@ -80,8 +81,7 @@ export class RepairSteps {
     const bytes = staged.bytes - freed;
     if (freed === 0 || (bytes > 0 && !(await hasRoom(context.disk, log.directory, bytes))))
       return { kind: "wait", for: "room", bytes };
-    staged.allowanceBytes += freed;
-    return { kind: "delete", ranges };
+    return { kind: "delete", ranges, freedBytes: staged.allowanceBytes + freed };
   }
 
   async #fill(log: PartitionLog, damage: Damage, plan: Fill): Promise<StepResult> {
@@ -95,8 +95,10 @@ export class RepairSteps {
       const last = filled.gaps.at(-1);
       // Records that were not known to be committed, and that reached no other replica, were never acknowledged. Their
       // producers will send them again, so nothing may remain after them.
-      const isUnacknowledged = peers.length > 0 && plan.silent.length === 0 && !filled.isContinued;
-      if (isUnacknowledged && last?.to === hole.to && last.from >= knownOffset) cutAt = hole.from;
+      const isUnacknowledged = peers.length > 0 && plan.silent.length === 0 && (last?.from ?? 0) >= knownOffset;
+      // Nor after a power cut's hole that may have had markers, as in Apache Kafka.
+      const isTorn = isUnflushed && hole.lost === "anything";
+      if ((isUnacknowledged || isTorn) && last?.to === hole.to && !filled.isContinued) cutAt = hole.from;
       gaps.push(...filled.gaps.map((gap) => (gap === last && cutAt !== undefined ? { ...gap, to: OPEN_END } : gap)));
       if (cutAt !== undefined) break;
     }
@@ -116,6 +118,7 @@ export class RepairSteps {
     if (silent.length > 0 && suspects[0])
       await log.sideFiles.update({ suspects: [...log.sideFiles.suspects, ...suspects] });
     if (!isCorrupt && staged.bytes === 0 && undecided.length === 0) return this.#resume(log, cutAt);
+    if (cutAt !== undefined && isUnflushed) log.setHighWatermark(knownOffset);
     if (cutAt !== undefined) await log.truncateTo(cutAt, { setsAside: true });
     return { kind: "end", staged: staged.baseOffsets, startOffset: startOffsetWith(log, damage.holes), undecided };
   }
