@@ -49,7 +49,9 @@ test("opens a secure cluster of 75a75f0 with open transactions, compacted segmen
   expect(JSON.parse(await printed("users list"))).toMatchObject(JSON.parse(await expected("users.json")));
   expect(JSON.parse(await printed("acls list"))).toMatchObject(JSON.parse(await expected("acls.json")));
   expect(await values("damaged --max 10")).toEqual(Array.from({ length: 10 }, (_, offset) => `record-${offset}`));
-  await expect.poll(() => existsSync(damage), { timeout: 30_000 }).toBe(false);
+  expect(existsSync(damage)).toBe(false);
+  const state = () => readFileSync(at("node-1/logs/damaged-0/odradek-state"), "utf8");
+  await expect.poll(state, { timeout: 30_000 }).not.toContain('"damage"');
   expect(await printed("consume latest --from-beginning --max 8")).toBe(await expected("latest.jsonl"));
 
   const asAdmin = { ...JSON.parse(readFileSync(at("clients/admin.kafkajs.json"), "utf8")), logLevel: logLevel.NOTHING };

@@ -2,11 +2,18 @@ import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { installConfluentKafka, PYTHON } from "../support/client-matrix/drivers/python.ts";
 import { VALUE_BYTES, type PlannedRecord, type Producer, type Topic } from "./history.ts";
 import type { Fate, ServedRecord } from "./model.ts";
 
 /** Longer than the script's own timeouts. */
 const CALL_MS_MAX = 120_000;
+
+/**
+ * Debian's librdkafka ignores leader epochs. It accepts a resumed broker's stale metadata, and if fresh metadata follows
+ * at once, it sends to the wrong broker from then on.
+ */
+export const clientPackages = await installConfluentKafka();
 
 /** An error after which an application cannot go on with its client. */
 export class ClientError extends Error {}
@@ -19,7 +26,9 @@ export class Clients {
   log = "";
 
   constructor(bootstrap: string) {
-    this.#child = spawn("/usr/bin/python3", [join(import.meta.dirname, "clients.py"), bootstrap, String(VALUE_BYTES)]);
+    this.#child = spawn(PYTHON, [join(import.meta.dirname, "clients.py"), bootstrap, String(VALUE_BYTES)], {
+      env: { ...process.env, PYTHONPATH: clientPackages },
+    });
     this.#closed = once(this.#child, "close");
     this.#child.stderr.setEncoding("utf8").on("data", (text: string) => (this.log += text));
     // `#call` reports a process that has exited.

@@ -3,7 +3,7 @@ import { beforeAll, test } from "vitest";
 import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
 import type { BrokerKind } from "../support/kafka-cluster.ts";
 import { packageRoot } from "../support/package-root.ts";
-import { hasConfluentKafka } from "../support/producer-history.ts";
+import { clientPackages } from "./clients.ts";
 import { generateHistory } from "./generate.ts";
 import { fastJavaOptions } from "./java-options.ts";
 import { canMountLoopDisk } from "./loop-disk.ts";
@@ -14,7 +14,7 @@ import { runHistory } from "./run.ts";
 const { TWINS_SEEDS = "1..20", TWINS_KEEP, TWINS_OURS = packageRoot } = process.env;
 const installation = resolve(TWINS_OURS);
 const classPath = (await apacheKafkaClassPath("2.7.1")) ?? "";
-const canRun = classPath !== "" && hasConfluentKafka && canMountLoopDisk();
+const canRun = classPath !== "" && clientPackages !== undefined && canMountLoopDisk();
 
 const seeds = TWINS_SEEDS.split(",").flatMap((range) => {
   const [first = 0, last = first] = range.split("..").map(Number);

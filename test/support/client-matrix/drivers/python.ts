@@ -33,8 +33,8 @@ export function confluentKafka(bootstrap: string): ClientUnderTest {
 
 const CONFLUENT_VERSION = "2.16.1";
 
-/** A confluent-kafka from PyPI, since Debian's lacks the consumer protocol. Undefined, with a warning, without pip. */
-export async function newestConfluentKafka(bootstrap: string): Promise<ClientUnderTest | undefined> {
+/** The directory of a confluent-kafka from PyPI. Undefined, with a warning, without pip. */
+export async function installConfluentKafka(): Promise<string | undefined> {
   const target = join(CACHE, `confluent-kafka-${CONFLUENT_VERSION}`);
   if (!existsSync(target)) {
     const args = [
@@ -53,6 +53,13 @@ export async function newestConfluentKafka(bootstrap: string): Promise<ClientUnd
       return undefined;
     }
   }
+  return target;
+}
+
+/** Debian's confluent-kafka lacks the consumer protocol. */
+export async function newestConfluentKafka(bootstrap: string): Promise<ClientUnderTest | undefined> {
+  const target = await installConfluentKafka();
+  if (target === undefined) return undefined;
   return scriptedClient({
     name: `confluent-kafka ${CONFLUENT_VERSION}`,
     command: [PYTHON, join(import.meta.dirname, "confluent.py")],
