@@ -186,6 +186,24 @@ test.each([
   });
 });
 
+test.each([2, 3])(
+  "after a power cut, replica %i can lead although a broker without a replica returned first",
+  async (id) => {
+    await Scenario.play({ topics: ["t"], unsynced: true }, async (s) => {
+      await s.topic("t", { assignments: [[2, 3]] });
+      expect(await s.write(2, "t", VALUES)).toBe(NONE);
+      for (const broker of [1, 2, 3]) s.kill(broker);
+      await s.run(20_000);
+      s.start(1);
+      await s.run(5000);
+      s.start(id);
+      await s.until("it leads", () => s.leader("t") === id, 15_000);
+      expect(s.isr("t")).toEqual([id]);
+      expect((await s.finish()).get("t-0")).toEqual(VALUES);
+    });
+  },
+);
+
 test("with odradek.recovery.wait.ms=-1, a partition waits for all its replicas after a power cut", async () => {
   await Scenario.play({ topics: ["t"], unsynced: true, settings: ["odradek.recovery.wait.ms=-1"] }, async (s) => {
     await cutPower(s, [5, 12, 16]);

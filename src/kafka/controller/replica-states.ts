@@ -20,6 +20,9 @@ const previousStates: Readonly<Record<ReplicaState, readonly ReplicaState[]>> = 
   nonExistent: ["deletionSuccessful"],
 };
 
+/** Whether an ISR must not shrink any further. */
+type IsLastIsr = (isr: readonly number[]) => boolean;
+
 /** Moves replicas to `target` and notifies the brokers. Failed transitions are logged and leave the state unchanged. */
 export function* changeReplicaStates(
   state: ControllerState,
@@ -39,7 +42,7 @@ export function* changeReplicaStates(
         new Error(`invalid replica state transition from ${replicaState(replica)} to ${target}`),
       );
   }
-  if (target === "offline") yield* takeOffline(state, valid);
+  if (target === "offline") yield* takeOffline(state, valid, (isr) => isr.length === 1);
   else for (const replica of valid) move(state, replica, target);
   state.batch.send();
 }
@@ -52,7 +55,7 @@ export function* bringReplicasOnline(state: ControllerState, brokers: ReadonlySe
   yield* changeReplicaStates(state, replicas, "online");
 }
 
-/** At failover, sends online replicas their state. Returns the others, which the caller must take offline. */
+/** At failover, sends online replicas their state. Returns the others, for `finishReplicaStates`. */
 export function* startReplicaStates(state: ControllerState): Step<Replica[]> {
   const online: Replica[] = [];
   const offline: Replica[] = [];
@@ -65,6 +68,16 @@ export function* startReplicaStates(state: ControllerState): Step<Replica[]> {
   }
   yield* changeReplicaStates(state, online, "online");
   return offline;
+}
+
+/**
+ * In-sync replicas that a new controller finds all down, as after a power cut, stay in the ISR, so that any of them can
+ * lead. Kafka keeps one of them, which may never return.
+ */
+export function* finishReplicaStates(state: ControllerState, offline: readonly Replica[]): Step<void> {
+  if (offline.length === 0) return;
+  yield* takeOffline(state, offline, (isr) => isr.length === 1 || !isr.some((id) => state.context.brokers.has(id)));
+  state.batch.send();
 }
 
 function move(state: ControllerState, replica: Replica, target: Exclude<ReplicaState, "offline">): void {
@@ -105,7 +118,7 @@ function move(state: ControllerState, replica: Replica, target: Exclude<ReplicaS
 }
 
 /** Stops the replicas, removes them from the ISR and notifies the other replicas. */
-function* takeOffline(state: ControllerState, replicas: readonly Replica[]): Step<void> {
+function* takeOffline(state: ControllerState, replicas: readonly Replica[], isLast: IsLastIsr): Step<void> {
   const { context, batch } = state;
   for (const broker of new Set(replicas.map((replica) => replica.broker))) {
     const partitions = replicas.flatMap((replica) => (replica.broker === broker ? [replica.partition] : []));
@@ -114,6 +127,7 @@ function* takeOffline(state: ControllerState, replicas: readonly Replica[]): Ste
       state,
       broker,
       partitions.filter(({ leadership }) => leadership !== undefined),
+      isLast,
     )) {
       if (!context.deletionQueued.has(partition.topic)) {
         batch.addLeaderAndIsr(
@@ -133,10 +147,15 @@ function* takeOffline(state: ControllerState, replicas: readonly Replica[]): Ste
 }
 
 /**
- * Removes the broker from the ISRs, unless it is the last in-sync replica. A partition that it led is left without a
+ * Removes the broker from the ISRs, unless `isLast` holds for them. A partition that it led is left without a
  * leader. Returns the partitions that were handled successfully, with their state as stored in ZooKeeper.
  */
-function* removeFromIsr(state: ControllerState, broker: number, partitions: readonly Partition[]): Step<Partition[]> {
+function* removeFromIsr(
+  state: ControllerState,
+  broker: number,
+  partitions: readonly Partition[],
+  isLast: IsLastIsr,
+): Step<Partition[]> {
   const removed: Partition[] = [];
   for (let remaining = partitions; remaining.length > 0;) {
     const stored = yield* readPartitionStates(remaining);
@@ -154,7 +173,8 @@ function* removeFromIsr(state: ControllerState, broker: number, partitions: read
       } else if (found instanceof Error) logFailure(state, { partition, broker }, "offline", found);
       else if (found.controllerEpoch > state.context.epoch)
         logFailure(state, { partition, broker }, "offline", writtenByNewer(state, found));
-      else if (found.isr.includes(broker)) writes.push({ partition, leadership: without(found, broker) });
+      else if (found.isr.includes(broker))
+        writes.push({ partition, leadership: without(found, broker, isLast(found.isr)) });
       else {
         partition.leadership = { ...found, controllerEpoch: state.context.epoch };
         removed.push(partition);
@@ -171,8 +191,8 @@ function* removeFromIsr(state: ControllerState, broker: number, partitions: read
   return removed;
 }
 
-function without(leadership: LeaderAndIsr, broker: number): LeaderAndIsr {
-  const isr = leadership.isr.length === 1 ? leadership.isr : leadership.isr.filter((replica) => replica !== broker);
+function without(leadership: LeaderAndIsr, broker: number, keepsIsr: boolean): LeaderAndIsr {
+  const isr = keepsIsr ? leadership.isr : leadership.isr.filter((replica) => replica !== broker);
   return nextLeadership(leadership, leadership.leader === broker ? noLeader : leadership.leader, isr);
 }
 
