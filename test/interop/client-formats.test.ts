@@ -3,7 +3,7 @@ import { apacheKafkaClassPath, dumpLog } from "../support/apache-kafka.ts";
 import type { Codec } from "../support/client-matrix/client.ts";
 import { hasKcat, kcat } from "../support/client-matrix/drivers/kcat.ts";
 import { oldJava, oldKafkaPython, oldKcat } from "../support/client-matrix/drivers/old.ts";
-import { hasKafkaPython } from "../support/client-matrix/drivers/python.ts";
+import { hasKafkaPython } from "../support/client-matrix/drivers/kafka-python.ts";
 import { testFormats, writeModern, type FormatSubject, type OldClient } from "../support/client-matrix/formats.ts";
 import type { BrokerKind, KafkaCluster } from "../support/kafka-cluster.ts";
 import { eventually } from "../support/processes.ts";

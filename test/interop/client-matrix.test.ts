@@ -3,12 +3,8 @@ import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
 import type { ClientUnderTest, Consumer } from "../support/client-matrix/client.ts";
 import { JavaTools, javaClient, javaScripts } from "../support/client-matrix/drivers/java.ts";
 import { hasKcat, kcat } from "../support/client-matrix/drivers/kcat.ts";
-import {
-  confluentKafka,
-  hasConfluentKafka,
-  hasKafkaPython,
-  kafkaPython,
-} from "../support/client-matrix/drivers/python.ts";
+import { hasKafkaPython, kafkaPython } from "../support/client-matrix/drivers/kafka-python.ts";
+import { confluentKafka, hasConfluentKafka } from "../support/client-matrix/drivers/python.ts";
 import { GroupUnderTest } from "../support/client-matrix/group.ts";
 import { createTopic, testClient, testFailover } from "../support/client-matrix/judge.ts";
 import type { BrokerKind, KafkaCluster } from "../support/kafka-cluster.ts";

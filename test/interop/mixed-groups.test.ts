@@ -6,12 +6,8 @@ import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { groupPartition } from "../../src/kafka/coordinators/group/group-core.ts";
 import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
 import { JavaTools, javaClient } from "../support/client-matrix/drivers/java.ts";
-import {
-  confluentKafka,
-  hasConfluentKafka,
-  hasKafkaPython,
-  kafkaPython,
-} from "../support/client-matrix/drivers/python.ts";
+import { hasKafkaPython, kafkaPython } from "../support/client-matrix/drivers/kafka-python.ts";
+import { confluentKafka, hasConfluentKafka } from "../support/client-matrix/drivers/python.ts";
 import { GroupUnderTest } from "../support/client-matrix/group.ts";
 import { startGroups, expectGroupsSurvive, slug, type ClientGroup } from "../support/client-matrix/judge.ts";
 import { Observer } from "../support/client-matrix/observer.ts";

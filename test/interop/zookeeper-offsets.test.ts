@@ -1,7 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
 import type { ClientUnderTest, Consumer, Seen } from "../support/client-matrix/client.ts";
-import { hasKafkaPython, KAFKA_PYTHON, PYTHON } from "../support/client-matrix/drivers/python.ts";
+import { hasKafkaPython, KAFKA_PYTHON } from "../support/client-matrix/drivers/kafka-python.ts";
+import { PYTHON } from "../support/client-matrix/drivers/python.ts";
 import { scriptedClient } from "../support/client-matrix/drivers/script.ts";
 import { Observer } from "../support/client-matrix/observer.ts";
 import { hasKazoo, kazooGet, kazooSet } from "../support/kazoo.ts";

@@ -8,7 +8,8 @@ import type { OldClient } from "../formats.ts";
 import { Observer } from "../observer.ts";
 import { JVM, verifiableConsumer } from "./java.ts";
 import { kcatRecord } from "./kcat.ts";
-import { KAFKA_PYTHON, PYTHON } from "./python.ts";
+import { KAFKA_PYTHON } from "./kafka-python.ts";
+import { PYTHON } from "./python.ts";
 import { runScript, scriptedClient } from "./script.ts";
 
 /** kcat with a fixed broker version, or with ApiVersions negotiation if `brokerVersion` is undefined. */

@@ -9,17 +9,8 @@ import { scriptedClient } from "./script.ts";
 
 /** Debian's Python, regardless of PATH. */
 export const PYTHON = "/usr/bin/python3";
-export const KAFKA_PYTHON = join(import.meta.dirname, "kafka-python.py");
-const PACKAGES = "/usr/lib/python3/dist-packages";
 
 export { hasConfluentKafka };
-
-const missing = ["kafka", "snappy", "lz4", "zstandard", "xxhash"].filter((name) => !existsSync(`${PACKAGES}/${name}`));
-export const hasKafkaPython = missing.length === 0;
-if (!hasKafkaPython)
-  reportSkipped(
-    `kafka-python: no ${missing.join(", ")} in ${PACKAGES} (apt-get install ${missing.map((name) => `python3-${name}`).join(" ")})`,
-  );
 
 /** Debian's confluent-kafka, the Python binding of librdkafka. */
 export function confluentKafka(bootstrap: string): ClientUnderTest {
@@ -66,15 +57,5 @@ export async function newestConfluentKafka(bootstrap: string): Promise<ClientUnd
     codecs: ["none", "gzip", "snappy", "lz4", "zstd"],
     bootstrap,
     options: { packages: [target] },
-  });
-}
-
-/** Debian's kafka-python, which detects the broker's version. */
-export function kafkaPython(bootstrap: string): ClientUnderTest {
-  return scriptedClient({
-    name: "kafka-python",
-    command: [PYTHON, KAFKA_PYTHON],
-    codecs: ["none", "gzip", "snappy", "lz4", "zstd"],
-    bootstrap,
   });
 }
