@@ -295,8 +295,7 @@ export const MUTATIONS: readonly Mutation[] = [
     file: "kafka/log/recovery/survey.ts",
     find: '=== MARKER_BYTES ? "anything" : "records"',
     replace: '=== MARKER_BYTES ? "records" : "records"',
-    by: "nodes",
-    firstSeed: 108,
+    by: { file: "transaction-scenarios", title: "a lost marker stops" },
   },
   {
     name: "sequence numbers are lost after a restart",

@@ -1,4 +1,6 @@
 import { expect, test } from "vitest";
+import { adminOf } from "../src/admin/admin.ts";
+import { decideTransaction, describeUndecided } from "../src/admin/undecided.ts";
 import { must } from "../src/lib/assert.ts";
 import { fetchOffsets } from "../src/kafka/client/group-offsets.ts";
 import type { TransactionalProducer } from "../src/kafka/client/transactional-producer.ts";
@@ -8,6 +10,7 @@ import { produce } from "../src/kafka/protocol/messages/produce.ts";
 import { batchIsControl, batchRecordCount } from "../src/kafka/records/batch.ts";
 import { buildBatch } from "../src/kafka/records/build.ts";
 import { replicasOf } from "./kafka/check-transaction-logs.ts";
+import { LOG_DIRECTORY } from "./kafka/cluster-world.ts";
 import { Scenario } from "./kafka/scenario.ts";
 import { COMPACTED_TOPIC, swapInProgress, storedLogs } from "./kafka/stored-logs.ts";
 import {
@@ -145,6 +148,28 @@ test("read_committed skips aborted records and stops at an open transaction, als
     expect(await c.read("a")).toEqual(["first=1"]);
     await c.run(one.commit());
     expect(await c.read("a")).toEqual(["first=1", "open=1", "second=1"]);
+  }));
+
+test("a lost marker stops read_committed until an operator decides", () =>
+  play(["a"], async (s, c) => {
+    await s.topic("a", { assignments: [[1]] });
+    const producer = await c.producer("one");
+    await c.open(producer, ["a"], "lost=1");
+    const { disk } = s.cluster.node(1);
+    const segment = `${LOG_DIRECTORY}/a-0/00000000000000000000.log`;
+    const marker = must(disk.peek(segment), segment).length;
+    await c.run(producer.commit());
+    await c.commit(producer, ["a"], "later=1");
+    expect(await c.read("a")).toEqual(["lost=1", "later=1"]);
+    s.kill(1);
+    disk.corrupt(segment, marker + 70);
+    s.start(1);
+    await s.until("it leads", () => s.leader("a") === 1);
+    expect(await c.read("a")).toEqual([]);
+    const admin = adminOf(c.newClient(), 30_000);
+    const [undecided] = await c.run(describeUndecided(admin, { topic: "a", partition: 0 }));
+    await c.run(decideTransaction(admin, undecided, "aborted"));
+    expect(await c.read("a")).toEqual(["later=1"]);
   }));
 
 test("a successor aborts its predecessor's transaction, and the zombie cannot end the next one", () =>
