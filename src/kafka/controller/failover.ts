@@ -9,7 +9,7 @@ import { startPartitionStates } from "./partition-states.ts";
 import { onPreferredElection } from "./preferred-election.ts";
 import { onReassignmentZnode } from "./reassignment-requests.ts";
 import { resumeReassignments } from "./reassignment.ts";
-import { finishReplicaStates, startReplicaStates } from "./replica-states.ts";
+import { startReplicaStates, takeOfflineAtFailover } from "./replica-states.ts";
 import { afterRestarts, readHandledBrokers, recognizeRestarts, type Restarts } from "./restarts.ts";
 import type { ControllerState } from "./state.ts";
 import { loadDeletions, resumeDeletions } from "./topic-deletion.ts";
@@ -35,7 +35,7 @@ export function* failOver(state: ControllerState): Step<void> {
   const offline = yield* startReplicaStates(state);
   yield* startPartitionStates(state);
   // Shrink the ISRs last, as on a broker failure. Apache's controller does it first, which delays leader elections.
-  yield* finishReplicaStates(state, offline);
+  yield* takeOfflineAtFailover(state, offline);
   yield* resumeReassignments(state);
   yield* onReassignmentZnode(state);
   yield* resumeDeletions(state);

@@ -21,7 +21,7 @@ const previousStates: Readonly<Record<ReplicaState, readonly ReplicaState[]>> = 
 };
 
 /** Whether an ISR must not shrink any further. */
-type IsLastIsr = (isr: readonly number[]) => boolean;
+type KeepsIsr = (isr: readonly number[]) => boolean;
 
 /** Moves replicas to `target` and notifies the brokers. Failed transitions are logged and leave the state unchanged. */
 export function* changeReplicaStates(
@@ -55,7 +55,7 @@ export function* bringReplicasOnline(state: ControllerState, brokers: ReadonlySe
   yield* changeReplicaStates(state, replicas, "online");
 }
 
-/** At failover, sends online replicas their state. Returns the others, for `finishReplicaStates`. */
+/** At failover, sends online replicas their state. Returns the others, for `takeOfflineAtFailover`. */
 export function* startReplicaStates(state: ControllerState): Step<Replica[]> {
   const online: Replica[] = [];
   const offline: Replica[] = [];
@@ -74,7 +74,7 @@ export function* startReplicaStates(state: ControllerState): Step<Replica[]> {
  * In-sync replicas that a new controller finds all down, as after a power cut, stay in the ISR, so that any of them can
  * lead. Kafka keeps one of them, which may never return.
  */
-export function* finishReplicaStates(state: ControllerState, offline: readonly Replica[]): Step<void> {
+export function* takeOfflineAtFailover(state: ControllerState, offline: readonly Replica[]): Step<void> {
   if (offline.length === 0) return;
   yield* takeOffline(state, offline, (isr) => isr.length === 1 || !isr.some((id) => state.context.brokers.has(id)));
   state.batch.send();
@@ -118,7 +118,7 @@ function move(state: ControllerState, replica: Replica, target: Exclude<ReplicaS
 }
 
 /** Stops the replicas, removes them from the ISR and notifies the other replicas. */
-function* takeOffline(state: ControllerState, replicas: readonly Replica[], isLast: IsLastIsr): Step<void> {
+function* takeOffline(state: ControllerState, replicas: readonly Replica[], keepsIsr: KeepsIsr): Step<void> {
   const { context, batch } = state;
   for (const broker of new Set(replicas.map((replica) => replica.broker))) {
     const partitions = replicas.flatMap((replica) => (replica.broker === broker ? [replica.partition] : []));
@@ -127,7 +127,7 @@ function* takeOffline(state: ControllerState, replicas: readonly Replica[], isLa
       state,
       broker,
       partitions.filter(({ leadership }) => leadership !== undefined),
-      isLast,
+      keepsIsr,
     )) {
       if (!context.deletionQueued.has(partition.topic)) {
         batch.addLeaderAndIsr(
@@ -147,14 +147,14 @@ function* takeOffline(state: ControllerState, replicas: readonly Replica[], isLa
 }
 
 /**
- * Removes the broker from the ISRs, unless `isLast` holds for them. A partition that it led is left without a
+ * Removes the broker from the ISRs, unless `keepsIsr` holds for them. A partition that it led is left without a
  * leader. Returns the partitions that were handled successfully, with their state as stored in ZooKeeper.
  */
 function* removeFromIsr(
   state: ControllerState,
   broker: number,
   partitions: readonly Partition[],
-  isLast: IsLastIsr,
+  keepsIsr: KeepsIsr,
 ): Step<Partition[]> {
   const removed: Partition[] = [];
   for (let remaining = partitions; remaining.length > 0;) {
@@ -174,7 +174,7 @@ function* removeFromIsr(
       else if (found.controllerEpoch > state.context.epoch)
         logFailure(state, { partition, broker }, "offline", writtenByNewer(state, found));
       else if (found.isr.includes(broker))
-        writes.push({ partition, leadership: without(found, broker, isLast(found.isr)) });
+        writes.push({ partition, leadership: without(found, broker, keepsIsr(found.isr)) });
       else {
         partition.leadership = { ...found, controllerEpoch: state.context.epoch };
         removed.push(partition);
