@@ -316,6 +316,7 @@ export class SimConnection implements Endpoint, Stalled {
     if (
       (peer.machine !== this.machine && peer.machine.address !== this.remoteHost) ||
       !fabric.reachable(this.machine, peer.machine) ||
+      fabric.drops(this.machine, peer.machine, this.remotePort) ||
       (!peer.#open && !fabric.reachable(peer.machine, this.machine))
     ) {
       this.#stall();

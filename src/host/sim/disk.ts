@@ -42,6 +42,19 @@ export interface DiskCall {
   readonly index: number;
 }
 
+export type DiskOperationClass = (typeof errorClasses)[keyof typeof errorClasses];
+
+export interface DiskHang {
+  /** All of them by default. */
+  readonly of?: readonly DiskOperationClass[];
+  /** How long each operation takes; by default, until `thaw`. */
+  readonly ms?: number;
+  /** Only paths that start with this. */
+  readonly under?: string;
+  /** Whether a synchronous operation stops its process for as long, from the end of that turn. True by default. */
+  readonly blocks?: boolean;
+}
+
 /** An asynchronous operation whose completion has not been reported yet. */
 interface PendingOperation {
   readonly file: SimFile | undefined;
@@ -68,6 +81,8 @@ export class SimDisk {
   readonly faults: Prng;
   readonly names: Prng;
   readonly #crashes: Prng;
+  #hang: DiskHang | undefined;
+  #hung = new Set<() => void>();
 
   constructor(options: { schedule: Schedule; prng: Prng; disk: DiskOptions; wallMs: () => number }) {
     this.schedule = options.schedule;
@@ -97,6 +112,32 @@ export class SimDisk {
     file.content.flipBit(at, this.faults.below(8));
     this.isHarmed = true;
     return at;
+  }
+
+  /** Operations that begin from now on hang, as on a frozen file system or a dying disk. */
+  hang(hang: DiskHang = {}): void {
+    this.#hang = hang;
+  }
+
+  thaw(): void {
+    const hung = this.#hung;
+    this.#hang = undefined;
+    this.#hung = new Set();
+    for (const resume of hung) resume();
+  }
+
+  /** If the operation hangs, returns true and calls `resume` when it ends. */
+  holds(operation: DiskCall["operation"], path: string, isSynchronous: boolean, resume: () => void): boolean {
+    if (this.#hang === undefined) return false;
+    const { of, ms, under = "", blocks = true } = this.#hang;
+    if (of?.includes(errorClasses[operation]) === false || !path.startsWith(under)) return false;
+    if (isSynchronous && !blocks) return false;
+    this.#hung.add(resume);
+    if (ms !== undefined)
+      this.schedule.at(this.schedule.nowUs + ms * 1000, eventKinds.world, 0, undefined, () => {
+        if (this.#hung.delete(resume)) resume();
+      });
+    return true;
   }
 
   /** Returns the error to inject into this operation, if any. Draws one random number per call, whatever the rates. */
@@ -268,6 +309,7 @@ export class LifeDisk implements Disk {
       throw new OperationalError("ESHUTDOWN", `${path}: this process of ${this.#life.nodeName} has exited`);
     this.#disk.schedule.note(eventKinds.diskSync, this.#life.node, options.size ?? 0);
     options.file?.runQueued();
+    if (this.#disk.holds(operation, path, true, () => this.#life.resume())) this.#life.held = true;
     return this.#checked(operation, path, effect, options.part);
   }
 
@@ -295,17 +337,27 @@ export class LifeDisk implements Disk {
       };
       works.add(work);
       file?.queue.push(work);
-      let atUs =
-        schedule.nowUs +
-        drawDelayUs(latencies, errorClasses[operation] === "sync" ? rates.syncMs : rates.latencyMs, rates);
-      if (file !== undefined) atUs = file.nextUs = Math.max(file.nextUs, atUs);
       const arrive = (): void => {
         works.delete(work);
         if (file !== undefined) file.runQueued(work);
         else work.run();
         settle();
       };
-      schedule.at(atUs, eventKinds.disk, life.node, life, arrive, size ?? 0);
+      const begin = (): void => {
+        let atUs =
+          schedule.nowUs +
+          drawDelayUs(latencies, errorClasses[operation] === "sync" ? rates.syncMs : rates.latencyMs, rates);
+        if (file !== undefined) atUs = file.nextUs = Math.max(file.nextUs, atUs);
+        schedule.at(atUs, eventKinds.disk, life.node, life, arrive, size ?? 0);
+      };
+      const line = file?.held ?? [];
+      const place = { begin, isHeld: true };
+      const resume = (): void => {
+        place.isHeld = false;
+        while (line[0]?.isHeld === false) line.shift()?.begin();
+      };
+      line.push(place);
+      if (!this.#disk.holds(operation, path, false, resume)) resume();
     });
   }
 
@@ -358,6 +410,8 @@ class SimFile implements File {
   queue: PendingOperation[] = [];
   /** World time at which the last queued operation takes effect. */
   nextUs = 0;
+  /** A hung operation and those behind it. */
+  readonly held: { readonly isHeld: boolean; begin(): void }[] = [];
   readonly #disk: SimDisk;
   readonly #owner: LifeDisk;
   readonly #node: FileNode;

@@ -66,6 +66,7 @@ export class Fabric {
   #moves = 0;
   readonly #blocked = new Set<number>();
   readonly #rejected = new Set<string>();
+  readonly #dropped = new Set<string>();
   readonly #cloggedUntilUs = new Map<number, number>();
   readonly #stalled = new Set<Stalled>();
 
@@ -160,6 +161,15 @@ export class Fabric {
     for (const end of doomed) end.breakBoth();
   }
 
+  /** As a firewall that drops: connections from `from` to a port of `to` fall silent, and new ones time out. */
+  drop(from: readonly Named[], to: Named, port: number): void {
+    for (const source of from) this.#dropped.add(portKey(this.#machine(source), this.#machine(to), port));
+  }
+
+  drops(from: Machine, to: Machine, port: number): boolean {
+    return this.#dropped.size > 0 && this.#dropped.has(portKey(from, to, port));
+  }
+
   rejects(from: Machine, to: Machine, port: number): boolean {
     return this.#rejected.has(portKey(from, to, port));
   }
@@ -184,6 +194,7 @@ export class Fabric {
     this.#misnamed.clear();
     this.#blocked.clear();
     this.#rejected.clear();
+    this.#dropped.clear();
     this.#cloggedUntilUs.clear();
     this.retryStalled();
   }

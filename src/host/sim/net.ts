@@ -155,7 +155,8 @@ class Attempt implements Stalled {
     const clearUs = Math.max(fabric.schedule.nowUs, fabric.cloggedUntil(this.#machine, to));
     fabric.schedule.at(clearUs + fabric.delayUs(this.#machine, to), eventKinds.syn, to.index, undefined, () => {
       if (this.#settled || !this.#life.alive) return;
-      if (fabric.reachable(this.#machine, to) && fabric.reachable(to, this.#machine)) this.#onSyn(to, address);
+      const isLinked = fabric.reachable(this.#machine, to) && fabric.reachable(to, this.#machine);
+      if (isLinked && !fabric.drops(this.#machine, to, this.#target.port)) this.#onSyn(to, address);
       else fabric.stall(this);
     });
   }
