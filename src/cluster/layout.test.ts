@@ -70,7 +70,7 @@ describe("a node's files", () => {
       "4lw.commands.whitelist": "*",
       tickTime: "2000",
       initLimit: "10",
-      syncLimit: "5",
+      syncLimit: "2",
       "server.1": "localhost:2888:3888",
       "server.2": "localhost:2889:3889",
       "server.3": "localhost:2890:3890",

@@ -148,7 +148,7 @@ function zookeeperProperties(plan: ClusterPlan, { id, directory, zookeeperPort }
     "# A tick in ms; the limits are in ticks.",
     setting("tickTime", "2000"),
     setting("initLimit", "10"),
-    setting("syncLimit", "5"),
+    setting("syncLimit", "2"),
     // With only its own server line, a member warns that it runs standalone.
     ...(plan.nodes === 1 ? [] : ["", "# The ensemble: host, quorum port, election port.", ...peers]),
     ...secureSection(

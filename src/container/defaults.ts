@@ -18,7 +18,7 @@ export function setMemberDefaults(member: Settings, { isPrivate }: { readonly is
   const defaults = {
     tickTime: 2000,
     initLimit: 10,
-    syncLimit: 5,
+    syncLimit: 2,
     maxClientCnxns: 0,
     "autopurge.purgeInterval": 24,
     "4lw.commands.whitelist": "srvr,stat,ruok,mntr,isro",

@@ -89,7 +89,7 @@ export function memberSettings(spec: ClusterSpec, node: NodeSpec, members: reado
     "admin.enableServer": "false",
     tickTime: 2000,
     initLimit: 10,
-    syncLimit: 5,
+    syncLimit: spec.engine === "odradek" ? 2 : 5,
     "autopurge.purgeInterval": 24,
     ...(spec.engine === "odradek" &&
       ports.zookeeperMetrics !== undefined && {

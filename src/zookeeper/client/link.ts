@@ -25,9 +25,9 @@ interface LinkHandlers {
 }
 
 /**
- * One framed connection. It closes after receiving nothing for two thirds of the session timeout. It pings after sending
- * nothing for a sixth, twice as often as Apache's client, whose pings have their own thread: the session then survives
- * an event loop that is late by the other five sixths.
+ * One framed connection. By default it closes after receiving nothing for two thirds of the session timeout.
+ * It pings after sending nothing for a sixth, twice as often as Apache's client, whose pings have their own thread:
+ * the session then survives an event loop that is late by the other five sixths.
  */
 export class Link {
   readonly #host: Host;
@@ -63,8 +63,8 @@ export class Link {
   }
 
   /** Starts pinging. Called once the session is established. */
-  keepAlive(sessionMs: number): void {
-    this.#silenceMsMax = (sessionMs * 2) / 3;
+  keepAlive(sessionMs: number, silenceShare = 2 / 3): void {
+    this.#silenceMsMax = sessionMs * silenceShare;
     this.#silence.start(this.#silenceMsMax);
     this.#schedulePing(sessionMs / 6);
   }

@@ -9,10 +9,11 @@ import { TaskGroup } from "../../lib/task-group.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { NO_SESSION, toHex, ZXID_ZERO, type Zxid } from "../protocol/ids.ts";
 import { OpCode, Xid, type EventType } from "../protocol/op-codes.ts";
-import { authPacket, replyHeader, watcherEvent } from "../protocol/records.ts";
+import { authPacket, pathRecord, replyHeader, watcherEvent } from "../protocol/records.ts";
 import { parseConnectString, relativePath, type ConnectString } from "./connect-string.ts";
 import { Dialer } from "./dialer.ts";
 import { connectFrame, Handshake, type Grant, type HandshakeStep, type Session } from "./handshake.ts";
+import { Heartbeat, HEARTBEAT_TIMEOUT_MAX } from "./heartbeat.ts";
 import { Link, packet } from "./link.ts";
 import { RequestQueue } from "./request-queue.ts";
 import type { ZooKeeperSecurity } from "./security.ts";
@@ -33,6 +34,8 @@ export interface SessionOptions {
   readonly security?: ZooKeeperSecurity | undefined;
   /** If false, requests fail with ConnectionLoss when their connection breaks, instead of being sent again. */
   readonly resend?: boolean;
+  /** Whether to leave a member that does not reach the leader in time to keep the session. It costs regular syncs. */
+  readonly heartbeat?: boolean;
 }
 
 export type SessionState = "connecting" | "connected" | "authFailed" | "closed";
@@ -51,6 +54,8 @@ export type Outcome<T> = { readonly ok: true; readonly value: T } | { readonly o
 const REQUESTS_IN_FLIGHT_MAX = 1000;
 /** The largest request body that a server with the default jute.maxbuffer accepts, allowing for the header. */
 const REQUEST_BYTES_MAX = 0xf_ffff - 8;
+
+const SYNC_ROOT = pathRecord.encode({ path: "/" });
 
 const NEEDS_SASL = "requires SASL: name a JAAS file with a Client section in KAFKA_OPTS";
 const NO_SESSION_GRANTED = "accepts connections but grants no session, as when it has no quorum or has lost its data";
@@ -72,6 +77,7 @@ export class ClientSession {
   readonly #dialer: Dialer;
   readonly #requests: RequestQueue;
   readonly #stall: StallClock;
+  readonly #heartbeat: Heartbeat | undefined;
   readonly #listeners = new Set<SessionListener>();
   readonly #authPackets: Buffer[] = [];
   #state: SessionState = "connecting";
@@ -82,6 +88,8 @@ export class ClientSession {
   #link: Link | undefined;
   /** By server, since the last established connection. */
   readonly #failures = new Map<Address, string>();
+  /** The servers whose last handshake timed out. */
+  readonly #slowServers = new Set<Address>();
 
   constructor(host: Host, options: SessionOptions) {
     this.#host = host;
@@ -94,6 +102,15 @@ export class ClientSession {
     this.#dialer = new Dialer(host, this.address.servers, options.security);
     this.#requests = new RequestQueue(options.requestsInFlightMax ?? REQUESTS_IN_FLIGHT_MAX);
     this.#stall = new StallClock(host);
+    if (options.heartbeat === true)
+      this.#heartbeat = new Heartbeat(host, {
+        sync: () => this.request(OpCode.sync, SYNC_ROOT, () => true),
+        timedOut: (afterMs) => {
+          const reason = `no response for ${Math.round(afterMs)} ms: the member is stalled, or cut from its leader`;
+          this.#log.warn("ZooKeeper heartbeat timed out, trying the next member", { reason });
+          this.#link?.end(reason);
+        },
+      });
     const { digest } = options;
     if (digest !== undefined) this.addAuth("digest", Buffer.from(`${digest.user}:${digest.password}`));
   }
@@ -223,11 +240,20 @@ export class ClientSession {
     return this.#state === "connecting" || this.#state === "connected";
   }
 
-  /** Resolves when the connection ends, with true if a session was established on it. */
-  async #serveConnection(server: Address): Promise<boolean> {
+  /** How long a server may take to accept a connection, and then for each response of the handshake. */
+  #attemptMs(server: Address): number {
     // Leave time to retry a single server before the session expires: Apache ZooKeeper 3.8.0 neither responds to nor
     // closes connections that it accepts early in its startup.
-    const attemptMs = this.#timeoutMs / Math.max(2, this.address.servers.length);
+    const shareMs = this.#timeoutMs / Math.max(2, this.address.servers.length);
+    // A new session has no deadline, and must be written to disks that may be slow.
+    if (this.#session === undefined) return this.#slowServers.has(server) ? this.#timeoutMs : shareMs;
+    // Half of the session may have passed on the lost connection, so the first round is faster.
+    return this.#hasConnected && !this.#failures.has(server) ? shareMs / 2 : shareMs;
+  }
+
+  /** Resolves when the connection ends, with true if a session was established on it. */
+  async #serveConnection(server: Address): Promise<boolean> {
+    const attemptMs = this.#attemptMs(server);
     let connection: Connection | undefined;
     try {
       connection = await this.#dialer.connect(server, Math.max(100, attemptMs));
@@ -245,6 +271,7 @@ export class ClientSession {
       return false;
     }
     let established = false;
+    const deadlineMs = this.#host.clock.monotonicMs() + attemptMs;
     const handshake = new Handshake(this.#options.security?.sasl, this.#host.random);
     await new Promise<void>((resolve) => {
       const link = new Link(this.#host, connection, attemptMs, {
@@ -255,6 +282,7 @@ export class ClientSession {
           return this.#advanceHandshake(step, link, server);
         },
         ended: (reason) => {
+          this.#heartbeat?.disconnected();
           if (this.#state !== "authFailed")
             this.#failures.set(server, established ? reason : `${NO_SESSION_GRANTED} (${reason})`);
           if (this.#isActive())
@@ -266,6 +294,8 @@ export class ClientSession {
       link.start(connectFrame(this.#session, this.#options.sessionTimeoutMs, this.#lastZxidSeen));
     });
     this.#link = undefined;
+    if (!established && this.#host.clock.monotonicMs() >= deadlineMs) this.#slowServers.add(server);
+    else this.#slowServers.delete(server);
     this.#stall.beginWaiting();
     if (this.#options.resend === false) this.#requests.failAll(ErrorCode.connectionLoss);
     else this.#requests.requeue();
@@ -302,7 +332,8 @@ export class ClientSession {
   }
 
   #begin({ session, timeoutMs }: Grant, link: Link, server: Address): void {
-    link.keepAlive(timeoutMs);
+    link.keepAlive(timeoutMs, this.#heartbeat && HEARTBEAT_TIMEOUT_MAX);
+    this.#heartbeat?.connected(timeoutMs);
     this.#failures.clear();
     this.#hasConnected = true;
     const resumed = this.#session?.id === session.id;
@@ -367,6 +398,7 @@ export class ClientSession {
     const request = this.#requests.takeAnswered(header.xid);
     if (request === undefined) return false;
     this.#noteResponse();
+    this.#heartbeat?.restartTimeout();
     const code = header.err as ErrorCode;
     if (request.watch !== undefined) this.watches.register(request.watch, code);
     const decoded = request.complete(code, reader);

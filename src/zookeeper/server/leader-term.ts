@@ -68,6 +68,7 @@ export class LeaderTerm implements LeaderListener, Committer {
       lastZxid,
       committer: this,
       reconfigure: (request, zxid) => this.#reconfigure(request, zxid),
+      hearsQuorum: () => this.#leader.hearsQuorum,
       mntrValues: () => this.#mntrValues(),
     });
     server.serve(this.#primary);

@@ -19,6 +19,8 @@ import { SessionTracker } from "./session-tracker.ts";
 import { Ticker } from "./ticker.ts";
 
 const NO_BODY = Buffer.alloc(0);
+/** How often sessions are checked. Apache ZooKeeper checks once a tick, which would add up to 2 s to a failover. */
+const EXPIRY_CHECK_MS_MAX = 200;
 
 export type PrimaryConfig = Pick<
   MemberConfig,
@@ -43,6 +45,8 @@ export interface PrimaryOptions {
   readonly committer: Committer;
   /** Undefined for a standalone member. */
   readonly reconfigure?: Reconfigure;
+  /** Undefined for a standalone member. */
+  readonly hearsQuorum?: () => boolean;
   mntrValues(): Readonly<Record<string, number>>;
 }
 
@@ -67,7 +71,8 @@ export class Primary implements Role {
     this.#options = options;
     this.mode = options.mode;
     this.outstandingMax = Math.floor(config.globalOutstandingLimit / options.shares);
-    this.#tracker = new SessionTracker(config.tickTime, tree.sessions, host.clock.monotonicMs());
+    const checkMs = Math.min(config.tickTime, EXPIRY_CHECK_MS_MAX);
+    this.#tracker = new SessionTracker(checkMs, tree.sessions, host.clock.monotonicMs());
     this.#proposer = new Proposer({
       clock: host.clock,
       tree,
@@ -77,8 +82,8 @@ export class Primary implements Role {
       requestBytesMax: juteLimits(config.juteMaxbuffer).frameBytesMax,
       reconfigure: config.reconfigEnabled ? (options.reconfigure ?? (() => ErrorCode.unimplemented)) : undefined,
     });
-    this.#sessionTicker = new Ticker(host, config.tickTime, (now) => {
-      for (const session of this.#tracker.expire(now)) this.#expire(session);
+    this.#sessionTicker = new Ticker(host, checkMs, (now) => {
+      for (const session of this.#tracker.expire(now, options.hearsQuorum?.())) this.#expire(session);
     });
     this.#reaper = new Reaper(host, {
       checkIntervalMs: config.znodeContainerCheckIntervalMs,
@@ -148,11 +153,11 @@ export class Primary implements Role {
   }
 
   sessionExpiries(): ReturnType<SessionTracker["expiries"]> {
-    return this.#tracker.expiries();
+    return this.#tracker.expiries(this.#host.clock.monotonicMs());
   }
 
   describeSessions(): string[] {
-    return describeBuckets("Session", this.#host.clock, this.#tracker.expiries(), (id) => `0x${toHex(id)}`);
+    return describeBuckets("Session", this.#host.clock, this.sessionExpiries(), (id) => `0x${toHex(id)}`);
   }
 
   mntrValues(): Readonly<Record<string, number>> {

@@ -118,7 +118,7 @@ class ReadOnlyRole implements Role {
   }
 
   sessionExpiries(): ReturnType<SessionTracker["expiries"]> {
-    return this.#localSessions.expiries();
+    return this.#localSessions.expiries(this.#host.clock.monotonicMs());
   }
 
   describeSessions(): string[] {

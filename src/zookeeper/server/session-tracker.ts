@@ -1,6 +1,10 @@
 import { ErrorCode } from "../protocol/errors.ts";
 import type { SessionId } from "../protocol/ids.ts";
 import { ExpiryQueue, type Expiring } from "./expiry-queue.ts";
+import { SessionClock } from "./session-clock.ts";
+
+/** Of a longer gap between two calls of `expire`, the rest is a stall of this process. */
+const STALL_TICKS = 4;
 
 interface TrackedSession extends Expiring {
   readonly id: SessionId;
@@ -16,10 +20,12 @@ interface TrackedSession extends Expiring {
 export class SessionTracker {
   readonly #sessions = new Map<SessionId, TrackedSession>();
   readonly #expiry: ExpiryQueue<TrackedSession>;
+  readonly #clock: SessionClock;
 
   /** `known` holds existing sessions and their timeouts in ms. Each timeout restarts at `now`. */
   constructor(tickMs: number, known: Iterable<readonly [SessionId, number]>, now: number) {
     this.#expiry = new ExpiryQueue(tickMs);
+    this.#clock = new SessionClock(STALL_TICKS * tickMs, now);
     for (const [id, timeoutMs] of known) this.add(id, timeoutMs, now);
   }
 
@@ -31,14 +37,14 @@ export class SessionTracker {
   add(id: SessionId, timeoutMs: number, now: number): void {
     const session = this.#sessions.get(id) ?? { id, closing: false, owner: undefined, expiresAt: undefined };
     this.#sessions.set(id, session);
-    this.#expiry.touch(session, timeoutMs, now);
+    this.#expiry.touch(session, timeoutMs, this.#clock.read(now));
   }
 
   /** Returns false if the session is unknown or closing. */
   touch(id: SessionId, timeoutMs: number, now: number): boolean {
     const session = this.#sessions.get(id);
     if (session === undefined || session.closing) return false;
-    this.#expiry.touch(session, timeoutMs, now);
+    this.#expiry.touch(session, timeoutMs, this.#clock.read(now));
     return true;
   }
 
@@ -67,15 +73,19 @@ export class SessionTracker {
     this.#expiry.remove(session);
   }
 
-  /** Marks the timed-out sessions as closing and returns them. They stay known until `remove`. */
-  expire(now: number): SessionId[] {
-    const expired = this.#expiry.takeDue(now).filter((session) => !session.closing);
+  /** Called once a tick. Marks the timed-out sessions as closing and returns them. They stay known until `remove`. */
+  expire(now: number, hearsQuorum = true): SessionId[] {
+    this.#clock.tick(now, hearsQuorum);
+    const expired = this.#expiry.takeDue(this.#clock.read(now)).filter((session) => !session.closing);
     for (const session of expired) session.closing = true;
     return expired.map((session) => session.id);
   }
 
   /** Sessions grouped by expiry time. */
-  expiries(): [expiresAt: number, sessions: SessionId[]][] {
-    return this.#expiry.buckets().map(([expiresAt, sessions]) => [expiresAt, Array.from(sessions, ({ id }) => id)]);
+  expiries(now: number): [expiresAt: number, sessions: SessionId[]][] {
+    const behindMs = now - this.#clock.read(now);
+    return this.#expiry
+      .buckets()
+      .map(([expiresAt, sessions]) => [expiresAt + behindMs, Array.from(sessions, ({ id }) => id)]);
   }
 }

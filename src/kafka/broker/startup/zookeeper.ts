@@ -34,6 +34,7 @@ export function connectToZooKeeper(
         "and zookeeper.ssl.keystore.location, or name a JAAS file with a Client section in KAFKA_OPTS",
     );
   const client = new ZooKeeperClient(host, {
+    heartbeat: true,
     connect: config.zookeeperConnect,
     sessionTimeoutMs: config.zookeeperSessionTimeoutMs,
     requestsInFlightMax: config.zookeeperMaxInFlightRequests,

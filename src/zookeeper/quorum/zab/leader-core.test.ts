@@ -359,7 +359,7 @@ describe("a leader's broadcast", () => {
     expect(scene.step({ kind: "revalidated", learner: 8, sessionId: sessionId(5n), alive: true })).toEqual([]);
   });
 
-  test("followers are pinged each half tick; without a quorum of them the leader steps down at the next tick", () => {
+  test("followers are pinged each half tick; without a quorum of them the leader steps down", () => {
     const scene = new Scene().establish();
     const ping = send(2, { kind: "ping", zxid: z(3, 0) });
     expect(scene.pass(100)).toEqual([ping, ping]);
@@ -374,7 +374,11 @@ describe("a leader's broadcast", () => {
       expect.objectContaining({ kind: "close", learner: 2, reason: expect.stringContaining("timed out") }),
     );
     const stuck = new Scene().establish();
+    stuck.join(3);
+    stuck.ack(3, z(3, 0));
     stuck.propose(1);
+    stuck.ack(3, z(3, 1));
+    stuck.step({ kind: "durable", zxid: z(3, 1) });
     const effects: LeaderEffect[] = [];
     for (let round = 0; round < 10; round++) {
       stuck.receive(2, { kind: "ping", zxid: z(3, 1), touched: [] });
@@ -414,15 +418,18 @@ describe("a leader's broadcast", () => {
     const effects: LeaderEffect[] = [];
     const wait = (learner: number): void => {
       for (let round = 0; round < 8; round++) {
-        scene.receive(learner, { kind: "ping", zxid: z(3, 0), touched: [] });
+        for (const id of new Set([2, learner])) scene.receive(id, { kind: "ping", zxid: z(3, 0), touched: [] });
         effects.push(...scene.pass(50));
       }
     };
+    scene.step({ kind: "durable", zxid: z(3, 1) });
     scene.ack(2, z(3, 1));
     wait(2);
     scene.ack(3, z(3, 0));
     wait(3);
     scene.propose(2);
+    scene.ack(2, z(3, 2));
+    scene.step({ kind: "durable", zxid: z(3, 2) });
     scene.ack(3, z(3, 1));
     wait(3);
     expect(effects.filter((effect) => effect.kind === "close" && effect.learner === 3)).toEqual([]);

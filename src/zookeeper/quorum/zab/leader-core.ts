@@ -10,6 +10,11 @@ import { ensembleIn, staysLeader, type ConfigEffect } from "./reconfig.ts";
 /** Identifies one learner connection. Ids are never reused. */
 export type LearnerId = number;
 
+/** Learners report their active sessions only when pinged, so a session outlives its timeout by up to this. */
+const PING_MS_MAX = 250;
+/** A follower that has missed this many pings is not reporting its sessions. */
+const MISSED_PINGS_MAX = 4;
+
 export interface LeaderOptions {
   readonly id: number;
   readonly ensemble: Ensemble;
@@ -112,6 +117,7 @@ interface Learner {
   acked: Zxid;
   /** The learner is disconnected if no packet arrives by this time. */
   deadline: number;
+  heardAt: number;
   /** A proposal sent to the learner and not yet acknowledged, tracked to enforce syncLimit. */
   awaited: Zxid | undefined;
   awaitedSince: number;
@@ -160,7 +166,6 @@ export class LeaderCore {
   #durable: Zxid;
   #outstanding: Proposal[] = [];
   #syncs: WaitingSync[] = [];
-  #halfTicks = 0;
   #ensemble: Ensemble;
   #next: Ensemble | undefined;
   #electorate: Electorate;
@@ -208,6 +213,12 @@ export class LeaderCore {
     return isQuorum(ensemble, new Set([this.#options.id, ...followers.flatMap(({ serverId }) => serverId ?? [])]));
   }
 
+  /** Whether a quorum is responding to pings. This turns false long before syncLimit ends the term. */
+  hearsQuorum(now: number): boolean {
+    this.#count(({ heardAt }) => now - heardAt <= MISSED_PINGS_MAX * this.#pingMs);
+    return this.#isQuorum(this.#counted);
+  }
+
   /** The caller owns the returned array. */
   step(input: LeaderInput, now: number): readonly LeaderEffect[] {
     if (this.#phase === "handOver") this.#awaitLearners(input, now);
@@ -230,6 +241,7 @@ export class LeaderCore {
           lastZxid: undefined,
           acked: makeZxid(0, 0),
           deadline: now + this.#initMs,
+          heardAt: now,
           awaited: undefined,
           awaitedSince: 0,
         });
@@ -287,6 +299,10 @@ export class LeaderCore {
     return this.#options.syncLimit * this.#options.tickMs;
   }
 
+  get #pingMs(): number {
+    return Math.min(this.#options.tickMs / 2, PING_MS_MAX);
+  }
+
   #start(now: number): void {
     this.#epoch = this.#options.acceptedEpoch + 1;
     this.#connectingFollowers.add(this.#options.id);
@@ -301,7 +317,7 @@ export class LeaderCore {
   }
 
   #setTimer(now: number): void {
-    this.#effects.push({ kind: "setTimer", at: now + this.#options.tickMs / 2 });
+    this.#effects.push({ kind: "setTimer", at: now + this.#pingMs });
   }
 
   #send(learner: LearnerId, packet: LeaderPacket): void {
@@ -337,6 +353,7 @@ export class LeaderCore {
   }
 
   #received(learner: Learner, packet: LearnerPacket, now: number): void {
+    learner.heardAt = now;
     this.#resetDeadline(learner, now);
     switch (packet.kind) {
       case "info":
@@ -510,7 +527,6 @@ export class LeaderCore {
     const stays = this.#next === undefined || this.#activate(this.#next);
     this.#enter("serving", now);
     this.#lastProposed = makeZxid(this.#epoch, 0);
-    this.#halfTicks = 0;
     if (stays) this.#effects.push({ kind: "established", epoch: this.#epoch, zxid: this.#lastProposed });
     for (const learner of this.#learners.values()) {
       if (learner.stage !== "following") continue;
@@ -657,6 +673,8 @@ export class LeaderCore {
 
   #timer(now: number): void {
     for (const learner of this.#learners.values()) {
+      // A follower is slow only if a quorum is faster. When all disks are slow, an election would make things worse.
+      if (learner.awaited !== undefined && learner.awaited > this.#committed) learner.awaitedSince = now;
       if (learner.deadline <= now) this.#close(learner, "timed out waiting for a packet from the learner");
       else if (
         learner.stage === "following" &&
@@ -670,11 +688,8 @@ export class LeaderCore {
     if (this.#phase !== "stopped") this.#setTimer(now);
   }
 
-  /** Runs twice per tick. Every second run also checks that the leader still has a quorum. */
   #pingAndCheck(): void {
-    this.#halfTicks += 1;
-    if (this.#halfTicks % 2 === 0 && !this.#isQuorum(this.#present()))
-      return this.#stepDown("too few followers are connected for a quorum");
+    if (!this.#isQuorum(this.#present())) return this.#stepDown("too few followers are connected for a quorum");
     for (const learner of this.#learners.values()) {
       if (learner.stage === "following") this.#send(learner.id, { kind: "ping", zxid: this.#lastProposed });
     }

@@ -113,6 +113,10 @@ export class Leader {
     return this.#successor;
   }
 
+  get hearsQuorum(): boolean {
+    return this.#core.hearsQuorum(this.#host.clock.monotonicMs());
+  }
+
   hasQuorumOf(ensemble: Ensemble): boolean {
     return this.#core.hasQuorumOf(ensemble);
   }
