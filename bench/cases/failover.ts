@@ -13,40 +13,37 @@ const SMALL_PARTITIONS = 30;
 /** Each round uses a new topic, of which every broker leads a third. */
 let deaths = 0;
 
-/** Kills a broker with -9, and leaves it down until the next round. */
-function brokerDeath(victim: "broker" | "controller"): Case {
-  return {
-    id: `failover-${victim}`,
-    title: `${victim === "broker" ? "A broker" : "The controller"} is killed`,
-    topology: "apart",
-    core: victim === "controller",
-    corePeers: [],
-    peers: victim === "broker" ? ["apache"] : [],
-    rounds: 3,
-    figures: [{ key: "seconds", title: "new leaders", unit: "s", better: "less", limit: 2 }],
-    run: async (contestant) => {
-      await revive(contestant);
-      const topic = `death-${++deaths}`;
-      await createTopic(contestant, topic, SMALL_PARTITIONS);
-      const { controllerId } = await contestant.admin.cluster();
-      const brokers = contestant.bootstrap.split(",");
-      const id = victim === "controller" ? controllerId : (controllerId % brokers.length) + 1;
-      const survivors = brokers.filter((_, index) => index + 1 !== id);
-      const killed = performance.now();
-      await contestant.killNode(contestant.brokerProcess(id));
-      await untilEveryPartition(
-        survivors,
-        topic,
-        SMALL_PARTITIONS,
-        "has a leader that runs",
-        ({ leaderId }) => leaderId >= 0 && leaderId !== id,
-      );
-      const seconds = (performance.now() - killed) / 1000;
-      await writeToEveryPartition(survivors.join(","), topic);
-      return { seconds };
-    },
-  };
-}
+/** Kills the controller's broker with -9, and leaves it down until the next round. */
+const controllerDeath: Case = {
+  id: "failover-controller",
+  title: "The controller is killed",
+  topology: "apart",
+  core: true,
+  corePeers: [],
+  peers: [],
+  rounds: 3,
+  figures: [{ key: "seconds", title: "new leaders", unit: "s", better: "less", limit: 2 }],
+  run: async (contestant) => {
+    await revive(contestant);
+    const topic = `death-${++deaths}`;
+    await createTopic(contestant, topic, SMALL_PARTITIONS);
+    const { controllerId: id } = await contestant.admin.cluster();
+    const brokers = contestant.bootstrap.split(",");
+    const survivors = brokers.filter((_, index) => index + 1 !== id);
+    const killed = performance.now();
+    await contestant.killNode(contestant.brokerProcess(id));
+    await untilEveryPartition(
+      survivors,
+      topic,
+      SMALL_PARTITIONS,
+      "has a leader that runs",
+      ({ leaderId }) => leaderId >= 0 && leaderId !== id,
+    );
+    const seconds = (performance.now() - killed) / 1000;
+    await writeToEveryPartition(survivors.join(","), topic);
+    return { seconds };
+  },
+};
 
 /** Starts the broker that an earlier round killed, and waits until it has caught up. */
 async function revive(contestant: Contestant): Promise<void> {
@@ -97,7 +94,7 @@ const manyPartitions: Case = {
   },
 };
 
-export const failoverCases: readonly Case[] = [brokerDeath("broker"), brokerDeath("controller"), manyPartitions];
+export const failoverCases: readonly Case[] = [controllerDeath, manyPartitions];
 
 async function all(
   contestant: Contestant,

@@ -1,9 +1,14 @@
 import { randomInt } from "node:crypto";
+import { join } from "node:path";
 import process from "node:process";
-import { run } from "../support/processes.ts";
+import { packageRoot } from "../support/package-root.ts";
+import { eventually, run, ServerProcess } from "../support/processes.ts";
 
 /** The last octet of the first server's address. */
 const FIRST_SERVER = 11;
+
+/** Counted up, so that the networks of one process never share a name or a subnet. */
+let nextNetwork = randomInt(10_000, 90_000);
 
 /**
  * Simulates servers on one machine. Each is a network namespace with its own address, on a bridge that this
@@ -16,8 +21,9 @@ export class ServerNetwork {
   readonly #undo = new Map<string, () => Promise<unknown>>();
 
   private constructor(servers: number) {
-    this.#id = `odr${randomInt(10_000, 100_000)}`;
-    this.#net = `10.${randomInt(64, 128)}.${randomInt(0, 256)}`;
+    const number = nextNetwork++;
+    this.#id = `odr${number}`;
+    this.#net = `10.${64 + ((number >> 8) % 64)}.${number % 256}`;
     this.addresses = Array.from({ length: servers }, (_, index) => `${this.#net}.${FIRST_SERVER + index}`);
   }
 
@@ -60,6 +66,25 @@ export class ServerNetwork {
     const route = ["blackhole", `${this.addresses[to - 1]}/32`];
     const at = ["-n", this.#namespace(from), "route"];
     await this.#once(`part ${from} ${to}`, [...at, "add", ...route], [...at, "del", ...route]);
+  }
+
+  /** Silently drops the packets that `from` sends to `to`, or only those for one TCP port. Requires nft(8). */
+  async drop(from: number, to: number, port?: number): Promise<void> {
+    const nft = (script: string): Promise<void> => ip("netns", "exec", this.#namespace(to), "nft", script);
+    const match = `ip saddr ${this.addresses[from - 1]}${port === undefined ? "" : ` tcp dport ${port}`}`;
+    await nft(`table ip faults { chain input { type filter hook input priority 0; ${match} drop; }; }`);
+    this.#undo.set(`drop ${to}`, () => nft("delete table ip faults"));
+  }
+
+  /** Delays the packets that this server sends to the others. Requires Python. */
+  async delay(server: number, ms: number): Promise<void> {
+    const [command, namespace] = this.on(server);
+    const peers = this.addresses.filter((_, index) => index + 1 !== server);
+    const script = join(packageRoot, "test/nemesis/delay.py");
+    const relay = new ServerProcess(command, [namespace, "python3", script, String(ms), ...peers]);
+    this.#undo.set(`delay ${relay.child.pid}`, () => relay.stop());
+    await eventually("packets are delayed", () => relay.output === "ready\n" || !relay.running);
+    if (!relay.running) throw new Error(`Failed to delay packets: ${relay.output}`);
   }
 
   async heal(): Promise<void> {

@@ -20,8 +20,8 @@ export class LoopDisk {
     this.#image = `${path}.image`;
   }
 
-  async create(): Promise<void> {
-    await succeed("mkfs.ext4", "-q", "-b", "4096", this.#image, "128M");
+  async create(size = "128M"): Promise<void> {
+    await succeed("mkfs.ext4", "-q", "-b", "4096", this.#image, size);
     await this.#mount();
     // Apache's broker refuses a directory that is not a partition's.
     rmdirSync(join(this.#path, "lost+found"));

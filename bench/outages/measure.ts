@@ -1,0 +1,147 @@
+import { writeFileSync } from "node:fs";
+import { cpus } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { must } from "../../src/lib/assert.ts";
+import { toError } from "../../src/lib/error.ts";
+import type { Engine } from "../../test/support/outages/engines.ts";
+import { ThreeServers } from "../../test/support/outages/three-servers.ts";
+import { Writers, type Probe } from "../../test/support/outages/writers.ts";
+import { eventually } from "../../test/support/processes.ts";
+import { changesOf, outageOf, STABLE_MS, type Changes, type Outage } from "./figures.ts";
+import type { Row } from "./rows.ts";
+
+export interface Measured extends Outage, Changes {
+  readonly watchedSeconds: number;
+  readonly acknowledged: number;
+  readonly missing: number;
+}
+
+export type Round = Measured | { readonly failure: string };
+
+export interface Options {
+  readonly seconds: number;
+  /** Each cluster's logs go to a directory of this name plus its row's id. */
+  readonly logs: string | undefined;
+  readonly signal: AbortSignal;
+}
+
+const STARTS_AT_ONCE = 3;
+/** Between the faults of two clusters, so that equal timeouts do not expire together. */
+const STAGGER_MS = 700;
+
+/** Gives each row a new cluster. None is started or removed while another is measured. */
+export async function measureTogether(
+  engine: Engine,
+  rows: readonly Row[],
+  options: Options,
+): Promise<Map<Row, Round>> {
+  const rounds = new Map<Row, Round>();
+  const clusters = new Map<Row, ThreeServers>();
+  const logsOf = (row: Row): string | undefined => options.logs && `${options.logs}-${row.id}`;
+  const failed =
+    (row: Row) =>
+    (error: unknown): undefined =>
+      void rounds.set(row, { failure: toError(error).message });
+  const waiting = rows.values();
+  const start = async (): Promise<void> => {
+    for (const row of waiting)
+      await ThreeServers.start(engine, { logs: logsOf(row), signal: options.signal }).then(
+        (servers) => clusters.set(row, servers),
+        failed(row),
+      );
+  };
+  try {
+    await phase(`${engine}: started ${rows.length} clusters`, Array.from({ length: STARTS_AT_ONCE }, start));
+    const writers = new Map(Array.from(clusters, ([row, servers]) => [row, new Writers(servers)]));
+    const forEach = (
+      name: string,
+      step: (row: Row, servers: ThreeServers, writer: Writers, index: number) => Promise<unknown>,
+    ): Promise<void> =>
+      phase(
+        `${engine}: ${name}`,
+        rows.map(async (row, index) => {
+          const [servers, writer] = [clusters.get(row), writers.get(row)];
+          if (servers !== undefined && writer !== undefined && !rounds.has(row))
+            await step(row, servers, writer, index).catch(failed(row));
+        }),
+      );
+    await forEach("warmed up", (_, servers, writer) => warmUp(servers, writer));
+    const watched = new Map<Row, Watched>();
+    await forEach("measured", async (row, servers, writer, index) => {
+      await sleep(index * STAGGER_MS, undefined, { signal: options.signal });
+      watched.set(row, await watch(row, servers, writer, { ...options, logs: logsOf(row) }));
+    });
+    await forEach("read back", async (row, servers, writer) => {
+      await servers.heal();
+      rounds.set(row, { ...must(watched.get(row), "the figures"), ...(await writer.readBack()) });
+    });
+    return rounds;
+  } finally {
+    await Promise.all(Array.from(clusters.values(), (servers) => servers.remove()));
+  }
+}
+
+/** Prints the machine's load, which shows whether the clusters got in each other's way. */
+async function phase(name: string, tasks: readonly Promise<void>[]): Promise<void> {
+  const idleMs = (): number => cpus().reduce((sum, { times }) => sum + times.idle, 0) / cpus().length;
+  const [began, idle] = [performance.now(), idleMs()];
+  await Promise.all(tasks);
+  const ms = performance.now() - began;
+  console.log(
+    `${name} in ${Math.round(ms / 1000)} s, with the machine ${Math.round((100 * (idleMs() - idle)) / ms)} % idle`,
+  );
+}
+
+async function warmUp({ signal }: ThreeServers, writers: Writers): Promise<void> {
+  let successes = 0;
+  await eventually("ten probes succeed before the fault", async () => {
+    signal.throwIfAborted();
+    return (await writers.probe()).doneMs !== undefined && ++successes === 10;
+  });
+}
+
+type Watched = Omit<Measured, "acknowledged" | "missing">;
+
+async function watch(
+  row: Row,
+  servers: ThreeServers,
+  writers: Writers,
+  { seconds, logs, signal }: Options,
+): Promise<Watched> {
+  const watchedSeconds = Math.min(seconds, row.aloneSeconds ?? seconds);
+  const roles = await servers.roles();
+  const before = await writers.probe();
+  await row.inject?.(servers, roles);
+  const faultMs = performance.now();
+  const heading = `${row.id} at ${new Date().toISOString()}: controller ${roles.controller}, plain server ${roles.plain}, brokers ${servers.bootstrap}`;
+  console.log(`  ${heading}`);
+  const probe = async (): Promise<Probe[]> => {
+    const started: Promise<Probe>[] = [];
+    for (let ms = 0; ms < watchedSeconds * 1000 + STABLE_MS; ms = performance.now() - faultMs) {
+      started.push(writers.probe());
+      await sleep(ms < 1000 ? 100 : 200, undefined, { signal });
+    }
+    return Promise.all(started);
+  };
+  const [probes] = await Promise.all([probe(), row.disturb?.(servers, roles, watchedSeconds)]);
+  if (logs !== undefined)
+    writeFileSync(join(logs, "probes.log"), [heading, ...probes.map((each) => describe(each, faultMs)), ""].join("\n"));
+  return { watchedSeconds, ...outageOf(probes, faultMs), ...changesOf([before, ...probes]) };
+}
+
+/** With each broker's view: the controller, then LEADER:ISR of each partition. */
+function describe({ startMs, doneMs, views }: Probe, faultMs: number): string {
+  const states = views.map((view) => {
+    const partitions = view?.topics[0]?.partitions.toSorted((a, b) => a.partitionIndex - b.partitionIndex) ?? [];
+    return [
+      view?.controllerId ?? "no response",
+      ...partitions.map(({ leaderId, isrNodes }) => `${leaderId}:${isrNodes.join("")}`),
+    ].join(" ");
+  });
+  return [
+    `${((startMs - faultMs) / 1000).toFixed(1)} s`,
+    doneMs === undefined ? "failed" : `${Math.round(doneMs - startMs)} ms`,
+    ...states,
+  ].join(" | ");
+}

@@ -1,0 +1,66 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { FAULTS, type Fault } from "../../test/support/outages/faults.ts";
+import { SERVERS, type Roles, type ThreeServers } from "../../test/support/outages/three-servers.ts";
+import { eventually } from "../../test/support/processes.ts";
+import { drive } from "../drivers/run.ts";
+
+export interface Row {
+  readonly id: string;
+  readonly title: string;
+  /** Resolves when the fault is in place, which starts the clock. */
+  readonly inject?: Fault["inject"];
+  /** Runs beside the probes. Such a row counts failovers, for Odradek only. */
+  readonly disturb?: (servers: ThreeServers, roles: Roles, seconds: number) => Promise<unknown>;
+  /** Needs the whole machine, for at most so many seconds. */
+  readonly aloneSeconds?: number;
+}
+
+/** Of 1 KB each, which leaves room on the disks. */
+const LOAD_RECORDS_MAX = 5_000_000;
+
+export const ROWS: readonly Row[] = [
+  ...Object.entries(FAULTS).map(([id, fault]) => ({ id, ...fault })),
+  {
+    id: "load",
+    title: "Produce at full speed",
+    aloneSeconds: 20,
+    disturb: async (servers, _, seconds) => {
+      const [bootstrap, topic] = [servers.bootstrap, "load"];
+      await servers.createTopic(topic);
+      await eventually("the topic takes a record", () =>
+        drive("replay", { op: "produce", bootstrap, topic, records: 1 }).catch(() => servers.signal.throwIfAborted()),
+      );
+      await drive("replay", { op: "produce", bootstrap, topic, seconds, records: LOAD_RECORDS_MAX });
+    },
+  },
+  {
+    id: "pauses",
+    title: "Every 5 s, the next server pauses for 2 s",
+    disturb: async (servers, _, seconds) => {
+      for (let turn = 0; turn < Math.floor(seconds / 5); turn++) {
+        const services = servers.services((turn % SERVERS.length) + 1);
+        for (const service of services) service.signal("SIGSTOP");
+        await sleep(2000);
+        for (const service of services) service.signal("SIGCONT");
+        await sleep(3000, undefined, { signal: servers.signal });
+      }
+    },
+  },
+  {
+    id: "delay",
+    title: "100 ms of delay each way between all servers",
+    disturb: ({ network }) => Promise.all(SERVERS.map((id) => network.delay(id, 100))),
+  },
+  {
+    id: "flapping",
+    title: "The first controller's link is down for 8 s of every 12 s",
+    disturb: async ({ network, signal }, { controller }, seconds) => {
+      for (let turn = 0; turn < Math.floor(seconds / 12); turn++) {
+        await network.isolate(controller);
+        await sleep(8000, undefined, { signal });
+        await network.heal();
+        await sleep(4000, undefined, { signal });
+      }
+    },
+  },
+];

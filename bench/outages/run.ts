@@ -1,0 +1,104 @@
+import { setMaxListeners } from "node:events";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import process from "node:process";
+import { parseArgs } from "node:util";
+import { toError } from "../../src/lib/error.ts";
+import { ENGINES } from "../../test/support/outages/engines.ts";
+import { ThreeServers } from "../../test/support/outages/three-servers.ts";
+import { packageRoot } from "../../test/support/package-root.ts";
+import { shippedNode } from "../../test/support/shipped-node.ts";
+import { built } from "../drivers/build.ts";
+import { aboutThisRun } from "../report.ts";
+import { measureTogether } from "./measure.ts";
+import { ROWS, type Row } from "./rows.ts";
+import { incomplete, tables, writeDocs, type Results } from "./tables.ts";
+
+const SAVED = join(packageRoot, ".cache/bench/outages.json");
+const SECONDS = 60;
+const IDS = ROWS.map(({ id }) => id);
+
+/** bench/README.md describes them. */
+const OPTIONS = {
+  engines: { type: "string", default: ENGINES.join() },
+  rows: { type: "string", default: IDS.join() },
+  rounds: { type: "string", default: "1" },
+  seconds: { type: "string", default: String(SECONDS) },
+  clusters: { type: "string", default: String(ROWS.length) },
+  logs: { type: "string" },
+  docs: { type: "boolean", default: false },
+} as const;
+
+async function main(signal: AbortSignal): Promise<number> {
+  const { values } = parseArgs({ options: OPTIONS });
+  const [engines, ids] = [choices("engines", values.engines, ENGINES), choices("rows", values.rows, IDS)];
+  const rounds = integer("rounds", values.rounds, 0, 100);
+  const seconds = integer("seconds", values.seconds, 5, 3600);
+  const clusters = integer("clusters", values.clusters, 1, ROWS.length);
+  if (values.docs && seconds !== SECONDS) throw new Error("--docs cannot be combined with --seconds");
+  const unavailable = await ThreeServers.unavailableReason();
+  if (unavailable !== undefined) throw new Error(`Cannot create the servers: ${unavailable}`);
+  if (ids.includes("load") && engines.includes("odradek")) await built("replay");
+  const node = await shippedNode();
+  Object.assign(process.env, node.env);
+  const about = await aboutThisRun(node.version);
+  const saved = existsSync(SAVED) ? (JSON.parse(readFileSync(SAVED, "utf8")) as Results) : {};
+  mkdirSync(dirname(SAVED), { recursive: true });
+
+  const results: Results = {};
+  let code = 0;
+  for (let round = 1; round <= rounds; round++)
+    for (const engine of engines) {
+      const rows = ROWS.filter(({ id, inject }) => ids.includes(id) && (inject !== undefined || engine === "odradek"));
+      const logs = values.logs && join(values.logs, `${engine}-${round}`);
+      for (const group of groups(rows, clusters)) {
+        const measured = await measureTogether(engine, group, { seconds, logs, signal });
+        if (signal.aborted) return 130;
+        for (const [{ id }, result] of measured) {
+          (results[`${engine} ${id}`] ??= { ...about, rounds: [] }).rounds.push(result);
+          if (!("failure" in result) && result.missing === 0) continue;
+          console.error(`${engine} ${id}: ${"failure" in result ? result.failure : `${result.missing} records lost`}`);
+          code = 1;
+        }
+        if (seconds === SECONDS) writeFileSync(SAVED, JSON.stringify(Object.assign(saved, results), undefined, 2));
+      }
+    }
+  if (rounds > 0) console.log(`\n${tables(results)}\nThe run took ${Math.round(process.uptime())} s.`);
+  if (values.docs) {
+    const lacking = incomplete(saved);
+    if (lacking.length > 0) throw new Error(`The docs are unchanged. First measure: ${lacking.join(", ")}`);
+    writeDocs(saved);
+  }
+  return code;
+}
+
+function groups(rows: readonly Row[], size: number): Row[][] {
+  const shared = rows.filter(({ aloneSeconds }) => aloneSeconds === undefined);
+  return [
+    ...Array.from({ length: Math.ceil(shared.length / size) }, (_, at) => shared.slice(at * size, (at + 1) * size)),
+    ...rows.filter((row) => !shared.includes(row)).map((row) => [row]),
+  ];
+}
+
+function choices<T extends string>(flag: string, text: string, known: readonly T[]): T[] {
+  return text.split(",").map((name) => {
+    const found = known.find((each) => each === name);
+    if (found === undefined) throw new Error(`--${flag}: "${name}" is not one of ${known.join(", ")}`);
+    return found;
+  });
+}
+
+function integer(flag: string, text: string, min: number, max: number): number {
+  if (/^\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text);
+  throw new Error(`--${flag} must be a whole number from ${min} to ${max}, not "${text}"`);
+}
+
+const interrupted = new AbortController();
+setMaxListeners(0, interrupted.signal);
+for (const name of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(name, () => interrupted.abort());
+// A closed pipe must not end the process while its disks are mounted.
+process.stdout.on("error", () => interrupted.abort());
+process.exitCode = await main(interrupted.signal).catch((error: unknown) => {
+  console.error(toError(error).message);
+  return 2;
+});

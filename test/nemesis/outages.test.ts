@@ -1,0 +1,31 @@
+import { expect, onTestFinished, test } from "vitest";
+import { FAULTS } from "../support/outages/faults.ts";
+import { ThreeServers } from "../support/outages/three-servers.ts";
+import { Writers } from "../support/outages/writers.ts";
+import { eventually } from "../support/processes.ts";
+import { reportSkipped } from "../support/skipped.ts";
+
+const unavailable = await ThreeServers.unavailableReason();
+if (unavailable !== undefined) reportSkipped(`the failures of one server: ${unavailable}`);
+
+test.runIf(unavailable === undefined).each(["power-controller", "frozen-controller", "cut-controller", "cut-leader"])(
+  "writes resume while the fault %s lasts, and no acknowledged record is lost",
+  { timeout: 240_000 },
+  async (name) => {
+    const servers = await ThreeServers.start("odradek");
+    onTestFinished(() => servers.remove());
+    const writers = new Writers(servers);
+    const isWritable = async () => (await writers.probe()).doneMs !== undefined;
+    await eventually("every partition takes a write", isWritable);
+
+    await FAULTS[name].inject(servers, await servers.roles());
+    await eventually("the fault stops a write", async () => !(await isWritable()));
+    await eventually("every partition takes a write during the fault", isWritable);
+
+    await servers.heal();
+    servers.startAll();
+    await servers.inSync();
+    await eventually("every partition takes a write after the fault", isWritable);
+    expect(await writers.readBack()).toMatchObject({ missing: 0 });
+  },
+);

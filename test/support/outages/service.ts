@@ -1,0 +1,51 @@
+import { spawn, type ChildProcess } from "node:child_process";
+import { once } from "node:events";
+import { closeSync, openSync } from "node:fs";
+import { childEnvironment } from "../processes.ts";
+
+/** RestartSec of the shipped units. */
+const RESTART_MS = 2000;
+
+/** A process that is restarted when it fails by itself, as under systemd. It does not outlive this process. */
+export class Service {
+  readonly #command: readonly string[];
+  readonly #log: string;
+  #child: ChildProcess | undefined;
+  #restart: NodeJS.Timeout | undefined;
+
+  constructor(command: readonly string[], log: string) {
+    this.#command = command;
+    this.#log = log;
+  }
+
+  get pid(): number | undefined {
+    return this.#child?.pid;
+  }
+
+  start(): void {
+    if (this.#child !== undefined) return;
+    clearTimeout(this.#restart);
+    const log = openSync(this.#log, "a");
+    this.#child = spawn("setpriv", ["--pdeathsig", "KILL", ...this.#command], {
+      env: childEnvironment(),
+      stdio: ["ignore", log, log],
+      detached: true,
+    });
+    closeSync(log);
+    this.#child.on("exit", (code) => {
+      this.#child = undefined;
+      if (code !== 0) this.#restart = setTimeout(() => this.start(), RESTART_MS);
+    });
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    this.#child?.kill(signal);
+  }
+
+  /** It stays down until `start`. A process that waits for a frozen disk ends only after the thaw. */
+  async kill(signal: NodeJS.Signals = "SIGKILL"): Promise<void> {
+    this.signal(signal);
+    if (this.#child !== undefined) await once(this.#child, "exit");
+    clearTimeout(this.#restart);
+  }
+}
