@@ -1,8 +1,21 @@
+import { isOperational } from "../lib/error.ts";
 import type { Timers } from "./clock.ts";
 import type { Disk, DiskSpace } from "./disk.ts";
 import { within } from "./wait.ts";
 
 const WAIT_MS_MAX = 1000;
+const UNLIMITED: DiskSpace = { totalBytes: Infinity, usableBytes: Infinity };
+
+/** A file system that reports no size counts as unlimited. */
+export async function spaceOf(disk: Pick<Disk, "space">, path: string): Promise<DiskSpace> {
+  try {
+    const space = await disk.space(path);
+    return space.totalBytes > 0 ? space : UNLIMITED;
+  } catch (error) {
+    if (!isOperational(error)) throw error;
+    return UNLIMITED;
+  }
+}
 
 /** Measures the space of file systems without waiting for one that hangs. */
 export class SpaceProbe {

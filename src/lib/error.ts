@@ -74,6 +74,10 @@ export function isOperational(error: unknown): boolean {
   return isError(error) && (error.name === "AbortError" || error.name === "TimeoutError");
 }
 
+export function isDiskFull(error: unknown): boolean {
+  return errorCode(error) === "ENOSPC" || errorCode(error) === "EDQUOT";
+}
+
 /** An operational error of the machine, such as EIO or ENOSPC, as opposed to one with an `ERR_` code of our own. */
 export function isSystemError(error: unknown): boolean {
   return isOperational(error) && errorCode(error)?.startsWith("ERR_") === false;

@@ -59,6 +59,7 @@ interface Derived {
   readonly repairs: { readonly bytesPerSecond: number; readonly recoveryWaitMs: number };
   readonly odradekSendfileEnable: boolean;
   readonly setAsideBytesMax: number | undefined;
+  readonly diskReserveBytes: number | undefined;
   readonly odradekSslThreads: number;
   readonly odradekSslAllowWeakCertificates: boolean;
 }
@@ -178,6 +179,7 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
       recoveryWaitMs: own.values.odradekRecoveryWaitMs,
     },
     odradekSendfileEnable: own.values.odradekSendfileEnable,
+    diskReserveBytes: own.values.odradekDiskReserveBytes ?? undefined,
     setAsideBytesMax: own.values.odradekSetAsideMaxBytes ?? undefined,
     odradekSslThreads: own.values.odradekSslThreads,
     odradekSslAllowWeakCertificates: own.values.odradekSslAllowWeakCertificates,

@@ -8,6 +8,7 @@ import type { TaskGroup } from "../../lib/task-group.ts";
 import type { Long } from "../../lib/long.ts";
 import type { Validated } from "../records/validate.ts";
 import type { LogLatencies } from "./log-latencies.ts";
+import type { DiskReserve } from "./files/disk-reserve.ts";
 import type { LeaderEpochs } from "./files/leader-epochs.ts";
 import type { LogConfig } from "./log-config.ts";
 import type { ProducerState } from "./producers/producer-state.ts";
@@ -40,6 +41,8 @@ export interface LogContext {
   readonly producerExpirationMs: number;
   /** For this long after they were written or verified, bytes may be sent without a check. 0 if never. */
   readonly verifiedForMs: number;
+  /** By log directory. Without an entry, space is unlimited. */
+  readonly reserves?: ReadonlyMap<string, DiskReserve>;
   /** Resolves when the directory's checkpoints are up to date, or the directory has failed. */
   saveCheckpoints(logDirectory: string): Promise<void>;
   /** Reports an I/O error, which takes the whole log directory offline. */

@@ -12,6 +12,7 @@ import {
 } from "../records/batch.ts";
 import { checkReplicated, refused, validateRecords, type Refusal } from "../records/validate.ts";
 import type { Damage, OffsetRange, UndecidedGap } from "./files/damage.ts";
+import type { DiskReserve } from "./files/disk-reserve.ts";
 import type { SideFiles } from "./files/side-files.ts";
 import type { EpochEnd, LeaderEpochStart } from "./files/leader-epochs.ts";
 import type { LogAccess } from "./log-access.ts";
@@ -102,6 +103,11 @@ export class PartitionLog {
   /** Shared by all logs of the broker. */
   get work(): RecordWork {
     return this.#state.context.work;
+  }
+
+  /** Shared by all logs of the log directory. */
+  get reserve(): DiskReserve {
+    return this.#appender.reserve;
   }
 
   get startOffset(): number {
@@ -549,6 +555,11 @@ export class PartitionLog {
   /** Deletes segments that breach retention or are below the log start offset. Returns the number deleted. */
   deleteOldSegments(): Promise<number> {
     return deleteOldSegments(this.#state);
+  }
+
+  /** Removes the files of deleted segments without waiting for file.delete.delay.ms. */
+  removeDeleted(): void {
+    this.#state.deleter.hurry();
   }
 
   /**

@@ -10,6 +10,7 @@ import type {
   offsetForLeaderEpochResponse,
 } from "../protocol/messages/offset-for-leader-epoch.ts";
 import { FetchSessionClient } from "./fetch-session-client.ts";
+import { lacksRoom, leadingMarkers } from "./follower-room.ts";
 import type { FollowedReplica, FollowerAppended, FollowerData } from "./ports.ts";
 import type { ReplicaThrottle } from "./throttle.ts";
 
@@ -22,6 +23,10 @@ const BACKOFF_MS_MIN = 10;
 const DISCARDED_MAX = 3;
 /** Reconnect each time that the leader has denied its leadership of a partition this often in a row. */
 const DENIALS_MAX = 10;
+/** A follower without room asks this often for the leader's log start offset, which may let it delete segments. */
+const FULL_FETCH_MS = 10_000;
+/** Enough for some markers. The leader still sends one larger batch. */
+const FULL_FETCH_BYTES = 1024;
 const EMPTY = Buffer.alloc(0);
 /**
  * Errors from a leader that has not yet received its LeaderAndIsr request. The controller notifies all replicas at the
@@ -58,6 +63,8 @@ export interface Followed {
   offset: number;
   /** 0 if not delayed. */
   delayedUntilMs: number;
+  /** Until then, a delay is renewed for as long as the disk is full. */
+  fullUntilMs: number;
   /** The number of consecutive errors from the leader. */
   errorCount: number;
   /** From the last Fetch response. */
@@ -109,10 +116,16 @@ interface FetchParams {
   readonly followed: Followed;
   readonly offset: number;
   readonly logStartOffset: number;
+  readonly maxBytes: number;
 }
 
 function sameParams(a: FetchParams, b: FetchParams): boolean {
-  return a.followed === b.followed && a.offset === b.offset && a.logStartOffset === b.logStartOffset;
+  return (
+    a.followed === b.followed &&
+    a.offset === b.offset &&
+    a.logStartOffset === b.logStartOffset &&
+    a.maxBytes === b.maxBytes
+  );
 }
 
 /**
@@ -179,6 +192,7 @@ export class FetcherCore {
       phase: "truncating",
       offset: replica.log.highWatermark,
       delayedUntilMs: 0,
+      fullUntilMs: 0,
       errorCount: 0,
       leaderHighWatermark: UNDEFINED,
     };
@@ -226,6 +240,8 @@ export class FetcherCore {
     if (nowMs < this.#delaysEndMs) return;
     this.#delaysEndMs = Infinity;
     for (const followed of this.#delayed) {
+      if (followed.delayedUntilMs <= nowMs && nowMs < followed.fullUntilMs && lacksRoom(followed.replica))
+        followed.delayedUntilMs = nowMs + this.#backoffMs;
       if (followed.delayedUntilMs > nowMs) {
         this.#delaysEndMs = Math.min(this.#delaysEndMs, followed.delayedUntilMs);
         continue;
@@ -326,7 +342,7 @@ export class FetcherCore {
    */
   #inOrder(send: readonly FetchParams[]): FetchTopic[] {
     const topics: { topic: string; partitions: FetchTopic["partitions"][number][] }[] = [];
-    for (const { followed, offset, logStartOffset } of send) {
+    for (const { followed, offset, logStartOffset, maxBytes } of send) {
       const { topic, partition } = followed.replica;
       let last = topics.at(-1);
       if (last?.topic !== topic) topics.push((last = { topic, partitions: [] }));
@@ -336,7 +352,7 @@ export class FetcherCore {
         fetchOffset: offset,
         lastFetchedEpoch: UNDEFINED,
         logStartOffset,
-        partitionMaxBytes: this.#rules.partitionMaxBytes,
+        partitionMaxBytes: maxBytes,
       });
     }
     return topics;
@@ -506,6 +522,20 @@ export class FetcherCore {
     else if (this.#lagging.size > 0) this.#lagging.delete(followed);
   }
 
+  /**
+   * The part of `data` that the disk has room for. Call it just before the append. A partition pauses only when it has
+   * to drop records, so an idle one stays in the ISR.
+   */
+  admit(followed: Followed, data: FollowerData, nowMs: number): FollowerData {
+    if (data.records.length === 0 || !lacksRoom(followed.replica, data.records.length)) return data;
+    const records = leadingMarkers(data.records);
+    if (records.length === 0) {
+      followed.fullUntilMs = nowMs + FULL_FETCH_MS;
+      this.#delay(followed, nowMs, this.#backoffMs);
+    }
+    return { ...data, records };
+  }
+
   #discardResponse(errorCode: number, nowMs: number): void {
     this.#discardedInRow++;
     this.messages.push({
@@ -591,6 +621,7 @@ export class FetcherCore {
       followed,
       offset: followed.offset,
       logStartOffset: followed.replica.log.startOffset,
+      maxBytes: lacksRoom(followed.replica) ? FULL_FETCH_BYTES : this.#rules.partitionMaxBytes,
     });
   }
 

@@ -132,7 +132,7 @@ export class LogMoves {
   async #step(future: PartitionLog): Promise<boolean> {
     const { host, logs, throttle } = this.#options;
     const replica = this.#replicaOf(future);
-    if (replica === undefined) return false;
+    if (replica === undefined || future.reserve.isFull) return false;
     const source = replica.log;
     let move = this.#moves.get(future);
     if (move?.copy.source !== source) {

@@ -259,6 +259,14 @@ export class Partition implements FollowedReplica, IsrSubject {
         ErrorCode.NOT_LEADER_OR_FOLLOWER,
         `Broker ${this.#options.localId} is not the leader of ${this.log.name}.`,
       );
+    const { reserve } = this.log;
+    if (options.origin === "client" && (reserve.isFull || !reserve.fits(records.length))) {
+      // Not KAFKA_STORAGE_ERROR, which older clients do not know and do not retry.
+      return refused(
+        ErrorCode.NOT_ENOUGH_REPLICAS,
+        `The disk of ${this.log.name} on broker ${this.#options.localId} is full. Delete topics, lower their retention, or add space.`,
+      );
+    }
     if (state.inSyncCount < options.inSyncMin) {
       return refused(
         ErrorCode.NOT_ENOUGH_REPLICAS,

@@ -36,7 +36,11 @@ export type FollowerAppended =
 export interface FollowedReplica {
   readonly topic: string;
   readonly partition: number;
-  readonly log: Pick<PartitionLog, "startOffset" | "endOffset" | "highWatermark" | "latestEpoch" | "endOffsetForEpoch">;
+  readonly log: Pick<
+    PartitionLog,
+    "startOffset" | "endOffset" | "highWatermark" | "latestEpoch" | "endOffsetForEpoch"
+  > &
+    Partial<Pick<PartitionLog, "reserve">>;
   /** Whether the replica was in the ISR when its leader epoch began. */
   readonly wasInSync?: boolean;
   /** `onWritten` is called once, and only after "appended". */

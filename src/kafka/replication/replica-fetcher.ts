@@ -208,10 +208,11 @@ export class ReplicaFetcher {
    */
   #append(response: Decoded<typeof fetch.response>): Promise<void> | void {
     const unwritten: Promise<void>[] = [];
-    for (const { followed, data } of this.#core.fetched(response, this.#nowMs())) {
+    const nowMs = this.#nowMs();
+    for (const { followed, data } of this.#core.fetched(response, nowMs)) {
       // An earlier append may have failed and taken a whole log directory offline.
       if (!this.#core.isCurrent(followed)) continue;
-      const work = this.#appendOne(followed, data);
+      const work = this.#appendOne(followed, this.#core.admit(followed, data, nowMs));
       if (work !== undefined) unwritten.push(this.#work(followed, () => work));
     }
     if (unwritten.length > 0) return Promise.all(unwritten).then(() => this.#release(response));

@@ -1,5 +1,6 @@
+import { Ballast } from "../../host/ballast.ts";
 import type { Timer } from "../../host/clock.ts";
-import type { FileLock } from "../../host/disk.ts";
+import type { Disk, FileLock } from "../../host/disk.ts";
 import type { Host } from "../../host/host.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
@@ -15,13 +16,24 @@ const HOUR_MS = 3_600_000;
 /** Locks, loads and purges a member's data directories. Sources: FileTxnSnapLog, DatadirCleanupManager. */
 export class MemberData {
   readonly database: Database;
+  /** For other files in the data directories: it can still write when the disk is full. */
+  readonly disk: Disk;
+  readonly #ballast: Ballast;
   readonly #host: Host;
   readonly #config: MemberConfig;
   readonly #locks: readonly FileLock[];
   readonly #tasks: TaskGroup;
   #purgeTimer: Timer | undefined;
 
-  private constructor(host: Host, config: MemberConfig, database: Database, locks: readonly FileLock[]) {
+  private constructor(
+    host: Host,
+    config: MemberConfig,
+    database: Database,
+    locks: readonly FileLock[],
+    ballast: Ballast,
+  ) {
+    this.disk = ballast.disk;
+    this.#ballast = ballast;
     this.database = database;
     this.#host = host;
     this.#config = config;
@@ -32,30 +44,41 @@ export class MemberData {
   }
 
   /** Rejects with ZK_LOCKED if another process holds the directories, and with the errors of `Database.open`. */
-  static async open(host: Host, config: MemberConfig, listener: TreeListener): Promise<MemberData> {
+  static async open(machine: Host, config: MemberConfig, listener: TreeListener): Promise<MemberData> {
+    const ballast = new Ballast(machine, [config.dataDir, config.dataLogDir]);
+    const host: Host = { ...machine, disk: ballast.disk };
     const locks = await lockDirectories(host, config);
     try {
-      return new MemberData(host, config, await openPurgingIfFull(host, config, listener), locks);
+      return new MemberData(host, config, await openPurgingIfFull(host, config, listener), locks, ballast);
     } catch (error) {
       await releaseAll(locks);
       throw error;
     }
   }
 
-  /** Purges now and then every autopurge.purgeInterval hours. */
-  startAutopurge(): void {
+  /** Keeps the ballast, and purges now, every autopurge.purgeInterval hours, and when the disk is full. */
+  startMaintenance(): void {
+    this.#ballast.start();
+    this.#ballast.onFull = () => this.#purge();
+    this.#purge();
+  }
+
+  #purge(): void {
+    this.#purgeTimer?.cancel();
     const { autopurgePurgeInterval, autopurgeSnapRetainCount } = this.#config;
     if (autopurgePurgeInterval <= 0) return;
     this.#tasks.run(async () => {
       const files = await this.database.purge(autopurgeSnapRetainCount);
       if (files.length > 0) this.#host.log.info("Purged old snapshots and transaction logs", { files });
     });
-    this.#purgeTimer = this.#host.timers.after(autopurgePurgeInterval * HOUR_MS, () => this.startAutopurge());
+    this.#purgeTimer = this.#host.timers.after(autopurgePurgeInterval * HOUR_MS, () => this.#purge());
   }
 
   /** Flushes the transaction log and unlocks the directories. */
   async close(): Promise<void> {
     this.#purgeTimer?.cancel();
+    this.#ballast.onFull = undefined;
+    await this.#ballast.close();
     await this.#tasks.settled();
     await this.database.close();
     await releaseAll(this.#locks);

@@ -140,7 +140,7 @@ export class QuorumMember {
         config,
         data,
         server,
-        await EpochFiles.load(host.disk, snapshotDirectory, tree.lastZxid),
+        await EpochFiles.load(data.disk, snapshotDirectory, tree.lastZxid),
         await Membership.open(host, config),
         security.quorum,
       );
@@ -204,7 +204,7 @@ export class QuorumMember {
     this.#writeConfig();
     await this.#server.listen();
     await this.#elector.listen();
-    this.#data.startAutopurge();
+    this.#data.startMaintenance();
     this.#host.log.info("Started ensemble member", {
       id: this.#membership.self.id,
       members: this.#membership.current.members.map(({ id }) => id),

@@ -83,7 +83,7 @@ export class StandaloneMember {
     const { database } = this.#data;
     for (const session of database.tree.closeUnknownSessions())
       host.log.warn("Deleted ephemeral znodes of an unknown session", { session: `0x${toHex(session)}` });
-    await database.takeSnapshot();
+    if (await database.hasRoomForSnapshot()) await database.takeSnapshot();
     this.#server.serve(
       new Primary(host, {
         mode: "standalone",
@@ -99,6 +99,6 @@ export class StandaloneMember {
     );
     await this.#server.listen();
     announceServing(host.log, this.#noPort, this.#server.port, { mode: "standalone" });
-    this.#data.startAutopurge();
+    this.#data.startMaintenance();
   }
 }

@@ -1,4 +1,5 @@
 import { makeDirectoryDurably } from "../../host/durable-directory.ts";
+import { spaceOf } from "../../host/space-probe.ts";
 import type { Host } from "../../host/host.ts";
 import { assert, AssertionFailure, must } from "../../lib/assert.ts";
 import type { OperationalCode } from "../../lib/error-codes.ts";
@@ -45,6 +46,9 @@ export interface DatabaseListener {
   /** Every transaction up to `zxid` is on disk. */
   durable(zxid: Zxid): void;
 }
+
+/** Besides its path and data: their lengths, its ACL reference and its stat. */
+const SNAPSHOT_BYTES_PER_NODE = 76;
 
 const NO_LISTENER: DatabaseListener = { durable: () => undefined };
 
@@ -234,6 +238,15 @@ export class Database {
     return purgeFiles(this.#host.disk, this.#directories, retain);
   }
 
+  /** A snapshot that only shortens the next start must not take the space that the transaction log needs. */
+  async hasRoomForSnapshot(): Promise<boolean> {
+    const { usableBytes } = await spaceOf(this.#host.disk, this.#snapshotDirectory);
+    const neededBytes = 2 * (this.#tree.approximateDataSize + SNAPSHOT_BYTES_PER_NODE * this.#tree.nodeCount);
+    if (usableBytes >= neededBytes) return true;
+    this.#host.log.warn("Skipping snapshot: the disk is nearly full", { usableBytes, neededBytes });
+    return false;
+  }
+
   /** Size of the newest snapshot in bytes, or 0 if there is none. */
   async newestSnapshotBytes(): Promise<number> {
     const newest = (await listFiles(this.#host.disk, this.#snapshotDirectory, "snapshot")).at(-1);
@@ -276,7 +289,7 @@ export class Database {
     const replayMax = Math.max(this.#options.snapCount / 10, this.#tree.nodeCount);
     if (!this.#endsCommitted || this.#changesSinceSnapshot <= replayMax) return;
     try {
-      await this.#writeSnapshot();
+      if (await this.hasRoomForSnapshot()) await this.#writeSnapshot();
     } catch (error) {
       if (error instanceof AssertionFailure) throw error;
       this.#host.log.warn("Failed to write a last snapshot; the next start replays the log instead", {
@@ -327,8 +340,11 @@ export class Database {
       this.#host.log.warn("Skipping snapshot: the previous one is still being written");
       return;
     }
+    this.#snapshotting = true;
     this.#tasks.run(async () => {
-      await this.#writeSnapshot();
+      const tentative = this.#tentative;
+      if ((await this.hasRoomForSnapshot()) && tentative === this.#tentative) await this.#writeSnapshot();
+      else this.#snapshotting = false;
     });
   }
 

@@ -20,7 +20,7 @@ const SIZES_FROM = 4;
 
 /**
  * DescribeLogDirs, versions 0 to 5. The size of a volume that does not respond is unknown (-1). Topics without matching
- * partitions are omitted, as in 3.8.0.
+ * partitions are omitted, as in 3.8.0. A directory that refuses produce requests has no usable bytes.
  * Source: KafkaApis.handleDescribeLogDirsRequest, ReplicaManager.describeLogDirs (2.7.1 and 3.8.0).
  */
 export function describeLogDirsRoute({ logs, replicas, space }: DescribeLogDirsServices): Route {
@@ -43,7 +43,7 @@ export function describeLogDirsRoute({ logs, replicas, space }: DescribeLogDirsS
         [...describedBy(logs.logs, false), ...describedBy(logs.futureLogs, true)],
         ({ log }) => topics === null || requested.get(log.topic)?.has(log.partition) === true,
       );
-      const results = logs.directories.map(({ path, failure }, index): Result => {
+      const results = logs.directories.map(({ path, failure, reserve }, index): Result => {
         if (failure !== undefined) return { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, logDir: path, topics: [] };
         const byTopic = new Map<string, Result["topics"][number]["partitions"][number][]>();
         for (const { log, isFuture } of found) {
@@ -62,6 +62,7 @@ export function describeLogDirsRoute({ logs, replicas, space }: DescribeLogDirsS
           logDir: path,
           topics: Array.from(byTopic, ([name, partitions]) => ({ name, partitions })),
           ...sizes[index],
+          ...(reserve.isFull && apiVersion >= SIZES_FROM && { usableBytes: 0 }),
         };
       });
       return { throttleTimeMs: 0, results };

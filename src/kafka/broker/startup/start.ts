@@ -1,3 +1,4 @@
+import { Ballast } from "../../../host/ballast.ts";
 import type { Host } from "../../../host/host.ts";
 import { certificateExpiryFamily } from "../../../host/tls/expiry-metric.ts";
 import { formatAddress } from "../../../lib/address.ts";
@@ -78,7 +79,9 @@ export interface StartedBroker {
  * Source: kafka/server/KafkaServer.scala, whose startup order is kept.
  */
 export async function startBroker(options: BrokerOptions, shutdown: ShutdownSteps): Promise<StartedBroker> {
-  const { host, signal } = options;
+  const { signal } = options;
+  const ballast = new Ballast(options.host, options.config.diskReserveBytes === 0 ? [] : options.config.logDirs);
+  const host: Host = { ...options.host, disk: ballast.disk };
   const log = host.log.child("broker");
 
   const connection = connectToZooKeeper(host, options.config, options.zookeeperSecurity);
@@ -115,6 +118,9 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   });
   const { logs } = storage;
   shutdown.add(() => logs.close());
+  ballast.onFull = (path) => logs.directories.find((one) => one.path === path)?.reserve.exhausted();
+  ballast.start((path) => logs.directories.some((one) => one.path === path && one.failure === undefined));
+  shutdown.add(() => ballast.close());
   const generations = await Generations.open({ ...context, logs });
   shutdown.add(() => generations.close());
   logs.maintenance.start();

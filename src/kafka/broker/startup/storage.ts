@@ -49,6 +49,7 @@ export async function openStorage(context: StartupContext, options: StorageOptio
     producerExpirationMs: config.producerIdExpirationMs ?? config.transactionalIdExpirationMs,
     producerExpirationCheckMs: config.producerIdExpirationCheckIntervalMs,
     cleaner: cleanerConfig(settings),
+    reserveBytes: config.diskReserveBytes,
     setAsideBytesMax: config.setAsideBytesMax,
     scrubber: config.scrubber,
     verifiedForMs: config.odradekSendfileEnable ? (config.scrubber?.periodMs ?? 0) : 0,

@@ -30,6 +30,10 @@ export const ownKeys = {
   "odradek.sendfile.enable": boolean(true, {
     doc: "Whether bytes that were written or verified within odradek.scrubber.period.ms may go to plaintext consumers without another check; needs the scrubber",
   }),
+  "odradek.disk.reserve.bytes": long(null, {
+    min: 0,
+    doc: "Free space on a log directory's disk below which produce requests are refused; if unset, a twentieth of the disk, from 16 MiB to 1 GiB; 0 lets the disk fill, as in Apache Kafka",
+  }),
   "odradek.set.aside.max.bytes": long(null, {
     min: 0,
     doc: "Most bytes of truncated records that each log directory keeps set aside, not counting whole logs; a tenth of its disk if unset",

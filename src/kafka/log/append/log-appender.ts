@@ -13,6 +13,7 @@ import {
   wholeBatchSize,
 } from "../../records/batch.ts";
 import { formatLeaderEpochs } from "../files/checkpoint.ts";
+import { DiskReserve } from "../files/disk-reserve.ts";
 import { Flusher } from "./flusher.ts";
 import type { LeaderEpochs } from "../files/leader-epochs.ts";
 import { fitsSegment } from "../indexes/offset-index.ts";
@@ -47,6 +48,7 @@ export class LogAppender {
   readonly queue: WriteQueue;
   readonly tail: TailCache;
   readonly flusher: Flusher;
+  readonly reserve: DiskReserve;
   config: LogConfig;
   producers: ProducerState;
   /** The log end offset: the offset of the next record. */
@@ -71,6 +73,7 @@ export class LogAppender {
     this.#context = context;
     this.#directory = parts.directory;
     this.#hooks = hooks;
+    this.reserve = context.reserves?.get(parts.logDirectory) ?? new DiskReserve();
     this.segments = parts.segments;
     this.epochs = parts.epochs;
     this.snapshots = parts.snapshots;
@@ -154,7 +157,9 @@ export class LogAppender {
   #write(bytes: Buffer, done: WriteDone): void {
     const segment = this.segments.active;
     const written = this.tail.add(bytes, this.offset - 1);
+    this.reserve.writing(bytes.length);
     this.queue.write(segment, bytes, segment.sizeBytes - bytes.length, this.offset, (error) => {
+      this.reserve.written(bytes.length);
       if (error === undefined) written();
       done(error);
     });

@@ -225,10 +225,14 @@ export class CleanerPass {
       async () => {
         if (kept.length === 0) return;
         const position = cleaned.writtenBytes;
-        await cleaned.file.write(kept, position);
+        const { reserve } = this.#log;
+        const bytes = cleaned.sizeBytes - position;
+        if (!reserve.fits(bytes)) throw new PassEnded({ kind: "noRoom" });
+        reserve.writing(bytes);
+        await cleaned.file.write(kept, position).finally(() => reserve.written(bytes));
         cleaned.markWritten(cleaned.sizeBytes);
         kept = [];
-        await pacer.transferred(cleaned.sizeBytes - position, this.#checkAborted);
+        await pacer.transferred(bytes, this.#checkAborted);
       },
     );
   }

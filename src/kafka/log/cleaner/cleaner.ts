@@ -12,6 +12,7 @@ import type { PassOutcome } from "./pass-outcome.ts";
 
 /** The longest delay that a timer supports. */
 const DELAY_MS_MAX = 2 ** 31 - 1;
+const NO_ROOM_RETRY_MS = 600_000;
 
 /** The log.cleaner.* broker configs. They are read on each use, so they may change. */
 export interface CleanerConfig {
@@ -78,6 +79,8 @@ export class LogCleaner {
   #map: KeyMap | undefined;
   /** Logs that could not be cleaned, with their dirty bytes. They are skipped until a repair or a restart. */
   readonly #uncleanable = new WeakMap<PartitionLog, number>();
+  /** Logs whose copy did not fit. Each try fills the disk for a while, so the next waits for more space or for time. */
+  readonly #postponed = new WeakMap<PartitionLog, { readonly freeBytes: number; readonly untilMs: number }>();
   #running: Running | undefined;
   #timer: Timer | undefined;
   #closed = false;
@@ -164,8 +167,11 @@ export class LogCleaner {
       windowBytes: Math.floor(config.ioBufferBytes / 2),
       aborted: () => running.aborted,
     });
+    const freeBytes = log.reserve.freeBytes + log.reserve.reserveBytes / 4;
     const outcome = (await log.guarded(() => pass.run())) ?? { kind: "aborted" };
     this.#running = undefined;
+    if (outcome.kind === "noRoom")
+      this.#postponed.set(log, { freeBytes, untilMs: host.clock.monotonicMs() + NO_ROOM_RETRY_MS });
     if (outcome.kind === "cleaned") {
       this.lastPass = {
         elapsedMs: host.clock.monotonicMs() - startedMs,
@@ -198,6 +204,9 @@ export class LogCleaner {
       case "aborted":
         logger.info("Aborted log compaction", { log: log.name, firstDirty });
         break;
+      case "noRoom":
+        logger.warn("Postponed log compaction: the disk has no room for the copy of a segment", { log: log.name });
+        break;
       case "uncleanable":
         this.#uncleanable.set(log, dirtyBytes);
         logger.error("Failed to compact log; it will grow uncompacted until it is repaired or the broker restarts", {
@@ -224,11 +233,16 @@ export class LogCleaner {
         stats.dirtyRatioMax = Math.max(stats.dirtyRatioMax, ratio);
         stats.delayMsMax = Math.max(stats.delayMsMax, delayMs);
         const isDue = ratio > log.config.minCleanableDirtyRatio || delayMs > 0;
-        if (isDue && ratio > (best?.ratio ?? -1)) best = candidate;
+        if (isDue && !this.#isPostponed(log) && ratio > (best?.ratio ?? -1)) best = candidate;
       }
     }
     this.lastSearch = stats;
     return best;
+  }
+
+  #isPostponed(log: PartitionLog): boolean {
+    const { freeBytes = 0, untilMs = 0 } = this.#postponed.get(log) ?? {};
+    return log.reserve.freeBytes < freeBytes && this.#options.host.clock.monotonicMs() < untilMs;
   }
 
   /** Returns undefined if the log has nothing that could be cleaned. */

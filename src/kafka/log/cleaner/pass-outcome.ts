@@ -9,6 +9,8 @@ export type PassOutcome =
     }
   /** The log was truncated, abandoned or reconfigured, or an abort was requested. The checkpoint does not move. */
   | { readonly kind: "aborted" }
+  /** The disk has no room for the copy of a segment. */
+  | { readonly kind: "noRoom" }
   | {
       readonly kind: "uncleanable";
       readonly problem: string;

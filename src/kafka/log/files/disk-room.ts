@@ -1,9 +1,8 @@
 import type { Disk, DiskSpace } from "../../../host/disk.ts";
-import { isOperational } from "../../../lib/error.ts";
+import { spaceOf } from "../../../host/space-probe.ts";
 
 const RESERVE_SHARE = 0.05;
 const RESERVE_BYTES_MAX = 10 * 1024 ** 3;
-const UNLIMITED: DiskSpace = { totalBytes: Infinity, usableBytes: Infinity };
 
 /** Whether `bytes` more fit on the disk of `path`, leaving a reserve for appends: 5% of it, and at most 10 GiB. */
 export async function hasRoom(disk: Pick<Disk, "space">, path: string, bytes: number): Promise<boolean> {
@@ -13,15 +12,4 @@ export async function hasRoom(disk: Pick<Disk, "space">, path: string, bytes: nu
 /** Negative if the reserve is in use. */
 export function spareBytes({ totalBytes, usableBytes }: DiskSpace): number {
   return usableBytes - Math.min(totalBytes * RESERVE_SHARE, RESERVE_BYTES_MAX);
-}
-
-/** A file system that reports no size counts as unlimited. */
-export async function spaceOf(disk: Pick<Disk, "space">, path: string): Promise<DiskSpace> {
-  try {
-    const space = await disk.space(path);
-    return space.totalBytes > 0 ? space : UNLIMITED;
-  } catch (error) {
-    if (!isOperational(error)) throw error;
-    return UNLIMITED;
-  }
 }

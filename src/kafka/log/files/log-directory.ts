@@ -18,6 +18,7 @@ import {
   META_PROPERTIES_FILE,
   RECOVERY_POINT_FILE,
 } from "./names.ts";
+import { DiskReserve } from "./disk-reserve.ts";
 import { CoalescingWriter } from "./coalescing-writer.ts";
 
 export interface Checkpoints {
@@ -36,6 +37,7 @@ export class LogDirectory {
   failure: Error | undefined;
   /** If it was in use and not shut down cleanly: the high watermarks that it had saved. */
   beforeCrash: PartitionOffsets | undefined;
+  readonly reserve: DiskReserve;
   readonly recoveryPoints: CoalescingWriter;
   readonly startOffsets: CoalescingWriter;
   readonly highWatermarks: CoalescingWriter;
@@ -55,6 +57,7 @@ export class LogDirectory {
   /** `logs` returns the logs currently in this directory. A failed checkpoint write calls `onFailure`. */
   constructor(options: {
     path: string;
+    reserveBytes: number | undefined;
     disk: Disk;
     timers: Timers;
     tasks: TaskGroup;
@@ -63,6 +66,7 @@ export class LogDirectory {
   }) {
     const { path, disk, timers, tasks, logs, onFailure } = options;
     this.path = path;
+    this.reserve = new DiskReserve(options.reserveBytes);
     this.#disk = disk;
     const writer = (name: string, offsetOf: (log: PartitionLog) => number | undefined): CoalescingWriter => {
       let saved: string | undefined;

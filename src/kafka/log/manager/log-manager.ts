@@ -50,7 +50,9 @@ export class LogManager {
     const store = new LogStore(options);
     const futures = new FutureLogs(store);
     await loadLogs(store, futures);
-    return new LogManager(store, futures);
+    const manager = new LogManager(store, futures);
+    await manager.maintenance.checkSpace();
+    return manager;
   }
 
   get(topic: string, partition: number): PartitionLog | undefined {
@@ -75,7 +77,7 @@ export class LogManager {
   }
 
   /** Every configured directory, with its error if it is offline. */
-  get directories(): readonly { readonly path: string; readonly failure: Error | undefined }[] {
+  get directories(): readonly Readonly<Pick<LogDirectory, "path" | "failure" | "reserve">>[] {
     return this.#store.directories;
   }
 
@@ -104,9 +106,12 @@ export class LogManager {
     throw new OperationalError("ERR_LOG_STORAGE", `No log directory is available for ${name}`);
   }
 
+  /** Full directories come last. */
   #fewestFirst(directories: readonly LogDirectory[]): readonly LogDirectory[] {
     const counts = new Map(directories.map((directory) => [directory, this.#store.logsIn(directory.path).length]));
-    return directories.toSorted((a, b) => (counts.get(a) ?? 0) - (counts.get(b) ?? 0));
+    return directories.toSorted(
+      (a, b) => Number(a.reserve.isFull) - Number(b.reserve.isFull) || (counts.get(a) ?? 0) - (counts.get(b) ?? 0),
+    );
   }
 
   /** Chooses the directory for a log that is yet to be created. The choice does not survive a restart. */

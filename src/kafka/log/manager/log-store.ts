@@ -42,6 +42,8 @@ export class LogStore {
   /** While `loading`, directory failures do not call `onDirectoryFailed`; they are visible once loading has ended. */
   state: "loading" | "open" | "closed" = "loading";
   readonly #timers = new Set<Timer>();
+  /** The directories of deleted logs that await removal, each with its log directory. */
+  readonly #deleted = new Map<string, string>();
   readonly #directoryFailures: Condition[] = [];
 
   constructor(options: LogManagerOptions) {
@@ -67,6 +69,7 @@ export class LogStore {
       setAside: this.setAside,
       producerExpirationMs: options.producerExpirationMs,
       verifiedForMs: options.verifiedForMs,
+      reserves: new Map(this.directories.map(({ path, reserve }) => [path, reserve])),
       saveCheckpoints: async (path) => this.directories.find((one) => one.path === path)?.saveCheckpoints(),
       onIoError: (path, error) => this.fail(path, error),
     };
@@ -85,6 +88,7 @@ export class LogStore {
   #directory(path: string): LogDirectory {
     const directory = new LogDirectory({
       path,
+      reserveBytes: this.options.reserveBytes,
       disk: this.options.host.disk,
       timers: this.options.host.timers,
       tasks: this.tasks,
@@ -197,9 +201,20 @@ export class LogStore {
   }
 
   removeLater(logDirectory: string, path: string): void {
-    this.after(this.options.fileDeleteDelayMs, () =>
-      this.onDisk(logDirectory, () => this.options.host.disk.removeDirectory(path)),
-    );
+    this.#deleted.set(path, logDirectory);
+    this.after(this.options.fileDeleteDelayMs, () => this.#remove(logDirectory, path));
+  }
+
+  /** Removes the deleted logs and segments of a log directory without waiting for their delays. */
+  removeDeleted(logDirectory: string): void {
+    if (this.state === "closed") return;
+    for (const [path, place] of this.#deleted)
+      if (place === logDirectory) this.tasks.run(() => this.#remove(place, path));
+    for (const log of this.logsIn(logDirectory)) if (log.isIdle) log.removeDeleted();
+  }
+
+  async #remove(logDirectory: string, path: string): Promise<void> {
+    if (this.#deleted.delete(path)) await this.onDisk(logDirectory, () => this.options.host.disk.removeDirectory(path));
   }
 
   async closeLog(directory: LogDirectory, log: PartitionLog): Promise<void> {

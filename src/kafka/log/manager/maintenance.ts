@@ -1,16 +1,21 @@
 import { Condition } from "../../../host/condition.ts";
 import { forEachInTurns, nextTurn } from "../../../host/wait.ts";
+import { Slots } from "../../../lib/slots.ts";
 import type { LogDirectory } from "../files/log-directory.ts";
 import { heldByFutureTimestamp, heldLogsReport, type HeldLog } from "../future-timestamps.ts";
 import type { PartitionLog } from "../log.ts";
 import { Scrubber } from "../scrubber/scrubber.ts";
 import type { LogStore } from "./log-store.ts";
 import { DELAY_MS_MAX } from "./options.ts";
+import { SpaceWatch } from "./space-watch.ts";
 
 /** Delays the first background tasks, because the disk is busy just after startup. */
 const FIRST_TASK_DELAY_MS = 30_000;
 /** The metrics show this soon that an operator has removed records that were set aside. */
 const SET_ASIDE_CHECK_MS = 10_000;
+const SPACE_CHECK_MS = 1000;
+/** On a full disk, a lowered retention takes effect this soon. */
+const FULL_RETENTION_CHECK_MS = 3000;
 
 /** The periodic tasks of a broker's logs: retention, flushes, checkpoints, scrubbing and the expiry of producers. */
 export class Maintenance {
@@ -18,11 +23,14 @@ export class Maintenance {
   readonly scrubber: Scrubber | undefined;
   readonly #store: LogStore;
   readonly #retentionBlocked: Condition;
+  readonly #retentionTurn = new Slots(1);
+  readonly #spaceWatches: readonly SpaceWatch[];
 
   constructor(store: LogStore) {
     const { host, scrubber: config } = store.options;
     this.#store = store;
     this.#retentionBlocked = new Condition(host, host.log, { lasting: true });
+    this.#spaceWatches = store.options.reserveBytes === 0 ? [] : store.live().map((one) => new SpaceWatch(store, one));
     this.scrubber =
       config &&
       new Scrubber({
@@ -34,13 +42,23 @@ export class Maintenance {
       });
   }
 
+  async checkSpace(): Promise<void> {
+    await Promise.all(this.#spaceWatches.map((watch) => watch.check()));
+  }
+
   /** Starts the cleaner and the periodic tasks. */
   start(): void {
     this.#store.cleaner?.start();
     this.#store.tasks.run(async () => this.scrubber?.run());
     const { options } = this.#store;
     const every = this.#every.bind(this);
-    every(FIRST_TASK_DELAY_MS, options.retentionCheckMs, () => this.deleteOldSegments());
+    const applyRetention = (): Promise<number> => this.#retentionTurn.run(() => this.deleteOldSegments());
+    every(FIRST_TASK_DELAY_MS, options.retentionCheckMs, applyRetention);
+    for (const watch of this.#spaceWatches) every(SPACE_CHECK_MS, SPACE_CHECK_MS, () => watch.check());
+    if (this.#spaceWatches.length > 0 && options.retentionCheckMs < DELAY_MS_MAX)
+      every(FULL_RETENTION_CHECK_MS, FULL_RETENTION_CHECK_MS, async () => {
+        if (this.#store.live().some(({ reserve }) => reserve.isFull)) await applyRetention();
+      });
     every(FIRST_TASK_DELAY_MS, options.flushCheckMs, () => this.#flushOld());
     every(FIRST_TASK_DELAY_MS, options.recoveryPointCheckpointMs, () => this.checkpointRecoveryPoints());
     every(FIRST_TASK_DELAY_MS, options.startOffsetCheckpointMs, () =>
@@ -63,6 +81,7 @@ export class Maintenance {
   close(): void {
     this.scrubber?.close();
     this.#retentionBlocked.close();
+    for (const watch of this.#spaceWatches) watch.close();
   }
 
   /**

@@ -39,6 +39,8 @@ export interface LogManagerOptions {
   readonly awaitsAssignments?: boolean;
   /** odradek.set.aside.max.bytes */
   readonly setAsideBytesMax?: number | undefined;
+  /** odradek.disk.reserve.bytes. Undefined derives it from each disk's size, and 0 keeps no reserve. */
+  readonly reserveBytes: number | undefined;
   /** Undefined disables compaction. */
   readonly cleaner: CleanerConfig | undefined;
   /** Undefined disables the scrubber. */
@@ -62,6 +64,7 @@ export const logManagerDefaults = {
   producerExpirationCheckMs: 600_000,
   tailBytesMax: 32 * 1024 * 1024,
   openSegmentBytesMax: 64 * 1024 * 1024,
+  reserveBytes: 0,
   cleaner: undefined,
   scrubber: undefined,
   verifiedForMs: 0,

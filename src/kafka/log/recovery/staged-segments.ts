@@ -1,5 +1,5 @@
 import type { File } from "../../../host/disk.ts";
-import { errorCode } from "../../../lib/error.ts";
+import { isDiskFull } from "../../../lib/error.ts";
 import { batchBaseOffset, batchLastOffset } from "../../records/batch.ts";
 import { hasRoom } from "../files/disk-room.ts";
 import { fitsSegment } from "../indexes/offset-index.ts";
@@ -77,7 +77,7 @@ export class StagedSegments {
         return;
       }
     } catch (error) {
-      if (errorCode(error) !== "ENOSPC") throw error;
+      if (!isDiskFull(error)) throw error;
     }
     this.isOverflowed = true;
     await this.#discard();

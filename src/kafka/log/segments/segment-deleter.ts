@@ -10,6 +10,7 @@ export class SegmentDeleter {
   readonly #timers: Timers;
   readonly #background: (task: () => Promise<void>) => void;
   readonly #waiting = new Map<Timer, readonly Segment[]>();
+  readonly #started = new WeakSet<Timer>();
 
   constructor(timers: Timers, background: (task: () => Promise<void>) => void) {
     this.#timers = timers;
@@ -18,19 +19,28 @@ export class SegmentDeleter {
 
   /** With `keptIn`, the `.log` files move to that directory instead. */
   scheduleDeletion(segments: readonly Segment[], delayMs: number, keptIn?: string): void {
-    const timer = this.#timers.after(Math.min(delayMs, DELAY_MS_MAX), () => {
-      this.#background(async () => {
-        for (const segment of segments) await segment.remove();
-        // Only after the removals: if one fails, `close` must still find the remaining segments.
-        this.#waiting.delete(timer);
-      });
-    });
+    const timer = this.#timers.after(Math.min(delayMs, DELAY_MS_MAX), () => this.#remove(timer, segments));
     // Register them before a rename can fail, because nothing else would close them.
     this.#waiting.set(timer, segments);
     for (const segment of segments) {
       if (keptIn === undefined) segment.markDeleted();
       else segment.setAside(keptIn);
     }
+  }
+
+  /** Ends all delays. */
+  hurry(): void {
+    for (const [timer, segments] of this.#waiting) if (!this.#started.has(timer)) this.#remove(timer, segments);
+  }
+
+  #remove(timer: Timer, segments: readonly Segment[]): void {
+    timer.cancel();
+    this.#started.add(timer);
+    this.#background(async () => {
+      for (const segment of segments) await segment.remove();
+      // Only after the removals: if one fails, `close` must still find the remaining segments.
+      this.#waiting.delete(timer);
+    });
   }
 
   /** Files that still await deletion are removed at the next startup. */

@@ -1,9 +1,9 @@
 import { Condition } from "../../../host/condition.ts";
 import { makeDirectoryDurably } from "../../../host/durable-directory.ts";
 import type { Host } from "../../../host/host.ts";
-import { errorCode } from "../../../lib/error.ts";
+import { isDiskFull } from "../../../lib/error.ts";
 import { Slots } from "../../../lib/slots.ts";
-import { spaceOf } from "../files/disk-room.ts";
+import { spaceOf } from "../../../host/space-probe.ts";
 import { partitionName } from "../files/names.ts";
 import { overBudget, type Tail } from "./budget.ts";
 import {
@@ -107,7 +107,7 @@ export class SetAsideStore {
         return true;
       } catch (error) {
         // The free space does not show quotas, or what others are about to write.
-        if (errorCode(error) !== "ENOSPC" && errorCode(error) !== "EDQUOT") throw error;
+        if (!isDiskFull(error)) throw error;
         await disk.removeDirectory(path);
         return false;
       }

@@ -1,7 +1,8 @@
 import type { Disk } from "../../../host/disk.ts";
 import type { Logger } from "../../../host/log.ts";
 import { formatRanges, isOpenEnded, OPEN_END, type Damage, type Hole } from "../../log/files/damage.ts";
-import { hasRoom, spaceOf } from "../../log/files/disk-room.ts";
+import { spaceOf } from "../../../host/space-probe.ts";
+import { hasRoom } from "../../log/files/disk-room.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import type { LogRepair } from "../../log/recovery/repair-log.ts";
 import { SegmentFiles } from "../../log/recovery/segment-files.ts";

@@ -1,0 +1,113 @@
+import { isOperational, plainMessage, toError } from "../lib/error.ts";
+import { TaskGroup } from "../lib/task-group.ts";
+import type { Timer } from "./clock.ts";
+import type { Disk } from "./disk.ts";
+import { replaceFile } from "./durable-file.ts";
+import type { Host } from "./host.ts";
+import { retryingWhenFull } from "./retry-when-full.ts";
+
+/** Apache Kafka and Apache ZooKeeper ignore it. */
+export const BALLAST_FILE = ".odradek-ballast";
+
+const GIB = 1024 ** 3;
+/** Random, and as large as the blocks that btrfs and ZFS compress by default. */
+const CHUNK_BYTES = 128 * 1024;
+const CHUNKS_MAX = 128;
+const DISK_SHARE = 1 / 64;
+const CHECK_MS = 10_000;
+/** A cluster that lives only for a test should not pay for the files, unless space is short already. */
+const YOUNG_MS = 60_000;
+const AMPLE_BYTES = { young: 2 * GIB, later: 512 * GIB };
+
+/**
+ * Holds some space in a file in each of a server's directories, and gives it up when a write finds the disk full. So
+ * the server can start and delete data on a disk that something else has filled.
+ */
+export class Ballast {
+  /** The host's disk, except that an operation which finds no space takes it from the ballast. */
+  readonly disk: Disk;
+  onFull: ((directory: string) => void) | undefined;
+  readonly #host: Host;
+  readonly #directories: readonly string[];
+  readonly #tasks: TaskGroup;
+  readonly #timers = new Map<string, Timer>();
+  #closed = false;
+
+  constructor(host: Host, directories: readonly string[]) {
+    this.#host = host;
+    this.#directories = [...new Set(directories)].toSorted((a, b) => b.length - a.length);
+    this.#tasks = new TaskGroup((error) => host.fail(error));
+    this.disk = retryingWhenFull(host.disk, (path) => this.#release(path));
+  }
+
+  /** Creates the files in the background, and again after they were used. The caller holds the directories' locks. */
+  start(isUsable: (directory: string) => boolean = () => true): void {
+    const keep = (directory: string, ageMs: number): void =>
+      this.#tasks.run(async () => {
+        if (!isUsable(directory)) return;
+        await this.#fill(directory, ageMs < YOUNG_MS ? AMPLE_BYTES.young : AMPLE_BYTES.later);
+        if (this.#closed) return;
+        const timer = this.#host.timers.after(CHECK_MS, () => keep(directory, ageMs + CHECK_MS));
+        this.#timers.set(directory, timer);
+      });
+    for (const directory of this.#directories) keep(directory, 0);
+  }
+
+  /** `disk` still works afterwards. */
+  async close(): Promise<void> {
+    this.#closed = true;
+    for (const timer of this.#timers.values()) timer.cancel();
+    await this.#tasks.settled();
+  }
+
+  async #fill(directory: string, ampleBytes: number): Promise<void> {
+    const { disk, random } = this.#host;
+    const path = `${directory}/${BALLAST_FILE}`;
+    try {
+      const { totalBytes, usableBytes } = await disk.space(directory);
+      const length = Math.min(CHUNKS_MAX, Math.floor((totalBytes * DISK_SHARE) / CHUNK_BYTES));
+      const bytes = length * CHUNK_BYTES;
+      if (usableBytes >= ampleBytes || usableBytes < 4 * bytes || ((await disk.stat(path))?.size ?? 0) >= bytes) return;
+      const chunks = Array.from<Buffer>({ length }).fill(random.bytes(CHUNK_BYTES));
+      await replaceFile(disk, directory, BALLAST_FILE, chunks).finally(() => disk.remove(`${path}.tmp`));
+    } catch (error) {
+      this.#ignore(error, path);
+    }
+  }
+
+  /** Gives up half at a time, because whatever filled the disk may take what is freed. */
+  #release(wanted: string): boolean {
+    const { disk, log } = this.#host;
+    const directory = this.#directories.find((one) => wanted.startsWith(`${one}/`));
+    if (directory === undefined) return false;
+    this.onFull?.(directory);
+    const path = `${directory}/${BALLAST_FILE}`;
+    try {
+      const size = disk.statSync(path)?.size;
+      if (size === undefined) return false;
+      const leftBytes = size > CHUNK_BYTES ? Math.floor(size / 2) : 0;
+      if (leftBytes === 0) disk.removeSync(path);
+      else truncate(disk, path, leftBytes);
+      log.warn("The disk is full; released space from the ballast file", { path, leftBytes });
+      return true;
+    } catch (error) {
+      this.#ignore(error, path);
+      return false;
+    }
+  }
+
+  /** A failing disk is reported by the writes that matter. */
+  #ignore(error: unknown, path: string): void {
+    if (!isOperational(error)) throw error;
+    this.#host.log.debug("Failed to resize the ballast file", { path, reason: plainMessage(toError(error)) });
+  }
+}
+
+function truncate(disk: Disk, path: string, size: number): void {
+  const file = disk.openSync(path, "update");
+  try {
+    file.truncateSync(size);
+  } finally {
+    file.closeSync();
+  }
+}
