@@ -13,6 +13,8 @@ import type { Row } from "./rows.ts";
 
 export interface Measured extends Outage, Changes {
   readonly watchedSeconds: number;
+  /** Whether a broker still named a replaced leader at the end. */
+  readonly endsStale: boolean;
   readonly acknowledged: number;
   readonly missing: number;
 }
@@ -127,7 +129,8 @@ async function watch(
   const [probes] = await Promise.all([probe(), row.disturb?.(servers, roles, watchedSeconds)]);
   if (logs !== undefined)
     writeFileSync(join(logs, "probes.log"), [heading, ...probes.map((each) => describe(each, faultMs)), ""].join("\n"));
-  return { watchedSeconds, ...outageOf(probes, faultMs), ...changesOf([before, ...probes]) };
+  const endsStale = probes.slice(-10).every(({ hasStaleView }) => hasStaleView);
+  return { watchedSeconds, endsStale, ...outageOf(probes, faultMs), ...changesOf([before, ...probes]) };
 }
 
 /** With each broker's view: the controller, then LEADER:ISR of each partition. */

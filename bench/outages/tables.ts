@@ -40,7 +40,8 @@ export function tables(results: Results): string {
   );
   const quiet = ROWS.filter(({ disturb }) => disturb !== undefined).flatMap(({ id, title }) => {
     const rounds = measured(results[`odradek ${id}`]);
-    const most = (key: Exclude<keyof Measured, "seconds">): number => Math.max(...rounds.map((round) => round[key]));
+    const most = (key: Exclude<keyof Measured, "seconds" | "endsStale">): number =>
+      Math.max(...rounds.map((round) => round[key]));
     return rounds.length === 0
       ? []
       : [[title, `${most("watchedSeconds")} s`, most("controller"), most("leaders"), most("isrs")]];
@@ -108,6 +109,7 @@ function outage(cell: Cell | undefined): string[] {
     best !== worst && `${best} to ${worst}`,
     (median.seconds ?? median.watchedSeconds) - median.stoppedSeconds > 1 &&
       `stopped for ${median.stoppedSeconds.toFixed(1)} s`,
+    median.endsStale && "stale metadata",
     rounds.some(({ missing }) => missing > 0) && "**records lost**",
   ].filter(Boolean);
   return notes.length === 0 ? [text()] : [text(), `(${notes.join("; ")})`];

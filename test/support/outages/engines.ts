@@ -97,11 +97,13 @@ function writeFiles({ id, root }: Server, member: string, broker: string): [stri
   return [write("zookeeper.properties", member), write("server.properties", broker)];
 }
 
+/** Dozens of JVMs share the machine, so they must be small and start quickly. */
 const JVM_OPTIONS = [
   "-Xms64m",
   "-Xmx512m",
   "-Xmn24m",
   "-XX:-UsePerfData",
+  "-XX:+UnlockDiagnosticVMOptions",
   "-XX:-BytecodeVerificationRemote",
   "-Dzookeeper.jmx.log4j.disable=true",
   "-Dorg.slf4j.simpleLogger.showDateTime=true",

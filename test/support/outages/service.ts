@@ -1,16 +1,18 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, openSync } from "node:fs";
+import { closeSync, openSync, readFileSync } from "node:fs";
 import { childEnvironment } from "../processes.ts";
 
 /** RestartSec of the shipped units. */
 const RESTART_MS = 2000;
+const FAILURES_MAX = 3;
 
 /** A process that is restarted when it fails by itself, as under systemd. It does not outlive this process. */
 export class Service {
   readonly #command: readonly string[];
   readonly #log: string;
   #child: ChildProcess | undefined;
+  #failures = 0;
   #restart: NodeJS.Timeout | undefined;
 
   constructor(command: readonly string[], log: string) {
@@ -34,8 +36,16 @@ export class Service {
     closeSync(log);
     this.#child.on("exit", (code) => {
       this.#child = undefined;
+      if (code !== 0 && code !== null) this.#failures++;
       if (code !== 0) this.#restart = setTimeout(() => this.start(), RESTART_MS);
     });
+  }
+
+  throwIfFailing(): void {
+    if (this.#failures >= FAILURES_MAX)
+      throw new Error(
+        `A process keeps failing. ${this.#log} ends with:\n${readFileSync(this.#log, "utf8").slice(-1000)}`,
+      );
   }
 
   signal(signal: NodeJS.Signals): void {

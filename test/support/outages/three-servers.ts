@@ -227,6 +227,14 @@ export class ThreeServers {
   }
 
   #until<T>(what: string, condition: () => Promise<T | false | undefined>): Promise<T> {
-    return eventually(what, () => sleep(100, undefined, { signal: this.signal }).then(condition), JVM_MS_MAX);
+    return eventually(
+      what,
+      async () => {
+        await sleep(100, undefined, { signal: this.signal });
+        for (const id of SERVERS) for (const service of this.services(id)) service.throwIfFailing();
+        return condition();
+      },
+      JVM_MS_MAX,
+    );
   }
 }

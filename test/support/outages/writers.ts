@@ -18,6 +18,8 @@ export interface Probe {
   readonly startMs: number;
   /** When every partition had acknowledged; undefined if one failed to. */
   readonly doneMs: number | undefined;
+  /** Whether a broker named another leader than the one that acknowledged. */
+  readonly hasStaleView: boolean;
   /** Each broker's metadata, if it responded. */
   readonly views: readonly (ClusterMetadata | undefined)[];
 }
@@ -37,7 +39,7 @@ export class Writers {
   /** Connects to all brokers at once, and writes to the partitions that each claims to lead. */
   async probe(): Promise<Probe> {
     const startMs = performance.now();
-    const waiting = new Set(PARTITIONS);
+    const leaders = new Map<number, number>();
     let doneMs: number | undefined;
     const views = await Promise.all(
       SERVERS.map((id) =>
@@ -49,13 +51,16 @@ export class Writers {
           const written = await this.#write(led, (request) =>
             connection.send(produce, PRODUCE_VERSION, { ...request, timeoutMs: REQUEST_MS_MAX }),
           );
-          for (const partition of written) waiting.delete(partition);
-          if (waiting.size === 0) doneMs ??= performance.now();
+          for (const partition of written) leaders.set(partition, id);
+          if (leaders.size === PARTITIONS.length) doneMs ??= performance.now();
           return view;
         }),
       ),
     );
-    return { startMs, doneMs, views };
+    const hasStaleView = views
+      .flatMap((view) => view?.topics[0]?.partitions ?? [])
+      .some(({ partitionIndex, leaderId }) => leaderId >= 0 && leaderId !== (leaders.get(partitionIndex) ?? leaderId));
+    return { startMs, doneMs, hasStaleView, views };
   }
 
   /** Stops writing, and reads the topic. It retries, since a new leader's high watermark may be behind. */
