@@ -28,6 +28,8 @@ export interface Options {
   readonly signal: AbortSignal;
 }
 
+/** Between probes. A dozen clusters at the faster rates would keep two cores busy. */
+const INTERVAL_MS = { first: 100, failing: 200, healthy: 600 } as const;
 const STARTS_AT_ONCE = 3;
 /** Between the faults of two clusters, so that equal timeouts do not expire together. */
 const STAGGER_MS = 700;
@@ -119,17 +121,22 @@ async function watch(
   const heading = `${row.id} at ${new Date().toISOString()}: controller ${roles.controller}, plain server ${roles.plain}, brokers ${servers.bootstrap}`;
   console.log(`  ${heading}`);
   const probe = async (): Promise<Probe[]> => {
+    let intervalMs: number = INTERVAL_MS.failing;
+    const record = (finished: Probe): Probe => {
+      intervalMs = finished.doneMs === undefined ? INTERVAL_MS.failing : INTERVAL_MS.healthy;
+      return finished;
+    };
     const started: Promise<Probe>[] = [];
     for (let ms = 0; ms < watchedSeconds * 1000 + STABLE_MS; ms = performance.now() - faultMs) {
-      started.push(writers.probe());
-      await sleep(ms < 1000 ? 100 : 200, undefined, { signal });
+      started.push(writers.probe().then(record));
+      await sleep(ms < 1000 ? INTERVAL_MS.first : intervalMs, undefined, { signal });
     }
     return Promise.all(started);
   };
   const [probes] = await Promise.all([probe(), row.disturb?.(servers, roles, watchedSeconds)]);
   if (logs !== undefined)
     writeFileSync(join(logs, "probes.log"), [heading, ...probes.map((each) => describe(each, faultMs)), ""].join("\n"));
-  const endsStale = probes.slice(-10).every(({ hasStaleView }) => hasStaleView);
+  const endsStale = probes.slice(-5).every(({ hasStaleView }) => hasStaleView);
   return { watchedSeconds, endsStale, ...outageOf(probes, faultMs), ...changesOf([before, ...probes]) };
 }
 

@@ -73,11 +73,11 @@ export function writeDocs(results: Results): void {
   const pages = {
     "docs/benchmarks.md": tables(results),
     "README.md": table(
-      ["Time until writes resume, when one server", ...HEADINGS],
+      ["How long writes stop when one server", ...HEADINGS],
       headlines.map(({ id, title }) => [title, ...medians(id)]),
     ),
     "README.zh.md": table(
-      ["一台服务器故障后恢复写入的时间", ...HEADINGS],
+      ["一台服务器故障时写入中断的时长", ...HEADINGS],
       headlines.map(({ id }) => [HEADLINES[id] ?? "", ...medians(id)]),
     ).replaceAll("over", "超过"),
   };
@@ -99,16 +99,20 @@ function measured(cell: Cell | undefined): Measured[] {
 /** The median round, then notes. Of two middle rounds it is the worse, since one without an end has no mean. */
 function outage(cell: Cell | undefined): string[] {
   if (cell === undefined) return [];
-  const rounds = measured(cell).toSorted((a, b) => (a.seconds ?? Number.MAX_VALUE) - (b.seconds ?? Number.MAX_VALUE));
+  const rounds = measured(cell).toSorted(
+    (a, b) => Number(a.seconds === null) - Number(b.seconds === null) || a.stoppedSeconds - b.stoppedSeconds,
+  );
   const median = rounds[rounds.length >> 1];
   if (median === undefined || rounds.length < cell.rounds.length) return ["**failed**"];
-  const text = ({ seconds, watchedSeconds }: Measured = median): string =>
-    seconds === null ? `over ${watchedSeconds} s` : `${Number(seconds.toFixed(1))} s`;
+  const text = ({ seconds, stoppedSeconds, watchedSeconds }: Measured = median): string =>
+    seconds === null ? `over ${watchedSeconds} s` : `${Number(stoppedSeconds.toFixed(1))} s`;
   const [best, worst] = [text(rounds[0]), text(rounds.at(-1))];
   const notes = [
     best !== worst && `${best} to ${worst}`,
     (median.seconds ?? median.watchedSeconds) - median.stoppedSeconds > 1 &&
-      `stopped for ${median.stoppedSeconds.toFixed(1)} s`,
+      (median.seconds === null
+        ? `stopped for ${median.stoppedSeconds.toFixed(1)} s of them`
+        : `ending at ${median.seconds.toFixed(1)} s`),
     median.endsStale && "stale metadata",
     rounds.some(({ missing }) => missing > 0) && "**records lost**",
   ].filter(Boolean);
