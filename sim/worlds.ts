@@ -8,6 +8,7 @@ import { drawGroups } from "./kafka/group-draw.ts";
 import { drawRounds, FAULT_KINDS } from "./nodes-draw.ts";
 import { runNodes } from "./nodes.ts";
 import { drawOperations, OPERATION_KINDS, runOperators } from "./operators.ts";
+import { drawOutages, OUTAGE_KINDS, runOutages } from "./outages.ts";
 import { draw as drawEnsemble } from "./zookeeper/draw.ts";
 import * as member from "./zookeeper/faults.ts";
 
@@ -21,6 +22,7 @@ export const WORLDS: ReadonlyMap<string, WorldDefinition> = new Map([
   ["groups", defineWorld({ kinds: broker.FAULT_KINDS, run: runGroups, plan: (seed) => drawGroups(seed).plan })],
   ["ensemble", defineWorld({ kinds: member.FAULT_KINDS, run: runEnsemble, plan: (seed) => drawEnsemble(seed).plan })],
   ["operators", defineWorld({ kinds: OPERATION_KINDS, run: runOperators, plan: drawOperations })],
+  ["outages", defineWorld({ kinds: OUTAGE_KINDS, run: runOutages, plan: drawOutages })],
 ]);
 
 function defineWorld<Kind extends string>(of: WorldDefinition<Kind>): WorldDefinition {

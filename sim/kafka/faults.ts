@@ -27,6 +27,7 @@ export const FAULT_KINDS = [
   "reset",
   "halfOpen",
   "slowDisk",
+  "hungDisk",
   "fullDisk",
   "badDisk",
   "failedSync",
@@ -63,6 +64,7 @@ export const LENGTHS: Readonly<Record<FaultKind, readonly [number, number]>> = {
   reset: [1, 1],
   halfOpen: [1, 1],
   slowDisk: [500, 5000],
+  hungDisk: [500, 10_000],
   fullDisk: [50, 4000],
   badDisk: [50, 4000],
   failedSync: [50, 4000],
@@ -153,6 +155,7 @@ export class BrokerFaultInjector extends FaultInjector {
     world.net.options.resetsPerMillion = 0;
     world.net.options.latencyMs = this.#baseline.netMs;
     for (const { disk } of brokers) {
+      disk.thaw();
       disk.options.latencyMs = this.#baseline.diskMs;
       disk.options.syncMs = this.#baseline.syncMs;
     }
@@ -244,7 +247,8 @@ export class BrokerFaultInjector extends FaultInjector {
       case "isolate": {
         // Only from the other brokers, so that every ZooKeeper session stays alive.
         const [from, to] = die(0, 2) === 0 ? [victims, others] : [others, victims];
-        world.net.partition(from, to, { oneWay: die(1, 2) === 0 });
+        if (die(2, 3) === 0) for (const node of to) world.net.drop(from, node, BROKER_PORT);
+        else world.net.partition(from, to, { oneWay: die(1, 2) === 0 });
         heal();
         return others.length > 0;
       }
@@ -296,6 +300,13 @@ export class BrokerFaultInjector extends FaultInjector {
             disk.options.latencyMs = baseline.diskMs;
             disk.options.syncMs = baseline.syncMs;
           });
+        }
+        return true;
+      case "hungDisk":
+        for (const { disk } of victims) {
+          const of = must(([["read"], ["sync"], ["write", "sync"]] as const)[die(0, 3)], "operations");
+          disk.hang({ of, blocks: die(1, 3) === 0 });
+          after(fault.forMs, () => disk.thaw());
         }
         return true;
       case "fullDisk":

@@ -1,3 +1,4 @@
+import type { WorldOptions } from "../../src/host/sim/options.ts";
 import { withTripwires } from "../../src/host/sim/tripwires.ts";
 import { World } from "../../src/host/sim/world.ts";
 import { must } from "../../src/lib/assert.ts";
@@ -23,11 +24,21 @@ export interface ScenarioOptions {
   readonly recreated?: readonly string[];
   /** Topics that must exist at the end. */
   readonly topics: readonly string[];
+  /** Whether members and brokers have the timeouts that Odradek ships, instead of short ones. */
+  readonly shipped?: boolean;
+  readonly onEvent?: WorldOptions["onEvent"];
   readonly seed?: string;
   readonly print?: (line: string) => void;
 }
 
-const DEFAULT_SETTINGS = [
+interface WriteOptions {
+  readonly acks?: 1 | -1;
+  readonly timeoutMs?: number;
+  readonly partition?: number;
+  readonly client?: ClusterClient;
+}
+
+const SHORT_TIMEOUTS = [
   "zookeeper.session.timeout.ms=4000",
   // Scripts build their histories in the time between a kill and the end of its session.
   "odradek.fast.failover.enable=false",
@@ -37,6 +48,9 @@ const DEFAULT_SETTINGS = [
   "replica.socket.timeout.ms=2000",
   "request.timeout.ms=2000",
   "controller.socket.timeout.ms=2000",
+];
+
+const DEFAULT_SETTINGS = [
   "controlled.shutdown.retry.backoff.ms=200",
   "log.segment.delete.delay.ms=1000",
   "log.index.size.max.bytes=4096",
@@ -61,17 +75,24 @@ export class Scenario {
     unsynced = false,
     recreated = [],
     topics,
+    shipped = false,
+    onEvent,
     seed = "1",
     print,
   }: ScenarioOptions) {
-    this.world = new World({ seed, eventsMax: 4_000_000, ...(print && { print }), expected: () => false });
+    this.world = new World({ seed, onEvent, eventsMax: 4_000_000, ...(print && { print }), expected: () => false });
     this.cluster = new ClusterWorld(this.world, {
       members,
       brokers: 3,
       clients: 1,
       chroot: "",
-      memberSettings: ["tickTime=500", "initLimit=20", "syncLimit=4", "maxClientCnxns=0"],
-      brokerSettings: [...DEFAULT_SETTINGS, ...settings],
+      memberSettings: [
+        ...(shipped
+          ? ["tickTime=2000", "initLimit=10", "syncLimit=2"]
+          : ["tickTime=500", "initLimit=20", "syncLimit=4"]),
+        "maxClientCnxns=0",
+      ],
+      brokerSettings: [...(shipped ? [] : SHORT_TIMEOUTS), ...DEFAULT_SETTINGS, ...settings],
     });
     this.cluster.onLine = (line) => this.#logLines.push(line);
     this.client = this.newClient();
@@ -145,7 +166,7 @@ export class Scenario {
     broker: number,
     topic: string,
     values: readonly string[],
-    options: { readonly acks?: 1 | -1; readonly timeoutMs?: number; readonly partition?: number } = {},
+    options: WriteOptions = {},
   ): Promise<number | undefined> {
     return this.world.settle(this.writing(broker, topic, values, options));
   }
@@ -155,11 +176,7 @@ export class Scenario {
     broker: number,
     topic: string,
     values: readonly string[],
-    {
-      acks = -1,
-      timeoutMs = 1500,
-      partition = 0,
-    }: { readonly acks?: 1 | -1; readonly timeoutMs?: number; readonly partition?: number } = {},
+    { acks = -1, timeoutMs = 1500, partition = 0, client = this.client }: WriteOptions = {},
   ): Promise<number | undefined> {
     let code: number | undefined;
     for (const value of values) {
@@ -167,7 +184,7 @@ export class Scenario {
         { key: null, value: Buffer.from(`${value} `), timestamp: this.client.host.clock.wallMs() },
       ]);
       try {
-        const response = await this.client.send(
+        const response = await client.send(
           broker,
           produce,
           8,

@@ -59,7 +59,7 @@ export class PeerLink<Connection extends Closable = BrokerConnection> {
     version: number,
     request: Input<A["request"]>,
   ): Promise<Decoded<A["response"]>> {
-    this.#follow();
+    this.follow();
     return this.#connection?.closed === false
       ? this.#connection.send(api, version, request)
       : this.#connectAndSend(api, version, request);
@@ -68,7 +68,7 @@ export class PeerLink<Connection extends Closable = BrokerConnection> {
   /** The open connection, or else a new one. Rejects like `connect`, or if the address is unknown. */
   connection(): Promise<Connection> {
     if (this.#closed) return Promise.reject(closedError());
-    const address = this.#follow();
+    const address = this.follow();
     if (this.#connection?.closed === false) return Promise.resolve(this.#connection);
     if (address !== undefined) this.#attempt ??= this.#connect(address);
     const { whyUnknown = "the controller does not list it as a live broker" } = this.#options;
@@ -99,7 +99,7 @@ export class PeerLink<Connection extends Closable = BrokerConnection> {
   }
 
   /** Returns the current address, and disconnects from any other. */
-  #follow(): Address | undefined {
+  follow(): Address | undefined {
     const address = this.#options.address();
     if (address !== undefined && (address.host !== this.#address?.host || address.port !== this.#address.port))
       this.disconnect();

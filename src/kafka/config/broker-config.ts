@@ -54,6 +54,8 @@ interface Derived {
   readonly metricsAddress: { readonly host: string | undefined; readonly port: number } | undefined;
   readonly metricsGroupOffsetsMax: number;
   readonly fastFailoverEnable: boolean;
+  /** False if replica.lag.time.max.ms is set, and gives a follower longer than its demotion takes. */
+  readonly evictsDemoted: boolean;
   /** Undefined if it is disabled. */
   readonly scrubber: { readonly periodMs: number; readonly bytesPerSecond: number } | undefined;
   readonly repairs: { readonly bytesPerSecond: number; readonly recoveryWaitMs: number };
@@ -171,6 +173,8 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
         : { host: own.values.odradekMetricsHost, port: own.values.odradekMetricsPort },
     metricsGroupOffsetsMax: own.values.odradekMetricsGroupOffsetsMax,
     fastFailoverEnable: own.values.odradekFastFailoverEnable,
+    evictsDemoted:
+      !reading.has("replica.lag.time.max.ms") || values.replicaLagTimeMaxMs <= values.zookeeperSessionTimeoutMs,
     scrubber: own.values.odradekScrubberEnable
       ? { periodMs: own.values.odradekScrubberPeriodMs, bytesPerSecond: own.values.odradekScrubberIoMaxBytesPerSecond }
       : undefined,

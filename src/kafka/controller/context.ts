@@ -57,6 +57,10 @@ export class ControllerContext {
   readonly deletionStarted = new Set<string>();
   readonly deletionIneligible = new Set<string>();
   finalizedFeatures: ReadonlyMap<string, VersionRange> = new Map();
+  /** The brokers that should hold no role that another can take. Every broker tracks these, so `reset` keeps them. */
+  demoted: ReadonlySet<number> = new Set();
+  /** Those that have been demoted at any time since this broker last checked the balance of leaders. */
+  latelyDemoted = new Set<number>();
 
   reset(): void {
     this.epoch = 0;

@@ -160,6 +160,15 @@ export class Controller {
     if (session === this.#session) this.enqueue({ kind: "newSession", sessionId });
   }
 
+  /** Not an event of its own, because the end of a session drops the queue. */
+  setDemoted(brokers: ReadonlySet<number>): void {
+    const { context, sessionId } = this.#state;
+    context.demoted = brokers;
+    for (const broker of brokers) context.latelyDemoted.add(broker);
+    // In a new session, the broker must register before it runs for controller.
+    if (sessionId === this.#options.zookeeper.sessionId) this.enqueue({ kind: "controllerChange" });
+  }
+
   enqueue(event: ControllerEvent): void {
     this.#queue.push(event);
     if (this.#busy) return;

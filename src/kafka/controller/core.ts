@@ -5,9 +5,20 @@ import type { Step } from "../znodes/requests.ts";
 import { onAlterIsr } from "./alter-isr.ts";
 import { onBrokerChange, onBrokerModification, onLeaderAndIsrResponse } from "./brokers.ts";
 import { onControlledShutdown } from "./controlled-shutdown.ts";
+import { handOverFromDemoted } from "./demotion.ts";
 import type { ControlExchange, ControllerEvent } from "./effects.ts";
 import { onElectLeaders } from "./elect-leaders.ts";
-import { beginSession, elect, leave, moveController, onMoved, resign, resignIfMoved, start } from "./election.ts";
+import {
+  beginSession,
+  deposeIfDemoted,
+  elect,
+  leave,
+  moveController,
+  onMoved,
+  resign,
+  resignIfMoved,
+  start,
+} from "./election.ts";
 import { onIsrChange, onLogDirEvent } from "./notifications.ts";
 import { bringPartitionsOnline } from "./partition-states.ts";
 import { onPreferredElection, onRebalance } from "./preferred-election.ts";
@@ -25,6 +36,7 @@ import { onPartitionChange, onTopicChange } from "./topics.ts";
 export function* handleEvent(state: ControllerState, event: ControllerEvent, nowMs: number): Step<void> {
   try {
     yield* dispatch(state, event, nowMs);
+    yield* handOverFromDemoted(state);
   } catch (thrown) {
     if (thrown instanceof AssertionFailure) throw thrown;
     yield* recover(state, event, toError(thrown));
@@ -56,6 +68,7 @@ function* dispatch(state: ControllerState, event: ControllerEvent, nowMs: number
     case "start":
       return yield* start(state, event.sessionId, nowMs);
     case "controllerChange":
+      yield* deposeIfDemoted(state);
       yield* resignIfMoved(state);
       return yield* elect(state, nowMs);
     case "expire":

@@ -35,7 +35,7 @@ export function* start(state: ControllerState, sessionId: bigint, nowMs: number)
   else yield* beginSession(state, sessionId, nowMs);
 }
 
-/** Runs for controller unless there already is one. */
+/** Runs for controller unless there already is one, or this broker is demoted. */
 export function* elect(state: ControllerState, nowMs: number): Step<void> {
   if (state.active) return;
   const current = yield* readController(state);
@@ -45,8 +45,25 @@ export function* elect(state: ControllerState, nowMs: number): Step<void> {
     const removal = remove(paths.controller);
     expectCode(removal, yield* sendOne(removal), ZkCode.NO_NODE);
   }
+  if (state.context.demoted.has(state.config.brokerId)) return;
   yield* register(state, nowMs);
   yield* failOver(state);
+}
+
+/** Any broker deletes the /controller of a demoted one, which may be unable to. That is safe at any time. */
+export function* deposeIfDemoted(state: ControllerState): Step<void> {
+  const { context } = state;
+  if (context.demoted.size === 0) return;
+  // Every new controller changes the epoch, so the check spares a successor.
+  const epoch = yield* readEpoch();
+  yield* readController(state);
+  if (epoch === undefined || !context.demoted.has(state.controllerId)) return;
+  const multi: ZkRequest = {
+    op: "multi",
+    ops: [{ op: "check", path: paths.controllerEpoch, version: epoch.zkVersion }, remove(paths.controller)],
+  };
+  if (expectCode(multi, yield* sendOne(multi), ZkCode.NO_NODE, ZkCode.BAD_VERSION).code === ZkCode.OK)
+    state.log("warn", "Removed a demoted broker as controller", { broker: state.controllerId });
 }
 
 /** Reads and watches /controller, and resigns if this session does not own it. */

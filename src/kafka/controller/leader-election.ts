@@ -6,8 +6,9 @@ import type { ControllerContext, Partition } from "./context.ts";
  * - unclean: the same, but always allows an out-of-sync replica; requested by an administrator.
  * - preferred: picks the first replica of the assignment.
  * - controlledShutdown: picks a replica whose broker is not shutting down.
+ * - demotion: picks a replica whose broker is not demoted, and leaves the ISR to the new leader.
  */
-export type ElectionStrategy = "offline" | "unclean" | "preferred" | "controlledShutdown";
+export type ElectionStrategy = "offline" | "unclean" | "preferred" | "controlledShutdown" | "demotion";
 
 export interface ElectionOutcome {
   /** Undefined: no replica can lead. */
@@ -55,9 +56,20 @@ export const elections: Readonly<Record<ElectionStrategy, Election>> = {
   preferred: (context, partition, current) => {
     const preferred = partition.assignment.replicas[0];
     const eligible =
-      preferred !== undefined && context.isOnline(partition, preferred) && current.isr.includes(preferred);
+      preferred !== undefined &&
+      context.isOnline(partition, preferred) &&
+      current.isr.includes(preferred) &&
+      !context.demoted.has(preferred);
     return {
       leadership: eligible ? nextLeadership(current, preferred, current.isr) : undefined,
+      recipients: partition.assignment.replicas,
+    };
+  },
+  demotion: (context, partition, current) => {
+    const online = partition.assignment.replicas.filter((replica) => context.isOnline(partition, replica));
+    const leader = online.find((replica) => current.isr.includes(replica) && !context.demoted.has(replica));
+    return {
+      leadership: leader === undefined ? undefined : nextLeadership(current, leader, current.isr),
       recipients: partition.assignment.replicas,
     };
   },

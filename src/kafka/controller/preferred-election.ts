@@ -45,6 +45,7 @@ export function* onRebalance(state: ControllerState): Step<void> {
   const { config, context, effects } = state;
   effects.push({ kind: "startTimer", delayMs: config.leaderImbalanceCheckIntervalMs, event: { kind: "rebalance" } });
   const partitions = rebalanceCandidates(context, config.leaderImbalancePerBrokerPercentage);
+  context.latelyDemoted = new Set(context.demoted);
   if (partitions.length > 0)
     state.log("info", "Moving leaders back to their preferred replicas", { partitions: partitions.length });
   yield* changePartitionStates(state, partitions, "online", "preferred");
@@ -67,6 +68,8 @@ export function rebalanceCandidates(context: ControllerContext, percentage: numb
   }
   const candidates: Partition[] = [];
   for (const [broker, partitions] of byPreferred) {
+    // A fault that comes and goes would otherwise move the leaders each time.
+    if (context.latelyDemoted.has(broker)) continue;
     const elsewhere = partitions.filter(({ leadership }) => leadership !== undefined && leadership.leader !== broker);
     if (elsewhere.length / partitions.length <= percentage / 100) continue;
     candidates.push(

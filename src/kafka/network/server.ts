@@ -119,6 +119,10 @@ export class Server {
       this.#discard(connection);
     }
     for (const connection of this.#handshaking) connection.destroy();
+    this.closeConnections();
+  }
+
+  closeConnections(): void {
     for (const connection of this.#connections) connection.close();
   }
 

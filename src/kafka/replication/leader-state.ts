@@ -112,6 +112,10 @@ export class LeaderState {
     return this.#isr;
   }
 
+  get followers(): readonly number[] {
+    return [...this.#followers.keys()];
+  }
+
   /** The number of assigned replicas, including this broker. */
   get replicaCount(): number {
     return this.#followers.size + 1;
@@ -252,14 +256,35 @@ export class LeaderState {
     return (this.#pending = this.#proposal(this.#isr.filter((one) => one !== broker)));
   }
 
-  /** Proposes removing followers that are behind the leader and have not been caught up for more than `lagMsMax`. */
-  shrink(writtenOffset: number, nowMs: number, lagMsMax: number): IsrProposal | undefined {
+  /** Proposes removing these followers, whether or not they lag, unless fewer than `sizeMin` replicas would remain. */
+  eviction(brokers: readonly number[], sizeMin: number): IsrProposal | undefined {
+    const isr = this.#isr.filter((broker) => !brokers.includes(broker));
+    if (this.#pending !== undefined || isr.length === this.#isr.length || isr.length < sizeMin) return undefined;
+    for (const broker of brokers) this.disregard(broker);
+    return (this.#pending = this.#proposal(isr));
+  }
+
+  /** Forgets that the follower has been caught up. Outside the ISR, the high watermark then does not wait for it. */
+  disregard(broker: number): void {
+    const follower = this.#followers.get(broker);
+    if (follower === undefined) return;
+    follower.caughtUpMs = Number.NEGATIVE_INFINITY;
+    follower.clock = { ms: Number.NEGATIVE_INFINITY };
+  }
+
+  /**
+   * Proposes removing followers that are behind the leader and have not been caught up for more than `lagMsMax`. If
+   * that is all of them, they stay for at least `lastMsMin`.
+   */
+  shrink(writtenOffset: number, nowMs: number, lagMsMax: number, lastMsMin = 0): IsrProposal | undefined {
     if (this.#pending !== undefined) return undefined;
-    const lags = (broker: number): boolean => {
-      const follower = this.#followers.get(broker);
-      return follower !== undefined && follower.logEndOffset < writtenOffset && nowMs - caughtUpOf(follower) > lagMsMax;
-    };
-    const isr = this.#isr.filter((broker) => !lags(broker));
+    const within = (ms: number): number[] =>
+      this.#isr.filter((broker) => {
+        const follower = this.#followers.get(broker);
+        return follower === undefined || follower.logEndOffset >= writtenOffset || nowMs - caughtUpOf(follower) <= ms;
+      });
+    const timely = within(lagMsMax);
+    const isr = timely.length > 1 ? timely : within(Math.max(lagMsMax, lastMsMin));
     if (isr.length === this.#isr.length) return undefined;
     // They can still be elected until the change is committed, so they stay in the maximal ISR.
     return (this.#pending = this.#proposal(isr));

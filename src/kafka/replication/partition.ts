@@ -36,6 +36,15 @@ export interface Leadership {
   readonly zkVersion: number;
 }
 
+/** What a leader needs to know about demoted brokers (docs/design/failover.md). */
+export interface Demotions {
+  /** Whether the follower should be outside the ISR, as far as min.insync.replicas allows. */
+  readonly excludes: (broker: number) => boolean;
+  /** How long it may take until a leader that its followers cannot reach is replaced. */
+  readonly handOverMs: number;
+  inSyncMin(partition: Partition): number;
+}
+
 export interface PartitionOptions {
   readonly localId: number;
   readonly log: PartitionLog;
@@ -44,6 +53,7 @@ export interface PartitionOptions {
   /** replica.lag.time.max.ms */
   readonly lagMsMax: number;
   readonly isr: IsrPort;
+  readonly demotions?: Demotions | undefined;
   readonly traffic?: BrokerTraffic;
 }
 
@@ -195,14 +205,19 @@ export class Partition implements FollowedReplica, IsrSubject {
       });
       this.#role = { kind: "leader", state };
       this.#advance();
+      this.evictDemoted();
     } else {
       this.#role = { kind: "follower", leader: leadership.leader };
-      this.#acknowledgements.drop(ErrorCode.NOT_LEADER_OR_FOLLOWER);
+      this.failWaitingWrites();
     }
     this.#wake("role");
   }
 
-  /** Called when the replica is removed from this broker or its disk has failed. */
+  failWaitingWrites(): void {
+    this.#acknowledgements.drop(ErrorCode.NOT_LEADER_OR_FOLLOWER);
+  }
+
+  /** Called when the replica is removed from this broker, its disk has failed, or another leader has replaced it. */
   stop(error: ErrorCode): void {
     this.#options.isr.withdraw(this);
     this.#role = { kind: "stopped", error };
@@ -312,7 +327,8 @@ export class Partition implements FollowedReplica, IsrSubject {
       leaderEndOffset: this.log.writtenOffset,
       nowMs: this.#options.clock.monotonicMs(),
     });
-    this.#propose(state.loss(broker, this.log.highWatermark) ?? state.expansion(broker, this.log.highWatermark));
+    if (this.#keepsOut(broker)) state.disregard(broker);
+    else this.#propose(state.loss(broker, this.log.highWatermark) ?? state.expansion(broker, this.log.highWatermark));
     if (moved) this.#advance();
     if (logStartOffset !== startBefore) this.#wake("followerStart");
     return true;
@@ -349,8 +365,34 @@ export class Partition implements FollowedReplica, IsrSubject {
 
   /** Proposes removing lagging followers from the ISR. Call this every replica.lag.time.max.ms / 2. */
   maybeShrink(): void {
-    const { clock, lagMsMax } = this.#options;
-    this.#propose(this.#leaderState()?.shrink(this.log.writtenOffset, clock.monotonicMs(), lagMsMax));
+    const { clock, lagMsMax, demotions } = this.#options;
+    const state = this.#leaderState();
+    if (state === undefined) return;
+    // Alone, the leader could not take acks=all writes either, and no other replica could take over.
+    const lastMsMin = demotions !== undefined && demotions.inSyncMin(this) > 1 ? demotions.handOverMs : 0;
+    this.#propose(state.shrink(this.log.writtenOffset, clock.monotonicMs(), lagMsMax, lastMsMin));
+  }
+
+  /** Proposes removing demoted followers from the ISR, and stops waiting for those outside it. */
+  evictDemoted(): void {
+    const { demotions } = this.#options;
+    const state = this.#leaderState();
+    const demoted = demotions === undefined ? [] : (state?.followers.filter(demotions.excludes) ?? []);
+    if (state === undefined || demotions === undefined || demoted.length === 0) return;
+    for (const broker of demoted) if (!state.isr.includes(broker)) state.disregard(broker);
+    this.#propose(state.eviction(demoted, demotions.inSyncMin(this)));
+    this.#advance();
+    // A fetch session skips an idle partition, so its follower would never be proposed again.
+    this.#wake("end");
+  }
+
+  #keepsOut(broker: number): boolean {
+    const { demotions } = this.#options;
+    return (
+      demotions?.excludes(broker) === true &&
+      !this.inSync.includes(broker) &&
+      this.inSyncCount >= demotions.inSyncMin(this)
+    );
   }
 
   isrDecided(proposal: IsrProposal, result: IsrResult): "done" | "again" {
@@ -371,6 +413,7 @@ export class Partition implements FollowedReplica, IsrSubject {
     if (grows) broker.isrExpands++;
     else broker.isrShrinks++;
     this.#advance();
+    this.evictDemoted();
     this.#propose(state.expansions(this.log.highWatermark, this.#options.clock.monotonicMs(), this.#options.lagMsMax));
     return "done";
   }

@@ -15,7 +15,7 @@ import { ErrorCode } from "../protocol/error-codes.ts";
 import type { leaderAndIsrRequest, leaderAndIsrResponse } from "../protocol/messages/leader-and-isr.ts";
 import type { stopReplicaRequest, stopReplicaResponse } from "../protocol/messages/stop-replica.ts";
 import { FollowerSessions } from "./follower-sessions.ts";
-import { Partition } from "./partition.ts";
+import { Partition, type Demotions } from "./partition.ts";
 import type { Followers, IsrPort } from "./ports.ts";
 import type { RepairCluster, RepairConfig } from "./repair/context.ts";
 import { Repairs } from "./repair/repairs.ts";
@@ -48,6 +48,7 @@ export interface ReplicaManagerOptions {
   /** replica.lag.time.max.ms */
   readonly lagMsMax: number;
   readonly isr: IsrPort;
+  readonly demotions?: Demotions;
   readonly followers: Followers;
   readonly cluster: RepairCluster;
   readonly repairs: RepairConfig;
@@ -205,6 +206,14 @@ export class ReplicaManager {
     this.#tasks.run(() => this.#options.followers.unfollow(partitions));
   }
 
+  /** Another broker leads in `leaderEpoch`. An earlier leadership here ends, without waiting for LeaderAndIsr. */
+  stepDown(topic: string, index: number, leaderEpoch: number): void {
+    const partition = this.find(topic, index);
+    if (typeof partition === "number" || !partition.isLeader || partition.leaderEpoch >= leaderEpoch) return;
+    this.#log.info("Stopped leading: another broker has taken over", { partition: partition.log.name, leaderEpoch });
+    this.#stopPartition(partition, ErrorCode.NOT_LEADER_OR_FOLLOWER);
+  }
+
   // ---- LeaderAndIsr
 
   /** Returns an error code per partition, or a top-level error code. */
@@ -317,6 +326,7 @@ export class ReplicaManager {
       logger: this.#log,
       lagMsMax,
       isr,
+      demotions: this.#options.demotions,
       traffic,
     });
     this.#partitions.set(log.name, partition);

@@ -20,6 +20,7 @@ export const paths = {
   probe: (id: number, epoch: number): string => `/brokers/probe-${id}-${epoch}`,
   /** Odradek's own; see generation.ts. */
   generation: (id: number): string => `/brokers/generations/${id}`,
+  health: (id: number, epoch: number): string => `/brokers/health-${id}-${epoch}`,
   topic: (topic: string): string => `/brokers/topics/${topic}`,
   partitions: (topic: string): string => `/brokers/topics/${topic}/partitions`,
   partition: (topic: string, partition: number): string => `/brokers/topics/${topic}/partitions/${partition}`,
@@ -59,6 +60,12 @@ export const persistentPaths: readonly string[] = [
 export function brokerOfPath(path: string): number | undefined {
   const match = /^\/brokers\/ids\/(\d+)$/.exec(path);
   return match === null ? undefined : Number(match[1]);
+}
+
+/** The broker id and epoch in a path such as /brokers/probe-1-25. */
+export function incarnationOfPath(kind: "probe" | "health", path: string): { id: number; epoch: number } | undefined {
+  const match = /^\/brokers\/(\w+)-(\d{1,10})-(\d{1,16})$/.exec(path);
+  return match?.[1] === kind ? { id: Number(match[2]), epoch: Number(match[3]) } : undefined;
 }
 
 /** The topic in a path such as /brokers/topics/orders. */

@@ -1,7 +1,7 @@
 import { must } from "../../lib/assert.ts";
 import { decodeBrokerRegistration, type BrokerRegistration } from "./broker.ts";
 import { encodeJson } from "./json.ts";
-import { paths } from "./paths.ts";
+import { incarnationOfPath, paths } from "./paths.ts";
 import {
   create,
   exists,
@@ -55,12 +55,10 @@ export function* answerProbe(broker: Incarnation): Step<void> {
   expectCode(answer, yield* sendOne(answer), ZkCode.NO_NODE);
 }
 
-/** Reads and watches the registrations that have a probe znode, and the list of them. */
-export function* readProbedBrokers(): Step<ProbedBroker[]> {
-  const listed = (yield* listChildren(paths.brokers, true)).flatMap((name): Incarnation[] => {
-    const match = /^probe-(\d{1,10})-(\d{1,16})$/.exec(name);
-    return match === null ? [] : [{ id: Number(match[1]), epoch: Number(match[2]) }];
-  });
+/** Reads and watches the registrations that have a znode of this kind, and the list of them. */
+export function* readBrokersWith(kind: "probe" | "health"): Step<ProbedBroker[]> {
+  const names = yield* listChildren(paths.brokers, true);
+  const listed = names.flatMap((name) => incarnationOfPath(kind, `${paths.brokers}/${name}`) ?? []);
   const replies = yield* sendAll(listed.map(({ id }) => getData(paths.broker(id), true)));
   return listed.flatMap(({ id, epoch }, index) => {
     const { data, stat } = must(replies[index], "reply");

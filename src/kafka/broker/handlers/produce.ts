@@ -48,6 +48,7 @@ export interface ProduceServices {
   readonly work: RecordWork;
   readonly parallel: ParallelValidation;
   readonly verifier: Pick<PartitionVerifier, "verify" | "keepsOrder">;
+  readonly membership: { readonly isIsolated: boolean };
 }
 
 type PartitionResponse = Input<typeof produceResponse>["responses"][number]["partitionResponses"][number];
@@ -90,6 +91,8 @@ export function produceRoute(services: ProduceServices): Route {
     produce,
     produceRequirement,
     (request, context) => {
+      // After an error, the client might ask this broker for the leader again. After a disconnect it asks another.
+      if (services.membership.isIsolated && needsFollowers(request, services)) return closeConnection;
       const { connectionId } = context;
       const appends = new Appends(services, request, context);
       const earlier = backlogs.size === 0 ? undefined : backlogs.get(connectionId);
@@ -106,6 +109,15 @@ export function produceRoute(services: ProduceServices): Route {
     },
     // The log's tail retains the appended bytes until they are written, so the frame can be released.
     { pipelinedFrom: BATCHES_FROM, retryWindowOf, releasesFrame: true },
+  );
+}
+
+function needsFollowers({ acks, topicData }: Request, { metadata }: ProduceServices): boolean {
+  const isReplicated = (topic: string, index: number): boolean =>
+    (metadata.partition(topic, index)?.isr.length ?? 0) > 1;
+  return (
+    acks === -1 &&
+    topicData.some(({ name, partitionData }) => partitionData.some(({ index }) => isReplicated(name, index)))
   );
 }
 

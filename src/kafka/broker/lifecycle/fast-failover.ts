@@ -9,7 +9,7 @@ import { brokerOfPath, paths } from "../../znodes/paths.ts";
 import {
   answerProbe,
   createProbe,
-  readProbedBrokers,
+  readBrokersWith,
   removeProbe,
   removeSilentBroker,
   sendProbe,
@@ -87,7 +87,7 @@ export class FastFailover {
 
   async #watchPeers(): Promise<void> {
     const { brokerId, interBrokerListener } = this.#options;
-    const brokers = await this.#run(readProbedBrokers());
+    const brokers = await this.#run(readBrokersWith("probe"));
     if (brokers === undefined || this.#isClosed) return;
     const gone = new Map(this.#peers);
     for (const broker of brokers) {

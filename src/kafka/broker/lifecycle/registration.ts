@@ -6,9 +6,11 @@ import { paths } from "../../znodes/paths.ts";
 import {
   sendAll,
   sendOne,
+  exists,
   expectCode,
   getData,
   listChildren,
+  remove,
   setData,
   ZkCode,
   type Step,
@@ -49,4 +51,12 @@ export function* updateRegistration(current: () => BrokerRegistration, sessionId
     const write = setData(paths.broker(id), encodeBrokerRegistration(current(), nowMs), stat.version);
     if (expectCode(write, yield* sendOne(write), ZkCode.NO_NODE, ZkCode.BAD_VERSION).code === ZkCode.OK) return;
   }
+}
+
+/** Deletes the registration if this session owns it, whereupon the broker registers again. */
+export function* removeRegistration(brokerId: number, sessionId: bigint): Step<void> {
+  const { stat } = yield* sendOne(exists(paths.broker(brokerId)));
+  if (stat?.ephemeralOwner !== sessionId) return;
+  // Fast failover relies on a probe znode not outliving its registration.
+  yield* sendAll([remove(paths.probe(brokerId, stat.czxid)), remove(paths.broker(brokerId))]);
 }

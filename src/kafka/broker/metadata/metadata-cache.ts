@@ -1,7 +1,7 @@
 import type { Decoded } from "../../../codec/schema.ts";
 import type { Address } from "../../../lib/address.ts";
 import type { updateMetadataRequest } from "../../protocol/messages/update-metadata.ts";
-import type { BrokerId, LeaderEpoch } from "../../protocol/ids.ts";
+import { toBrokerId, toLeaderEpoch, type BrokerId, type LeaderEpoch } from "../../protocol/ids.ts";
 
 export interface LiveBroker {
   readonly id: BrokerId;
@@ -17,6 +17,17 @@ export interface PartitionMetadata {
   readonly isr: readonly BrokerId[];
   readonly replicas: readonly BrokerId[];
   readonly offlineReplicas: readonly BrokerId[];
+  readonly zkVersion: number;
+}
+
+/** A partition's state from another source than the controller. */
+export interface LeaderNews {
+  readonly topic: string;
+  readonly partition: number;
+  readonly leader: number;
+  readonly leaderEpoch: number;
+  readonly isr: readonly number[];
+  /** -1 if unknown. */
   readonly zkVersion: number;
 }
 
@@ -93,8 +104,30 @@ export class MetadataCache {
         });
       }
     }
-    for (const waiter of Array.from(this.#waiters)) if (waiter()) this.#waiters.delete(waiter);
+    this.#notify();
     return deleted;
+  }
+
+  /** Updates the known partitions for which the news is newer. The controller's next update replaces it. */
+  learn(news: readonly LeaderNews[], controllerId: number): void {
+    this.#version++;
+    if (this.#brokers.has(controllerId)) this.#controllerId = controllerId;
+    for (const { topic, partition, leader, leaderEpoch, isr, zkVersion } of news) {
+      const known = this.partition(topic, partition);
+      if (known === undefined || (leaderEpoch - known.leaderEpoch || zkVersion - known.zkVersion) < 0) continue;
+      this.#topics.get(topic)?.set(partition, {
+        ...known,
+        leader: toBrokerId(leader),
+        leaderEpoch: toLeaderEpoch(leaderEpoch),
+        isr: isr.map(toBrokerId),
+        zkVersion,
+      });
+    }
+    this.#notify();
+  }
+
+  #notify(): void {
+    for (const waiter of Array.from(this.#waiters)) if (waiter()) this.#waiters.delete(waiter);
   }
 
   /** Calls `done` after each update until it returns true. Returns a function that cancels the watch. */

@@ -17,6 +17,7 @@ export interface Peers {
   readonly listenerName: string;
   readonly security?: ClientSecurity;
   readonly requestTimeoutMs: number;
+  isDemoted(brokerId: number): boolean;
 }
 
 export interface PeerProtocol<Item, Result> {
@@ -61,11 +62,12 @@ export class PeerRequests<Item, Result> {
     this.#peers = peers;
     this.#protocol = protocol;
     this.#tasks = new TaskGroup((error) => peers.host.fail(error));
-    // A broker that has left the cluster may never respond, and its work has moved to others.
+    // A broker that has left the cluster or is demoted may never respond, and its work has moved to others.
     peers.metadata.watch(() => {
       for (const peer of this.#known.values()) {
         const now = endpointOf(peers.metadata, peers.listenerName, peer.endpoint.id);
-        if (now?.host !== peer.endpoint.host || now.port !== peer.endpoint.port) this.#drop(peer);
+        const isGone = now?.host !== peer.endpoint.host || now.port !== peer.endpoint.port;
+        if (isGone || peers.isDemoted(peer.endpoint.id)) this.#drop(peer);
       }
       return this.#closed;
     });

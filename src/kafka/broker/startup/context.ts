@@ -46,11 +46,14 @@ export interface StartupContext {
 
 /**
  * The only forward reference in startup. Replication and the request handlers need the broker epoch and the controller,
- * but both exist only after registration, which needs bound listeners, which need the handlers. Only registration.ts
- * and controller.ts write to it.
+ * but both exist only after registration, which needs bound listeners, which need the handlers. Only registration.ts,
+ * controller.ts and health.ts write to it.
  */
 export interface Membership {
   /** -1 until the broker has registered. Changes whenever it registers again in a new ZooKeeper session. */
   brokerEpoch: number;
   controller: Controller | undefined;
+  demoted: ReadonlySet<number>;
+  /** Whether the broker reaches neither ZooKeeper nor another broker. */
+  isIsolated: boolean;
 }

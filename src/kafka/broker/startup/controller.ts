@@ -61,12 +61,11 @@ function followingLink(context: StartupContext, broker: LiveBroker, current: () 
     if (now?.epoch === broker.epoch) latest = now;
     return latest.endpoints.find((each) => each.listenerName === listenerName);
   };
-  const link = openControlLink(
-    context,
-    address,
-    `broker ${broker.id} has no listener ${listenerName}, which is this broker's inter-broker listener: ` +
+  const link = openControlLink(context, address, {
+    whyUnknown:
+      `broker ${broker.id} has no listener ${listenerName}, which is this broker's inter-broker listener: ` +
       "check listeners and inter.broker.listener.name on both brokers",
-  );
+  });
   return {
     async send(api, version, request) {
       const response = await link.send(api, version, request);

@@ -13,6 +13,7 @@ import { ProducerIds } from "../producers/producer-ids.ts";
 import { CoordinatorTopic, offsetsTopicSpec, transactionTopicSpec } from "../topics/coordinator-topic.ts";
 import type { TopicAdmin } from "../topics/topic-admin.ts";
 import type { StartupContext } from "./context.ts";
+import { peersOf } from "./links.ts";
 import type { Replication } from "./replication.ts";
 
 export interface Coordinators {
@@ -47,8 +48,8 @@ export function createCoordinators(
   });
   replication.onLeadershipChange(offsetsTopic.name, (partition, leaderEpoch) => groups.onRole(partition, leaderEpoch));
 
-  const { requestTimeoutMs, interBrokerListenerName: listenerName } = config;
-  const peers = { host, brokerId, metadata, listenerName, requestTimeoutMs, security: context.interBrokerSecurity };
+  const { requestTimeoutMs } = config;
+  const peers = peersOf(context);
   const producerIds = new ProducerIds(zookeeper, brokerId);
   const markerWriter = new MarkerWriter({ host, replicas, inSyncMin, groups, timeoutMs: requestTimeoutMs });
   const markerSender = new MarkerSender({ peers, writer: markerWriter, zookeeper });

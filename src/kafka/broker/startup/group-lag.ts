@@ -4,17 +4,23 @@ import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { groupLagFamilies } from "../group-lag.ts";
 import { PartitionEnds } from "../partition-ends.ts";
 import type { StartupContext } from "./context.ts";
+import { peersOf } from "./links.ts";
 import type { ShutdownSteps } from "./shutdown-steps.ts";
 
 /** Creates the metrics of consumer lag, which do nothing until they are scraped. */
 export function createGroupLag(
-  { host, brokerId, config, metadata, interBrokerSecurity: security }: StartupContext,
+  context: StartupContext,
   replicas: ReplicaManager,
   groups: GroupCoordinator,
   shutdown: ShutdownSteps,
 ): Family[] {
-  const { requestTimeoutMs, interBrokerListenerName: listenerName, metricsGroupOffsetsMax: offsetsMax } = config;
-  const ends = new PartitionEnds({ host, brokerId, metadata, listenerName, requestTimeoutMs, security }, replicas);
+  const { metadata, config } = context;
+  const ends = new PartitionEnds(peersOf(context), replicas);
   shutdown.add(() => ends.close());
-  return groupLagFamilies({ groups: () => groups.core.groups(), metadata, ends, offsetsMax });
+  return groupLagFamilies({
+    groups: () => groups.core.groups(),
+    metadata,
+    ends,
+    offsetsMax: config.metricsGroupOffsetsMax,
+  });
 }

@@ -3,6 +3,7 @@ import { BrokerConnection } from "../../client/broker-connection.ts";
 import type { BrokerEndpoint } from "../../client/controller-link.ts";
 import { PeerLink } from "../../client/peer-link.ts";
 import { controllerEndpoint } from "../metadata/endpoints.ts";
+import type { Peers } from "../producers/peer-requests.ts";
 import type { StartupContext } from "./context.ts";
 
 /** The active controller's inter-broker endpoint, if this broker knows it. */
@@ -10,11 +11,23 @@ export function findController({ metadata, config, membership }: StartupContext)
   return controllerEndpoint(metadata, config.interBrokerListenerName, membership.controller?.controllerId ?? -1);
 }
 
+export function peersOf({ host, brokerId, metadata, config, interBrokerSecurity, membership }: StartupContext): Peers {
+  return {
+    host,
+    brokerId,
+    metadata,
+    listenerName: config.interBrokerListenerName,
+    requestTimeoutMs: config.requestTimeoutMs,
+    security: interBrokerSecurity,
+    isDemoted: (id) => membership.demoted.has(id),
+  };
+}
+
 /** Opens a link for requests to or from the controller, for repairs, or to watch a broker. */
 export function openControlLink(
   { host, brokerId, config, interBrokerSecurity }: StartupContext,
   address: () => Address | undefined,
-  whyUnknown?: string,
+  { whyUnknown, timeoutMs = config.controllerSocketTimeoutMs }: { whyUnknown?: string; timeoutMs?: number } = {},
 ): PeerLink {
   return new PeerLink({
     address,
@@ -25,8 +38,8 @@ export function openControlLink(
         port: at.port,
         clientId: String(brokerId),
         security: interBrokerSecurity,
-        connectTimeoutMs: config.controllerSocketTimeoutMs,
-        requestTimeoutMs: config.controllerSocketTimeoutMs,
+        connectTimeoutMs: timeoutMs,
+        requestTimeoutMs: timeoutMs,
       }),
   });
 }

@@ -37,11 +37,17 @@ export interface Replication {
 export function createReplication(context: StartupContext, storage: Storage): Replication {
   const { host, brokerId, zookeeper, config, topicConfigs, topicIds, metadata, membership } = context;
   const tasks = new TaskGroup((error) => host.fail(error));
-  const toController = new ControllerLink({
-    host,
-    endpoint: () => findController(context),
-    link: openControlLink(context, () => findController(context)),
+  const link = openControlLink(context, () => findController(context));
+  const toController = new ControllerLink({ host, endpoint: () => findController(context), link });
+  // A request to a former controller that has fallen silent must not wait for its timeout.
+  metadata.watch(() => {
+    link.follow();
+    return false;
   });
+  // Capped at the replication factor, so that a partition with one replica accepts acks=all.
+  // Source: Partition.effectiveMinIsr (3.7).
+  const inSyncMin = ({ topic, replicationFactor }: Partition): number =>
+    Math.min(topicConfigs.of(topic).minInsyncReplicas, replicationFactor);
   const isr = new IsrUpdates({
     timers: host.timers,
     log: host.log.child("replication"),
@@ -58,6 +64,11 @@ export function createReplication(context: StartupContext, storage: Storage): Re
     logs: storage.logs,
     lagMsMax: config.replicaLagTimeMaxMs,
     isr,
+    demotions: {
+      inSyncMin,
+      excludes: (id) => config.evictsDemoted && membership.demoted.has(id) && !membership.demoted.has(brokerId),
+      handOverMs: config.fastFailoverEnable ? 1.5 * config.zookeeperSessionTimeoutMs : 0,
+    },
     followers: createFetchers(context, tasks, throttles),
     throttle: throttles.leader,
     isRackAware: config.replicaSelectorClass === RACK_AWARE_SELECTOR,
@@ -78,9 +89,7 @@ export function createReplication(context: StartupContext, storage: Storage): Re
     replicas,
     moves,
     families: moveFamilies(throttles, storage.logs),
-    // Capped at the replication factor, so that a partition with one replica accepts acks=all.
-    // Source: Partition.effectiveMinIsr (3.7).
-    inSyncMin: ({ topic, replicationFactor }) => Math.min(topicConfigs.of(topic).minInsyncReplicas, replicationFactor),
+    inSyncMin,
     onLeadershipChange: (topic, listener) => void listeners.set(topic, listener),
     close: async () => {
       // Close the link first: that rejects the requests it would otherwise retry forever.

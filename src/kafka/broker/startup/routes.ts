@@ -196,6 +196,7 @@ function dataRoutes(context: StartupContext, services: RouteServices, topicIds: 
       work,
       parallel: new ParallelValidation(host),
       verifier,
+      membership: context.membership,
     }),
     fetchRoute({
       metadata,

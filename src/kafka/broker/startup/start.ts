@@ -1,4 +1,5 @@
 import { Ballast } from "../../../host/ballast.ts";
+import { DiskWatch } from "../../../host/disk-watch.ts";
 import type { Host } from "../../../host/host.ts";
 import { certificateExpiryFamily } from "../../../host/tls/expiry-metric.ts";
 import { formatAddress } from "../../../lib/address.ts";
@@ -14,6 +15,7 @@ import type { TransactionCoordinator } from "../../coordinators/transaction/tran
 import type { Authorizer } from "../../network/authorizer.ts";
 import type { Route } from "../../network/request.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
+import { healthTiming } from "../health/timing.ts";
 import { Advertiser } from "../lifecycle/advertiser.ts";
 import type { ListenerSet } from "../lifecycle/listener-set.ts";
 import { Generations } from "../lifecycle/generations.ts";
@@ -29,6 +31,7 @@ import { createController } from "./controller.ts";
 import { createCoordinators } from "./coordinators.ts";
 import { createFastFailover } from "./failover.ts";
 import { createGroupLag } from "./group-lag.ts";
+import { createHealth } from "./health.ts";
 import { resolveIdentity } from "./identity.ts";
 import { bindListeners } from "./listeners.ts";
 import { createQuotas } from "./quotas.ts";
@@ -92,7 +95,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   const zookeeper = await openSession(options.config, connection.client);
 
   const { brokerId, clusterId, owners, failedDirectories } = await resolveIdentity(host, options.config, zookeeper);
-  const membership: Membership = { brokerEpoch: -1, controller: undefined };
+  const membership: Membership = { brokerEpoch: -1, controller: undefined, demoted: new Set(), isIsolated: false };
   const configs = await loadConfigs(brokerId, options, zookeeper, log, host.random);
   const context: StartupContext = {
     host,
@@ -111,7 +114,9 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
 
   shutdown.add(() => context.tls.close());
 
+  const diskWatch = new DiskWatch(host.clock, healthTiming(context.config.zookeeperSessionTimeoutMs).disk);
   const storage = await openStorage(context, {
+    disk: diskWatch.over(host.disk),
     directories: options.config.logDirs,
     failedDirectories,
     tailBytesMax: options.tailBytesMax,
@@ -154,9 +159,11 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     registerAgain: (sessionId) => membership.controller?.enqueue({ kind: "newSession", sessionId }),
   });
   const fastFailover = createFastFailover(context);
+  const health = createHealth(context, { membership, replicas, listeners, logs, diskWatch });
   const onRegistered = (sessionId: bigint, epoch: number): void => {
     registrationWatch.watch(sessionId, epoch);
     fastFailover?.join(epoch);
+    health?.join(sessionId, epoch);
     advertiser.publish();
   };
   const controller = createController(context, membership, registered, advertiser, onRegistered);
@@ -165,6 +172,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   controller.start();
   shutdown.add(() => registrationWatch.close());
   shutdown.add(() => fastFailover?.close());
+  shutdown.add(() => health?.close());
   onRegistered(registered.sessionId, membership.brokerEpoch);
 
   const configWatcher = createConfigWatcher(context, logs, controller);

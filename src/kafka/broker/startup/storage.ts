@@ -1,3 +1,4 @@
+import type { Disk } from "../../../host/disk.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import { LogManager } from "../../log/manager/log-manager.ts";
 import { logManagerDefaults } from "../../log/manager/options.ts";
@@ -6,6 +7,7 @@ import { cleanerConfig } from "../settings/cleaner-config.ts";
 import type { StartupContext } from "./context.ts";
 
 export interface StorageOptions {
+  readonly disk: Disk;
   /** log.dirs, resolved against the working directory. */
   readonly directories: readonly string[];
   readonly failedDirectories: ReadonlyMap<string, Error>;
@@ -30,7 +32,7 @@ export async function openStorage(context: StartupContext, options: StorageOptio
   const logs = await LogManager.open({
     ...logManagerDefaults,
     ...(options.tailBytesMax !== undefined && { tailBytesMax: options.tailBytesMax }),
-    host,
+    host: { ...host, disk: options.disk },
     directories: options.directories,
     failed: options.failedDirectories,
     awaitsAssignments: true,

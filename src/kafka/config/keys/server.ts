@@ -24,9 +24,9 @@ export const serverKeys = {
     doc: "Comma-separated host:port of the ZooKeeper members, optionally followed by a chroot path for this cluster's data",
     check: { allowed: "host:port,host:port,… with an optional chroot path such as /kafka", test: isConnectString },
   }),
-  "zookeeper.session.timeout.ms": int(18_000, {
+  "zookeeper.session.timeout.ms": int(6000, {
     importance: "high",
-    doc: "How long ZooKeeper waits to hear from a broker before the cluster considers it dead",
+    doc: "How long a broker may be silent, cut from other brokers or held up by its disk before others take over its roles. Kafka's default is 18000",
   }),
   "zookeeper.connection.timeout.ms": int(null, {
     importance: "high",

@@ -1,0 +1,90 @@
+import { Backoff } from "../../../host/wait.ts";
+import type { Address } from "../../../lib/address.ts";
+import type { TaskGroup } from "../../../lib/task-group.ts";
+import { responseOf, type PeerLink } from "../../client/peer-link.ts";
+import { metadata as metadataApi } from "../../protocol/messages/metadata.ts";
+import { addressOf } from "../metadata/endpoints.ts";
+import type { LeaderNews, MetadataCache } from "../metadata/metadata-cache.ts";
+
+/** The newest that Kafka 2.7.1 serves. */
+const VERSION = 9;
+/** Between two requests for all topics. */
+const PAUSE_MS_FIRST = 100;
+const PAUSE_MS_MAX = 5000;
+
+export interface PeerLeadersOptions {
+  readonly brokerId: number;
+  readonly clusterId: string;
+  readonly metadata: MetadataCache;
+  readonly interBrokerListener: string;
+  readonly tasks: TaskGroup;
+  open(address: Address): PeerLink;
+  learn(news: readonly LeaderNews[], controllerId: number): void;
+}
+
+/**
+ * For a broker that has lost ZooKeeper: asks the other brokers whether they still list it, and if not, who leads. If all
+ * of ZooKeeper is down they do list it, and nothing changes.
+ */
+export class PeerLeaders {
+  /** Whether another broker has left this one out of the cluster. */
+  isDropped = false;
+  /** For how long no broker has answered. It stays 0 if there is none to ask. */
+  silentMs = 0;
+  readonly #options: PeerLeadersOptions;
+  readonly #peers: { readonly link: PeerLink; isWaiting: boolean }[];
+  readonly #pauses = new Backoff(PAUSE_MS_FIRST, PAUSE_MS_MAX);
+  #pauseMs = 0;
+
+  constructor(options: PeerLeadersOptions) {
+    const { brokerId, metadata, interBrokerListener } = options;
+    this.#options = options;
+    this.#peers = metadata.brokers
+      .flatMap(({ id }) => (id === brokerId ? [] : (addressOf(metadata, interBrokerListener, id) ?? [])))
+      .map((address) => ({ link: options.open(address), isWaiting: false }));
+  }
+
+  tick(elapsedMs: number): void {
+    if (this.#peers.length > 0) this.silentMs += elapsedMs;
+    this.#pauseMs -= elapsedMs;
+    for (const peer of this.#peers) {
+      if (peer.isWaiting) continue;
+      peer.isWaiting = true;
+      this.#options.tasks.run(async () => {
+        await responseOf(this.#ask(peer.link));
+        peer.isWaiting = false;
+      });
+    }
+  }
+
+  close(): void {
+    for (const { link } of this.#peers) link.close();
+  }
+
+  async #ask(link: PeerLink): Promise<void> {
+    const { brokerId } = this.#options;
+    const flags = {
+      allowAutoTopicCreation: false,
+      includeClusterAuthorizedOperations: false,
+      includeTopicAuthorizedOperations: false,
+    };
+    const { brokers, clusterId } = await link.send(metadataApi, VERSION, { ...flags, topics: [] });
+    if (clusterId !== this.#options.clusterId) return;
+    this.silentMs = 0;
+    if (brokers.length === 0 || brokers.some(({ nodeId }) => nodeId === brokerId) || this.#pauseMs > 0) return;
+    this.#pauseMs = this.#pauses.next();
+    const { topics, controllerId } = await link.send(metadataApi, VERSION, { ...flags, topics: null });
+    this.isDropped = true;
+    const news = topics.flatMap(({ name, partitions }) =>
+      partitions.map(({ partitionIndex, leaderId, leaderEpoch, isrNodes }) => ({
+        topic: name ?? "",
+        partition: partitionIndex,
+        leader: leaderId,
+        leaderEpoch,
+        isr: isrNodes,
+        zkVersion: -1,
+      })),
+    );
+    this.#options.learn(news, controllerId);
+  }
+}

@@ -1,0 +1,116 @@
+import { Condition } from "../../../host/condition.ts";
+import type { Host } from "../../../host/host.ts";
+import type { Logger } from "../../../host/log.ts";
+import { ignoreOperational } from "../../../lib/error.ts";
+import type { ReplicaManager } from "../../replication/replica-manager.ts";
+import type { DiskState } from "../../znodes/health.ts";
+import { removeRegistration } from "../lifecycle/registration.ts";
+import type { LeaderNews } from "../metadata/metadata-cache.ts";
+import { PeerLeaders, type PeerLeadersOptions } from "./peer-leaders.ts";
+import { StoredLeaders, type StoredLeadersOptions } from "./stored-leaders.ts";
+import type { HealthTiming } from "./timing.ts";
+
+export interface ReplacementWatchOptions extends Omit<PeerLeadersOptions & StoredLeadersOptions, "learn"> {
+  readonly host: Pick<Host, "clock" | "timers">;
+  readonly log: Logger;
+  readonly replicas: ReplicaManager;
+  readonly timing: HealthTiming;
+  /** According to ZooKeeper; -1 if there is none. */
+  controllerId(): number;
+  closeConnections(): void;
+}
+
+/**
+ * Finds out who has replaced this broker as leader when the controller cannot tell it, and sends its clients there. See
+ * docs/design/failover.md.
+ */
+export class ReplacementWatch {
+  readonly #options: ReplacementWatchOptions;
+  readonly #outside: Condition;
+  #sessionId = 0n;
+  #stored: StoredLeaders | undefined;
+  #peers: PeerLeaders | undefined;
+  /** While the disk is stalled, the number of partitions that this broker led at the last tick. */
+  #led = 0;
+
+  constructor(options: ReplacementWatchOptions) {
+    this.#options = options;
+    this.#outside = new Condition(options.host, options.log);
+  }
+
+  /** Whether the broker reaches neither ZooKeeper nor another broker. */
+  get isIsolated(): boolean {
+    return (this.#peers?.silentMs ?? 0) >= (2 * this.#options.timing.silentMs) / 3;
+  }
+
+  /** Call after every registration. */
+  join(sessionId: bigint): void {
+    this.#sessionId = sessionId;
+    this.#stopAsking();
+  }
+
+  setDemoted(isDemoted: boolean): void {
+    if (isDemoted) {
+      this.#stored ??= new StoredLeaders({
+        ...this.#options,
+        learn: (news) => this.#learn(news, this.#options.controllerId()),
+      });
+      this.#stored.refresh();
+    } else {
+      this.#stored?.close();
+      this.#stored = undefined;
+    }
+  }
+
+  tick(elapsedMs: number, disk: DiskState): void {
+    const { brokerId, zookeeper, replicas, tasks } = this.#options;
+    this.#stored?.refresh();
+    // Requests that wait for the disk cannot be answered, and they hold up all later ones on their connections.
+    const led = disk === "stalled" ? replicas.partitions.filter(({ isLeader }) => isLeader).length : 0;
+    if (disk === "stalled" && led < this.#led) this.#options.closeConnections();
+    this.#led = led;
+    if (zookeeper.client.state !== "connected" || zookeeper.sessionId !== this.#sessionId) return this.#ask(elapsedMs);
+    // If the registration exists after all, the other broker was out of date. A new one undoes what was learned from it.
+    if (this.#peers?.isDropped === true)
+      tasks.run(() => zookeeper.run(removeRegistration(brokerId, this.#sessionId)).catch(ignoreOperational));
+    this.#stopAsking();
+  }
+
+  close(): void {
+    this.#outside.close();
+    this.setDemoted(false);
+    this.#stopAsking();
+  }
+
+  #ask(elapsedMs: number): void {
+    const wasIsolated = this.isIsolated;
+    this.#peers ??= new PeerLeaders({ ...this.#options, learn: (news, controller) => this.#learn(news, controller) });
+    this.#peers.tick(elapsedMs);
+    if (this.isIsolated && !wasIsolated)
+      for (const partition of this.#options.replicas.partitions)
+        if (partition.inSyncCount > 1) partition.failWaitingWrites();
+    if (!this.isIsolated && !this.#peers.isDropped) return this.#outside.end("Broker reaches other brokers again");
+    const reason = this.isIsolated
+      ? "it reaches neither ZooKeeper nor any other broker"
+      : "it has lost its ZooKeeper session, and the other brokers have replaced it";
+    const action = "Check this server's network, firewall and disk, and whether the other servers run";
+    this.#outside.holds(
+      () => ({ message: "Broker is cut off from the cluster; sending producers to other brokers", reason, action }),
+      reason,
+    );
+  }
+
+  #stopAsking(): void {
+    this.#peers?.close();
+    this.#peers = undefined;
+    this.#outside.end("Broker is part of the cluster again");
+  }
+
+  #learn(news: readonly LeaderNews[], controllerId: number): void {
+    const { brokerId, metadata, replicas } = this.#options;
+    // A partition that has no other leader is served here for as long as clients come.
+    const elsewhere = news.filter(({ leader }) => leader >= 0 && leader !== brokerId);
+    metadata.learn(elsewhere, controllerId);
+    for (const { topic, partition, leaderEpoch } of elsewhere) replicas.stepDown(topic, partition, leaderEpoch);
+  }
+}

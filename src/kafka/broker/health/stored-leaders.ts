@@ -1,0 +1,82 @@
+import { must } from "../../../lib/assert.ts";
+import { ignoreOperational } from "../../../lib/error.ts";
+import type { TaskGroup } from "../../../lib/task-group.ts";
+import type { TopicPartition } from "../../protocol/topic-partition.ts";
+import { paths } from "../../znodes/paths.ts";
+import { getData, sendAfterSync } from "../../znodes/requests.ts";
+import { decodePartitionState } from "../../znodes/topic.ts";
+import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+import type { LeaderNews, MetadataCache } from "../metadata/metadata-cache.ts";
+
+const READS_AT_ONCE = 1000;
+
+export interface StoredLeadersOptions {
+  readonly zookeeper: ZooKeeperSession;
+  readonly metadata: MetadataCache;
+  readonly tasks: TaskGroup;
+  learn(news: readonly LeaderNews[]): void;
+}
+
+/** Follows the partitions' states in ZooKeeper, for a demoted broker, which may not hear from the controller. */
+export class StoredLeaders {
+  readonly #options: StoredLeadersOptions;
+  /** Both by the path of the state. */
+  readonly #known = new Map<string, TopicPartition>();
+  readonly #unread = new Set<string>();
+  readonly #unlisten: () => void;
+  #topicsVersion = -1;
+  #isReading = false;
+  #isClosed = false;
+
+  constructor(options: StoredLeadersOptions) {
+    this.#options = options;
+    this.#unlisten = options.zookeeper.listen({
+      watch: ({ path }) => {
+        if (this.#known.has(path)) this.#unread.add(path);
+        this.refresh();
+      },
+      sessionExpired: () => undefined,
+      sessionStarted: () => (this.#topicsVersion = -1),
+    });
+  }
+
+  refresh(): void {
+    const { metadata, tasks } = this.#options;
+    if (this.#topicsVersion !== metadata.topicsVersion) {
+      this.#topicsVersion = metadata.topicsVersion;
+      for (const each of metadata.topics.flatMap((topic) => metadata.partitions(topic))) {
+        const path = paths.partitionState(each.topic, each.partition);
+        this.#known.set(path, each);
+        this.#unread.add(path);
+      }
+    }
+    if (this.#isReading || this.#unread.size === 0) return;
+    this.#isReading = true;
+    tasks.run(async () => {
+      while (this.#unread.size > 0 && !this.#isClosed) await this.#readSome().catch(ignoreOperational);
+      this.#isReading = false;
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#unlisten();
+  }
+
+  async #readSome(): Promise<void> {
+    const { zookeeper, metadata } = this.#options;
+    const { topicsVersion } = metadata;
+    const batch = [...this.#unread].slice(0, READS_AT_ONCE);
+    for (const path of batch) this.#unread.delete(path);
+    const replies = await zookeeper.run(sendAfterSync(batch.map((path) => getData(path, true))));
+    // A name may now be another topic's. The next refresh reads everything again.
+    if (this.#isClosed || metadata.topicsVersion !== topicsVersion) return;
+    this.#options.learn(
+      batch.flatMap((path, index) => {
+        const { data, stat } = must(replies[index], "reply");
+        const { topic, partition } = must(this.#known.get(path), "partition");
+        return stat === undefined ? [] : [{ topic, partition, ...decodePartitionState(path, data, stat.version) }];
+      }),
+    );
+  }
+}

@@ -1,0 +1,25 @@
+import type { DiskWatchLimits } from "../../../host/disk-watch.ts";
+
+/** A fault must last for zookeeper.session.timeout.ms before a role moves, like the silence of a whole machine. */
+export interface HealthTiming {
+  /** The time between two pings, and between two looks at the disk. */
+  readonly tickMs: number;
+  /** How long a peer must be silent before it is reported. */
+  readonly silentMs: number;
+  /** How long the reports must blame a broker. The reports of one fault arrive up to a tick apart. */
+  readonly settleMs: number;
+  readonly disk: DiskWatchLimits;
+}
+
+export function healthTiming(sessionTimeoutMs: number): HealthTiming {
+  const timeoutMs = Math.max(sessionTimeoutMs, 1200);
+  const tickMs = Math.min(500, Math.floor(timeoutMs / 12));
+  const settleMs = 2 * tickMs;
+  const stalledMs = timeoutMs - settleMs;
+  return {
+    tickMs,
+    silentMs: stalledMs - tickMs,
+    settleMs,
+    disk: { slowMs: timeoutMs / 3, stalledMs, holdMs: 2 * timeoutMs },
+  };
+}

@@ -1,0 +1,68 @@
+import { must } from "../../lib/assert.ts";
+import { errorCode } from "../../lib/error.ts";
+import { decodeJson, encodeJson } from "./json.ts";
+import { paths } from "./paths.ts";
+import { readBrokersWith, type Incarnation, type ProbedBroker } from "./probes.ts";
+import { create, expectCode, getData, remove, sendAll, sendOne, setData, ZkCode, type Step } from "./requests.ts";
+
+/** The ephemeral znodes in which brokers report what they observe (docs/design/failover.md). */
+
+const DISK_STATES = ["ok", "slow", "stalled", "full"] as const;
+
+export type DiskState = (typeof DISK_STATES)[number];
+
+export interface Observations {
+  readonly disk: DiskState;
+  /** The brokers that have stopped answering this one. */
+  readonly unreachable: readonly Incarnation[];
+  /** Whether this broker is demoted, or was until lately. */
+  readonly wasDemoted: boolean;
+}
+
+export interface HealthReport extends Incarnation, Observations {}
+
+const healthPath = ({ id, epoch }: Incarnation): string => paths.health(id, epoch);
+
+export function encodeObservations({ disk, unreachable, wasDemoted }: Observations): Buffer {
+  return encodeJson({
+    version: 1,
+    disk,
+    unreachable: unreachable.map(({ id, epoch }) => ({ id, epoch: String(epoch) })),
+    wasDemoted,
+  });
+}
+
+export function decodeObservations(path: string, data: Buffer | null): Observations {
+  const json = decodeJson(path, data);
+  return {
+    disk: DISK_STATES.find((state) => state === json.text("disk")) ?? "ok",
+    unreachable: json.objects("unreachable").map((peer) => ({ id: peer.int("id"), epoch: Number(peer.text("epoch")) })),
+    wasDemoted: json.value["wasDemoted"] === true,
+  };
+}
+
+export function* writeHealthReport(broker: Incarnation, data: Buffer): Step<void> {
+  const change = setData(healthPath(broker), data);
+  if (expectCode(change, yield* sendOne(change), ZkCode.NO_NODE).code === ZkCode.OK) return;
+  const first = create(healthPath(broker), data, "ephemeral");
+  expectCode(first, yield* sendOne(first), ZkCode.NODE_EXISTS);
+}
+
+export function* removeHealthReport(broker: Incarnation): Step<void> {
+  const request = remove(healthPath(broker));
+  expectCode(request, yield* sendOne(request), ZkCode.NO_NODE);
+}
+
+/** Reads and watches the reports of the registered brokers, and their registrations. Omits an unreadable report. */
+export function* readHealthReports(): Step<(ProbedBroker & HealthReport)[]> {
+  const brokers = yield* readBrokersWith("health");
+  const replies = yield* sendAll(brokers.map((broker) => getData(healthPath(broker), true)));
+  return brokers.flatMap((broker, index) => {
+    try {
+      return [{ ...broker, ...decodeObservations(healthPath(broker), must(replies[index], "reply").data) }];
+    } catch (error) {
+      if (errorCode(error) === "ERR_ZNODE") return [];
+      throw error;
+    }
+  });
+}
