@@ -15,6 +15,7 @@ import { draw, FAULTS_UNTIL_MS, staleMsMax, type Draw } from "./zookeeper/draw.t
 import { MemberFaultInjector, type FaultKind, type MemberFault, type FaultContext } from "./zookeeper/faults.ts";
 import { Histories, type MemberDisk } from "./zookeeper/history.ts";
 import { MemberInvariants } from "./zookeeper/invariants.ts";
+import { LASTING_FAULTS } from "./zookeeper/lasting-faults.ts";
 import { tapQuorum, type QuorumEvents, type SyncBegin, type SyncKind } from "./zookeeper/quorum-tap.ts";
 import { ReadOnlyWork } from "./zookeeper/read-only-work.ts";
 import { CONFIG_FILE, installConfig, QUORUM_PORTS, ReconfigWork } from "./zookeeper/reconfig-work.ts";
@@ -138,6 +139,8 @@ class Run {
     await operator?.finish();
     await this.#work.converge();
     const convergedWithinMs = world.nowMs - healedMs;
+    // A reconfig may have left too few voters to lose one.
+    if (operator === undefined) await this.#checkProgressDuringFault();
     await this.#work.checkSessionExpiry();
     const reconfigs = operator?.check(this.#members.map(({ process }) => must(process, "member").status.ensemble)) ?? 0;
     const readOnlySessions = this.#readOnlyWork.check();
@@ -156,6 +159,26 @@ class Run {
       readOnlySessions,
       reconfigs,
     };
+  }
+
+  async #checkProgressDuringFault(): Promise<void> {
+    const world = this.#world;
+    const { tickMs, syncLimit } = this.#draw;
+    const dice = world.prng("lasting fault");
+    const { members, leader } = this.#faultContext();
+    const victim = dice.chance(2, 3) ? must(leader(), "leader") : dice.pick(members);
+    const others = members.filter((node) => node !== victim);
+    const [name, inject] = dice.pick(Object.entries(LASTING_FAULTS));
+    victim.host.log.info("Injecting a lasting fault", { name });
+    inject(world.net, victim, others);
+    // The first of the others may be the one that is cut from the leader.
+    await this.#work.expectWrites(others.slice(1), syncLimit * tickMs + 4000);
+    await world.run({ forMs: syncLimit * tickMs + 1000 });
+    await this.#work.expectWrites(others.slice(1), 4000);
+    world.net.heal();
+    victim.disk.thaw();
+    await world.run({ forMs: 1000 });
+    await this.#work.converge();
   }
 
   /** Whether a member's failure is expected, because its disk returned an injected I/O error. */

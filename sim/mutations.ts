@@ -1,4 +1,5 @@
 import { CONSUMER_GROUP_MUTATIONS } from "./consumer-group-mutations.ts";
+import { ZOOKEEPER_OUTAGE_MUTATIONS } from "./zookeeper-outage-mutations.ts";
 
 /** A deliberate fault: a piece of the source, and what replaces it. */
 export interface Mutation {
@@ -66,6 +67,7 @@ const LEADER = "zookeeper/quorum/zab/leader-core.ts";
 const LEARNER = "zookeeper/quorum/zab/learner-core.ts";
 
 export const MUTATIONS: readonly Mutation[] = [
+  ...ZOOKEEPER_OUTAGE_MUTATIONS,
   ...CONSUMER_GROUP_MUTATIONS,
   // Reconfiguration
   {

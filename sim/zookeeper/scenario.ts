@@ -3,6 +3,7 @@ import { withTripwires } from "../../src/host/sim/tripwires.ts";
 import { World } from "../../src/host/sim/world.ts";
 import { must } from "../../src/lib/assert.ts";
 import { ZooKeeperClient, type Session } from "../../src/zookeeper/client/client.ts";
+import { epochOf, ZXID_ZERO } from "../../src/zookeeper/protocol/ids.ts";
 import { ClusterWorld } from "../kafka/cluster-world.ts";
 import { CLIENT_PORT } from "./client-tap.ts";
 import type { SyncBegin } from "./quorum-tap.ts";
@@ -17,11 +18,11 @@ export class EnsembleScenario {
   readonly syncs: SyncBegin[] = [];
   readonly #cluster: ClusterWorld;
 
-  private constructor(seed: string, settings: readonly string[], members: number) {
+  private constructor(seed: string, settings: readonly string[], members: number, initialMembers: number) {
     this.world = new World({ seed, eventsMax: 1_000_000, expected: () => false });
     this.#cluster = new ClusterWorld(this.world, {
       members,
-      initialMembers: 3,
+      initialMembers,
       brokers: 0,
       clients: 1,
       chroot: "",
@@ -33,7 +34,7 @@ export class EnsembleScenario {
 
   /**
    * When `script` starts, every member is serving and /value is "first". `settings` are lines of zoo.cfg. Members
-   * beyond the third stay off until `grow`.
+   * beyond `initialMembers` stay off until `grow`.
    */
   static play(
     script: (scenario: EnsembleScenario) => Promise<void>,
@@ -41,10 +42,16 @@ export class EnsembleScenario {
       seed = "1",
       settings = [],
       members = 3,
-    }: { readonly seed?: string; readonly settings?: readonly string[]; readonly members?: number } = {},
+      initialMembers = 3,
+    }: {
+      readonly seed?: string;
+      readonly settings?: readonly string[];
+      readonly members?: number;
+      readonly initialMembers?: number;
+    } = {},
   ): Promise<void> {
     return withTripwires(async () => {
-      const scenario = new EnsembleScenario(seed, settings, members);
+      const scenario = new EnsembleScenario(seed, settings, members, initialMembers);
       const client = scenario.client();
       await scenario.world.settle(client.create("/value", Buffer.from("first")));
       await scenario.world.settle(client.close());
@@ -54,14 +61,24 @@ export class EnsembleScenario {
   }
 
   /** The members that are currently configured in the ensemble. */
-  get #members(): readonly SimNode[] {
+  get members(): readonly SimNode[] {
     return this.#cluster.members.slice(0, this.#cluster.ensembleSize);
   }
 
   get roles(): readonly [leader: SimNode, one: SimNode, other: SimNode] {
     const leader = must(this.#cluster.quorumLeader, "leader");
-    const [one, other] = this.#members.filter((member) => member !== leader);
+    const [one, other] = this.members.filter((member) => member !== leader);
     return [leader, must(one, "follower"), must(other, "another follower")];
+  }
+
+  get clientNode(): SimNode {
+    return must(this.#cluster.clients[0], "client");
+  }
+
+  /** The epoch of the newest transaction on any disk. */
+  get epoch(): number {
+    const histories = [...this.#cluster.histories.all().values()];
+    return Math.max(...histories.map((history) => epochOf(history.at(-1)?.header.zxid ?? ZXID_ZERO)));
   }
 
   member(id: number): SimNode {
@@ -74,15 +91,21 @@ export class EnsembleScenario {
 
   /** A client of the given members, by default all. */
   client(
-    members: readonly SimNode[] = this.#members,
-    options: { readonly sessionTimeoutMs?: number; readonly session?: Session } = {},
+    members: readonly SimNode[] = this.members,
+    options: {
+      readonly sessionTimeoutMs?: number;
+      readonly session?: Session;
+      readonly heartbeat?: boolean;
+      readonly on?: SimNode;
+    } = {},
   ): ZooKeeperClient {
     const connect = members.map(({ name }) => `${name}:${CLIENT_PORT}`).join(",");
-    const { host } = must(this.#cluster.clients[0], "client");
+    const { host } = options.on ?? this.clientNode;
     const client = new ZooKeeperClient(host, {
       connect,
       sessionTimeoutMs: options.sessionTimeoutMs ?? 8000,
       session: options.session,
+      heartbeat: options.heartbeat ?? false,
     });
     client.start();
     return client;
@@ -117,7 +140,7 @@ export class EnsembleScenario {
    */
   async grow(count: number): Promise<void> {
     const leader = this.#cluster.quorumLeader;
-    const old = this.#members.filter((member) => member !== leader);
+    const old = this.members.filter((member) => member !== leader);
     this.#cluster.ensembleSize = count;
     this.restart(this.member(count));
     await this.#serves(this.member(count));
@@ -139,11 +162,12 @@ export class EnsembleScenario {
   /** Heals all faults, checks that all members have the same history, and returns their common /value. */
   async finish(): Promise<string | undefined> {
     const { histories } = this.#cluster;
-    const members = this.#members;
+    const members = this.members;
     this.world.net.heal();
     for (const member of members) {
       member.disk.options.syncMs = [0.1, 1];
       member.disk.options.latencyMs = [0.02, 0.2];
+      member.disk.thaw();
       member.resume();
       this.restart(member);
     }
@@ -161,7 +185,7 @@ export class EnsembleScenario {
   }
 
   async #allServe(): Promise<void> {
-    for (const member of this.#members) await this.#serves(member);
+    for (const member of this.members) await this.#serves(member);
   }
 
   async #serves(member: SimNode): Promise<void> {

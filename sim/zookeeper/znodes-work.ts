@@ -120,17 +120,25 @@ export class ZnodesWork {
   /** Invariant 1. */
   async converge(): Promise<void> {
     const { world, members, checkerNode } = this.#options;
-    const probes = members.map(({ node }) => this.#probeClient(node));
-    const written = probes.map(async (probe) => {
-      while (!(await probe.create("/visit-", Buffer.from("visited"), { flags: CreateFlag.persistentSequential })).ok);
-      await probe.close();
-    });
-    await world.settle(Promise.all(written), CONVERGE_MS_MAX);
+    await this.expectWrites(
+      members.map(({ node }) => node),
+      CONVERGE_MS_MAX,
+    );
     const modes = await world.settle(Promise.all(members.map(({ node }) => modeOf(checkerNode.host, node.name))));
     const wrong = members.filter(({ isVoter }, index) => (modes[index] === "observer") === isVoter);
     if (modes.filter((mode) => mode === "leader").length !== 1 || wrong.length > 0)
       throw new Violation("one leader", `the members are ${modes.join(", ")}`);
     this.#convergedMs = world.nowMs;
+  }
+
+  /** Each of these members must accept a write in time, whatever fault is active. */
+  async expectWrites(members: readonly SimNode[], withinMs: number): Promise<void> {
+    const written = members.map(async (node) => {
+      const probe = this.#probeClient(node);
+      while (!(await probe.create("/visit-", Buffer.from("visited"), { flags: CreateFlag.persistentSequential })).ok);
+      await probe.close();
+    });
+    await this.#options.world.settle(Promise.all(written), withinMs);
   }
 
   #probeClient(node: SimNode): ZooKeeperClient {

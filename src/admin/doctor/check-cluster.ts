@@ -21,6 +21,7 @@ import {
 } from "../health/predicates.ts";
 import { memberText, portErrorText } from "../health/wording.ts";
 import { checkProtocol, checkQuorum } from "./check-apache.ts";
+import { checkMemberProblem } from "./check-member-problem.ts";
 import { servicesOf, type Facts } from "./facts.ts";
 
 /** The checks of a running cluster, as seen from this machine. */
@@ -87,6 +88,7 @@ function notRunning(facts: Facts, { bootstrap, members }: ClusterFacts): Finding
 
 function checkMember({ id, address, state }: MemberFacts): Finding[] {
   const name = `ZooKeeper member ${id === undefined ? "" : `${id} `}at ${formatAddress(address)}`;
+  if ("problem" in state) return [checkMemberProblem(name, state.problem)];
   if (state.kind === "serving") return [];
   if (state.kind === "waiting")
     return [

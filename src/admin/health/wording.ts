@@ -27,5 +27,6 @@ export function portErrorText(code: string): string {
 export function memberText(state: MemberState): string {
   if (state.kind === "serving") return state.mode;
   if (state.kind === "unreachable") return portErrorText(state.code);
-  return state.kind === "waiting" ? "running without a quorum" : "the port is open, but no member responds";
+  if (state.kind === "silent") return "the port is open, but no member responds";
+  return `running without a quorum${state.problem === undefined ? "" : `: ${state.problem.reason}`}`;
 }

@@ -49,6 +49,7 @@ export async function surveyedStatus(
     address: formatAddress(address),
     mode: state.kind === "serving" ? state.mode : null,
     error: state.kind === "serving" ? null : memberText(state),
+    problem: "problem" in state ? state.problem : undefined,
     build: state.kind === "serving" ? (state.build ?? null) : undefined,
   }));
   const controllers = cluster.kraft?.quorum?.voters.map(({ id, address, isInSync }) => ({
@@ -87,11 +88,11 @@ export async function surveyedStatus(
     );
   } else {
     const rows = [
-      ...members.map(({ id, address, mode, error, build }) => [
+      ...members.map(({ id, address, mode, error, problem, build }) => [
         "zookeeper",
         String(id ?? MISSING),
         address,
-        mode ?? `down: ${error}`,
+        mode === null ? `down: ${error}` : mode + (problem === undefined ? "" : `, but ${problem.reason}`),
         buildCell(build),
       ]),
       ...(controllers ?? []).map(({ id, address, mode }) => [

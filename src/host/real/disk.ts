@@ -15,7 +15,7 @@ import {
   type OpenMode,
 } from "../disk.ts";
 import { tryLock } from "./file-lock.ts";
-import type { DataSync } from "./sync-thread.ts";
+import type { DataSync, Writev } from "./sync-thread.ts";
 import { readUncached } from "./uncached-read.ts";
 
 /** IOV_MAX: the maximum number of buffers in one writev. */
@@ -148,10 +148,15 @@ export interface DiskHooks {
   readonly enter: () => void;
   /** Syncs the data of an open file. */
   readonly dataSync: DataSync;
+  readonly writev: Writev;
 }
 
-export function createDisk({ enter = () => undefined, dataSync = fs.fdatasync }: Partial<DiskHooks> = {}): Disk {
-  const hooks: DiskHooks = { enter, dataSync };
+export function createDisk({
+  enter = () => undefined,
+  dataSync = fs.fdatasync,
+  writev = fs.writev,
+}: Partial<DiskHooks> = {}): Disk {
+  const hooks: DiskHooks = { enter, dataSync, writev };
   return {
     ...pathOperations,
     open: (path, mode) =>
@@ -219,7 +224,7 @@ class DescriptorFile implements File {
 
   #writeAll(chunks: readonly Buffer[], position: number, done: Done): void {
     const head = chunks.length > WRITEV_CHUNKS_MAX ? chunks.slice(0, WRITEV_CHUNKS_MAX) : chunks;
-    fs.writev(this.#fd, head, position, (error, written) => {
+    this.#hooks.writev(this.#fd, head, position, (error, written) => {
       const rest = error === null ? dropBytes(chunks, written) : [];
       if (rest.length === 0) done(error);
       else this.#writeAll(rest, position + written, done);

@@ -13,7 +13,7 @@ import { folding, realLogger, type LogLevel } from "./log.ts";
 import { createNetwork } from "./net.ts";
 import { realRandom } from "./random.ts";
 import { SendFile } from "./send-file.ts";
-import { threadedDataSync } from "./sync-thread.ts";
+import { threadedWrites } from "./sync-thread.ts";
 import { realThreads } from "./threads.ts";
 import { threadedTls } from "./tls-threads/threaded-tls.ts";
 
@@ -47,7 +47,7 @@ export function realHost(options: RealHostOptions): RealHost {
   const disk = fileCache.over(
     createDisk({
       enter: callbacks.enter,
-      ...(options.dedicatedSyncThread === true && { dataSync: threadedDataSync() }),
+      ...(options.dedicatedSyncThread === true && threadedWrites()),
     }),
   );
   const netLog = log.child("network");

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import process from "node:process";
 import { afterAll, expect, test } from "vitest";
 import { createDisk } from "./disk.ts";
-import { threadedDataSync, type DataSync } from "./sync-thread.ts";
+import { threadedWrites, type DataSync } from "./sync-thread.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "odradek-sync-"));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -26,37 +26,40 @@ async function heldPool(): Promise<() => Promise<void>> {
   };
 }
 
-/** Returns a sync function that has used the pool once and whose thread has started. */
-async function apart(fd: number): Promise<DataSync> {
-  let sync: DataSync = fs.fdatasync;
-  await new Promise<void>((serving) => {
-    sync = threadedDataSync({ slowMs: 0, onServing: serving });
-    sync(fd, () => undefined);
+/** Returns functions that have used the pool once and whose thread has started. */
+function apart(fd: number): Promise<ReturnType<typeof threadedWrites>> {
+  return new Promise((resolve) => {
+    const calls = threadedWrites({ slowMs: 0, onServing: () => resolve(calls) });
+    calls.dataSync(fd, () => undefined);
   });
-  return sync;
 }
 
 function done(sync: DataSync, fd: number): Promise<void> {
   return new Promise((resolve, reject) => sync(fd, (error) => (error === null ? resolve() : reject(error))));
 }
 
-test.skipIf(process.platform === "win32")("after a slow sync, syncs no longer wait for the pool", async () => {
-  const fd = fs.openSync(join(directory, "a"), "w");
-  const sync = await apart(fd);
-  const release = await heldPool();
-  let throughPool = false;
-  const pool = done(fs.fdatasync, fd).then(() => (throughPool = true));
-  await done(sync, fd);
-  expect(throughPool).toBe(false);
-  await release();
-  await pool;
-  fs.closeSync(fd);
-});
+test.skipIf(process.platform === "win32")(
+  "after a slow sync, syncs and writes no longer wait for the pool",
+  async () => {
+    const fd = fs.openSync(join(directory, "a"), "w");
+    const { dataSync: sync, writev } = await apart(fd);
+    const release = await heldPool();
+    let throughPool = false;
+    const pool = done(fs.fdatasync, fd).then(() => (throughPool = true));
+    await done(sync, fd);
+    await new Promise((resolve) => writev(fd, [Buffer.from("ab")], 0, resolve));
+    expect(fs.readFileSync(join(directory, "a"), "utf8")).toBe("ab");
+    expect(throughPool).toBe(false);
+    await release();
+    await pool;
+    fs.closeSync(fd);
+  },
+);
 
 test("reports a sync error to the caller, from the pool and from the thread, and the next sync works", async () => {
   const fd = fs.openSync(join(directory, "b"), "w");
-  await expect(done(threadedDataSync(), 999_999)).rejects.toMatchObject({ code: "EBADF" });
-  const sync = await apart(fd);
+  await expect(done(threadedWrites().dataSync, 999_999)).rejects.toMatchObject({ code: "EBADF" });
+  const { dataSync: sync } = await apart(fd);
   await expect(done(sync, 999_999)).rejects.toMatchObject({ code: "EBADF" });
   await done(sync, fd);
   fs.closeSync(fd);
@@ -64,7 +67,7 @@ test("reports a sync error to the caller, from the pool and from the thread, and
 
 test("a file's writes, syncs and close stay in order with the sync thread", async () => {
   const other = fs.openSync(join(directory, "d"), "w");
-  const disk = createDisk({ dataSync: await apart(other) });
+  const disk = createDisk(await apart(other));
   const file = await disk.open(join(directory, "c"), "write");
   await Promise.all([
     file.write([Buffer.from("ab")], 0),

@@ -2,7 +2,10 @@ import type { Host } from "../../host/host.ts";
 import { formatAddress } from "../../lib/address.ts";
 import { validBuild } from "../../lib/build.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
+import { problemIn, type MemberProblem } from "../protocol/member-problem.ts";
 import { connectToMember, type ZooKeeperSecurity } from "./security.ts";
+
+export type { MemberProblem };
 
 /** Far more than any response that is read here; another program on the port may send without end. */
 const RESPONSE_BYTES_MAX = 16 * 1024 * 1024;
@@ -40,9 +43,14 @@ const MODES = ["leader", "follower", "observer", "standalone"] as const;
 export type MemberMode = (typeof MODES)[number];
 
 export type MemberState =
-  | { readonly kind: "serving"; readonly mode: MemberMode; readonly build?: string | undefined }
+  | {
+      readonly kind: "serving";
+      readonly mode: MemberMode;
+      readonly build?: string | undefined;
+      readonly problem?: MemberProblem;
+    }
   /** It runs, but is not part of a quorum. */
-  | { readonly kind: "waiting"; readonly isReadOnly?: true }
+  | { readonly kind: "waiting"; readonly isReadOnly?: true; readonly problem?: MemberProblem }
   /** The port is open, but no member responds on it. */
   | { readonly kind: "silent" }
   | { readonly kind: "unreachable"; readonly code: string };
@@ -62,9 +70,11 @@ export async function memberState(
   try {
     const response = await fourLetterWord(host, at, "srvr", timeoutMs, security);
     const mode = MODES.find((known) => known === /^Mode: (\S+)$/m.exec(response)?.[1]);
-    if (mode !== undefined) return { kind: "serving", mode, build: memberBuild(response) };
-    if (/^Mode: read-only$/m.test(response)) return { kind: "waiting", isReadOnly: true };
-    return { kind: response.includes("not currently serving") ? "waiting" : "silent" };
+    const problem = problemIn(response);
+    const reported = problem && { problem };
+    if (mode !== undefined) return { kind: "serving", mode, build: memberBuild(response), ...reported };
+    if (/^Mode: read-only$/m.test(response)) return { kind: "waiting", isReadOnly: true, ...reported };
+    return response.includes("not currently serving") ? { kind: "waiting", ...reported } : { kind: "silent" };
   } catch (error) {
     const code = errorCode(error) ?? "EIO";
     return ["ERR_NO_ANSWER", "ECONNRESET", "EPIPE"].includes(code) ? { kind: "silent" } : { kind: "unreachable", code };

@@ -4,6 +4,7 @@ import { must } from "../../lib/assert.ts";
 import { formatted, multiline, printable, type Printable } from "../../lib/printable.ts";
 import { formatEnsemble } from "../config/ensemble.ts";
 import { NO_SESSION, toHex, type SessionId } from "../protocol/ids.ts";
+import { problemLine, type MemberProblem } from "../protocol/member-problem.ts";
 import type { WatcherId, WatchTable } from "../tree/watches.ts";
 import { describeBuckets } from "./expiry-queue.ts";
 import type { Role } from "./role.ts";
@@ -35,6 +36,7 @@ export interface ServerView {
   readonly stats: ServerStats;
   readonly outstandingRequests: number;
   traceMask: bigint;
+  readonly problem?: (() => MemberProblem | undefined) | undefined;
   connections(): ReadonlyMap<WatcherId, ConnectionView>;
   idleConnections(): readonly (readonly [expiresAt: number, connections: Iterable<ConnectionView>])[];
 }
@@ -74,7 +76,14 @@ const COMMANDS: Readonly<Record<string, Command | ServingCommand>> = {
       return String(server.traceMask);
     },
   },
-  srvr: { runServing: (server, role) => versionLines(role) + serverLines(server, role) },
+  srvr: {
+    run: (server) => {
+      const { role } = server;
+      const problem = server.problem?.();
+      const state = role === undefined ? lines([NOT_SERVING]) : versionLines(role) + serverLines(server, role);
+      return problem === undefined ? state : state + lines([problemLine(problem)]);
+    },
+  },
   stat: {
     runServing: (server, role) =>
       versionLines(role) +

@@ -25,6 +25,8 @@ export interface LeaderTermOptions {
   readonly primary: Pick<PrimaryOptions, "config" | "shares" | "sessionIds">;
   /** Called once the leader has started serving clients. */
   established(epoch: number): void;
+  /** Called when the term ends, before the log is flushed. */
+  ended(): void;
 }
 
 /** One term as leader, between two elections: a primary that commits through Zab. Source: LeaderZooKeeperServer. */
@@ -52,6 +54,11 @@ export class LeaderTerm implements LeaderListener, Committer {
   /** After the term: the member that a reconfig has designated as the next leader. */
   get successor(): number | undefined {
     return this.#leader.successor;
+  }
+
+  /** After the term; see `Candidacy`. */
+  get resignedAt(): Zxid | undefined {
+    return this.#leader.resignedAt;
   }
 
   close(): void {
@@ -129,6 +136,7 @@ export class LeaderTerm implements LeaderListener, Committer {
 
   ended(): void {
     this.#options.server.stopServing();
+    this.#options.ended();
     this.#primary = undefined;
   }
 

@@ -20,6 +20,8 @@ export interface LearnerTermOptions {
   readonly sessionIds: SessionIds;
   /** Called once the learner has started serving clients. */
   upToDate(epoch: number): void;
+  /** Called when the term ends, before the log is flushed. */
+  ended(): void;
 }
 
 /**
@@ -46,6 +48,10 @@ export class LearnerTerm implements LearnerListener, Role {
   /** Resolves with the reason when the term ends. */
   run(): Promise<TermEnd> {
     return this.#learner.follow();
+  }
+
+  leaderLeft(): void {
+    this.#learner.leaderLeft();
   }
 
   close(): void {
@@ -77,6 +83,7 @@ export class LearnerTerm implements LearnerListener, Role {
 
   ended(): void {
     this.#options.server.stopServing();
+    this.#options.ended();
   }
 
   // Role: requests from clients.

@@ -18,6 +18,7 @@ import { QuorumNetwork, type QuorumSecurity } from "../security/quorum-network.t
 import { EpochFiles } from "../store/epochs.ts";
 import type { AdminView } from "./admin-commands.ts";
 import { announceServing, NO_CLIENT_PORT } from "./client-port.ts";
+import { DiskMonitor } from "./disk-monitor.ts";
 import { LeaderTerm } from "./leader-term.ts";
 import { LearnerTerm } from "./learner-term.ts";
 import { MemberData } from "./member-data.ts";
@@ -64,6 +65,7 @@ export class QuorumMember {
   readonly #server: ClientServer;
   readonly #elector: Elector;
   readonly #monitor: QuorumMonitor;
+  readonly #diskMonitor: DiskMonitor;
   readonly #noPort: Condition;
   readonly #sessionIds: SessionIds;
   readonly #tasks: TaskGroup;
@@ -71,6 +73,8 @@ export class QuorumMember {
   #wantsSnapshot = false;
   /** The leader that a reconfig designated at the end of the last term. */
   #successor: number | undefined;
+  /** From a failure as leader until this member follows or serves; see `Candidacy`. */
+  #resignedAt: Zxid | undefined;
   /** In the current term. */
   #hasServed = false;
   readonly #backoff = new Backoff(BACKOFF_MS, BACKOFF_MS_MAX);
@@ -106,6 +110,7 @@ export class QuorumMember {
       handshakeTimeoutMs: config.tickTime * config.syncLimit,
       bindTries: config.electionPortBindRetry,
       secured: security && ((greeting) => new QuorumNetwork(host, security, greeting)),
+      onLeaderLeft: () => this.#term instanceof LearnerTerm && this.#term.leaderLeft(),
       onNewerConfig: membership.isDynamic ? (text) => this.#adoptConfig(text) : undefined,
     });
     this.#elector.reconfigure(ensemble, next);
@@ -114,6 +119,8 @@ export class QuorumMember {
       server.reconfigure({ ensemble: membership.current, self: membership.self });
     };
     this.#monitor = new QuorumMonitor(host, { membership, silenceOf: (id) => this.#elector.silenceOf(id) });
+    this.#diskMonitor = new DiskMonitor(host, data.database);
+    server.problem = () => this.#diskMonitor.problem ?? this.#monitor.problem;
     this.#noPort = new Condition(host, host.log, { lasting: true });
     this.#sessionIds = new SessionIds(self.id, host.clock.wallMs());
     this.#tasks = new TaskGroup((error) => host.fail(error));
@@ -190,6 +197,7 @@ export class QuorumMember {
   async close(): Promise<void> {
     this.#closed = true;
     this.#monitor.close();
+    this.#diskMonitor.close();
     this.#noPort.close();
     this.#term?.close();
     this.#sleeper.close();
@@ -238,7 +246,7 @@ export class QuorumMember {
 
   async #chooseLeader(): Promise<Elected> {
     const { database, epochs } = this.#history;
-    const candidacy = { lastZxid: database.tree.lastZxid, currentEpoch: epochs.current };
+    const candidacy = { lastZxid: database.tree.lastZxid, currentEpoch: epochs.current, resignedAt: this.#resignedAt };
     const successor = this.#successor;
     this.#successor = undefined;
     if (successor !== undefined) return this.#elector.designate(successor, candidacy);
@@ -278,10 +286,12 @@ export class QuorumMember {
       standaloneEnabled: this.#config.standaloneEnabled,
       primary: { config: this.#config, shares: this.#shares, sessionIds: this.#sessionIds },
       established: (epoch) => this.#serving(epoch, "leader"),
+      ended: () => this.#elector.endTerm(),
     });
     this.#term = term;
     const reason = await term.run();
     this.#successor = term.successor;
+    this.#resignedAt ??= term.resignedAt;
     this.#host.log[this.#closed || term.successor !== undefined ? "info" : "warn"]("Stopped leading", { reason });
   }
 
@@ -307,6 +317,7 @@ export class QuorumMember {
       },
       outstandingMax: Math.floor(globalOutstandingLimit / this.#shares),
       sessionIds: this.#sessionIds,
+      ended: () => this.#elector.endTerm(),
       upToDate: (epoch) => {
         this.#wantsSnapshot = false;
         this.#serving(epoch, term.mode);
@@ -314,10 +325,12 @@ export class QuorumMember {
     });
     this.#term = term;
     this.#hasServed = false;
+    this.#resignedAt = undefined;
     const { failure, reason, successor } = await term.run();
     const level = this.#closed || failure === "superseded" ? "info" : "warn";
     this.#host.log[level]("Stopped following the leader", { leader: leaderId, reason });
     this.#successor = successor;
+    this.#monitor.stoppedFollowing(failure === "unreachable" ? reason : undefined);
     if (failure === "diverged") this.#wantsSnapshot = true;
     if (failure === "reconfigured") throw new OperationalError("ZK_RECONFIGURED", reason);
     if (!this.#hasServed) await this.#sleeper.sleep(this.#backoff.next());
@@ -341,6 +354,7 @@ export class QuorumMember {
 
   #serving(epoch: number, mode: string): void {
     this.#hasServed = true;
+    this.#resignedAt = undefined;
     this.#backoff.reset();
     this.#elector.synced(epoch);
     this.#monitor.synced();

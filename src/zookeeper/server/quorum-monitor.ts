@@ -1,7 +1,8 @@
 import { Condition, type ConditionReport } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
 import { formatAddress } from "../../lib/address.ts";
-import { voters } from "../config/ensemble.ts";
+import { voters, type Member } from "../config/ensemble.ts";
+import type { MemberProblem } from "../protocol/member-problem.ts";
 import type { Membership } from "./membership.ts";
 
 export interface QuorumMonitorOptions {
@@ -17,25 +18,48 @@ const GRACE_MS = 2000;
 export class QuorumMonitor {
   readonly #options: QuorumMonitorOptions;
   readonly #condition: Condition;
+  readonly #clock: Host["clock"];
   #leader: number | undefined;
+  #lookingSinceMs = 0;
+  #hasServed = false;
+  #connectFailure: { readonly leader: number | undefined; readonly reason: string } | undefined;
 
   constructor(host: Host, options: QuorumMonitorOptions) {
     this.#options = options;
+    this.#clock = host.clock;
     this.#condition = new Condition(host, host.log, { graceMs: GRACE_MS });
+  }
+
+  get problem(): MemberProblem | undefined {
+    if (this.#leader !== undefined || this.#clock.monotonicMs() - this.#lookingSinceMs < GRACE_MS)
+      return this.#connectFailure && { kind: "leader-unreachable", reason: this.#connectFailure.reason };
+    // At start-up it is normal to wait for the others.
+    const missing = this.#hasServed ? this.#missing() : [];
+    if (missing.length === 0) return undefined;
+    return { kind: "peers-unreachable", reason: `it gets no response from ${namesOf(missing)}` };
+  }
+
+  /** `connectFailure` is why the leader's quorum port could not be reached, if that ended the term. */
+  stoppedFollowing(connectFailure: string | undefined): void {
+    this.#connectFailure = connectFailure === undefined ? undefined : { leader: this.#leader, reason: connectFailure };
   }
 
   /** The member is not serving and has started an election. */
   looking(): void {
     this.#leader = undefined;
+    this.#lookingSinceMs = this.#clock.monotonicMs();
     this.#condition.holds(() => this.#describe());
   }
 
   /** A leader was elected. The member serves once it and a quorum have synced with that leader. */
   elected(leader: number): void {
     this.#leader = leader;
+    if (this.#connectFailure?.leader !== leader) this.#connectFailure = undefined;
   }
 
   synced(): void {
+    this.#hasServed = true;
+    this.#connectFailure = undefined;
     this.#condition.end("Member is part of a quorum", { leader: this.#leader });
   }
 
@@ -62,14 +86,20 @@ export class QuorumMonitor {
         };
   }
 
-  #noQuorum(): ConditionReport {
+  #missing(): (Member & { readonly silence: string })[] {
     const { self, current, next } = this.#options.membership;
     const voting = voters(current);
     const joining = (next === undefined ? [] : voters(next)).filter(({ id }) => !voting.some((one) => one.id === id));
-    const missing = [...voting, ...joining].flatMap((member) => {
+    return [...voting, ...joining].flatMap((member) => {
       const silence = member.id === self.id ? undefined : this.#options.silenceOf(member.id);
       return silence === undefined ? [] : [{ ...member, silence }];
     });
+  }
+
+  #noQuorum(): ConditionReport {
+    const { current, next } = this.#options.membership;
+    const voting = voters(current);
+    const missing = this.#missing();
     const pending = next === undefined ? "" : ", and a quorum of the config that a pending reconfig proposes";
     const needed = `${Math.floor(voting.length / 2) + 1} of ${voting.length} voting members are needed${pending}`;
     if (missing.length === 0)
@@ -78,14 +108,17 @@ export class QuorumMonitor {
         reason: `${needed}: all have responded, but they have not agreed on a leader`,
         action: "If this lasts, check that all members have the same server.N lines and different myid files",
       };
-    const names = missing.map(
-      ({ id, host, electionPort }) => `member ${id} (${formatAddress({ host, port: electionPort })})`,
-    );
     return {
       message: "No quorum",
-      reason: `${needed}: waiting for ${names.join(" and ")}`,
+      reason: `${needed}: waiting for ${namesOf(missing)}`,
       action: "Start those members. If they are running, check the network, the firewall and the server.N lines",
       fields: { missing: missing.map(({ id, silence }) => `member ${id}: ${silence}`) },
     };
   }
+}
+
+function namesOf(members: readonly Member[]): string {
+  return members
+    .map(({ id, host, electionPort }) => `member ${id} (${formatAddress({ host, port: electionPort })})`)
+    .join(" and ");
 }

@@ -60,6 +60,8 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   roleSince = 0;
   /** Read by gtmk and set by stmk; it has no other effect. Source: ZooTrace. */
   traceMask = 0x132n;
+  /** Set by a member of an ensemble. */
+  problem: ServerView["problem"];
   readonly #log: Logger;
   readonly #tasks: TaskGroup;
   readonly #budget: RequestBudget;

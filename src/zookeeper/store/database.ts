@@ -129,6 +129,10 @@ export class Database {
     return this.#lastDurable;
   }
 
+  get writingForMs(): number {
+    return this.#log.writingForMs;
+  }
+
   get slowSyncs(): number {
     return this.#log.slowSyncs;
   }

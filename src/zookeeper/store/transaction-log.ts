@@ -34,8 +34,7 @@ export interface TransactionLogListener {
 }
 
 const BATCH_TRANSACTIONS_MAX = 1000;
-/** Up to this size, a write to the page cache takes a few microseconds, while a thread-pool handoff takes 40. */
-const SYNCHRONOUS_BYTES_MAX = 64 * 1024;
+const REUSED_BUFFER_BYTES = 64 * 1024;
 /** More space is preallocated when a write ends this close to the end of the file. Source: FilePadding. */
 const PREALLOCATE_AHEAD_BYTES = 4096;
 
@@ -55,6 +54,8 @@ interface OpenLog {
  * next batch, which takes one write and one sync. It always starts a new file, named after its first transaction, and
  * never appends to an existing one. Sources: SyncRequestProcessor, FileTxnLog.
  *
+ * No disk call is synchronous: on a frozen file system it would stop the member, which can lead without its own disk.
+ *
  * Invariants: a batch is written only after the previous one is durable; a batch never spans files.
  */
 export class TransactionLog {
@@ -68,8 +69,9 @@ export class TransactionLog {
   #rollAt: number;
   #flushing = false;
   #closed = false;
-  #batch = Buffer.allocUnsafeSlow(SYNCHRONOUS_BYTES_MAX);
+  #batch = Buffer.allocUnsafeSlow(REUSED_BUFFER_BYTES);
   #slowSyncs = 0;
+  #batchStartMs: number | undefined;
 
   constructor(host: Host, options: TransactionLogOptions, listener: TransactionLogListener) {
     assert(options.snapCount >= 2, "snapCount must be at least 2");
@@ -83,6 +85,11 @@ export class TransactionLog {
   /** Syncs over the warning threshold so far. */
   get slowSyncs(): number {
     return this.#slowSyncs;
+  }
+
+  /** How long the current batch has taken; 0 if there is none. */
+  get writingForMs(): number {
+    return this.#batchStartMs === undefined ? 0 : this.#host.clock.monotonicMs() - this.#batchStartMs;
   }
 
   /** Transactions appended and not durable yet. */
@@ -118,7 +125,8 @@ export class TransactionLog {
 
   async #flush(): Promise<void> {
     while (this.#pending.length > 0) {
-      const log = this.#log ?? this.#open(must(this.#pending[0], "first transaction").header.zxid);
+      this.#batchStartMs = this.#host.clock.monotonicMs();
+      const log = this.#log ?? (await this.#open(must(this.#pending[0], "first transaction").header.zxid));
       const { count, changes, bytes, last } = this.#fillBatch(log);
       await this.#write(log, bytes);
       log.count += changes;
@@ -128,15 +136,16 @@ export class TransactionLog {
         await this.#closeFile();
         this.#rollAt = this.#randomRollCount();
       }
+      this.#batchStartMs = undefined;
       this.#listener.durable(last);
       if (full) this.#listener.rolled();
     }
     this.#flushing = false;
   }
 
-  #open(first: Zxid): OpenLog {
-    const file = this.#host.disk.openSync(`${this.#options.directory}/${fileName("log", first)}`, "truncate");
-    file.writeSync([logHeader()], 0);
+  async #open(first: Zxid): Promise<OpenLog> {
+    const file = await this.#host.disk.open(`${this.#options.directory}/${fileName("log", first)}`, "truncate");
+    await file.write([logHeader()], 0);
     return (this.#log = { file, position: LOG_HEADER_BYTES, size: LOG_HEADER_BYTES, count: 0, fresh: true });
   }
 
@@ -168,9 +177,8 @@ export class TransactionLog {
 
   async #write(log: OpenLog, bytes: Buffer): Promise<void> {
     const { file } = log;
-    this.#preallocate(log, bytes.length);
-    if (bytes.length <= SYNCHRONOUS_BYTES_MAX) file.writeSync([bytes], log.position);
-    else await file.write([bytes], log.position);
+    await this.#preallocate(log, bytes.length);
+    await file.write([bytes], log.position);
     log.position += bytes.length;
     if (this.#options.forceSync) await this.#sync(log);
   }
@@ -192,12 +200,12 @@ export class TransactionLog {
   }
 
   /** Extends the file by writing one zero byte at its new end, so that syncs rarely have to update the file size. */
-  #preallocate(log: OpenLog, bytes: number): void {
+  async #preallocate(log: OpenLog, bytes: number): Promise<void> {
     const { preallocateBytes } = this.#options;
     if (preallocateBytes <= 0) return;
     const before = log.size;
     while (log.position + bytes + PREALLOCATE_AHEAD_BYTES >= log.size) log.size += preallocateBytes;
-    if (log.size !== before) log.file.writeSync([ZERO], log.size - 1);
+    if (log.size !== before) await log.file.write([ZERO], log.size - 1);
   }
 
   async #closeFile(): Promise<void> {

@@ -1,4 +1,5 @@
 import { assert, assertNever, must } from "../../../lib/assert.ts";
+import { Abstention } from "./abstention.ts";
 import type { Electorate } from "./electorate.ts";
 import { beats, NO_VOTE, type Notification, type PeerState, type Vote } from "./notification.ts";
 
@@ -18,6 +19,9 @@ import { beats, NO_VOTE, type Notification, type PeerState, type Vote } from "./
  * Two more apply while a reconfiguration is pending. A member that is not a voter of the current configuration adopts
  * any vote, even if its own history is longer: until the next one is activated, every commit is on a current quorum.
  * And a current quorum suffices to join an elected leader, which may have discarded the next configuration.
+ *
+ * Three concern a leader that fails while its process runs. It stops confirming that it leads when its term ends. It
+ * abstains in the next election. And its followers leave it when they hear that it is looking.
  */
 
 /** How long to wait for a better vote once a quorum agrees. */
@@ -35,6 +39,8 @@ export type ElectionEffect =
   | { readonly kind: "decided"; readonly state: DecidedState; readonly vote: Vote }
   /** No notification was delivered: reconnect to the peers that have queued messages. */
   | { readonly kind: "reconnect" }
+  /** The elected leader has begun a later election, so its term is over. */
+  | { readonly kind: "leaderLeft" }
   /** Replaces the timer; undefined cancels it. */
   | { readonly kind: "timer"; readonly atMs: number | undefined };
 
@@ -42,6 +48,8 @@ export type ElectionEffect =
 export interface Candidacy {
   readonly lastZxid: number;
   readonly currentEpoch: number;
+  /** Set if this member has just failed as leader: the last zxid that it committed. See `Abstention`. */
+  readonly resignedAt?: number | undefined;
 }
 
 /** The vote of a member that is already FOLLOWING or LEADING. */
@@ -73,6 +81,9 @@ export class Election {
   #deadlineMs: number | undefined;
   #timerMs: number | undefined;
   #selfVotePending = false;
+  /** Meanwhile this member only joins an elected leader. `candidacy` is for the round that follows. */
+  #abstaining: { readonly abstention: Abstention; readonly candidacy: Candidacy } | undefined;
+  #termEnded = false;
 
   constructor(options: {
     readonly id: number;
@@ -98,12 +109,18 @@ export class Election {
   }
 
   /** Begins a new round. */
-  start(now: number, { lastZxid, currentEpoch }: Candidacy): void {
+  start(now: number, { lastZxid, currentEpoch, resignedAt }: Candidacy): void {
     this.effects.length = 0;
     this.#current ??= { leader: this.#id, zxid: lastZxid, round: -1, peerEpoch: currentEpoch };
     this.#state = "looking";
     this.#round++;
-    const votes = this.#electorate.currentVoters.has(this.#id);
+    this.#termEnded = false;
+    const others = new Set([...this.#electorate.voters].filter((id) => id !== this.#id));
+    this.#abstaining =
+      resignedAt !== undefined && this.#electorate.isQuorum(others)
+        ? { abstention: new Abstention(resignedAt), candidacy: { lastZxid, currentEpoch } }
+        : undefined;
+    const votes = this.#electorate.currentVoters.has(this.#id) && this.#abstaining === undefined;
     this.#initial = {
       leader: votes ? this.#id : NO_VOTE,
       zxid: votes ? lastZxid : NO_VOTE,
@@ -122,12 +139,16 @@ export class Election {
   /** Handles a notification from another member. Notifications before the first `start` are ignored. */
   receive(now: number, from: number, notification: Notification): void {
     this.effects.length = 0;
-    if (this.#current === undefined) return;
+    if (this.#current === undefined || this.#termEnded) return;
     const senderLooking = notification.state === "looking";
     if (!this.#electorate.voters.has(from)) {
       if (senderLooking) this.#send(from, { ...this.#current, round: this.#round });
     } else if (this.#state !== "looking") {
-      if (senderLooking) this.#send(from, this.#current);
+      if (!senderLooking) return;
+      const { leader, round } = this.#current;
+      // A designated leader has no round to compare with.
+      if (from === leader && round >= 0 && notification.vote.round > round) this.effects.push({ kind: "leaderLeft" });
+      else this.#send(from, this.#current);
     } else {
       if (senderLooking && notification.vote.round < this.#round) this.#send(from, this.#proposal);
       this.#handle(now, from, notification);
@@ -139,6 +160,8 @@ export class Election {
   timer(now: number, delivered: boolean): void {
     this.effects.length = 0;
     if (this.#deadlineMs === undefined) return;
+    if (this.#abstaining !== undefined && this.#abstaining.abstention.endsAtMs <= now)
+      return this.start(now, this.#abstaining.candidacy);
     if (now < this.#deadlineMs) {
       this.#timerMs = undefined;
     } else if (this.#finalizing) {
@@ -161,6 +184,11 @@ export class Election {
     this.#current = { ...must(this.#current, "vote"), peerEpoch: epoch };
   }
 
+  /** Stops responding with the last result. With a hung disk, the next election may be a long way off. */
+  endTerm(): void {
+    this.#termEnded = true;
+  }
+
   /** Switches to a new configuration. If a round is in progress, the caller must call `start` again. */
   reconfigure(electorate: Electorate, role = this.#role): void {
     this.#electorate = electorate;
@@ -175,6 +203,10 @@ export class Election {
 
   #handle(now: number, from: number, notification: Notification): void {
     const { vote, state } = notification;
+    if (this.#abstaining !== undefined && state === "looking") {
+      if (from !== this.#id) this.#abstaining.abstention.heardLooking(now, from, vote, this.#electorate);
+      return;
+    }
     if (this.#finalizing) {
       if (!this.#beats(vote, this.#proposal)) {
         this.#deadlineMs = now + FINALIZE_MS;
@@ -283,6 +315,8 @@ export class Election {
   #decide(vote: Vote): void {
     this.#state = vote.leader === this.#id ? "leading" : this.#role === "participant" ? "following" : "observing";
     this.#current = vote;
+    this.#abstaining = undefined;
+    this.#termEnded = false;
     this.#finalizing = false;
     this.#deadlineMs = undefined;
     this.effects.push({ kind: "decided", state: this.#state, vote });
@@ -294,8 +328,9 @@ export class Election {
       if (this.#state === "looking")
         this.#handle(now, this.#id, { state: "looking", vote: this.#proposal, version: 2, config: undefined });
     }
-    if (this.#deadlineMs === this.#timerMs) return;
-    this.#timerMs = this.#deadlineMs;
+    const atMs = this.#deadlineMs && Math.min(this.#deadlineMs, this.#abstaining?.abstention.endsAtMs ?? Infinity);
+    if (atMs === this.#timerMs) return;
+    this.#timerMs = atMs;
     this.effects.push({ kind: "timer", atMs: this.#timerMs });
   }
 }

@@ -27,6 +27,8 @@ export interface ElectorOptions {
   readonly secured?: ConnectionsOptions["secured"];
   /** Called during an election when a peer sends a config with a higher version, as text for `parseEnsemble`. */
   readonly onNewerConfig?: ((text: string) => void) | undefined;
+  /** Called between elections, when the elected leader is looking for a leader itself. */
+  readonly onLeaderLeft?: () => void;
 }
 
 export interface Elected {
@@ -126,6 +128,11 @@ export class Elector {
     this.#election.synced(epoch);
   }
 
+  /** Until the next election, peers are no longer told of the last result. */
+  endTerm(): void {
+    this.#election.endTerm();
+  }
+
   /** Skips the election, because a reconfiguration has designated the leader. */
   designate(leader: number, candidacy: Candidacy): Elected {
     assert(this.#looking === undefined, "a leader is designated between elections");
@@ -223,6 +230,8 @@ export class Elector {
         this.#connections.send(effect.to, encodeNotification(effect.state, effect.vote, this.#config));
       } else if (effect.kind === "reconnect") {
         this.#connections.connectAll();
+      } else if (effect.kind === "leaderLeft") {
+        this.#options.onLeaderLeft?.();
       } else if (effect.kind === "timer") {
         this.#alarm.set(effect.atMs);
       } else {

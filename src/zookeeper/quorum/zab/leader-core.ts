@@ -166,6 +166,9 @@ export class LeaderCore {
   #durable: Zxid;
   #outstanding: Proposal[] = [];
   #syncs: WaitingSync[] = [];
+  /** A committed zxid, and since when this member's own disk has been awaited for it. */
+  #ownWrite: { readonly zxid: Zxid; readonly since: number } | undefined;
+  #hasResigned = false;
   #ensemble: Ensemble;
   #next: Ensemble | undefined;
   #electorate: Electorate;
@@ -202,6 +205,11 @@ export class LeaderCore {
     return this.#lastProposed;
   }
 
+  /** If the term ended because this member could not do its work: the last zxid that it takes as committed. */
+  get resignedAt(): Zxid | undefined {
+    return this.#hasResigned ? this.#committed : undefined;
+  }
+
   /** Uncommitted proposals, oldest first. After "stepDown" they remain part of this member's history. */
   get uncommitted(): readonly Transaction[] {
     return this.#outstanding.map((proposal) => proposal.transaction);
@@ -215,7 +223,7 @@ export class LeaderCore {
 
   /** Whether a quorum is responding to pings. This turns false long before syncLimit ends the term. */
   hearsQuorum(now: number): boolean {
-    this.#count(({ heardAt }) => now - heardAt <= MISSED_PINGS_MAX * this.#pingMs);
+    this.#count((learner) => this.#hears(learner, now));
     return this.#isQuorum(this.#counted);
   }
 
@@ -327,6 +335,11 @@ export class LeaderCore {
   #close(learner: Learner, reason: string): void {
     this.#learners.delete(learner.id);
     this.#effects.push({ kind: "close", learner: learner.id, reason });
+  }
+
+  #resign(reason: string): void {
+    this.#hasResigned = true;
+    this.#stepDown(reason);
   }
 
   #stepDown(reason: string): void {
@@ -683,16 +696,38 @@ export class LeaderCore {
       )
         this.#close(learner, "the learner has not acknowledged a proposal within syncLimit");
     }
-    if (this.#phase === "serving") this.#pingAndCheck();
-    else if (this.#phaseDeadline <= now) this.#stepDown(this.#timeoutReason());
+    if (this.#phase === "serving") this.#pingAndCheck(now);
+    else if (this.#phaseDeadline <= now) this.#resign(this.#timeoutReason());
     if (this.#phase !== "stopped") this.#setTimer(now);
   }
 
-  #pingAndCheck(): void {
-    if (!this.#isQuorum(this.#present())) return this.#stepDown("too few followers are connected for a quorum");
+  #pingAndCheck(now: number): void {
+    if (!this.#isQuorum(this.#present())) return this.#resign("too few followers are connected for a quorum");
+    if (this.#ownDiskLagMs(now) >= this.#initMs && this.#followersAreQuorum(now))
+      return this.#resign("this member's disk has not stored a committed transaction within initLimit");
     for (const learner of this.#learners.values()) {
       if (learner.stage === "following") this.#send(learner.id, { kind: "ping", zxid: this.#lastProposed });
     }
+  }
+
+  /**
+   * The followers' acknowledgements commit without this member's, so its disk delays nobody. But what it has not written
+   * piles up in memory. Resigning sooner would restart the session timeout of the broker that shares the disk.
+   */
+  #ownDiskLagMs(now: number): number {
+    if (this.#ownWrite === undefined || this.#ownWrite.zxid <= this.#durable)
+      this.#ownWrite = { zxid: this.#committed, since: now };
+    return now - this.#ownWrite.since;
+  }
+
+  #followersAreQuorum(now: number): boolean {
+    this.#count((learner) => this.#hears(learner, now));
+    this.#counted.delete(this.#options.id);
+    return this.#isQuorum(this.#counted);
+  }
+
+  #hears({ heardAt }: Learner, now: number): boolean {
+    return now - heardAt <= MISSED_PINGS_MAX * this.#pingMs;
   }
 
   /** The connected voters. Followers that are still syncing count, so that a slow sync does not end the term. */

@@ -113,6 +113,10 @@ export class Leader {
     return this.#successor;
   }
 
+  get resignedAt(): Zxid | undefined {
+    return this.#core.resignedAt;
+  }
+
   get hearsQuorum(): boolean {
     return this.#core.hearsQuorum(this.#host.clock.monotonicMs());
   }

@@ -50,6 +50,8 @@ export type LearnerInput =
 export type LearnerFailure =
   /** The connection broke or the leader timed out. Start a new election. */
   | "lost"
+  /** The leader's quorum port accepted no connection. Start a new election. */
+  | "unreachable"
   /** The leader's epoch is stale, or it violated the protocol. Start a new election. */
   | "refused"
   /** This member's history does not match the leader's. Start a new election; the next sync repairs it. */

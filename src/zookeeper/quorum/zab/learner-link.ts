@@ -55,6 +55,10 @@ export class LearnerLink {
     return this.#connection.remoteHost;
   }
 
+  get isClosed(): boolean {
+    return this.#closed;
+  }
+
   send(packet: readonly Buffer[]): void {
     if (this.#closed) return;
     if (this.#streaming) {

@@ -126,7 +126,8 @@ export class Learner {
 
   /** Follows until the term ends and returns the reason. The member may then start a new election. */
   async follow(): Promise<TermEnd> {
-    await this.#connect();
+    // The term may end while a connection attempt waits for its timeout.
+    await Promise.race([this.#connect(), this.#termEnded]);
     const end = await this.#termEnded;
     this.#connection?.destroy();
     await this.#tasks.settled();
@@ -148,6 +149,10 @@ export class Learner {
     this.#step({ kind: "touch", sessionId, timeOut: timeoutMs });
   }
 
+  leaderLeft(): void {
+    this.#finish({ failure: "lost", reason: "the leader has started a new election" });
+  }
+
   /** Ends the term. */
   close(): void {
     this.#finish({ failure: undefined, reason: "this member is shutting down" });
@@ -167,10 +172,12 @@ export class Learner {
       } catch (error) {
         if (!isOperational(error)) throw error;
         if (this.#ended) return;
-        const last = retryMs === undefined || clock.monotonicMs() + retryMs >= deadline;
+        // After a timeout the leader may be gone, and the others may need this member in an election.
+        const last =
+          retryMs === undefined || errorCode(error) === "ETIMEDOUT" || clock.monotonicMs() + retryMs >= deadline;
         if (last)
           return this.#finish({
-            failure: "lost",
+            failure: "unreachable",
             reason: `failed to connect to the leader at ${formatAddress(leader)}: ${toError(error).message}`,
           });
         log.debug("Failed to connect to the leader, retrying", { ...leader, error });

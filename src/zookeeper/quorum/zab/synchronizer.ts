@@ -39,6 +39,7 @@ export class Synchronizer {
   readonly #host: Host;
   readonly #options: SynchronizerOptions;
   readonly #snapshots: Slots;
+  readonly #readingLog = new Set<LearnerLink>();
 
   constructor(host: Host, options: SynchronizerOptions) {
     this.#host = host;
@@ -51,10 +52,12 @@ export class Synchronizer {
     const { lastZxid, observer } = position;
     const { database, forceSnapshotSync, snapshotSizeFactor } = this.#options;
     const { tree, window, logStart } = database;
+    // A read that has outlasted its learner is hung. A snapshot is sent from memory.
+    const isLogHung = [...this.#readingLog].some(({ isClosed }) => isClosed);
     const plan = planSync(lastZxid, {
       lastZxid: tree.lastZxid,
       window,
-      logStart: snapshotSizeFactor < 0 ? undefined : logStart,
+      logStart: snapshotSizeFactor < 0 || isLogHung ? undefined : logStart,
       forceSnapshot: forceSnapshotSync,
     });
     this.#host.log.info("Synchronizing learner", {
@@ -71,7 +74,10 @@ export class Synchronizer {
         for (const transaction of plan.transactions) link.send(encodeCommitted(transaction, observer));
         return;
       case "log":
-        return link.stream((output) => this.#sendLog(output, plan, position));
+        this.#readingLog.add(link);
+        return link.stream((output) =>
+          this.#sendLog(output, plan, position).finally(() => this.#readingLog.delete(link)),
+        );
       default:
         assertNever(plan);
     }
