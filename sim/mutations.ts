@@ -38,6 +38,7 @@ export interface Scenario {
     | "reassignment-scenarios"
     | "reconfig-scenarios"
     | "transaction-scenarios"
+    | "zookeeper-resignation"
     | "zookeeper-incidents";
   /** The start of its title, unique in the file. */
   readonly title: string;
@@ -648,7 +649,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "a leader without a quorum does not step down",
     file: LEADER,
-    find: "if (this.#halfTicks % 2 === 0 && !this.#isQuorum(this.#present()))",
+    find: "if (!this.#isQuorum(this.#present()))",
     replace: "if (false)",
     by: "ensemble",
     firstSeed: 3,

@@ -68,7 +68,11 @@ test.each([
     expect(await clients.word("isro")).toBe("ro");
     expect(await clients.word("srvr")).toMatch(/^READ-ONLY mode;[^]*^Mode: read-only$/m);
     const state = memberState(member.host, { host: member.name, port: CLIENT_PORT }, 1000);
-    expect(await s.world.settle(state)).toEqual({ kind: "waiting", isReadOnly: true });
+    expect(await s.world.settle(state)).toMatchObject({
+      kind: "waiting",
+      isReadOnly: true,
+      problem: { kind: "peers-unreachable" },
+    });
     for (const refused of [{ readOnly: false }, { readOnly: undefined }, { lastZxidSeen: 2 ** 40 }])
       expect((await clients.connect(refused)).bytes).toEqual([]);
 

@@ -614,7 +614,7 @@ describe("a database", () => {
         }
         torn += node.log.lines().filter((line) => line.includes("torn write")).length;
       }
-      if (how !== "failed sync, then power loss") expect(torn > 0).toBe(how !== "kill");
+      if (how !== "failed sync, then power loss") expect(torn).toBeGreaterThan(0);
     });
   });
 });

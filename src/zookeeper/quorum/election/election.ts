@@ -145,10 +145,10 @@ export class Election {
       if (senderLooking) this.#send(from, { ...this.#current, round: this.#round });
     } else if (this.#state !== "looking") {
       if (!senderLooking) return;
+      this.#send(from, this.#current);
       const { leader, round } = this.#current;
       // A designated leader has no round to compare with.
       if (from === leader && round >= 0 && notification.vote.round > round) this.effects.push({ kind: "leaderLeft" });
-      else this.#send(from, this.#current);
     } else {
       if (senderLooking && notification.vote.round < this.#round) this.#send(from, this.#proposal);
       this.#handle(now, from, notification);

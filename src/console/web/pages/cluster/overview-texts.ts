@@ -135,6 +135,7 @@ export const useOverviewText = messages({
     findingTitles: {
       unreachable: "无法连接集群",
       "no-quorum": "ZooKeeper 未达法定人数",
+      "member-disk-stalled": "ZooKeeper 成员的磁盘无响应",
       "member-down": "ZooKeeper 成员已停止",
       "separate-ensembles": "成员不属于同一个 ZooKeeper 集群",
       "broker-unregistered": "Broker 未在 ZooKeeper 中注册",
