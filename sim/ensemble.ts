@@ -165,7 +165,9 @@ class Run {
     const world = this.#world;
     const { tickMs, syncLimit } = this.#draw;
     const dice = world.prng("lasting fault");
-    const { members, leader } = this.#faultContext();
+    const { leader } = this.#faultContext();
+    // As with Apache's, an observer may first retry the old leader for some seconds.
+    const members = this.#members.filter(({ isVoter }) => isVoter).map(({ node }) => node);
     const victim = dice.chance(2, 3) ? must(leader(), "leader") : dice.pick(members);
     const others = members.filter((node) => node !== victim);
     const [name, inject] = dice.pick(Object.entries(LASTING_FAULTS));
