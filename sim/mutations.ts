@@ -1,5 +1,6 @@
 import { CONSUMER_GROUP_MUTATIONS } from "./consumer-group-mutations.ts";
 import { ZOOKEEPER_OUTAGE_MUTATIONS } from "./zookeeper-outage-mutations.ts";
+import { OUTAGE_MUTATIONS } from "./outage-mutations.ts";
 
 /** A deliberate fault: a piece of the source, and what replaces it. */
 export interface Mutation {
@@ -12,7 +13,7 @@ export interface Mutation {
   /** A change in another file, for a fault that two defenses would each stop. */
   readonly also?: Edit;
   /** What must catch it: one of a world's first seeds, or a scenario if it needs a history that seeds rarely have. */
-  readonly by: "nodes" | "cluster" | "groups" | "ensemble" | "operators" | Scenario;
+  readonly by: "nodes" | "cluster" | "groups" | "ensemble" | "operators" | "outages" | Scenario;
   /** Where the search starts, to save time: a seed that has caught it. Default: 1. */
   readonly firstSeed?: number;
 }
@@ -35,6 +36,7 @@ export interface Scenario {
     | "ensemble-scenarios"
     | "failover-scenarios"
     | "kafka-incidents"
+    | "outage-scenarios"
     | "reassignment-scenarios"
     | "reconfig-scenarios"
     | "transaction-scenarios"
@@ -774,4 +776,5 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: "raiseLeaderEpochs([], LEADER_EPOCH_MARGIN)",
     by: "operators",
   },
+  ...OUTAGE_MUTATIONS,
 ];

@@ -20,6 +20,7 @@ import {
   type PartitionState,
 } from "../health/predicates.ts";
 import { memberText, portErrorText } from "../health/wording.ts";
+import { checkHealthReports, checkUnregistered } from "./check-broker-faults.ts";
 import { checkProtocol, checkQuorum } from "./check-apache.ts";
 import { checkMemberProblem } from "./check-member-problem.ts";
 import { servicesOf, type Facts } from "./facts.ts";
@@ -37,8 +38,9 @@ export function checkCluster(facts: Facts): Finding[] {
     ...cluster.members.flatMap(checkMember),
     ...checkOwnMembers(facts, cluster),
     ...checkOneEnsemble(cluster),
+    ...checkHealthReports(cluster),
     ...checkPeerPorts(cluster),
-    ...cluster.brokers.flatMap((broker) => checkBroker(broker, facts)),
+    ...cluster.brokers.flatMap((broker) => checkUnregistered(broker) ?? checkBroker(broker, facts)),
     ...(causes.length > 0 ? causes : checkController(facts, cluster)),
     ...checkBuilds(cluster),
   ];
@@ -161,10 +163,6 @@ function checkBroker(
 ): Finding[] {
   const own = nodes.find(({ broker }) => broker?.settings?.id === id)?.broker;
   if (!registered) {
-    if (advertised !== undefined && advertised.error === undefined) {
-      const message = `Broker ${id} runs at ${formatAddress(advertised.address)}, but is not registered in ZooKeeper.`;
-      return [problem("broker-unregistered", message, "Run the doctor on its server, which may not reach ZooKeeper.")];
-    }
     const { name: unit, activeState } = own?.units?.[0] ?? {};
     if (unit !== undefined && activeState === "active") {
       const message = `Broker ${id}, this server's, runs but has not joined the cluster.`;

@@ -1,4 +1,5 @@
 import type { PartitionDescription } from "../../kafka/client/cluster-admin.ts";
+import type { HealthReport } from "../../kafka/znodes/health.ts";
 import type { Address } from "../../lib/address.ts";
 import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
 import { healthLevel } from "./predicates.ts";
@@ -11,6 +12,8 @@ export interface ClusterFacts {
   readonly ensemble: readonly PeerFacts[];
   /** Kafka's znodes; undefined if there was no session. */
   readonly registry: { readonly clusterId: string | undefined } | undefined;
+  /** What the brokers report in ZooKeeper about their disks and each other. */
+  readonly reports?: readonly HealthReport[] | undefined;
   /** The addresses that the survey began with. */
   readonly bootstrap: readonly PortFacts[];
   /** Those that are registered or hold a replica, by ascending id. */
@@ -97,6 +100,8 @@ export interface BrokerFacts {
   readonly registered: boolean;
   /** The advertised address that clients are given first; undefined if the broker is known only by its replicas. */
   readonly advertised: PortFacts | undefined;
+  /** Without `advertised`: the address at which the broker presumably ran. */
+  readonly presumed?: PortFacts | undefined;
   readonly otherListeners: readonly PortFacts[];
   /** Null if it reports none; undefined if its configs could not be read. */
   readonly build?: string | null | undefined;

@@ -1,7 +1,8 @@
 import type { Host } from "../../host/host.ts";
 import { decodeBrokerRegistration, type BrokerRegistration } from "../../kafka/znodes/broker.ts";
 import { decodeClusterId } from "../../kafka/znodes/cluster.ts";
-import { paths } from "../../kafka/znodes/paths.ts";
+import { decodeObservations, type HealthReport } from "../../kafka/znodes/health.ts";
+import { incarnationOfPath, paths } from "../../kafka/znodes/paths.ts";
 import { formatAddress, type Address } from "../../lib/address.ts";
 import { errorCode } from "../../lib/error.ts";
 import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
@@ -12,6 +13,7 @@ import type { ServerLine } from "./facts.ts";
 export interface Znodes {
   readonly clusterId: string | undefined;
   readonly brokers: readonly BrokerRegistration[];
+  readonly reports: readonly HealthReport[];
   /** Empty for a standalone member. */
   readonly servers: readonly ServerLine[];
 }
@@ -39,18 +41,31 @@ export async function readZnodes(
       throw error;
     }
   };
+  const readReports = async (ids: readonly number[]): Promise<HealthReport[]> => {
+    const listed = await client.getChildren(chroot + paths.brokers);
+    const reads = (listed.ok ? listed.value.children.toSorted() : []).flatMap((name) => {
+      const path = `${paths.brokers}/${name}`;
+      const broker = incarnationOfPath("health", path);
+      if (broker === undefined || !ids.includes(broker.id)) return [];
+      return read(chroot + path, (data) => ({ ...broker, ...decodeObservations(path, data) }));
+    });
+    // A crashed broker's report lasts as long as its session, which may be beside that of its next run.
+    const reports = (await Promise.all(reads)).filter((report) => report !== undefined);
+    return reports.filter(({ id, epoch }) => !reports.some((other) => other.id === id && other.epoch > epoch));
+  };
   try {
     client.start();
     const listed = await client.getChildren(chroot + paths.brokerIds);
     if (!listed.ok && listed.code !== ErrorCode.noNode) return undefined;
     const ids = listed.ok ? listed.value.children.filter((name) => /^\d+$/.test(name)).map(Number) : [];
-    const [clusterId, servers = [], brokers] = await Promise.all([
+    const [clusterId, servers = [], brokers, reports] = await Promise.all([
       read(chroot + paths.clusterId, decodeClusterId),
       read("/zookeeper/config", (data) => serverLines(data?.toString() ?? "")),
       Promise.all(ids.map((id) => read(chroot + paths.broker(id), (data) => decodeBrokerRegistration(id, data)))),
+      readReports(ids),
     ]);
     if (client.state !== "connected") return undefined;
-    return { clusterId, servers, brokers: brokers.filter((broker) => broker !== undefined) };
+    return { clusterId, servers, reports, brokers: brokers.filter((broker) => broker !== undefined) };
   } finally {
     limit.cancel();
     await client.close();

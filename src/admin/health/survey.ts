@@ -8,6 +8,7 @@ import { parseConnectString, type ConnectString } from "../../zookeeper/client/c
 import { memberState } from "../../zookeeper/client/four-letter-word.ts";
 import type { BrokerFacts, ClusterFacts, MemberFacts, PortFacts, ServerLine } from "./facts.ts";
 import { BrokerProbes, probePort, replicationSettings, type BrokerResponse } from "./survey-brokers.ts";
+import { findMissingBrokers } from "./survey-missing.ts";
 import { notingCertificates, plaintextPorts } from "./survey-security.ts";
 import { readZnodes, type Znodes } from "./survey-zookeeper.ts";
 import type { ClusterTarget } from "./target.ts";
@@ -66,8 +67,16 @@ export async function surveyCluster(on: Host, target: ClusterTarget, options: Su
   // A KRaft broker names any broker as the controller.
   const controllerId = kraft === undefined ? metadata?.controllerId : kraft.quorum?.leaderId;
   const probe = (at: Address): Promise<PortFacts> => probePort(host, at, timeoutMs);
-  const [members, ensemble, brokers] = await Promise.all([
-    askMembers(memberAddresses(target.zookeeper, ofBrokers, servers)),
+  const ofMembers = memberAddresses(target.zookeeper, ofBrokers, servers);
+  const [members, presumed, ensemble, brokers] = await Promise.all([
+    askMembers(ofMembers),
+    findMissingBrokers(probes, {
+      ids: [...ids].filter((id) => znodes?.brokers.every((broker) => broker.id !== id) === true),
+      registered: znodes?.brokers ?? [],
+      ports: metadata?.brokers.map(({ port }) => port) ?? [],
+      bootstrap: target.bootstrap,
+      members: ofMembers,
+    }),
     Promise.all(
       servers.map(async (line) => {
         if (!thorough) return { ...line, ports: undefined };
@@ -83,7 +92,8 @@ export async function surveyCluster(on: Host, target: ClusterTarget, options: Su
     ensemble,
     registry: znodes && { clusterId: znodes.clusterId },
     bootstrap: bootstrap.map(({ address, error }) => ({ address, error })),
-    brokers,
+    reports: znodes?.reports,
+    brokers: brokers.map((broker) => ({ ...broker, presumed: presumed.get(broker.id) })),
     clusterId: metadata?.clusterId ?? znodes?.clusterId,
     controllerId: controllerId === undefined || controllerId < 0 ? undefined : controllerId,
     kraft,

@@ -1,3 +1,4 @@
+import { checkHealthReports, checkUnregistered } from "../../admin/doctor/check-broker-faults.ts";
 import { isUp, isHealthy as isSurveyHealthy, type BrokerFacts, type ClusterFacts } from "../../admin/health/facts.ts";
 import { isOffline, isUnderReplicated, partitionsWhere } from "../../admin/health/predicates.ts";
 import { surveyCluster } from "../../admin/health/survey.ts";
@@ -41,7 +42,9 @@ export async function surveyedStatus(
 ): Promise<number> {
   const cluster = await surveyCluster(io.host, target, { timeoutMs: options.timeout, thorough: false });
   const { topics } = cluster;
-  const healthy = isSurveyHealthy(cluster);
+  const faults = [...checkHealthReports(cluster), ...cluster.brokers.flatMap((one) => checkUnregistered(one) ?? [])];
+  const causes = faults.map(({ message }) => message);
+  const healthy = isSurveyHealthy(cluster) && causes.length === 0;
   const underReplicated = topics && partitionsWhere(topics, isUnderReplicated);
   const offline = topics && partitionsWhere(topics, isOffline);
   const members = cluster.members.map(({ id, address, state }) => ({
@@ -83,6 +86,7 @@ export async function surveyedStatus(
         brokers,
         registries,
         ...partitionLists,
+        causes: causes.length === 0 ? undefined : causes,
         ...more?.json,
       }),
     );
@@ -119,7 +123,8 @@ export async function surveyedStatus(
     ];
     if (rows.length > 0)
       for (const line of fittedTable(["SERVICE", "ID", "ADDRESS", "STATE", "BUILD"], rows)) io.out(line);
-    for (const line of [...partitionLines({ underReplicated, offline }), ...(more?.lines ?? [])]) io.out(line);
+    for (const line of [...causes, ...partitionLines({ underReplicated, offline }), ...(more?.lines ?? [])])
+      io.out(line);
   }
   if (!healthy) for (const line of hints(cluster)) io.err(line);
   return healthy ? ExitCode.ok : ExitCode.failed;

@@ -31,6 +31,7 @@ const PATTERNS = [
   ["brokers", "/brokers"],
   ["broker-ids", "/brokers/ids"],
   ["broker", "/brokers/ids/:broker"],
+  ["broker-health", "/brokers/health-:broker-:name"],
   ["broker-probe", "/brokers/probe-:broker-:name"],
   ["broker-generations", "/brokers/generations"],
   ["broker-generations", "/brokers/generations/:broker"],

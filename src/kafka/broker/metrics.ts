@@ -291,6 +291,12 @@ function controllerFamilies({ controller }: BrokerSources): Family[] {
       "1 if this broker is the controller",
       () => Number(controller.active),
     ),
+    single(
+      "gauge",
+      "odradek_demoted_brokers",
+      "Brokers that have given up their roles because of a cut link, or a stalled or full disk",
+      () => controller.context.demoted.size,
+    ),
     gauge("offlinepartitionscount", "Partitions without a leader; 0 unless this broker is the controller", (context) =>
       countUndeleted(context, (partition) => partition.state === "offline"),
     ),

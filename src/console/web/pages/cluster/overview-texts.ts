@@ -139,6 +139,8 @@ export const useOverviewText = messages({
       "member-down": "ZooKeeper 成员已停止",
       "separate-ensembles": "成员不属于同一个 ZooKeeper 集群",
       "broker-unregistered": "Broker 未在 ZooKeeper 中注册",
+      "broker-link-cut": "Broker 之间的连接中断",
+      "disk-stalled": "磁盘无响应或非常慢",
       "broker-down": "Broker 已停止",
       "advertised-unreachable": "无法连接 broker 公布的地址",
       "no-brokers": "没有已注册的 broker",

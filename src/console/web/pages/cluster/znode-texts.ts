@@ -33,6 +33,10 @@ const en = {
     "Broker registration",
     "The broker creates this znode when it starts, with the addresses that clients are given. It ends with the broker's session, or when another broker finds its process dead, which is how the cluster learns of a crash.",
   ],
+  "broker-health": [
+    "Health report",
+    "The state of this broker's disk, and the brokers that do not answer it. From all reports, the brokers work out which of them must give up its roles.",
+  ],
   "broker-probe": [
     "Liveness probe",
     "Another broker writes here when this broker's port refuses connections. A live broker clears the znode; otherwise its registration is removed before its session expires.",
@@ -147,6 +151,10 @@ const zh: ZnodeTexts = {
   broker: [
     "Broker 注册信息",
     "Broker 启动时创建这个 znode，写入提供给客户端的地址。它在 broker 的会话结束或其他 broker 发现其进程已退出时消失，集群由此得知 broker 崩溃。",
+  ],
+  "broker-health": [
+    "健康报告",
+    "这个 broker 的磁盘状态，以及不响应它的其他 broker。各 broker 根据所有报告判断哪个 broker 必须交出它的角色。",
   ],
   "broker-probe": [
     "存活探测",

@@ -1,0 +1,54 @@
+const scenario = (title: string) => ({ file: "outage-scenarios", title }) as const;
+
+/** The deliberate faults of demotion, which are part of `MUTATIONS`. */
+export const OUTAGE_MUTATIONS = [
+  {
+    name: "demotion leaves the controller in place",
+    file: "kafka/controller/core.ts",
+    find: "yield* deposeIfDemoted(state);",
+    replace: "",
+    by: "outages",
+  },
+  {
+    name: "demotion leaves leaders in place",
+    file: "kafka/controller/core.ts",
+    find: "yield* handOverFromDemoted(state);",
+    replace: "",
+    by: "outages",
+  },
+  {
+    name: "demotion lets the high watermark wait for an evicted follower",
+    file: "kafka/replication/leader-state.ts",
+    find: "follower.caughtUpMs = Number.NEGATIVE_INFINITY;",
+    replace: "",
+    by: "outages",
+  },
+  {
+    name: "demotion leaves clients with the replaced leader",
+    file: "kafka/broker/health/replacement-watch.ts",
+    find: "metadata.learn(elsewhere, controllerId);",
+    replace: "",
+    by: "outages",
+  },
+  {
+    name: "demotion strikes when all disks are slow",
+    file: "kafka/znodes/demotion-policy.ts",
+    find: "2 * troubled.length <= reports.length",
+    replace: "true",
+    by: "outages",
+  },
+  {
+    name: "demotion ends with an immediate return of the leaders",
+    file: "kafka/controller/preferred-election.ts",
+    find: "if (context.latelyDemoted.has(broker)) continue;",
+    replace: "",
+    by: scenario("a flapping link"),
+  },
+  {
+    name: "demotion comes after the leader has evicted its followers",
+    file: "kafka/replication/leader-state.ts",
+    find: "timely.length > 1 ? timely : within(Math.max(lagMsMax, lastMsMin))",
+    replace: "timely",
+    by: scenario("a leader hands over even if"),
+  },
+] as const;

@@ -1,0 +1,120 @@
+import { expect, test } from "vitest";
+import { checkCluster } from "../src/admin/doctor/check-cluster.ts";
+import { surveyCluster } from "../src/admin/health/survey.ts";
+import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
+import { BROKER_PORT } from "./kafka/cluster-world.ts";
+import { OUTAGES } from "./outages/faults.ts";
+import { PARTITIONS, TOPIC, Trial } from "./outages/trial.ts";
+
+const { NONE, NOT_LEADER_OR_FOLLOWER } = ErrorCode;
+const FLUSHED = { settings: ["log.flush.interval.messages=1"] };
+
+async function findings({ scenario: s }: Trial): Promise<string[]> {
+  const bootstrap = s.cluster.brokers.map(({ name }) => ({ host: name, port: BROKER_PORT }));
+  const survey = surveyCluster(s.client.host, { bootstrap, zookeeper: undefined }, { timeoutMs: 500, thorough: false });
+  return checkCluster({ nodes: [], cluster: await s.world.settle(survey) }).map(({ message }) => message);
+}
+
+const bystander = ({ controller, quorumLeader }: Trial) =>
+  [1, 2, 3].find((id) => id !== controller && id !== quorumLeader)!;
+
+test.each([
+  ["silent", "is down: its server is off"],
+  ["cutFromBrokers", "is demoted: brokers ., . cannot reach it, and it cannot reach brokers"],
+  ["unreachable", "is demoted: brokers ., . cannot reach it\\.$"],
+  ["hungSyncs", "is demoted: its disk hangs"],
+  ["cutFromZooKeeper", "runs at .* but is not registered"],
+] as const)("%s on the controller: writes go on, and the doctor names the cause", (kind, cause) =>
+  Trial.play(FLUSHED, async (trial) => {
+    const victim = trial.controller;
+    await trial.survive(kind, trial.siteOf(victim), 2500);
+    expect(trial.controller).not.toBe(victim);
+    for (const partition of PARTITIONS)
+      expect(trial.scenario.isr(TOPIC, partition)).toEqual(trial.scenario.others(victim));
+    expect((await findings(trial)).filter((message) => message.startsWith("Broker"))).toEqual([
+      expect.stringMatching(`^Broker ${victim} ${cause}`),
+    ]);
+  }),
+);
+
+test.each([
+  ["unreachable", NOT_LEADER_OR_FOLLOWER],
+  ["cutFromServers", NOT_LEADER_OR_FOLLOWER],
+  ["hungSyncs", undefined],
+] as const)("a waiting write ends when its leader is %s", (kind, code) =>
+  Trial.play(FLUSHED, async (trial) => {
+    const { scenario: s } = trial;
+    const victim = bystander(trial);
+    const fromMs = s.world.nowMs;
+    OUTAGES[kind](trial.siteOf(victim));
+    expect(await s.write(victim, TOPIC, ["waits"], { partition: victim - 1, timeoutMs: 30_000 })).toBe(code);
+    expect(s.world.nowMs - fromMs).toBeLessThan(8000);
+  }),
+);
+
+test("a demoted broker keeps its only copies and the ISRs that need it, and rejoins idle partitions", () =>
+  Trial.play(
+    { topics: [TOPIC, "only", "all", "idle", "late"], settings: ["odradek.disk.reserve.bytes=10000000"] },
+    async (trial) => {
+      const { scenario: s } = trial;
+      await s.topic("only", { assignments: [[2]] });
+      await s.topic("all", { settings: { "min.insync.replicas": "3" } });
+      await s.topic("idle");
+      const { disk } = s.cluster.node(2);
+      const fromMs = s.world.nowMs;
+      disk.options.capacityBytes = disk.files.usedBytes + 9_000_000;
+      await s.run(9000);
+      expect(trial.outageMs(fromMs)).toBeLessThan(8000);
+      expect([s.isr("only"), s.isr("all"), s.isr("idle")]).toEqual([[2], [1, 2, 3], [1, 3]]);
+      expect(await s.write(1, "all", ["a"])).toBe(NONE);
+      await s.topic("late", { assignments: [[2, 3, 1]] });
+      expect(await s.write(3, "late", ["a"])).toBe(NONE);
+      trial.heal();
+      await s.until("it rejoins", () => s.isr("idle").length === 3);
+    },
+  ));
+
+test("a leader hands over even if its followers may lag for less time than that takes", () =>
+  Trial.play({ settings: ["replica.lag.time.max.ms=2000"] }, async (trial) => {
+    await trial.survive("unreachable", trial.siteOf(2), 500);
+    expect(trial.scenario.isr(TOPIC, 1)).toEqual([1, 3]);
+  }));
+
+test("longer timeouts that the operator has set are honoured", () =>
+  Trial.play({ settings: ["zookeeper.session.timeout.ms=12000", "replica.lag.time.max.ms=20000"] }, async (trial) => {
+    const { scenario: s, changes } = trial;
+    OUTAGES.cutFromBrokers(trial.siteOf(2));
+    await s.run(11_000);
+    expect(trial.changes).toBe(changes);
+    await s.run(8000);
+    expect([s.leader(TOPIC, 1), s.isr(TOPIC, 0)]).toEqual([3, [1, 2, 3]]);
+  }));
+
+test("a flapping link moves each leader once, and it returns when the link is stable", () =>
+  Trial.play(
+    { settings: ["auto.leader.rebalance.enable=true", "leader.imbalance.check.interval.seconds=13"] },
+    async (trial) => {
+      const { scenario: s } = trial;
+      const before = s.logLines("Partition is online").length;
+      for (const [from, to] of [
+        [1, 2],
+        [2, 1],
+        [1, 2],
+        [2, 1],
+      ] as const) {
+        s.world.net.drop([s.cluster.node(from)], s.cluster.node(to), BROKER_PORT);
+        await s.run(7000);
+        trial.heal();
+        await s.run(4000);
+      }
+      expect(s.logLines("Partition is online").length - before).toBe(1);
+      await s.until("the preferred replica leads", () => s.leader(TOPIC, 1) === 2);
+    },
+  ));
+
+test.each(["pauses", "allDisksSlow", "zooKeeperDown"] as const)("nothing moves with %s", (kind) =>
+  Trial.play(FLUSHED, async (trial) => {
+    await trial.endure(kind, trial.siteOf(trial.controller));
+    expect(await findings(trial)).toEqual([]);
+  }),
+);
