@@ -1,6 +1,7 @@
 import { CONSUMER_GROUP_MUTATIONS } from "./consumer-group-mutations.ts";
 import { ZOOKEEPER_OUTAGE_MUTATIONS } from "./zookeeper-outage-mutations.ts";
 import { OUTAGE_MUTATIONS } from "./outage-mutations.ts";
+import { FULL_DISK_MUTATIONS } from "./full-disk-mutations.ts";
 
 /** A deliberate fault: a piece of the source, and what replaces it. */
 export interface Mutation {
@@ -35,6 +36,7 @@ export interface Scenario {
     | "damage-scenarios"
     | "ensemble-scenarios"
     | "failover-scenarios"
+    | "full-disk-scenarios"
     | "kafka-incidents"
     | "outage-scenarios"
     | "reassignment-scenarios"
@@ -72,6 +74,7 @@ const LEARNER = "zookeeper/quorum/zab/learner-core.ts";
 export const MUTATIONS: readonly Mutation[] = [
   ...ZOOKEEPER_OUTAGE_MUTATIONS,
   ...CONSUMER_GROUP_MUTATIONS,
+  ...FULL_DISK_MUTATIONS,
   // Reconfiguration
   {
     name: "a reconfig commits without a quorum of the new config",

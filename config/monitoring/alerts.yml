@@ -145,6 +145,14 @@ groups:
         annotations:
           summary: "{{ $labels.directory }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} free"
           runbook: docs/alerts.md#odradekdiskalmostfull
+      - alert: OdradekLogDirectoryFull
+        expr: odradek_log_directory_full{job=~"odradek.*"} > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.directory }} on {{ $labels.instance }} is full, and refuses produce requests"
+          runbook: docs/alerts.md#odradeklogdirectoryfull
       - alert: OdradekLogDirectoryOffline
         expr: kafka_log_logmanager_offlinelogdirectorycount{job=~"odradek.*"} > 0
         for: 1m

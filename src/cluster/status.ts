@@ -1,3 +1,4 @@
+import { isFull } from "../admin/health/facts.ts";
 import { healthLevel, isOffline, isUnderReplicated, partitionsWhere } from "../admin/health/predicates.ts";
 import { BrokerProbes } from "../admin/health/survey-brokers.ts";
 import { takeSnapshot, type ClusterSnapshot } from "../admin/health/snapshot.ts";
@@ -16,6 +17,8 @@ export interface NodeStatus {
   /** Whether its broker is in the cluster's metadata, and responds. */
   readonly broker: boolean;
   readonly controller: boolean;
+  /** Only if some of its log directories refuse produce requests for lack of space. */
+  readonly fullDirectories?: readonly string[];
   /** As its member reports it, which runs in the same process as its broker. */
   readonly build: string | undefined;
 }
@@ -50,21 +53,26 @@ export async function clusterStatus(
     Promise.all(nodes.map(({ zookeeper }) => memberState(host, zookeeper, timeoutMs, zookeeperSecurity))),
     snapshotFrom(host, { bootstrap: nodes.map(({ kafka }) => kafka), security }, timeoutMs),
   ]);
-  const states = nodes.map(({ id, kafka }, at) => {
+  const asked = nodes.map(async ({ id, kafka }, at): Promise<NodeStatus> => {
     // A node's number need not be its broker.id, which is the user's to edit.
     const broker = cluster?.brokers.find(({ host: name, port }) => name === kafka.host && port === kafka.port);
     const member = members[at];
+    const isUp = broker !== undefined && responses[at]?.error === undefined;
+    const fullDirectories = isUp ? await probes.fullDirectories(kafka, broker.nodeId) : [];
     return {
       id,
       pid: pids[id],
       member: member?.kind === "serving" ? member.mode : undefined,
-      broker: broker !== undefined && responses[at]?.error === undefined,
+      broker: isUp,
+      ...(fullDirectories.length > 0 && { fullDirectories }),
       controller: broker !== undefined && broker.nodeId === cluster?.controllerId,
       build: member?.kind === "serving" ? member.build : undefined,
     };
   });
+  const states = await Promise.all(asked);
   const level = healthLevel({
     services: states.flatMap(({ member, broker }) => [member !== undefined, broker]),
+    hasFullDisk: states.some(isFull),
     hasController: (cluster?.controllerId ?? -1) >= 0,
     partitions: cluster?.topics.flatMap(({ partitions }) => partitions),
   });

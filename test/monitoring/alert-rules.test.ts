@@ -80,6 +80,7 @@ const CASES: Readonly<Record<string, Case>> = {
   TransactionHanging: aboveZero("kafka_server_replicamanager_partitionswithlatetransactionscount", 5),
   DiskSpaceLow: { minute: 15, fires: disk(14), quiet: [disk(16)] },
   DiskAlmostFull: { minute: 2, fires: disk(4), quiet: [disk(6)] },
+  LogDirectoryFull: aboveZero("odradek_log_directory_full", 1),
   LogDirectoryOffline: aboveZero("kafka_log_logmanager_offlinelogdirectorycount", 1),
   ReplicaDamaged: aboveZero("odradek_damaged_replicas", 15),
   TransactionUndecided: aboveZero("odradek_undecided_replicas", 1),

@@ -13,6 +13,12 @@ export function canMountSmallDisk(): boolean {
   return MAY_MOUNT;
 }
 
+export function canMountExt4(): boolean {
+  const can = process.getuid?.() === 0 && spawnSync("sh", ["-c", "losetup -f && mkfs.ext4 -V"]).status === 0;
+  if (!can) reportSkipped("what needs a small ext4 disk: it takes root, a loop device and mkfs.ext4");
+  return can;
+}
+
 /**
  * A file system of a few megabytes, visible only to processes started with `command`. It exists until
  * `remove`.
@@ -29,15 +35,19 @@ export class SmallDisk {
     this.#holder = holder;
   }
 
-  static async mount(megabytes: number): Promise<SmallDisk> {
+  static async mount(megabytes: number, type: "tmpfs" | "ext4" = "tmpfs"): Promise<SmallDisk> {
     const directory = temporaryDirectory();
     const path = `${directory.path}/disk`;
     mkdirSync(path);
+    const mount =
+      type === "tmpfs"
+        ? `mount -t tmpfs -o size=${megabytes}m none ${path}`
+        : `mkfs.ext4 -q -b 4096 ${path}.img ${megabytes}m && mount -o loop ${path}.img ${path}`;
     const holder = new ServerProcess("unshare", [
-      "-rm",
+      type === "tmpfs" ? "-rm" : "-m",
       "sh",
       "-c",
-      `mount -t tmpfs -o size=${megabytes}m none ${path} && echo mounted && exec sleep 1000`,
+      `${mount} && echo mounted && exec sleep 1000`,
     ]);
     await eventually("the disk is mounted", () => holder.output.includes("mounted"));
     return new SmallDisk(directory, path, holder);
@@ -45,9 +55,10 @@ export class SmallDisk {
 
   /** Wraps a command so that it runs in the disk's mount namespace. */
   command(command: string, args: readonly string[]): [string, string[]] {
+    const user = this.#holder.child.spawnargs.includes("-rm") ? ["--user"] : [];
     return [
       "nsenter",
-      ["--target", String(this.#holder.child.pid), "--user", "--mount", "--preserve-credentials", command, ...args],
+      ["--target", String(this.#holder.child.pid), ...user, "--mount", "--preserve-credentials", command, ...args],
     ];
   }
 

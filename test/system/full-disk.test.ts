@@ -45,7 +45,7 @@ async function serves(server: ServerProcess, line: string): Promise<void> {
 }
 
 describe.skipIf(!canMountSmallDisk())("a full disk", () => {
-  test("stops a broker with a clear message, and acknowledged records survive once space is freed", async () => {
+  test("stops a broker without a reserve with a clear message, and acknowledged records survive once space is freed", async () => {
     const [small, member, port] = [await disk(40), await startOurZooKeeper(), await freePort()];
     onTestFinished(() => member.stop());
     const config = configFile({
@@ -53,6 +53,7 @@ describe.skipIf(!canMountSmallDisk())("a full disk", () => {
       listeners: `PLAINTEXT://127.0.0.1:${port}`,
       "log.dirs": small.path,
       "zookeeper.connect": `127.0.0.1:${member.port}`,
+      "odradek.disk.reserve.bytes": 0,
       "log.segment.bytes": 4_000_000,
       "offsets.topic.replication.factor": 1,
     });

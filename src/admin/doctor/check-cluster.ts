@@ -4,6 +4,7 @@ import { counted, someOf } from "../../lib/wording.ts";
 import { portFix, problem, warning, type Finding } from "../finding.ts";
 import { buildLines, isMixed, serviceBuilds } from "../health/builds.ts";
 import {
+  isFull,
   isRunning,
   isUp,
   type BrokerFacts,
@@ -23,6 +24,7 @@ import { memberText, portErrorText } from "../health/wording.ts";
 import { checkHealthReports, checkUnregistered } from "./check-broker-faults.ts";
 import { checkProtocol, checkQuorum } from "./check-apache.ts";
 import { checkMemberProblem } from "./check-member-problem.ts";
+import { checkFullDisks } from "./check-full-disks.ts";
 import { servicesOf, type Facts } from "./facts.ts";
 
 /** The checks of a running cluster, as seen from this machine. */
@@ -42,6 +44,7 @@ export function checkCluster(facts: Facts): Finding[] {
     ...checkPeerPorts(cluster),
     ...cluster.brokers.flatMap((broker) => checkUnregistered(broker) ?? checkBroker(broker, facts)),
     ...(causes.length > 0 ? causes : checkController(facts, cluster)),
+    ...checkFullDisks(cluster),
     ...checkBuilds(cluster),
   ];
 }
@@ -225,7 +228,9 @@ export function checkPartitions({ cluster }: Facts): Finding[] {
     const running = missing.filter((id) => cluster?.brokers.some((broker) => broker.id === id && isUp(broker)));
     const stopped = missing.filter((id) => !running.includes(id));
     const named = (ids: number[]): string => `${ids.length === 1 ? "broker" : "brokers"} ${ids.join(", ")}`;
+    const full = running.filter((id) => cluster?.brokers.some((broker) => broker.id === id && isFull(broker)));
     const fix =
+      (full.length > 0 ? `Free disk space on ${named(full)}. ` : "") +
       (stopped.length > 0 ? `Start ${named(stopped)}. ` : `Wait for ${named(running)}, which can be reached. `) +
       "A broker that has just started, or receives a partition, needs time to catch up; if it does not, run the doctor on its server.";
     return [problem(code, `${counted(names.length, "partition")} ${what}: ${someOf(names)}.`, fix)];

@@ -2,6 +2,7 @@ import { shellWord } from "../../lib/shell-word.ts";
 import { sizeText, someOf } from "../../lib/wording.ts";
 import { problem, warning, type Finding } from "../finding.ts";
 import { ROLE_NAMES, servicesOf, type DirectoryFacts, type Facts, type ServiceFacts, type UnitFacts } from "./facts.ts";
+import { checkMounted } from "./mounts.ts";
 
 /** The checks of a node's files and of the machine that it runs on. */
 
@@ -36,7 +37,8 @@ export function checkDisks(facts: Facts): Finding[] {
   const oneForEachDisk = new Map(directories.map((directory) => [directory.space?.device, directory]));
   return [
     ...(isLocal ? checkLocalIsTemporary(directories) : services.flatMap(checkTemporary)),
-    ...directories.flatMap(checkOwner),
+    ...directories.flatMap(checkMounted),
+    ...directories.filter(({ missingMount }) => missingMount === undefined).flatMap(checkOwner),
     ...directories.flatMap(checkSetAside),
     ...[...oneForEachDisk.values()].flatMap(checkSpace),
   ];
@@ -100,7 +102,7 @@ export function checkSpace({ path, space }: Pick<DirectoryFacts, "path" | "space
   return [
     (freeBytes < FREE_BYTES_MIN ? problem : warning)(
       "disk-space",
-      `The disk of ${path} has ${sizeText(freeBytes)} free of ${sizeText(totalBytes)}. A full disk stops the node.`,
+      `The disk of ${path} has ${sizeText(freeBytes)} free of ${sizeText(totalBytes)}. A broker with a full disk takes no more records.`,
       "Enlarge the disk, delete topics, or lower their retention.ms or retention.bytes. Do not delete log files by hand.",
     ),
   ];

@@ -71,6 +71,8 @@ export interface DirectoryFacts {
   readonly isTemporary: boolean;
   /** Of the file system that holds it, or would hold it. */
   readonly space: { readonly device: number; readonly freeBytes: number; readonly totalBytes: number } | undefined;
+  /** The mount point that is meant to hold it, if nothing is mounted there. */
+  readonly missingMount?: string | undefined;
   /** The unit's user, if that user cannot write there. */
   readonly deniedUser: string | undefined;
   /** In a log directory, the records that wait for an operator. */

@@ -107,6 +107,8 @@ export interface BrokerFacts {
   readonly build?: string | null | undefined;
   /** inter.broker.protocol.version, if its configs could be read. */
   readonly protocol?: string | undefined;
+  /** The log directories that refuse produce requests for lack of space. */
+  readonly fullDirectories?: readonly string[];
   /** The values in effect, and those of them that were set with kafka-configs.sh. */
   readonly settings: ReplicationSettings;
   readonly dynamicSettings: ReplicationSettings;
@@ -123,6 +125,10 @@ export function isUp({ registered, advertised }: BrokerFacts): boolean {
   return registered && advertised !== undefined && advertised.error === undefined;
 }
 
+export function isFull({ fullDirectories = [] }: Pick<BrokerFacts, "fullDirectories">): boolean {
+  return fullDirectories.length > 0;
+}
+
 /** Whether any member or broker responds. */
 export function isRunning({ members, topics }: ClusterFacts): boolean {
   return topics !== undefined || members.some(({ state }) => state.kind === "serving" || state.kind === "waiting");
@@ -132,6 +138,7 @@ export function isHealthy({ members, brokers, controllerId, topics, kraft }: Clu
   const controllers = kraft?.quorum?.voters.map(({ isInSync }) => isInSync) ?? [];
   const level = healthLevel({
     services: [...members.map(({ state }) => state.kind === "serving"), ...controllers, ...brokers.map(isUp)],
+    hasFullDisk: brokers.some(isFull),
     hasController: controllerId !== undefined,
     partitions: topics?.flatMap(({ partitions }) => partitions),
   });

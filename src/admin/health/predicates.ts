@@ -46,22 +46,30 @@ export function partitionsWhere<
   );
 }
 
-/** `unavailable`: some data cannot be read or written. `degraded`: all can, with less redundancy. */
+/** `unavailable`: some data cannot be read or written. `degraded`: there is less redundancy, or a disk is full. */
 export type HealthLevel = "healthy" | "degraded" | "unavailable" | "unreachable";
 
 export interface Observed {
   /** For each member, whether it serves, and for each broker, whether it is up. */
   readonly services: readonly boolean[];
   readonly hasController: boolean;
+  readonly hasFullDisk?: boolean;
   /** Brokers that do not respond. The cluster names them as leaders until their sessions expire. */
   readonly unresponsive?: readonly number[];
   /** Undefined if no broker responds. */
   readonly partitions: readonly PartitionState[] | undefined;
 }
 
-export function healthLevel({ services, hasController, unresponsive = [], partitions }: Observed): HealthLevel {
+export function healthLevel({
+  services,
+  hasController,
+  hasFullDisk,
+  unresponsive = [],
+  partitions,
+}: Observed): HealthLevel {
   if (partitions === undefined) return "unreachable";
   if (partitions.some((partition) => isOffline(partition) || unresponsive.includes(partition.leader)))
     return "unavailable";
+  if (hasFullDisk === true) return "degraded";
   return hasController && !services.includes(false) && !partitions.some(isUnderReplicated) ? "healthy" : "degraded";
 }

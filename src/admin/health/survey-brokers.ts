@@ -1,6 +1,7 @@
 import type { Host } from "../../host/host.ts";
 import { ClusterAdmin, type DescribedConfig } from "../../kafka/client/cluster-admin.ts";
 import { KafkaClient, type ClusterMetadata } from "../../kafka/client/kafka-client.ts";
+import { fullDirectoriesOf } from "../../kafka/client/log-dirs.ts";
 import { isSecurityError, type ClientSecurity } from "../../kafka/client/security.ts";
 import { apiVersions } from "../../kafka/protocol/messages/api-versions.ts";
 import { describeQuorum } from "../../kafka/protocol/messages/kraft-admin.ts";
@@ -64,6 +65,10 @@ export class BrokerProbes {
       ).then((results) => results?.[0]?.entries ?? []);
     this.#configs.set(id, configs);
     return configs;
+  }
+
+  async fullDirectories(at: Address, id: number): Promise<string[]> {
+    return (await this.#with(at, (client) => fullDirectoriesOf(client, id))) ?? [];
   }
 
   /** Null for Apache's brokers. */

@@ -199,6 +199,8 @@ async function surveyBroker(id: number, { probes, probe, metadata, znodes }: Bro
     otherListeners,
     build: usable === undefined || configs.length === 0 ? undefined : await probes.build(usable, id),
     protocol: configs.find(({ name }) => name === "inter.broker.protocol.version")?.value ?? undefined,
+    fullDirectories:
+      usable !== undefined && advertised?.error === undefined ? await probes.fullDirectories(usable, id) : [],
     settings: replicationSettings(configs),
     dynamicSettings: replicationSettings(configs.filter(({ source }) => source.startsWith("DYNAMIC_"))),
   };

@@ -1,7 +1,7 @@
 import { realpath, stat, statfs } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { DirectoryFacts } from "../../admin/doctor/facts.ts";
-import type { Unit } from "./systemd.ts";
+import { missingMountOf, type Unit } from "./systemd.ts";
 
 const TEMPORARY = /^(\/private)?(\/var)?\/tmp(\/|$)/;
 const TMPFS_MAGIC = 0x0102_1994;
@@ -26,6 +26,7 @@ export async function directoryFacts(key: string, path: string, user: Unit["user
       disk === undefined || status === undefined || disk.blocks === 0
         ? undefined
         : { device: status.dev, freeBytes: disk.bavail * disk.bsize, totalBytes: disk.blocks * disk.bsize },
+    missingMount: await missingMountOf(path),
     deniedUser: isDenied ? user?.name : undefined,
   };
 }

@@ -4,6 +4,7 @@ import { readdir, readFile, realpath } from "node:fs/promises";
 import { basename, resolve } from "node:path";
 import { promisify } from "node:util";
 import type { UnitFacts } from "../../admin/doctor/facts.ts";
+import { missingMount } from "../../admin/doctor/mounts.ts";
 
 export interface Unit extends UnitFacts {
   /** The words of ExecStart. */
@@ -42,6 +43,18 @@ export async function serverUnits(): Promise<Unit[] | undefined> {
   const shown = await output("systemctl", "show", `--property=${PROPERTIES}`, "--", "*kafka*", "*zookeeper*", ...names);
   if (shown === undefined) return undefined;
   return parseUnits(shown, async (user) => Number((await output("id", "-u", "--", user)) ?? 0));
+}
+
+export async function missingMountOf(path: string): Promise<string | undefined> {
+  const directory = "/etc/systemd/system";
+  const names = (await readdir(directory).catch(() => [])).filter((name) => name.endsWith(".mount"));
+  const files = ["/etc/fstab", "/proc/self/mounts", ...names.map((name) => `${directory}/${name}`)];
+  const [fstab = "", mounted = "", ...units] = await Promise.all(
+    files.map((file) => readFile(file, "utf8").catch(() => "")),
+  );
+  // A link into a disk that is not mounted leads nowhere, which only the command can follow.
+  const real = await realpath(path).catch(async () => (await output("realpath", "-m", "--", path))?.trimEnd() ?? path);
+  return missingMount(real, { fstab, mounted, units: units.join("\n") });
 }
 
 /** Parses the output of `systemctl show`. */

@@ -1,5 +1,11 @@
 import { checkHealthReports, checkUnregistered } from "../../admin/doctor/check-broker-faults.ts";
-import { isUp, isHealthy as isSurveyHealthy, type BrokerFacts, type ClusterFacts } from "../../admin/health/facts.ts";
+import {
+  isFull,
+  isUp,
+  isHealthy as isSurveyHealthy,
+  type BrokerFacts,
+  type ClusterFacts,
+} from "../../admin/health/facts.ts";
 import { isOffline, isUnderReplicated, partitionsWhere } from "../../admin/health/predicates.ts";
 import { surveyCluster } from "../../admin/health/survey.ts";
 import type { ClusterTarget } from "../../admin/health/target.ts";
@@ -67,6 +73,7 @@ export async function surveyedStatus(
     controller: broker.id === cluster.controllerId,
     error: brokerError(broker, cluster),
     build: broker.build,
+    fullDirectories: isFull(broker) ? broker.fullDirectories : undefined,
   }));
   const registries = probedRegistries?.map(({ id, address, error }) => ({
     id,
@@ -106,11 +113,11 @@ export async function surveyedStatus(
         mode ?? "down, or behind the leader",
         MISSING,
       ]),
-      ...brokers.map(({ id, address, controller, error, build }) => [
+      ...brokers.map(({ id, address, controller, error, build, fullDirectories }) => [
         "broker",
         String(id),
         address ?? MISSING,
-        error === null ? (controller ? "up, controller" : "up") : `down: ${error}`,
+        error === null ? upText(controller, fullDirectories) : `down: ${error}`,
         buildCell(build),
       ]),
       ...(registries ?? []).map(({ id, address, error }) => [
@@ -128,6 +135,10 @@ export async function surveyedStatus(
   }
   if (!healthy) for (const line of hints(cluster)) io.err(line);
   return healthy ? ExitCode.ok : ExitCode.failed;
+}
+
+function upText(isController: boolean, fullDirectories: readonly string[] | undefined): string {
+  return `up${isController ? ", controller" : ""}${fullDirectories === undefined ? "" : ", disk full"}`;
 }
 
 function buildCell(build: string | null | undefined): string {
@@ -163,11 +174,11 @@ async function localStatus(directory: string, options: StatusOptions, io: AdminI
 }
 
 function lines({ nodes, underReplicated, offline }: ClusterStatus): string[] {
-  const rows = nodes.map(({ id, pid, member, broker, controller, build }) => [
+  const rows = nodes.map(({ id, pid, member, broker, controller, build, fullDirectories }) => [
     String(id),
     pid === undefined ? "-" : String(pid),
     member ?? "down",
-    broker ? (controller ? "up, controller" : "up") : "down",
+    broker ? upText(controller, fullDirectories) : "down",
     buildCell(build),
   ]);
   return [

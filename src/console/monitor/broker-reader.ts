@@ -2,7 +2,7 @@ import { metadataFrom } from "../../admin/health/snapshot.ts";
 import { partitionName } from "../../admin/partitions.ts";
 import { perTopic } from "../../kafka/client/group-offsets.ts";
 import type { ClusterMetadata, KafkaClient } from "../../kafka/client/kafka-client.ts";
-import { logDirsOf } from "../../kafka/client/log-dirs.ts";
+import { isFullDirectory, logDirsOf } from "../../kafka/client/log-dirs.ts";
 import { movesInProgress, type Reassignment } from "../../kafka/client/reassignments.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { listOffsets } from "../../kafka/protocol/messages/list-offsets.ts";
@@ -22,6 +22,7 @@ export interface StorageReading {
   /** The high watermarks of the partitions that the broker leads, by partition name. */
   readonly offsets: ReadonlyMap<string, number>;
   readonly directories: readonly LogDirectory[];
+  readonly isFull?: boolean;
 }
 
 /** Makes a client with these timeouts for the cluster that is being watched. */
@@ -86,6 +87,7 @@ export class BrokerReader {
       return {
         atMs: client.host.clock.monotonicMs(),
         offsets,
+        isFull: directories.some(isFullDirectory),
         directories: directories.map(({ logDir, errorCode, topics: stored }) => ({
           path: logDir,
           error: errorCode === ErrorCode.NONE ? null : errorName(errorCode),

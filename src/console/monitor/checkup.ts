@@ -34,6 +34,7 @@ export class Checkup {
     const state = JSON.stringify([
       healthOf(sample),
       sample.partitions.length,
+      sample.fullBrokers,
       sample.brokers.map((broker) => broker.state),
       sample.members.map(({ role }) => role),
     ]);

@@ -20,6 +20,8 @@ export interface Sample {
   readonly members: readonly MemberSample[];
   /** Sorted. While no broker responds, these are the last known ones. */
   readonly partitions: readonly PartitionSample[];
+  /** Those with a full log directory. */
+  readonly fullBrokers?: readonly number[];
 }
 
 /**
@@ -75,10 +77,11 @@ export function leads({ role }: MemberSample): boolean {
   return role === "leader" || role === "standalone";
 }
 
-export function healthOf({ brokers, members, partitions, controller }: Sample): Health {
+export function healthOf({ brokers, members, partitions, controller, fullBrokers = [] }: Sample): Health {
   return {
     level: healthLevel({
       services: [...members.map(({ stats }) => stats !== null), ...brokers.map(({ state }) => state === "up")],
+      hasFullDisk: fullBrokers.length > 0,
       hasController: controller !== null,
       unresponsive: brokers.filter((broker) => !responds(broker)).map(({ id }) => id),
       partitions: brokers.some(responds) ? partitions : undefined,

@@ -98,6 +98,7 @@ export class Sampler {
         ...(reading.value ?? { role: "silent", stats: null }),
       })),
       partitions: this.#partitions,
+      fullBrokers: [...this.#brokers].flatMap(([id, { storage }]) => (storage.value?.isFull === true ? id : [])),
     };
   }
 

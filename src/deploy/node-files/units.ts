@@ -20,7 +20,7 @@ export function apacheLogDirectory({ paths }: ClusterSpec, service: Service): st
 export function unitText(spec: ClusterSpec, service: Service, templates: UnitTemplates): string {
   const { paths, user } = spec;
   const data = dataDirectories(spec, service);
-  const mounts = new Set([paths.install, ...data.filter((path) => !path.startsWith(`${paths.install}/`))]);
+  const mounts = new Set([paths.install, ...data]);
   const environment = [...spec.environment[service]].map(([name, value]) => environmentLine(name, value));
   const shipped = service === CONTROLLER ? forController(templates.kafka) : templates[service];
   const template = spec.engine === "apache" ? forApache(shipped, spec, service) : shipped;

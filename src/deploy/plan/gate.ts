@@ -6,6 +6,7 @@ import {
   partitionsWhere,
 } from "../../admin/health/predicates.ts";
 import { memberText } from "../../admin/health/wording.ts";
+import { isInternalTopic } from "../../kafka/protocol/internal-topics.ts";
 import { must } from "../../lib/assert.ts";
 import { counted, someOf } from "../../lib/wording.ts";
 import { CONTROLLER, type MemberSpec } from "../cluster-file/spec.ts";
@@ -13,6 +14,8 @@ import { controllerId as controllerIdOf } from "../kraft/settings.ts";
 import { commonView, isSameNode, isServing, quorumIn, type BrokerView, type ClusterView } from "../survey/facts.ts";
 import { isAmong, mustServe, type MemberChange } from "./member-change.ts";
 import type { Gate, Update } from "./steps.ts";
+
+const FREES_SPACE = /^log\.retention\.|^odradek\.disk\.reserve\.bytes$/;
 
 /** Why the gate is closed, or undefined if it is open. Every broker is asked, because one may have stale metadata. */
 export function obstacle(cluster: ClusterView, gate: Gate): string | undefined {
@@ -26,6 +29,8 @@ export function obstacle(cluster: ClusterView, gate: Gate): string | undefined {
     if (view === undefined) return `broker ${id} does not respond`;
     views.push(view);
   }
+  const full = brokers.filter(({ address }) => cluster.brokers.get(address)?.isFull === true).map(({ id }) => id);
+  const cause = full.length === 0 ? "" : `; the disk of broker ${someOf(full)} is full`;
   for (const { controllerId, brokers: live, topics } of views) {
     const isLive = (id: number | undefined): boolean => live.some((broker) => broker.id === id);
     const missing = brokers.find(({ id }) => !isLive(id));
@@ -40,18 +45,20 @@ export function obstacle(cluster: ClusterView, gate: Gate): string | undefined {
       continue;
     }
     const isAwaited = (id: number): boolean => !excused.includes(id);
-    const behind = partitionsWhere(topics, (partition) =>
+    const mustFollow = (id: number, topic: string): boolean =>
+      isAwaited(id) && !(gate.excusesFull === true && full.includes(id) && !isInternalTopic(topic));
+    const behind = partitionsWhere(topics, (partition, { name }) =>
       isOffline(partition)
         ? partition.isr.length === 0 || neededBrokers(partition).some(isAwaited)
-        : isUnderReplicated(partition) && neededBrokers(partition).some(isAwaited),
+        : isUnderReplicated(partition) && neededBrokers(partition).some((id) => mustFollow(id, name)),
     );
     if (behind.length > 0)
-      return `${counted(behind.length, "partition")} under-replicated or without a leader: ${someOf(behind)}`;
+      return `${counted(behind.length, "partition")} under-replicated or without a leader: ${someOf(behind)}${cause}`;
     const moving = partitionsWhere(
       topics,
-      (partition) => !isOffline(partition) && outOfSync(partition).some(isAwaited),
+      (partition, { name }) => !isOffline(partition) && outOfSync(partition).some((id) => mustFollow(id, name)),
     );
-    if (moving.length > 0) return `${counted(moving.length, "partition")} being moved: ${someOf(moving)}`;
+    if (moving.length > 0) return `${counted(moving.length, "partition")} being moved: ${someOf(moving)}${cause}`;
   }
   return undefined;
 }
@@ -95,6 +102,12 @@ export function absence(cluster: ClusterView, { place, start, change, gate }: Up
   return view.brokers.some(({ id }) => id === place.id) ? undefined : `broker ${place.id} has not joined the cluster`;
 }
 
+/** Such an update goes first, and cannot wait for the replicas that only it will let catch up. */
+function relievesFullDisk({ brokers }: ClusterView, { place, files }: Update): boolean {
+  const changes = files.flatMap((file) => file.changes ?? []);
+  return brokers.get(place.address)?.isFull === true && changes.some(({ key }) => FREES_SPACE.test(key));
+}
+
 /** The controller goes last and ZooKeeper's leader before it, so that each role moves only once. */
 export function inRollOrder(cluster: ClusterView, updates: readonly Update[]): Update[] {
   const controllerId = commonView(cluster)?.controllerId;
@@ -105,7 +118,8 @@ export function inRollOrder(cluster: ClusterView, updates: readonly Update[]): U
     if (!stop.includes("zookeeper")) return 0;
     return member?.kind === "waiting" ? -1 : Number(member?.kind === "serving" && member.mode === "leader");
   };
-  return updates.toSorted((a, b) => rank(a) - rank(b));
+  const urgency = (update: Update): number => Number(relievesFullDisk(cluster, update));
+  return updates.toSorted((a, b) => urgency(b) - urgency(a) || rank(a) - rank(b));
 }
 
 /** The update that a roll does next, and those that then remain. */
@@ -113,6 +127,8 @@ export function nextInRoll(cluster: ClusterView, left: readonly Update[]): { nex
   const first = must(inRollOrder(cluster, left)[0], "update");
   const rest = left.filter((update) => update !== first);
   const { change, gate } = first;
+  if (change === undefined && gate !== undefined && relievesFullDisk(cluster, first))
+    return { next: { ...first, gate: { ...gate, excusesFull: true } }, rest };
   if (change === undefined || gate === undefined) return { next: first, rest };
   const until = (updates: readonly Update[]): MemberChange => ({
     ...change,

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { RELEASE, serverFacts, specOf, surveyOf, UNITS, type Situation } from "../../../test/support/surveys.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { actionText, planJson, planLines } from "./describe.ts";
-import { obstacle } from "./gate.ts";
+import { nextInRoll, obstacle } from "./gate.ts";
 import { planDeploy } from "./plan.ts";
 import { planRestart } from "./restart.ts";
 import { updatesOf, type Step } from "./steps.ts";
@@ -234,4 +234,17 @@ describe("a gate", () => {
     const brokers = new Map([...healthy.brokers, ...[...degraded.brokers].slice(1)]);
     expect(obstacle({ ...healthy, brokers }, whole)).toBe("broker 3 has not joined the cluster");
   });
+});
+
+test.each([
+  ["log.retention.hours", "orders", 1, undefined],
+  ["log.retention.hours", "__consumer_offsets", 1, expect.stringContaining("under-replicated")],
+  ["num.io.threads", "orders", 3, expect.stringContaining("the disk of broker 1 is full")],
+])("a change of %s while the full broker 1 lags in %s begins with node %i", (key, name, id, expected) => {
+  const { cluster } = surveyOf(THREE, { running: THREE });
+  const topics = [{ name, partitions: [{ index: 0, leader: 2, replicas: [1, 2, 3], isr: [2, 3], adding: [] }] }];
+  const brokers = new Map([...cluster.brokers].map(([at, view]) => [at, { ...view, topics, isFull: at === "a" }]));
+  const updates = updatesOf(plan(specOf("1=a 2=b 3=c", `settings: { ${key}: 1 }`))).toReversed();
+  const { next } = nextInRoll({ ...cluster, brokers }, updates);
+  expect([next.place.id, obstacle({ ...cluster, brokers }, next.gate)]).toEqual([id, expected]);
 });

@@ -100,7 +100,7 @@ function checkPorts(spec: ClusterSpec, { facts }: Server): Finding[] {
 }
 
 const KNOWN_ENTRY = /^(meta\.properties|\.lock|myid|version-2|bootstrap\.checkpoint|__cluster_metadata-0)$/;
-const HARMLESS_ENTRY = /^(lost\+found|README\.md)$|\.(out|log)(\.[\w.-]+)?$/;
+const HARMLESS_ENTRY = /^(lost\+found|README\.md|\.odradek-ballast(\.tmp)?)$|\.(out|log)(\.[\w.-]+)?$/;
 
 /** A data directory is given to the services' user, and `destroy --data` empties it. */
 export function holdsOtherFiles({ entries }: ServerDirectory): boolean {

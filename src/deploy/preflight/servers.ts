@@ -1,4 +1,5 @@
 import { checkSpace, checkTemporary } from "../../admin/doctor/check-machine.ts";
+import { checkMounted } from "../../admin/doctor/mounts.ts";
 import { portFix, problem, warning, type Finding } from "../../admin/finding.ts";
 import { portErrorText } from "../../admin/health/wording.ts";
 import { formatAddress } from "../../lib/address.ts";
@@ -7,7 +8,7 @@ import { someOf } from "../../lib/wording.ts";
 import { CONTROLLER, type ClusterSpec, type NodeSpec, type PortsSpec, type Service } from "../cluster-file/spec.ts";
 import { dataDirectories, SERVICES } from "../layout.ts";
 import { placeText, type Place } from "../remote/fleet.ts";
-import { isStarted, type Failure, type ServerFacts, type Visit } from "../survey/facts.ts";
+import { hasData, isStarted, type Failure, type ServerFacts, type Visit } from "../survey/facts.ts";
 
 /** The checks of the machines, whatever is installed on them. */
 
@@ -132,7 +133,11 @@ export function checkDisks(spec: ClusterSpec, { node, facts }: Server): Finding[
   const paths = [spec.paths.install, ...servicesOf(node).flatMap((service) => dataDirectories(spec, service))];
   const used = facts.directories.filter(({ path }) => paths.includes(path));
   const oneForEachDisk = new Map(used.map((directory) => [directory.space?.device, directory]));
-  return [...temporary, ...[...oneForEachDisk.values()].flatMap(checkSpace)];
+  // On a server that has filled up, this run may be the remedy.
+  const space = [...oneForEachDisk.values()]
+    .flatMap(checkSpace)
+    .map((finding): Finding => (hasData(facts, "kafka") ? { ...finding, severity: "warning" } : finding));
+  return [...used.flatMap(checkMounted), ...temporary, ...space];
 }
 
 const SKEW_MS_NOTABLE = 2000;

@@ -3,6 +3,7 @@ import { listQuotas } from "../../admin/quotas.ts";
 import { ClusterAdmin, type ConfigResult } from "../../kafka/client/cluster-admin.ts";
 import { GroupAdmin } from "../../kafka/client/group-admin.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
+import { fullDirectoriesOf } from "../../kafka/client/log-dirs.ts";
 import type { Address } from "../../lib/address.ts";
 import { ignoreOperational } from "../../lib/error.ts";
 import { memberState } from "../../zookeeper/client/four-letter-word.ts";
@@ -44,7 +45,10 @@ async function brokerView(reach: Reach, at: Address): Promise<BrokerView | undef
     const { controllerId, brokers, topics } = await takeSnapshot(client);
     if (brokers.length === 0) return undefined;
     const lowestId = Math.min(...brokers.map(({ nodeId }) => nodeId));
+    const own = reach.spec.nodes.find(({ address }) => address === at.host);
+    const isListed = own !== undefined && brokers.some(({ nodeId }) => nodeId === own.id);
     return {
+      isFull: isListed && (await fullDirectoriesOf(client, own.id)).length > 0,
       // Under KRaft a broker names one at random. The gates ask the real controllers.
       controllerId: reach.spec.kraft !== undefined && controllerId >= 0 ? lowestId : controllerId,
       brokers: brokers.map(({ nodeId: id, host: address }) => ({ id, address })).toSorted((a, b) => a.id - b.id),

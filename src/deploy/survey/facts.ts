@@ -143,6 +143,8 @@ export function quorumIn({ controllers }: ClusterView): Quorum | undefined {
 
 /** What one broker says about the cluster. */
 export interface BrokerView {
+  /** Whether this broker has a log directory that takes no more records. */
+  readonly isFull?: boolean;
   readonly controllerId: number;
   readonly brokers: readonly { readonly id: number; readonly address: string }[];
   readonly topics: readonly TopicFacts[];

@@ -1,4 +1,5 @@
 import { isIP } from "node:net";
+import { missingMount } from "../../admin/doctor/mounts.ts";
 import type { PortFacts } from "../../admin/health/facts.ts";
 import type { Clock } from "../../host/clock.ts";
 import { isLoopback, type Address } from "../../lib/address.ts";
@@ -295,11 +296,16 @@ async function surveyDirectories(ssh: Ssh, spec: ClusterSpec, paths: readonly st
         inside "$1" sh -c '{ ls -d -- *-future */damage.json; grep -lE "damage.:|undecided.:.[{]" -- */odradek-state; } |
           head -n $0' ${ENTRIES_MAX}
       }
+      mount_units() { grep -hs Where /etc/systemd/system/*.mount || true; }
+      say fstab cat /etc/fstab
+      say units mount_units
+      say mounted cut -d ' ' -f 1,2 /proc/self/mounts
       index=0
       for path in ${paths}; do
         near=$path
         until [ "$near" = / ] || inside "$near" true 2>/dev/null; do near=$(dirname "$near"); done
         say "real$index" inside "$near" env pwd -P
+        say "target$index" realpath -m -- "$path"
         say "device$index" inside "$near" stat -c %d .
         say "space$index" inside "$near" stat -f -c '%a %b %S %T' .
         say "entries$index" entries "$path"
@@ -308,6 +314,8 @@ async function surveyDirectories(ssh: Ssh, spec: ClusterSpec, paths: readonly st
         index=$((index + 1))
       done`,
   );
+  const table = (key: string): string => textOf(answers, key) ?? "";
+  const tables = { fstab: table("fstab"), units: table("units"), mounted: table("mounted") };
   return paths.map((path, index) => {
     const text = (key: string): string | undefined => textOf(answers, key + index);
     const [free, total, block, type] = text("space")?.split(" ") ?? [];
@@ -326,6 +334,7 @@ async function surveyDirectories(ssh: Ssh, spec: ClusterSpec, paths: readonly st
               totalBytes: Number(total) * Number(block),
             }
           : undefined,
+      missingMount: missingMount(text("target") ?? path, tables),
       entries: [...new Set(text("entries")?.match(/.+/g))],
       unsettled: (text("unsettled")?.match(/.+/g) ?? []).map((name) => `${path}/${name}`),
       owner:

@@ -253,7 +253,7 @@ function partitionFamilies({ replicas, inSyncMin }: BrokerSources): Family[] {
 }
 
 /** In ms like the underlying histograms, although Prometheus prefers seconds. */
-function logFamilies({ logLatencies, clock, offlineLogDirectories }: BrokerSources): Family[] {
+function logFamilies({ logLatencies, clock, logs, offlineLogDirectories }: BrokerSources): Family[] {
   const flushes: readonly (readonly [string, Histogram])[] = [["", logLatencies.flushed]];
   const options = { nowMs: () => clock.monotonicMs(), quantiles: QUANTILES };
   return [
@@ -277,6 +277,12 @@ function logFamilies({ logLatencies, clock, offlineLogDirectories }: BrokerSourc
       "kafka_log_logmanager_offlinelogdirectorycount",
       "Log directories that failed",
       offlineLogDirectories,
+    ),
+    family(
+      "gauge",
+      "odradek_log_directory_full",
+      "1 while a log directory refuses produce requests for lack of space",
+      () => logs.directories.map(({ path, reserve }): Sample => [labels({ directory: path }), Number(reserve.isFull)]),
     ),
   ];
 }

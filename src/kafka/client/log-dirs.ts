@@ -1,4 +1,5 @@
 import type { Decoded } from "../../codec/schema.ts";
+import { ignoreOperational } from "../../lib/error.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { alterReplicaLogDirs } from "../protocol/messages/alter-replica-log-dirs.ts";
 import { describeLogDirs } from "../protocol/messages/describe-log-dirs.ts";
@@ -28,6 +29,19 @@ export async function logDirsOf(
   const code = response.errorCode || (response.results.length === 0 ? ErrorCode.CLUSTER_AUTHORIZATION_FAILED : 0);
   if (code !== ErrorCode.NONE) throw brokerError(`failed to describe the log directories of broker ${broker}`, code);
   return response.results;
+}
+
+/** Before version 4 the size is unknown, which is -1. */
+export function isFullDirectory({ usableBytes }: { readonly usableBytes: number }): boolean {
+  return usableBytes === 0;
+}
+
+/** The log directories that take no more records. Empty if the broker does not tell. */
+export async function fullDirectoriesOf(client: KafkaClient, broker: number): Promise<string[]> {
+  const sent = await client
+    .send(broker, describeLogDirs, () => ({ topics: [] }), { versions: { first: 4 } })
+    .catch(ignoreOperational);
+  return sent?.response.results.filter(isFullDirectory).map(({ logDir }) => logDir) ?? [];
 }
 
 export async function replicasOn(

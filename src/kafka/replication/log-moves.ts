@@ -45,6 +45,7 @@ export class LogMoves {
   readonly #turn = new Slots(1);
   /** By future log. */
   readonly #moves = new WeakMap<PartitionLog, Move>();
+  readonly #lackedRoom = new WeakSet<PartitionLog>();
   #running = false;
   #closed = false;
   readonly #sleeper: Sleeper;
@@ -132,7 +133,18 @@ export class LogMoves {
   async #step(future: PartitionLog): Promise<boolean> {
     const { host, logs, throttle } = this.#options;
     const replica = this.#replicaOf(future);
-    if (replica === undefined || future.reserve.isFull) return false;
+    if (replica === undefined) return false;
+    // A move stops short of the reserve, so that it does not stop the producers of the other logs there.
+    const { freeBytes, resumeBytes } = future.reserve;
+    if (freeBytes - STEP_BYTES < resumeBytes) {
+      if (!this.#lackedRoom.has(future))
+        this.#log.warn("A move between log directories waits for free space", {
+          partition: future.name,
+          to: future.logDirectory,
+        });
+      this.#lackedRoom.add(future);
+      return false;
+    }
     const source = replica.log;
     let move = this.#moves.get(future);
     if (move?.copy.source !== source) {

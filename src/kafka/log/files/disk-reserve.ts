@@ -21,7 +21,7 @@ export function defaultReserveBytes(totalBytes: number): number {
  * producer is fast enough to overrun the reserve between two of them.
  */
 export class DiskReserve {
-  /** Producers are refused, and moves into the directory wait. */
+  /** Producers are refused. */
   isFull = false;
   stopsFollowers = false;
   reserveBytes = 0;

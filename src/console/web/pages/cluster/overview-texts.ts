@@ -8,7 +8,7 @@ export const useOverviewText = messages({
     health: { healthy: "Healthy", degraded: "Degraded", unavailable: "Partly unavailable", unreachable: "Unreachable" },
     summary: {
       healthy: "Every partition has a leader, and every replica is in sync.",
-      degraded: "Every partition has a leader, but the cluster has less redundancy than it should.",
+      degraded: "Every partition has a leader, but the cluster has less redundancy than it should, or a full disk.",
       unavailable: "Some partitions cannot be read or written until they have a leader that responds.",
       unreachable: "No broker responds. The console keeps trying.",
     },
@@ -92,7 +92,7 @@ export const useOverviewText = messages({
     health: { healthy: "健康", degraded: "已降级", unavailable: "部分不可用", unreachable: "无法连接" },
     summary: {
       healthy: "每个分区都有 leader，所有副本都已同步。",
-      degraded: "每个分区都有 leader，但集群的冗余不足。",
+      degraded: "每个分区都有 leader，但集群的冗余不足，或有磁盘已满。",
       unavailable: "部分分区在拥有可响应的 leader 之前无法读写。",
       unreachable: "没有 broker 响应。控制台会持续重试。",
     },
@@ -138,6 +138,7 @@ export const useOverviewText = messages({
       "member-disk-stalled": "ZooKeeper 成员的磁盘无响应",
       "member-down": "ZooKeeper 成员已停止",
       "separate-ensembles": "成员不属于同一个 ZooKeeper 集群",
+      "disk-full": "磁盘已满",
       "broker-unregistered": "Broker 未在 ZooKeeper 中注册",
       "broker-link-cut": "Broker 之间的连接中断",
       "disk-stalled": "磁盘无响应或非常慢",
