@@ -62,7 +62,7 @@ test.for(["tmpfs", "ext4"] as const)(
     };
     const megabytes = (length: number) => Array.from({ length }, () => "x".repeat(1_000_000));
     const read = async (count: number) =>
-      (await odradek(`consume small --group g --from-beginning --max-messages ${count}`)).stdout;
+      (await odradek(`consume small --group g --from-beginning --max ${count}`)).stdout;
 
     let servers = await start();
     for (const topic of ["big", "small"]) await odradek(`topics create ${topic}`);

@@ -41,5 +41,10 @@ test("a member with a full disk frees space by purging at startup, if autopurge 
   await expect(world.settle(open(""))).rejects.toMatchObject({ code: "ENOSPC" });
   const again = await world.settle(open("autopurge.purgeInterval=1"));
   expect(again.database.tree.lastZxid).toBe(6);
+  const hasRoom = (freeBytes: number) => {
+    node.disk.options.capacityBytes = node.disk.files.usedBytes + freeBytes;
+    return world.settle(again.database.hasRoomForSnapshot());
+  };
+  expect([await hasRoom(100_000), await hasRoom(130_000)]).toEqual([false, true]);
   await world.settle(again.close());
 });
