@@ -78,6 +78,21 @@ test("a full follower leaves the ISR of a busy partition only, and returns", () 
     expect((await s.finish()).get("t-0")).toEqual(values);
   }));
 
+test("a lone full leader hands over, and returns to the ISR when it has room", () =>
+  Scenario.play({ settings, shipped: true, topics: ["t"] }, async (s) => {
+    await s.topic("t");
+    leave(s.cluster.node(1), 2 * RESERVE);
+    await s.run(1500);
+    while ((await write(s, "t", "before")) === ErrorCode.NONE && s.leader("t") === 1);
+    const refusedMs = s.world.nowMs;
+    await s.until("another broker leads", () => s.isr("t").join() === "2,3");
+    for (let n = 0; n < 30; n++) expect(await write(s, "t", "after")).toBe(ErrorCode.NONE);
+    expect(s.world.nowMs - refusedMs).toBeLessThan(8000);
+    leave(s.cluster.node(1), 5 * RESERVE);
+    await s.until("it is in sync", () => s.isr("t").length === 3, 60_000);
+    expect((await s.finish()).get("t-0")?.filter((value) => value === "after")).toHaveLength(30);
+  }));
+
 test("DeleteRecords frees the disk of a follower that has paused", () =>
   Scenario.play({ settings, topics: ["t"] }, async (s) => {
     await s.topic("t");

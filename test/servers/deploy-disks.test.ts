@@ -4,7 +4,7 @@ import { reportSkipped } from "../support/skipped.ts";
 import { Deployment } from "./deployment.ts";
 import { ADDRESSES, TestNetwork } from "./test-network.ts";
 
-const missing = await TestNetwork.missingRequirement();
+const missing = await TestNetwork.missingRequirement(["kcat"]);
 if (missing !== undefined) reportSkipped(`odradek deploy with full disks: it needs ${missing}`);
 
 describe.runIf(missing === undefined)("odradek deploy and the data disks", () => {
@@ -28,6 +28,7 @@ describe.runIf(missing === undefined)("odradek deploy and the data disks", () =>
 
   test("a lower retention is deployed while a full broker is out of sync", async () => {
     const site = deployment();
+    await site.startClients();
     await site.server(3).succeed("mount -o remount,size=100m /small");
     await site.server(1).succeed(`
       odradek topics create big --replica-assignment 1:2:3
@@ -41,6 +42,8 @@ describe.runIf(missing === undefined)("odradek deploy and the data disks", () =>
     site.edit(({ settings }) => (settings["log.retention.bytes"] = 10_000_000));
     await site.deploy();
     expect(await site.status()).toMatchObject({ healthy: true });
+    await site.expectClientProgress();
+    await site.expectNothingLost();
   });
 
   test("the server's own doctor notices the missing disk, and the unit mounts it", async () => {

@@ -19,7 +19,7 @@ const FREES_SPACE = /^log\.retention\.|^odradek\.disk\.reserve\.bytes$/;
 
 /** Why the gate is closed, or undefined if it is open. Every broker is asked, because one may have stale metadata. */
 export function obstacle(cluster: ClusterView, gate: Gate): string | undefined {
-  const { members, brokers, excused, vacant, change, coldStart } = gate;
+  const { members, brokers, excused, vacant, change, coldStart, relieves } = gate;
   for (const member of members) if (isMissing(cluster, member, change)) return memberObstacle(cluster, member);
   const lagging = gate.controllers?.map((controller) => controllerObstacle(cluster, controller)).find(Boolean);
   if (lagging !== undefined) return lagging;
@@ -45,18 +45,21 @@ export function obstacle(cluster: ClusterView, gate: Gate): string | undefined {
       continue;
     }
     const isAwaited = (id: number): boolean => !excused.includes(id);
-    const mustFollow = (id: number, topic: string): boolean =>
-      isAwaited(id) && !(gate.excusesFull === true && full.includes(id) && !isInternalTopic(topic));
+    // Commits still work, so the restart must not take a second replica from an internal topic.
+    const mustFollow = (id: number, topic: string, isr: readonly number[]): boolean =>
+      isAwaited(id) &&
+      (relieves === undefined || !full.includes(id) || (isInternalTopic(topic) && isr.includes(relieves)));
     const behind = partitionsWhere(topics, (partition, { name }) =>
       isOffline(partition)
         ? partition.isr.length === 0 || neededBrokers(partition).some(isAwaited)
-        : isUnderReplicated(partition) && neededBrokers(partition).some((id) => mustFollow(id, name)),
+        : isUnderReplicated(partition) && neededBrokers(partition).some((id) => mustFollow(id, name, partition.isr)),
     );
     if (behind.length > 0)
       return `${counted(behind.length, "partition")} under-replicated or without a leader: ${someOf(behind)}${cause}`;
     const moving = partitionsWhere(
       topics,
-      (partition, { name }) => !isOffline(partition) && outOfSync(partition).some((id) => mustFollow(id, name)),
+      (partition, { name }) =>
+        !isOffline(partition) && outOfSync(partition).some((id) => mustFollow(id, name, partition.isr)),
     );
     if (moving.length > 0) return `${counted(moving.length, "partition")} being moved: ${someOf(moving)}${cause}`;
   }
@@ -128,7 +131,7 @@ export function nextInRoll(cluster: ClusterView, left: readonly Update[]): { nex
   const rest = left.filter((update) => update !== first);
   const { change, gate } = first;
   if (change === undefined && gate !== undefined && relievesFullDisk(cluster, first))
-    return { next: { ...first, gate: { ...gate, excusesFull: true } }, rest };
+    return { next: { ...first, gate: { ...gate, relieves: first.place.id } }, rest };
   if (change === undefined || gate === undefined) return { next: first, rest };
   const until = (updates: readonly Update[]): MemberChange => ({
     ...change,

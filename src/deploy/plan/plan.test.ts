@@ -237,14 +237,21 @@ describe("a gate", () => {
 });
 
 test.each([
-  ["log.retention.hours", "orders", 1, undefined],
-  ["log.retention.hours", "__consumer_offsets", 1, expect.stringContaining("under-replicated")],
-  ["num.io.threads", "orders", 3, expect.stringContaining("the disk of broker 1 is full")],
-])("a change of %s while the full broker 1 lags in %s begins with node %i", (key, name, id, expected) => {
-  const { cluster } = surveyOf(THREE, { running: THREE });
-  const topics = [{ name, partitions: [{ index: 0, leader: 2, replicas: [1, 2, 3], isr: [2, 3], adding: [] }] }];
-  const brokers = new Map([...cluster.brokers].map(([at, view]) => [at, { ...view, topics, isFull: at === "a" }]));
-  const updates = updatesOf(plan(specOf("1=a 2=b 3=c", `settings: { ${key}: 1 }`))).toReversed();
-  const { next } = nextInRoll({ ...cluster, brokers }, updates);
-  expect([next.place.id, obstacle({ ...cluster, brokers }, next.gate)]).toEqual([id, expected]);
-});
+  ["log.retention.hours", "orders", [1, 3], 1, undefined],
+  ["log.retention.hours", "__consumer_offsets", [2, 3], 1, undefined],
+  ["log.retention.hours", "__consumer_offsets", [1, 3], 1, expect.stringContaining("under-replicated")],
+  ["num.io.threads", "orders", [2, 3], 3, expect.stringContaining("the disk of broker 1, 2 is full")],
+])(
+  "a change of %s while brokers 1 and 2 are full and %s has the ISR %j begins with node %i",
+  (key, name, isr, id, expected) => {
+    const { cluster } = surveyOf(THREE, { running: THREE });
+    const topics = [{ name, partitions: [{ index: 0, leader: 3, replicas: [1, 2, 3], isr, adding: [] }] }];
+    const brokers = new Map([...cluster.brokers].map(([at, view]) => [at, { ...view, topics, isFull: at !== "c" }]));
+    const updates = updatesOf(plan(specOf("1=a 2=b 3=c", `settings: { ${key}: 1 }`))).toReversed();
+    const { next } = nextInRoll(
+      { ...cluster, brokers },
+      updates.filter(({ place }) => place.id !== 2),
+    );
+    expect([next.place.id, obstacle({ ...cluster, brokers }, next.gate)]).toEqual([id, expected]);
+  },
+);

@@ -18,8 +18,8 @@ export interface Gate {
   readonly brokers: readonly MemberSpec[];
   /** Brokers that are known to be down, and whose replicas do not count. */
   readonly excused: readonly number[];
-  /** Excuses the followers that cannot catch up because their disks are full. */
-  readonly excusesFull?: boolean;
+  /** The full broker that the next restart is to relieve. Followers with full disks are then excused. */
+  readonly relieves?: number;
   /** A broker id whose registration must be gone. */
   readonly vacant?: number;
   /** After a start of all brokers, they need only agree on the partitions, of which there are some if `hasTopics`. */
