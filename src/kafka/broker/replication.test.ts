@@ -250,8 +250,12 @@ function expectAll(values: readonly number[], acknowledged: number): void {
   expect(firsts.length - acknowledged).toBeLessThanOrEqual(1);
 }
 
-async function started(seed: number, partitions: number): Promise<{ cluster: SimulatedBrokers; world: World }> {
-  const cluster = new SimulatedBrokers(BROKERS.length, { seed, settings: SETTINGS, logLinesMax: 5000 });
+async function started(
+  seed: number,
+  partitions: number,
+  more: string[] = [],
+): Promise<{ cluster: SimulatedBrokers; world: World }> {
+  const cluster = new SimulatedBrokers(BROKERS.length, { seed, settings: [...SETTINGS, ...more], logLinesMax: 5000 });
   for (const id of BROKERS) cluster.launch(id);
   await cluster.whenAllRunning();
   await createTopic(
@@ -482,9 +486,9 @@ test("a failed log directory moves the leadership of its partitions only", () =>
     }
   }));
 
-test("a follower partitioned from its leader leaves and rejoins the ISR; produces fail below the minimum ISR", () =>
+test("without demotion, a follower that is cut off leaves and rejoins the ISR; produces fail below the minimum ISR", () =>
   withTripwires(async () => {
-    const { cluster, world } = await started(25, 3);
+    const { cluster, world } = await started(25, 3, ["odradek.fast.failover.enable=false"]);
     // Use the leader that is also the controller, so that its ISR changes do not cross the network partition.
     const controller = await world.settle(controllerOf(cluster, 1));
     const layout = await world.settle(layoutOf(cluster, controller));

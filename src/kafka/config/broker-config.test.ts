@@ -49,10 +49,10 @@ describe("the guide's server.properties", () => {
     });
   });
 
-  test("leaves Kafka's defaults for the rest", () => {
+  test("leaves the defaults for the rest", () => {
     expect(reading.config).toMatchObject({
-      zookeeperSessionTimeoutMs: 18_000,
-      zookeeperConnectionTimeoutMs: 18_000,
+      zookeeperSessionTimeoutMs: 6000,
+      zookeeperConnectionTimeoutMs: 6000,
       defaultReplicationFactor: 1,
       minInsyncReplicas: 1,
       offsetsTopicReplicationFactor: 3,

@@ -49,7 +49,12 @@ class Fixture {
       buffers: host.buffers,
     };
     const routes = [
-      produceRoute({ ...shared, inSyncMin: () => 1, verifier: {} as PartitionVerifier }),
+      produceRoute({
+        ...shared,
+        inSyncMin: () => 1,
+        verifier: {} as PartitionVerifier,
+        membership: { isIsolated: false },
+      }),
       fetchRoute({
         ...shared,
         sessions: new ConsumerSessions({
