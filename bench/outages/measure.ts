@@ -30,6 +30,8 @@ export interface Options {
 
 /** Between probes. A dozen clusters at the faster rates would keep two cores busy. */
 const INTERVAL_MS = { first: 100, failing: 200, healthy: 600 } as const;
+/** A long outage is measured to this share of its length. */
+const RESOLUTION = 0.03;
 const STARTS_AT_ONCE = 3;
 /** Between the faults of two clusters, so that equal timeouts do not expire together. */
 const STAGGER_MS = 700;
@@ -129,7 +131,8 @@ async function watch(
     const started: Promise<Probe>[] = [];
     for (let ms = 0; ms < watchedSeconds * 1000 + STABLE_MS; ms = performance.now() - faultMs) {
       started.push(writers.probe().then(record));
-      await sleep(ms < 1000 ? INTERVAL_MS.first : intervalMs, undefined, { signal });
+      const scaledMs = Math.min(ms * RESOLUTION, INTERVAL_MS.healthy);
+      await sleep(ms < 1000 ? INTERVAL_MS.first : Math.max(intervalMs, scaledMs), undefined, { signal });
     }
     return Promise.all(started);
   };
