@@ -47,3 +47,16 @@ test("a broker leaves a follower that is cut from the leader", () =>
     },
     { syncLimit: 5 },
   ));
+
+test("the first follower to time out does not join a leader that hears no quorum", () =>
+  playShipped(async (s) => {
+    const [leader, first, second] = s.roles;
+    const elections = () => first.log.lines().filter((line) => line.includes("Leader elected")).length;
+    const before = elections();
+    for (const follower of [first, second]) {
+      LASTING_FAULTS["is cut on the quorum port"](s.world.net, leader, [follower]);
+      await s.world.run({ forMs: 1000 });
+    }
+    await s.until("another leader", () => s.roles[0] !== leader, 5000);
+    expect(elections() - before).toBe(1);
+  }));

@@ -61,6 +61,10 @@ export class LeaderTerm implements LeaderListener, Committer {
     return this.#leader.resignedAt;
   }
 
+  get isCutOff(): boolean {
+    return this.#primary !== undefined && !this.#leader.hearsQuorum;
+  }
+
   close(): void {
     this.#leader.close();
   }

@@ -110,6 +110,7 @@ export class QuorumMember {
       handshakeTimeoutMs: config.tickTime * config.syncLimit,
       bindTries: config.electionPortBindRetry,
       secured: security && ((greeting) => new QuorumNetwork(host, security, greeting)),
+      isCutOff: () => this.#term instanceof LeaderTerm && this.#term.isCutOff,
       onLeaderLeft: () => this.#term instanceof LearnerTerm && this.#term.leaderLeft(),
       onNewerConfig: membership.isDynamic ? (text) => this.#adoptConfig(text) : undefined,
     });

@@ -30,7 +30,7 @@ export class Ticker {
     this.#timer = timer;
   }
 
-  /** Skips one tick after a long stall, because learners report their active sessions only on the next ping. */
+  /** Skips one tick after a stall, so that peers can be heard before anything expires. */
   #tick(dueMs: number): void {
     const now = this.#host.clock.monotonicMs();
     this.#skipped = !this.#skipped && now - dueMs > this.#tickMs / 2;

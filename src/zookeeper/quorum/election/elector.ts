@@ -29,6 +29,8 @@ export interface ElectorOptions {
   readonly onNewerConfig?: ((text: string) => void) | undefined;
   /** Called between elections, when the elected leader is looking for a leader itself. */
   readonly onLeaderLeft?: () => void;
+  /** Whether this member leads, but no longer hears from a quorum. */
+  readonly isCutOff?: () => boolean;
 }
 
 export interface Elected {
@@ -220,6 +222,8 @@ export class Elector {
     const { voters: all, currentVoters } = this.#electorate;
     const isBehind = versionOf(config ?? "") < this.#ensemble.version;
     if (!currentVoters.has(this.#self.id) && !all.has(from) && !isBehind) return;
+    // The first follower to time out would join this leader again, and Apache's would then miss the election.
+    if (this.#options.isCutOff?.() === true) return;
     this.#election.receive(host.clock.monotonicMs(), from, notification);
     this.#perform();
   }
