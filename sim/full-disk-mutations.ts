@@ -7,7 +7,7 @@ export const FULL_DISK_MUTATIONS = [
     file: "kafka/log/files/disk-reserve.ts",
     find: "writing(bytes: number): void {",
     replace: "writing(bytes: number): void { this.#unwrittenBytes += bytes; return;",
-    by: { file, title: "when all disks fill" },
+    by: { file, title: "when all disks fill, the ISRs stay whole and deleting" },
   },
   {
     name: "a follower with a full disk goes on appending",
@@ -28,6 +28,6 @@ export const FULL_DISK_MUTATIONS = [
     file: "host/retry-when-full.ts",
     find: "this.#freeOrThrow(error, path, this.#timesFreed);",
     replace: "return this.#freeOrThrow(error, path, this.#timesFreed);",
-    by: { file, title: "when something else fills" },
+    by: { file, title: "when something else fills all disks while the servers run" },
   },
 ] as const;

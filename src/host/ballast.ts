@@ -69,7 +69,11 @@ export class Ballast {
       const bytes = length * CHUNK_BYTES;
       if (usableBytes >= ampleBytes || usableBytes < 4 * bytes || ((await disk.stat(path))?.size ?? 0) >= bytes) return;
       const chunks = Array.from<Buffer>({ length }).fill(random.bytes(CHUNK_BYTES));
-      await replaceFile(disk, directory, BALLAST_FILE, chunks).finally(() => disk.remove(`${path}.tmp`));
+      try {
+        await replaceFile(disk, directory, BALLAST_FILE, chunks);
+      } finally {
+        await disk.remove(`${path}.tmp`);
+      }
     } catch (error) {
       this.#ignore(error, path);
     }

@@ -13,8 +13,8 @@ async function setUp() {
   const stray = bench.create("u", 0);
   const logs = {
     directories: [
-      { path: "/data", failure: undefined },
-      { path: "/empty", failure: undefined },
+      { path: "/data", failure: undefined, reserve: { isFull: false } },
+      { path: "/empty", failure: undefined, reserve: { isFull: false } },
       { path: "/broken", failure: new Error("EIO") },
     ],
     logs: [...partitions, stray].map(({ log }) => log),
