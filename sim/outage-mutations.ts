@@ -51,4 +51,11 @@ export const OUTAGE_MUTATIONS = [
     replace: "timely",
     by: scenario("a leader hands over even if"),
   },
+  {
+    name: "demotion lets an unregistered follower back in",
+    file: "kafka/replication/partition.ts",
+    find: "|| demotions.isUnregistered(broker)",
+    replace: "",
+    by: scenario("a follower that was evicted"),
+  },
 ] as const;

@@ -74,6 +74,20 @@ test("a demoted broker keeps its only copies and the ISRs that need it, and rejo
     },
   ));
 
+test("a follower that was evicted and has then lost its session stays out, although it can fetch", () =>
+  Trial.play({}, async (trial) => {
+    const { scenario: s } = trial;
+    await trial.survive("reachesNobody", trial.siteOf(2), 0);
+    s.cutOff(2);
+    await s.run(7000);
+    s.world.net.heal();
+    s.world.net.partition([s.cluster.node(2)], s.cluster.members);
+    const behind = s.replica(2, TOPIC, 0)!.log.endOffset;
+    await s.run(3000);
+    expect(s.replica(2, TOPIC, 0)!.log.endOffset).toBeGreaterThan(behind);
+    expect(s.isr(TOPIC, 0)).toEqual([1, 3]);
+  }));
+
 test("a leader hands over even if its followers may lag for less time than that takes", () =>
   Trial.play({ settings: ["replica.lag.time.max.ms=2000"] }, async (trial) => {
     await trial.survive("unreachable", trial.siteOf(2), 500);

@@ -19,7 +19,7 @@ export class Trial {
   readonly #acknowledged: { readonly partition: number; readonly value: string; readonly atMs: number }[] = [];
   readonly #latencyMs: readonly [number, number];
   #writes = 0;
-  #isWriting = true;
+  #endMs = Infinity;
 
   private constructor(scenario: Scenario) {
     this.scenario = scenario;
@@ -120,7 +120,7 @@ export class Trial {
 
   async #keepWriting(): Promise<void> {
     const { client } = this.scenario;
-    for (let round = 0; this.#isWriting; round++) {
+    for (let round = 0; this.scenario.world.nowMs < this.#endMs; round++) {
       void this.#writeThrough(1 + (round % 3));
       await client.pause(WRITE_EVERY_MS);
     }
@@ -145,7 +145,7 @@ export class Trial {
 
   async #finish(): Promise<void> {
     this.heal();
-    this.#isWriting = false;
+    this.#endMs = this.scenario.world.nowMs;
     await this.scenario.run(1000);
     const logs = await this.scenario.finish();
     for (const { partition, value } of this.#acknowledged)

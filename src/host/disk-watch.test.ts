@@ -53,12 +53,12 @@ test.each([
   expect(await after(10_000)).toBe(pace);
 });
 
-test("synchronous operations count with their whole time", () => {
+test("synchronous operations add up, except during the start-up", () => {
   let nowMs = 0;
   const watch = new DiskWatch({ monotonicMs: () => nowMs, wallMs: () => nowMs }, LIMITS);
-  const paces = [1, 2].map(() => {
-    watch.timedSync(() => (nowMs += 3000));
+  const paces = [1, 2, 3].map(() => {
+    for (let count = 0; count < 3; count++) watch.timedSync(() => (nowMs += 1000));
     return watch.advance(500);
   });
-  expect(paces).toEqual(["slow", "stalled"]);
+  expect(paces).toEqual(["ok", "slow", "stalled"]);
 });

@@ -24,6 +24,8 @@ export class DiskWatch {
   /** The number of asynchronous operations in progress, by their start, oldest first. */
   readonly #running = new Map<number, { count: number }>();
   #nowMs = 0;
+  /** In synchronous operations since the last `advance`, which count as one. Those of the start-up do not count. */
+  #blockedMs = -Infinity;
   /** The latest run of slow operations. */
   #slowFromMs = -Infinity;
   #slowUntilMs = -Infinity;
@@ -36,7 +38,9 @@ export class DiskWatch {
 
   advance(ms: number): DiskPace {
     const { stalledMs, holdMs } = this.#limits;
-    this.#nowMs += ms;
+    this.#nowMs += Math.max(ms, this.#blockedMs);
+    this.#noteSince(this.#nowMs - this.#blockedMs);
+    this.#blockedMs = 0;
     for (const [startMs, { count }] of this.#running)
       if (count === 0) this.#running.delete(startMs);
       else this.#noteSince(startMs);
@@ -88,18 +92,15 @@ export class DiskWatch {
   timedSync<T>(operation: () => T): T {
     const beganMs = this.#clock.monotonicMs();
     const result = operation();
-    const tookMs = this.#clock.monotonicMs() - beganMs;
-    if (tookMs >= this.#limits.slowMs) {
-      this.#nowMs += tookMs;
-      this.#noteSince(this.#nowMs - tookMs);
-    }
+    this.#blockedMs += this.#clock.monotonicMs() - beganMs;
     return result;
   }
 
   #noteSince(startMs: number): void {
     const { slowMs } = this.#limits;
     if (this.#nowMs - startMs < slowMs) return;
-    if (startMs - this.#slowUntilMs > slowMs / 2) this.#slowFromMs = startMs;
+    const isNewRun = startMs - this.#slowUntilMs > slowMs / 2;
+    this.#slowFromMs = isNewRun ? startMs : Math.min(startMs, this.#slowFromMs);
     this.#slowUntilMs = this.#nowMs;
   }
 }

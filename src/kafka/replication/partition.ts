@@ -42,6 +42,8 @@ export interface Demotions {
   readonly excludes: (broker: number) => boolean;
   /** How long it may take until a leader that its followers cannot reach is replaced. */
   readonly handOverMs: number;
+  /** A follower that was evicted before its session ended can still fetch, because the leader epoch has not changed. */
+  isUnregistered(broker: number): boolean;
   inSyncMin(partition: Partition): number;
 }
 
@@ -389,8 +391,9 @@ export class Partition implements FollowedReplica, IsrSubject {
   #keepsOut(broker: number): boolean {
     const { demotions } = this.#options;
     return (
-      demotions?.excludes(broker) === true &&
+      demotions !== undefined &&
       !this.inSync.includes(broker) &&
+      (demotions.excludes(broker) || demotions.isUnregistered(broker)) &&
       this.inSyncCount >= demotions.inSyncMin(this)
     );
   }

@@ -82,7 +82,6 @@ export class PeerLeaders {
         leader: leaderId,
         leaderEpoch,
         isr: isrNodes,
-        zkVersion: -1,
       })),
     );
     this.#options.learn(news, controllerId);

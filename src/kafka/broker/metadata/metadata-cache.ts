@@ -27,8 +27,7 @@ export interface LeaderNews {
   readonly leader: number;
   readonly leaderEpoch: number;
   readonly isr: readonly number[];
-  /** -1 if unknown. */
-  readonly zkVersion: number;
+  readonly zkVersion?: number;
 }
 
 /** The leader id that marks a partition as being deleted. Source: LeaderAndIsr.LeaderDuringDelete. */
@@ -112,9 +111,11 @@ export class MetadataCache {
   learn(news: readonly LeaderNews[], controllerId: number): void {
     this.#version++;
     if (this.#brokers.has(controllerId)) this.#controllerId = controllerId;
-    for (const { topic, partition, leader, leaderEpoch, isr, zkVersion } of news) {
+    for (const { topic, partition, leader, leaderEpoch, isr, ...rest } of news) {
       const known = this.partition(topic, partition);
-      if (known === undefined || (leaderEpoch - known.leaderEpoch || zkVersion - known.zkVersion) < 0) continue;
+      if (known === undefined) continue;
+      const { zkVersion = known.zkVersion } = rest;
+      if ((leaderEpoch - known.leaderEpoch || zkVersion - known.zkVersion) < 0) continue;
       this.#topics.get(topic)?.set(partition, {
         ...known,
         leader: toBrokerId(leader),

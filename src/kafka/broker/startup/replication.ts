@@ -67,6 +67,7 @@ export function createReplication(context: StartupContext, storage: Storage): Re
     demotions: {
       inSyncMin,
       excludes: (id) => config.evictsDemoted && membership.demoted.has(id) && !membership.demoted.has(brokerId),
+      isUnregistered: (id) => config.fastFailoverEnable && metadata.broker(id) === undefined,
       handOverMs: config.fastFailoverEnable ? 1.5 * config.zookeeperSessionTimeoutMs : 0,
     },
     followers: createFetchers(context, tasks, throttles),
