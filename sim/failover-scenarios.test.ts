@@ -190,8 +190,8 @@ test.each(["broker", "controller"] as const)(
 
 test("a busy broker behind a rejecting firewall keeps its registration, also when the others restart", async () => {
   await Scenario.play(OPTIONS, async (s) => {
-    const leader = await leaderOf(s, "controller");
-    const [other] = s.others(leader);
+    const leader = await leaderOf(s, "broker");
+    const [, other] = s.others(await s.controller());
     reject(s, leader);
     await s.run(1000);
     await stall(s, [leader], 6000);

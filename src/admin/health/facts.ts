@@ -137,7 +137,11 @@ export function isRunning({ members, topics }: ClusterFacts): boolean {
 export function isHealthy({ members, brokers, controllerId, topics, kraft }: ClusterFacts): boolean {
   const controllers = kraft?.quorum?.voters.map(({ isInSync }) => isInSync) ?? [];
   const level = healthLevel({
-    services: [...members.map(({ state }) => state.kind === "serving"), ...controllers, ...brokers.map(isUp)],
+    services: [
+      ...members.map(({ state }) => state.kind === "serving" && state.problem === undefined),
+      ...controllers,
+      ...brokers.map(isUp),
+    ],
     hasFullDisk: brokers.some(isFull),
     hasController: controllerId !== undefined,
     partitions: topics?.flatMap(({ partitions }) => partitions),
