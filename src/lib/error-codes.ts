@@ -117,6 +117,7 @@ export const ERROR_CODES = {
     ERR_BACKUP_DAMAGED: "A file of the backup is missing or changed. [Check the backup](backup.md#checking-a-backup) and replace the file.",
     ERR_BACKUP_INCOMPLETE: "The last backup did not finish. Run it again, or restore with `--allow-incomplete`.",
     ERR_RESTORE: "A topic to restore holds other records, or another client changed it. See [Restoring](backup.md#restoring).",
+    ERR_RECOVER: "`odradek recover` can't go on. Do what the message says, and [run it again](recover.md).",
     ERR_CORRUPT_INDEX: "A dumped index file is corrupt.",
     ERR_STOPPED: "A dump was stopped before its end.",
     ERR_SSH: "`odradek deploy` lost a server. Fix the connection and [run it again](deploy.md#what-a-run-does).",

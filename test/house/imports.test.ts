@@ -139,6 +139,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "schemas",
   ],
 
+  recover: ["lib", "host", "zookeeper", "kafka", "backup", "schemas"],
   secure: ["lib", "host", "kafka/security"],
   node: ["lib", "host", "codec", "zookeeper", "kafka"],
   cluster: ["lib", "host", "codec", "zookeeper", "kafka", "node", "secure", "registry", "admin/health"],
@@ -164,6 +165,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "kafka",
     "admin",
     "backup",
+    "recover",
     "node",
     "cluster",
     "container",

@@ -101,7 +101,8 @@ function checkMember({ id, address, state }: MemberFacts): Finding[] {
         "no-quorum",
         `${name} runs, but is not part of a quorum.`,
         "More than half of the members must run and reach each other on their quorum and election ports. If they " +
-          "do run, compare their server lines and myid files: run the doctor on each server.",
+          "do run, compare their server lines and myid files: run the doctor on each server. If half or more are lost for good, " +
+          'run "odradek recover" before you start empty ones.',
       ),
     ];
   const start = `Start it: "systemctl start zookeeper" on ${address.host}. If it runs, compare its clientPort with this address.`;
@@ -178,7 +179,8 @@ function checkBroker(
       return [problem("broker-down", `Broker ${id}, this server's, is down.`, fix, ...commands)];
     }
     const setup = cluster?.kraft ? `node.id=${id} and newly formatted` : `broker.id=${id} and empty`;
-    const fix = `Start it. If its server is lost, set up a new one with ${setup} data directories.`;
+    const worse = cluster?.kraft ? "" : ' If several are lost, run "odradek recover" first.';
+    const fix = `Start it. If its server is lost, set up a new one with ${setup} data directories.${worse}`;
     return [problem("broker-down", `Broker ${id} is down.`, fix)];
   }
   return [advertised, ...otherListeners].flatMap((port) => {
@@ -233,7 +235,9 @@ export function checkPartitions({ cluster }: Facts): Finding[] {
       (full.length > 0 ? `Free disk space on ${named(full)}. ` : "") +
       (stopped.length > 0 ? `Start ${named(stopped)}. ` : `Wait for ${named(running)}, which can be reached. `) +
       "A broker that has just started, or receives a partition, needs time to catch up; if it does not, run the doctor on its server.";
-    return [problem(code, `${counted(names.length, "partition")} ${what}: ${someOf(names)}.`, fix)];
+    const canRecover = holds === isOffline && stopped.length > 0 && !cluster?.kraft;
+    const ifLost = canRecover ? ` If the data is lost for good, run "odradek recover --lost ${stopped.join()}".` : "";
+    return [problem(code, `${counted(names.length, "partition")} ${what}: ${someOf(names)}.`, fix + ifLost)];
   };
   return [
     ...report("offline-partitions", "without a leader", isOffline),

@@ -71,7 +71,7 @@ function checkOwners(node: NodeFacts, cluster: ClusterFacts | undefined): Findin
       "other-cluster",
       `${directory} belongs to cluster ${clusterId}, but zookeeper.connect leads to ${found}.`,
       "Correct zookeeper.connect and its chroot path. If ZooKeeper has lost its data, restore its dataDir and " +
-        `dataLogDir from a backup. Only if these records are not needed, ${emptying(node)}.`,
+        `dataLogDir from a backup, or rebuild it with "odradek recover". Only if these records are not needed, ${emptying(node)}.`,
     );
   });
 }

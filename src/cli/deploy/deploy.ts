@@ -8,6 +8,7 @@ import { preflight } from "../../deploy/preflight/preflight.ts";
 import type { FetchOptions } from "../../deploy/registry/fetch.ts";
 import { sourceOf } from "../../deploy/roll/source.ts";
 import { withRegistries } from "../../deploy/schema-registry/plan.ts";
+import type { Survey } from "../../deploy/survey/facts.ts";
 import { surveySite, type Site } from "../../deploy/survey/survey.ts";
 import { must } from "../../lib/assert.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
@@ -29,11 +30,17 @@ export function deploy(options: PlanOptions, io: AdminIo): Promise<number> {
 
 export async function prepareDeploy(
   given: Site,
-  { locks, downloads, ...goal }: SecurityOptions & { readonly locks: boolean; readonly downloads?: FetchOptions },
+  {
+    locks,
+    downloads,
+    isRecovered = false,
+    ...goal
+  }: SecurityOptions & Pick<Survey, "isRecovered"> & { readonly locks: boolean; readonly downloads?: FetchOptions },
 ): Promise<Prepared> {
   const { host } = given;
   const packageRoot = installationDirectory();
-  const [survey, units] = await Promise.all([surveySite(given, { locks }), readUnitTemplates(host.disk, packageRoot)]);
+  const [found, units] = await Promise.all([surveySite(given, { locks }), readUnitTemplates(host.disk, packageRoot)]);
+  const survey = { ...found, isRecovered };
   const spec = withSafeMinIsr(given.spec, survey);
   const source = await sourceOf(spec, packageRoot, survey, downloads);
   const { site, findings, security } = await prepareSecurity({ ...given, spec }, survey, goal);

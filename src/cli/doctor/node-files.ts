@@ -5,7 +5,7 @@ import process from "node:process";
 import { fileURLToPath } from "node:url";
 import type { ServerLine } from "../../admin/health/facts.ts";
 import type { ClusterTarget } from "../../admin/health/target.ts";
-import type { Host } from "../../host/host.ts";
+import type { Disk } from "../../host/disk.ts";
 import { isWildcardAddress } from "../../host/net.ts";
 import type { BrokerConfig } from "../../kafka/config/broker-config.ts";
 import { loadBrokerConfig } from "../../kafka/config/load.ts";
@@ -70,7 +70,7 @@ export interface LoadedNode {
 
 /** Reads the files with the servers' own loaders. */
 export async function loadNode(
-  { disk }: Host,
+  { disk }: { readonly disk: Pick<Disk, "readFile"> },
   { server, zookeeper }: NodeFiles,
   overrides: readonly string[] = [],
 ): Promise<LoadedNode> {

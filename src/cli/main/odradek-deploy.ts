@@ -6,5 +6,7 @@ export { deploy } from "../deploy/deploy.ts";
 export { destroy } from "../deploy/destroy.ts";
 export { doctor, status } from "../deploy/inspect.ts";
 export { logs } from "../deploy/logs.ts";
+export { recover } from "../deploy/recover.ts";
 export { restart } from "../deploy/restart.ts";
 export { init } from "../odradek/init.ts";
+export { recoverHere } from "../recover/on-server.ts";

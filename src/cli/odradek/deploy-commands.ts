@@ -10,7 +10,7 @@ import type { InitOptions } from "./init.ts";
 import { addMoveOptions } from "./moves.ts";
 
 const CLUSTER_FILE = "cluster.yaml";
-const WAIT_MS = 300_000;
+export const WAIT_MS = 300_000;
 
 /** Loads the deployer's bundle, which is beside this one and has error classes of its own. */
 export function withDeployer(work: (deployer: typeof Deployer) => Promise<number>): Promise<number> {

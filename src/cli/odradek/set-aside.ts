@@ -5,12 +5,12 @@ import { SET_ASIDE_REASONS, listEntries, type SetAsideEntry } from "../../kafka/
 import { UsageError } from "../../lib/error.ts";
 import { counted, sizeText } from "../../lib/wording.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
-import { installationDirectory, loadNode, localNodeFiles } from "../doctor/node-files.ts";
+import { installationDirectory, loadNode } from "../doctor/node-files.ts";
 import { fittedTable } from "../print/table.ts";
 import { entryAt, moveEntryBack, produceEntry } from "../set-aside/restore.ts";
 import { clusterCommand, collect, withCluster, type ClusterOptions, type RunAdmin } from "./cluster-command.ts";
 import { ExitCode } from "../io/command-io.ts";
-import { subjectOf, subjectOptions, type SubjectOptions } from "./subject.ts";
+import { filesOf, subjectOf, subjectOptions, type SubjectOptions } from "./subject.ts";
 
 interface ListOptions extends SubjectOptions {
   readonly logDir?: readonly string[];
@@ -53,9 +53,7 @@ async function logDirectories(options: ListOptions, { host }: AdminIo): Promise<
         throw new UsageError(`--log-dir: ${path} is not a directory`);
     return options.logDir.map((path) => resolve(path));
   }
-  const subject = await subjectOf(options, host);
-  const nodes =
-    subject.kind === "local" ? await localNodeFiles(subject.directory) : subject.kind === "node" ? [subject.files] : [];
+  const nodes = await filesOf(await subjectOf(options, host));
   const loaded = await Promise.all(nodes.map((files) => loadNode(host, files)));
   const directories = loaded.flatMap(({ broker }) => broker?.config?.logDirs ?? []);
   if (directories.length > 0) return directories.map((path) => resolve(path));

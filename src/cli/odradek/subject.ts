@@ -20,6 +20,7 @@ import {
   nodePropertiesOf,
   filesIn,
   loadNode,
+  localNodeFiles,
   targetOf,
   withoutSamples,
   type LoadedNode,
@@ -131,6 +132,12 @@ export async function subjectInDirectory(
   if (broker !== undefined || member !== undefined)
     return { kind: "node", files: { server: broker?.file, zookeeper: member?.file } };
   return installation === undefined ? { kind: "node", files: found } : undefined;
+}
+
+/** The config files of the subject's nodes on this machine. */
+export async function filesOf(subject: Subject): Promise<NodeFiles[]> {
+  if (subject.kind === "local") return localNodeFiles(subject.directory);
+  return subject.kind === "node" ? [subject.files] : [];
 }
 
 function connectOf(text: string): ConnectString {

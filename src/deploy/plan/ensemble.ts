@@ -30,7 +30,8 @@ export function differingIds(a: readonly MemberSpec[], b: readonly MemberSpec[])
 }
 
 /** Whether any broker has joined a cluster. Before that, there is nothing to keep safe. */
-export function isEstablished({ servers, departed }: Survey): boolean {
+export function isEstablished({ servers, departed, isRecovered }: Survey): boolean {
+  if (isRecovered === true) return false;
   return [...servers, ...departed].some(({ facts }) => facts !== undefined && hasData(facts, "kafka"));
 }
 

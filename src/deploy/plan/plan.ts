@@ -58,7 +58,9 @@ class Planner {
     this.#spec = target.spec;
     this.#survey = survey;
     this.#listed = survey.servers.map((visit) => new PlannedServer(visit, survey.cluster));
-    this.#leaving = leavers(survey).map((visit) => new PlannedServer(visit, survey.cluster));
+    this.#leaving = (survey.isRecovered === true ? [] : leavers(survey)).map(
+      (visit) => new PlannedServer(visit, survey.cluster),
+    );
     this.#ensemble = ensembleOf(target.spec, survey);
     this.#members = this.#ensemble.members;
     this.#voters = new Voters(target.spec, survey);
@@ -154,7 +156,7 @@ class Planner {
     const empty = servers.filter(({ hasZnodes, running }) => !hasZnodes && !running.has("zookeeper"));
     const first = servers.filter((server) => !empty.includes(server));
     if (first.length === 0 || (empty.length === 0 && servers.every(({ place }) => isComing(place)))) return;
-    if (2 * first.length <= this.#members.length) first.push(...empty.slice(0, 1));
+    first.push(...empty.slice(0, Math.max(0, Math.floor(this.#members.length / 2) + 1 - first.length)));
     const gate = { members: first.map(({ place }) => place), brokers: [], excused: [] };
     const down = first.filter(({ running }) => !running.has("zookeeper"));
     this.#add(down.map((server) => this.#update(server, this.#nodeAt(server), ["zookeeper"], gate)));

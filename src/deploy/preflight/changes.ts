@@ -59,7 +59,7 @@ function checkEnsemble(spec: ClusterSpec, survey: Survey): Finding[] {
       problem(
         "quorum-lost",
         `Only ${keepers.length} of ${counted(members.length, "ZooKeeper member")} can be reached and have their data.`,
-        'Bring another member back, or restore a backup. To begin a new cluster instead, run "odradek destroy --data".',
+        `Bring another member back. If their data is lost, run "odradek recover -f ${spec.file}", which keeps the records that are left.`,
       ),
     );
   const [only, ...others] = new Set([...keepers.map(({ place }) => place), ...membersOf(spec)].map(({ id }) => id));

@@ -143,7 +143,7 @@ export function checkClusterIds(servers: readonly { node: Place; facts: ServerFa
     problem(
       "cluster-id-mismatch",
       `The servers hold the data of different clusters: ${someOf([...holders].map(([id, node]) => `${id} on ${node}`))}.`,
-      "Remove the other cluster's hosts from the file, or delete their data.",
+      "Remove the other cluster's hosts from the file, or delete their data. If it was founded by empty servers after a loss, run odradek recover.",
     ),
   ];
 }

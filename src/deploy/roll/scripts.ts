@@ -318,6 +318,27 @@ export function removeRegistryScript(spec: ClusterSpec): Script {
   ]);
 }
 
+export function haltScript(spec: ClusterSpec, service: Service): Script {
+  return step(spec, [bash`halt ${service}`]);
+}
+
+/** Runs the server's own `odradek recover` as the broker's user. The member's directories may be lost with its data. */
+export function recoverScript(spec: ClusterSpec, words: readonly string[], writesMember: boolean): Script {
+  return step(spec, [
+    bash`
+      unit=kafka; loaded kafka || unit=zookeeper
+      owner=${spec.user}
+      if loaded $unit; then owner=$(systemctl show -p User $unit | cut -d= -f2); fi`,
+    writesMember &&
+      bash`
+        for path in ${dataDirectories(spec, "zookeeper")}; do
+          make_directory "$path"
+          [ -z "$owner" ] || hand_over "$path" "$owner"
+        done`,
+    bash`cd /; run_as "$owner" "$install/bin/odradek" recover ${words}`,
+  ]);
+}
+
 export function retireScript(spec: ClusterSpec, service: Service): Script {
   return step(spec, [retire(service), bash`systemctl daemon-reload`]);
 }

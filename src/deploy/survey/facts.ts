@@ -19,6 +19,8 @@ export interface Survey {
   readonly topicMinIsr?: ReadonlyMap<string, number>;
   /** Whether a secured cluster may have znodes from a time without security. */
   readonly hasOpenZnodes?: boolean;
+  /** `odradek recover` has stopped all servers and chosen the leaders, so they start as a new cluster's do. */
+  readonly isRecovered?: boolean;
   /** Only with `kraft: true`. */
   readonly kraft?: {
     /** Whether ZooKeeper says that controllers have copied its metadata. */

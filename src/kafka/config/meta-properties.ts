@@ -75,7 +75,8 @@ export function resolveBrokerId(
       `${found}, but zookeeper.connect points to ` +
         `${clusterId === undefined ? "a ZooKeeper that has no cluster" : `cluster ${clusterId}`}. ` +
         "Either zookeeper.connect (with its chroot) is wrong: correct it. Or ZooKeeper has lost its data, as a dataDir " +
-        "under /tmp does at a reboot: restore dataDir and dataLogDir. Or, to delete all of this broker's records " +
+        "under /tmp does at a reboot: restore dataDir and dataLogDir, or run odradek recover, which rebuilds it from the " +
+        "brokers' disks and keeps their records. Or, to delete all of this broker's records " +
         `and start it empty, run: find ${[...owners.keys()].map((path) => quoted(`${path}/`)).join(" ")} -mindepth 1 -delete`,
     );
   }

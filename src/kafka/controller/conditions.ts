@@ -49,7 +49,10 @@ export class ControllerConditions {
       () => ({
         message: "Partitions have no leader",
         reason: absent === undefined ? "the controller failed to elect one" : `no in-sync replica is online: ${absent}`,
-        action: absent === undefined ? "See the controller's earlier errors" : BRING_BACK,
+        action:
+          absent === undefined
+            ? "See the controller's earlier errors"
+            : `${BRING_BACK}. If a broker is lost, run odradek recover`,
         fields: { count: partitions.length, partitions: partitions.slice(0, NAMES_MAX).map(nameOf) },
       }),
       absent,

@@ -20,19 +20,27 @@ import { decodePartitionState, encodePartitionState } from "./topic.ts";
 
 /** A broker's generation in ZooKeeper, and what it does if that is too old. See broker/lifecycle/generations.ts. */
 
+export function encodeGeneration(generation: number): Buffer {
+  return encodeJson({ version: 1, generation });
+}
+
+export function decodeGeneration(path: string, data: Buffer | null): number {
+  return decodeJson(path, data).int("generation");
+}
+
 /** 0 if the broker has none yet. Throws ERR_ZNODE. */
 export function* readGeneration(brokerId: number): Step<number> {
   const path = paths.generation(brokerId);
   const read = getData(path);
   const [reply] = yield* sendAfterSync([read]);
   const { code, data } = expectCode(read, must(reply, "reply"), ZkCode.NO_NODE);
-  return code === ZkCode.NO_NODE ? 0 : decodeJson(path, data).int("generation");
+  return code === ZkCode.NO_NODE ? 0 : decodeGeneration(path, data);
 }
 
 /** The write is conditional, so that a delayed one of the broker's previous process cannot lower the generation. */
 export function* writeGeneration(brokerId: number, generation: number): Step<void> {
   const path = paths.generation(brokerId);
-  const data = encodeJson({ version: 1, generation });
+  const data = encodeGeneration(generation);
   for (let code = -1; code !== ZkCode.OK;) {
     const { stat } = expectCode(exists(path), yield* sendOne(exists(path)), ZkCode.NO_NODE);
     const write = setData(path, data, stat?.version);

@@ -12,6 +12,7 @@ import type { Transaction } from "../protocol/transactions.ts";
 import { applyTransaction, type Applied } from "../tree/apply.ts";
 import type { DataTree } from "../tree/tree.ts";
 import { CommittedWindow } from "./committed-window.ts";
+import { discardedBySnapshot, discardedByTruncation, keepDiscarded } from "./discarded.ts";
 import { filesFrom, containsAny, listFiles, VERSION_DIRECTORY, type NumberedFile } from "./file-names.ts";
 import { LogFileReader } from "./log-format.ts";
 import {
@@ -204,6 +205,7 @@ export class Database {
   async adopt(tree: DataTree): Promise<void> {
     await this.#log.close();
     await this.#tasks.settled();
+    await this.#keep(discardedBySnapshot(this.#tree, tree));
     this.#tree = tree;
     this.#endsCommitted = false;
     this.#logStart = tree.lastZxid;
@@ -224,6 +226,7 @@ export class Database {
     await this.#log.close();
     await this.#tasks.settled();
     try {
+      await this.#keep(discardedByTruncation(this.#tree, zxid));
       await truncateLogs(this.#host.disk, this.#directories, zxid, this.#options.limits.transactionBytesMax);
     } finally {
       this.#log = this.#newLog();
@@ -300,6 +303,10 @@ export class Database {
         reason: plainMessage(toError(error)),
       });
     }
+  }
+
+  async #keep(discarded: number): Promise<void> {
+    if (discarded > 0) await keepDiscarded(this.#host, this.#options.dataDir, this.#tree, discarded);
   }
 
   get #directories(): Directories {
@@ -505,6 +512,6 @@ export class Database {
 }
 
 /** Transactions of an epoch are numbered without gaps, from 1. */
-function follows(last: Zxid, next: Zxid): boolean {
+export function follows(last: Zxid, next: Zxid): boolean {
   return next === last + 1 || (epochOf(next) > epochOf(last) && counterOf(next) <= 1);
 }

@@ -14,6 +14,11 @@ export interface NumberedFile {
 
 export const VERSION_DIRECTORY = "version-2";
 
+/** Names a directory beside VERSION_DIRECTORY that holds another history. Members ignore it. */
+export function copyName(why: "before" | "discarded" | "recovered", wallMs: number): string {
+  return `${VERSION_DIRECTORY}.${why}-${new Date(wallMs).toISOString().replaceAll(/\W/g, "")}`;
+}
+
 export function fileName(kind: FileKind, id: Zxid): string {
   return `${kind}.${toHex(id)}`;
 }

@@ -1,8 +1,9 @@
 import type { Timer } from "../../../host/clock.ts";
+import type { Disk } from "../../../host/disk.ts";
 import { replaceTextFile } from "../../../host/durable-file.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
-import { isOperational, OperationalError, plainMessage, toError } from "../../../lib/error.ts";
+import { ignoreOperational, isOperational, OperationalError, plainMessage, toError } from "../../../lib/error.ts";
 import { forEach } from "../../../lib/for-each.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import { readTextFile } from "../../log/files/checkpoint.ts";
@@ -19,7 +20,7 @@ const GENERATION_FILE = ".generation";
 /** A copy of a running node is recognized once it lacks changes that are this old. */
 export const GENERATION_MS = 30_000;
 /** Covers the elections that only other replicas know of. */
-const LEADER_EPOCH_MARGIN = 1000;
+export const LEADER_EPOCH_MARGIN = 1000;
 /** Ids are skipped in a random number of these, so that two restores of one copy end up with different ids. */
 const PRODUCER_ID_STRIDE = 2 ** 24;
 const PRODUCER_ID_STRIDES = 2 ** 12;
@@ -170,24 +171,28 @@ export class Generations {
   }
 }
 
-function headOf({ brokerId, clusterId }: GenerationsOptions): string {
+type Owner = Pick<GenerationsOptions, "brokerId" | "clusterId">;
+
+function headOf({ brokerId, clusterId }: Owner): string {
   return `broker.id=${brokerId}\ncluster.id=${clusterId}\n`;
 }
 
-/** By directory. A file that is missing, unreadable, or another broker's or cluster's, proves nothing. */
+/** By directory. */
 async function readFiles(options: GenerationsOptions): Promise<Map<string, Expected>> {
-  const head = headOf(options);
   const found = new Map<string, Expected>();
   for (const { path, failure } of options.logs.directories) {
-    if (failure !== undefined) continue;
-    const text = await readTextFile(options.host.disk, `${path}/${GENERATION_FILE}`).catch((error: unknown) => {
-      if (!isOperational(error)) throw error;
-      return "";
-    });
-    const match = text.startsWith(head) ? /^from=(\d{1,9})\nto=(\d{1,9})\n$/.exec(text.slice(head.length)) : null;
-    if (match !== null) found.set(path, { from: Number(match[1]), to: Number(match[2]) });
+    const expected = failure === undefined ? await readGenerationFile(options.host.disk, path, options) : undefined;
+    if (expected !== undefined) found.set(path, expected);
   }
   return found;
+}
+
+/** A file that is missing, unreadable, or another broker's or cluster's, proves nothing. */
+export async function readGenerationFile(disk: Disk, directory: string, owner: Owner): Promise<Expected | undefined> {
+  const head = headOf(owner);
+  const text = (await readTextFile(disk, `${directory}/${GENERATION_FILE}`).catch(ignoreOperational)) ?? "";
+  const match = text.startsWith(head) ? /^from=(\d{1,9})\nto=(\d{1,9})\n$/.exec(text.slice(head.length)) : null;
+  return match === null ? undefined : { from: Number(match[1]), to: Number(match[2]) };
 }
 
 /** A log that an operator has moved back into a new topic is ahead of ZooKeeper, as after a restore of ZooKeeper. */

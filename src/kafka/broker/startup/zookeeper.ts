@@ -97,7 +97,8 @@ function reportOutages(host: Host, config: BrokerConfig, client: ZooKeeperClient
     outage.holds(() => ({ message, reason: client.failures, action, fields: { connect: config.zookeeperConnect } }));
   begin(
     "Waiting for ZooKeeper: no server in zookeeper.connect is serving yet",
-    "Start a majority of the ZooKeeper members. If they are running, see their logs, and check zookeeper.connect and the firewall",
+    "Start a majority of the ZooKeeper members. If they are running, see their logs, and check zookeeper.connect and the firewall. " +
+      "If half or more are lost for good, run odradek recover",
   );
   client.listen({
     connected: () => outage.end("ZooKeeper is available"),
@@ -105,7 +106,7 @@ function reportOutages(host: Host, config: BrokerConfig, client: ZooKeeperClient
       begin(
         "Lost the connection to ZooKeeper; leaders, ISRs and topics cannot change until it is back",
         "Start a majority of the ZooKeeper members. If they are running, see their logs and check the network. " +
-          "If they have lost their data, restore their dataDir",
+          "If they have lost their data, restore their dataDir or run odradek recover",
       ),
   });
   return outage;

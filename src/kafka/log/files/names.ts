@@ -103,6 +103,8 @@ export function parseSegmentFile(name: string): SegmentFile | undefined {
 }
 
 export const LEADER_EPOCH_FILE = "leader-epoch-checkpoint";
+/** An operator creates it in the partition's directory, to end the wait for replicas that will not come back. */
+export const ACCEPT_LOSS_FILE = "accept-data-loss";
 export const CLEAN_SHUTDOWN_FILE = ".kafka_cleanshutdown";
 export const LOCK_FILE = ".lock";
 export const META_PROPERTIES_FILE = "meta.properties";

@@ -90,7 +90,7 @@ export function hasQuorum(damage: Damage, responding: number, replicas: number):
 }
 
 /** As in Raft, the log with the latest epoch, and of those the longest, is the most complete. */
-function compareEnds(a: LogEnd, b: LogEnd): number {
+export function compareEnds(a: LogEnd, b: LogEnd): number {
   return (Math.min(a.epoch, b.epoch) < 0 ? 0 : a.epoch - b.epoch) || a.offset - b.offset;
 }
 

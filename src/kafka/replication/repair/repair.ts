@@ -2,6 +2,7 @@ import { Condition, type ConditionReport } from "../../../host/condition.ts";
 import { Backoff, Sleeper, within } from "../../../host/wait.ts";
 import { formatRanges, isOpenEnded, OPEN_END, type Damage, type OffsetRange } from "../../log/files/damage.ts";
 import { hasRoom } from "../../log/files/disk-room.ts";
+import { ACCEPT_LOSS_FILE } from "../../log/files/names.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import type { LogRepair } from "../../log/recovery/repair-log.ts";
 import { SegmentGone } from "../../log/segments/segment.ts";
@@ -13,8 +14,6 @@ import { epochOf, localBatchAt, Peer, type PeerState } from "./peer.ts";
 import { hasQuorum, isLeading, planRepair, type RepairPlan, type Wait, type Work } from "./plan.ts";
 import { RepairSteps } from "./steps.ts";
 
-/** An operator creates it in the partition's directory, to end the wait for replicas that will not come back. */
-const ACCEPT_LOSS_FILE = "accept-data-loss";
 /** A repair that needs no operator ends sooner. */
 const GRACE_MS = 2000;
 const PROBE_MS_MAX = 3000;
@@ -278,7 +277,7 @@ function explanationOf(wait: Wait, acceptLossPath: string): Pick<ConditionReport
   if (wait.for === "replicas")
     return {
       reason: `brokers ${wait.brokers.join(", ")} may have the missing records and do not respond`,
-      action: `Start them. To give up those records instead, create the file ${acceptLossPath}`,
+      action: `Start them. To give up those records instead, run "odradek recover --lost ${wait.brokers.join()}", or create the file ${acceptLossPath}`,
     };
   if (wait.for === "room")
     return {

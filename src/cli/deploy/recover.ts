@@ -1,0 +1,182 @@
+import { Readable } from "node:stream";
+import { isDeepStrictEqual } from "node:util";
+import type { CheckResult } from "../../admin/finding.ts";
+import { SERVICES, settingsPath, STEP_SECONDS_MAX } from "../../deploy/layout.ts";
+import { placeText } from "../../deploy/remote/fleet.ts";
+import { all, changeServer, Executor } from "../../deploy/roll/execute.ts";
+import { haltScript, recoverScript } from "../../deploy/roll/scripts.ts";
+import { hasData, type Survey, type Visit } from "../../deploy/survey/facts.ts";
+import { surveySite, type Site } from "../../deploy/survey/survey.ts";
+import { must } from "../../lib/assert.ts";
+import { errorCode, toError } from "../../lib/error.ts";
+import { needsStop, type Plan } from "../../recover/orders.ts";
+import { planRecovery } from "../../recover/plan/plan.ts";
+import { parseReports, refusal, type Report } from "../../recover/report.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
+import { present, readBackup, type RecoverOptions } from "../recover/dialogue.ts";
+import { prepareDeploy } from "./deploy.ts";
+import { userDownloads } from "./downloads.ts";
+import { moveReplicas } from "./move-replicas.ts";
+import type { PlanOptions, Prepared } from "./run-plan.ts";
+import { findingsOf, humanOutput, requireConsent, withSite } from "./session.ts";
+
+/** `recover -f`: the servers report and carry out orders over ssh, and a deploy then starts them. */
+
+type Options = RecoverOptions & PlanOptions;
+
+const TIMEOUT_MS = STEP_SECONDS_MAX * 1000;
+
+export function recover(options: Options, io: AdminIo): Promise<number> {
+  const { lost = [], clusterId } = options;
+  const say = humanOutput(options, io);
+  const work = async (site: Site): Promise<number> => {
+    const { spec, host } = site;
+    if (spec.engine !== "odradek")
+      throw refusal(`${spec.file} has engine: ${spec.engine}, so the servers lack this command. See docs/recover.md`);
+    const backup = await readBackup(host.disk, options);
+    const survey = await surveySite(site, { locks: options.plan !== true });
+    const servers = reportingServers(site, survey, lost);
+    const makePlan = async (): Promise<Plan> => {
+      const reports = await Promise.all(servers.map((visit) => reportOf(site, visit)));
+      const roster = spec.nodes.map(({ id }) => id);
+      return planRecovery({ reports, lost, clusterId, backup, roster, wallMs: host.clock.wallMs() });
+    };
+    const carryOut = async ({ orders }: Plan): Promise<void> => {
+      for (const order of orders) {
+        const visit = must(servers[order.server], "server");
+        const script = recoverScript(
+          spec,
+          [...nodeArguments(site, visit), "--carry-out"],
+          order.kind === "write-metadata",
+        );
+        const input = Readable.from([JSON.stringify(order)]);
+        await changeServer(site, visit.place, "the recovery", script, { input, timeoutMs: TIMEOUT_MS });
+      }
+    };
+    const ask = (): Promise<void> => requireConsent("Carry out this plan?", options);
+    const plan = await makePlan();
+    if (!needsStop(plan)) return present(plan, options, io, () => ask().then(() => carryOut(plan)));
+
+    requireAllServers(site, survey, lost);
+    const prepare = (): Promise<Prepared> =>
+      prepareDeploy(site, { locks: false, downloads: userDownloads(io), isRecovered: true });
+    // The recovery itself resolves what is left out.
+    requireNoProblem(
+      (await prepare()).checks.filter(({ name }) => name !== "changes"),
+      "cluster-id-mismatch",
+    );
+    const steps = [
+      "Stop all brokers and members.",
+      ...plan.steps,
+      `Deploy ${spec.file}, which sets up empty servers and starts all.`,
+    ];
+    return present({ ...plan, steps }, options, io, async () => {
+      await ask();
+      say("Stopping all brokers and members");
+      for (const service of SERVICES.toReversed())
+        await all(servers.map(({ place }) => changeServer(site, place, "stopping", haltScript(spec, service))));
+      // Brokers go on taking records without ZooKeeper, so only now are the ends of their logs final.
+      const final = await makePlan();
+      if (!isDeepStrictEqual(final.losses, plan.losses) && options.yes !== true)
+        throw refusal("the servers are stopped, and what would be lost has changed meanwhile. Run the command again");
+      for (const loss of final.losses.filter((line) => !plan.losses.includes(line))) say(`Also lost: ${loss}`);
+      say("Writing ZooKeeper's data");
+      await carryOut(final);
+      await start(await prepare(), options, io);
+    });
+  };
+  return withSite(options, io, work, () => void io.err("Interrupted. Run the command again to go on."));
+}
+
+async function start({ site, checks, plan, source, security }: Prepared, options: Options, io: AdminIo): Promise<void> {
+  requireNoProblem(checks);
+  security?.begin();
+  await new Executor(site, {
+    timeoutMs: options.timeout,
+    source,
+    moveReplicas: (current, step) => moveReplicas(current, step, options, io),
+    say: humanOutput(options, io),
+  }).run(plan());
+  await security?.finish();
+}
+
+function requireNoProblem(checks: readonly CheckResult[], excused?: string): void {
+  const problems = findingsOf(checks).filter(({ severity, code }) => severity === "problem" && code !== excused);
+  if (problems.length > 0)
+    throw refusal(
+      `the servers can't be deployed: ${problems.map(({ message, fix }) => `${message} ${fix}`).join(" ")}`,
+    );
+}
+
+/** Those that have been set up. The others that can be reached are empty. */
+function reportingServers({ spec }: Site, { servers }: Survey, lost: readonly number[]): Visit[] {
+  return servers.filter(({ place, facts, failure }) => {
+    if (failure?.kind === "locked") throw refusal(`another run is working on ${placeText(place)}. Wait until it ends`);
+    if (failure !== undefined && !lost.includes(place.id))
+      throw refusal(
+        `${placeText(place)} can't be read: ${failure.detail || failure.kind}. Bring it back. If it is lost for good, add its id to --lost`,
+      );
+    if (facts === undefined) return false;
+    const isSetUp =
+      facts.release !== undefined && SERVICES.some((service) => facts.files.has(settingsPath(spec, service)));
+    const holdsData = facts.directories.some(
+      ({ owner, entries }) => owner !== undefined || entries.includes("version-2"),
+    );
+    if (holdsData && !isSetUp)
+      throw refusal(
+        `${placeText(place)} has data, but no programs or settings in ${spec.paths.install}. Install them as docs/servers.md says`,
+      );
+    return isSetUp;
+  });
+}
+
+function requireAllServers({ spec }: Site, { servers, departed }: Survey, lost: readonly number[]): void {
+  const names = (visits: readonly Visit[]): string => visits.map(({ place }) => placeText(place)).join(" and ");
+  const dead = servers.filter(({ facts }) => facts === undefined);
+  if (dead.length > 0)
+    throw refusal(
+      `${spec.file} still lists ${names(dead)}. Put a new server's address in its place, or remove it, and run the command again`,
+    );
+  const alive = departed.filter(
+    ({ facts }) => facts !== undefined && SERVICES.some((service) => hasData(facts, service)),
+  );
+  if (alive.length > 0)
+    throw refusal(`${names(alive)} still has data. Put it back in ${spec.file} until the cluster has recovered`);
+  const silent = departed.filter(({ place, facts }) => facts === undefined && !lost.includes(place.id));
+  if (silent.length > 0)
+    throw refusal(
+      `${names(silent)} can't be reached, and may have the newest data. If it is lost for good, add its id to --lost`,
+    );
+}
+
+function nodeArguments({ spec }: Site, { place, facts }: Visit): string[] {
+  const [broker, member] = [settingsPath(spec, "kafka"), settingsPath(spec, "zookeeper")];
+  const isMember = spec.nodes.some((node) => node.id === place.id && node.isMember);
+  if (!isMember && facts?.units.zookeeper.isLoaded === true && hasData(facts, "zookeeper"))
+    throw refusal(
+      `${placeText(place)} is a ZooKeeper member. Give it "zookeeper: true" in ${spec.file} until the cluster has recovered`,
+    );
+  return [
+    ...(facts?.files.has(broker) === true ? ["--server-config", broker] : []),
+    ...(facts?.files.has(member) === true && isMember
+      ? ["--zookeeper-config", member, "--myid", String(place.id)]
+      : []),
+  ];
+}
+
+async function reportOf(site: Site, visit: Visit): Promise<Report> {
+  const name = placeText(visit.place);
+  const script = recoverScript(site.spec, [...nodeArguments(site, visit), "--report"], false);
+  const ssh = await site.fleet.login(visit.place);
+  const output = await ssh.run(script, { timeoutMs: TIMEOUT_MS }).catch((error: unknown) => {
+    if (errorCode(error) !== "ERR_REMOTE") throw error;
+    const { message } = toError(error);
+    throw refusal(
+      message.includes("unknown command")
+        ? `${name} has Odradek ${visit.facts?.release?.version}, which lacks this command. See docs/recover.md`
+        : `failed to read ${name}: ${message}`,
+    );
+  });
+  // A login may print lines of its own first.
+  return must(parseReports(output.trimEnd().split("\n").at(-1) ?? "", `the output of ${name}`)[0], "report");
+}

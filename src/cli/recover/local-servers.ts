@@ -1,0 +1,62 @@
+import { existsSync, lchownSync, mkdirSync, statSync } from "node:fs";
+import process from "node:process";
+import type { Host } from "../../host/host.ts";
+import { OperationalError } from "../../lib/error.ts";
+import { parseLoginModule } from "../../lib/jaas.ts";
+import { joined } from "../../lib/printable.ts";
+import { unlessMissing } from "../../recover/broker-disks.ts";
+import type { Order } from "../../recover/orders.ts";
+import { carryOut, directoriesFor, type Server } from "../../recover/server.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
+import { ensembleSecurityOf, securityOf } from "../connection/client-security.ts";
+import { loadNode, nodePropertiesOf, type NodeFiles } from "../doctor/node-files.ts";
+import { overridesOf, serverUnits, unitsOf } from "../doctor/systemd.ts";
+
+/** The nodes of this machine, as a recovery needs them. */
+
+/** `myId` stands in for a myid file that was lost with the member's data. Throws ERR_CONFIG. */
+export async function loadServer(io: AdminIo, files: NodeFiles, myId: string | undefined): Promise<Server> {
+  const { host } = io;
+  const readFile = async (path: string, bytesMax?: number): Promise<Buffer> => {
+    const reading = host.disk.readFile(path, bytesMax);
+    return myId !== undefined && path.endsWith("/myid")
+      ? ((await unlessMissing(reading)) ?? Buffer.from(myId))
+      : reading;
+  };
+  const [unit] = files.server === undefined ? [] : await unitsOf((await serverUnits()) ?? [], files.server);
+  const node = await loadNode({ disk: { readFile } }, files, unit && overridesOf(unit));
+  const errors = [...(node.broker?.errors ?? []), ...(node.member?.errors ?? [])];
+  if (errors.length > 0)
+    throw new OperationalError("ERR_CONFIG", joined(["correct the node's files first:", ...errors], "\n  "));
+  const [config, member] = [node.broker?.config, node.member?.config];
+  if (config === undefined) return { member };
+  const nodeProperties = nodePropertiesOf([node]);
+  const [mechanism = "", jaas] = ["sasl.mechanism", "sasl.jaas.config"].map((key) => nodeProperties.get(key));
+  const options = jaas === undefined ? undefined : parseLoginModule(jaas, "sasl.jaas.config").options;
+  const [user, password = ""] = [options?.get("username"), options?.get("password")];
+  const broker = {
+    config,
+    security: await securityOf({ nodeProperties }, io),
+    zookeeperSecurity: await ensembleSecurityOf({ nodeProperties }, host),
+    login: user === undefined ? undefined : { mechanism, user, password },
+  };
+  return { broker, member };
+}
+
+/** Root writes as the owner of the data, so that the service can use the files and no link of that user's misleads it. */
+export async function carryOutAsOwner(host: Host, server: Server, order: Order): Promise<void> {
+  const directories = directoriesFor(server, order);
+  const model = [...directories, ...(server.broker?.config.logDirs ?? [])].find((path) => existsSync(path));
+  if (model === undefined || process.geteuid?.() !== 0) return carryOut(host, server, order);
+  const { uid, gid } = statSync(model);
+  for (const path of directories) if (mkdirSync(path, { recursive: true }) !== undefined) lchownSync(path, uid, gid);
+  const ownGid = process.getegid?.() ?? 0;
+  process.setegid?.(gid);
+  process.seteuid?.(uid);
+  try {
+    await carryOut(host, server, order);
+  } finally {
+    process.seteuid?.(0);
+    process.setegid?.(ownGid);
+  }
+}

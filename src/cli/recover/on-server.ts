@@ -1,0 +1,93 @@
+import process from "node:process";
+import { text } from "node:stream/consumers";
+import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
+import { must } from "../../lib/assert.ts";
+import { decodeText } from "../../lib/text-file.ts";
+import { needsStop, type Order, type Plan } from "../../recover/orders.ts";
+import { planRecovery } from "../../recover/plan/plan.ts";
+import { parseReports, refusal, type Report } from "../../recover/report.ts";
+import { surveyServer } from "../../recover/server.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
+import { requireConsent } from "../deploy/session.ts";
+import type { NodeFiles } from "../doctor/node-files.ts";
+import { ExitCode } from "../io/command-io.ts";
+import { present, readBackup, type RecoverOptions } from "./dialogue.ts";
+import { carryOutAsOwner, loadServer } from "./local-servers.ts";
+
+export interface OnServerOptions extends RecoverOptions {
+  readonly report?: boolean;
+  readonly with?: readonly string[];
+  /** These two are for `recover -f`, which sends an order on the standard input. */
+  readonly carryOut?: boolean;
+  readonly myid?: string;
+}
+
+/** As the units' UMask: ZooKeeper's data has credentials. */
+const UMASK = 0o027;
+
+/** Plans for the whole cluster, and carries out the part of this machine's nodes. */
+export async function recoverHere(nodes: readonly NodeFiles[], options: OnServerOptions, io: AdminIo): Promise<number> {
+  const { host } = io;
+  const { lost = [], clusterId } = options;
+  process.umask(UMASK);
+  const servers = await Promise.all(nodes.map((files) => loadServer(io, files, options.myid)));
+  if (options.carryOut === true) {
+    await carryOutAsOwner(host, must(servers[0], "node"), JSON.parse(await text(process.stdin)) as Order);
+    return ExitCode.ok;
+  }
+  const backup = await readBackup(host.disk, options);
+  const given: Report[] = [];
+  for (const path of options.with ?? [])
+    given.push(...parseReports(decodeText(await host.disk.readFile(path, USER_FILE_BYTES_MAX)), path));
+  const own = await Promise.all(servers.map((server) => surveyServer(host, server)));
+  if (options.report === true) {
+    io.out(JSON.stringify(own));
+    return ExitCode.ok;
+  }
+  // This server's own report may be among the files, so that one command line serves on all.
+  const others = given.filter((report) => !own.some((one) => nodeText(one) === nodeText(report)));
+  const reports = [...own, ...others.map((report) => ({ ...report, live: undefined }))];
+  const plan = planRecovery({ reports, lost, clusterId, backup, wallMs: host.clock.wallMs() });
+  const orders = ownOrders(plan, own);
+  const advice = [...nextSteps(plan, reports, own.length), ...plan.advice];
+  return present({ ...plan, orders, advice }, options, io, async () => {
+    const running = reports.flatMap((report) =>
+      (["broker", "member"] as const).flatMap((role) => (report[role]?.isRunning ? `${role} ${report[role].id}` : [])));
+    if (needsStop(plan) && running.length > 0)
+      throw refusal(
+        `nothing was changed, because these still run: ${running.join(", ")}. Stop all brokers and members ` +
+          `("systemctl stop kafka zookeeper"), ${others.length > 0 ? "write the reports again, " : ""}and run the command again`,
+      );
+    await requireConsent("Carry out this plan?", options);
+    for (const order of orders) await carryOutAsOwner(host, must(servers[order.server], "node"), order);
+  });
+}
+
+/** A local cluster starts its members together, so each gets the data: empty ones could form a quorum by themselves. */
+function ownOrders(plan: Plan, own: readonly Report[]): Order[] {
+  const orders = plan.orders.filter(({ server }) => server < own.length);
+  const source = own[orders.find(({ kind }) => kind === "write-metadata")?.server ?? -1]?.member;
+  for (const [server, { member }] of own.entries())
+    if (source && member && member !== source) orders.push({ server, kind: "copy-member", dataDir: source.dataDir });
+  return orders;
+}
+
+function nodeText({ broker, member }: Report): string {
+  return [broker && `broker ${broker.id}`, member && `member ${member.id}`].filter(Boolean).join(" and ");
+}
+
+function nextSteps({ orders }: Plan, reports: readonly Report[], ownCount: number): string[] {
+  const elsewhere = reports.filter((_, index) => index >= ownCount && orders.some(({ server }) => server === index));
+  const steps = elsewhere.map(
+    (report) => `Run this command, with the same reports, on the server of ${nodeText(report)}.`,
+  );
+  const first = reports[orders.find(({ kind }) => kind === "write-metadata")?.server ?? -1]?.member;
+  if (first === undefined) return steps;
+  if (reports.slice(0, ownCount).filter(({ member }) => member).length >= first.voters.length)
+    return [...steps, "Start the members and the brokers."];
+  return [
+    ...steps,
+    `Start member ${first.id} first. Then start the empty members one at a time, and let them form a quorum before you ` +
+      "add more than it needs. Then start the brokers.",
+  ];
+}

@@ -1,0 +1,190 @@
+import type { Disk } from "../host/disk.ts";
+import { replaceTextFile } from "../host/durable-file.ts";
+import type { Host } from "../host/host.ts";
+import { readGenerationFile } from "../kafka/broker/lifecycle/generations.ts";
+import type { BrokerConfig } from "../kafka/config/broker-config.ts";
+import { formatMetaProperties, type DirectoryOwner } from "../kafka/config/meta-properties.ts";
+import { parseLeaderEpochs, parseOffsets, readTextFile } from "../kafka/log/files/checkpoint.ts";
+import { readDirectoryOwner, writeDirectoryOwner } from "../kafka/log/files/log-directory.ts";
+import {
+  ACCEPT_LOSS_FILE,
+  CLEANER_FILE,
+  HIGH_WATERMARK_FILE,
+  LEADER_EPOCH_FILE,
+  LOG_START_FILE,
+  META_PROPERTIES_FILE,
+  parsePartitionDirectory,
+  parseSegmentFile,
+  RECOVERY_POINT_FILE,
+  segmentFileName,
+} from "../kafka/log/files/names.ts";
+import { decodeSideFile, STATE_FILE, type StoredState } from "../kafka/log/files/side-format.ts";
+import { scanBatches } from "../kafka/log/segments/scan.ts";
+import { createEntry, isSetAsideDirectory } from "../kafka/log/set-aside/entry.ts";
+import { batchLastOffset, batchLeaderEpoch, isBatchChecksumValid } from "../kafka/records/batch.ts";
+import type { LogEnd } from "../kafka/replication/repair/peer.ts";
+import { errorCode } from "../lib/error.ts";
+import { nameOf } from "./elections.ts";
+import { refusal, type BrokerReport, type StoredLog } from "./report.ts";
+
+/** Reads and changes a broker's log directories without loading their logs. */
+
+const INDEX_ENTRY_BYTES = 8;
+const WINDOW_BYTES = 1024 * 1024;
+
+/** Changes no file, so the broker may be running. */
+export async function readBrokerDisks(
+  disk: Disk,
+  config: BrokerConfig,
+): Promise<Omit<BrokerReport, "isRunning" | "settings">> {
+  let first: DirectoryOwner | undefined;
+  let generation = 0;
+  const logs: StoredLog[][] = [];
+  const emptyDirectories: string[] = [];
+  for (const path of config.logDirs) {
+    const owner = await readDirectoryOwner(disk, path);
+    logs.push(await readLogs(disk, path));
+    if (owner === undefined) {
+      emptyDirectories.push(path);
+      continue;
+    }
+    first ??= owner;
+    const { brokerId, clusterId = "" } = owner;
+    if (brokerId !== (config.brokerId < 0 ? first : config).brokerId || owner.clusterId !== first.clusterId)
+      throw refusal(
+        `${path} belongs to broker ${brokerId} of cluster ${clusterId}, which does not match broker.id or the other log.dirs. Correct them`,
+      );
+    generation = Math.max(generation, (await readGenerationFile(disk, path, { brokerId, clusterId }))?.from ?? 0);
+  }
+  return {
+    id: (first ?? config).brokerId,
+    clusterId: first?.clusterId,
+    emptyDirectories,
+    generation,
+    logs: logs.flat(),
+  };
+}
+
+async function readLogs(disk: Disk, path: string): Promise<StoredLog[]> {
+  const highWatermarks = await readCheckpoint(disk, `${path}/${HIGH_WATERMARK_FILE}`, parseOffsets);
+  const cleaned = await readCheckpoint(disk, `${path}/${CLEANER_FILE}`, parseOffsets);
+  const logs: StoredLog[] = [];
+  for (const { name } of (await unlessMissing(disk.readDirectory(path))) ?? []) {
+    const directory = `${path}/${name}`;
+    if (isSetAsideDirectory(name) || (await disk.stat(directory))?.kind !== "directory") continue;
+    const { topic, partition, kind } = parsePartitionDirectory(name, path);
+    if (kind !== "current") continue;
+    const state = decodeSideFile(await readTextFile(disk, `${directory}/${STATE_FILE}`)) as StoredState | undefined;
+    logs.push({
+      topic,
+      partition,
+      ...(await readLogEnd(disk, directory)),
+      highWatermark: highWatermarks?.get(name) ?? 0,
+      identity: state?.identity,
+      topicId: /^topic_id: ([\w-]{22})$/m.exec(await readTextFile(disk, `${directory}/partition.metadata`))?.[1],
+      isDamaged: state?.damage !== undefined,
+      wasCompacted: cleaned?.has(name) === true,
+    });
+  }
+  return logs.toSorted((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
+}
+
+async function baseOffsets(disk: Disk, directory: string): Promise<number[]> {
+  return ((await unlessMissing(disk.readDirectory(directory))) ?? [])
+    .flatMap(({ name }) => parseSegmentFile(name) ?? [])
+    .flatMap(({ kind, stage, offset }) => (kind === "log" && stage === "live" ? offset : []))
+    .toSorted((a, b) => a - b);
+}
+
+async function readLogEnd(disk: Disk, directory: string): Promise<LogEnd> {
+  const bases = await baseOffsets(disk, directory);
+  for (const base of bases.toReversed()) {
+    const end = await unlessMissing(readSegmentEnd(disk, directory, base));
+    if (end !== undefined) return end;
+  }
+  const offset = bases.at(-1) ?? 0;
+  const epochs = await readCheckpoint(disk, `${directory}/${LEADER_EPOCH_FILE}`, parseLeaderEpochs);
+  return { offset, epoch: offset === 0 ? -1 : (epochs?.at(-1)?.epoch ?? -1) };
+}
+
+/** The end of its last intact batch. The search starts at the last index entry, unless that leads to none. */
+async function readSegmentEnd(disk: Disk, directory: string, base: number): Promise<LogEnd | undefined> {
+  const index = await unlessMissing(disk.readFile(`${directory}/${segmentFileName(base, "index")}`));
+  const file = await disk.open(`${directory}/${segmentFileName(base, "log")}`, "read");
+  try {
+    const size = file.sizeSync();
+    let indexed = 0;
+    for (let at = 0; at + INDEX_ENTRY_BYTES <= (index?.length ?? 0); at += INDEX_ENTRY_BYTES) {
+      const position = index?.readUInt32BE(at + 4) ?? 0;
+      if (position <= indexed || position >= size) break;
+      indexed = position;
+    }
+    const last: { end?: LogEnd } = {};
+    for (const start of new Set([indexed, 0])) {
+      await scanBatches(file, start, size, { bodies: "all", windowBytes: WINDOW_BYTES }, (buffer, at, bytes) => {
+        if (isBatchChecksumValid(buffer, at, bytes))
+          last.end = { epoch: batchLeaderEpoch(buffer, at), offset: batchLastOffset(buffer, at) + 1 };
+      });
+      if (last.end !== undefined) break;
+    }
+    return last.end;
+  } finally {
+    await file.close();
+  }
+}
+
+/** The broker rebuilds a checkpoint that is malformed. */
+async function readCheckpoint<T>(
+  disk: Disk,
+  path: string,
+  parse: (text: string, path: string) => T,
+): Promise<T | undefined> {
+  try {
+    return parse(await readTextFile(disk, path), path);
+  } catch (error) {
+    if (errorCode(error) !== "ERR_CHECKPOINT") throw error;
+    return undefined;
+  }
+}
+
+export function unlessMissing<T>(reading: Promise<T>): Promise<T | undefined> {
+  return reading.catch((error: unknown) => {
+    if (errorCode(error) !== "ENOENT") throw error;
+    return undefined;
+  });
+}
+
+export async function acceptLoss(disk: Disk, { logDirs }: BrokerConfig, partitions: readonly string[]): Promise<void> {
+  for (const directory of logDirs.flatMap((path) => partitions.map((name) => `${path}/${name}`)))
+    await unlessMissing(replaceTextFile(disk, directory, ACCEPT_LOSS_FILE, ""));
+}
+
+/** Sets another cluster's logs aside, and makes the broker an empty one of this cluster. */
+export async function joinCluster({ disk, clock }: Host, { logDirs }: BrokerConfig, clusterId: string): Promise<void> {
+  const setAsideMs = Math.floor(clock.wallMs());
+  const owners = new Map<string, DirectoryOwner>();
+  for (const path of logDirs) {
+    for (const [index, log] of (await readLogs(disk, path)).entries()) {
+      const { topic, partition, offset: endOffset, highWatermark } = log;
+      const directory = `${path}/${nameOf(log)}`;
+      const [startOffset = 0] = await baseOffsets(disk, directory);
+      const note = { topic, partition, reason: "unknown", startOffset, endOffset, highWatermark, setAsideMs } as const;
+      const entry = await createEntry(disk, path, `${setAsideMs}-${index}`, note);
+      await disk.rename(directory, `${entry}/${nameOf(log)}`);
+      await disk.syncDirectory(entry);
+    }
+    const owner = await readDirectoryOwner(disk, path);
+    if (owner === undefined) continue;
+    owners.set(path, owner);
+    for (const name of [RECOVERY_POINT_FILE, LOG_START_FILE, HIGH_WATERMARK_FILE, CLEANER_FILE])
+      await disk.remove(`${path}/${name}`);
+    await replaceTextFile(disk, path, `${META_PROPERTIES_FILE}.before-${setAsideMs}`, formatMetaProperties(owner));
+  }
+  // The directories must never name two clusters, so only one keeps its file. The broker writes the others again.
+  const [first, ...others] = owners;
+  for (const [path] of others) {
+    await disk.remove(`${path}/${META_PROPERTIES_FILE}`);
+    await disk.syncDirectory(path);
+  }
+  if (first !== undefined) await writeDirectoryOwner(disk, first[0], { ...first[1], clusterId });
+}

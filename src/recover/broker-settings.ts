@@ -1,0 +1,71 @@
+import { X509Certificate } from "node:crypto";
+import type { Host } from "../host/host.ts";
+import { subjectOf } from "../host/tls/peer-certificate.ts";
+import { offsetsTopicSpec, transactionTopicSpec } from "../kafka/broker/topics/coordinator-topic.ts";
+import type { ClientSecurity } from "../kafka/client/security.ts";
+import type { BrokerConfig } from "../kafka/config/broker-config.ts";
+import { isScram } from "../kafka/security/sasl/mechanism.ts";
+import {
+  credentialOf,
+  encodeCredential,
+  ITERATIONS_MIN,
+  saltPassword,
+} from "../kafka/security/sasl/scram-credential.ts";
+import { parseConnectString } from "../zookeeper/client/connect-string.ts";
+import type { ZooKeeperSecurity } from "../zookeeper/client/security.ts";
+import type { BrokerSettings } from "./report.ts";
+
+/** A broker's configuration, and the credentials with which it reaches ZooKeeper and the other brokers. */
+export interface BrokerSetup {
+  readonly config: BrokerConfig;
+  readonly security?: ClientSecurity | undefined;
+  readonly zookeeperSecurity?: ZooKeeperSecurity | undefined;
+  readonly login?: { readonly mechanism: string; readonly user: string; readonly password: string } | undefined;
+}
+
+export async function settingsOf(host: Host, setup: BrokerSetup): Promise<BrokerSettings> {
+  const { config } = setup;
+  const { cleanupPolicy, retentionMs, retentionBytes } = config.topicDefaults;
+  return {
+    chroot: parseConnectString(config.zookeeperConnect).chroot,
+    replicationFactor: config.defaultReplicationFactor,
+    retention: {
+      "cleanup.policy": String(cleanupPolicy),
+      "retention.ms": String(retentionMs),
+      "retention.bytes": String(retentionBytes),
+    },
+    internalTopics: [offsetsTopicSpec(config), transactionTopicSpec(config)].map(
+      ({ name, numPartitions, replicationFactor, configs }) => ({ name, numPartitions, replicationFactor, configs }),
+    ),
+    znodeOwners: config.zookeeperSetAcl ? identitiesOf(setup.zookeeperSecurity) : undefined,
+    authorizer: authorizerOf(setup),
+    scram: await scramOf(host, setup),
+  };
+}
+
+function identitiesOf({ tls, sasl }: ZooKeeperSecurity = {}): BrokerSettings["znodeOwners"] {
+  const certificate = tls?.credentials.identity?.chain[0];
+  return [
+    ...(certificate === undefined ? [] : [{ scheme: "x509", id: subjectOf(new X509Certificate(certificate)) }]),
+    ...(sasl === undefined ? [] : [{ scheme: "sasl", id: sasl.user }]),
+  ];
+}
+
+/** The principal of a certificate or a token is not worked out, so any super user is taken for the broker's. */
+function authorizerOf({ config, login }: BrokerSetup): BrokerSettings["authorizer"] {
+  if (config.authorizer === undefined) return undefined;
+  const { superUsers, allowsWithoutAcls } = config.authorizer;
+  const user = config.interBrokerSecurityProtocol === "PLAINTEXT" ? "ANONYMOUS" : login?.user;
+  return {
+allowsWithoutAcl: allowsWithoutAcls,
+isSuperUser: superUsers.some(({ name }) => name === (user ?? name)),
+  };
+}
+
+async function scramOf(host: Host, { login }: BrokerSetup): Promise<BrokerSettings["scram"]> {
+  if (login === undefined) return undefined;
+  const { mechanism, user, password } = login;
+  if (!isScram(mechanism)) return undefined;
+  const salted = await saltPassword(host, mechanism, password, ITERATIONS_MIN);
+  return { name: user, credentials: { [mechanism]: encodeCredential(credentialOf(mechanism, salted)) } };
+}

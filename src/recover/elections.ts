@@ -1,0 +1,71 @@
+import { partitionName } from "../kafka/log/files/names.ts";
+import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
+import type { LogEnd } from "../kafka/replication/repair/peer.ts";
+import { compareEnds } from "../kafka/replication/repair/plan.ts";
+import { assign, decodeTopic, encodePartitionState, encodeTopic } from "../kafka/znodes/topic.ts";
+import { counted } from "../lib/wording.ts";
+import type { Election } from "./orders.ts";
+
+/** Choosing a partition's leader, for a stopped cluster and for a running one. */
+
+/** The first of the best. A later epoch does not count if the log ends before what another knows to be committed. */
+export function mostComplete<T extends LogEnd & { readonly highWatermark: number }>(logs: readonly T[]): T | undefined {
+  const committed = Math.max(...logs.map(({ offset, highWatermark }) => Math.min(offset, highWatermark)));
+  return logs.filter(({ offset }) => offset >= committed).toSorted((a, b) => compareEnds(b, a))[0];
+}
+
+export function rotated<T>(items: readonly T[], by: number): T[] {
+  return [...items.slice(by % items.length), ...items.slice(0, by % items.length)];
+}
+
+/** Adds spare brokers until there are `count` replicas. */
+export function filled(replicas: readonly number[], spare: readonly number[], count: number): number[] {
+  return [...new Set([...replicas, ...spare])].slice(0, Math.max(count, replicas.length));
+}
+
+export function ascending(ids: Iterable<number>): number[] {
+  return [...new Set(ids)].toSorted((a, b) => a - b);
+}
+
+export function grouped<T>(items: readonly T[], keyOf: (item: T) => string): Map<string, T[]> {
+  const groups = new Map<string, T[]>();
+  for (const item of items) {
+    const group = groups.get(keyOf(item)) ?? [];
+    group.push(item);
+    groups.set(keyOf(item), group);
+  }
+  return groups;
+}
+
+export function nameOf({ topic, partition }: TopicPartition): string {
+  return partitionName(topic, partition);
+}
+
+/** A line of a plan that names every one of them, or no line if there is none. */
+export function listing(text: string, noun: string, names: readonly string[]): string[] {
+  return names.length === 0 ? [] : [`${text} (${counted(names.length, noun)}): ${names.join(", ")}.`];
+}
+
+export function lostRecords(emptied: readonly string[], behind: readonly string[]): string[] {
+  return [
+    ...listing(
+      "ALL RECORDS of partitions that have no replica left, which start again at offset 0",
+      "partition",
+      emptied,
+    ),
+    ...listing("Any records that only the lost in-sync replicas had", "partition", behind),
+  ];
+}
+
+export function encodeElection({ leader, leaderEpoch }: Election, controllerEpoch: number): Buffer {
+  return encodePartitionState({ leader: -1, isr: [leader], leaderEpoch, controllerEpoch });
+}
+
+/** The topic's znode with these replicas. A reassignment goes on where they are unchanged. */
+export function withReplicas(topic: string, data: Buffer | null, elections: readonly Election[]): Buffer {
+  const { partitions: before, rest } = decodeTopic(topic, data);
+  const partitions = new Map(before);
+  for (const { partition, replicas } of elections)
+    if (before.get(partition)?.replicas.join() !== replicas.join()) partitions.set(partition, assign(replicas));
+  return encodeTopic({ partitions, rest });
+}

@@ -1,0 +1,58 @@
+import { VERSION_DIRECTORY } from "../../zookeeper/store/file-names.ts";
+import type { BrokerReport, History, MemberReport, Metadata, Report } from "../report.ts";
+
+/** Chooses the member's history from which the new one is made. */
+
+export interface Source {
+  readonly server: number;
+  readonly member: MemberReport;
+  readonly history: History;
+  readonly metadata: Metadata | undefined;
+  readonly isCurrent: boolean;
+  /** The brokers' disks show that ZooKeeper went on after it. */
+  readonly isStale: boolean;
+}
+
+/** The best first. The order is the same on every server, whatever the order of the reports. */
+export function rankSources(reports: readonly Report[], survivors: readonly BrokerReport[], chroot: string): Source[] {
+  const topics = new Set(survivors.flatMap(({ logs }) => logs.map(({ topic }) => topic)));
+  const sources = reports.flatMap(({ member }, server) =>
+    member === undefined
+      ? []
+      : member.histories.map((history) => {
+          const metadata = history.clusters.find((one) => one.chroot === chroot);
+          return {
+            server,
+            member,
+            history,
+            metadata,
+            isCurrent: history.name === VERSION_DIRECTORY,
+            isStale: survivors.some(({ id, generation }) => (metadata?.generations[id] ?? 0) < generation),
+            known: metadata?.topics.filter(({ name }) => topics.has(name)).length ?? 0,
+          };
+        }),
+  );
+  // The zxid alone would favour a history that the leader of empty members has truncated and continued.
+  return sources.toSorted(
+    (a, b) =>
+      Number(a.isStale) - Number(b.isStale) ||
+      b.known - a.known ||
+      b.history.zxid - a.history.zxid ||
+      Number(b.isCurrent) - Number(a.isCurrent) ||
+      a.member.id - b.member.id,
+  );
+}
+
+/**
+ * An old copy is not used, since it could bring back revoked rights or a shorter retention. Without any history of the
+ * cluster, a current one is still the base, because it may have other applications' znodes.
+ */
+export function chooseSource(ranked: readonly Source[], clusterId: string): Source | undefined {
+  return (
+    ranked.find(({ metadata, isCurrent, isStale }) => metadata?.clusterId === clusterId && (isCurrent || !isStale)) ??
+    ranked.find(
+      ({ metadata, isCurrent, history }) =>
+        isCurrent && metadata?.clusterId === undefined && history.damage === undefined,
+    )
+  );
+}

@@ -1,0 +1,122 @@
+import * as z from "zod/mini";
+import { OperationalError } from "../lib/error.ts";
+
+/** What one server has. A plan is made from these alone, so they can travel between servers as JSON. */
+
+const ids = z.array(z.int());
+const settings = z.record(z.string(), z.string());
+const at = { topic: z.string().check(z.regex(/^[\w.-]{1,249}$/)), partition: z.int().check(z.minimum(0)) };
+const end = { epoch: z.int(), offset: z.int() };
+const creation = z.string().check(z.regex(/^\d{1,16}@\d{1,16}$/));
+
+const storedLog = z.object({
+  ...at,
+  ...end,
+  highWatermark: z.int(),
+  identity: z.optional(z.object({ cluster: creation, topic: creation })),
+  /** From Apache Kafka 2.8 and later. */
+  topicId: z.optional(z.string()),
+  isDamaged: z.boolean(),
+  wasCompacted: z.boolean(),
+});
+
+const brokerSettings = z.object({
+  chroot: z.string(),
+  replicationFactor: z.int(),
+  /** The defaults of the topic configs that delete records. */
+  retention: settings,
+  internalTopics: z.array(
+    z.object({ name: z.string(), numPartitions: z.int(), replicationFactor: z.int(), configs: settings }),
+  ),
+  /** As whom it logs in to ZooKeeper, under zookeeper.set.acl. */
+  znodeOwners: z.optional(z.array(z.object({ scheme: z.string(), id: z.string() }))),
+  authorizer: z.optional(z.object({ allowsWithoutAcl: z.boolean(), isSuperUser: z.boolean() })),
+  /** If it logs in to the other brokers with SCRAM. */
+  scram: z.optional(z.object({ name: z.string(), credentials: settings })),
+});
+
+const broker = z.object({
+  id: z.int(),
+  isRunning: z.boolean(),
+  /** Undefined if its directories are empty. */
+  clusterId: z.optional(z.string()),
+  /** Log directories without meta.properties. */
+  emptyDirectories: z.array(z.string()),
+  generation: z.int(),
+  logs: z.array(storedLog),
+  settings: brokerSettings,
+});
+
+const partitionState = { ...at, replicas: ids, isr: ids, leaderEpoch: z.int() };
+
+/** Kafka's znodes under one chroot. */
+const metadata = z.object({
+  chroot: z.string(),
+  clusterId: z.optional(z.string()),
+  controllerEpoch: z.int(),
+  lastProducerId: z.int(),
+  generations: z.record(z.string(), z.int()),
+  topics: z.array(z.object({ name: z.string(), created: creation })),
+  partitions: z.array(z.object(partitionState)),
+});
+
+const history = z.object({
+  /** `version-2`, or a copy beside it. */
+  name: z.string(),
+  zxid: z.int(),
+  damage: z.optional(z.string()),
+  clusters: z.array(metadata),
+});
+
+const member = z.object({
+  id: z.int(),
+  isRunning: z.boolean(),
+  voters: ids,
+  dataDir: z.string(),
+  histories: z.array(history),
+});
+
+const stuckPartition = z.object({
+  ...partitionState,
+  leader: z.int(),
+  /** Of the replicas that respond. */
+  ends: z.array(z.object({ broker: z.int(), ...end, highWatermark: z.int() })),
+});
+
+const live = z.object({ clusterId: z.string(), brokers: ids, stuck: z.array(stuckPartition) });
+
+const report = z.object({
+  version: z.literal(1),
+  broker: z.optional(broker),
+  member: z.optional(member),
+  /** Only if ZooKeeper has a quorum and a cluster. */
+  live: z.optional(live),
+});
+
+export type StoredLog = z.infer<typeof storedLog>;
+export type BrokerSettings = z.infer<typeof brokerSettings>;
+export type BrokerReport = z.infer<typeof broker>;
+export type Metadata = z.infer<typeof metadata>;
+export type History = z.infer<typeof history>;
+export type MemberReport = z.infer<typeof member>;
+export type StuckPartition = z.infer<typeof stuckPartition>;
+export type LiveReport = z.infer<typeof live>;
+export type Report = z.infer<typeof report>;
+
+export function parseReports(text: string, origin: string): Report[] {
+  let problem = "it is not JSON";
+  try {
+    const parsed = z.array(report).safeParse(JSON.parse(text));
+    if (parsed.success) return parsed.data;
+    problem = `invalid value at "${parsed.error.issues[0]?.path.join(".")}"`;
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+  }
+  throw refusal(
+    `${origin} is not a server's report: ${problem}. Write it with this version's odradek recover --report`,
+  );
+}
+
+export function refusal(message: string): OperationalError {
+  return new OperationalError("ERR_RECOVER", message);
+}

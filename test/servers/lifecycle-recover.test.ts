@@ -1,0 +1,93 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { run } from "../support/processes.ts";
+import { reportSkipped } from "../support/skipped.ts";
+import { BOOTSTRAP, PARTITIONS, Producer } from "./clients.ts";
+import { Deployment } from "./deployment.ts";
+import { ADDRESSES, SPARE_ADDRESSES, TestNetwork } from "./test-network.ts";
+
+const missing = await TestNetwork.missingRequirement(["kcat"]);
+if (missing !== undefined) reportSkipped(`recovering bare servers: it needs ${missing}`);
+
+const [SPARE] = SPARE_ADDRESSES;
+const AS_ADMIN = ["--command-config", "cluster-secrets/admin.properties"];
+const KCAT = "kcat -F cluster-secrets/admin.librdkafka.properties -q";
+const RECOVER = ["recover", "-f", "cluster.yaml"];
+
+describe.runIf(missing === undefined)("a secured cluster", { timeout: 300_000 }, () => {
+  const deployment = Deployment.forSuite([...ADDRESSES, SPARE]);
+  const acknowledged: string[] = [];
+  const admin = (line: string) => deployment().succeed(...line.split(" "), ...AS_ADMIN);
+  const recover = async (...more: string[]) => JSON.parse(await deployment().succeed(...RECOVER, "--yes", "--json", ...more));
+
+  async function shell(script: string): Promise<string> {
+    const [program, ...args] = deployment().network.admin("bash", "-ec", script);
+    const { code, stdout, stderr } = await run(program, args, { cwd: deployment().path, timeoutMs: 60_000 });
+    expect(code, stderr).toBe(0);
+    return stdout;
+  }
+
+  /** As a SCRAM user, who needs ACLs. */
+  async function produce(): Promise<Producer> {
+    const login = { user: "shop", password: "shop-password", caFile: join(deployment().path, "cluster-secrets/ca.pem") };
+    const producer = new Producer(deployment().network, "orders", BOOTSTRAP, login);
+    onTestFinished(() => producer.kill());
+    while (producer.acknowledged.length <= 100) await producer.progress();
+    return producer;
+  }
+
+  async function duringWrites(disaster: () => Promise<unknown>): Promise<void> {
+    const producer = await produce();
+    await disaster();
+    await producer.kill();
+    acknowledged.push(...producer.acknowledged);
+  }
+
+  async function expectEveryRecord(next: string): Promise<void> {
+    const producer = await produce();
+    await producer.expectNothingLost(acknowledged);
+    acknowledged.push(...producer.acknowledged);
+    expect(await shell(`echo ${next} | ${KCAT} -P -t notes; ${KCAT} -G audit -e notes`)).toBe(`${next}\n`);
+    expect(await deployment().status()).toMatchObject({ healthy: true });
+    expect(await recover()).toMatchObject({ kind: "nothing", changed: false });
+  }
+
+  test("is left alone while it is healthy", async () => {
+    const site = deployment();
+    await site.init("--secure");
+    await site.deploy();
+    writeFileSync(join(site.path, "password"), "shop-password\n");
+    await admin(`topics create orders --partitions ${PARTITIONS} --replication-factor 3`);
+    await admin("users create shop --password-file password");
+    await admin("acls add --principal shop --producer --consumer --topic orders --group readers");
+    await site.succeed("backup", "backup", "-f", "cluster.yaml");
+    await admin("topics create notes --partitions 1 --replication-factor 3");
+    expect(await shell(`echo first | ${KCAT} -P -t notes; ${KCAT} -G audit -X auto.offset.reset=earliest -e notes`)).toBe("first\n");
+    expect(await recover()).toMatchObject({ kind: "nothing", changed: false });
+  });
+
+  test("is rebuilt from the brokers' disks and a backup when ZooKeeper's data is lost", async () => {
+    const site = deployment();
+    const lose = "systemctl stop zookeeper; rm -r /opt/kafka/zookeeper";
+    await duringWrites(() => Promise.all([1, 2, 3].map((id) => site.server(id).succeed(lose))));
+    expect(await recover("--backup", "backup")).toMatchObject({ kind: "rebuild", changed: true });
+    await expectEveryRecord("second");
+    const acl = await site.server(2).succeed("odradek zk getAcl /config/users/shop");
+    expect(acl).toContain("x509");
+    expect(acl).not.toContain("world");
+  });
+
+  test("is rebuilt from the survivor when two of three servers are lost", async () => {
+    const site = deployment();
+    const wipe = `systemctl kill -s KILL kafka zookeeper; systemctl disable --now kafka zookeeper
+      rm -r /opt/kafka /etc/systemd/system/kafka.service /etc/systemd/system/zookeeper.service; systemctl daemon-reload`;
+    await duringWrites(() => Promise.all([site.server(2).succeed(wipe), site.server(3).kill()]));
+    const refused = await site.odradek(...RECOVER, "--yes");
+    expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining("--lost") });
+    site.edit((file) => (file.hosts[2] = { id: 3, address: SPARE }));
+    expect(await recover("--lost", "3")).toMatchObject({ kind: "survivor", changed: true });
+    await expectEveryRecord("third");
+    await site.expectNoChange();
+  });
+});
