@@ -30,7 +30,7 @@ const CONSOLE_SMOKE = "test/console/smoke.test.ts";
 const LIFECYCLE = ["test/servers/lifecycle-*.test.ts", "test/interop/zookeeper-reconfig.test.ts"];
 const onServers = { testTimeout: 180_000, hookTimeout: 600_000 };
 const LONG_SCENARIOS =
-  "sim/{{operator,moves,registry,address,full-disk}-scenarios,hostile-requests,missing-files-repair,replays,zookeeper-outages}.test.ts";
+  "sim/{{operator,recover,moves,registry,address,full-disk}-scenarios,hostile-requests,missing-files-repair,replays,zookeeper-outages}.test.ts";
 const SEEDS = "sim/{nodes,cluster,groups,ensemble}.test.ts";
 
 /** docs/testing.md says what each project needs and which check runs it. */

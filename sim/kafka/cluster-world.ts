@@ -6,10 +6,10 @@ import type { SimNode } from "../../src/host/sim/node.ts";
 import type { World } from "../../src/host/sim/world.ts";
 import { must } from "../../src/lib/assert.ts";
 import { errorCode, toError } from "../../src/lib/error.ts";
-import { parseProperties } from "../../src/lib/properties.ts";
+import { parseProperties, type Properties } from "../../src/lib/properties.ts";
 import { Broker } from "../../src/kafka/broker/broker.ts";
 import { readBrokerConfig } from "../../src/kafka/config/broker-config.ts";
-import { readMemberConfig } from "../../src/zookeeper/config/member-config.ts";
+import { readMemberConfig, type MemberConfig } from "../../src/zookeeper/config/member-config.ts";
 import { QuorumMember } from "../../src/zookeeper/server/quorum-member.ts";
 import { StandaloneMember } from "../../src/zookeeper/server/standalone-member.ts";
 import { filesOfNode } from "../stored-files.ts";
@@ -313,9 +313,8 @@ export class ClusterWorld {
     return this.brokers.some((node) => node.up && this.#stopping.get(node)?.life === node.lives);
   }
 
-  #startMember(node: SimNode): void {
-    const { host } = node;
-    const { shape, histories } = this;
+  memberConfig(node: SimNode): MemberConfig {
+    const { shape } = this;
     const id = this.members.indexOf(node) + 1;
     const ensemble =
       shape.members === 1
@@ -330,7 +329,14 @@ export class ClusterWorld {
       myId: shape.members === 1 ? undefined : String(id),
       dynamic: undefined,
     };
-    const { config } = readMemberConfig(files);
+    return readMemberConfig(files).config;
+  }
+
+  #startMember(node: SimNode): void {
+    const { host } = node;
+    const { shape, histories } = this;
+    const id = this.members.indexOf(node) + 1;
+    const config = this.memberConfig(node);
     const tapped = tapQuorum(
       host,
       { id, quorumPort: QUORUM_PORT },
@@ -351,10 +357,8 @@ export class ClusterWorld {
     started.then(keep).catch((error: unknown) => host.fail(toError(error)));
   }
 
-  #startBroker(node: SimNode, brokerId?: number): void {
-    const { host } = node;
+  brokerProperties(node: SimNode, brokerId?: number): Properties {
     const { shape } = this;
-    const life = node.lives;
     const id = this.brokers.indexOf(node) + 1;
     const rack = shape.racks?.[id - 1];
     const lines = [
@@ -367,7 +371,14 @@ export class ClusterWorld {
       ...(shape.scrubPeriodMs === undefined ? [] : [`odradek.scrubber.period.ms=${shape.scrubPeriodMs}`]),
       ...(rack === undefined ? [] : [`broker.rack=${rack}`]),
     ];
-    const properties = parseProperties(lines.join("\n"), "server.properties");
+    return parseProperties(lines.join("\n"), "server.properties");
+  }
+
+  #startBroker(node: SimNode, brokerId?: number): void {
+    const { host } = node;
+    const life = node.lives;
+    const id = this.brokers.indexOf(node) + 1;
+    const properties = this.brokerProperties(node, brokerId);
     const { config } = readBrokerConfig(properties, "server.properties");
     const log = observedLogger(host.log, (message, fields) =>
       this.onLine({ broker: id, message, fields: fields ?? {} }),

@@ -42,8 +42,9 @@ export class MemberInvariants {
     this.#quorum = Math.floor(voters / 2) + 1;
   }
 
-  /** Clears the per-epoch state. A member's own state is cleared when its disk is replaced. */
+  /** For when all members are down, and their data is lost or replaced. */
   forget(): void {
+    this.#histories.clear();
     this.#leaders.clear();
     this.#durable.clear();
   }

@@ -57,8 +57,8 @@ function authorizerOf({ config, login }: BrokerSetup): BrokerSettings["authorize
   const { superUsers, allowsWithoutAcls } = config.authorizer;
   const user = config.interBrokerSecurityProtocol === "PLAINTEXT" ? "ANONYMOUS" : login?.user;
   return {
-allowsWithoutAcl: allowsWithoutAcls,
-isSuperUser: superUsers.some(({ name }) => name === (user ?? name)),
+    allowsWithoutAcl: allowsWithoutAcls,
+    isSuperUser: superUsers.some(({ name }) => name === (user ?? name)),
   };
 }
 

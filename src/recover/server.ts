@@ -60,7 +60,7 @@ export function carryOut(host: Host, server: Server, order: Order): Promise<void
     case "empty-member":
       return stopped(() => setHistoryAside(host, must(member, "member")));
     case "copy-member":
- return stopped(() => copyHistory(host, must(member, "member"), order.dataDir));
+      return stopped(() => copyHistory(host, must(member, "member"), order.dataDir));
     case "join-cluster":
       return stopped(() => joinCluster(host, must(broker, "broker").config, order.clusterId));
     case "accept-loss":

@@ -52,7 +52,8 @@ export async function recoverHere(nodes: readonly NodeFiles[], options: OnServer
   const advice = [...nextSteps(plan, reports, own.length), ...plan.advice];
   return present({ ...plan, orders, advice }, options, io, async () => {
     const running = reports.flatMap((report) =>
-      (["broker", "member"] as const).flatMap((role) => (report[role]?.isRunning ? `${role} ${report[role].id}` : [])));
+      (["broker", "member"] as const).flatMap((role) => (report[role]?.isRunning ? `${role} ${report[role].id}` : [])),
+    );
     if (needsStop(plan) && running.length > 0)
       throw refusal(
         `nothing was changed, because these still run: ${running.join(", ")}. Stop all brokers and members ` +

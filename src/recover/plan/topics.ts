@@ -63,15 +63,13 @@ export function planTopics(inputs: TopicInputs): TopicPlan {
   const copies = new Map(
     backup?.manifest.topics.filter((one) => one.retiredMs === undefined).map((one) => [one.name, one]),
   );
-  const topics = [...new Set([...onDisk.keys(), ...known.keys()])]
-    .toSorted()
-    .map((name) =>
-      topicOf(inputs, name, onDisk.get(name) ?? [], {
-        partitions: known.get(name) ?? [],
-        created: creations.get(name),
-        copy: copies.get(name),
-      }),
-    );
+  const topics = [...new Set([...onDisk.keys(), ...known.keys()])].toSorted().map((name) =>
+    topicOf(inputs, name, onDisk.get(name) ?? [], {
+      partitions: known.get(name) ?? [],
+      created: creations.get(name),
+      copy: copies.get(name),
+    }),
+  );
   const outcomes = topics.flatMap((topic, index) =>
     topic.partitions.map((_, partition) => outcomeOf(inputs, topic, partition, index + partition)),
   );

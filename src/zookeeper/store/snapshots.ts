@@ -67,7 +67,7 @@ export async function loadNewestSnapshot(
   throw new OperationalError(
     "ZK_SNAPSHOT",
     `no readable snapshot in ${directory}: restore the snapshots, ` +
-      "or empty this member's data directories so that it resyncs from the ensemble",
+      "or empty this member's data directories so that it resyncs from the ensemble. If no other member has the data, run odradek recover",
   );
 }
 

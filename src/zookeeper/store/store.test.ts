@@ -12,8 +12,10 @@ import { OPEN_ACL } from "../tree/acl.ts";
 import { applyTransaction } from "../tree/apply.ts";
 import type { DataTree } from "../tree/tree.ts";
 import { Database, type DatabaseOptions } from "./database.ts";
+import { discardedBySnapshot } from "./discarded.ts";
 import { EpochFiles } from "./epochs.ts";
 import { LogFileReader } from "./log-format.ts";
+import { readHistory } from "./read-history.ts";
 import { TreeReader, TreeWriter } from "./snapshot-format.ts";
 
 function serialize(writer: TreeWriter, chunkBytes: number, between: () => void = () => undefined): Buffer {
@@ -412,6 +414,44 @@ describe("a database", () => {
     expect(durable).toBe(18);
     await settle(database.close());
     expect(dump((await settle(open())).tree)).toEqual(dump(workload.at(zxid(18))));
+  });
+
+  test("a member that is merely behind discards nothing", () => {
+    for (let seed = 0; seed < 20; seed++) {
+      const history = new Workload(seed).run(80);
+      for (const { header } of history.transactions.filter((_, index) => index % 10 === 0)) {
+        const [behind, ahead] = [history.at(header.zxid), history.tree];
+        for (const tree of [behind, ahead])
+          tree.create({ path: "/lasting", data: null, acl: null, owner: 0n, parentCVersion: 0 }, zxid(0), 1);
+        expect(discardedBySnapshot(behind, ahead)).toBe(0);
+      }
+    }
+  });
+
+  test("keeps what a truncation discards, and later small losses do not displace that copy", async () => {
+    const database = await settle(open());
+    const create = (id: number): void => {
+      const record = { path: `/n${id}`, data: null, acl: null, ephemeral: false, parentCVersion: -1 };
+      const txn = encodeTransaction(
+        { clientId: sessionId(1n), cxid: id, zxid: zxid(id), time: id },
+        { type: OpCode.create, record },
+      );
+      database.append(txn);
+      database.apply(txn);
+    };
+    for (let id = 1; id <= 20; id++) create(id);
+    const whole = dump(database.tree);
+    for (let round = 0; round < 5; round++) {
+      await settle(database.truncate(zxid(1)));
+      create(2);
+    }
+    const copies = (await settle(node.host.disk.readDirectory("/data/zk"))).filter(({ name }) =>
+      name.includes("discarded"),
+    );
+    expect(copies).toHaveLength(3);
+    const path = `/data/zk/${copies.find(({ name }) => name.endsWith("-19"))?.name}`;
+    const options = { limits: juteLimits(100_000, 1024), newTree };
+    expect(dump((await settle(readHistory(node.host, { snapshots: path, logs: path }, options))).tree)).toEqual(whole);
   });
 
   test("refuses to truncate to a zxid that is in no snapshot or log", async () => {

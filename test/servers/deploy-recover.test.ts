@@ -19,7 +19,8 @@ describe.runIf(missing === undefined)("a secured cluster", { timeout: 300_000 },
   const deployment = Deployment.forSuite([...ADDRESSES, SPARE]);
   const acknowledged: string[] = [];
   const admin = (line: string) => deployment().succeed(...line.split(" "), ...AS_ADMIN);
-  const recover = async (...more: string[]) => JSON.parse(await deployment().succeed(...RECOVER, "--yes", "--json", ...more));
+  const recover = async (...more: string[]) =>
+    JSON.parse(await deployment().succeed(...RECOVER, "--yes", "--json", ...more));
 
   async function shell(script: string): Promise<string> {
     const [program, ...args] = deployment().network.admin("bash", "-ec", script);
@@ -30,7 +31,11 @@ describe.runIf(missing === undefined)("a secured cluster", { timeout: 300_000 },
 
   /** As a SCRAM user, who needs ACLs. */
   async function produce(): Promise<Producer> {
-    const login = { user: "shop", password: "shop-password", caFile: join(deployment().path, "cluster-secrets/ca.pem") };
+    const login = {
+      user: "shop",
+      password: "shop-password",
+      caFile: join(deployment().path, "cluster-secrets/ca.pem"),
+    };
     const producer = new Producer(deployment().network, "orders", BOOTSTRAP, login);
     onTestFinished(() => producer.kill());
     while (producer.acknowledged.length <= 100) await producer.progress();
@@ -56,6 +61,7 @@ describe.runIf(missing === undefined)("a secured cluster", { timeout: 300_000 },
   test("is left alone while it is healthy", async () => {
     const site = deployment();
     await site.init("--secure");
+    site.edit((file) => (file.settings["offsets.topic.num.partitions"] = 5));
     await site.deploy();
     writeFileSync(join(site.path, "password"), "shop-password\n");
     await admin(`topics create orders --partitions ${PARTITIONS} --replication-factor 3`);
@@ -63,7 +69,9 @@ describe.runIf(missing === undefined)("a secured cluster", { timeout: 300_000 },
     await admin("acls add --principal shop --producer --consumer --topic orders --group readers");
     await site.succeed("backup", "backup", "-f", "cluster.yaml");
     await admin("topics create notes --partitions 1 --replication-factor 3");
-    expect(await shell(`echo first | ${KCAT} -P -t notes; ${KCAT} -G audit -X auto.offset.reset=earliest -e notes`)).toBe("first\n");
+    expect(
+      await shell(`echo first | ${KCAT} -P -t notes; ${KCAT} -G audit -X auto.offset.reset=earliest -e notes`),
+    ).toBe("first\n");
     expect(await recover()).toMatchObject({ kind: "nothing", changed: false });
   });
 

@@ -1,0 +1,127 @@
+import { expect, test } from "vitest";
+import { copyDisk, restoreDisk } from "./operators/disk-copy.ts";
+import { play } from "./operators/play.ts";
+import { loseDisks, nodesOf, recover, stopAll } from "./operators/recover.ts";
+import { ORDERS, type Site } from "./operators/site.ts";
+
+/** The records that `write` sends will be lost with their servers. */
+async function doomed(site: Site, write: () => Promise<void>): Promise<void> {
+  const before = site.ledger.entries.length;
+  await write();
+  for (const entry of site.ledger.entries.slice(before)) entry.fate = "unknown";
+}
+
+const znode = (site: Site, path: string) =>
+  site.inZooKeeper(async (client) => {
+    const found = await client.getData(path);
+    return found.ok ? { ...JSON.parse(String(found.value.data)), czxid: found.value.stat.czxid } : undefined;
+  });
+
+test("a survivor that was out of sync leads, even if the empty brokers start first", () =>
+  play(3, async (site) => {
+    await site.createTopic("elsewhere", [[2]]);
+    await doomed(site, () => site.write("elsewhere"));
+    await site.stop(1);
+    await site.failOver(ORDERS);
+    await doomed(site, () => site.write(ORDERS));
+    stopAll(site);
+    loseDisks(site, nodesOf(site, [2, 3]));
+    const on = nodesOf(site, [1]);
+    await expect(recover(site, { on, lost: [2] })).rejects.toThrow("nothing is known of node 3");
+    const { losses } = await recover(site, { on, lost: [2, 3] });
+    expect(losses[0]).toMatch(/ALL RECORDS.*elsewhere-0/);
+    expect(losses[1]).toContain("orders-0 from offset 2");
+    for (const id of [2, 3]) await site.start(id);
+    await site.run(5000);
+    expect(site.replicas().filter(({ isLeader }) => isLeader)).toEqual([]);
+    await site.healAndCheck();
+  }));
+
+test("a topic that the surviving member never heard of is rebuilt with its identity, and without retention", () =>
+  play(3, async (site) => {
+    await site.createTopic("newer", [[2, 1, 3]]);
+    await site.healAndCheck();
+    site.cluster.members[0].kill();
+    await site.createTopic("newest", [[2, 1, 3]]);
+    await site.write("newest");
+    const { czxid } = await znode(site, "/brokers/topics/newest");
+    stopAll(site);
+    loseDisks(site, nodesOf(site, [2, 3]));
+    await recover(site);
+    await site.healAndCheck();
+    expect(await znode(site, "/brokers/topics/newest")).toMatchObject({ czxid });
+    expect((await znode(site, "/config/topics/newest")).config["retention.ms"]).toBe("-1");
+    expect((await znode(site, "/config/topics/newer")).config).toEqual({});
+  }));
+
+test("a recovery that loses power at any point can be run again", () =>
+  play(3, async (site) => {
+    stopAll(site);
+    loseDisks(site, nodesOf(site, [2, 3]));
+    const options = { on: nodesOf(site, [1]), lost: [2, 3] };
+    let cutAfter = 1;
+    for (let isDone = false; !isDone; cutAfter++) {
+      const plan = await recover(site, { ...options, cutAfter });
+      expect(plan.kind).toBe("survivor");
+      isDone = plan.isDone;
+    }
+    expect(cutAfter).toBeGreaterThan(10);
+    await site.healAndCheck();
+  }));
+
+test("records that went to a cluster of the empty servers are set aside, once the operator has chosen", () =>
+  play(3, async (site) => {
+    const { id: clusterId } = await znode(site, "/cluster/id");
+    stopAll(site);
+    loseDisks(site, nodesOf(site, [2, 3]));
+    for (const node of nodesOf(site, [2, 3])) site.cluster.restart(node);
+    for (const id of [2, 3]) await site.start(id);
+    await site.createTopic(ORDERS, [[2, 3]]);
+    const before = site.ledger.entries.length;
+    await site.write(ORDERS, 5);
+    for (const entry of site.ledger.entries.slice(before)) entry.fate = "kept";
+    stopAll(site);
+    await expect(recover(site)).rejects.toThrow("--cluster-id");
+    await recover(site, { clusterId });
+    await site.healAndCheck();
+  }));
+
+test("offline partitions go on from their most complete replica, or empty, but only if the broker is given up", () =>
+  play(3, async (site) => {
+    await site.createTopic("single", [[3]]);
+    for (const id of [1, 2]) {
+      await site.write(ORDERS);
+      await site.stop(id);
+      await site.failOver(ORDERS);
+    }
+    await doomed(site, () => site.write(ORDERS));
+    loseDisks(site, [site.cluster.node(3)]);
+    for (const id of [1, 2]) await site.start(id);
+    await site.run(8000);
+    const on = nodesOf(site, [1]);
+    await expect(recover(site, { on })).rejects.toThrow("--lost 3");
+    await expect(recover(site, { on, lost: [2, 3] })).rejects.toThrow("broker 2 is registered");
+    expect((await recover(site, { on, lost: [3] })).steps[0]).toContain("orders-0 on broker 2");
+    await site.write(ORDERS);
+    await site.failOver("single");
+    expect((await recover(site, { on, lost: [3] })).kind).toBe("nothing");
+    await site.healAndCheck();
+  }));
+
+test("repairs that wait for a lost broker go on", () =>
+  play(3, async (site) => {
+    const older = copyDisk(site.cluster.node(1));
+    await site.stop(1);
+    await site.healAndCheck();
+    for (const id of [3, 2, 1]) await site.stop(id);
+    restoreDisk(site.cluster.node(1), older);
+    loseDisks(site, [site.cluster.node(3)]);
+    for (const id of [1, 2]) await site.start(id);
+    await site.until("the log names the command", () =>
+      site.logLines.some(({ fields }) => String(fields["action"]).includes('"odradek recover --lost 3"')),
+    );
+    const { steps } = await recover(site, { on: nodesOf(site, [1, 2]), lost: [3] });
+    expect(steps[0]).toMatch(/repairs.*orders-0, orders-1/);
+    await site.write(ORDERS);
+    await site.healAndCheck();
+  }));

@@ -1,0 +1,39 @@
+import { expect, test } from "vitest";
+import { play } from "./operators/play.ts";
+import { loseDisks, nodesOf, recover, stopAll } from "./operators/recover.ts";
+import { ORDERS } from "./operators/site.ts";
+
+test("the survivor of three keeps its metadata from two empty members, and the cluster is recovered from it", () =>
+  play(3, async (site) => {
+    const { cluster } = site;
+    stopAll(site);
+    loseDisks(site, nodesOf(site, [2, 3]));
+    for (const node of cluster.members.slice(1)) cluster.restart(node);
+    await site.inZooKeeper((client) => client.sync("/"));
+    cluster.restart(cluster.members[0]);
+    const found = await site.inZooKeeper((client) => client.exists("/brokers"), [cluster.members[0]]);
+    expect(found.ok).toBe(false);
+    await site.start(2);
+    stopAll(site);
+    const plan = await recover(site);
+    expect(plan.kind).toBe("survivor");
+    expect(plan.steps[0]).toContain("version-2.discarded-");
+    await site.healAndCheck();
+  }));
+
+test("ZooKeeper's data is rebuilt from the disks, and a replica that is behind does not lead", () =>
+  play(
+    1,
+    async (site) => {
+      await site.stop(1);
+      await site.failOver(ORDERS);
+      await site.write(ORDERS);
+      stopAll(site);
+      loseDisks(site, site.cluster.members);
+      expect((await recover(site)).kind).toBe("rebuild");
+      await site.start(1);
+      await site.healAndCheck();
+      expect(await recover(site)).toMatchObject({ kind: "nothing", orders: [] });
+    },
+    "/kafka/a",
+  ));

@@ -1,0 +1,117 @@
+import { expect, test } from "vitest";
+import type { Backup, Situation } from "../orders.ts";
+import { parseReports, type BrokerSettings, type Report, type StoredLog } from "../report.ts";
+import { planRecovery } from "./plan.ts";
+
+const OFFSETS = {
+  name: "__consumer_offsets",
+  numPartitions: 5,
+  replicationFactor: 1,
+  configs: { "cleanup.policy": "compact" },
+};
+const DEFAULTS = { "cleanup.policy": "delete", "retention.ms": "1000", "retention.bytes": "-1" };
+
+function node(id: number, logs: Partial<StoredLog>[], settings: Partial<BrokerSettings> = {}): Report {
+  const usual = {
+    topic: "t",
+    partition: 0,
+    epoch: 0,
+    offset: 10,
+    highWatermark: 0,
+    isDamaged: false,
+    wasCompacted: false,
+  };
+  const histories = [{ name: "version-2", zxid: 0, clusters: [] }];
+  return {
+    version: 1,
+    broker: {
+      id,
+      isRunning: false,
+      clusterId: "c",
+      emptyDirectories: [],
+      generation: 7,
+      logs: logs.map((log) => ({ ...usual, ...log })),
+      settings: { chroot: "", replicationFactor: 1, retention: DEFAULTS, internalTopics: [OFFSETS], ...settings },
+    },
+    member: id === 1 ? { id, isRunning: false, voters: [1], dataDir: "/zk", histories } : undefined,
+  };
+}
+
+function plan(reports: Report[], more: Partial<Situation> = {}) {
+  const [order] = planRecovery({ reports, lost: [], wallMs: 1e12, ...more }).orders;
+  if (order?.kind !== "write-metadata") throw new Error("the plan writes no metadata");
+  return { ...order, at: (path: string) => JSON.parse(order.znodes.find((one) => one.path === path)?.data ?? "null") };
+}
+
+function backupOf(copy: object, clusterId = "c"): Backup {
+  const topic = { number: 0, name: "t", topicId: null, seenMs: 0, replicationFactor: 1, partitions: [], groups: [] };
+  const topics = [{ ...topic, configs: {}, inherited: DEFAULTS, ...copy }];
+  const quotas = [{ entity: { user: "a" }, values: { producer_byte_rate: 5 } }];
+  return {
+    manifest: { clusterId, startedMs: 0, topics, users: [{ name: "a", copied: true }], acls: [], quotas },
+    credentials: [{ name: "a", credentials: { "SCRAM-SHA-256": "x" } }],
+  };
+}
+
+test.each([
+  ["a later epoch", { epoch: 1, offset: 20 }, { epoch: 2 }],
+  ["more records", { epoch: 2 }, { epoch: 2, offset: 11 }],
+  ["the committed records", { epoch: 2 }, { epoch: 1, offset: 20, highWatermark: 20 }],
+  [
+    "the newer topic of that name",
+    { epoch: 2, identity: { cluster: "1@1", topic: "2@2" } },
+    { identity: { cluster: "1@1", topic: "3@3" } },
+  ],
+])("the replica with %s leads", (_, first, second) => {
+  expect(plan([node(1, [first]), node(2, [second])]).elections).toMatchObject([{ leader: 2, leaderEpoch: 1002 }]);
+});
+
+test("internal topics keep their partition count and compaction, and others keep all records", () => {
+  const reports = [node(1, [{ topic: OFFSETS.name }, { topic: "_schemas" }, {}])];
+  const { elections, at } = plan(reports, { lost: [2] });
+  expect(elections.filter(({ topic }) => topic === OFFSETS.name)).toHaveLength(5);
+  expect(plan(reports).elections).toHaveLength(3);
+  for (const name of [OFFSETS.name, "_schemas"]) expect(at(`/config/topics/${name}`).config).toEqual(OFFSETS.configs);
+  expect(at("/config/topics/t").config).toEqual({ ...DEFAULTS, "retention.ms": "-1" });
+});
+
+test("a backup gives configs, lost dynamic defaults, users and quotas, but not to another topic of that name", () => {
+  const reports = [node(1, [{ identity: { cluster: "1@1", topic: "2@2" } }])];
+  const copy = { configs: { "segment.ms": "9" }, inherited: { ...DEFAULTS, "retention.ms": "5000" } };
+  const { at } = plan(reports, { backup: backupOf(copy) });
+  expect(at("/config/topics/t").config).toEqual({ "segment.ms": "9", "retention.ms": "5000" });
+  expect(at("/config/users/a").config).toEqual({ producer_byte_rate: "5", "SCRAM-SHA-256": "x" });
+  const other = plan(reports, { backup: backupOf({ ...copy, topicId: "other" }) });
+  expect(other.at("/config/topics/t").config["retention.ms"]).toBe("-1");
+});
+
+test("replicas move from hosts that have left the cluster file", () => {
+  const reports = [node(1, [{}], { replicationFactor: 3 })];
+  expect(plan(reports, { lost: [2, 3], roster: [1, 4] }).elections).toMatchObject([{ leader: 1, replicas: [1, 4] }]);
+});
+
+test("an old copy of ZooKeeper's data is not used", () => {
+  const report = node(1, [{}]);
+  const cluster = { chroot: "", clusterId: "c", controllerEpoch: 1, lastProducerId: 0, topics: [], partitions: [] };
+  report.member?.histories.push({ name: "version-2.old", zxid: 9, clusters: [{ ...cluster, generations: { 1: 3 } }] });
+  expect(plan([report]).base?.name).toBe("version-2");
+});
+
+test.each<[string, Report[], Partial<Situation>?]>([
+  ["not a super user", [node(1, [], { authorizer: { allowsWithoutAcl: true, isSuperUser: false } })]],
+  ["KAFKA_OPTS", [node(1, [], { znodeOwners: [] })]],
+  ["copy-20261228", [node(1, [{ topic: "copy", partition: 20_261_228 }])]],
+  ["2 reports of broker 2", [node(2, []), node(2, [])]],
+  ["--zookeeper-config", [node(2, [])]],
+  [
+    "only broker 1 is known",
+    [node(1, [{ topic: OFFSETS.name }], { internalTopics: [{ ...OFFSETS, replicationFactor: 3 }] })],
+  ],
+  ["backup is of cluster other", [node(1, [])], { backup: backupOf({}, "other") }],
+])("refuses with: %s", (message, reports, more) => {
+  expect(() => plan(reports, more)).toThrow(message);
+});
+
+test.each(["", "{}", JSON.stringify([node(1, [{ topic: "a/b" }])])])("rejects the bad report %#", (text) => {
+  expect(() => parseReports(text, "n.json")).toThrow("n.json is not a server's report");
+});
