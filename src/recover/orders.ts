@@ -72,3 +72,7 @@ export interface Election extends TopicPartition {
 export function needsStop({ kind }: Plan): boolean {
   return kind === "survivor" || kind === "rebuild";
 }
+
+export function changesMember({ kind }: Order): boolean {
+  return kind === "write-metadata" || kind === "empty-member" || kind === "copy-member";
+}

@@ -7,7 +7,7 @@ import { acceptLoss, joinCluster, readBrokerDisks } from "./broker-disks.ts";
 import { settingsOf, type BrokerSetup } from "./broker-settings.ts";
 import { elect, readLive } from "./live.ts";
 import { copyHistory, directoriesOf, readHistories, replaceHistory, setHistoryAside } from "./member-disks.ts";
-import type { Order } from "./orders.ts";
+import { changesMember, type Order } from "./orders.ts";
 import { refusal, type Report } from "./report.ts";
 
 /** One server's part of a recovery: it reports what it has, and carries out orders. */
@@ -44,10 +44,8 @@ export async function surveyServer(host: Host, { broker, member }: Server): Prom
 }
 
 /** The directories in which an order writes. */
-export function directoriesFor({ broker, member }: Server, { kind }: Order): readonly string[] {
-  return kind === "write-metadata" || kind === "empty-member" || kind === "copy-member"
-    ? directoriesOf(must(member, "member"))
-    : must(broker, "broker").config.logDirs;
+export function directoriesFor({ broker, member }: Server, order: Order): readonly string[] {
+  return changesMember(order) ? directoriesOf(must(member, "member")) : must(broker, "broker").config.logDirs;
 }
 
 export function carryOut(host: Host, server: Server, order: Order): Promise<void> {

@@ -77,7 +77,8 @@ describe.runIf(missing === undefined)("a secured cluster", { timeout: 300_000 },
 
   test("is rebuilt from the brokers' disks and a backup when ZooKeeper's data is lost", async () => {
     const site = deployment();
-    const lose = "systemctl stop zookeeper; rm -r /opt/kafka/zookeeper";
+    const lose = `systemctl stop zookeeper
+      rm -r $(sed -nE 's/^data(Log)?Dir=//p' /opt/kafka/config/zookeeper.properties)`;
     await duringWrites(() => Promise.all([1, 2, 3].map((id) => site.server(id).succeed(lose))));
     expect(await recover("--backup", "backup")).toMatchObject({ kind: "rebuild", changed: true });
     await expectEveryRecord("second");

@@ -30,17 +30,15 @@ export function deploy(options: PlanOptions, io: AdminIo): Promise<number> {
 
 export async function prepareDeploy(
   given: Site,
-  {
-    locks,
-    downloads,
-    isRecovered = false,
-    ...goal
-  }: SecurityOptions & Pick<Survey, "isRecovered"> & { readonly locks: boolean; readonly downloads?: FetchOptions },
+  { locks, downloads, ...goal }: SecurityOptions & { readonly locks: boolean; readonly downloads?: FetchOptions },
+  surveyed?: Survey,
 ): Promise<Prepared> {
   const { host } = given;
   const packageRoot = installationDirectory();
-  const [found, units] = await Promise.all([surveySite(given, { locks }), readUnitTemplates(host.disk, packageRoot)]);
-  const survey = { ...found, isRecovered };
+  const [survey, units] = await Promise.all([
+    surveyed ?? surveySite(given, { locks }),
+    readUnitTemplates(host.disk, packageRoot),
+  ]);
   const spec = withSafeMinIsr(given.spec, survey);
   const source = await sourceOf(spec, packageRoot, survey, downloads);
   const { site, findings, security } = await prepareSecurity({ ...given, spec }, survey, goal);

@@ -9,7 +9,7 @@ import { hasData, type Survey, type Visit } from "../../deploy/survey/facts.ts";
 import { surveySite, type Site } from "../../deploy/survey/survey.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, toError } from "../../lib/error.ts";
-import { needsStop, type Plan } from "../../recover/orders.ts";
+import { changesMember, needsStop, type Plan } from "../../recover/orders.ts";
 import { planRecovery } from "../../recover/plan/plan.ts";
 import { parseReports, refusal, type Report } from "../../recover/report.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
@@ -44,25 +44,25 @@ export function recover(options: Options, io: AdminIo): Promise<number> {
     const carryOut = async ({ orders }: Plan): Promise<void> => {
       for (const order of orders) {
         const visit = must(servers[order.server], "server");
-        const script = recoverScript(
-          spec,
-          [...nodeArguments(site, visit), "--carry-out"],
-          order.kind === "write-metadata",
-        );
+        const script = recoverScript(spec, [...nodeArguments(site, visit), "--carry-out"], changesMember(order));
         const input = Readable.from([JSON.stringify(order)]);
         await changeServer(site, visit.place, "the recovery", script, { input, timeoutMs: TIMEOUT_MS });
       }
     };
     const ask = (): Promise<void> => requireConsent("Carry out this plan?", options);
     const plan = await makePlan();
-    if (!needsStop(plan)) return present(plan, options, io, () => ask().then(() => carryOut(plan)));
+    if (!needsStop(plan)) {
+      const isWhole = survey.cluster.brokers.size >= spec.nodes.length;
+      const advice = isWhole ? plan.advice : [...plan.advice, "Run odradek deploy to start or replace what is down."];
+      return present({ ...plan, advice }, options, io, () => ask().then(() => carryOut(plan)));
+    }
 
     requireAllServers(site, survey, lost);
-    const prepare = (): Promise<Prepared> =>
-      prepareDeploy(site, { locks: false, downloads: userDownloads(io), isRecovered: true });
+    const prepare = (found: Survey): Promise<Prepared> =>
+      prepareDeploy(site, { locks: false, downloads: userDownloads(io) }, { ...found, isRecovered: true });
     // The recovery itself resolves what is left out.
     requireNoProblem(
-      (await prepare()).checks.filter(({ name }) => name !== "changes"),
+      (await prepare(survey)).checks.filter(({ name }) => name !== "changes"),
       "cluster-id-mismatch",
     );
     const steps = [
@@ -77,12 +77,12 @@ export function recover(options: Options, io: AdminIo): Promise<number> {
         await all(servers.map(({ place }) => changeServer(site, place, "stopping", haltScript(spec, service))));
       // Brokers go on taking records without ZooKeeper, so only now are the ends of their logs final.
       const final = await makePlan();
-      if (!isDeepStrictEqual(final.losses, plan.losses) && options.yes !== true)
+      if (final.kind !== plan.kind || (!isDeepStrictEqual(final.losses, plan.losses) && options.yes !== true))
         throw refusal("the servers are stopped, and what would be lost has changed meanwhile. Run the command again");
       for (const loss of final.losses.filter((line) => !plan.losses.includes(line))) say(`Also lost: ${loss}`);
       say("Writing ZooKeeper's data");
       await carryOut(final);
-      await start(await prepare(), options, io);
+      await start(await prepare(await surveySite(site, { locks: false })), options, io);
     });
   };
   return withSite(options, io, work, () => void io.err("Interrupted. Run the command again to go on."));

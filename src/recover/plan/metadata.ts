@@ -112,9 +112,12 @@ export function planMetadata(situation: Situation, clusterId: string): Plan {
     elections: topics.elections,
     controllerEpoch: (metadata?.controllerEpoch ?? 0) + EPOCH_MARGIN,
   };
+  // A deploy starts all members together that have ever been in a quorum, even if it had no transaction.
   const others = ranked.filter(
     ({ isCurrent, server, history }) =>
-      isCurrent && server !== target.server && (history.zxid > 0 || history.damage !== undefined),
+      isCurrent &&
+      server !== target.server &&
+      (roster !== undefined || history.zxid > 0 || history.damage !== undefined),
   );
   const waiting = topics.elections.filter(({ replicas }) => replicas.some((id) => !present.includes(id)));
   const accepted = acceptances(reports, new Set(waiting.map(nameOf)));
