@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { transactionalProducer } from "./kafka/transaction-clients.ts";
 import { copyDisk, restoreDisk } from "./operators/disk-copy.ts";
 import { play } from "./operators/play.ts";
 import { loseDisks, nodesOf, recover, stopAll } from "./operators/recover.ts";
@@ -52,6 +53,25 @@ test("a topic that the surviving member never heard of is rebuilt with its ident
     expect(await znode(site, "/brokers/topics/newest")).toMatchObject({ czxid });
     expect((await znode(site, "/config/topics/newest")).config["retention.ms"]).toBe("-1");
     expect((await znode(site, "/config/topics/newer")).config).toEqual({});
+  }));
+
+test("transactions that were open when ZooKeeper's data was lost are committed and aborted", () =>
+  play(3, async (site) => {
+    const { world } = site;
+    const open = async (id: string) => {
+      const producer = transactionalProducer(site.newClient(), id, 900_000);
+      await producer.init();
+      await producer.begin();
+      return { producer, entry: await site.send(producer, ORDERS, 0) };
+    };
+    const [first, second] = await world.settle(Promise.all([open("first"), open("second")]));
+    stopAll(site);
+    loseDisks(site, site.cluster.members);
+    await recover(site);
+    for (const id of [1, 2, 3]) await site.start(id);
+    await world.settle(Promise.all([first.producer.commit(), second.producer.abort()]));
+    [first.entry.fate, second.entry.fate] = ["served", "hidden"];
+    await site.healAndCheck();
   }));
 
 test("a recovery that loses power at any point can be run again", () =>

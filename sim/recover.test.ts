@@ -18,6 +18,7 @@ test("the survivor of three keeps its metadata from two empty members, and the c
     const plan = await recover(site);
     expect(plan.kind).toBe("survivor");
     expect(plan.steps[0]).toContain("version-2.discarded-");
+    expect(plan.losses.join()).toContain("data of other clusters");
     await site.healAndCheck();
   }));
 

@@ -45,6 +45,10 @@ function metadataAt(tree: DataTree, chroot: string): Metadata {
     const data = node && tree.dataOf(node);
     return data && data.length > 0 ? decode(data, path) : undefined;
   };
+  const creationOf = (path: string): string | undefined => {
+    const node = tree.find(chroot + path);
+    return node && `${tree.stats.czxid(node.row)}@${tree.stats.ctime(node.row)}`;
+  };
   const topics = children(paths.topics);
   const generationOf = (id: string): number =>
     read(paths.generation(Number(id)), (data, path) => decodeGeneration(path, data)) ?? 0;
@@ -54,10 +58,8 @@ function metadataAt(tree: DataTree, chroot: string): Metadata {
     controllerEpoch: read(paths.controllerEpoch, decodeControllerEpoch) ?? 0,
     lastProducerId: read(paths.producerIdBlock, decodeProducerIdBlock)?.last ?? -1,
     generations: Object.fromEntries(children(parentPath(paths.generation(0))).map((id) => [id, generationOf(id)])),
-    topics: topics.map((name) => {
-      const { czxid, ctime } = tree.statOf(must(tree.find(chroot + paths.topic(name)), name));
-      return { name, created: `${czxid}@${ctime}` };
-    }),
+    created: creationOf(paths.clusterId),
+    topics: topics.map((name) => ({ name, created: creationOf(paths.topic(name)) })),
     partitions: topics.flatMap((topic) =>
       Array.from(
         read(paths.topic(topic), (data) => decodeTopic(topic, data).partitions) ?? [],

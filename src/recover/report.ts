@@ -53,10 +53,12 @@ const partitionState = { ...at, replicas: ids, isr: ids, leaderEpoch: z.int() };
 const metadata = z.object({
   chroot: z.string(),
   clusterId: z.optional(z.string()),
+  /** Of /cluster/id. */
+  created: z.optional(creation),
   controllerEpoch: z.int(),
   lastProducerId: z.int(),
   generations: z.record(z.string(), z.int()),
-  topics: z.array(z.object({ name: z.string(), created: creation })),
+  topics: z.array(z.object({ name: z.string(), created: z.optional(creation) })),
   partitions: z.array(z.object(partitionState)),
 });
 

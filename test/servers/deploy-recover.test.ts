@@ -25,7 +25,7 @@ describe.runIf(missing === undefined)("a secured cluster", { timeout: 300_000 },
   async function shell(script: string): Promise<string> {
     const [program, ...args] = deployment().network.admin("bash", "-ec", script);
     const { code, stdout, stderr } = await run(program, args, { cwd: deployment().path, timeoutMs: 60_000 });
-    expect(code, stderr).toBe(0);
+    if (code !== 0) throw new Error(`${script} exited with ${code}: ${stderr}`);
     return stdout;
   }
 
@@ -97,6 +97,14 @@ describe.runIf(missing === undefined)("a secured cluster", { timeout: 300_000 },
     site.edit((file) => (file.hosts[2] = { id: 3, address: SPARE }));
     expect(await recover("--lost", "3")).toMatchObject({ kind: "survivor", changed: true });
     await expectEveryRecord("third");
+  });
+
+  test("goes on with the survivor alone when the lost hosts leave the file", async () => {
+    const site = deployment();
+    await duringWrites(() => Promise.all([2, 4].map((number) => site.server(number).kill())));
+    site.edit((file) => file.hosts.splice(1));
+    expect(await recover("--lost", "2,3")).toMatchObject({ kind: "survivor", changed: true });
+    await expectEveryRecord("fourth");
     await site.expectNoChange();
   });
 });

@@ -7,8 +7,9 @@ import { eventually, freePort, run, ServerProcess, temporaryDirectory } from "..
 const script = (name: string): string => join(dirname(ODRADEK), name);
 
 test("a broker that logs in with SCRAM gets its records back, and stays closed", { timeout: 180_000 }, async () => {
-  const { path, remove } = temporaryDirectory();
-  onTestFinished(remove);
+  const directory = temporaryDirectory();
+  const { path } = directory;
+  onTestFinished(() => directory.remove());
   const [zookeeper, kafka] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
   const [memberFile, brokerFile] = [`${path}/zk.cfg`, `${path}/1.cfg`];
   writeFileSync(
@@ -89,8 +90,11 @@ test("a local cluster whose members have all lost their data is rebuilt", { time
   onTestFinished(() => place.remove());
   const kcat = async (args: string, input = ""): Promise<string> => {
     const { process: cluster, ready } = await up(place);
-    const finished = run("kcat", ["-b", ready.kafka.join(), ...args.split(" ")], { input });
-    return (await finished.finally(() => cluster.stop())).stdout;
+    try {
+      return (await run("kcat", ["-b", ready.kafka.join(), ...args.split(" ")], { input })).stdout;
+    } finally {
+      await cluster.stop();
+    }
   };
   await kcat("-P -t t -p 0", "one\ntwo\n");
   for (const name of readdirSync(place.directory, { recursive: true }).map(String))

@@ -85,7 +85,9 @@ export function recover(options: Options, io: AdminIo): Promise<number> {
       await start(await prepare(await surveySite(site, { locks: false })), options, io);
     });
   };
-  return withSite(options, io, work, () => void io.err("Interrupted. Run the command again to go on."));
+  return withSite(options, io, work, (): undefined => {
+    io.err("Interrupted. Run the command again to go on.");
+  });
 }
 
 async function start({ site, checks, plan, source, security }: Prepared, options: Options, io: AdminIo): Promise<void> {

@@ -79,7 +79,9 @@ export function planMetadata(situation: Situation, clusterId: string): Plan {
   const leaderEpoch =
     highest([...logs.map(({ epoch }) => epoch), ...(metadata?.partitions ?? []).map((one) => one.leaderEpoch)]) +
     LEADER_EPOCH_MARGIN;
+  const created = metadata?.created ?? newest(logs.map(({ identity }) => identity?.cluster));
   const topics = planTopics({
+    clusterCreated: created,
     clusterId,
     survivors,
     settings,
@@ -91,7 +93,6 @@ export function planMetadata(situation: Situation, clusterId: string): Plan {
     leaderEpoch,
   });
   const access = hasMetadata ? undefined : planAccess(survivors, backup, topics.unknown);
-  const created = newest(logs.map(({ identity }) => identity?.cluster));
   const zxids = [
     ...ranked.map(({ history }) => history.zxid),
     ...logs.map(({ identity }) => Number.parseInt(identity?.topic ?? "0", 10)),
@@ -144,6 +145,11 @@ export function planMetadata(situation: Situation, clusterId: string): Plan {
         "Whatever was in log directories that are now empty, so check that their disks are mounted",
         "path",
         brokers.flatMap(({ id, emptyDirectories }) => emptyDirectories.map((path) => `${path} on broker ${id}`)),
+      ),
+      ...listing(
+        "ZooKeeper's data of other clusters, so check zookeeper.connect",
+        "cluster",
+        displaced(ranked, source, clusterId),
       ),
       ...topics.losses,
       ...lostByRepairs(accepted),
@@ -217,6 +223,13 @@ function counters(survivors: readonly BrokerReport[], metadata: Metadata | undef
       data: encodeGeneration(generation).toString(),
     })),
   ];
+}
+
+/** The clusters that a member has now, and that the new history lacks. */
+function displaced(ranked: readonly Source[], source: Source | undefined, own: string): string[] {
+  const idsIn = ({ history }: Source): string[] => history.clusters.flatMap(({ clusterId }) => clusterId ?? []);
+  const kept = new Set([own, ...(source === undefined ? [] : idsIn(source))]);
+  return [...new Set(ranked.filter(({ isCurrent }) => isCurrent).flatMap(idsIn))].filter((id) => !kept.has(id));
 }
 
 function lostChanges({ member, history, isStale }: Source): string {

@@ -19,6 +19,8 @@ const KEEP_ALL = { "cleanup.policy": "delete", "retention.ms": "-1", "retention.
 
 export interface TopicInputs {
   readonly clusterId: string;
+  /** The identity of a log that names another creation of /cluster/id proves nothing. */
+  readonly clusterCreated: string | undefined;
   readonly survivors: readonly BrokerReport[];
   readonly settings: BrokerSettings;
   readonly metadata: Metadata | undefined;
@@ -165,8 +167,7 @@ function topicOf(
     readonly copy: TopicCopy | undefined;
   },
 ): Topic {
-  const { clusterId, settings } = inputs;
-  const cluster = newest(found.map(({ identity }) => identity?.cluster));
+  const { clusterId, clusterCreated: cluster, settings } = inputs;
   const created = newest([
     stored.created,
     ...found.map(({ identity }) => (identity?.cluster === cluster ? identity?.topic : undefined)),

@@ -31,7 +31,7 @@ export async function readHistory(
     for (const [index, { name }] of files.entries()) {
       const path = `${logs}/${name}`;
       const reader = await LogFileReader.open(host.disk, path, { payloadBytesMax: entryBytesMax });
-      const isContinuous = await replay(reader, tree).finally(() => reader.close());
+      const isContinuous = await replay(reader, tree);
       if (!isContinuous) return { tree, damage: `${path}: transactions are missing after 0x${toHex(tree.lastZxid)}` };
       const { end, position: validBytes } = reader;
       if (end?.kind === "corrupt")
@@ -50,13 +50,18 @@ export async function readHistory(
   }
 }
 
+/** Closes the reader. False at a gap. */
 async function replay(reader: LogFileReader, tree: DataTree): Promise<boolean> {
-  for (let batch = await reader.next(); batch !== undefined; batch = await reader.next()) {
-    for (const transaction of batch) {
-      if (transaction.header.zxid <= tree.lastZxid) continue;
-      if (!follows(tree.lastZxid, transaction.header.zxid)) return false;
-      applyTransaction(tree, transaction);
+  try {
+    for (let batch = await reader.next(); batch !== undefined; batch = await reader.next()) {
+      for (const transaction of batch) {
+        if (transaction.header.zxid <= tree.lastZxid) continue;
+        if (!follows(tree.lastZxid, transaction.header.zxid)) return false;
+        applyTransaction(tree, transaction);
+      }
     }
+    return true;
+  } finally {
+    await reader.close();
   }
-  return true;
 }
