@@ -99,10 +99,22 @@ describe.runIf(missing === undefined)("a secured cluster", { timeout: 300_000 },
     await expectEveryRecord("third");
   });
 
+  test("gives up a partition that waits for a lost broker, while it runs", async () => {
+    const server = deployment().server(2);
+    await admin("topics create single --partitions 3 --replication-factor 1");
+    await server.succeed("systemctl stop kafka; rm -r /opt/kafka/logs/*");
+    expect(await recover("--lost", "2")).toMatchObject({ kind: "partitions", changed: true });
+    const write = `for p in 0 1 2; do echo x | ${KCAT} -P -t single -p $p; done`;
+    expect(await shell(`${write}; ${KCAT} -C -t single -e`)).toBe("x\nx\nx\n");
+    await server.succeed("systemctl start kafka");
+  });
+
   test("goes on with the survivor alone when the lost hosts leave the file", async () => {
     const site = deployment();
-    await duringWrites(() => Promise.all([2, 4].map((number) => site.server(number).kill())));
-    site.edit((file) => file.hosts.splice(1));
+    const lost: { address: string }[] = [];
+    site.edit((file) => lost.push(...file.hosts.splice(1)));
+    const servers = site.network.servers.filter(({ address }) => lost.some((host) => host.address === address));
+    await duringWrites(() => Promise.all(servers.map((server) => server.kill())));
     expect(await recover("--lost", "2,3")).toMatchObject({ kind: "survivor", changed: true });
     await expectEveryRecord("fourth");
     await site.expectNoChange();

@@ -1,4 +1,6 @@
 import { expect, test } from "vitest";
+import { newTree } from "../../../test/support/zookeeper-tree.ts";
+import { writeMetadata } from "../metadata-tree.ts";
 import type { Backup, Situation } from "../orders.ts";
 import { parseReports, type BrokerSettings, type Report, type StoredLog } from "../report.ts";
 import { planRecovery } from "./plan.ts";
@@ -83,6 +85,18 @@ test("a backup gives configs, lost dynamic defaults, users and quotas, but not t
   expect(at("/config/users/a").config).toEqual({ producer_byte_rate: "5", "SCRAM-SHA-256": "x" });
   const other = plan(reports, { backup: backupOf({ ...copy, topicId: "other" }) });
   expect(other.at("/config/topics/t").config["retention.ms"]).toBe("-1");
+});
+
+test("under zookeeper.set.acl only the brokers may write znodes or read credentials", () => {
+  const [tree, id] = [newTree(), { scheme: "x509", id: "CN=node" }];
+  writeMetadata(tree, plan([node(1, [{}], { chroot: "/k", znodeOwners: [id] })], { backup: backupOf({}) }), 1);
+  const [own, readable] = [
+    { perms: 31, id },
+    { perms: 1, id: { scheme: "world", id: "anyone" } },
+  ];
+  expect(tree.find("/k/config/users/a")?.acl.entries).toEqual([own]);
+  for (const path of ["/k", "/k/brokers/topics/t/partitions/0/state"])
+    expect(tree.find(path)?.acl.entries).toEqual([own, readable]);
 });
 
 test("replicas move from hosts that have left the cluster file", () => {
