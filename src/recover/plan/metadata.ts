@@ -9,7 +9,7 @@ import { ascending, listing, nameOf } from "../elections.ts";
 import type { NewZnode, Order, Plan, Situation } from "../orders.ts";
 import { refusal, type BrokerReport, type BrokerSettings, type Metadata } from "../report.ts";
 import { planAccess } from "./access.ts";
-import { chooseSource, rankSources, type Source } from "./source.ts";
+import { chooseSource, isOutvoted, rankSources, type Source } from "./source.ts";
 import { newest, planTopics } from "./topics.ts";
 import { acceptances, lostByRepairs } from "./waiting.ts";
 
@@ -57,7 +57,7 @@ export function planMetadata(situation: Situation, clusterId: string): Plan {
       one.history.damage === undefined &&
       voters.includes(one.member.id),
   );
-  if (2 * keepers.length > voters.length && lost.length === 0) {
+  if (2 * keepers.length > voters.length && lost.length === 0 && !isOutvoted(reports, clusterId)) {
     const summary = "Nothing to recover: the brokers and a majority of ZooKeeper's members have their data.";
     return {
       kind: "nothing",

@@ -104,6 +104,19 @@ test("replicas move from hosts that have left the cluster file", () => {
   expect(plan(reports, { lost: [2, 3], roster: [1, 4] }).elections).toMatchObject([{ leader: 1, replicas: [1, 4] }]);
 });
 
+test("a member that serves a truncated history under the cluster's id is not taken for healthy", () => {
+  const report = { ...node(1, [{}]), live: { clusterId: "c", brokers: [2], stuck: [] } };
+  const cluster = { chroot: "", clusterId: "c", controllerEpoch: 1, lastProducerId: 0, topics: [], partitions: [] };
+  const name = "version-2.discarded-1-16";
+  report.member?.histories.splice(
+    0,
+    1,
+    { name: "version-2", zxid: 90, clusters: [{ ...cluster, generations: {} }] },
+    { name, zxid: 50, clusters: [{ ...cluster, generations: { 1: 7 } }] },
+  );
+  expect(plan([report]).base?.name).toBe(name);
+});
+
 test("an old copy of ZooKeeper's data is not used", () => {
   const report = node(1, [{}]);
   const cluster = { chroot: "", clusterId: "c", controllerEpoch: 1, lastProducerId: 0, topics: [], partitions: [] };

@@ -3,6 +3,7 @@ import { grouped } from "../elections.ts";
 import type { Plan, Situation } from "../orders.ts";
 import { refusal } from "../report.ts";
 import { planMetadata } from "./metadata.ts";
+import { isOutvoted } from "./source.ts";
 import { planWaiting } from "./waiting.ts";
 
 /** Decides what to do, without I/O. Throws ERR_RECOVER if the operator has to decide or supply something first. */
@@ -18,7 +19,7 @@ export function planRecovery(situation: Situation): Plan {
   const clusterId = chooseCluster(situation);
   const live = reports.find((report) => report.live?.clusterId === clusterId)?.live;
   const hasStranger = reports.some(({ broker }) => (broker?.clusterId ?? clusterId) !== clusterId);
-  return live !== undefined && live.brokers.length > 0 && !hasStranger
+  return live !== undefined && live.brokers.length > 0 && !hasStranger && !isOutvoted(reports, clusterId)
     ? planWaiting(situation, live)
     : planMetadata(situation, clusterId);
 }

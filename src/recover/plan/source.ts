@@ -56,3 +56,12 @@ export function chooseSource(ranked: readonly Source[], clusterId: string): Sour
     )
   );
 }
+
+/** A truncation by the leader of empty members can leave the cluster's id in place, so that all seems well. */
+export function isOutvoted(reports: readonly Report[], clusterId: string): boolean {
+  const survivors = reports.flatMap(({ broker }) => (broker?.clusterId === clusterId ? broker : []));
+  const fresh = rankSources(reports, survivors, survivors[0]?.settings.chroot ?? "").filter(
+    ({ metadata, isStale }) => metadata?.clusterId === clusterId && !isStale,
+  );
+  return fresh.length > 0 && fresh.every(({ history }) => history.name.includes(".discarded-"));
+}
