@@ -33,7 +33,7 @@ export const OUTAGE_MUTATIONS = [
   {
     name: "demotion strikes when all disks are slow",
     file: "kafka/znodes/demotion-policy.ts",
-    find: "2 * troubled.length <= reports.length",
+    find: "2 * (isDemoted ? failing : troubled).length <= reports.length",
     replace: "true",
     by: "outages",
   },

@@ -12,7 +12,7 @@ export const OUTAGE_KINDS = Object.keys({ ...OUTAGES, ...NUISANCES }) as Kind[];
 
 const FAULTS_IN_A_RUN = 2;
 /** Longer than a disk counts as slow after its last slow operation. */
-const CALM_MS = 15_000;
+const CALM_MS = 20_000;
 
 export function drawOutages(seed: string): Fault<Kind>[] {
   const draws = new Prng(seed).fork("outages");

@@ -25,7 +25,7 @@ test("a hung read makes the disk slow, then stalled, and so it stays for a while
   void file.read(Buffer.alloc(1), 0);
   expect([await after(1500), await after(3000), await after(500)]).toEqual(["ok", "slow", "stalled"]);
   disk.thaw();
-  expect([await after(12_000), await after(500)]).toEqual(["stalled", "ok"]);
+  expect([await after(12_000), await after(6000), await after(500)]).toEqual(["stalled", "slow", "ok"]);
 });
 
 test.each([

@@ -7,7 +7,10 @@ export type DiskPace = "ok" | "slow" | "stalled";
 export interface DiskWatchLimits {
   readonly slowMs: number;
   readonly stalledMs: number;
-  /** How long a disk keeps its pace after its last slow operation. */
+  /**
+   * How long a disk stays stalled after its last slow operation. It stays slow for half as long again, so that of
+   * several disks that recover together, the last does not stand out.
+   */
   readonly holdMs: number;
 }
 
@@ -44,7 +47,8 @@ export class DiskWatch {
     for (const [startMs, { count }] of this.#running)
       if (count === 0) this.#running.delete(startMs);
       else this.#noteSince(startMs);
-    if (this.#nowMs - this.#slowUntilMs > holdMs) this.#pace = "ok";
+    const calmMs = this.#nowMs - this.#slowUntilMs;
+    if (calmMs > holdMs) this.#pace = calmMs > 1.5 * holdMs ? "ok" : "slow";
     else if (this.#slowUntilMs - this.#slowFromMs >= stalledMs) this.#pace = "stalled";
     else if (this.#pace === "ok") this.#pace = "slow";
     return this.#pace;

@@ -8,6 +8,7 @@ function reports(disks: string, links: string, wasDemoted = 0): HealthReport[] {
     id: index + 1,
     epoch: 7,
     disk: disk as DiskState,
+    isDemoted: wasDemoted === index + 1,
     wasDemoted: wasDemoted === index + 1,
     unreachable: Array.from(links.matchAll(new RegExp(`${index + 1}>(\\d)`, "g")), ([, id]) => ({
       id: Number(id),
@@ -44,12 +45,17 @@ test("blames the end of a link that was demoted before, unless the other end has
   expect(brokersToDemote(reports("ok ok ok", "1>2 3>2", 1))).toEqual([2]);
 });
 
+test("a demotion for a disk outlasts slow disks elsewhere, but not stalled ones", () => {
+  expect(brokersToDemote(reports("stalled slow slow", "", 1))).toEqual([1]);
+  expect(brokersToDemote(reports("stalled stalled ok", "", 1))).toEqual([]);
+});
+
 test("ignores reports about an earlier registration", () => {
   const [first, ...rest] = reports("ok ok ok", "2>1 3>1");
   expect(brokersToDemote([{ ...first!, epoch: 8 }, ...rest])).toEqual([]);
 });
 
 test("a report keeps an epoch beyond 32 bits", () => {
-  const observed = { disk: "stalled", unreachable: [{ id: 2, epoch: 2 ** 40 }], wasDemoted: true } as const;
+  const observed = { disk: "stalled", unreachable: [{ id: 2, epoch: 2 ** 40 }], isDemoted: false, wasDemoted: true } as const;
   expect(decodeObservations("/p", encodeObservations(observed))).toEqual(observed);
 });

@@ -21,8 +21,11 @@ export function cutLinks(reports: readonly HealthReport[]): CutLink[] {
  */
 export function brokersToDemote(reports: readonly HealthReport[]): number[] {
   const troubled = reports.filter(({ disk }) => disk !== "ok");
-  const forDisks =
-    2 * troubled.length <= reports.length ? troubled.filter(({ disk }) => disk !== "slow").map(({ id }) => id) : [];
+  const failing = troubled.filter(({ disk }) => disk !== "slow");
+  // One slow operation elsewhere must not bring a hung disk back into the ISRs.
+  const forDisks = failing
+    .filter(({ isDemoted }) => 2 * (isDemoted ? failing : troubled).length <= reports.length)
+    .map(({ id }) => id);
   const demoted = [...forDisks];
   for (let links = cutLinks(reports); ;) {
     links = links.filter(({ from, to }) => !demoted.includes(from) && !demoted.includes(to));

@@ -15,6 +15,7 @@ export interface Observations {
   readonly disk: DiskState;
   /** The brokers that have stopped answering this one. */
   readonly unreachable: readonly Incarnation[];
+  readonly isDemoted: boolean;
   /** Whether this broker is demoted, or was until lately. */
   readonly wasDemoted: boolean;
 }
@@ -23,11 +24,12 @@ export interface HealthReport extends Incarnation, Observations {}
 
 const healthPath = ({ id, epoch }: Incarnation): string => paths.health(id, epoch);
 
-export function encodeObservations({ disk, unreachable, wasDemoted }: Observations): Buffer {
+export function encodeObservations({ disk, unreachable, isDemoted, wasDemoted }: Observations): Buffer {
   return encodeJson({
     version: 1,
     disk,
     unreachable: unreachable.map(({ id, epoch }) => ({ id, epoch: String(epoch) })),
+    isDemoted,
     wasDemoted,
   });
 }
@@ -37,6 +39,7 @@ export function decodeObservations(path: string, data: Buffer | null): Observati
   return {
     disk: DISK_STATES.find((state) => state === json.text("disk")) ?? "ok",
     unreachable: json.objects("unreachable").map((peer) => ({ id: peer.int("id"), epoch: Number(peer.text("epoch")) })),
+    isDemoted: json.value["isDemoted"] === true,
     wasDemoted: json.value["wasDemoted"] === true,
   };
 }

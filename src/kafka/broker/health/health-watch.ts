@@ -87,8 +87,9 @@ export class HealthWatch {
       pinger.tick(elapsedMs);
       if (pinger.silentMs >= timing.silentMs) unreachable.push(broker);
     }
-    if (this.#demoted.includes(brokerId)) this.#blamedUntilMs = nowMs + BLAMED_MS;
-    this.#write(encodeObservations({ disk, unreachable, wasDemoted: nowMs < this.#blamedUntilMs }));
+    const isDemoted = this.#demoted.includes(brokerId);
+    if (isDemoted) this.#blamedUntilMs = nowMs + BLAMED_MS;
+    this.#write(encodeObservations({ disk, unreachable, isDemoted, wasDemoted: nowMs < this.#blamedUntilMs }));
     if (this.#mustRead) this.#read();
   }
 
