@@ -23,7 +23,7 @@ const view = (id, isrNodes) => ({
 
 test("a stale broker, a silent one and a reordered ISR add no changes", () => {
   const history = [view(1, [1, 2]), view(1, [2, 1]), undefined, view(-1, [2]), view(2, [2]), view(2, [1, 2])];
-  expect(changesOf(history.map((each) => ({ views: [history[0], each] })))).toEqual({
+  expect(changesOf(history.map((each) => ({ views: [history[0], each, each] })))).toEqual({
     controller: 1,
     leaders: 1,
     isrs: 2,

@@ -1,5 +1,6 @@
 import type { ClusterMetadata } from "../../src/kafka/client/kafka-client.ts";
 import type { Probe } from "../../test/support/outages/writers.ts";
+import { quantile } from "../statistics.ts";
 
 /** Writes must succeed for this long at the end. */
 export const STABLE_MS = 3000;
@@ -35,11 +36,14 @@ export interface Changes {
   readonly isrs: number;
 }
 
-/** Each count is that of the broker that reported the most changes. */
+/** Each count is the median of the brokers'. Probes overlap, so a broker that was cut off answers them out of order. */
 export function changesOf(probes: readonly Pick<Probe, "views">[]): Changes {
   const histories = (probes[0]?.views ?? []).map((_, broker) => probes.flatMap(({ views }) => views[broker] ?? []));
   const count = (read: (view: ClusterMetadata) => (readonly [number, unknown])[]): number =>
-    Math.max(0, ...histories.map((history) => countChanges(history.flatMap(read))));
+    quantile(
+      histories.map((history) => countChanges(history.flatMap(read))),
+      0.5,
+    );
   const partitions = (view: ClusterMetadata): ClusterMetadata["topics"][number]["partitions"] =>
     view.topics[0]?.partitions.filter(({ leaderId }) => leaderId >= 0) ?? [];
   return {

@@ -56,6 +56,11 @@ test("ignores reports about an earlier registration", () => {
 });
 
 test("a report keeps an epoch beyond 32 bits", () => {
-  const observed = { disk: "stalled", unreachable: [{ id: 2, epoch: 2 ** 40 }], isDemoted: false, wasDemoted: true } as const;
+  const observed = {
+    disk: "stalled",
+    unreachable: [{ id: 2, epoch: 2 ** 40 }],
+    isDemoted: false,
+    wasDemoted: true,
+  } as const;
   expect(decodeObservations("/p", encodeObservations(observed))).toEqual(observed);
 });
