@@ -54,8 +54,8 @@ export const OUTAGE_MUTATIONS = [
   {
     name: "demotion lets an unregistered follower back in",
     file: "kafka/replication/partition.ts",
-    find: "|| demotions.isUnregistered(broker)",
-    replace: "",
+    find: "demotions.isUnregistered(broker)",
+    replace: "false",
     by: scenario("a follower that was evicted"),
   },
 ] as const;

@@ -4,7 +4,7 @@ import { surveyCluster } from "../src/admin/health/survey.ts";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { BROKER_PORT } from "./kafka/cluster-world.ts";
 import { OUTAGES } from "./outages/faults.ts";
-import { PARTITIONS, TOPIC, Trial } from "./outages/trial.ts";
+import { TOPIC, Trial } from "./outages/trial.ts";
 
 const { NONE, NOT_LEADER_OR_FOLLOWER } = ErrorCode;
 const FLUSHED = { settings: ["log.flush.interval.messages=1"] };
@@ -29,8 +29,7 @@ test.each([
     const victim = trial.controller;
     await trial.survive(kind, trial.siteOf(victim), 2500);
     expect(trial.controller).not.toBe(victim);
-    for (const partition of PARTITIONS)
-      expect(trial.scenario.isr(TOPIC, partition)).toEqual(trial.scenario.others(victim));
+    expect(trial.scenario.isr(TOPIC, victim - 1)).toEqual(trial.scenario.others(victim));
     expect((await findings(trial)).filter((message) => message.startsWith("Broker"))).toEqual([
       expect.stringMatching(`^Broker ${victim} ${cause}`),
     ]);
@@ -53,26 +52,30 @@ test.each([
 );
 
 test("a demoted broker keeps its only copies and the ISRs that need it, and rejoins idle partitions", () =>
-  Trial.play(
-    { topics: [TOPIC, "only", "all", "idle", "late"], settings: ["odradek.disk.reserve.bytes=10000000"] },
-    async (trial) => {
-      const { scenario: s } = trial;
-      await s.topic("only", { assignments: [[2]] });
-      await s.topic("all", { settings: { "min.insync.replicas": "3" } });
-      await s.topic("idle");
-      const { disk } = s.cluster.node(2);
-      const fromMs = s.world.nowMs;
-      disk.options.capacityBytes = disk.files.usedBytes + 9_000_000;
-      await s.run(9000);
-      expect(trial.outageMs(fromMs)).toBeLessThan(8000);
-      expect([s.isr("only"), s.isr("all"), s.isr("idle")]).toEqual([[2], [1, 2, 3], [1, 3]]);
-      expect(await s.write(1, "all", ["a"])).toBe(NONE);
-      await s.topic("late", { assignments: [[2, 3, 1]] });
-      expect(await s.write(3, "late", ["a"])).toBe(NONE);
-      trial.heal();
-      await s.until("it rejoins", () => s.isr("idle").length === 3);
-    },
-  ));
+  Trial.play({ topics: [TOPIC, "only", "all", "idle", "late"] }, async (trial) => {
+    const { scenario: s } = trial;
+    await s.topic("only", { assignments: [[2]] });
+    await s.topic("all", { settings: { "min.insync.replicas": "3" } });
+    await s.topic("idle");
+    await trial.survive("reachesNobody", trial.siteOf(2), 0);
+    expect([s.isr("only"), s.isr("all"), s.isr("idle")]).toEqual([[2], [1, 2, 3], [1, 3]]);
+    await s.topic("late", { assignments: [[2, 3, 1]] });
+    expect([await s.write(2, "only", ["a"]), await s.write(3, "late", ["a"])]).toEqual([NONE, NONE]);
+    trial.heal();
+    await s.until("it rejoins", () => s.isr("idle").length === 3, 3000);
+  }));
+
+test("a demoted follower that keeps up stays in sync, and takes over from a leader that stops", () =>
+  Trial.play({ topics: [TOPIC, "pair"], settings: ["odradek.disk.reserve.bytes=10000000"] }, async (trial) => {
+    const { scenario: s } = trial;
+    await s.topic("pair", { assignments: [[1, 2]] });
+    const { disk } = s.cluster.node(2);
+    disk.options.capacityBytes = disk.files.usedBytes + 9_000_000;
+    await s.run(8000);
+    expect([s.leader(TOPIC, 1), s.isr(TOPIC, 1), s.isr("pair")]).toEqual([3, [1, 2, 3], [1, 2]]);
+    await s.stop(1);
+    expect(s.leader("pair")).toBe(2);
+  }));
 
 test("a follower that was evicted and has then lost its session stays out, although it can fetch", () =>
   Trial.play({}, async (trial) => {

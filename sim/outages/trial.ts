@@ -7,7 +7,7 @@ import { Violation } from "../zookeeper/violation.ts";
 import { NUISANCES, OUTAGES, type FaultSite, type Server } from "./faults.ts";
 
 export const TOPIC = "t";
-export const PARTITIONS = [0, 1, 2];
+const PARTITIONS = [0, 1, 2];
 const OUTAGE_MS_MAX = 8000;
 /** If the fault also strikes ZooKeeper's leader. */
 const LONG_OUTAGE_MS_MAX = 12_000;

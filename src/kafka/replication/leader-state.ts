@@ -112,10 +112,6 @@ export class LeaderState {
     return this.#isr;
   }
 
-  get followers(): readonly number[] {
-    return [...this.#followers.keys()];
-  }
-
   /** The number of assigned replicas, including this broker. */
   get replicaCount(): number {
     return this.#followers.size + 1;
@@ -256,7 +252,14 @@ export class LeaderState {
     return (this.#pending = this.#proposal(this.#isr.filter((one) => one !== broker)));
   }
 
-  /** Proposes removing these followers, whether or not they lag, unless fewer than `sizeMin` replicas would remain. */
+  /** The followers that have not fetched from this leader, or have not been caught up within `ms`. */
+  lagging(nowMs: number, ms: number): number[] {
+    return [...this.#followers]
+      .filter(([, follower]) => follower.logEndOffset < 0 || nowMs - caughtUpOf(follower) > ms)
+      .map(([id]) => id);
+  }
+
+  /** Proposes removing these followers, unless fewer than `sizeMin` replicas would remain. */
   eviction(brokers: readonly number[], sizeMin: number): IsrProposal | undefined {
     const isr = this.#isr.filter((broker) => !brokers.includes(broker));
     if (this.#pending !== undefined || isr.length === this.#isr.length || isr.length < sizeMin) return undefined;

@@ -38,8 +38,9 @@ export interface Leadership {
 
 /** What a leader needs to know about demoted brokers (docs/design/failover.md). */
 export interface Demotions {
-  /** Whether the follower should be outside the ISR, as far as min.insync.replicas allows. */
-  readonly excludes: (broker: number) => boolean;
+  /** Whether the follower may lag only for `lagMsMax`. */
+  isDemoted(broker: number): boolean;
+  readonly lagMsMax: number;
   /** How long it may take until a leader that its followers cannot reach is replaced. */
   readonly handOverMs: number;
   /** A follower that was evicted before its session ended can still fetch, because the leader epoch has not changed. */
@@ -375,17 +376,22 @@ export class Partition implements FollowedReplica, IsrSubject {
     this.#propose(state.shrink(this.log.writtenOffset, clock.monotonicMs(), lagMsMax, lastMsMin));
   }
 
-  /** Proposes removing demoted followers from the ISR, and stops waiting for those outside it. */
+  /**
+   * Proposes removing demoted followers that lag from the ISR, as far as min.insync.replicas allows, and stops waiting for
+   * those outside it. Call this often while a broker is demoted.
+   */
   evictDemoted(): void {
-    const { demotions } = this.#options;
+    const { demotions, clock } = this.#options;
     const state = this.#leaderState();
-    const demoted = demotions === undefined ? [] : (state?.followers.filter(demotions.excludes) ?? []);
-    if (state === undefined || demotions === undefined || demoted.length === 0) return;
-    for (const broker of demoted) if (!state.isr.includes(broker)) state.disregard(broker);
-    this.#propose(state.eviction(demoted, demotions.inSyncMin(this)));
+    if (state === undefined || demotions === undefined) return;
+    const late = state.lagging(clock.monotonicMs(), demotions.lagMsMax).filter((id) => demotions.isDemoted(id));
+    if (late.length === 0) return;
+    for (const broker of late) if (!state.isr.includes(broker)) state.disregard(broker);
+    const eviction = state.eviction(late, demotions.inSyncMin(this));
+    this.#propose(eviction);
     this.#advance();
     // A fetch session skips an idle partition, so its follower would never be proposed again.
-    this.#wake("end");
+    if (eviction !== undefined) this.#wake("end");
   }
 
   #keepsOut(broker: number): boolean {
@@ -393,7 +399,7 @@ export class Partition implements FollowedReplica, IsrSubject {
     return (
       demotions !== undefined &&
       !this.inSync.includes(broker) &&
-      (demotions.excludes(broker) || demotions.isUnregistered(broker)) &&
+      demotions.isUnregistered(broker) &&
       this.inSyncCount >= demotions.inSyncMin(this)
     );
   }

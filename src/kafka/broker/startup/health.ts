@@ -45,13 +45,16 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
       for (const { server } of listeners.bound) server.closeConnections();
     },
   });
+  const evict = (): void => {
+    if (membership.demoted.size > 0) for (const partition of replicas.partitions) partition.evictDemoted();
+  };
   const health = new HealthWatch({
     ...shared,
     onDemoted: (brokers) => {
       membership.demoted = brokers;
       membership.controller?.setDemoted(brokers);
       replacement.setDemoted(brokers.has(brokerId));
-      for (const partition of replicas.partitions) partition.evictDemoted();
+      evict();
     },
   });
   let tickedMs = host.clock.monotonicMs();
@@ -66,6 +69,7 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
     const disk = isFull && pace !== "stalled" ? "full" : pace;
     health.tick(elapsedMs, disk);
     replacement.tick(elapsedMs, disk);
+    evict();
     membership.isIsolated = replacement.isIsolated;
     ticks.set(nowMs + timing.tickMs);
   };

@@ -18,6 +18,9 @@ import { createRepairCluster } from "./repair-cluster.ts";
 import type { Storage } from "./storage.ts";
 import { createThrottles, type Throttles } from "./throttles.ts";
 
+/** How long a demoted follower may lag, beyond the wait of an idle fetch. */
+const DEMOTED_LAG_MS = 500;
+
 /** `leaderEpoch` is undefined if this broker does not lead the partition. */
 type LeadershipListener = (partition: number, leaderEpoch: number | undefined) => void;
 
@@ -66,7 +69,8 @@ export function createReplication(context: StartupContext, storage: Storage): Re
     isr,
     demotions: {
       inSyncMin,
-      excludes: (id) => config.evictsDemoted && membership.demoted.has(id) && !membership.demoted.has(brokerId),
+      lagMsMax: config.replicaFetchWaitMaxMs + DEMOTED_LAG_MS,
+      isDemoted: (id) => config.evictsDemoted && membership.demoted.has(id) && !membership.demoted.has(brokerId),
       isUnregistered: (id) => config.fastFailoverEnable && metadata.broker(id) === undefined,
       handOverMs: config.fastFailoverEnable ? 1.5 * config.zookeeperSessionTimeoutMs : 0,
     },

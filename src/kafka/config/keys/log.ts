@@ -221,7 +221,7 @@ export const replicationKeys = {
   }),
   "replica.lag.time.max.ms": long(30_000, {
     importance: "high",
-    doc: "How long a follower may lag behind the leader before it is removed from the ISR. Unless this is set, a demoted broker is removed at once",
+    doc: "How long a follower may lag behind the leader before it is removed from the ISR. Unless this is set, a demoted broker may lag for only a second",
   }),
   "replica.socket.timeout.ms": int(30_000, {
     importance: "high",
