@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { checkCluster } from "../src/admin/doctor/check-cluster.ts";
 import { surveyCluster } from "../src/admin/health/survey.ts";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
+import { ZooKeeperClient } from "../src/zookeeper/client/client.ts";
 import { BROKER_PORT } from "./kafka/cluster-world.ts";
 import { OUTAGES } from "./outages/faults.ts";
 import { TOPIC, Trial } from "./outages/trial.ts";
@@ -75,6 +76,38 @@ test("a demoted follower that keeps up stays in sync, and takes over from a lead
     expect([s.leader(TOPIC, 1), s.isr(TOPIC, 1), s.isr("pair")]).toEqual([3, [1, 2, 3], [1, 2]]);
     await s.stop(1);
     expect(s.leader("pair")).toBe(2);
+  }));
+
+test.each(["without fast failover", "beside brokers that report nothing"])("a full leader hands over %s", (how) =>
+  Trial.play(
+    { settings: ["odradek.disk.reserve.bytes=10000000", "odradek.fast.failover.enable=false"] },
+    async (trial) => {
+      const { scenario: s } = trial;
+      if (how.startsWith("beside")) {
+        const zookeeper = new ZooKeeperClient(s.client.host, { connect: "z1:2181", sessionTimeoutMs: 6000 });
+        zookeeper.start();
+        for (const name of (await s.world.settle(zookeeper.getChildren("/brokers"))).value.children)
+          if (/^health-[13]-/.test(name)) await s.world.settle(zookeeper.delete(`/brokers/${name}`, -1));
+        await s.world.settle(zookeeper.close());
+      }
+      const [{ disk }, fromMs] = [s.cluster.node(2), s.world.nowMs];
+      disk.options.capacityBytes = disk.files.usedBytes + 9_000_000;
+      await s.run(10_000);
+      expect(s.leader(TOPIC, 1)).toBe(3);
+      expect(trial.outageMs(fromMs)).toBeLessThan(8000);
+    },
+  ),
+);
+
+test("a broker that starts behind a cut link sends clients on, instead of denying the topics", () =>
+  Trial.play({}, async (trial) => {
+    const { scenario: s } = trial;
+    const victim = bystander(trial);
+    await s.stop(victim);
+    OUTAGES.unreachable(trial.siteOf(victim));
+    s.start(victim);
+    await s.run(11_000);
+    await expect(s.world.settle(s.client.describe(victim, [TOPIC]))).rejects.toMatchObject({ code: "ECONNRESET" });
   }));
 
 test("a follower that was evicted and has then lost its session stays out, although it can fetch", () =>

@@ -32,6 +32,7 @@ export interface HealthWatchOptions {
   readonly tasks: TaskGroup;
   readonly interBrokerListener: string;
   readonly timing: HealthTiming;
+  readonly pings: boolean;
   open(address: Address): PeerLink;
   onDemoted(brokers: ReadonlySet<number>): void;
 }
@@ -70,6 +71,10 @@ export class HealthWatch {
       sessionExpired: () => undefined,
       sessionStarted: () => undefined,
     });
+  }
+
+  get reports(): readonly HealthReport[] {
+    return this.#reports;
   }
 
   /** Call after every registration. */
@@ -137,7 +142,7 @@ export class HealthWatch {
         return;
       }
       this.#reports = reports;
-      this.#pingOnly(reports);
+      if (this.#options.pings) this.#pingOnly(reports);
       this.#decide();
       if (this.#mustRead) this.#read();
     });

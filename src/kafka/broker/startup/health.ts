@@ -1,12 +1,15 @@
 import { Alarm } from "../../../host/alarm.ts";
 import type { DiskWatch } from "../../../host/disk-watch.ts";
 import type { Address } from "../../../lib/address.ts";
+import { ignoreOperational } from "../../../lib/error.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
+import { FullLeader, type FullLeaderView } from "../health/full-leader.ts";
 import { HealthWatch } from "../health/health-watch.ts";
 import { ReplacementWatch } from "../health/replacement-watch.ts";
 import { healthTiming } from "../health/timing.ts";
 import type { ListenerSet } from "../lifecycle/listener-set.ts";
+import { removeRegistration } from "../lifecycle/registration.ts";
 import type { Membership, StartupContext } from "./context.ts";
 import { openControlLink } from "./links.ts";
 
@@ -24,16 +27,15 @@ export interface Health {
   close(): void;
 }
 
-/** Watches for the faults that end no ZooKeeper session. Undefined if odradek.fast.failover.enable is false. */
-export function createHealth(context: StartupContext, inputs: HealthInputs): Health | undefined {
-  const { host, brokerId, config } = context;
+/** Watches for the faults that end no ZooKeeper session. Without odradek.fast.failover.enable, only for a full disk. */
+export function createHealth(context: StartupContext, inputs: HealthInputs): Health {
+  const { host, log, brokerId, config, metadata, zookeeper, zookeeperTasks } = context;
   const { membership, replicas, listeners, logs, diskWatch } = inputs;
-  if (!config.fastFailoverEnable) return undefined;
   const timing = healthTiming(config.zookeeperSessionTimeoutMs);
   const shared = {
     ...context,
     timing,
-    tasks: context.zookeeperTasks,
+    tasks: zookeeperTasks,
     interBrokerListener: config.interBrokerListenerName,
     open: (address: Address) => openControlLink(context, () => address, { timeoutMs: timing.silentMs }),
   };
@@ -50,6 +52,7 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
   };
   const health = new HealthWatch({
     ...shared,
+    pings: config.fastFailoverEnable,
     onDemoted: (brokers) => {
       membership.demoted = brokers;
       membership.controller?.setDemoted(brokers);
@@ -57,6 +60,17 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
       evict();
     },
   });
+  const fullLeader = new FullLeader(timing.silentMs);
+  const view = (): FullLeaderView => ({
+    brokerId,
+    partitions: replicas.partitions,
+    reports: health.reports,
+    liveBrokers: metadata.brokers.length,
+  });
+  const registerAgain = (): void => {
+    log.warn("The disk is full; registering again, so that the controller elects other leaders");
+    zookeeperTasks.run(() => zookeeper.run(removeRegistration(brokerId, zookeeper.sessionId)).catch(ignoreOperational));
+  };
   let tickedMs = host.clock.monotonicMs();
   let isClosed = false;
   const tick = (): void => {
@@ -64,11 +78,12 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
     // A stall of this process says nothing about its peers or its disk.
     const elapsedMs = Math.min(nowMs - tickedMs, 1.5 * timing.tickMs);
     tickedMs = nowMs;
-    const pace = diskWatch.advance(elapsedMs);
+    const pace = config.fastFailoverEnable ? diskWatch.advance(elapsedMs) : "ok";
     const isFull = logs.directories.some(({ failure, reserve }) => failure === undefined && reserve.isFull);
     const disk = isFull && pace !== "stalled" ? "full" : pace;
     health.tick(elapsedMs, disk);
-    replacement.tick(elapsedMs, disk);
+    if (config.fastFailoverEnable) replacement.tick(elapsedMs, disk);
+    if (fullLeader.tick(elapsedMs, isFull ? view() : undefined)) registerAgain();
     evict();
     membership.isIsolated = replacement.isIsolated;
     ticks.set(nowMs + timing.tickMs);

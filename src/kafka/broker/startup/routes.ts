@@ -180,6 +180,7 @@ function dataRoutes(context: StartupContext, services: RouteServices, topicIds: 
       clusterId,
       metadata,
       topicIds,
+      isDemoted: () => context.membership.demoted.has(context.brokerId),
       autoCreateTopics: config.autoCreateTopicsEnable,
       createTopic: (topic, pace) => topics.createWithDefaults(topic, pace),
       offsetsTopic,

@@ -163,7 +163,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   const onRegistered = (sessionId: bigint, epoch: number): void => {
     registrationWatch.watch(sessionId, epoch);
     fastFailover?.join(epoch);
-    health?.join(sessionId, epoch);
+    health.join(sessionId, epoch);
     advertiser.publish();
   };
   const controller = createController(context, membership, registered, advertiser, onRegistered);
@@ -172,7 +172,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   controller.start();
   shutdown.add(() => registrationWatch.close());
   shutdown.add(() => fastFailover?.close());
-  shutdown.add(() => health?.close());
+  shutdown.add(() => health.close());
   onRegistered(registered.sessionId, membership.brokerEpoch);
 
   const configWatcher = createConfigWatcher(context, logs, controller);

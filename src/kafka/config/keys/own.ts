@@ -4,7 +4,7 @@ import { boolean, int, long, string } from "../../../lib/config/key.ts";
 /** Odradek's own configs. Apache's broker does not know them and starts anyway. */
 export const ownKeys = {
   "odradek.fast.failover.enable": boolean(true, {
-    doc: "Whether this broker and the others that enable it watch each other, and move leaders when a process dies, a link between brokers is cut or a disk hangs. If false, only the end of a ZooKeeper session does, as in Kafka",
+    doc: "Whether this broker and the others that enable it watch each other, and move leaders when a process dies, a link between brokers is cut or a disk hangs. If false, only a full disk or the end of a ZooKeeper session does, as in Kafka",
   }),
   "odradek.metrics.port": int(null, {
     min: 1,
