@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
+import { requireRecent } from "../src/recover/plan/report-age.ts";
 import { play } from "./operators/play.ts";
-import { loseDisks, nodesOf, recover, stopAll } from "./operators/recover.ts";
+import { loseDisks, nodesOf, recover, stopAll, survey } from "./operators/recover.ts";
 import { ORDERS } from "./operators/site.ts";
 
 test("the survivor of three keeps its metadata from two empty members, and the cluster is recovered from it", () =>
@@ -22,7 +23,7 @@ test("the survivor of three keeps its metadata from two empty members, and the c
     await site.healAndCheck();
   }));
 
-test("ZooKeeper's data is rebuilt from the disks, and a replica that is behind does not lead", () =>
+test("ZooKeeper's data is rebuilt from the disks, a replica that is behind does not lead, and the reports expire", () =>
   play(
     1,
     async (site) => {
@@ -31,10 +32,15 @@ test("ZooKeeper's data is rebuilt from the disks, and a replica that is behind d
       await site.write(ORDERS);
       stopAll(site);
       loseDisks(site, site.cluster.members);
+      await site.run(60_000);
+      const given = await survey(site, [site.cluster.node(2)]);
       expect((await recover(site)).kind).toBe("rebuild");
+      requireRecent(await survey(site, nodesOf(site, [1])), given);
       await site.start(1);
       await site.healAndCheck();
       expect(await recover(site)).toMatchObject({ kind: "nothing", orders: [] });
+      for (const own of await survey(site, nodesOf(site, [1])))
+        expect(() => requireRecent([own], given)).toThrow("has run since these reports were written: broker 2");
     },
     "/kafka/a",
   ));

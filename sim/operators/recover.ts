@@ -3,7 +3,7 @@ import { readBrokerConfig } from "../../src/kafka/config/broker-config.ts";
 import { must } from "../../src/lib/assert.ts";
 import { needsStop, type Plan, type Situation } from "../../src/recover/orders.ts";
 import { planRecovery } from "../../src/recover/plan/plan.ts";
-import { parseReports } from "../../src/recover/report.ts";
+import { parseReports, type Report } from "../../src/recover/report.ts";
 import { carryOut, surveyServer, type Server } from "../../src/recover/server.ts";
 import { restoreDisk } from "./disk-copy.ts";
 import type { Site } from "./site.ts";
@@ -18,6 +18,21 @@ export function nodesOf({ cluster }: Site, ids: readonly number[]): SimNode[] {
   return ids.flatMap((id) => [cluster.node(id), must(cluster.members[id - 1], "member")]);
 }
 
+function serverOf({ cluster }: Site, node: SimNode): Server {
+  return cluster.members.includes(node)
+    ? { member: cluster.memberConfig(node) }
+    : { broker: readBrokerConfig(cluster.brokerProperties(node), "server.properties") };
+}
+
+/** Runs `odradek recover --report`. */
+export async function survey(site: Site, on: readonly SimNode[]): Promise<Report[]> {
+  const down = on.filter((node) => !node.up);
+  for (const node of down) node.start();
+  const found = await site.world.settle(Promise.all(on.map((node) => surveyServer(node.host, serverOf(site, node)))));
+  for (const node of down) node.kill();
+  return parseReports(JSON.stringify(found), "the reports");
+}
+
 export interface Recovery extends Partial<Pick<Situation, "lost" | "clusterId">> {
   /** The machines that take part; by default all. */
   readonly on?: readonly SimNode[];
@@ -29,22 +44,17 @@ export interface Recovery extends Partial<Pick<Situation, "lost" | "clusterId">>
 export async function recover(site: Site, options: Recovery = {}): Promise<Plan & { readonly isDone: boolean }> {
   const { cluster, world } = site;
   const { on = cluster.machines, lost = [], clusterId, cutAfter = Infinity } = options;
-  const serverOf = (node: SimNode): Server =>
-    cluster.members.includes(node)
-      ? { member: cluster.memberConfig(node) }
-      : { broker: readBrokerConfig(cluster.brokerProperties(node), "server.properties") };
   const down = on.filter((node) => !node.up);
   for (const node of down) node.start();
   let plan: Plan;
   const progress = { isDone: false };
   try {
-    const found = await world.settle(Promise.all(on.map((node) => surveyServer(node.host, serverOf(node)))));
-    const reports = parseReports(JSON.stringify(found), "the reports");
+    const reports = await survey(site, on);
     plan = planRecovery({ reports, lost, clusterId, wallMs: must(on[0], "machine").host.clock.wallMs() });
     const apply = async (): Promise<void> => {
       for (const order of plan.orders) {
         const node = must(on[order.server], "machine");
-        await carryOut(node.host, serverOf(node), order);
+        await carryOut(node.host, serverOf(site, node), order);
       }
       progress.isDone = true;
     };

@@ -1,7 +1,7 @@
 import type { Disk } from "../host/disk.ts";
 import { replaceTextFile } from "../host/durable-file.ts";
 import type { Host } from "../host/host.ts";
-import { readGenerationFile } from "../kafka/broker/lifecycle/generations.ts";
+import { GENERATION_FILE, readGenerationFile } from "../kafka/broker/lifecycle/generations.ts";
 import type { BrokerConfig } from "../kafka/config/broker-config.ts";
 import { formatMetaProperties, type DirectoryOwner } from "../kafka/config/meta-properties.ts";
 import { parseLeaderEpochs, parseOffsets, readTextFile } from "../kafka/log/files/checkpoint.ts";
@@ -20,7 +20,7 @@ import {
 } from "../kafka/log/files/names.ts";
 import { decodeSideFile, STATE_FILE, type StoredState } from "../kafka/log/files/side-format.ts";
 import { scanBatches } from "../kafka/log/segments/scan.ts";
-import { createEntry, isSetAsideDirectory } from "../kafka/log/set-aside/entry.ts";
+import { createEntry, isSetAsideDirectory, isWholeLog, listEntries } from "../kafka/log/set-aside/entry.ts";
 import { batchLastOffset, batchLeaderEpoch, isBatchChecksumValid } from "../kafka/records/batch.ts";
 import type { LogEnd } from "../kafka/replication/repair/peer.ts";
 import { errorCode } from "../lib/error.ts";
@@ -39,6 +39,7 @@ export async function readBrokerDisks(
 ): Promise<Omit<BrokerReport, "isRunning" | "settings">> {
   let first: DirectoryOwner | undefined;
   let generation = 0;
+  let activeMs = 0;
   const logs: StoredLog[][] = [];
   const emptyDirectories: string[] = [];
   for (const path of config.logDirs) {
@@ -55,13 +56,17 @@ export async function readBrokerDisks(
         `${path} belongs to broker ${brokerId} of cluster ${clusterId}, which does not match broker.id or the other log.dirs. Correct them`,
       );
     generation = Math.max(generation, (await readGenerationFile(disk, path, { brokerId, clusterId }))?.from ?? 0);
+    activeMs = Math.max(activeMs, (await disk.stat(`${path}/${GENERATION_FILE}`))?.modifiedMs ?? 0);
   }
+  const entries = await Promise.all(config.logDirs.map((path) => listEntries(disk, path)));
   return {
     id: (first ?? config).brokerId,
     clusterId: first?.clusterId,
     emptyDirectories,
     generation,
+    activeMs,
     logs: logs.flat(),
+    setAside: entries.flat().filter(isWholeLog).map(nameOf),
   };
 }
 

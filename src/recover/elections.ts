@@ -8,10 +8,9 @@ import type { Election } from "./orders.ts";
 
 /** Choosing a partition's leader, for a stopped cluster and for a running one. */
 
-/** The first of the best. A later epoch does not count if the log ends before what another knows to be committed. */
-export function mostComplete<T extends LogEnd & { readonly highWatermark: number }>(logs: readonly T[]): T | undefined {
-  const committed = Math.max(...logs.map(({ offset, highWatermark }) => Math.min(offset, highWatermark)));
-  return logs.filter(({ offset }) => offset >= committed).toSorted((a, b) => compareEnds(b, a))[0];
+/** The first of the best. High watermarks do not count: an unclean election overrules those of earlier epochs. */
+export function mostComplete<T extends LogEnd>(logs: readonly T[]): T | undefined {
+  return logs.toSorted((a, b) => compareEnds(b, a))[0];
 }
 
 export function rotated<T>(items: readonly T[], by: number): T[] {
@@ -44,17 +43,6 @@ export function nameOf({ topic, partition }: TopicPartition): string {
 /** A line of a plan that names every one of them, or no line if there is none. */
 export function listing(text: string, noun: string, names: readonly string[]): string[] {
   return names.length === 0 ? [] : [`${text} (${counted(names.length, noun)}): ${names.join(", ")}.`];
-}
-
-export function lostRecords(emptied: readonly string[], behind: readonly string[]): string[] {
-  return [
-    ...listing(
-      "ALL RECORDS of partitions that have no replica left, which start again at offset 0",
-      "partition",
-      emptied,
-    ),
-    ...listing("Any records that only the lost in-sync replicas had", "partition", behind),
-  ];
 }
 
 export function encodeElection({ leader, leaderEpoch }: Election, controllerEpoch: number): Buffer {

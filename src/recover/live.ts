@@ -2,7 +2,9 @@ import { replaceTextFile } from "../host/durable-file.ts";
 import type { Host } from "../host/host.ts";
 import { within } from "../host/wait.ts";
 import { BrokerConnection } from "../kafka/client/broker-connection.ts";
-import { PeerLink } from "../kafka/client/peer-link.ts";
+import { PeerLink, responseOf } from "../kafka/client/peer-link.ts";
+import { describeProducers } from "../kafka/protocol/messages/describe-producers.ts";
+import { isUndecidedTag } from "../kafka/protocol/undecided.ts";
 import { Peer } from "../kafka/replication/repair/peer.ts";
 import { decodeBrokerRegistration, type BrokerRegistration } from "../kafka/znodes/broker.ts";
 import { findClusterId, readAssignments } from "../kafka/znodes/operations.ts";
@@ -77,14 +79,30 @@ export function readLive(host: Host, setup: BrokerSetup): Promise<LiveReport | u
           const state = await peer.state();
           if (state === undefined) continue;
           if (broker === one.leader && state.leaderEpoch >= 0) served.add(one);
-          one.ends.push({ broker, epoch: state.epoch, offset: state.offset, highWatermark: peer.highWatermark });
+          one.ends.push({ broker, epoch: state.epoch, offset: state.offset, transactions: [] });
         }
       });
+      // Last, because Apache Kafka 2.7.1 closes the connection on this request.
+      await forEach(
+        suspects.filter(({ leader }) => leader < 0),
+        PROBES_AT_ONCE,
+        async (one) => {
+          for (const end of one.ends) end.transactions = await transactionStarts(links.get(end.broker), one);
+        },
+      );
     } finally {
       for (const link of links.values()) link.close();
     }
     return { clusterId, brokers: [...links.keys()], stuck: suspects.filter((one) => !served.has(one)) };
   });
+}
+
+async function transactionStarts(link: PeerLink | undefined, { topic, partition }: StuckPartition): Promise<number[]> {
+  const topics = [{ name: topic, partitionIndexes: [partition] }];
+  const response = await responseOf(link?.send(describeProducers, 0, { topics }));
+  return (response?.topics[0]?.partitions[0]?.activeProducers ?? [])
+    .filter((one) => one.currentTxnStartOffset >= 0 && !isUndecidedTag(one.coordinatorEpoch))
+    .map((one) => one.currentTxnStartOffset);
 }
 
 function linkTo(host: Host, { config, security }: BrokerSetup, { endpoints }: BrokerRegistration): PeerLink {

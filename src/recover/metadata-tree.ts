@@ -10,7 +10,7 @@ import { secureAcl } from "../kafka/znodes/security.ts";
 import { decodePartitionState, decodeTopic } from "../kafka/znodes/topic.ts";
 import { must } from "../lib/assert.ts";
 import { OPEN_ACL } from "../zookeeper/client/operations.ts";
-import { makeZxid, zxid } from "../zookeeper/protocol/ids.ts";
+import { counterOf, makeZxid, zxid } from "../zookeeper/protocol/ids.ts";
 import type { AclEntry } from "../zookeeper/protocol/records.ts";
 import { NO_OWNER } from "../zookeeper/tree/owner.ts";
 import { parentPath } from "../zookeeper/tree/paths.ts";
@@ -40,8 +40,12 @@ function metadataAt(tree: DataTree, chroot: string): Metadata {
       .find(chroot + path)
       ?.children?.names()
       .toSorted() ?? [];
+  let activeMs = 0;
   const read = <T>(path: string, decode: (data: Buffer, path: string) => T): T | undefined => {
     const node = tree.find(chroot + path);
+    const stat = node && tree.statOf(node);
+    // Only writeMetadata uses the first zxid of an epoch.
+    if (stat !== undefined && counterOf(zxid(stat.mzxid)) > 0) activeMs = Math.max(activeMs, stat.mtime);
     const data = node && tree.dataOf(node);
     return data && data.length > 0 ? decode(data, path) : undefined;
   };
@@ -52,7 +56,7 @@ function metadataAt(tree: DataTree, chroot: string): Metadata {
   const topics = children(paths.topics);
   const generationOf = (id: string): number =>
     read(paths.generation(Number(id)), (data, path) => decodeGeneration(path, data)) ?? 0;
-  return {
+  const found = {
     chroot,
     clusterId: read(paths.clusterId, decodeClusterId),
     controllerEpoch: read(paths.controllerEpoch, decodeControllerEpoch) ?? 0,
@@ -78,6 +82,7 @@ function metadataAt(tree: DataTree, chroot: string): Metadata {
       ),
     ),
   };
+  return { ...found, activeMs };
 }
 
 /** Also ends all sessions, and with them the registrations of the brokers and the controller. */

@@ -17,7 +17,7 @@ export interface Situation {
 }
 
 export interface Backup {
-  readonly manifest: Pick<Manifest, "clusterId" | "startedMs" | "topics" | "users" | "acls" | "quotas">;
+  readonly manifest: Pick<Manifest, "clusterId" | "startedMs" | "problems" | "topics" | "users" | "acls" | "quotas">;
   readonly credentials: readonly UserCredentials[];
 }
 

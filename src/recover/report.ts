@@ -43,7 +43,11 @@ const broker = z.object({
   /** Log directories without meta.properties. */
   emptyDirectories: z.array(z.string()),
   generation: z.int(),
+  /** When the generation last advanced. */
+  activeMs: z.optional(z.number()),
   logs: z.array(storedLog),
+  /** The partitions whose whole logs it has set aside. */
+  setAside: z.array(z.string()),
   settings: brokerSettings,
 });
 
@@ -58,6 +62,8 @@ const metadata = z.object({
   controllerEpoch: z.int(),
   lastProducerId: z.int(),
   generations: z.record(z.string(), z.int()),
+  /** When a broker last wrote one of these znodes. */
+  activeMs: z.optional(z.number()),
   topics: z.array(z.object({ name: z.string(), created: z.optional(creation) })),
   partitions: z.array(z.object(partitionState)),
 });
@@ -81,14 +87,15 @@ const member = z.object({
 const stuckPartition = z.object({
   ...partitionState,
   leader: z.int(),
-  /** Of the replicas that respond. */
-  ends: z.array(z.object({ broker: z.int(), ...end, highWatermark: z.int() })),
+  /** Of the replicas that respond, with the start offsets of their open transactions. */
+  ends: z.array(z.object({ broker: z.int(), ...end, transactions: z.array(z.int()) })),
 });
 
 const live = z.object({ clusterId: z.string(), brokers: ids, stuck: z.array(stuckPartition) });
 
 const report = z.object({
   version: z.literal(1),
+  writtenMs: z.number(),
   broker: z.optional(broker),
   member: z.optional(member),
   /** Only if ZooKeeper has a quorum and a cluster. */
@@ -117,6 +124,10 @@ export function parseReports(text: string, origin: string): Report[] {
   throw refusal(
     `${origin} is not a server's report: ${problem}. Write it with this version's odradek recover --report`,
   );
+}
+
+export function nodeText(of: Report): string {
+  return [of.broker && `broker ${of.broker.id}`, of.member && `member ${of.member.id}`].filter(Boolean).join(" and ");
 }
 
 export function refusal(message: string): OperationalError {

@@ -20,7 +20,7 @@ export interface Server {
 /** Changes nothing. */
 export async function surveyServer(host: Host, { broker, member }: Server): Promise<Report> {
   const { disk } = host;
-  const report: Report = { version: 1 };
+  const report: Report = { version: 1, writtenMs: host.clock.wallMs() };
   if (broker !== undefined)
     report.broker = {
       isRunning: await isInUse(disk, broker.config.logDirs),

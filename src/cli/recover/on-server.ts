@@ -5,7 +5,8 @@ import { must } from "../../lib/assert.ts";
 import { decodeText } from "../../lib/text-file.ts";
 import { needsStop, type Order, type Plan } from "../../recover/orders.ts";
 import { planRecovery } from "../../recover/plan/plan.ts";
-import { parseReports, refusal, type Report } from "../../recover/report.ts";
+import { requireRecent } from "../../recover/plan/report-age.ts";
+import { nodeText, parseReports, refusal, type Report } from "../../recover/report.ts";
 import { surveyServer } from "../../recover/server.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { requireConsent } from "../deploy/session.ts";
@@ -48,6 +49,7 @@ export async function recoverHere(nodes: readonly NodeFiles[], options: OnServer
   const others = given.filter((report) => !own.some((one) => nodeText(one) === nodeText(report)));
   const reports = [...own, ...others.map((report) => ({ ...report, live: undefined }))];
   const plan = planRecovery({ reports, lost, clusterId, backup, wallMs: host.clock.wallMs() });
+  if (needsStop(plan)) requireRecent(own, given);
   const orders = ownOrders(plan, own);
   const advice = [...nextSteps(plan, reports, own.length), ...plan.advice];
   return present({ ...plan, orders, advice }, options, io, async () => {
@@ -71,10 +73,6 @@ function ownOrders(plan: Plan, own: readonly Report[]): Order[] {
   for (const [server, { member }] of own.entries())
     if (source && member && member !== source) orders.push({ server, kind: "copy-member", dataDir: source.dataDir });
   return orders;
-}
-
-function nodeText({ broker, member }: Report): string {
-  return [broker && `broker ${broker.id}`, member && `member ${member.id}`].filter(Boolean).join(" and ");
 }
 
 function nextSteps({ orders }: Plan, reports: readonly Report[], ownCount: number): string[] {

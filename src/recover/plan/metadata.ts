@@ -9,7 +9,7 @@ import { ascending, listing, nameOf } from "../elections.ts";
 import type { NewZnode, Order, Plan, Situation } from "../orders.ts";
 import { refusal, type BrokerReport, type BrokerSettings, type Metadata } from "../report.ts";
 import { planAccess } from "./access.ts";
-import { chooseSource, isOutvoted, rankSources, type Source } from "./source.ts";
+import { chooseSource, isOutvoted, rankSources, unlistedLogs, type Source } from "./source.ts";
 import { newest, planTopics } from "./topics.ts";
 import { acceptances, lostByRepairs } from "./waiting.ts";
 
@@ -50,11 +50,14 @@ export function planMetadata(situation: Situation, clusterId: string): Plan {
   const present = roster ?? brokers.map(({ id }) => id);
   const all = ascending([...present, ...assigned, ...situation.lost]);
   const lost = all.filter((id) => !survivors.some((one) => one.id === id));
+  const logs = survivors.flatMap((one) => one.logs);
+  const lacksTopics = (one: Source): boolean => unlistedLogs(one, logs).some(({ isNewer }) => isNewer);
   const keepers = ranked.filter(
     (one) =>
       one.isCurrent &&
       one.metadata?.clusterId === clusterId &&
       one.history.damage === undefined &&
+      !lacksTopics(one) &&
       voters.includes(one.member.id),
   );
   if (2 * keepers.length > voters.length && lost.length === 0 && !isOutvoted(reports, clusterId)) {
@@ -64,7 +67,14 @@ export function planMetadata(situation: Situation, clusterId: string): Plan {
       summary,
       steps: [],
       losses: [],
-      advice: ["The cluster is not running. Start it, or run odradek doctor."],
+      advice: [
+        ...listing(
+          "ZooKeeper does not list some logs, so the brokers will not serve them. Unless their topics were deleted, restore them with odradek set-aside after the start",
+          "partition",
+          [...new Set(unlistedLogs(must(keepers[0], "member"), logs).map(nameOf))],
+        ),
+        "The cluster is not running. Start it, or run odradek doctor.",
+      ],
       orders: [],
     };
   }
@@ -74,18 +84,19 @@ export function planMetadata(situation: Situation, clusterId: string): Plan {
       `the backup is of cluster ${backup?.manifest.clusterId}, and the disks are of ${clusterId}. Check --backup`,
     );
 
-  const logs = survivors.flatMap((one) => one.logs);
   // One epoch for all, since a transaction coordinator's must also exceed those in other partitions' markers.
   const leaderEpoch =
     highest([...logs.map(({ epoch }) => epoch), ...(metadata?.partitions ?? []).map((one) => one.leaderEpoch)]) +
     LEADER_EPOCH_MARGIN;
   const created = metadata?.created ?? newest(logs.map(({ identity }) => identity?.cluster));
+  const isStale = target.isStale || lacksTopics(target);
   const topics = planTopics({
     clusterCreated: created,
     clusterId,
     survivors,
     settings,
     metadata,
+    isMetadataIncomplete: !hasMetadata || isStale,
     backup,
     present,
     future: roster ?? all,
@@ -153,7 +164,8 @@ export function planMetadata(situation: Situation, clusterId: string): Plan {
       ),
       ...topics.losses,
       ...lostByRepairs(accepted),
-      ...(access?.losses ?? [lostChanges(target)]),
+      ...(access?.losses ?? [lostChanges({ ...target, isStale })]),
+      ...(backup?.manifest.problems ?? []).map((problem) => `The backup is incomplete: ${problem}`),
     ],
     advice: [...topics.advice, ...(access?.advice ?? [])],
     orders: [

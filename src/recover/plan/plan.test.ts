@@ -2,8 +2,9 @@ import { expect, test } from "vitest";
 import { newTree } from "../../../test/support/zookeeper-tree.ts";
 import { writeMetadata } from "../metadata-tree.ts";
 import type { Backup, Situation } from "../orders.ts";
-import { parseReports, type BrokerSettings, type Report, type StoredLog } from "../report.ts";
+import { parseReports, type BrokerSettings, type Metadata, type Report, type StoredLog } from "../report.ts";
 import { planRecovery } from "./plan.ts";
+import { requireRecent } from "./report-age.ts";
 
 const OFFSETS = {
   name: "__consumer_offsets",
@@ -26,11 +27,13 @@ function node(id: number, logs: Partial<StoredLog>[], settings: Partial<BrokerSe
   const histories = [{ name: "version-2", zxid: 0, clusters: [] }];
   return {
     version: 1,
+    writtenMs: 100,
     broker: {
       id,
       isRunning: false,
       clusterId: "c",
       emptyDirectories: [],
+      setAside: [],
       generation: 7,
       logs: logs.map((log) => ({ ...usual, ...log })),
       settings: { chroot: "", replicationFactor: 1, retention: DEFAULTS, internalTopics: [OFFSETS], ...settings },
@@ -50,7 +53,15 @@ function backupOf(copy: object, clusterId = "c"): Backup {
   const topics = [{ ...topic, configs: {}, inherited: DEFAULTS, ...copy }];
   const quotas = [{ entity: { user: "a" }, values: { producer_byte_rate: 5 } }];
   return {
-    manifest: { clusterId, startedMs: 0, topics, users: [{ name: "a", copied: true }], acls: [], quotas },
+    manifest: {
+      clusterId,
+      startedMs: 0,
+      problems: ["The ACLs were not copied."],
+      topics,
+      users: [{ name: "a", copied: true }],
+      acls: [],
+      quotas,
+    },
     credentials: [{ name: "a", credentials: { "SCRAM-SHA-256": "x" } }],
   };
 }
@@ -58,7 +69,7 @@ function backupOf(copy: object, clusterId = "c"): Backup {
 test.each([
   ["a later epoch", { epoch: 1, offset: 20 }, { epoch: 2 }],
   ["more records", { epoch: 2 }, { epoch: 2, offset: 11 }],
-  ["the committed records", { epoch: 2 }, { epoch: 1, offset: 20, highWatermark: 20 }],
+  ["the records since an unclean election", { epoch: 1, offset: 20, highWatermark: 20 }, { epoch: 2 }],
   [
     "the newer topic of that name",
     { epoch: 2, identity: { cluster: "1@1", topic: "2@2" } },
@@ -66,6 +77,73 @@ test.each([
   ],
 ])("the replica with %s leads", (_, first, second) => {
   expect(plan([node(1, [first]), node(2, [second])]).elections).toMatchObject([{ leader: 2, leaderEpoch: 1002 }]);
+});
+
+/** Node 1, whose member lists t-0 with only broker 1 in sync. */
+function keeper(logs: Partial<StoredLog>[], more: Partial<Metadata> = {}): Report {
+  const report = node(1, logs);
+  const cluster = {
+    chroot: "",
+    clusterId: "c",
+    created: "1@1",
+    controllerEpoch: 1,
+    lastProducerId: 0,
+    generations: { 1: 7, 2: 7 },
+    activeMs: 50,
+    topics: [{ name: "t", created: "2@2" }],
+    partitions: [{ topic: "t", partition: 0, replicas: [2, 1], isr: [1], leaderEpoch: 5 }],
+  };
+  report.member?.histories.splice(0, 1, { name: "version-2", zxid: 9, clusters: [{ ...cluster, ...more }] });
+  return report;
+}
+
+test.each<[string, number, Partial<StoredLog>, Partial<StoredLog>, Partial<Metadata>?]>([
+  ["both are equal", 1, {}, {}],
+  ["it was elected uncleanly", 1, { epoch: 5 }, { offset: 99, highWatermark: 99 }],
+  ["2 has a deposed leader's records", 1, {}, { epoch: 4, offset: 20 }],
+  ["2 continues its log", 2, {}, { offset: 20 }],
+  ["2 has led since", 2, { highWatermark: 10 }, { epoch: 6, offset: 5 }],
+  ["it has lost its end", 2, { highWatermark: 20 }, { epoch: 4, offset: 20 }],
+  ["it is empty", 2, { epoch: -1, offset: 0 }, {}],
+  ["its disk is an older copy", 2, {}, { epoch: 4, offset: 20 }, { generations: { 1: 8, 2: 7 } }],
+])("if broker 1 is in sync and %s, broker %i leads", (_, leader, first, second, more) => {
+  expect(plan([keeper([first], more), node(2, [second])], { lost: [3] }).elections).toMatchObject([{ leader }]);
+});
+
+test("the plan names committed records that an election overrules, and what the backup lacks", () => {
+  const reports = [node(1, [{ epoch: 2 }]), node(2, [{ offset: 20, highWatermark: 20 }])];
+  const { losses, advice } = planRecovery({ reports, lost: [], wallMs: 1, backup: backupOf({}) });
+  expect(losses.join()).toMatch(/t-0 from offset 10.*STOP THE PRODUCERS.*The ACLs were not copied/);
+  expect(advice.join()).toMatch(/find-hanging.*groups reset/);
+});
+
+const createdAt = (topic: string) => ({ identity: { cluster: "1@1", topic } });
+
+test.each<[string, Partial<StoredLog>, Partial<Metadata>?]>([
+  ["a topic with a later zxid", { topic: "new", ...createdAt("10@3") }],
+  ["a topic with a later time", { topic: "new", ...createdAt("3@60") }],
+  ["a topic of a later generation", { topic: "new" }, { generations: {} }],
+  ["a topic that was created again", createdAt("10@60")],
+  ["an added partition", { partition: 1, ...createdAt("2@2") }],
+])("ZooKeeper's data from an older copy gets %s", (_, log, more) => {
+  const { topic = "t", partition = 0 } = log;
+  expect(plan([keeper([], more), node(2, [log])]).elections).toContainEqual(
+    expect.objectContaining({ topic, partition, leader: 2 }),
+  );
+});
+
+test("a log that may be a deleted topic's is only named", () => {
+  const reports = [keeper([{}]), node(2, [{ topic: "old", ...createdAt("3@3") }])];
+  const { orders, advice } = planRecovery({ reports, lost: [], wallMs: 1 });
+  expect(orders).toEqual([]);
+  expect(advice[0]).toContain("(1 partition): old-0.");
+});
+
+test("wrong clocks neither hide this server's old report, nor block new ones for good", () => {
+  const now = keeper([], { activeMs: 1e15 });
+  expect(() => requireRecent([now], [node(1, []), node(2, [])])).not.toThrow();
+  Object.assign(now.broker ?? {}, { generation: 8 });
+  expect(() => requireRecent([now], [node(1, [])])).toThrow("has run since");
 });
 
 test("internal topics keep their partition count and compaction, and others keep all records", () => {

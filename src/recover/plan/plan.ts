@@ -1,5 +1,5 @@
 import { counted } from "../../lib/wording.ts";
-import { grouped } from "../elections.ts";
+import { grouped, listing } from "../elections.ts";
 import type { Plan, Situation } from "../orders.ts";
 import { refusal } from "../report.ts";
 import { planMetadata } from "./metadata.ts";
@@ -19,9 +19,16 @@ export function planRecovery(situation: Situation): Plan {
   const clusterId = chooseCluster(situation);
   const live = reports.find((report) => report.live?.clusterId === clusterId)?.live;
   const hasStranger = reports.some(({ broker }) => (broker?.clusterId ?? clusterId) !== clusterId);
-  return live !== undefined && live.brokers.length > 0 && !hasStranger && !isOutvoted(reports, clusterId)
-    ? planWaiting(situation, live)
-    : planMetadata(situation, clusterId);
+  const plan =
+    live !== undefined && live.brokers.length > 0 && !hasStranger && !isOutvoted(reports, clusterId)
+      ? planWaiting(situation, live)
+      : planMetadata(situation, clusterId);
+  const setAside = listing(
+    'Some logs are set aside, and this command does not use them. Run "odradek set-aside list" on their servers',
+    "log",
+    reports.flatMap(({ broker }) => broker?.setAside.map((name) => `${name} on broker ${broker.id}`) ?? []),
+  );
+  return { ...plan, advice: [...plan.advice, ...setAside] };
 }
 
 /** Empty brokers that start with an empty ZooKeeper found a second cluster. */

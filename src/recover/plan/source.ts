@@ -1,5 +1,7 @@
+import { isOtherTopic } from "../../kafka/log/files/topic-identity.ts";
 import { VERSION_DIRECTORY } from "../../zookeeper/store/file-names.ts";
-import type { BrokerReport, History, MemberReport, Metadata, Report } from "../report.ts";
+import { nameOf } from "../elections.ts";
+import type { BrokerReport, History, MemberReport, Metadata, Report, StoredLog } from "../report.ts";
 
 /** Chooses the member's history from which the new one is made. */
 
@@ -55,6 +57,27 @@ export function chooseSource(ranked: readonly Source[], clusterId: string): Sour
         isCurrent && metadata?.clusterId === undefined && history.damage === undefined,
     )
   );
+}
+
+/**
+ * The logs that a history does not list, which brokers would set aside. One that is not newer than the history may be
+ * left over from a deleted topic.
+ */
+export function unlistedLogs(
+  { metadata, history, isStale }: Source,
+  logs: readonly StoredLog[],
+): (StoredLog & { readonly isNewer: boolean })[] {
+  const listed = new Set(metadata?.partitions.map(nameOf));
+  const creations = new Map(metadata?.topics.map(({ name, created }) => [name, created]));
+  return logs.flatMap((log) => {
+    const current = { cluster: metadata?.created ?? "", topic: creations.get(log.topic) ?? "" };
+    if (listed.has(nameOf(log)) && !isOtherTopic(log.identity, current)) return [];
+    const created = log.identity?.cluster === current.cluster ? log.identity.topic : undefined;
+    const [czxid = 0, ctime = 0] = created?.split("@").map(Number) ?? [];
+    // A member that has started on an old copy has a later zxid, but no later write of a broker.
+    const isLater = czxid > history.zxid || ctime > (metadata?.activeMs || Infinity);
+    return { ...log, isNewer: isStale || isLater || created === current.topic };
+  });
 }
 
 /** A truncation by the leader of empty members can leave the cluster's id in place, so that all seems well. */

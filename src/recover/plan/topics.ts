@@ -7,9 +7,10 @@ import { encodeTopic } from "../../kafka/znodes/topic.ts";
 import { must } from "../../lib/assert.ts";
 import { counted } from "../../lib/wording.ts";
 import { SCHEMAS_TOPIC } from "../../schemas/topic.ts";
-import { ascending, filled, grouped, listing, lostRecords, mostComplete, nameOf, rotated } from "../elections.ts";
+import { ascending, filled, grouped, listing, mostComplete, rotated } from "../elections.ts";
 import type { Backup, Election, NewZnode, Plan } from "../orders.ts";
 import { refusal, type BrokerReport, type BrokerSettings, type Metadata, type StoredLog } from "../report.ts";
+import { describeCuts } from "./cuts.ts";
 
 /** Works out every partition's replicas and leader, and the topics that ZooKeeper lacks. */
 
@@ -24,6 +25,8 @@ export interface TopicInputs {
   readonly survivors: readonly BrokerReport[];
   readonly settings: BrokerSettings;
   readonly metadata: Metadata | undefined;
+  /** It is missing or out of date, so it does not tell what the lost disks had. */
+  readonly isMetadataIncomplete: boolean;
   readonly backup: Backup | undefined;
   /** The brokers that will start, with or without data. */
   readonly present: readonly number[];
@@ -78,8 +81,13 @@ export function planTopics(inputs: TopicInputs): TopicPlan {
   const rebuilt = topics.filter(({ isRebuilt }) => isRebuilt);
   const unknown = rebuilt.filter(({ configs }) => configs === undefined);
   const names = (some: readonly Topic[]): string[] => some.map(({ name }) => name);
-  const where = (holds: (one: Outcome) => boolean): string[] =>
-    outcomes.filter(holds).map(({ election }) => nameOf(election));
+  const hasUnknownCuts = inputs.isMetadataIncomplete && hasLostDisks(inputs);
+  const cut = describeCuts(
+    outcomes
+      .filter(({ best, isBehind }) => best === undefined || isBehind)
+      .map(({ election, best }) => ({ ...election, offset: best?.offset })),
+    hasUnknownCuts,
+  );
   return {
     znodes: rebuilt.flatMap(({ name, logs, created, configs = KEEP_ALL }) => [
       {
@@ -100,17 +108,12 @@ export function planTopics(inputs: TopicInputs): TopicPlan {
       `Make the most complete replica the leader of each partition (${outcomes.length}). The others copy from it.`,
     ],
     losses: [
-      ...lostRecords(
-        where(({ best }) => best === undefined),
-        outcomes.flatMap(({ best, isBehind }) =>
-          best !== undefined && isBehind ? `${nameOf(best)} from offset ${best.offset}` : [],
-        ),
-      ),
-      ...(metadata?.clusterId === undefined && hasLostDisks(inputs)
+      ...(hasUnknownCuts
         ? [
             "Any topics, last partitions of topics and latest records that only the lost disks had. Nothing is left that lists them.",
           ]
         : []),
+      ...cut.losses,
       ...listing(
         "The configs of topics, which keep all their records until you set them again",
         "topic",
@@ -118,6 +121,7 @@ export function planTopics(inputs: TopicInputs): TopicPlan {
       ),
     ],
     advice: [
+      ...cut.advice,
       ...(unknown.length > 0
         ? ['Set retention before the disks fill: "odradek topics alter TOPIC --set retention.ms=MS".']
         : []),
@@ -225,9 +229,18 @@ function configsOf({ configs, inherited }: TopicCopy, { retention }: BrokerSetti
 interface Outcome {
   readonly election: Election;
   readonly best: Replica | undefined;
-  /** No replica that was in sync is left. */
+  /** No replica that was in sync is left, or another one has committed records beyond the end of the best. */
   readonly isBehind: boolean;
   readonly isNarrowed: boolean;
+}
+
+/** A disk whose generation is behind ZooKeeper's may be an older copy. */
+function isIntact(
+  { survivors, metadata }: TopicInputs,
+  { broker, isDamaged, offset, highWatermark }: Replica,
+): boolean {
+  const generation = survivors.find(({ id }) => id === broker)?.generation ?? 0;
+  return !isDamaged && offset >= highWatermark && generation >= (metadata?.generations[broker] ?? 0);
 }
 
 /** `turn` spreads leaders and new replicas over the brokers. */
@@ -237,7 +250,16 @@ function outcomeOf(inputs: TopicInputs, topic: Topic, partition: number, turn: n
   const holders = ascending(logs.map(({ broker }) => broker));
   const former = known?.replicas ?? rotated(filled(holders, rotated(lost, turn), topic.replicationFactor), turn);
   const preferred = [...new Set([...former, ...holders])].flatMap((id) => logs.filter(({ broker }) => broker === id));
-  const best = mostComplete(preferred.toSorted((a, b) => Number(a.isDamaged) - Number(b.isDamaged)));
+  const inSync = logs.filter((log) => known?.isr.includes(log.broker) === true && isIntact(inputs, log));
+  // The ISR says nothing against a log that continues an in-sync one, or that may have joined it since.
+  const eligible = preferred.filter(
+    ({ epoch }) =>
+      inSync.every((one) => one.epoch < 0) ||
+      inSync.some((one) => one.epoch === epoch) ||
+      epoch >= (known?.leaderEpoch ?? 0),
+  );
+  const rank = (log: Replica): number => Number(log.isDamaged) - Number(inSync.includes(log));
+  const best = mostComplete(eligible.toSorted((a, b) => rank(a) - rank(b)));
   // An empty leader would wait for any replica that does not start.
   const allowed = best === undefined ? present : future;
   const kept = new Set([...former.filter((id) => allowed.includes(id)), ...(best === undefined ? [] : [best.broker])]);
@@ -251,7 +273,9 @@ function outcomeOf(inputs: TopicInputs, topic: Topic, partition: number, turn: n
       leaderEpoch,
     },
     best,
-    isBehind: known !== undefined && !known.isr.some((id) => holders.includes(id)),
+    isBehind:
+      (known !== undefined && inSync.length === 0) ||
+      logs.some((log) => Math.min(log.offset, log.highWatermark) > (best?.offset ?? 0)),
     isNarrowed: replicas.length < former.length,
   };
 }

@@ -1,8 +1,9 @@
 import { must } from "../../lib/assert.ts";
 import { counted, someOf } from "../../lib/wording.ts";
-import { ascending, filled, listing, lostRecords, mostComplete, nameOf, rotated } from "../elections.ts";
+import { ascending, filled, listing, mostComplete, nameOf, rotated } from "../elections.ts";
 import type { Election, Order, Plan, Situation } from "../orders.ts";
 import { refusal, type LiveReport, type Report, type StuckPartition } from "../report.ts";
+import { describeCuts, type Cut } from "./cuts.ts";
 
 /** Plans for a running cluster, whose partitions may wait for replicas that will not return. */
 export function planWaiting({ reports, lost }: Situation, live: LiveReport): Plan {
@@ -27,7 +28,7 @@ export function planWaiting({ reports, lost }: Situation, live: LiveReport): Pla
   const unavailable = `${counted(left.length, "partition")} can't be served: ${someOf(left.map(nameOf))}. ${remedy}`;
   if (due.length === 0 && left.length > 0) throw refusal(unavailable);
 
-  const [emptied, behind]: [string[], string[]] = [[], []];
+  const cuts: Cut[] = [];
   const elections = due
     .filter(({ isr }) => !isr.some(isUp))
     .map((one, index): Election => {
@@ -35,8 +36,7 @@ export function planWaiting({ reports, lost }: Situation, live: LiveReport): Pla
       const best = mostComplete(one.ends);
       const replicas =
         best === undefined ? filled([], rotated(live.brokers, index), one.replicas.length) : one.replicas;
-      if (best === undefined) emptied.push(nameOf(one));
-      else behind.push(`${nameOf(one)} from offset ${best.offset}`);
+      cuts.push({ topic, partition, offset: best?.offset, transactions: best?.transactions });
       return {
         topic,
         partition,
@@ -54,6 +54,9 @@ export function planWaiting({ reports, lost }: Situation, live: LiveReport): Pla
   const server = reports.findIndex(
     (report) => report.live?.clusterId === live.clusterId && report.broker?.clusterId !== undefined,
   );
+  for (const { topic, partition, isr, ends } of due.filter(isPending))
+    for (const end of ends) if (isr.includes(end.broker)) cuts.push({ topic, partition, ...end });
+  const cut = describeCuts(cuts, accepted.length > 0);
   const elects = elections.length > 0 || due.some(isPending);
   return {
     kind: due.length === 0 ? "nothing" : "partitions",
@@ -72,8 +75,9 @@ export function planWaiting({ reports, lost }: Situation, live: LiveReport): Pla
         ? ["Elect a new controller. Replaced znodes are kept in znodes.before-TIME.json in a log directory."]
         : []),
     ],
-    losses: [...lostRecords(emptied, behind), ...lostByRepairs(accepted)],
+    losses: [...cut.losses, ...lostByRepairs(accepted)],
     advice: [
+      ...cut.advice,
       ...(left.length > 0 ? [`${unavailable}.`] : []),
       ...(elsewhere.length > 0 ? [`Repairs wait on broker ${elsewhere.join(", ")}: run this command there too.`] : []),
       ...(lost.length > 0 ? [`Replace broker ${lost.join(", ")} with an empty one, or drain it.`] : []),

@@ -16,7 +16,7 @@ import { paths } from "../../znodes/paths.ts";
 import { isOutage, type ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 
 /** Stored next to meta.properties. Apache Kafka ignores it. */
-const GENERATION_FILE = ".generation";
+export const GENERATION_FILE = ".generation";
 /** A copy of a running node is recognized once it lacks changes that are this old. */
 export const GENERATION_MS = 30_000;
 /** Covers the elections that only other replicas know of. */
