@@ -78,7 +78,11 @@ test("a demoted follower that keeps up stays in sync, and takes over from a lead
     expect(s.leader("pair")).toBe(2);
   }));
 
-test.each(["without fast failover", "beside brokers that report nothing"])("a full leader hands over %s", (how) =>
+test.each([
+  ["without fast failover", 9_000_000],
+  ["beside brokers that report nothing", 9_000_000],
+  ["beside leaders that would wait for it", 4_000_000],
+])("a full broker gives up its roles %s", (how, freeBytes) =>
   Trial.play(
     { settings: ["odradek.disk.reserve.bytes=10000000", "odradek.fast.failover.enable=false"] },
     async (trial) => {
@@ -90,8 +94,13 @@ test.each(["without fast failover", "beside brokers that report nothing"])("a fu
           if (/^health-[13]-/.test(name)) await s.world.settle(zookeeper.delete(`/brokers/${name}`, -1));
         await s.world.settle(zookeeper.close());
       }
+      if (how.includes("leaders")) {
+        await s.stop(2);
+        s.start(2);
+        await s.convergence.agreed({ preferred: false });
+      }
       const [{ disk }, fromMs] = [s.cluster.node(2), s.world.nowMs];
-      disk.options.capacityBytes = disk.files.usedBytes + 9_000_000;
+      disk.options.capacityBytes = disk.files.usedBytes + freeBytes;
       await s.run(10_000);
       expect(s.leader(TOPIC, 1)).toBe(3);
       expect(trial.outageMs(fromMs)).toBeLessThan(8000);

@@ -533,7 +533,7 @@ export class FetcherCore {
       followed.fullUntilMs = nowMs + FULL_FETCH_MS;
       this.#delay(followed, nowMs, this.#backoffMs);
     }
-    return { ...data, records };
+    return { ...data, records, isOutOfRoom: records.length === 0 };
   }
 
   #discardResponse(errorCode: number, nowMs: number): void {

@@ -88,6 +88,8 @@ export class Partition implements FollowedReplica, IsrSubject {
   /** Replaced when the replica has moved to another log directory. */
   log: PartitionLog;
   wasInSync = false;
+  /** Whether this follower had to drop the records of its last fetch. */
+  isOutOfRoom = false;
   readonly traffic: PartitionTraffic;
   /** The number of assigned replicas, without those that a reassignment is adding. Infinity before the first role. */
   replicationFactor = Infinity;
@@ -188,6 +190,7 @@ export class Partition implements FollowedReplica, IsrSubject {
     const { addingReplicas = [], removingReplicas = [] } = leadership;
     this.replicationFactor = leadership.replicas.length - addingReplicas.length;
     this.isReassigning = addingReplicas.length + removingReplicas.length > 0;
+    this.isOutOfRoom = false;
     this.wasInSync = leadership.isr.includes(localId);
     isr.withdraw(this);
     if (leadership.leader === localId) {
@@ -462,7 +465,7 @@ export class Partition implements FollowedReplica, IsrSubject {
    */
   appendAsFollower(
     epoch: number,
-    { records, highWatermark, logStartOffset }: FollowerData,
+    { records, highWatermark, logStartOffset, isOutOfRoom = false }: FollowerData,
     onWritten: WriteDone,
   ): FollowerAppended {
     const { log } = this;
@@ -471,6 +474,7 @@ export class Partition implements FollowedReplica, IsrSubject {
         ErrorCode.NOT_LEADER_OR_FOLLOWER,
         `Broker ${this.#options.localId} is not a follower of ${log.name} in leader epoch ${epoch}.`,
       );
+    this.isOutOfRoom = isOutOfRoom;
     const appended = records.length === 0 ? NOTHING : log.appendAsFollower(records, onWritten);
     if (appended.kind === "refused") return appended;
     if (appended.kind === "unexpected-offset") return this.#outOfPlace(appended);

@@ -16,6 +16,8 @@ export type PartitionChange = "end" | "highWatermark" | "logStart" | "followerSt
 /** One partition of the leader's Fetch response. */
 export interface FollowerData {
   readonly records: Buffer;
+  /** The leader sent records, but the disk has room for none of them. */
+  readonly isOutOfRoom?: boolean;
   readonly highWatermark: number;
   readonly logStartOffset: number;
 }

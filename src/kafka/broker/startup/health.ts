@@ -4,7 +4,7 @@ import type { Address } from "../../../lib/address.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
-import { FullLeader, type FullLeaderView } from "../health/full-leader.ts";
+import { FullBroker, type FullBrokerView } from "../health/full-broker.ts";
 import { HealthWatch } from "../health/health-watch.ts";
 import { ReplacementWatch } from "../health/replacement-watch.ts";
 import { healthTiming } from "../health/timing.ts";
@@ -60,15 +60,15 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
       evict();
     },
   });
-  const fullLeader = new FullLeader(timing.silentMs);
-  const view = (): FullLeaderView => ({
+  const fullBroker = new FullBroker(timing.silentMs);
+  const view = (): FullBrokerView => ({
     brokerId,
     partitions: replicas.partitions,
     reports: health.reports,
-    liveBrokers: metadata.brokers.length,
+    metadata,
   });
   const registerAgain = (): void => {
-    log.warn("The disk is full; registering again, so that the controller elects other leaders");
+    log.warn("The disk is full; registering again, so that the controller moves its roles");
     zookeeperTasks.run(() => zookeeper.run(removeRegistration(brokerId, zookeeper.sessionId)).catch(ignoreOperational));
   };
   let tickedMs = host.clock.monotonicMs();
@@ -83,7 +83,7 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
     const disk = isFull && pace !== "stalled" ? "full" : pace;
     health.tick(elapsedMs, disk);
     if (config.fastFailoverEnable) replacement.tick(elapsedMs, disk);
-    if (fullLeader.tick(elapsedMs, isFull ? view() : undefined)) registerAgain();
+    if (fullBroker.tick(elapsedMs, isFull ? view() : undefined)) registerAgain();
     evict();
     membership.isIsolated = replacement.isIsolated;
     ticks.set(nowMs + timing.tickMs);
