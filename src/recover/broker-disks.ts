@@ -114,16 +114,11 @@ async function readLogEnd(disk: Disk, directory: string): Promise<LogEnd> {
 
 /** The end of its last intact batch. The search starts at the last index entry, unless that leads to none. */
 async function readSegmentEnd(disk: Disk, directory: string, base: number): Promise<LogEnd | undefined> {
-  const index = await unlessMissing(disk.readFile(`${directory}/${segmentFileName(base, "index")}`));
   const file = await disk.open(`${directory}/${segmentFileName(base, "log")}`, "read");
   try {
     const size = file.sizeSync();
-    let indexed = 0;
-    for (let at = 0; at + INDEX_ENTRY_BYTES <= (index?.length ?? 0); at += INDEX_ENTRY_BYTES) {
-      const position = index?.readUInt32BE(at + 4) ?? 0;
-      if (position <= indexed || position >= size) break;
-      indexed = position;
-    }
+    const indexed =
+      (await unlessMissing(lastIndexed(disk, `${directory}/${segmentFileName(base, "index")}`, size))) ?? 0;
     const last: { end?: LogEnd } = {};
     for (const start of new Set([indexed, 0])) {
       await scanBatches(file, start, size, { bodies: "all", windowBytes: WINDOW_BYTES }, (buffer, at, bytes) => {
@@ -133,6 +128,26 @@ async function readSegmentEnd(disk: Disk, directory: string, base: number): Prom
       if (last.end !== undefined) break;
     }
     return last.end;
+  } finally {
+    await file.close();
+  }
+}
+
+/** The last position below `logBytes`. It bisects, because an open index is padded with megabytes of zeros. */
+async function lastIndexed(disk: Disk, path: string, logBytes: number): Promise<number> {
+  const file = await disk.open(path, "read");
+  try {
+    const entry = Buffer.alloc(INDEX_ENTRY_BYTES);
+    // Each entry stands for a batch, which is larger than the entry.
+    let [low, high, found] = [0, Math.floor(Math.min(file.sizeSync(), logBytes) / INDEX_ENTRY_BYTES), 0];
+    while (low < high) {
+      const middle = Math.floor((low + high) / 2);
+      file.readSync(entry.fill(0), middle * INDEX_ENTRY_BYTES);
+      const position = entry.readUInt32BE(4);
+      if (position > found && position < logBytes) [low, found] = [middle + 1, position];
+      else high = middle;
+    }
+    return found;
   } finally {
     await file.close();
   }

@@ -110,10 +110,11 @@ test.each<[string, number, Partial<StoredLog>, Partial<StoredLog>, Partial<Metad
   expect(plan([keeper([first], more), node(2, [second])], { lost: [3] }).elections).toMatchObject([{ leader }]);
 });
 
-test("the plan names committed records that an election overrules, and what the backup lacks", () => {
+test("the plan names committed records that an election overrules, and what the backup lacks or deletes", () => {
   const reports = [node(1, [{ epoch: 2 }]), node(2, [{ offset: 20, highWatermark: 20 }])];
   const { losses, advice } = planRecovery({ reports, lost: [], wallMs: 1, backup: backupOf({}) });
   expect(losses.join()).toMatch(/t-0 from offset 10.*STOP THE PRODUCERS.*The ACLs were not copied/);
+  expect(losses.join()).toContain("t (retention.ms=1000)");
   expect(advice.join()).toMatch(/find-hanging.*groups reset/);
 });
 

@@ -115,6 +115,12 @@ export function planTopics(inputs: TopicInputs): TopicPlan {
         : []),
       ...cut.losses,
       ...listing(
+        "RECORDS that the backup's retention or compaction deletes after the start, with no copy. If you have changed " +
+          "these since the backup to keep more, leave out --backup",
+        "topic",
+        rebuilt.flatMap((topic) => deletionsOf(topic, inputs.settings)),
+      ),
+      ...listing(
         "The configs of topics, which keep all their records until you set them again",
         "topic",
         names(unknown),
@@ -224,6 +230,16 @@ function configsOf({ configs, inherited }: TopicCopy, { retention }: BrokerSetti
     ...pinned,
     ...Object.entries(configs).filter(([key]) => !key.endsWith(".throttled.replicas")),
   ]);
+}
+
+/** The topic's name with the configs that delete records, if a backup gave it any. */
+function deletionsOf({ name, configs }: Topic, { retention, internalTopics }: BrokerSettings): string[] {
+  if (configs === undefined || name === SCHEMAS_TOPIC || internalTopics.some((one) => one.name === name)) return [];
+  const deleting = Object.entries(KEEP_ALL).flatMap(([key, safe]) => {
+    const value = configs[key] ?? retention[key] ?? safe;
+    return value === safe ? [] : `${key}=${value}`;
+  });
+  return deleting.length === 0 ? [] : [`${name} (${deleting.join(" ")})`];
 }
 
 interface Outcome {
