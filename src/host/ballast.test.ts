@@ -4,14 +4,14 @@ import { World } from "./sim/world.ts";
 
 const MIB = 1024 ** 2;
 
-async function started(capacityBytes: number) {
+async function started(capacityBytes: number, logsIn = () => 0) {
   const world = new World({ seed: 1 });
   const node = world.addNode("a");
   node.disk.options.capacityBytes = capacityBytes;
   node.host.disk.makeDirectorySync("/d");
   node.host.disk.syncDirectorySync("/");
   const ballast = new Ballast(node.host, ["/d"]);
-  ballast.start();
+  ballast.start(undefined, logsIn);
   await world.run({ forMs: 1000 });
   const file = ballast.disk.openSync("/d/f", "write");
   ballast.disk.syncDirectorySync("/d");
@@ -38,6 +38,19 @@ test("a write fails once the ballast is used up, and the ballast returns with th
   node.disk.files.usedBytes -= 10 * MIB;
   await world.run({ forMs: 20_000 });
   expect(size()).toBe(MIB);
+});
+
+test("the ballast grows with the logs, as far as the disk allows", async () => {
+  let logs = 130;
+  const { world, node, size } = await started(64 * MIB, () => logs);
+  expect(size()).toBe(3.5 * MIB);
+  logs = 5000;
+  node.disk.files.usedBytes += 30 * MIB;
+  await world.run({ forMs: 20_000 });
+  expect(size()).toBe(5 * MIB);
+  node.disk.files.usedBytes -= 30 * MIB;
+  await world.run({ forMs: 20_000 });
+  expect(size()).toBe(9 * MIB);
 });
 
 test("a sync that finds no space is not repeated", async () => {

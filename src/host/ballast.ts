@@ -14,6 +14,11 @@ const GIB = 1024 ** 3;
 const CHUNK_BYTES = 128 * 1024;
 const CHUNKS_MAX = 128;
 const DISK_SHARE = 1 / 64;
+/** A stop or a recovery writes up to five small files for a log, each of which takes a block. */
+const BYTES_PER_LOG = 5 * 4096;
+/** The file is written anew when it grows, so it grows in steps. */
+const LOGS_PER_STEP = 128;
+const LOGS_DISK_SHARE = 1 / 8;
 const CHECK_MS = 10_000;
 /** A cluster that lives only for a test should not pay for the files, unless space is short already. */
 const YOUNG_MS = 60_000;
@@ -41,11 +46,11 @@ export class Ballast {
   }
 
   /** Creates the files in the background, and again after they were used. The caller holds the directories' locks. */
-  start(isUsable: (directory: string) => boolean = () => true): void {
+  start(isUsable: (directory: string) => boolean = () => true, logsIn: (directory: string) => number = () => 0): void {
     const keep = (directory: string, ageMs: number): void =>
       this.#tasks.run(async () => {
         if (!isUsable(directory)) return;
-        await this.#fill(directory, ageMs < YOUNG_MS ? AMPLE_BYTES.young : AMPLE_BYTES.later);
+        await this.#fill(directory, ageMs < YOUNG_MS ? AMPLE_BYTES.young : AMPLE_BYTES.later, logsIn(directory));
         if (this.#closed) return;
         const timer = this.#host.timers.after(CHECK_MS, () => keep(directory, ageMs + CHECK_MS));
         this.#timers.set(directory, timer);
@@ -60,12 +65,15 @@ export class Ballast {
     await this.#tasks.settled();
   }
 
-  async #fill(directory: string, ampleBytes: number): Promise<void> {
+  async #fill(directory: string, ampleBytes: number, logs: number): Promise<void> {
     const { disk, random } = this.#host;
     const path = `${directory}/${BALLAST_FILE}`;
     try {
       const { totalBytes, usableBytes } = await disk.space(directory);
-      const length = Math.min(CHUNKS_MAX, Math.floor((totalBytes * DISK_SHARE) / CHUNK_BYTES));
+      const base = Math.min(CHUNKS_MAX, Math.floor((totalBytes * DISK_SHARE) / CHUNK_BYTES));
+      const forLogs = Math.min((logs - (logs % LOGS_PER_STEP)) * BYTES_PER_LOG, totalBytes * LOGS_DISK_SHARE);
+      let length = base + Math.floor(forLogs / CHUNK_BYTES);
+      while (length > base && usableBytes < 4 * length * CHUNK_BYTES) length = Math.floor((base + length) / 2);
       const bytes = length * CHUNK_BYTES;
       if (usableBytes >= ampleBytes || usableBytes < 4 * bytes || ((await disk.stat(path))?.size ?? 0) >= bytes) return;
       const chunks = Array.from<Buffer>({ length }).fill(random.bytes(CHUNK_BYTES));

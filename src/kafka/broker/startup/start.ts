@@ -124,7 +124,10 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   const { logs } = storage;
   shutdown.add(() => logs.close());
   ballast.onFull = (path) => logs.directories.find((one) => one.path === path)?.reserve.exhausted();
-  ballast.start((path) => logs.directories.some((one) => one.path === path && one.failure === undefined));
+  ballast.start(
+    (path) => logs.directories.some((one) => one.path === path && one.failure === undefined),
+    (path) => [...logs.logs].filter(({ logDirectory }) => logDirectory === path).length,
+  );
   shutdown.add(() => ballast.close());
   const generations = await Generations.open({ ...context, logs });
   shutdown.add(() => generations.close());
