@@ -42,6 +42,20 @@ test.each([
   expect(await (await fetch(`${base}/constructor`)).json()).toMatchObject({ error: "Unknown command: constructor" });
 });
 
+test.each([
+  ["127.0.0.1", "Host: other.example:8080\r\n", 403],
+  ["127.0.0.1", "Host: localhost.other.example\r\n", 403],
+  ["127.1", "Host: other.example\r\n", 403],
+  ["127.0.0.1", "Host: LocalHost:8080\r\n", 200],
+  ["127.0.0.1", "", 200],
+  ["0.0.0.0", "Host: other.example\r\n", 200],
+])("on %s, a request with %j gets status %i", async (address, header, status) => {
+  const socket = connect(await serve({ "admin.serverAddress": address }), "127.0.0.1");
+  socket.write(`GET /commands/dump HTTP/1.0\r\n${header}\r\n`);
+  expect(String(await once(socket, "data"))).toMatch(`HTTP/1.1 ${status}`);
+  socket.destroy();
+});
+
 test("closes a connection after admin.idleTimeout", async () => {
   const socket = connect(await serve({ "admin.idleTimeout": 20 }), "127.0.0.1");
   await once(socket.resume(), "close");

@@ -1,8 +1,11 @@
 import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
+import { hostname } from "node:os";
 import { setImmediate } from "node:timers/promises";
+import { isLoopback } from "../../lib/address.ts";
 import { toError } from "../../lib/error.ts";
+import { hostHeaderCheck } from "../../lib/host-header.ts";
 import { printable } from "../../lib/printable.ts";
 import { hostOption } from "./net.ts";
 
@@ -34,17 +37,23 @@ export interface HttpServer {
 const CONNECTIONS_MAX = 64;
 const HEADER_BYTES_MAX = 8192;
 const REQUEST_MS_MAX = 10_000;
+/** How a container reaches its host's loopback address. Nobody can own these names. */
+const CONTAINER_HOSTS = ["host.docker.internal", "host.containers.internal"];
 
 /**
  * Serves read-only pages over HTTP. node:http is imported lazily, so a process that serves no pages never loads it.
- * Rejects with bind errors such as EADDRINUSE.
+ * On a loopback address, it refuses foreign host names. Rejects with bind errors such as EADDRINUSE.
  */
 export async function serveHttp(options: HttpOptions): Promise<HttpServer> {
   const { host, port, idleTimeoutMs } = options;
   const { createServer } = await import("node:http");
+  let isKnownHost: ReturnType<typeof hostHeaderCheck> | undefined;
   const server = createServer(
     { maxHeaderSize: HEADER_BYTES_MAX, headersTimeout: REQUEST_MS_MAX, requestTimeout: REQUEST_MS_MAX },
     (request, response) => {
+      // Probes may send no Host header, but browsers always do.
+      if (isKnownHost?.(request.headers.host ?? "localhost") === false)
+        return respond(response, 403, "Unknown name in the Host header. Use localhost or an IP address.\n");
       handleRequest(options, request, response).catch((error: unknown) => {
         if (response.headersSent) response.destroy();
         else respond(response, 500, `${printable(toError(error).message)}\n`);
@@ -55,8 +64,11 @@ export async function serveHttp(options: HttpOptions): Promise<HttpServer> {
   if (idleTimeoutMs !== undefined) server.timeout = server.keepAliveTimeout = idleTimeoutMs;
   server.listen({ port, ...hostOption(host) });
   await once(server, "listening");
+  const bound = server.address() as AddressInfo;
+  if (isLoopback(bound.address.replace(/^::ffff:/, "")))
+    isKnownHost = hostHeaderCheck([host ?? "localhost", hostname(), ...CONTAINER_HOSTS]);
   return {
-    port: (server.address() as AddressInfo).port,
+    port: bound.port,
     async close() {
       server.close();
       server.closeAllConnections();
