@@ -84,3 +84,12 @@ test.each([
 ])("does not guess at %j", (text, message) => {
   expect(() => parseResetPlan(text, { origin: "f", single: true })).toThrow(message);
 });
+
+test("warns of an export that is too long to import", () => {
+  const row = { group: "g".repeat(32_000), topic: "t", partition: 0, offset: 0 };
+  const { warnings } = formatResetPlan(
+    Array.from({ length: 2100 }, () => row),
+    { single: false },
+  );
+  expect(warnings).toEqual([expect.stringContaining("split this export")]);
+});

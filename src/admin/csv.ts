@@ -1,3 +1,4 @@
+import { USER_FILE_BYTES_MAX } from "../host/disk.ts";
 import { OperationalError } from "../lib/error.ts";
 import type { Long } from "../lib/long.ts";
 import { printable } from "../lib/printable.ts";
@@ -49,7 +50,10 @@ export function formatResetPlan(
     ]),
   );
   const groups = single ? [] : [...new Set(plan.map(({ group }) => group))];
-  return { text, warnings: groups.flatMap((group) => groupWarning(group) ?? []) };
+  const warnings = groups.flatMap((group) => groupWarning(group) ?? []);
+  if (Buffer.byteLength(text) >= USER_FILE_BYTES_MAX)
+    warnings.push(`--from-file reads at most ${USER_FILE_BYTES_MAX} bytes: split this export by lines to import it`);
+  return { text, warnings };
 }
 
 function groupWarning(group: string): string | undefined {

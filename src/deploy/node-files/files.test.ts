@@ -34,6 +34,13 @@ test("the replication settings are written out, so that Apache reads them too", 
   expect(filesOf(GUIDE)["server.properties"].content).toContain(manual[2]);
 });
 
+test("refuses a file that is longer than the next run reads", () => {
+  const long = "x".repeat(1024 * 1024);
+  expect(() => filesOf(`${GUIDE}settings: {ssl.key.password: ${long}}`)).toThrow(
+    "the settings of kafka would take more",
+  );
+});
+
 test("a fourth host has only a broker, and a single member runs standalone", () => {
   const files = filesOf("hosts: [a, b, 'fd00::3', d]", 3);
   expect(Object.keys(files)).toEqual(["server.properties", "kafka.service"]);

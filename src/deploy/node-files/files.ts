@@ -1,3 +1,4 @@
+import { OperationalError } from "../../lib/error.ts";
 import {
   CONTROLLER,
   membersOf,
@@ -7,7 +8,7 @@ import {
   type Service,
 } from "../cluster-file/spec.ts";
 import { controllerSettings, kraftBrokerSettings } from "../kraft/settings.ts";
-import { dataDirectories, myIdPath, settingsPath } from "../layout.ts";
+import { dataDirectories, FILE_BYTES_MAX, myIdPath, settingsPath } from "../layout.ts";
 import { hasReached, SECURED_LATER } from "./securing.ts";
 import { brokerSettings, memberSettings, propertiesText } from "./settings.ts";
 import { apacheLogDirectory, unitText, type UnitTemplates } from "./units.ts";
@@ -33,7 +34,7 @@ export function nodeFiles(
     role: "settings",
     service,
     path: settingsPath(spec, service),
-    content,
+    content: readable(content, `settings of ${service}`),
     // Settings can hold passwords.
     mode: 0o640,
   });
@@ -41,7 +42,7 @@ export function nodeFiles(
     role: "unit",
     service,
     path: `/etc/systemd/system/${service}.service`,
-    content: unitText(spec, service, units),
+    content: readable(unitText(spec, service, units), `environment of ${service}`),
     mode: 0o644,
   });
   const mark = spec.securing !== undefined && hasReached(spec.securing, "listening") ? SECURED_LATER : "";
@@ -66,6 +67,15 @@ export function nodeFiles(
     unit("zookeeper"),
     ...broker,
   ];
+}
+
+/** Throws ERR_CONFIG for a file of which the next run would read back only a part. */
+function readable(content: string, what: string): string {
+  if (Buffer.byteLength(content) <= FILE_BYTES_MAX) return content;
+  throw new OperationalError(
+    "ERR_CONFIG",
+    `the ${what} would take more than ${FILE_BYTES_MAX} bytes. Shorten the values in the cluster file`,
+  );
 }
 
 /** The directories that must exist and belong to the services' user before the service starts. */
