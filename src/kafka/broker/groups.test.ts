@@ -4,6 +4,7 @@ import type { Input } from "../../codec/schema.ts";
 import { withTripwires } from "../../host/sim/tripwires.ts";
 import { must } from "../../lib/assert.ts";
 import { toError } from "../../lib/error.ts";
+import { commitOffsets } from "../client/group-offsets.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { findCoordinator } from "../protocol/messages/find-coordinator.ts";
 import { heartbeat } from "../protocol/messages/heartbeat.ts";
@@ -184,3 +185,18 @@ test("a join resent over another connection closes the first connection and gets
     // The first member's session expires.
     expect(await cluster.world.settle(second)).toMatchObject({ errorCode: 0, memberId, leader: memberId });
   }));
+
+test("a member's commit to a missing group gets GROUP_ID_NOT_FOUND from version 9 on", async () => {
+  const cluster = await startCluster(1, 1);
+  await createTopic(cluster, 1);
+  const commit = (last: number) =>
+    commitOffsets(
+      cluster.client(),
+      GROUP,
+      [{ topic: "t", partition: 0, offset: 7 }],
+      { memberId: "m", generation: 3 },
+      { versions: { last } },
+    );
+  expect(await cluster.world.settle(commit(8))).toEqual([ErrorCode.ILLEGAL_GENERATION]);
+  expect(await cluster.world.settle(commit(9))).toEqual([ErrorCode.GROUP_ID_NOT_FOUND]);
+});

@@ -333,7 +333,7 @@ test("a commit carries the member ID and generation, and rejects with the broker
         ],
       ],
     ]);
-    code = ErrorCode.ILLEGAL_GENERATION;
+    code = last >= 9 ? ErrorCode.GROUP_ID_NOT_FOUND : ErrorCode.ILLEGAL_GENERATION;
     expect(
       await cluster.world.settle(
         codeOf(

@@ -145,8 +145,10 @@ export class GroupMember {
       channel: this.#channel,
       versions: this.#staticMemberVersions(7),
     });
-    const [worst] = errors.filter((code) => code !== ErrorCode.NONE);
-    if (worst === undefined) return;
+    const first = errors.find((code) => code !== ErrorCode.NONE);
+    if (first === undefined) return;
+    // From version 9 on, a group that was deleted has an error of its own. The member must rejoin all the same.
+    const worst = first === ErrorCode.GROUP_ID_NOT_FOUND ? ErrorCode.ILLEGAL_GENERATION : first;
     if (as.memberId === this.#memberId) this.#resetOnError(worst);
     throw brokerError(`failed to commit offsets of group ${this.#options.groupId}`, worst);
   }

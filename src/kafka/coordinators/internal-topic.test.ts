@@ -7,7 +7,8 @@ import { buildBatch } from "../records/build.ts";
 import type { Decompressed } from "../records/compression.ts";
 import { produceTo } from "../replication/produce.ts";
 import { PartitionBench } from "../replication/testing/partition-bench.ts";
-import { InternalTopic, partitionForKey, type PartitionLoader } from "./internal-topic.ts";
+import { partitionForKey } from "../protocol/internal-topics.ts";
+import { InternalTopic, type PartitionLoader } from "./internal-topic.ts";
 
 const TOPIC = "__transaction_state";
 

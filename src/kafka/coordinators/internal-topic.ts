@@ -3,7 +3,6 @@ import type { Host } from "../../host/host.ts";
 import { nextTurn } from "../../host/wait.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, isOperational, OperationalError, toError } from "../../lib/error.ts";
-import { javaAbs, javaHash } from "../../lib/java-hash.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import type { PartitionLog } from "../log/log.ts";
 import { errorName } from "../protocol/error-codes.ts";
@@ -11,14 +10,6 @@ import { batchCodec, batchMagic, wholeBatchSize } from "../records/batch.ts";
 import type { Decompressed } from "../records/compression.ts";
 import { compressedPayload } from "../records/record-reader.ts";
 import type { ReplicaManager } from "../replication/replica-manager.ts";
-
-/**
- * The partition of an internal topic that stores `key`. That partition's leader is the key's coordinator.
- * Source: GroupMetadataManager.partitionFor.
- */
-export function partitionForKey(key: string, partitionCount: number): number {
-  return javaAbs(javaHash(key)) % partitionCount;
-}
 
 /** Rebuilds a coordinator's state from one partition's log. */
 export interface PartitionLoader {

@@ -1,5 +1,5 @@
 import { ignoreOperational } from "../../../lib/error.ts";
-import { partitionForKey } from "../../coordinators/internal-topic.ts";
+import { partitionForKey } from "../../protocol/internal-topics.ts";
 import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
 import { onGroup, onTransactionalId } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";

@@ -1,6 +1,6 @@
 import type { Input } from "../../../codec/schema.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import { partitionForKey } from "../../coordinators/internal-topic.ts";
+import { partitionForKey } from "../../protocol/internal-topics.ts";
 import { onGroup, onTransactionalId, type Action } from "../../network/authorizer.ts";
 import { missingFeatureMessage } from "../../network/missing-features.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";

@@ -1,11 +1,10 @@
 import { ignoreOperational } from "../../../lib/error.ts";
 import type { NegotiatedConnection } from "../../client/api-negotiation.ts";
-import { partitionForKey } from "../../coordinators/internal-topic.ts";
 import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
 import type { Producer, VerifyRequest } from "../../coordinators/transaction/types.ts";
 import { partitionName } from "../../log/files/names.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
-import { TRANSACTION_STATE_TOPIC } from "../../protocol/internal-topics.ts";
+import { TRANSACTION_STATE_TOPIC, partitionForKey } from "../../protocol/internal-topics.ts";
 import { addPartitionsToTxn, LAST_CLIENT_VERSION } from "../../protocol/messages/add-partitions-to-txn.ts";
 import type { Partition } from "../../replication/partition.ts";
 import type { CoordinatorTopic } from "../topics/coordinator-topic.ts";

@@ -1,7 +1,7 @@
 import { assert, assertNever, must } from "../../../lib/assert.ts";
 import { errorName, ErrorCode } from "../../protocol/error-codes.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
-import { partitionForKey } from "../internal-topic.ts";
+import { partitionForKey } from "../../protocol/internal-topics.ts";
 import { groupAppendError } from "./append-errors.ts";
 import { classicHeartbeat, classicJoin, classicLeave, classicSync } from "./consumer/classic-members.ts";
 import { consumerHeartbeat, notAConsumerGroup } from "./consumer/heartbeat.ts";
@@ -242,8 +242,10 @@ export class GroupCore {
     const home = this.#partitionOrError(groupId, "any");
     if (typeof home === "number") return rejectCommit(this.#context, request, ticket, home);
     const known = home.groups.get(groupId);
-    if (known === undefined && generation >= 0 && request.producer === undefined)
-      return rejectCommit(this.#context, request, ticket, ErrorCode.ILLEGAL_GENERATION);
+    if (known === undefined && generation >= 0 && request.producer === undefined) {
+      const code = request.predatesMemberEpochs === false ? ErrorCode.GROUP_ID_NOT_FOUND : ErrorCode.ILLEGAL_GENERATION;
+      return rejectCommit(this.#context, request, ticket, code);
+    }
     const group = known ?? newGroup(groupId, home, now);
     commitOffsets(this.#context, group, request, ticket, now);
     // A transactional commit leaves the group unused until `staged`.

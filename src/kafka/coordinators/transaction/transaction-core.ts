@@ -3,7 +3,7 @@ import { assert, assertNever, must } from "../../../lib/assert.ts";
 import { ErrorCode, errorName } from "../../protocol/error-codes.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { Deadlines, type DeadlineHandle } from "../deadlines.ts";
-import { partitionForKey } from "../internal-topic.ts";
+import { partitionForKey } from "../../protocol/internal-topics.ts";
 import { fits } from "../record-codec.ts";
 import {
   addPartitions,
