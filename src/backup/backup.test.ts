@@ -5,7 +5,6 @@ import { expect, test } from "vitest";
 import { backupClusters } from "../../test/support/backup-clusters.ts";
 import { deletePartitionRecords } from "../admin/partitions.ts";
 import { alterScramUser } from "../kafka/client/scram-users.ts";
-import { TransactionalProducer } from "../kafka/client/transactional-producer.ts";
 import { Codec } from "../kafka/records/batch.ts";
 import { readConfig } from "../kafka/znodes/operations.ts";
 import { userEntity } from "../kafka/znodes/users.ts";
@@ -13,20 +12,6 @@ import { ZooKeeperSession } from "../kafka/znodes/zookeeper-session.ts";
 import { withZooKeeper } from "../cli/kafka/with-zookeeper.ts";
 
 const FIRST_FILE = "00000000000000000000.log";
-const PRODUCER = {
-  transactionalId: "x",
-  transactionTimeoutMs: 60_000,
-  codec: Codec.none,
-  lingerMs: 0,
-  batchBytes: 1000,
-  bufferBytes: 10_000,
-  recordBytesMax: 1000,
-  retries: 10,
-  retryBackoffMs: 100,
-  requestTimeoutMs: 5000,
-  metadataTimeoutMs: 5000,
-  metadataMaxAgeMs: 60_000,
-};
 const containing = (text: string): unknown => expect.stringContaining(text);
 
 test("restores committed records, configs and groups, from two runs and a read-only directory", async () => {
@@ -47,17 +32,9 @@ test("restores committed records, configs and groups, from two runs and a read-o
   ];
   await source.send("t", odd, 0, { codec: Codec.lz4 });
   await source.write("T", "stamped", 0, 5);
-  const producer = new TransactionalProducer(source.admin.client, PRODUCER);
-  const transact = async (value: string, end?: "commit" | "abort"): Promise<void> => {
-    await producer.begin();
-    await producer.send({ topic: "t", partition: 0, key: null, value: Buffer.from(value) });
-    if (end !== undefined) await producer[end]();
-  };
-  await world.settle(producer.init());
-  await world.settle(transact("aborted", "abort"));
-  await world.settle(transact("committed", "commit"));
-  await world.settle(transact("open"));
-  await source.write("t", "behind");
+  await world.settle((await source.openTransaction("t", "aborted")).abort());
+  await world.settle((await source.openTransaction("t", "committed")).commit());
+  const producer = await source.openTransaction("t", "open");
   await world.settle(deletePartitionRecords(source.admin.client, [{ topic: "t", partition: 0, offset: 1 }], 5000));
   await source.commit("early", "t", 0);
   await source.commit("at-abort", "t", 4);
@@ -68,6 +45,7 @@ test("restores committed records, configs and groups, from two runs and a read-o
     stdout: expect.stringMatching(/^Copied 5 new records .*\n\/b holds 2 topics, 5 records .*, 2 groups/),
   });
   expect(terminal.read()).toContain("100% 2 of 2 partitions");
+  await source.write("t", "behind");
   await world.settle(producer.commit());
   await source.succeed("topics alter t --partitions 2");
   await source.write("t", "added", 1);

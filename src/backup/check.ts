@@ -14,6 +14,7 @@ import {
   type TopicCopy,
 } from "./format/manifest.ts";
 import { readRecordFile } from "./format/record-files.ts";
+import { heldGroupsLine, possibleLosses } from "./losses.ts";
 import { Meter, type TransferOptions } from "./transfer.ts";
 
 /** Reads a backup from end to end, without a cluster. */
@@ -33,6 +34,8 @@ export interface CheckResult {
   /** Missing if the manifest is damaged. */
   readonly backup?: { readonly clusterId: string | null; readonly time: string; readonly contents: Contents };
   readonly problems: readonly FileProblem[];
+  /** What the backup may lack, although its runs copied all that they could find. */
+  readonly notices: readonly string[];
 }
 
 export type BatchVisitor = (buffer: Buffer, at: number, size: number) => void;
@@ -44,7 +47,7 @@ const FILES_AT_ONCE = 3;
 export async function checkBackup(host: Host, options: CheckOptions): Promise<CheckResult> {
   const problems: FileProblem[] = [];
   const manifest = await requireManifest(host.disk, options.directory).catch(noteDamage(problems));
-  if (manifest === undefined) return { problems };
+  if (manifest === undefined) return { problems, notices: [] };
   requireTopics(manifest, options);
   await readCredentials(host.disk, options.directory, manifest).catch(noteDamage(problems));
   const copies = manifest.topics.filter(({ name }) => options.topics?.includes(name) ?? true);
@@ -55,7 +58,14 @@ export async function checkBackup(host: Host, options: CheckOptions): Promise<Ch
       contents: contentsOf(manifest),
     },
     problems: [...problems, ...(await scanCopies(host, options, manifest, copies))],
+    notices: [...possibleLosses(manifest, copies), ...copies.flatMap(retiredLine)],
   };
+}
+
+function retiredLine({ name, seenMs, retiredMs }: TopicCopy): string[] {
+  if (retiredMs === undefined) return [];
+  const time = new Date(seenMs).toISOString();
+  return [`Topic ${name} was deleted, recreated or truncated after ${time}. That copy lacks any later records.`];
 }
 
 /** Throws UNKNOWN_TOPIC_OR_PARTITION if the backup lacks a topic that the user named. */
@@ -76,7 +86,9 @@ export async function scanCopies(
   copies: readonly TopicCopy[],
   visitorOf?: (copy: TopicCopy, partition: number) => BatchVisitor,
 ): Promise<FileProblem[]> {
-  const problems = manifest.problems.map((problem): FileProblem => ({
+  // No run can complete the copy of a topic that is gone, so that matters only to a restore of it.
+  const matters = ({ retiredMs }: TopicCopy): boolean => retiredMs === undefined || visitorOf !== undefined;
+  const problems = [...manifest.problems, ...heldGroupsLine(copies.filter(matters))].map((problem): FileProblem => ({
     kind: "incomplete",
     file: `${root}/${MANIFEST}`,
     problem,
@@ -99,12 +111,13 @@ export async function scanCopies(
         noteDamage(problems)(error);
       }
     }
-    // No run can complete the copy of a topic that is gone.
-    if (!copy.complete && (topic.retiredMs === undefined || visitorOf !== undefined))
+    if (!copy.complete && matters(topic))
       problems.push({
         kind: "incomplete",
         file: recordFilePath(directory, copy.files.at(-1) ?? { offset: 0 }),
-        problem: `the backup of ${topic.name}-${index} stopped at offset ${copy.next}, before the partition's end`,
+        problem:
+          `the backup of ${topic.name}-${index} stopped at offset ${copy.next}, before the partition's end` +
+          (copy.reason === undefined ? "" : `: ${copy.reason}`),
       });
     meter.advance(0, 0, 1);
   });

@@ -8,7 +8,7 @@ import { OperationalError } from "../lib/error.ts";
 /** What both a backup and a restore read from a cluster. */
 
 /** Keeps a response small, and the search for each of its results short. */
-const TOPICS_PER_REQUEST = 200;
+export const TOPICS_PER_REQUEST = 200;
 
 export interface Bounds {
   readonly code: number;

@@ -266,7 +266,12 @@ test("a backup warns when compaction may have removed a tombstone since the last
     await world.run({ forMs: 2000 });
   }
   expect((await source.records("c")).map(({ key }) => key).join("")).toBe("bcdef");
-  expect((await source.succeed("backup /b")).stderr).toContain("tombstones may have been missed");
+  void source.begin("backup /b --throttle 10");
+  await world.run({ forMs: 300 });
+  operator.kill();
+  expect((await source.odradek("backup /b --check")).stdout).toContain("stopped at offset 2");
+  for (const command of ["backup /b", "backup /b --check"])
+    expect((await source.succeed(command)).stderr).toContain("tombstones may have been missed");
 });
 
 test("a restore leaves out the configs that the cluster refuses, and names defaults that differ", async () => {

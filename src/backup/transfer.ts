@@ -34,6 +34,8 @@ export interface TransferOptions {
 const LANES = 6;
 /** Admin requests that are sent at once. */
 export const REQUESTS_AT_ONCE = 8;
+/** After one request has timed out, the others get this long, so that a dead broker costs one timeout. */
+export const SHORT_TIMEOUT_MS = 1000;
 const REQUEST_BYTES_MAX = 4 * 1024 * 1024;
 /** A throttled run sends about this many requests a second, so that its load is even. */
 const THROTTLED_REQUESTS_PER_SECOND = 10;
@@ -69,6 +71,8 @@ export class Transfer {
   readonly notices: string[] = [];
   /** What the run should have copied and did not. */
   readonly problems: string[] = [];
+  /** The notices of possible loss that a backup stores as text. */
+  readonly warnings: string[] = [];
   #throttledUntilMs = -Infinity;
   #failure: { readonly error: unknown } | undefined;
 
@@ -85,6 +89,11 @@ export class Transfer {
   notice(line: string): void {
     this.notices.push(line);
     this.options.onNotice?.(line);
+  }
+
+  warn(line: string): void {
+    this.warnings.push(line);
+    this.notice(line);
   }
 
   /** Waits until the throttle allows `bytes`. Rejects if another lane has failed. */

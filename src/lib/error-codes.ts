@@ -113,7 +113,7 @@ export const ERROR_CODES = {
     ERR_TRANSACTION_CHANGED: "The transaction changed after it was shown, so it was not aborted.",
     ERR_NOT_DECIDED: "No undecided transaction matches, or its leader has not applied the decision yet.",
     ERR_NOTHING_TO_ABORT: "No open transaction matches.",
-    ERR_BACKUP: "The directory is not a backup of this cluster, is in use, or has a newer format.",
+    ERR_BACKUP: "The directory is not a backup of this cluster, is in use, has a newer format, or has reached a limit.",
     ERR_BACKUP_DAMAGED: "A file of the backup is missing or changed. [Check the backup](backup.md#checking-a-backup) and replace the file.",
     ERR_BACKUP_INCOMPLETE: "The last backup did not finish. Run it again, or restore with `--allow-incomplete`.",
     ERR_RESTORE: "A topic to restore holds other records, or another client changed it. See [Restoring](backup.md#restoring).",

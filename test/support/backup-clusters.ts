@@ -7,6 +7,8 @@ import { addQuotas } from "../../src/cli/odradek/quotas.ts";
 import { addTopics } from "../../src/cli/odradek/topics.ts";
 import { readFetched, type ConsumedRecord } from "../../src/kafka/client/fetched-batches.ts";
 import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
+import { TransactionalProducer } from "../../src/kafka/client/transactional-producer.ts";
+import { Codec } from "../../src/kafka/records/batch.ts";
 import { produce } from "../../src/kafka/protocol/messages/produce.ts";
 import { buildBatch, type BatchOptions, type RecordToWrite } from "../../src/kafka/records/build.ts";
 import { fetchPartition } from "../../src/kafka/client/fetch-partition.ts";
@@ -40,6 +42,21 @@ export function contentOf(records: readonly ConsumedRecord[]): string[] {
     [timestamp, hex(key), hex(value), ...headers.map((header) => `${header.key}=${hex(header.value)}`)].join(" "),
   );
 }
+
+const PRODUCER = {
+  transactionalId: "x",
+  transactionTimeoutMs: 60_000,
+  codec: Codec.none,
+  lingerMs: 0,
+  batchBytes: 1000,
+  bufferBytes: 10_000,
+  recordBytesMax: 1000,
+  retries: 10,
+  retryBackoffMs: 100,
+  requestTimeoutMs: 5000,
+  metadataTimeoutMs: 5000,
+  metadataMaxAgeMs: 60_000,
+};
 
 interface Sizes {
   readonly source?: number;
@@ -118,6 +135,14 @@ export async function backupClusters({ source = 1, target = 1, settings = [], ta
             .map((text) => ({ key: Buffer.from(text.slice(0, 1)), value: Buffer.from(text), timestamp })),
           partition,
         ),
+      /** Returns the producer, which has written the value to partition 0. */
+      openTransaction: async (topic: string, value: string) => {
+        const producer = new TransactionalProducer(client, PRODUCER);
+        await world.settle(producer.init());
+        await world.settle(producer.begin());
+        await world.settle(producer.send({ topic, partition: 0, key: null, value: Buffer.from(value) }));
+        return producer;
+      },
       values: async (topic: string, partition = 0) =>
         (await records(topic, partition)).map(({ value }) => value).join(" "),
       content: async (topic: string, partition = 0) => contentOf(await records(topic, partition)),

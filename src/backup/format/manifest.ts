@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { StringDecoder } from "node:string_decoder";
 import * as z from "zod/mini";
 import type { Disk } from "../../host/disk.ts";
 import { replaceFile } from "../../host/durable-file.ts";
@@ -22,7 +23,10 @@ export const USERS = "users.json";
 
 const FORMAT = "odradek-backup";
 const VERSION = 1;
-const JSON_BYTES_MAX = 256 * 1024 * 1024;
+/** The longest string that V8 holds. A file is written and read as one string, so this limits both. */
+const JSON_CHARS_MAX = 2 ** 29 - 24;
+const JSON_BYTES_MAX = 3 * JSON_CHARS_MAX;
+const TRAILER = "}\n";
 /** Leaves room for the copy's number in a file name of 255 bytes. */
 const NAME_LENGTH_MAX = 200;
 
@@ -39,9 +43,40 @@ const partitionCopy = z.object({
   complete: z.boolean(),
   files: z.array(recordFile),
   last: z.optional(z.object({ offset: count, bytes: count })),
+  /** Why the last run did not reach the end, unless it was interrupted. */
+  reason: z.optional(z.string()),
+  /** While the copy is incomplete: when the last run that completed it began. */
+  completedMs: z.optional(count),
+  /** How many offsets were deleted before a run copied them, and the first and last of them. */
+  missed: z.optional(z.object({ offsets: count, first: count, last: count })),
+  mayLackTombstones: z.optional(z.boolean()),
 });
 
-const groupOffset = z.object({ group: z.string(), partition: count, offset: count, metadata: z.string() });
+export interface GroupOffset {
+  group: string;
+  partition: number;
+  offset: number;
+  metadata: string;
+  /** A later offset of the group. The backup may lack what the group wrote before it committed that one. */
+  newer?: number | undefined;
+}
+
+/** There may be millions, and `z.object` would copy each. */
+const groupOffset = z.custom<GroupOffset>((value: unknown) => {
+  const { group, partition, offset, metadata, newer = 0 } = (value ?? {}) as Record<string, unknown>;
+  return (
+    typeof group === "string" &&
+    typeof metadata === "string" &&
+    [partition, offset, newer].every((one) => Number.isSafeInteger(one) && Number(one) >= 0)
+  );
+});
+
+/** What a run with these `topics`, or with all, could not read. It stays until a run has covered them again. */
+const report = z.object({
+  topics: z.nullable(z.array(z.string())),
+  problems: z.array(z.string()),
+  warnings: z.array(z.string()),
+});
 
 const topicCopy = z.object({
   number: count,
@@ -63,8 +98,10 @@ const manifestSchema = z.object({
   id: z.string(),
   clusterId: z.nullable(z.string()),
   startedMs: count,
-  /** What the last run failed to read, other than records. */
+  /** What the runs failed to read, other than records: the problems of all `reports`. */
   problems: z.array(z.string()),
+  /** Missing before 0.6.0. */
+  reports: z.optional(z.array(report)),
   topics: z.array(topicCopy),
   users: z.array(z.object({ name: z.string(), copied: z.boolean() })),
   acls: z.array(
@@ -94,7 +131,6 @@ const envelope = z.object({ format: z.literal(FORMAT), version: z.int(), sha256:
 
 export type RecordFile = z.infer<typeof recordFile>;
 export type PartitionCopy = z.infer<typeof partitionCopy>;
-export type GroupOffset = z.infer<typeof groupOffset>;
 export type TopicCopy = z.infer<typeof topicCopy>;
 export type Manifest = z.infer<typeof manifestSchema>;
 export type UserCredentials = z.infer<typeof usersSchema>[number];
@@ -148,9 +184,22 @@ export async function readCredentials(disk: Disk, root: string, { users }: Manif
   return found;
 }
 
+/** Throws ERR_BACKUP rather than encode what `readJson` would refuse. */
 export function encodeJson(content: Manifest | readonly UserCredentials[]): Buffer {
-  const text = JSON.stringify(content);
-  return Buffer.from(`{"format":"${FORMAT}","version":${VERSION},"sha256":"${sha256(text)}","content":${text}}\n`);
+  const [name, schema] = "id" in content ? [MANIFEST, manifestSchema] : [USERS, usersSchema];
+  const refusal = (why: string): Error =>
+    new OperationalError("ERR_BACKUP", `${name} is left as it was, because ${why}`);
+  const issue = schema.safeParse(content).error?.issues[0];
+  if (issue !== undefined) throw refusal(`it cannot hold the cluster's value for ${issue.path.join(".")}`);
+  let encoded: Buffer;
+  try {
+    encoded = Buffer.from(header(sha256("")) + JSON.stringify(content) + TRAILER);
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error;
+    throw refusal("it would exceed 512 MiB. Back up into a new directory, or into several with --topic");
+  }
+  encoded.write(header(contentChecksum(encoded)));
+  return encoded;
 }
 
 export function writeJson(disk: Disk, root: string, name: string, encoded: Buffer): Promise<void> {
@@ -159,10 +208,13 @@ export function writeJson(disk: Disk, root: string, name: string, encoded: Buffe
 
 async function readJson<T>(disk: Disk, path: string, schema: z.ZodMiniType<T>): Promise<T | undefined> {
   let json: unknown;
+  let bytes: Buffer;
   try {
-    json = JSON.parse(decodeText(await disk.readFile(path, JSON_BYTES_MAX)));
+    bytes = await disk.readFile(path, JSON_BYTES_MAX);
+    json = JSON.parse(textOf(bytes));
   } catch (error) {
     if (errorCode(error) === "ENOENT") return undefined;
+    if (error instanceof RangeError) throw new DamagedFile(path, "the file is longer than odradek backup writes any");
     throw error instanceof SyntaxError ? new DamagedFile(path, "the file is not valid JSON") : error;
   }
   const { data: sealed } = envelope.safeParse(json);
@@ -172,13 +224,31 @@ async function readJson<T>(disk: Disk, path: string, schema: z.ZodMiniType<T>): 
       "ERR_BACKUP",
       `${path} has format version ${sealed.version}, and this program reads version ${VERSION}. Use a newer Odradek`,
     );
-  if (sealed.sha256 !== sha256(JSON.stringify(sealed.content ?? null)))
+  // The second form accepts a file that an editor has reformatted.
+  if (sealed.sha256 !== contentChecksum(bytes) && sealed.sha256 !== sha256(JSON.stringify(sealed.content ?? null)))
     throw new DamagedFile(path, "the checksum does not match");
   const parsed = schema.safeParse(sealed.content);
   if (!parsed.success) throw new DamagedFile(path, `invalid value at ${parsed.error.issues[0]?.path.join(".")}`);
   return parsed.data;
 }
 
-function sha256(text: string): string {
-  return createHash("sha256").update(text).digest("hex");
+/** Node decodes no more bytes at once than a string has characters, even if they make fewer. */
+function textOf(bytes: Buffer): string {
+  if (bytes.length <= JSON_CHARS_MAX) return decodeText(bytes);
+  const decoder = new StringDecoder();
+  let text = "";
+  for (let at = 0; at < bytes.length;) text += decoder.write(bytes.subarray(at, (at += JSON_CHARS_MAX / 2)));
+  return text;
+}
+
+function header(checksum: string): string {
+  return `{"format":"${FORMAT}","version":${VERSION},"sha256":"${checksum}","content":`;
+}
+
+function contentChecksum(file: Buffer): string {
+  return sha256(file.subarray(header(sha256("")).length, -TRAILER.length));
+}
+
+function sha256(data: string | Buffer): string {
+  return createHash("sha256").update(data).digest("hex");
 }

@@ -1,3 +1,4 @@
+import type { Admin } from "../../admin/admin.ts";
 import type { OffsetToCommit } from "../../kafka/client/group-offsets.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { errorCode, isOperational, toError } from "../../lib/error.ts";
@@ -5,6 +6,8 @@ import { forEach } from "../../lib/for-each.ts";
 import { someOf } from "../../lib/wording.ts";
 import { REQUESTS_AT_ONCE, type Transfer } from "../transfer.ts";
 import type { TopicPlan } from "./plan.ts";
+
+const OFFSETS_PER_REQUEST = 2000;
 
 /** Commits each translated offset that the group does not have yet. Returns the number of groups that got one. */
 export async function restoreGroups(transfer: Transfer, topics: readonly TopicPlan[]): Promise<number> {
@@ -29,7 +32,7 @@ export async function restoreGroups(transfer: Transfer, topics: readonly TopicPl
 }
 
 async function restoreGroup(transfer: Transfer, group: string, offsets: readonly OffsetToCommit[]): Promise<boolean> {
-  const { groups, client } = transfer.admin;
+  const { groups } = transfer.admin;
   const nameOf = ({ topic, partition }: OffsetToCommit): string => `${topic}-${partition}`;
   const committed = await groups.offsets(group).catch((error: unknown) => {
     if (errorCode(error) !== "GROUP_ID_NOT_FOUND") throw error;
@@ -41,14 +44,23 @@ async function restoreGroup(transfer: Transfer, group: string, offsets: readonly
     transfer.notice(`Group ${group} already has other offsets for ${someOf(kept.map(nameOf))}, and keeps them.`);
   const missing = offsets.filter((one) => !existing.has(nameOf(one)));
   if (missing.length === 0) return false;
-  // The coordinator may not know a new topic yet.
-  const codes = await client.retry({ again: (found) => found.includes(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) }, () =>
-    groups.resetOffsets(group, missing),
-  );
-  const code = codes.find((one) => one !== ErrorCode.NONE);
+  const code = await commit(transfer.admin, group, missing);
   if (code === undefined) return true;
   const hasMembers = code === ErrorCode.UNKNOWN_MEMBER_ID || code === ErrorCode.REBALANCE_IN_PROGRESS;
   const reason = hasMembers ? "it has members. Stop its consumers" : `the broker returned ${errorName(code)}`;
   transfer.problems.push(`Group ${group} was not restored: ${reason}.`);
   return false;
+}
+
+/** Returns the first error code. A group's members committed their offsets apart, so together they may be too large. */
+async function commit(admin: Admin, group: string, offsets: readonly OffsetToCommit[]): Promise<number | undefined> {
+  if (offsets.length <= OFFSETS_PER_REQUEST) {
+    // The coordinator may not know a new topic yet.
+    const again = (codes: number[]): boolean => codes.includes(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+    const codes = await admin.client.retry({ again }, () => admin.groups.resetOffsets(group, offsets));
+    const code = codes.find((one) => one !== ErrorCode.NONE);
+    if (code !== ErrorCode.INVALID_COMMIT_OFFSET_SIZE || offsets.length === 1) return code;
+  }
+  const half = offsets.length >> 1;
+  return (await commit(admin, group, offsets.slice(0, half))) ?? commit(admin, group, offsets.slice(half));
 }

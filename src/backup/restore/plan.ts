@@ -12,6 +12,7 @@ import {
   type TopicCopy,
   type UserCredentials,
 } from "../format/manifest.ts";
+import { possibleLosses } from "../losses.ts";
 import type { Transfer, TransferOptions } from "../transfer.ts";
 import { chooseCopies } from "./choose-copies.ts";
 import { PartitionPlan } from "./partition-plan.ts";
@@ -20,6 +21,8 @@ export interface RestoreOptions extends TransferOptions {
   /** Each partition ends before its first record with a later timestamp. */
   readonly untilMs?: number | undefined;
   readonly allowIncomplete?: boolean | undefined;
+  /** Takes the offsets that an incomplete run read, instead of those that its records are known to cover. */
+  readonly newestOffsets?: boolean | undefined;
   /** Leaves the restored topics without retention limits. */
   readonly keepRecords?: boolean | undefined;
 }
@@ -56,6 +59,7 @@ export async function planRestore(transfer: Transfer, options: RestoreOptions): 
       ? await readCredentials(host.disk, options.directory, manifest).catch(noteDamage(problems))
       : [];
   judge(transfer, problems, options);
+  for (const line of possibleLosses(manifest, copies)) transfer.notice(line);
   const topics = [...plans.values()];
   const late = topics.flatMap(({ copy, partitions }) =>
     partitions.flatMap(({ hasLateRecords }, index) => (hasLateRecords ? `${copy.name}-${index}` : [])),
@@ -76,9 +80,12 @@ export function isRestoreId(value: number): boolean {
   return value >= PRODUCER_ID_MIN && value < PRODUCER_ID_MIN + 2 * 256 ** HASH_BYTES;
 }
 
-function planOf({ id }: Manifest, copy: TopicCopy, { untilMs }: RestoreOptions): TopicPlan {
+function planOf({ id }: Manifest, copy: TopicCopy, { untilMs, newestOffsets }: RestoreOptions): TopicPlan {
   const groups = copy.partitions.map((): GroupOffset[] => []);
-  for (const group of copy.groups) groups[group.partition]?.push(group);
+  for (const group of copy.groups)
+    groups[group.partition]?.push(
+      newestOffsets === true && group.newer !== undefined ? { ...group, offset: group.newer, metadata: "" } : group,
+    );
   const hash = createHash("sha256").update(`${id} ${copy.number}`).digest().readUIntBE(0, HASH_BYTES);
   return {
     copy,

@@ -1,54 +1,98 @@
 import { aclsThroughBrokers, listAcls } from "../../admin/acls.ts";
+import type { Admin } from "../../admin/admin.ts";
 import { listQuotas } from "../../admin/quotas.ts";
+import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { describeScramUsers } from "../../kafka/client/scram-users.ts";
 import { isScram } from "../../kafka/security/sasl/mechanism.ts";
 import { readAllConfigs } from "../../kafka/znodes/entity-configs.ts";
 import { desanitizeName } from "../../kafka/znodes/names.ts";
 import { errorCode, isOperational, toError } from "../../lib/error.ts";
 import { inCluster } from "../cluster-reads.ts";
-import { encodeJson, USERS, writeJson, type UserCredentials } from "../format/manifest.ts";
+import {
+  DamagedFile,
+  encodeJson,
+  readCredentials,
+  USERS,
+  writeJson,
+  type Manifest,
+  type UserCredentials,
+} from "../format/manifest.ts";
 import type { Transfer } from "../transfer.ts";
+import { orFailure, readApart } from "./attempts.ts";
 import type { Store } from "./store.ts";
 
-/** Copies the users, ACLs and quotas. What cannot be read stays as the run before found it. */
-export async function saveAccess(transfer: Transfer, store: Store): Promise<void> {
-  const { client } = transfer.admin;
-  const { manifest } = store;
-  const read = <T>(what: string, request: Promise<T>): Promise<T | undefined> =>
-    request.catch((error: unknown) => {
-      if (!isOperational(error)) throw error;
-      const line = `The ${what} were not copied: ${toError(error).message}.`;
-      // Whoever backs up single topics need not have rights on the cluster.
-      if (errorCode(error) === "CLUSTER_AUTHORIZATION_FAILED" && transfer.options.topics !== undefined)
-        transfer.notice(line);
-      else if (errorCode(error) !== "SECURITY_DISABLED") transfer.problems.push(line);
-      return undefined;
-    });
-  manifest.acls = (await read("ACLs", listAcls(aclsThroughBrokers(client), [{}]))) ?? manifest.acls;
-  manifest.quotas = (await read("quotas", listQuotas(client))) ?? manifest.quotas;
-  const described = await read("users", describeScramUsers(client));
-  if (described === undefined) return;
-  const names = described.map(({ user }) => user).toSorted();
-  const found = names.length === 0 ? [] : await readCredentials(transfer, manifest.clusterId);
-  if (found !== undefined) {
-    if (found.length > 0) await writeJson(client.host.disk, store.root, USERS, encodeJson(found));
-    const copied = new Set(found.map(({ name }) => name));
-    manifest.users = names.map((name) => ({ name, copied: copied.has(name) }));
-  } else {
-    const earlier = new Set(manifest.users.filter(({ copied }) => copied).map(({ name }) => name));
-    manifest.users = names.map((name) => ({ name, copied: earlier.has(name) }));
+/** Each is undefined if it could not be read, and then stays as the run before found it. */
+export interface Access {
+  readonly acls: Manifest["acls"] | undefined;
+  readonly quotas: Manifest["quotas"] | undefined;
+  readonly users: readonly string[] | undefined;
+}
+
+export async function readAccess(transfer: Transfer, manifest: Manifest): Promise<Access> {
+  const read = async <T>(what: string, request: (admin: Admin) => Promise<T[]>): Promise<T[] | undefined> => {
+    const result = await readApart(transfer, request);
+    if (!(result instanceof Error)) return result;
+    const line = `The ${what} were not copied: ${result.message}.`;
+    // Whoever backs up single topics need not have rights on the cluster.
+    if (errorCode(result) === "CLUSTER_AUTHORIZATION_FAILED" && transfer.options.topics !== undefined)
+      transfer.warn(line);
+    else if (errorCode(result) !== "SECURITY_DISABLED") transfer.problems.push(line);
+    return undefined;
+  };
+  const [acls, quotas, users] = await Promise.all([
+    read("ACLs", ({ client }) => listAcls(aclsThroughBrokers(client), [{}])),
+    read("quotas", ({ client }) => readQuotas(client, manifest.quotas)),
+    read("users", ({ client }) => describeScramUsers(client)),
+  ]);
+  return { acls, quotas, users: users?.map(({ user }) => user).toSorted() };
+}
+
+async function readQuotas(client: KafkaClient, earlier: Manifest["quotas"]): Promise<Manifest["quotas"]> {
+  const listed = await listQuotas(client);
+  const ofIps = earlier.filter(({ entity }) => entity.ip !== undefined);
+  if (ofIps.length > 0 && listed.every(({ entity }) => entity.ip === undefined)) {
+    // Kafka 2.7.1 leaves them out of the list, and refuses a request for them.
+    const asked = await orFailure(listQuotas(client, { ip: null }));
+    if (asked instanceof Error) listed.push(...ofIps);
   }
-  const missed = found === undefined ? names : manifest.users.filter(({ copied }) => !copied).map(({ name }) => name);
+  // JSON has no infinity. A quota that is not a number limits nothing either.
+  const finite = (value: number): number => (Number.isFinite(value) ? value : Number.MAX_SAFE_INTEGER);
+  return listed.map(({ entity, values }) => ({
+    entity,
+    values: Object.fromEntries(Object.entries(values).map(([key, value]) => [key, finite(value)])),
+  }));
+}
+
+/** A user whose password cannot be read keeps that of an earlier run. */
+export async function saveAccess(transfer: Transfer, { root, manifest }: Store, access: Access): Promise<void> {
+  const { disk } = transfer.admin.client.host;
+  manifest.acls = access.acls ?? manifest.acls;
+  manifest.quotas = access.quotas ?? manifest.quotas;
+  const { users: names } = access;
+  if (names === undefined) return;
+  const found = names.length === 0 ? [] : await credentialsInZooKeeper(transfer, manifest.clusterId);
+  const stored = await readCredentials(disk, root, manifest).catch((error: unknown) => {
+    if (!(error instanceof DamagedFile)) throw error;
+    return [];
+  });
+  const fresh = new Set(found.map(({ name }) => name));
+  // The stored manifest still names the deleted users, so their credentials stay until the next run.
+  const named = new Set(manifest.users.filter(({ copied }) => copied).map(({ name }) => name));
+  const kept = stored.filter(({ name }) => named.has(name) && !fresh.has(name));
+  if (found.length > 0) await writeJson(disk, root, USERS, encodeJson([...found, ...kept]));
+  const copied = found.length > 0 ? new Set([...fresh, ...kept.map(({ name }) => name)]) : named;
+  manifest.users = names.map((name) => ({ name, copied: copied.has(name) }));
+  const missed = names.filter((name) => !fresh.has(name));
   if (missed.length > 0)
-    transfer.notice(
+    transfer.warn(
       `The passwords of these users were not copied: ${missed.join(", ")}. Only ZooKeeper gives them out: ` +
         "add --zookeeper, or create the users again after a restore.",
     );
 }
 
-async function readCredentials(transfer: Transfer, clusterId: string | null): Promise<UserCredentials[] | undefined> {
+async function credentialsInZooKeeper(transfer: Transfer, clusterId: string | null): Promise<UserCredentials[]> {
   const { zookeeper } = transfer.options;
-  if (zookeeper === undefined) return undefined;
+  if (zookeeper === undefined) return [];
   try {
     const { configs } = await zookeeper.run(inCluster(clusterId, readAllConfigs("users")));
     return [...configs].flatMap(([name, config]) => {
@@ -62,6 +106,6 @@ async function readCredentials(transfer: Transfer, clusterId: string | null): Pr
     const line = `Failed to read the users from ZooKeeper: ${toError(error).message}.`;
     if (zookeeper.required) transfer.problems.push(line);
     else transfer.notice(line);
-    return undefined;
+    return [];
   }
 }

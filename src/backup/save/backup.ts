@@ -1,14 +1,18 @@
 import type { Admin } from "../../admin/admin.ts";
-import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { ignoreOperational } from "../../lib/error.ts";
+import { someOf } from "../../lib/wording.ts";
 import { contentsOf, type Contents } from "../check.ts";
-import type { PartitionCopy } from "../format/manifest.ts";
+import type { Manifest, TopicCopy } from "../format/manifest.ts";
+import { heldGroupsLine, tombstonesLine } from "../losses.ts";
 import { Meter, Transfer, type TransferOptions } from "../transfer.ts";
-import { saveAccess } from "./access.ts";
-import { Copier } from "./copy-partition.ts";
-import { readGroupOffsets, updateGroups } from "./groups.ts";
+import { readAccess, saveAccess } from "./access.ts";
+import { readConfigs } from "./configs.ts";
+import { Copier, type Work } from "./copy-partition.ts";
+import { takeCut } from "./cut.ts";
+import { stageOffsets } from "./offsets.ts";
 import { Store } from "./store.ts";
 import { surveyTopics } from "./topics.ts";
+import { warnOfHidden } from "./visibility.ts";
 
 export interface BackupResult {
   /** What this run added. */
@@ -37,42 +41,63 @@ export async function backUp(admin: Admin, options: TransferOptions): Promise<Ba
 async function copyCluster(transfer: Transfer, store: Store): Promise<BackupResult["copied"]> {
   const { manifest } = store;
   manifest.startedMs = transfer.admin.client.host.clock.wallMs();
-  // Before the end offsets, so that no group is ahead of the records.
-  const groups = await readGroupOffsets(transfer);
-  const { copies, work } = await surveyTopics(transfer, store);
-  for (const copy of copies) updateGroups(copy, groups);
-  await saveAccess(transfer, store);
-  manifest.problems = [...transfer.problems];
-  await store.checkpoint();
+  const cut = await takeCut(transfer, manifest);
+  transfer.problems.push(...cut.groups.problems);
+  // Both wait for their timeout if ZooKeeper is down.
+  const [configs, access] = await Promise.all([readConfigs(transfer, cut.topics), readAccess(transfer, manifest)]);
+  const { copies, work, isWhole } = await surveyTopics(transfer, manifest, cut, configs);
+  await saveAccess(transfer, store, access);
+  await warnOfHidden(transfer, manifest);
+  const acceptOffsets = stageOffsets(transfer, manifest, copies, cut);
+  const heldBack = cut.heldBack.map(({ topic, partition }) => `${topic}-${partition}`);
+  if (heldBack.length > 0)
+    transfer.problems.push(
+      `Records behind an open transaction were not copied from ${someOf(heldBack)}. Wait longer with --timeout, or ` +
+        "find the transaction with odradek transactions list.",
+    );
+  addReport(transfer, manifest);
 
-  const offsets = work.reduce((sum, { copy, end }) => sum + Math.max(0, end - copy.next), 0);
+  const copied = work.length === 0 ? { records: 0, bytes: 0 } : await copyRecords(transfer, store, work);
+  const incomplete = copies.flatMap(incompleteLines);
+  if (isWhole && heldBack.length === 0 && incomplete.length === 0) acceptOffsets();
+  await store.checkpoint();
+  for (const line of [...incomplete, ...heldGroupsLine(copies)]) transfer.problems.push(line);
+  return copied;
+}
+
+async function copyRecords(transfer: Transfer, store: Store, work: readonly Work[]): Promise<BackupResult["copied"]> {
+  await store.checkpoint();
+  const offsets = work.reduce((sum, { copy, end }) => sum + end - copy.next, 0);
   const meter = new Meter("copying", work.length, offsets, transfer.options.onProgress);
   const copier = new Copier(transfer, store, meter);
-  const compacted = new Set<string>();
   try {
     await transfer.inLanes(work, async (one, channel) => {
-      const skippedBefore = skippedOffsets(one.copy);
-      const problem = one.code === ErrorCode.NONE ? await copier.copy(one, one.end, channel) : errorName(one.code);
-      if (problem !== undefined)
-        transfer.problems.push(
-          `${one.topic}-${one.partition} is copied only up to offset ${one.copy.next}: ${problem}.`,
-        );
-      if (one.mayMissTombstones && skippedOffsets(one.copy) > skippedBefore) compacted.add(one.topic);
+      await copier.copy(one, channel);
       meter.advance(0, 0, 1);
     });
   } catch (error) {
     await store.checkpoint().catch(ignoreOperational);
     throw error;
   }
-  await store.checkpoint();
-  for (const topic of compacted)
-    transfer.notice(
-      `Topic ${topic}: the last run is older than delete.retention.ms, so tombstones may have been missed, and a ` +
-        "restore could bring back deleted keys. Back up into a new directory, and then more often.",
-    );
+  const compacted = work.filter(({ copy }) => copy.mayLackTombstones === true);
+  for (const topic of new Set(compacted.map((one) => one.topic))) transfer.notice(tombstonesLine(topic));
   return { records: copier.records, bytes: meter.bytes };
 }
 
-function skippedOffsets({ next, files }: PartitionCopy): number {
-  return files.reduce((rest, { records }) => rest - records, next);
+function incompleteLines({ name, partitions }: TopicCopy): string[] {
+  return partitions.flatMap(({ complete, next, reason }, index) =>
+    complete ? [] : `${name}-${index} is copied only up to offset ${next}: ${reason}.`,
+  );
+}
+
+/** A run with `--topic` does not clear what earlier runs reported for other topics. */
+function addReport({ options, problems, warnings }: Transfer, manifest: Manifest): void {
+  const topics = options.topics === undefined ? null : [...options.topics];
+  const current = manifest.topics.filter(({ retiredMs }) => retiredMs === undefined).map(({ name }) => name);
+  const earlier = manifest.reports ?? [{ topics: null, problems: manifest.problems, warnings: [] }];
+  manifest.reports = [
+    ...earlier.filter((report) => topics !== null && (report.topics ?? current).some((name) => !topics.includes(name))),
+    { topics, problems: [...problems], warnings: [...warnings] },
+  ].filter((report) => report.problems.length + report.warnings.length > 0);
+  manifest.problems = [...new Set(manifest.reports.flatMap((report) => report.problems))];
 }

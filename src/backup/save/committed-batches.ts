@@ -18,6 +18,8 @@ export interface CommittedBatches {
   readonly chunks: Buffer[];
   bytes: number;
   records: number;
+  /** The offsets of markers and aborted records. */
+  skipped: number;
   /** The last offset and the size of the last batch in `chunks`. */
   last: { readonly offset: number; readonly bytes: number } | undefined;
   /** The next fetch offset. */
@@ -42,7 +44,7 @@ export function committedBatches(
     const size = wholeBatchSize(bytes, at, bytes.length);
     if (size === 0) break;
     if (size < 0 || !isBatchChecksumValid(bytes, at, size)) result.problem = "its checksum does not match";
-    else if (aborts.isAborted(bytes, at, size) || batchIsControl(bytes, at)) kept.skip();
+    else if (aborts.isAborted(bytes, at, size) || batchIsControl(bytes, at)) kept.skip(batchRecordCount(bytes, at));
     else if (batchMagic(bytes, at) < 2 || batchBaseOffset(bytes, at) < result.next) kept.rebuild(at, size);
     else if (batchRecordCount(bytes, at) === 0) kept.skip();
     else kept.keep(at, size);
@@ -69,10 +71,11 @@ class KeptBatches {
 
   constructor(bytes: Buffer, from: number) {
     this.#bytes = bytes;
-    this.result = { chunks: [], bytes: 0, records: 0, last: undefined, next: from, problem: undefined };
+    this.result = { chunks: [], bytes: 0, records: 0, skipped: 0, last: undefined, next: from, problem: undefined };
   }
 
-  skip(): void {
+  skip(offsets = 0): void {
+    this.result.skipped += offsets;
     this.#endRun();
     this.#endRebuilt();
   }

@@ -3,43 +3,53 @@ import { readFetched } from "../../kafka/client/fetched-batches.ts";
 import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
+import { batchIsControl, batchLastOffset, wholeBatchSize } from "../../kafka/records/batch.ts";
 import { must } from "../../lib/assert.ts";
-import { isOperational, toError } from "../../lib/error.ts";
 import { fetchPartition, type Fetched } from "../../kafka/client/fetch-partition.ts";
 import { readBounds } from "../cluster-reads.ts";
-import { DamagedFile, type PartitionCopy } from "../format/manifest.ts";
+import type { PartitionCopy } from "../format/manifest.ts";
 import { readLastBatch } from "../format/record-files.ts";
-import type { Meter, Transfer } from "../transfer.ts";
+import { missedLine } from "../losses.ts";
+import { SHORT_TIMEOUT_MS, type Meter, type Transfer } from "../transfer.ts";
+import { orFailure } from "./attempts.ts";
 import { committedBatches } from "./committed-batches.ts";
 import type { PartitionWriter, Store } from "./store.ts";
 
 export interface SourcePartition extends TopicPartition {
   readonly directory: string;
   readonly copy: PartitionCopy;
-  readonly compacted: boolean;
   /** The leader's epoch when the run compared the partition with its copy. */
   readonly leaderEpoch: number | undefined;
 }
 
+export interface Work extends SourcePartition {
+  readonly end: number;
+  /** Compaction has had time to remove a tombstone that was written after the copy was last complete. */
+  readonly mayMissTombstones: boolean;
+}
+
 export type Continuity = "same" | "different" | "unknown";
 
-/** Whether the partition still has the last record of its copy. It is unknown after retention or compaction. */
+/**
+ * Whether the partition still has the last record of its copy. A missing record proves nothing: retention or compaction
+ * may have removed it.
+ */
 export async function compareLastRecord(
   client: KafkaClient,
-  { topic, partition, directory, copy, compacted }: SourcePartition,
-  channel: string,
+  { topic, partition, directory, copy }: SourcePartition,
+  request: { readonly channel: string; readonly retryTimeoutMs: number },
 ): Promise<Continuity> {
   const { buffers } = client.host;
   const stored = await readLastBatch(client.host, directory, copy);
   if (stored === undefined) return "unknown";
   const recordsOf = (bytes: Buffer, from: number) => readFetched({ topic, partition, bytes, from, aborted: undefined });
   const ours = must(recordsOf(stored, 0).records.at(-1), "the last record of a stored batch");
-  const query = { topic, partition, offset: ours.offset, bytesMax: 1, readCommitted: false, channel };
+  const query = { topic, partition, offset: ours.offset, bytesMax: 1, readCommitted: false, ...request };
   const { bytes } = await fetchPartition(client, query);
   if (bytes === undefined) return "unknown";
-  const { records, problem } = recordsOf(bytes, ours.offset);
-  const [theirs] = records;
-  let result: Continuity = compacted || problem !== undefined ? "unknown" : "different";
+  const [theirs] = recordsOf(bytes, ours.offset).records;
+  const isMarker = wholeBatchSize(bytes, 0, bytes.length) > 0 && batchIsControl(bytes, 0);
+  let result: Continuity = isMarker && batchLastOffset(bytes, 0) === ours.offset ? "different" : "unknown";
   if (theirs?.offset === ours.offset) {
     const fields = ["timestamp", "key", "value", "headers"] as const;
     result = fields.every((field) => isDeepStrictEqual(ours[field], theirs[field])) ? "same" : "different";
@@ -49,8 +59,6 @@ export async function compareLastRecord(
   return result;
 }
 
-/** After one partition has timed out, the others get this long, so that a dead broker costs one timeout. */
-const SHORT_TIMEOUT_MS = 1000;
 const RETRY_MS = 200;
 const CHANGED = "the partition was truncated or recreated during this run";
 
@@ -69,25 +77,21 @@ export class Copier {
     this.#timeoutMs = transfer.options.timeoutMs;
   }
 
-  /** Returns why the cluster did not deliver the records before `end`, if so. Rejects if the store fails. */
-  async copy(source: SourcePartition, end: number, channel: string): Promise<string | undefined> {
-    const writer = this.#store.writerFor(source.directory, source.copy);
+  /** Leaves the copy complete, or with the reason why the cluster did not deliver. Rejects if the store fails. */
+  async copy(source: Work, channel: string): Promise<void> {
+    const { copy } = source;
+    const writer = this.#store.writerFor(source.directory, copy);
     try {
-      const problem = await this.#copy(source, end, channel, writer);
-      source.copy.complete = problem === undefined;
-      return problem;
+      copy.reason = await this.#copy(source, channel, writer);
+      copy.complete = copy.reason === undefined;
+      if (copy.complete) copy.completedMs = undefined;
     } finally {
       await writer.close();
     }
   }
 
-  async #copy(
-    source: SourcePartition,
-    end: number,
-    channel: string,
-    writer: PartitionWriter,
-  ): Promise<string | undefined> {
-    const { topic, partition, copy } = source;
+  async #copy(source: Work, channel: string, writer: PartitionWriter): Promise<string | undefined> {
+    const { topic, partition, copy, end, mayMissTombstones } = source;
     const { admin, requestBytes: bytesMax } = this.#transfer;
     const { client } = admin;
     const { clock, buffers } = client.host;
@@ -103,9 +107,12 @@ export class Copier {
       const fetched = await (reading ?? read(from));
       reading = undefined;
       if (typeof fetched === "string") return fetched;
-      if (fetched.leaderEpoch !== leaderEpoch) {
+      // A new leader hides the records to compare until its high watermark has caught up.
+      if (fetched.leaderEpoch !== leaderEpoch && fetched.lastStableOffset >= from) {
         // The new leader may have been out of sync, and have other records at the offsets that are copied.
-        const continuity = await this.#orProblem(compareLastRecord(client, source, channel));
+        const continuity = await this.#orProblem(
+          compareLastRecord(client, source, { channel, retryTimeoutMs: this.#timeoutMs }),
+        );
         if (continuity !== "same" && continuity !== "unknown") return continuity === "different" ? CHANGED : continuity;
         leaderEpoch = fetched.leaderEpoch;
       }
@@ -118,13 +125,17 @@ export class Copier {
         skipDeleted(this.#transfer, source, bounds.start);
       } else if (fetched.bytes.length === 0) {
         // Compaction has removed the rest.
-        if (fetched.lastStableOffset >= end) copy.next = end;
+        if (fetched.lastStableOffset >= end) {
+          if (mayMissTombstones) copy.mayLackTombstones = true;
+          copy.next = end;
+        }
       } else {
         const batches = committedBatches(fetched.bytes, fetched.aborted, { from, end });
         await this.#transfer.pace(fetched.bytes.length);
         if (batches.next < end && batches.problem === undefined) reading = read(batches.next);
         // A failed write abandons this request.
         reading?.catch(() => undefined);
+        if (mayMissTombstones && batches.records + batches.skipped < batches.next - from) copy.mayLackTombstones = true;
         await writer.append(batches);
         buffers.release(fetched.bytes);
         this.records += batches.records;
@@ -140,22 +151,19 @@ export class Copier {
   }
 
   async #orProblem<T>(request: Promise<T>): Promise<T | string> {
-    try {
-      return await request;
-    } catch (error) {
-      if (!isOperational(error) || error instanceof DamagedFile) throw error;
-      if (this.#transfer.admin.client.isRetriable(error)) this.#timeoutMs = Math.min(this.#timeoutMs, SHORT_TIMEOUT_MS);
-      return toError(error).message;
-    }
+    const result = await orFailure(request);
+    if (!(result instanceof Error)) return result;
+    if (this.#transfer.admin.client.isRetriable(result)) this.#timeoutMs = Math.min(this.#timeoutMs, SHORT_TIMEOUT_MS);
+    return result.message;
   }
 }
 
-/** Moves on to the partition's start, and says which offsets the backup has missed. */
+/** Moves on to the partition's start, and notes which offsets the backup has missed. */
 export function skipDeleted(transfer: Transfer, { topic, partition, copy }: SourcePartition, start: number): void {
   if (start <= copy.next) return;
-  transfer.notice(
-    `${topic}-${partition}: offsets ${copy.next} to ${start - 1} were deleted before they were backed up. ` +
-      "Back up more often, or raise the topic's retention.",
-  );
+  const missed = { offsets: start - copy.next, first: copy.next, last: start - 1 };
+  transfer.notice(missedLine(topic, partition, missed));
+  const { offsets = 0, first = missed.first } = copy.missed ?? {};
+  copy.missed = { offsets: offsets + missed.offsets, first, last: missed.last };
   copy.next = start;
 }

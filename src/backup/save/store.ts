@@ -24,6 +24,8 @@ const LOCK = "backup.lock";
 const BEFORE_MANIFEST = new Set(["lost+found", LOCK, `${MANIFEST}.tmp`, USERS, `${USERS}.tmp`]);
 const FILE_BYTES = 128 * 1024 * 1024;
 const CHECKPOINT_INTERVAL_MS = 5000;
+/** A large manifest is stored less often, so that copying gets this many times as long as encoding it. */
+const COPYING_PER_ENCODING = 10;
 const SYNCS_AT_ONCE = 8;
 
 /**
@@ -97,14 +99,16 @@ export class Store {
 
   async #save(): Promise<void> {
     const { disk, clock } = this.#host;
+    const startMs = clock.monotonicMs();
     const encoded = encodeJson(this.manifest);
+    const encodingMs = clock.monotonicMs() - startMs;
     const [files, directories] = [[...this.#unsyncedFiles], [...this.#unsyncedDirectories]];
     this.#unsyncedFiles = new Set();
     this.#unsyncedDirectories = new Set();
     await forEach(files, SYNCS_AT_ONCE, (path) => syncFile(disk, path));
     await forEach(directories, SYNCS_AT_ONCE, (path) => disk.syncDirectory(path));
     for (const name of [MANIFEST, MANIFEST_COPY]) await writeJson(disk, this.root, name, encoded);
-    this.#dueMs = clock.monotonicMs() + CHECKPOINT_INTERVAL_MS;
+    this.#dueMs = clock.monotonicMs() + Math.max(CHECKPOINT_INTERVAL_MS, COPYING_PER_ENCODING * encodingMs);
   }
 }
 

@@ -1,176 +1,137 @@
-import type { TopicDescription } from "../../kafka/client/cluster-admin.ts";
 import { ZERO_UUID } from "../../codec/model.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { must } from "../../lib/assert.ts";
-import { OperationalError } from "../../lib/error.ts";
 import { someOf } from "../../lib/wording.ts";
-import { readBounds, readSettings, type Bounds, type TopicSettings } from "../cluster-reads.ts";
-import { partitionDirectory, type TopicCopy } from "../format/manifest.ts";
-import { requireSize } from "../format/record-files.ts";
+import type { Manifest, TopicCopy } from "../format/manifest.ts";
 import type { Transfer } from "../transfer.ts";
-import { compareLastRecord, skipDeleted, type Continuity, type SourcePartition } from "./copy-partition.ts";
-import type { Store } from "./store.ts";
+import { readApart } from "./attempts.ts";
+import type { TopicConfigs } from "./configs.ts";
+import { compareCopies, isSameTopic, sourceOf, type Evidence } from "./continuity.ts";
+import { skipDeleted, type Work } from "./copy-partition.ts";
+import type { Cut, CutTopic } from "./cut.ts";
+import type { Topology } from "./topology.ts";
 
 /** Brings the manifest's topics up to date with the cluster's, and finds what there is to copy. */
-
-interface SourceTopic extends TopicDescription {
-  readonly settings: TopicSettings;
-  readonly bounds: readonly Bounds[];
-  readonly leaderEpochs: readonly (number | undefined)[];
-}
-
-export interface Work extends SourcePartition {
-  readonly end: number;
-  /** The error code of the request for `end`. */
-  readonly code: number;
-  /** Compaction has had time to remove a tombstone that was written after the last run. */
-  readonly mayMissTombstones: boolean;
-}
 
 export interface SurveyedTopics {
   readonly copies: readonly TopicCopy[];
   readonly work: readonly Work[];
+  /** Whether `copies` has every topic that the run is to copy. */
+  readonly isWhole: boolean;
 }
 
 /** The broker defaults that decide which records a topic keeps, and how large a restored batch may be. */
 const INHERITED = ["cleanup.policy", "retention.ms", "retention.bytes", "message.timestamp.type", "max.message.bytes"];
+const DELETE_RETENTION_MS_DEFAULT = 86_400_000;
 
-export async function surveyTopics(transfer: Transfer, store: Store): Promise<SurveyedTopics> {
-  const { admin, options } = transfer;
-  const { manifest } = store;
+export async function surveyTopics(
+  transfer: Transfer,
+  manifest: Manifest,
+  cut: Cut,
+  configs: TopicConfigs,
+): Promise<SurveyedTopics> {
+  const { problems, options } = transfer;
+  const { startedMs } = manifest;
+  const problemsBefore = problems.length;
   const latest = new Map(manifest.topics.map((copy) => [copy.name, copy]));
-  const listed = await admin.cluster.topics({ internal: false });
-  const names = new Set(listed.map(({ name }) => name));
-  const unknown = (options.topics ?? []).filter((name) => !names.has(name));
-  if (unknown.length > 0)
-    throw new OperationalError(
-      "UNKNOWN_TOPIC_OR_PARTITION",
-      `--topic ${someOf(unknown)}: the cluster has no such topic, or it is an internal one`,
-    );
-  const topics = await describe(
-    transfer,
-    listed.filter(({ name }) => options.topics?.includes(name) ?? true),
-  );
-  const evidence = await compareCopies(transfer, store, topics, latest);
-
-  for (const copy of options.topics === undefined ? latest.values() : []) {
-    if (names.has(copy.name) || copy.retiredMs !== undefined) continue;
-    copy.retiredMs = manifest.startedMs;
-    transfer.notice(`Topic ${copy.name} is no longer in the cluster. The backup keeps its records.`);
-  }
+  const allEvidence = await compareCopies(transfer, cut, latest);
+  if (options.topics === undefined) await retireDeleted(transfer, manifest, cut.topology);
   const copies: TopicCopy[] = [];
   const work: Work[] = [];
-  for (const topic of topics) {
-    let copy = latest.get(topic.name);
-    if (copy !== undefined && !isSameTopic(copy, topic, evidence.get(topic) ?? new Set())) {
-      copy.retiredMs ??= manifest.startedMs;
-      transfer.notice(
-        `Topic ${topic.name} was recreated or truncated since the last run, so it is copied again. The earlier copy ` +
-          "is kept, and a restore names the --until that selects it.",
-      );
-      copy = undefined;
+  for (const topic of cut.topics) {
+    const { name, bounds } = topic;
+    const earlier = latest.get(name);
+    const evidence = must(allEvidence.get(name), "the topic's evidence");
+    const isSame = earlier !== undefined && isSameTopic(earlier, topic, evidence);
+    if (isSame === undefined || bounds.length === 0) {
+      const reason = evidence.find((one) => typeof one === "object")?.message ?? "LEADER_NOT_AVAILABLE";
+      problems.push(`Topic ${name} was not copied: ${reason}.`);
+      continue;
     }
-    if (copy === undefined) manifest.topics.push((copy = newCopy(manifest.topics.length + 1, topic.name)));
+    const copy = isSame ? must(earlier, "the copy") : beginCopy(transfer, manifest, topic, earlier);
     copies.push(copy);
-    for (const one of update(transfer, store, copy, topic)) work.push(one);
+    // A partition that was created since an earlier run began at 0, and may have lost records already.
+    const isRecent = isSame || (earlier === undefined && latest.size > 0 && options.topics === undefined);
+    for (const [index, { start }] of bounds.entries())
+      copy.partitions[index] ??= { next: isRecent ? 0 : Math.max(0, start), complete: false, files: [] };
+    const tombstonesMs = updateConfigs(copy, topic, configs);
+    for (const one of findWork(transfer, copy, topic, isSame ? evidence : [], startedMs - tombstonesMs)) work.push(one);
+    copy.seenMs = startedMs;
+    copy.retiredMs = undefined;
+    if (topic.id !== ZERO_UUID) copy.topicId = topic.id;
   }
-  return { copies, work };
+  return { copies, work, isWhole: problems.length === problemsBefore };
 }
 
-async function describe(transfer: Transfer, listed: readonly TopicDescription[]): Promise<SourceTopic[]> {
-  const { admin } = transfer;
-  const allSettings = await readSettings(
-    admin,
-    listed.map(({ name }) => name),
+/** A topic is deleted if no broker lists it, and the controller says so when it is asked by name. */
+async function retireDeleted(transfer: Transfer, manifest: Manifest, { topics, silent }: Topology): Promise<void> {
+  const absent = manifest.topics.filter(({ name, retiredMs }) => retiredMs === undefined && !topics.has(name));
+  if (absent.length === 0) return;
+  const names = absent.map(({ name }) => name);
+  const keep = (which: string, reason: string): void =>
+    void transfer.problems.push(`Topic ${which} was not copied. It is not listed, but may still exist: ${reason}.`);
+  if (silent.length > 0) return keep(someOf(names), `broker ${someOf(silent)} does not respond`);
+  const response = await readApart(transfer, ({ client }) =>
+    client.retry({ again: () => false }, () => client.metadata(names, { from: "controller" })),
   );
-  const readable = listed.flatMap((topic) => {
-    const settings = must(allSettings.get(topic.name), "the topic's configs");
-    const code = topic.partitions.length === 0 ? ErrorCode.LEADER_NOT_AVAILABLE : settings.code;
-    if (code === ErrorCode.NONE) return { ...topic, settings };
-    transfer.problems.push(`Topic ${topic.name} was not copied: describing it failed with ${errorName(code)}.`);
-    return [];
-  });
-  const partitions = readable.flatMap(({ name: topic, partitions: all }) =>
-    all.map(({ index: partition }) => ({ topic, partition })),
+  if (response instanceof Error) return keep(someOf(names), response.message);
+  const codes = new Map(response.topics.map(({ name, errorCode }) => [name, errorCode]));
+  for (const copy of absent) {
+    const code = codes.get(copy.name) ?? ErrorCode.UNKNOWN_SERVER_ERROR;
+    if (code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
+      copy.retiredMs = manifest.startedMs;
+      transfer.notice(`Topic ${copy.name} is no longer in the cluster. The backup keeps its records.`);
+    } else keep(copy.name, `the controller returned ${code === ErrorCode.NONE ? "it" : errorName(code)}`);
+  }
+}
+
+function beginCopy(transfer: Transfer, manifest: Manifest, topic: CutTopic, earlier: TopicCopy | undefined): TopicCopy {
+  const copy = newCopy(manifest.topics.length + 1, topic.name);
+  manifest.topics.push(copy);
+  if (earlier === undefined) return copy;
+  earlier.retiredMs ??= manifest.startedMs;
+  // For a run that cannot read the configs.
+  copy.configs = earlier.configs;
+  transfer.notice(
+    `Topic ${topic.name} was recreated or truncated since the last run, so it is copied again. The earlier copy ` +
+      "is kept, and a restore names the --until that selects it.",
   );
-  const bounds = await readBounds(admin, partitions, { readCommitted: true });
-  let at = 0;
-  return readable.map((topic) => ({
-    ...topic,
-    bounds: bounds.slice(at, (at += topic.partitions.length)),
-    leaderEpochs: topic.partitions.map(
-      ({ index }) => admin.client.partition({ topic: topic.name, partition: index })?.leaderEpoch,
-    ),
-  }));
+  return copy;
 }
 
-/** Kafka 2.7.1 has no topic IDs, and no version reports a truncation, so the records themselves are compared. */
-async function compareCopies(
-  transfer: Transfer,
-  store: Store,
-  topics: readonly SourceTopic[],
-  latest: ReadonlyMap<string, TopicCopy>,
-): Promise<Map<SourceTopic, Set<Continuity>>> {
-  const { client } = transfer.admin;
-  const evidence = new Map(topics.map((topic) => [topic, new Set<Continuity>()]));
-  const known = topics.flatMap((topic) => {
-    const copy = latest.get(topic.name);
-    return copy?.partitions.map((_, index) => ({ topic, source: sourceOf(store, copy, topic, index) })) ?? [];
-  });
-  await transfer.inLanes(known, async ({ topic, source }, channel) => {
-    for (const file of source.copy.files) await requireSize(client.host, source.directory, file);
-    const found = must(evidence.get(topic), "the topic's evidence");
-    const bounds = topic.bounds[source.partition];
-    if (bounds !== undefined && bounds.code !== ErrorCode.NONE) return;
-    if (bounds === undefined || bounds.end < source.copy.next) found.add("different");
-    else found.add(await compareLastRecord(client, source, channel));
-  });
-  return evidence;
-}
-
-/** A topic's ID changes when its brokers are swapped for Apache's, so equal records count for more. */
-function isSameTopic(copy: TopicCopy, { id }: SourceTopic, evidence: ReadonlySet<Continuity>): boolean {
-  if (evidence.has("different")) return false;
-  if (evidence.has("same")) return true;
-  return copy.topicId === null || id === ZERO_UUID ? copy.retiredMs === undefined : copy.topicId === id;
-}
-
-function update(transfer: Transfer, store: Store, copy: TopicCopy, topic: SourceTopic): Work[] {
-  const { overrides, effective } = topic.settings;
-  const first = must(topic.partitions[0], "the first partition");
-  const isLate = store.manifest.startedMs - copy.seenMs > Number(effective["delete.retention.ms"]);
-  copy.seenMs = store.manifest.startedMs;
-  copy.retiredMs = undefined;
-  copy.topicId = topic.id === ZERO_UUID ? null : topic.id;
-  copy.replicationFactor = first.replicas.length - first.adding.length;
+/** Returns how long the topic keeps a tombstone. */
+function updateConfigs(copy: TopicCopy, { name, partitions }: CutTopic, { settings, moving }: TopicConfigs): number {
+  const stored = { ...copy.inherited, ...copy.configs };
+  const { overrides = copy.configs, effective = stored } = settings.get(name) ?? {};
+  copy.replicationFactor = moving.get(name) ?? must(partitions[0], "the first partition").replicas.length;
   copy.configs = overrides;
   copy.inherited = Object.fromEntries(
     Object.entries(effective).filter(([key]) => INHERITED.includes(key) && !(key in overrides)),
   );
-  return topic.bounds.flatMap(({ code, start, end }, index) => {
-    copy.partitions[index] ??= { next: Math.max(0, start), complete: false, files: [] };
-    const source = sourceOf(store, copy, topic, index);
-    if (code === ErrorCode.NONE) skipDeleted(transfer, source, start);
-    source.copy.complete = code === ErrorCode.NONE && source.copy.next >= end;
-    const mayMissTombstones = isLate && source.compacted && source.copy.last !== undefined;
-    return source.copy.complete ? [] : { ...source, end, code, mayMissTombstones };
-  });
+  const isCompacted = [stored, effective].some((configs) => configs["cleanup.policy"]?.includes("compact") === true);
+  return isCompacted ? Number(effective["delete.retention.ms"] ?? DELETE_RETENTION_MS_DEFAULT) : Infinity;
 }
 
-function sourceOf(
-  { root }: Store,
-  copy: TopicCopy,
-  { settings, leaderEpochs }: SourceTopic,
-  partition: number,
-): SourcePartition {
-  return {
-    topic: copy.name,
-    partition,
-    directory: partitionDirectory(root, copy, partition),
-    copy: must(copy.partitions[partition], "the partition's copy"),
-    compacted: settings.effective["cleanup.policy"]?.includes("compact") === true,
-    leaderEpoch: leaderEpochs[partition],
-  };
+/** Marks each partition as complete or not. Tombstones from before `tombstonesSinceMs` may be gone. */
+function findWork(
+  transfer: Transfer,
+  topicCopy: TopicCopy,
+  topic: CutTopic,
+  evidence: readonly Evidence[],
+  tombstonesSinceMs: number,
+): Work[] {
+  return topicCopy.partitions.flatMap((copy, index) => {
+    const source = sourceOf(transfer, topicCopy, topic, index);
+    const { code = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, start = 0, end = 0 } = topic.bounds[index] ?? {};
+    const found = evidence[index];
+    copy.reason = typeof found === "object" ? found.message : code === ErrorCode.NONE ? undefined : errorName(code);
+    if (copy.reason === undefined) skipDeleted(transfer, source, start);
+    const completedMs = copy.completedMs ?? topicCopy.seenMs;
+    copy.complete = copy.reason === undefined && copy.next >= end;
+    copy.completedMs = copy.complete || copy.last === undefined ? undefined : completedMs;
+    if (copy.complete || copy.reason !== undefined) return [];
+    return { ...source, end, mayMissTombstones: copy.last !== undefined && completedMs < tombstonesSinceMs };
+  });
 }
 
 function newCopy(number: number, name: string): TopicCopy {

@@ -26,6 +26,7 @@ export interface BackupOptions extends ClusterOptions, SubjectOptions {
   readonly until?: number;
   readonly keepRecords?: boolean;
   readonly allowIncomplete?: boolean;
+  readonly newestOffsets?: boolean;
 }
 
 export async function backup(
@@ -49,9 +50,9 @@ export async function restore(
   options: BackupOptions,
   io: AdminIo,
 ): Promise<number> {
-  const { until: untilMs, keepRecords, allowIncomplete } = options;
+  const { until: untilMs, keepRecords, allowIncomplete, newestOffsets } = options;
   const result = await transfer(path, target, options, io, (admin, common) =>
-    restoreBackup(admin, { ...common, untilMs, keepRecords, allowIncomplete }),
+    restoreBackup(admin, { ...common, untilMs, keepRecords, allowIncomplete, newestOffsets }),
   );
   return conclude(result, options, io, [
     `Restored ${contentsText(result.restored)}.`,
@@ -61,14 +62,16 @@ export async function restore(
 
 export async function check(path: string, options: BackupOptions, io: AdminIo): Promise<number> {
   const result = await withProgress(path, options, io, (common) => checkBackup(io.host, common));
-  const { backup: found, problems } = result;
+  const { backup: found, problems, notices } = result;
+  for (const line of notices) io.err(line);
   const ok = problems.length === 0;
   if (options.json === true) io.out(JSON.stringify({ ok, ...result }));
   else {
     if (found !== undefined)
       io.out(`A backup of cluster ${found.clusterId} from ${found.time}: ${contentsText(found.contents)}.`);
     for (const problem of problems) io.out(problemLine(problem));
-    io.out(ok ? "The backup is complete, and its checksums match." : `Found ${counted(problems.length, "problem")}.`);
+    const state = notices.length === 0 ? "complete" : `complete except for ${counted(notices.length, "notice")}`;
+    io.out(ok ? `The backup is ${state}, and its checksums match.` : `Found ${counted(problems.length, "problem")}.`);
   }
   return ok ? ExitCode.ok : ExitCode.failed;
 }

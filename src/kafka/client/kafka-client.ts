@@ -45,6 +45,11 @@ export interface RetryOptions extends SendOptions {
   readonly firstBackoffMs?: number;
 }
 
+interface MetadataOptions extends Omit<SendOptions, "versions"> {
+  readonly create?: boolean;
+  readonly from?: number | "any" | "controller";
+}
+
 export interface RetryPolicy<T> {
   /** Whether to retry after this result. */
   readonly again: (result: T) => boolean;
@@ -131,6 +136,13 @@ export class KafkaClient {
   constructor(options: KafkaClientOptions) {
     this.host = options.host;
     this.#options = options;
+  }
+
+  /** Another client of the same cluster, with connections of its own. */
+  fork(requestTimeoutMs: number): KafkaClient {
+    const client = new KafkaClient({ ...this.#options, requestTimeoutMs });
+    client.#lastResponder = this.#lastResponder;
+    return client;
   }
 
   /** The brokers in the last metadata response. */
@@ -265,15 +277,15 @@ export class KafkaClient {
   }
 
   /**
-   * Fetches metadata for these topics (null for all) from any broker and caches it. A leader with an older epoch than
+   * Fetches metadata for these topics (null for all) and caches it. A leader with an older epoch than
    * the cached one is ignored.
    */
   async metadata(
     topics: readonly string[] | null,
-    { create = false }: { readonly create?: boolean } = {},
+    { create = false, from = "any", ...options }: MetadataOptions = {},
   ): Promise<ClusterMetadata> {
     const { response } = await this.send(
-      "any",
+      from,
       metadataApi,
       () => ({
         topics: topics?.map((name) => ({ name })) ?? null,
@@ -281,7 +293,7 @@ export class KafkaClient {
         includeClusterAuthorizedOperations: false,
         includeTopicAuthorizedOperations: false,
       }),
-      { versions: { first: NULL_IS_ALL } },
+      { ...options, versions: { first: NULL_IS_ALL } },
     );
     this.#updateCache(response);
     return response;
@@ -306,6 +318,11 @@ export class KafkaClient {
     this.#coordinators.set(name, reported.nodeId);
     this.#brokers.set(reported.nodeId, { host: reported.host, port: reported.port });
     return reported.nodeId;
+  }
+
+  /** Saves the lookup for a caller that knows the coordinator. */
+  setCoordinator(key: CoordinatorKey, brokerId: number): void {
+    this.#coordinators.set(describeKey(key), brokerId);
   }
 
   forgetCoordinator(key: CoordinatorKey): void {

@@ -1,0 +1,42 @@
+import type { TopicDescription } from "../../kafka/client/cluster-admin.ts";
+import { movesInProgress } from "../../kafka/client/reassignments.ts";
+import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
+import { counted, someOf } from "../../lib/wording.ts";
+import { readSettings, TOPICS_PER_REQUEST, type TopicSettings } from "../cluster-reads.ts";
+import type { Transfer } from "../transfer.ts";
+import { readApart } from "./attempts.ts";
+
+export interface TopicConfigs {
+  /** Lacks the topics that could not be described. */
+  readonly settings: ReadonlyMap<string, TopicSettings>;
+  /** The replication factor of each topic whose first partition is being moved. */
+  readonly moving: ReadonlyMap<string, number>;
+}
+
+export async function readConfigs(transfer: Transfer, topics: readonly TopicDescription[]): Promise<TopicConfigs> {
+  const names = topics.map(({ name }) => name);
+  const settings = new Map<string, TopicSettings>();
+  let reason: string | undefined;
+  for (let at = 0; at < names.length; at += TOPICS_PER_REQUEST) {
+    const found = await readApart(transfer, (admin) => readSettings(admin, names.slice(at, at + TOPICS_PER_REQUEST)));
+    if (found instanceof Error) {
+      reason = found.message;
+      break;
+    }
+    for (const [name, one] of found)
+      if (one.code === ErrorCode.NONE) settings.set(name, one);
+      else reason = `the broker returned ${errorName(one.code)}`;
+  }
+  const missing = names.filter((name) => !settings.has(name));
+  if (missing.length > 0)
+    transfer.problems.push(
+      `The configs of ${counted(missing.length, "topic")} (${someOf(missing)}) were not copied: ${reason}. A restore ` +
+        "uses those of an earlier run, or else the cluster's defaults, so give it --keep-records.",
+    );
+  const moves = await readApart(transfer, async ({ client }) => (await movesInProgress(client)) ?? []);
+  const first = moves instanceof Error ? [] : moves.filter(({ partition }) => partition === 0);
+  return {
+    settings,
+    moving: new Map(first.map(({ topic, replicas, adding }) => [topic, replicas.length - adding.length])),
+  };
+}

@@ -1,0 +1,94 @@
+import { fetchPartition } from "../../kafka/client/fetch-partition.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
+import {
+  batchIsControl,
+  batchIsTransactional,
+  batchLastOffset,
+  batchProducerId,
+  wholeBatchSize,
+} from "../../kafka/records/batch.ts";
+import { must } from "../../lib/assert.ts";
+import { errorCode } from "../../lib/error.ts";
+import type { Transfer } from "../transfer.ts";
+import { orFailure, readApart } from "./attempts.ts";
+
+export interface Unstable extends TopicPartition {
+  readonly highWatermark: number;
+  /** The last stable offset, and the error code of the request for it. */
+  end: number;
+  code: number;
+}
+
+/** Most transactions end within this time. */
+const FIRST_WAIT_MS = 500;
+/** Bounds the search for a committed record behind an open transaction. */
+const FETCHES_MAX = 16;
+
+/**
+ * Raises each partition's `end` until no committed record is left between it and `highWatermark`, for at most the
+ * run's timeout. Returns the partitions in which there still may be one.
+ */
+export async function awaitStable(transfer: Transfer, partitions: readonly Unstable[]): Promise<Unstable[]> {
+  const { client, cluster } = transfer.admin;
+  let held = partitions.filter(({ end, highWatermark }) => end < highWatermark);
+  const poll = async (): Promise<void> => {
+    const found = await cluster.offsets(held, "latest", { readCommitted: true, retryTimeoutMs: 0 });
+    held = held.filter((one, index) => {
+      const { code, offset } = must(found[index], "the last stable offset");
+      one.code = code;
+      one.end = Math.max(one.end, offset);
+      return one.end < one.highWatermark;
+    });
+  };
+  for (const isLast of [false, true]) {
+    const retryTimeoutMs = isLast ? transfer.options.timeoutMs : FIRST_WAIT_MS;
+    await client.retry({ again: () => held.length > 0, retryTimeoutMs }, poll);
+    if (held.length === 0) break;
+    const isOpen = await openProducers(transfer, isLast);
+    const harmless = new Set<Unstable>();
+    await transfer.inLanes(
+      held.filter(({ code }) => code === ErrorCode.NONE),
+      async (one, channel) => {
+        if ((await orFailure(isAllOpen(transfer, one, isOpen, channel))) === true) harmless.add(one);
+      },
+    );
+    held = held.filter((one) => !harmless.has(one));
+  }
+  return held.filter(({ code }) => code === ErrorCode.NONE);
+}
+
+/**
+ * A missing marker does not show that a transaction is open: it may be on its way, or lost. Only before Kafka 3.0, whose
+ * coordinators cannot be asked, does the whole wait without one count.
+ */
+async function openProducers(transfer: Transfer, hasWaited: boolean): Promise<(producerId: number) => boolean> {
+  const listed = await readApart(transfer, ({ transactions }) => transactions.list({ states: ["Ongoing"] }));
+  if (listed instanceof Error) return () => hasWaited && errorCode(listed) === "ERR_UNSUPPORTED_VERSION";
+  const ids = new Set(listed.map(({ producerId }) => producerId));
+  return (producerId) => ids.has(producerId);
+}
+
+/** Reads on to the present end, where a marker would show that a producer's open transaction is a later one. */
+async function isAllOpen(
+  transfer: Transfer,
+  { topic, partition, end, highWatermark }: Unstable,
+  isOpen: (producerId: number) => boolean,
+  channel: string,
+): Promise<boolean> {
+  const { client } = transfer.admin;
+  const query = { topic, partition, bytesMax: transfer.requestBytes, readCommitted: false, channel, retryTimeoutMs: 0 };
+  for (let offset = end, fetches = 0; fetches < FETCHES_MAX; fetches++) {
+    const { bytes } = await fetchPartition(client, { ...query, offset });
+    if (bytes === undefined) return false;
+    if (bytes.length === 0) return offset >= highWatermark;
+    await transfer.pace(bytes.length);
+    for (let at = 0, size = 0; (size = wholeBatchSize(bytes, at, bytes.length)) > 0; at += size) {
+      if (!batchIsTransactional(bytes, at) || batchIsControl(bytes, at) || !isOpen(batchProducerId(bytes, at)))
+        return false;
+      offset = batchLastOffset(bytes, at) + 1;
+    }
+    client.host.buffers.release(bytes);
+  }
+  return false;
+}
