@@ -16,7 +16,7 @@ const EXHAUSTIVE = [
   "src/deploy/plan/member-change.test.ts",
   "src/deploy/kraft/kraft.test.ts",
   "src/schemas/{readable,worker}.test.ts",
-  "src/{admin/rebalance/plan,backup/faults,cli/odradek/{rebalance-faults,verify},cli/deploy/move-replicas}.test.ts",
+  "src/{admin/rebalance/plan,backup/{faults,limits},cli/odradek/{rebalance-faults,verify},cli/deploy/move-replicas}.test.ts",
   "src/deploy/security/stages.test.ts",
   "src/kafka/{broker/outage,replication/fetcher-core.property,coordinators/group/group-core.property}.test.ts",
   "src/{zookeeper/server/fuzz,cli/odradek/rebalance,cli/kafka/perf-tests,host/sim/power-loss}.test.ts",
@@ -31,7 +31,7 @@ const LIFECYCLE = ["test/servers/lifecycle-*.test.ts", "test/interop/zookeeper-r
 const onServers = { testTimeout: 180_000, hookTimeout: 600_000 };
 const LONG_SCENARIOS =
   "sim/{{operator,recover,moves,registry,address,full-disk}-scenarios,hostile-requests,missing-files-repair,replays,zookeeper-outages}.test.ts";
-const SEEDS = "sim/{nodes,cluster,groups,ensemble}.test.ts";
+const SEEDS = "sim/{nodes,cluster,groups,backups,ensemble}.test.ts";
 
 /** docs/testing.md says what each project needs and which check runs it. */
 const projects = [

@@ -1,3 +1,4 @@
+import { BACKUP_MUTATIONS } from "./backup-mutations.ts";
 import { CONSUMER_GROUP_MUTATIONS } from "./consumer-group-mutations.ts";
 import { ZOOKEEPER_OUTAGE_MUTATIONS } from "./zookeeper-outage-mutations.ts";
 import { OUTAGE_MUTATIONS } from "./outage-mutations.ts";
@@ -14,7 +15,7 @@ export interface Mutation {
   /** A change in another file, for a fault that two defenses would each stop. */
   readonly also?: Edit;
   /** What must catch it: one of a world's first seeds, or a scenario if it needs a history that seeds rarely have. */
-  readonly by: "nodes" | "cluster" | "groups" | "ensemble" | "operators" | "outages" | Scenario;
+  readonly by: "nodes" | "cluster" | "groups" | "backups" | "ensemble" | "operators" | "outages" | Scenario;
   /** Where the search starts, to save time: a seed that has caught it. Default: 1. */
   readonly firstSeed?: number;
 }
@@ -75,6 +76,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...ZOOKEEPER_OUTAGE_MUTATIONS,
   ...CONSUMER_GROUP_MUTATIONS,
   ...FULL_DISK_MUTATIONS,
+  ...BACKUP_MUTATIONS,
   // Reconfiguration
   {
     name: "a reconfig commits without a quorum of the new config",

@@ -1,3 +1,4 @@
+import { runBackups } from "./backups.ts";
 import { runCluster } from "./cluster.ts";
 import { runEnsemble } from "./ensemble.ts";
 import { runGroups } from "./groups.ts";
@@ -20,6 +21,7 @@ export const WORLDS: ReadonlyMap<string, WorldDefinition> = new Map([
   ],
   ["cluster", defineWorld({ kinds: broker.FAULT_KINDS, run: runCluster, plan: (seed) => drawCluster(seed).plan })],
   ["groups", defineWorld({ kinds: broker.FAULT_KINDS, run: runGroups, plan: (seed) => drawGroups(seed).plan })],
+  ["backups", defineWorld({ kinds: broker.FAULT_KINDS, run: runBackups, plan: (seed) => drawGroups(seed).plan })],
   ["ensemble", defineWorld({ kinds: member.FAULT_KINDS, run: runEnsemble, plan: (seed) => drawEnsemble(seed).plan })],
   ["operators", defineWorld({ kinds: OPERATION_KINDS, run: runOperators, plan: drawOperations })],
   ["outages", defineWorld({ kinds: OUTAGE_KINDS, run: runOutages, plan: drawOutages })],

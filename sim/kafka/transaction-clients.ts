@@ -25,12 +25,17 @@ const PRODUCER = {
 } as const;
 
 /** `name` must be unique in the world. */
-export function kafkaClient({ world, brokers, shape }: ClusterWorld, { host }: SimNode, name: string): KafkaClient {
+export function kafkaClient(
+  { world, brokers, shape }: ClusterWorld,
+  { host }: SimNode,
+  name: string,
+  requestTimeoutMs = TIMEOUT_MS,
+): KafkaClient {
   return new KafkaClient({
     host,
     bootstrap: brokers.map((broker) => ({ host: broker.name, port: BROKER_PORT })),
     clientId: name,
-    requestTimeoutMs: TIMEOUT_MS,
+    requestTimeoutMs,
     random: world.prng(`client/${name}`),
     security: clientSecurity(shape),
   });

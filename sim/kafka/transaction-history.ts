@@ -75,12 +75,17 @@ export class TransactionHistory {
     ];
   }
 
-  /** Call as soon as a read_committed consumer gets the record. */
-  read(reader: string, { offset, headers }: Read): Written {
+  find(reader: string, { offset, headers }: Read): Written {
     const id = String(headers.find(({ key }) => key === ID_HEADER)?.value);
     const written = this.#written.get(id);
     if (written === undefined) throw new Violation("only written records are read", `${reader} has ${id} at ${offset}`);
-    const { transaction } = written;
+    return written;
+  }
+
+  /** Call as soon as a read_committed consumer gets the record. */
+  read(reader: string, { offset, headers }: Read): Written {
+    const written = this.find(reader, { offset, headers });
+    const { id, transaction } = written;
     const where = `${reader} has ${id} at offset ${offset} of ${partitionName(written.topic, written.partition)}`;
     if (transaction.outcome === "uncommitted")
       throw new Violation("no aborted record is read", `${where}, but its transaction is open or aborted`);

@@ -220,6 +220,10 @@ export class TransactionsWork {
     checkCoordinatorLogs(cluster);
   }
 
+  get history(): TransactionHistory {
+    return this.#history;
+  }
+
   get outcome(): TransactionsOutcome {
     const transactions = this.#history.transactions.filter(({ isAtomic }) => isAtomic);
     const committed = transactions.filter(isCommitted).length;
