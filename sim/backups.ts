@@ -38,7 +38,18 @@ async function run(seed: string, { print, onEvent, ...part }: RunOptions<FaultKi
   ];
   const topics = [...TRANSACTION_TOPICS, GROUP_METADATA_TOPIC];
   const shape = { ...drawn.shape, brokerSettings };
-  const harness = new Harness({ ...drawn, seed, shape, topics, mayBeUnclean: () => false, print, onEvent });
+  // As on a real host. With smaller pooled buffers, the tail cache's evictions depend on memory that runs share.
+  const options = { ...drawn.world, pooledBytesMin: 4096 };
+  const harness = new Harness({
+    ...drawn,
+    world: options,
+    seed,
+    shape,
+    topics,
+    mayBeUnclean: () => false,
+    print,
+    onEvent,
+  });
   const { world, convergence } = harness;
   const work = new TransactionsWork(harness, transactions);
   const operator = new BackupOperator(harness, work.history);

@@ -266,8 +266,10 @@ test("a backup warns when compaction may have removed a tombstone since the last
     await world.run({ forMs: 2000 });
   }
   expect((await source.records("c")).map(({ key }) => key).join("")).toBe("bcdef");
-  void source.begin("backup /b --throttle 10");
-  await world.run({ forMs: 300 });
+  const manifest = (): string => String(operator.disk.peek("/b/backup.json"));
+  const before = manifest();
+  void source.begin("backup /b");
+  await world.run({ until: () => manifest() !== before, withinMs: 300 });
   operator.kill();
   expect((await source.odradek("backup /b --check")).stdout).toContain("stopped at offset 2");
   for (const command of ["backup /b", "backup /b --check"])

@@ -84,6 +84,8 @@ export async function backupClusters({ source = 1, target = 1, settings = [], ta
     brokers.launch(id, id > source ? ["zookeeper.connect=zookeeper:2181/target", ...targetSettings] : []);
   for (const id of brokers.ids) launch(id);
   await brokers.whenAllRunning();
+  // The controller tells the brokers of each other a moment later.
+  await world.run({ forMs: 200 });
   const operator = world.addNode("operator");
 
   const clusterOf = (ids: readonly number[]) => {
