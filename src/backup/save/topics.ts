@@ -91,7 +91,7 @@ function beginCopy(transfer: Transfer, manifest: Manifest, topic: CutTopic, earl
   if (earlier === undefined) return copy;
   earlier.retiredMs ??= manifest.startedMs;
   // For a run that cannot read the configs.
-  copy.configs = earlier.configs;
+  if (earlier.topicId === topic.id) copy.configs = earlier.configs;
   transfer.notice(
     `Topic ${topic.name} was recreated or truncated since the last run, so it is copied again. The earlier copy ` +
       "is kept, and a restore names the --until that selects it.",
