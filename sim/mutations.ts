@@ -311,7 +311,7 @@ export const MUTATIONS: readonly Mutation[] = [
     name: "sequence numbers are lost after a restart",
     file: "kafka/log/recovery/open-log.ts",
     find: "const state = await this.#producersAt(endOffset, startOffset);",
-    replace: "const state = new ProducerState(); state.endOffset = endOffset;",
+    replace: "const state = this.#context.producers.newState(snapshots); state.endOffset = endOffset;",
     by: "nodes",
   },
   {

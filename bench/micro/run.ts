@@ -8,6 +8,7 @@ import { LogLatencies } from "../../src/kafka/log/log-latencies.ts";
 import { defaultLogConfig } from "../../src/kafka/log/log-config.ts";
 import { OffsetIndex } from "../../src/kafka/log/indexes/offset-index.ts";
 import { createLog } from "../../src/kafka/log/create-log.ts";
+import { ProducerMemory } from "../../src/kafka/log/producers/producer-memory.ts";
 import { SegmentCache } from "../../src/kafka/log/segments/segment-cache.ts";
 import { TailBudget } from "../../src/kafka/log/read/tail-cache.ts";
 import { fetch } from "../../src/kafka/protocol/messages/fetch.ts";
@@ -143,7 +144,7 @@ function addAppends(bench: Bench): { end(): void } {
     work: new RecordWork(host),
     times: new LogLatencies(),
     setAside: new SetAsideStore(host),
-    producerExpirationMs: Infinity,
+    producers: new ProducerMemory(host, Infinity),
     verifiedForMs: 0,
     saveCheckpoints: () => Promise.resolve(),
     onIoError: (_logDirectory: string, error: Error) => host.fail(error),

@@ -4,6 +4,7 @@ import type { Disk } from "./disk.ts";
 import type { FileIdentity } from "./file-identity.ts";
 import type { HttpClient } from "./http-client.ts";
 import type { Logger } from "./log.ts";
+import type { Memory } from "./memory.ts";
 import type { Network } from "./net.ts";
 import type { Random } from "./random.ts";
 import type { Threads } from "./threads.ts";
@@ -27,6 +28,7 @@ export interface Host {
   readonly log: Logger;
   /** Pool for large, short-lived buffers. */
   readonly buffers: BufferPool;
+  readonly memory: Memory;
   /** The machine's name, as printed by `hostname`. */
   readonly hostName: string;
   /** Stops the node immediately, after an invariant violation or a fatal disk error. Never returns on a real host. */

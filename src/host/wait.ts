@@ -1,3 +1,4 @@
+import type { Steps } from "../lib/steps.ts";
 import type { Timers } from "./clock.ts";
 
 /** The sleep of one loop, which other code can cut short. */
@@ -64,6 +65,17 @@ export async function forEachInTurns<T>(
     const pending = task(item);
     if (pending !== undefined) await pending;
     if (++count % ITEMS_PER_TURN === 0) await nextTurn(timers);
+  }
+}
+
+/** Runs background work, and lets requests run after each slice of it. */
+export async function runInTurns<T>(timers: Timers, steps: Steps<T>): Promise<T> {
+  for (let spent = 0; ;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+    if ((spent += step.value) < ITEMS_PER_TURN) continue;
+    spent = 0;
+    await nextTurn(timers);
   }
 }
 

@@ -58,6 +58,18 @@ export function keyStoreOptionWarning(environment: Environment, setting: string)
   return option && `-D${option.name} in ${option.origin} has no effect, as under Apache's scripts: set ${setting}`;
 }
 
+/** Translates -Xmx. It is not applied, because the same state takes a different amount of heap in a JVM. */
+export function heapOptionAdvice(environment: Environment): string | undefined {
+  const options = VARIABLES.map((variable) => environment[variable]).join(" ");
+  const [option, count, unit = ""] = [...options.matchAll(/-Xmx(\d{1,15})([kmgKMG]?)\b/g)].at(-1) ?? [];
+  if (option === undefined || (environment["ODRADEK_MEMORY"] ?? "") !== "") return undefined;
+  const mib = Number(count) * 1024 ** (["", "k", "m", "g"].indexOf(unit.toLowerCase()) - 2);
+  return (
+    `Instead of ${option}, set ODRADEK_MEMORY=${Math.max(256, Math.ceil(2 * mib))}m: ` +
+    "that is the server's whole memory, and half of it is heap (docs/memory.md)"
+  );
+}
+
 function wordsOf(text: string, hasQuotes: boolean): string[] {
   if (!hasQuotes) return text.split(/\s+/);
   return (text.match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? []).map((word) => word.replace(/"([^"]*)"|'([^']*)'/g, "$1$2"));

@@ -1,3 +1,4 @@
+import type { Memory } from "../../src/host/memory.ts";
 import { SimulatedBrokers } from "./simulated-brokers.ts";
 import type { Decoded, Input } from "../../src/codec/schema.ts";
 import { must } from "../../src/lib/assert.ts";
@@ -28,17 +29,25 @@ export class TransactionCluster {
     this.brokers = brokers;
   }
 
-  static async start(count: number, settings: readonly string[] = []): Promise<TransactionCluster> {
-    const cluster = new TransactionCluster(
-      await SimulatedBrokers.start(count, [
+  static async start(count: number, settings: readonly string[] = [], memory?: Memory): Promise<TransactionCluster> {
+    const brokers = new SimulatedBrokers(count, {
+      settings: [
         "offsets.topic.num.partitions=1",
         `offsets.topic.replication.factor=${count}`,
         "transaction.state.log.num.partitions=1",
         `transaction.state.log.replication.factor=${count}`,
         "transaction.abort.timed.out.transaction.cleanup.interval.ms=500",
         ...settings,
-      ]),
-    );
+      ],
+    });
+    for (const id of brokers.ids) {
+      if (memory !== undefined) {
+        brokers.kill(id);
+        brokers.node(id).memory = memory;
+      }
+      await brokers.start(id);
+    }
+    const cluster = new TransactionCluster(brokers);
     await cluster.brokers.world.run({ forMs: 200 });
     for (const keyType of [0, 1])
       await cluster.brokers.send(1, apis.findCoordinator, 2, { key: "x", keyType, coordinatorKeys: [] });

@@ -5,7 +5,7 @@ import { PRIORITY } from "../../host/log-text.ts";
 import { realHost, type RealHost } from "../../host/real/host.ts";
 import { isJournal, logLevelOf, logStyleOf } from "../../host/real/log-settings.ts";
 import { errorText, toError, UsageError } from "../../lib/error.ts";
-import { keyStoreOptionWarning } from "../../lib/java-options.ts";
+import { heapOptionAdvice, keyStoreOptionWarning } from "../../lib/java-options.ts";
 import { printable, type Printable } from "../../lib/printable.ts";
 import { failureExitCode } from "./exit-code.ts";
 
@@ -95,4 +95,6 @@ export function warnOfJavaSettings(read: ReadonlySet<string>, keyStoreSetting: s
   for (const name of JAVA_SETTINGS)
     if (process.env[name] !== undefined && !read.has(name) && !/(?<!\S)@|VMOptionsFile/.test(process.env[name]))
       tell("warn", `${name} is set and has no effect: there is no JVM here`);
+  const advice = heapOptionAdvice(process.env);
+  if (advice !== undefined) tell("warn", advice);
 }

@@ -10,6 +10,7 @@ import { realFileIdentity } from "./file-identity.ts";
 import { realHttpClient } from "./http-client.ts";
 import type { LogStyle } from "./log-settings.ts";
 import { folding, realLogger, type LogLevel } from "./log.ts";
+import { realMemory } from "./memory.ts";
 import { createNetwork } from "./net.ts";
 import { realRandom } from "./random.ts";
 import { SendFile } from "./send-file.ts";
@@ -50,6 +51,7 @@ export function realHost(options: RealHostOptions): RealHost {
       ...(options.dedicatedSyncThread === true && threadedWrites()),
     }),
   );
+  const memory = realMemory();
   const netLog = log.child("network");
   return {
     callbacks,
@@ -65,6 +67,7 @@ export function realHost(options: RealHostOptions): RealHost {
     threads: realThreads(),
     log,
     buffers: new BufferPool({ later: (callback, ms) => setTimeout(callback, ms).unref() }),
+    memory,
     hostName: hostname(),
     fail(reason) {
       const operational = isOperational(reason);

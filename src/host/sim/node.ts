@@ -3,6 +3,7 @@ import { BufferPool } from "../../lib/buffer-pool.ts";
 import type { Prng } from "../../lib/prng.ts";
 import { withLevels } from "../log-levels.ts";
 import type { Host } from "../host.ts";
+import { memoryOf } from "../memory.ts";
 import { lifeClock, MachineClock, SimTimers } from "./clock.ts";
 import { simHttpClient } from "./http-client.ts";
 import { LifeDisk, SimDisk } from "./disk.ts";
@@ -46,6 +47,8 @@ export class SimNode {
   readonly #fileIdentity: Host["fileIdentity"];
   #lives = 0;
   #disks = 1;
+  /** Applies from the next start. */
+  memory = memoryOf(8 * 2 ** 30);
   #life: Life | undefined;
   #host: Host | undefined;
   #files: LifeDisk | undefined;
@@ -139,6 +142,7 @@ export class SimNode {
       log,
       // Released buffers are poisoned, so a use after release fails the run.
       buffers: new BufferPool({ poisons: true, bytesMin: pooledBytesMin }),
+      memory: this.memory,
       hostName: machine.name,
       fail: (reason) => life.fail(reason),
     };

@@ -63,6 +63,7 @@ interface Derived {
   readonly setAsideBytesMax: number | undefined;
   readonly diskReserveBytes: number | undefined;
   readonly odradekSslThreads: number;
+  readonly odradekProducerIdMinIdleMs: number;
   readonly odradekSslAllowWeakCertificates: boolean;
 }
 
@@ -185,6 +186,7 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
     odradekSendfileEnable: own.values.odradekSendfileEnable,
     diskReserveBytes: own.values.odradekDiskReserveBytes ?? undefined,
     setAsideBytesMax: own.values.odradekSetAsideMaxBytes ?? undefined,
+    odradekProducerIdMinIdleMs: own.values.odradekProducerIdMinIdleMs,
     odradekSslThreads: own.values.odradekSslThreads,
     odradekSslAllowWeakCertificates: own.values.odradekSslAllowWeakCertificates,
   };

@@ -67,7 +67,7 @@ function files(fixture: LogFixture): Record<string, string> {
   const names = [...fixture.files().keys()].filter((name) => name !== "odradek-segments");
   const contentOf = (name) =>
     name.endsWith(".snapshot")
-      ? encodeSnapshot(new Map(decodeSnapshot(fixture.content(name)).map((entry) => [entry.producerId, entry])))
+      ? encodeSnapshot(new Map([...decodeSnapshot(fixture.content(name))].map((entry) => [entry.producerId, entry])))
       : fixture.content(name);
   return Object.fromEntries(names.map((name) => [name, contentOf(name).toString("base64")]));
 }

@@ -4,7 +4,6 @@ import { SideFiles } from "./files/side-files.ts";
 import type { LogConfig } from "./log-config.ts";
 import { segmentOptions, type LogContext, type LogPath } from "./log-context.ts";
 import { PartitionLog } from "./log.ts";
-import { ProducerState } from "./producers/producer-state.ts";
 import { SnapshotFiles } from "./producers/snapshot-files.ts";
 import { SegmentList } from "./segments/segment-list.ts";
 import { Segment } from "./segments/segment.ts";
@@ -25,14 +24,15 @@ export function createLog(context: LogContext, options: NewLogOptions): Partitio
   if (conflict !== undefined) throw conflict;
   context.disk.makeDirectorySync(directory.path);
   const segment = Segment.create(segmentOptions(context, directory, options.config, 0));
+  const snapshots = new SnapshotFiles(context.disk, directory, []);
   return new PartitionLog(context, {
     ...options,
     directory,
     segments: new SegmentList([segment]),
     epochs: new LeaderEpochs(),
     sideFiles: new SideFiles(context.disk, directory),
-    producers: new ProducerState(),
-    snapshots: new SnapshotFiles(context.disk, directory, []),
+    producers: context.producers.newState(snapshots),
+    snapshots,
     startOffset: 0,
     endOffset: 0,
     recoveryPoint: 0,

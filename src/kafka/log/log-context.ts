@@ -11,6 +11,7 @@ import type { LogLatencies } from "./log-latencies.ts";
 import type { DiskReserve } from "./files/disk-reserve.ts";
 import type { LeaderEpochs } from "./files/leader-epochs.ts";
 import type { LogConfig } from "./log-config.ts";
+import type { ProducerMemory } from "./producers/producer-memory.ts";
 import type { ProducerState } from "./producers/producer-state.ts";
 import type { SideFiles } from "./files/side-files.ts";
 import type { SegmentCache } from "./segments/segment-cache.ts";
@@ -37,8 +38,7 @@ export interface LogContext {
   readonly work: RecordWork;
   readonly times: LogLatencies;
   readonly setAside: SetAsideStore;
-  /** State of producers that have been idle for this long is dropped. */
-  readonly producerExpirationMs: number;
+  readonly producers: ProducerMemory;
   /** For this long after they were written or verified, bytes may be sent without a check. 0 if never. */
   readonly verifiedForMs: number;
   /** By log directory. Without an entry, space is unlimited. */

@@ -27,7 +27,7 @@ import {
 } from "./log-context.ts";
 import type { LogAppender } from "./append/log-appender.ts";
 import type { LogRead, LogReader, TimestampOffset } from "./read/log-reader.ts";
-import type { ProducerEntry } from "./producers/producer-state.ts";
+import type { ProducerEntry } from "./producers/producer-entry.ts";
 import { BatchChecker } from "./recovery/batch-checker.ts";
 import { Segment } from "./segments/segment.ts";
 import type { ReadLimits } from "./read/tail-cache.ts";
@@ -239,6 +239,7 @@ export class PartitionLog {
     if (checked.size === 0) return this.#appendNothing(-1, -1, NO_TIMESTAMP, false, onWritten);
     const firstOffset = batchBaseOffset(records, 0);
     if (firstOffset < this.endOffset) return { kind: "unexpected-offset", firstOffset, lastOffset: checked.lastOffset };
+    this.#appender.producers.ledFromOffset = Infinity;
     if (firstOffset > this.endOffset && batchMagic(records, 0) >= 2)
       this.onGap?.({ from: this.endOffset, to: firstOffset });
     return this.#append(
@@ -324,10 +325,6 @@ export class PartitionLog {
       this.sideFiles.absentStart = offset < this.startOffset ? { from: offset, to: this.startOffset } : undefined;
     if (offset > this.#state.startOffset) this.#state.moveStart(offset);
     return undefined;
-  }
-
-  expireProducers(wallMs: number): void {
-    this.#appender.producers.expire(wallMs, this.#state.context.producerExpirationMs);
   }
 
   // ---- leader epochs

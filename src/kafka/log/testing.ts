@@ -10,6 +10,7 @@ import type { Appended, LogContext, UnexpectedOffset } from "./log-context.ts";
 import type { PartitionLog } from "./log.ts";
 import { LogLatencies } from "./log-latencies.ts";
 import { createLog } from "./create-log.ts";
+import { ProducerMemory } from "./producers/producer-memory.ts";
 import { openLog, type OpenLogOptions } from "./recovery/open-log.ts";
 import { repairLog, type LogRepair } from "./recovery/repair-log.ts";
 import { SegmentFiles } from "./recovery/segment-files.ts";
@@ -46,8 +47,7 @@ export function testContext(host: Host, limits: TestLimits = {}): TestContext {
     work: new RecordWork(host),
     times: new LogLatencies(),
     setAside: new SetAsideStore(host),
-    // `testBatch` timestamps are in 1970.
-    producerExpirationMs: Infinity,
+    producers: new ProducerMemory(host, 900_000),
     verifiedForMs: 3_600_000,
     ioErrors,
     saveCheckpoints: () => Promise.resolve(),

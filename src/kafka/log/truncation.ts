@@ -1,7 +1,7 @@
 import type { LogAppender } from "./append/log-appender.ts";
 import type { LogContext } from "./log-context.ts";
 import { replayProducers } from "./producers/producer-replay.ts";
-import { ProducerState } from "./producers/producer-state.ts";
+import type { ProducerState } from "./producers/producer-state.ts";
 import type { Segment } from "./segments/segment.ts";
 
 /** The parts of a log that a truncation changes. The caller has exclusive access, and no writes are pending. */
@@ -35,12 +35,12 @@ export async function truncateLog(log: TruncatedLog, target: number): Promise<vo
     const max = await segment.maxTimestampBefore(offset, position);
     await segment.loadFirstTimestamp();
     const startOffset = Math.min(log.startOffset(), offset);
-    const state = new ProducerState();
+    const state = context.producers.newState(snapshots);
     await snapshots.prune((taken) => taken > offset || taken <= startOffset);
     if (appender.producers.isEmpty) {
       state.reset(offset);
       snapshots.resetLastSnapshotOffset(startOffset);
-    } else await replayProducers(context, { state, snapshots, segments, startOffset, upTo: offset });
+    } else await replayProducers({ state, snapshots, segments, startOffset, upTo: offset });
     // No awaits from here on.
     deleteFrom(log, segment.baseOffset + 1);
     segment.truncate(offset, position, max.timestamp, max.offset, context.clock.wallMs());

@@ -1,10 +1,10 @@
-import type { Input } from "../../../codec/schema.ts";
+import type { Decoded, Input } from "../../../codec/schema.ts";
+import type { Steps } from "../../../lib/steps.ts";
 import { onTopic } from "../../network/authorizer.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { describeProducers } from "../../protocol/messages/describe-producers.ts";
 import { INDEXED_ABORT_EPOCH, undecidedTag, UNKNOWN_OUTCOME_EPOCH } from "../../protocol/undecided.ts";
-import { NO_SEQUENCE } from "../../records/batch.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 
 type PartitionResponse = Input<typeof describeProducers.response>["topics"][number]["partitions"][number];
@@ -17,29 +17,40 @@ export function describeProducersRoute(replicas: Pick<ReplicaManager, "find">): 
   return route(
     describeProducers,
     eachItem(describeProducers, { items: "topics", results: "topics", actionOf: ({ name }) => onTopic("Read", name) }),
-    async ({ topics }, { pace }) => ({
-      topics: await pace.map(topics, async ({ name, partitionIndexes }) => ({
-        name,
-        partitions: await pace.map(partitionIndexes, (index) => {
-          const described = describe(name, index);
-          pace.spend(described.activeProducers.length);
-          return described;
-        }),
-      })),
-    }),
+    ({ topics }, { pace }) => pace.run(describeAll(topics)),
   );
 
-  function describe(topic: string, partitionIndex: number): PartitionResponse {
+  function* describeAll(
+    wanted: Decoded<typeof describeProducers.request>["topics"],
+  ): Steps<Input<typeof describeProducers.response>> {
+    const topics = [];
+    for (const { name, partitionIndexes } of wanted) {
+      const partitions = [];
+      for (const index of partitionIndexes) {
+        partitions.push(yield* describe(name, index));
+        yield 1;
+      }
+      topics.push({ name, partitions });
+      yield 1;
+    }
+    return { topics };
+  }
+
+  function* describe(topic: string, partitionIndex: number): Steps<PartitionResponse> {
     const found = replicas.find(topic, partitionIndex);
     if (typeof found === "number") return { partitionIndex, errorCode: found, activeProducers: [] };
-    const activeProducers = Array.from(found.log.producers.values(), (entry) => ({
-      producerId: entry.producerId,
-      producerEpoch: entry.epoch,
-      lastSequence: entry.batches.at(-1)?.lastSequence ?? NO_SEQUENCE,
-      lastTimestamp: Number(entry.lastTimestamp),
-      coordinatorEpoch: entry.coordinatorEpoch,
-      currentTxnStartOffset: entry.currentTxnFirstOffset,
-    }));
+    const activeProducers = [];
+    for (const entry of found.log.producers.values()) {
+      activeProducers.push({
+        producerId: entry.producerId,
+        producerEpoch: entry.epoch,
+        lastSequence: entry.lastSequence,
+        lastTimestamp: Number(entry.lastTimestamp),
+        coordinatorEpoch: entry.coordinatorEpoch,
+        currentTxnStartOffset: entry.currentTxnFirstOffset,
+      });
+      yield 1;
+    }
     for (const { from, to, aborted, transactions } of found.log.undecided)
       for (const { producerId, firstOffset } of transactions)
         activeProducers.push({

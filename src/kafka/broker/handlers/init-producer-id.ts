@@ -1,4 +1,5 @@
 import type { Decoded } from "../../../codec/schema.ts";
+import type { StateClient, StateLimit } from "../../../host/state-limits.ts";
 import { errorCode as codeOf } from "../../../lib/error.ts";
 import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
 import type { Producer } from "../../coordinators/transaction/types.ts";
@@ -20,9 +21,14 @@ const WRITE_SUFFICES_FROM = 5;
  * transactional one gets its id with a new epoch, once any transaction of its predecessor has been aborted.
  * Source: TransactionCoordinator.handleInitProducerId.
  */
-export function initProducerIdRoute(producerIds: ProducerIds, transactions: TransactionCoordinator): Route {
-  return route(initProducerId, requiredActions, async (request, { apiVersion }) => {
-    const result = await init(request).catch((error: unknown) => {
+export function initProducerIdRoute(
+  producerIds: ProducerIds,
+  transactions: TransactionCoordinator,
+  producerLimit: StateLimit,
+): Route {
+  return route(initProducerId, requiredActions, async (request, context) => {
+    const { apiVersion } = context;
+    const result = await init(request, context).catch((error: unknown) => {
       // New ids need ZooKeeper, so the client must retry. On COORDINATOR_NOT_AVAILABLE the Java client would first look
       // for a coordinator, which an idempotent producer does not have.
       if (codeOf(error)?.startsWith("ERR_ZOOKEEPER") === true) return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
@@ -33,13 +39,17 @@ export function initProducerIdRoute(producerIds: ProducerIds, transactions: Tran
       : { errorCode: ErrorCode.NONE, producerId: result.producerId, producerEpoch: result.producerEpoch };
   });
 
-  async function init({
-    transactionalId,
-    transactionTimeoutMs,
-    producerId,
-    producerEpoch,
-  }: Request): Promise<Producer | ErrorCode> {
+  async function init(
+    { transactionalId, transactionTimeoutMs, producerId, producerEpoch }: Request,
+    client: StateClient,
+  ): Promise<Producer | ErrorCode> {
     if ((producerId === -1) !== (producerEpoch === -1)) return ErrorCode.INVALID_REQUEST;
+    const isNew =
+      producerId === -1 &&
+      (transactionalId === null ||
+        transactions.view.describe(transactionalId) === ErrorCode.TRANSACTIONAL_ID_NOT_FOUND);
+    // Every client retries this error, and there is room again once other producers are idle.
+    if (isNew && !producerLimit.admits(client)) return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
     if (transactionalId === null) return { producerId: await producerIds.next(), producerEpoch: 0 };
     const current = producerId === -1 ? undefined : { producerId, producerEpoch };
     return transactions.initProducer({ transactionalId, timeoutMs: transactionTimeoutMs, current });

@@ -1,8 +1,9 @@
 import type { Decoded, Input } from "../../../codec/schema.ts";
 import type { Clock, Timers } from "../../../host/clock.ts";
+import { Fill, type StateLimit } from "../../../host/state-limits.ts";
 import { must } from "../../../lib/assert.ts";
 import { produceRules } from "../../log/log-config.ts";
-import { RETAINED_BATCHES } from "../../log/producers/producer-state.ts";
+import { RETAINED_BATCHES } from "../../log/producers/producer-entry.ts";
 import { ParallelValidation, type ProducedBatch } from "../../log/work/parallel-validation.ts";
 import type { RecordWork } from "../../log/work/record-work.ts";
 import { onCluster, onTopic, onTransactionalId, type Action } from "../../network/authorizer.ts";
@@ -20,6 +21,7 @@ import { isInternalTopic } from "../../protocol/internal-topics.ts";
 import { produce, type produceResponse } from "../../protocol/messages/produce.ts";
 import {
   BATCH_HEADER_BYTES,
+  batchBaseSequence,
   batchIsTransactional,
   batchMagic,
   batchProducerId,
@@ -46,6 +48,7 @@ export interface ProduceServices {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly work: RecordWork;
+  readonly producerLimit: StateLimit;
   readonly parallel: ParallelValidation;
   readonly verifier: Pick<PartitionVerifier, "verify" | "keepsOrder">;
   readonly membership: { readonly isIsolated: boolean };
@@ -69,6 +72,9 @@ const WRITE_SUFFICES_FROM = 9;
 
 /** The cost of a partition, without its records: RecordWork paces those. */
 const PARTITION_ITEMS = 0.25;
+
+/** The rest of the reserve is for producers that continue after their entry has expired. */
+const FIRST_BATCH_FILL_MAX = 1.2;
 
 export const produceRequirement = eachItem(produce, {
   items: "topicData",
@@ -268,11 +274,28 @@ class Appends {
     return undefined;
   }
 
+  /**
+   * InitProducerId holds new producers back first, but they may get their id from a broker that has room. The error is
+   * final, because a later batch could overtake one that is retried.
+   */
+  #refuseProducer({ log }: Partition, records: Buffer): Produced | undefined {
+    const producerId = hasBatchHeader(records) ? batchProducerId(records, 0) : NO_PRODUCER_ID;
+    if (producerId <= NO_PRODUCER_ID || log.producers.has(producerId)) return undefined;
+    const { producerLimit } = this.#services;
+    const upTo = batchBaseSequence(records, 0) === 0 ? FIRST_BATCH_FILL_MAX : Fill.reserve;
+    return producerLimit.admits(this.#context, upTo)
+      ? undefined
+      : failedProduce(ErrorCode.POLICY_VIOLATION, producerLimit.refusal);
+  }
+
   #append(partition: Partition, records: Buffer, validated: Validated | undefined): void {
     const { inSyncMin, timers } = this.#services;
     const { acks, timeoutMs } = this.#request;
     const options: ProduceOptions = { acks: acks as ProduceOptions["acks"], timeoutMs, origin: "client" };
-    const refusal = validated?.kind === "batch" ? this.#transaction?.refusalOf(partition, records) : undefined;
+    const refusal =
+      validated?.kind === "batch"
+        ? (this.#transaction?.refusalOf(partition, records) ?? this.#refuseProducer(partition, records))
+        : undefined;
     const outcome = refusal ?? produceTo(partition, records, options, inSyncMin, timers, validated);
     if (outcome instanceof Promise || outcome.recordErrors.length === 0) {
       this.#outcomes.push(outcome);

@@ -195,6 +195,7 @@ function dataRoutes(context: StartupContext, services: RouteServices, topicIds: 
       timers: host.timers,
       inSyncMin,
       work,
+      producerLimit: services.logs.producers.limit,
       parallel: new ParallelValidation(host),
       verifier,
       membership: context.membership,
@@ -272,11 +273,14 @@ function groupRoutes(
   ];
 }
 
-function transactionRoutes({ host, metadata }: StartupContext, { replication, coordinators }: RouteServices): Route[] {
+function transactionRoutes(
+  { host, metadata }: StartupContext,
+  { logs, replication, coordinators }: RouteServices,
+): Route[] {
   const { transactions, groups, offsetsTopic, producerIds, markerWriter, verifier } = coordinators;
   producerIds.reserve();
   return [
-    initProducerIdRoute(producerIds, transactions),
+    initProducerIdRoute(producerIds, transactions, logs.producers.limit),
     addPartitionsToTxnRoute(transactions, metadata),
     addOffsetsToTxnRoute(transactions, offsetsTopic),
     endTxnRoute(transactions),

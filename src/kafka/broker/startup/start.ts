@@ -1,12 +1,13 @@
 import { Ballast } from "../../../host/ballast.ts";
 import { DiskWatch } from "../../../host/disk-watch.ts";
 import type { Host } from "../../../host/host.ts";
+import { stateFamilies } from "../../../host/state-limits.ts";
 import { certificateExpiryFamily } from "../../../host/tls/expiry-metric.ts";
 import { formatAddress } from "../../../lib/address.ts";
 import { BUILD } from "../../../lib/build.ts";
 import type { JaasFile } from "../../../lib/jaas-file.ts";
 import type { Environment } from "../../../lib/java-options.ts";
-import type { Family } from "../../../lib/metrics.ts";
+import { single, type Family } from "../../../lib/metrics.ts";
 import type { ZooKeeperSecurity } from "../../../zookeeper/client/security.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { BrokerLayers } from "../../config/dynamic.ts";
@@ -214,6 +215,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     if (connection.client.state !== "connected") return "not connected to ZooKeeper";
     return routes.servesClients() ? undefined : "waiting for metadata from the controller";
   };
+  const limits = [logs.producers.limit];
   const families = brokerFamilies({
     clock: host.clock,
     requests,
@@ -230,6 +232,13 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     replication.families,
     quotas.families,
     groupLag,
+    stateFamilies(() => limits),
+    single(
+      "counter",
+      "odradek_producers_expired_early_total",
+      "Idle producer entries that were dropped to save memory",
+      () => logs.producers.expiredEarly,
+    ),
     certificateExpiryFamily(() => [
       ...context.tls.credentials(),
       ["broker to ZooKeeper", options.zookeeperSecurity?.tls?.credentials],

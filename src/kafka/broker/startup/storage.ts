@@ -1,4 +1,5 @@
 import type { Disk } from "../../../host/disk.ts";
+import { runInTurns } from "../../../host/wait.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import { LogManager } from "../../log/manager/log-manager.ts";
 import { logManagerDefaults } from "../../log/manager/options.ts";
@@ -48,7 +49,10 @@ export async function openStorage(context: StartupContext, options: StorageOptio
     recoveryPointCheckpointMs: config.logFlushOffsetCheckpointIntervalMs,
     startOffsetCheckpointMs: config.logFlushStartOffsetCheckpointIntervalMs,
     highWatermarkCheckpointMs: config.replicaHighWatermarkCheckpointIntervalMs,
-    producerExpirationMs: config.producerIdExpirationMs ?? config.transactionalIdExpirationMs,
+    get producerExpirationMs() {
+      return settings.config.producerIdExpirationMs;
+    },
+    producerIdleMsMin: config.odradekProducerIdMinIdleMs,
     producerExpirationCheckMs: config.producerIdExpirationCheckIntervalMs,
     cleaner: cleanerConfig(settings),
     reserveBytes: config.diskReserveBytes,
@@ -61,5 +65,6 @@ export async function openStorage(context: StartupContext, options: StorageOptio
       if (membership.brokerEpoch >= 0) failureReports.run(() => zookeeper.run(announceLogDirFailure(brokerId)));
     },
   });
+  await runInTurns(host.timers, logs.producers.relieve("loaded"));
   return { logs, failureReports, onPartitionsOffline: (listener) => void listeners.push(listener) };
 }

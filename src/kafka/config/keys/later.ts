@@ -61,11 +61,12 @@ export const laterBrokerKeys = {
     min: 1,
     doc: "Maximum number of partitions in one DescribeTopicPartitions response",
   }),
-  "producer.id.expiration.ms": int(null, {
+  "producer.id.expiration.ms": int(86_400_000, {
+    update: "cluster-wide",
     since: "3.4",
     importance: "low",
     min: 1,
-    doc: "How long a partition remembers an idle producer id; if unset, transactional.id.expiration.ms applies",
+    doc: "How long a partition remembers an idle producer id",
   }),
   "producer.id.expiration.check.interval.ms": int(600_000, {
     since: "3.4",

@@ -6,6 +6,10 @@ export const ownKeys = {
   "odradek.fast.failover.enable": boolean(true, {
     doc: "Whether this broker and the others that enable it watch each other, and move leaders when a process dies, a link between brokers is cut or a disk hangs. If false, only a full disk or the end of a ZooKeeper session does, as in Kafka",
   }),
+  "odradek.producer.id.min.idle.ms": int(900_000, {
+    min: 1000,
+    doc: "How long a producer must be idle before it may expire early to save memory; keep it above the clients' delivery.timeout.ms",
+  }),
   "odradek.metrics.port": int(null, {
     min: 1,
     max: 65_535,

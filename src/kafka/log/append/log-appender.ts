@@ -122,7 +122,7 @@ export class LogAppender {
         chunkAt = at;
         this.roll(rollBase(bytes, at, this.offset));
       }
-      this.#applyBatch(bytes, at, size);
+      this.#applyBatch(bytes, at, size, wallMs);
       at += size;
     }
     // After an election every log gets a new epoch, and thousands of syncs would hold up all other file I/O.
@@ -131,7 +131,7 @@ export class LogAppender {
     this.#write(chunkAt === 0 ? bytes : bytes.subarray(chunkAt), durable ? this.#afterFlush(done) : done);
   }
 
-  #applyBatch(bytes: Buffer, at: number, size: number): void {
+  #applyBatch(bytes: Buffer, at: number, size: number, wallMs: number): void {
     const segment = this.segments.active;
     const lastOffset = batchLastOffset(bytes, at);
     if (!(lastOffset >= this.offset))
@@ -145,7 +145,7 @@ export class LogAppender {
     segment.trackBatch(bytes, at, size);
     this.offset = lastOffset + 1;
     if (batchProducerId(bytes, at) > NO_PRODUCER_ID) {
-      const completed = this.producers.apply(bytes, at, size);
+      const completed = this.producers.apply(bytes, at, size, wallMs);
       if (completed?.aborted === true) segment.addAbortedTxn(completed);
     }
     this.producers.endOffset = this.offset;

@@ -314,10 +314,9 @@ export class CleanerPass {
   #isLastOfProducer(buffer: Buffer, at: number, control: boolean): boolean {
     const producer = this.#log.producers.get(batchProducerId(buffer, at));
     if (producer === undefined) return false;
-    const last = producer.batches.at(-1);
-    return last === undefined
+    return producer.lastOffset < 0
       ? control && batchProducerEpoch(buffer, at) === producer.epoch
-      : batchLastOffset(buffer, at) === last.lastOffset;
+      : batchLastOffset(buffer, at) === producer.lastOffset;
   }
 }
 

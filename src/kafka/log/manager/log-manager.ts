@@ -6,6 +6,7 @@ import type { LogDirectory } from "../files/log-directory.ts";
 import { partitionName } from "../files/names.ts";
 import type { LogLatencies } from "../log-latencies.ts";
 import type { PartitionLog } from "../log.ts";
+import type { ProducerMemory } from "../producers/producer-memory.ts";
 import { repairLog, type LogRepair } from "../recovery/repair-log.ts";
 import type { ScanOptions } from "../segments/scan.ts";
 import type { SetAsideEntry } from "../set-aside/entry.ts";
@@ -57,6 +58,10 @@ export class LogManager {
 
   get(topic: string, partition: number): PartitionLog | undefined {
     return this.#store.current.get(partitionName(topic, partition));
+  }
+
+  get producers(): ProducerMemory {
+    return this.#store.context.producers;
   }
 
   get work(): RecordWork {

@@ -9,6 +9,7 @@ import { deletedDirectoryName, futureDirectoryName, partitionName } from "../fil
 import type { LogContext } from "../log-context.ts";
 import { LogLatencies } from "../log-latencies.ts";
 import type { PartitionLog } from "../log.ts";
+import { ProducerMemory } from "../producers/producer-memory.ts";
 import { TailBudget } from "../read/tail-cache.ts";
 import { createLog } from "../create-log.ts";
 import { openLog, type OpenLogOptions } from "../recovery/open-log.ts";
@@ -67,7 +68,7 @@ export class LogStore {
       work: new RecordWork(host),
       times: new LogLatencies(),
       setAside: this.setAside,
-      producerExpirationMs: options.producerExpirationMs,
+      producers: new ProducerMemory(host, options.producerIdleMsMin),
       verifiedForMs: options.verifiedForMs,
       reserves: new Map(this.directories.map(({ path, reserve }) => [path, reserve])),
       saveCheckpoints: async (path) => this.directories.find((one) => one.path === path)?.saveCheckpoints(),

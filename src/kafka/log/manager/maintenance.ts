@@ -1,6 +1,6 @@
 import { Condition } from "../../../host/condition.ts";
-import { forEachInTurns, nextTurn } from "../../../host/wait.ts";
 import { Slots } from "../../../lib/slots.ts";
+import { forEachInTurns, nextTurn, runInTurns } from "../../../host/wait.ts";
 import type { LogDirectory } from "../files/log-directory.ts";
 import { heldByFutureTimestamp, heldLogsReport, type HeldLog } from "../future-timestamps.ts";
 import type { PartitionLog } from "../log.ts";
@@ -16,6 +16,7 @@ const SET_ASIDE_CHECK_MS = 10_000;
 const SPACE_CHECK_MS = 1000;
 /** On a full disk, a lowered retention takes effect this soon. */
 const FULL_RETENTION_CHECK_MS = 3000;
+const PRODUCER_MEMORY_CHECK_MS = 10_000;
 
 /** The periodic tasks of a broker's logs: retention, flushes, checkpoints, scrubbing and the expiry of producers. */
 export class Maintenance {
@@ -71,17 +72,18 @@ export class Maintenance {
       for (const { path } of this.#store.live())
         await this.#store.onDisk(path, () => this.#store.setAside.refresh(path));
     });
-    every(options.producerExpirationCheckMs, options.producerExpirationCheckMs, () => {
-      const wallMs = this.#store.context.clock.wallMs();
-      for (const log of this.#store.all()) log.expireProducers(wallMs);
-      return Promise.resolve();
-    });
+    const { timers, producers } = this.#store.context;
+    every(options.producerExpirationCheckMs, options.producerExpirationCheckMs, () =>
+      runInTurns(timers, producers.expire(options.producerExpirationMs)),
+    );
+    every(PRODUCER_MEMORY_CHECK_MS, PRODUCER_MEMORY_CHECK_MS, () => runInTurns(timers, producers.relieve("running")));
   }
 
   close(): void {
     this.scrubber?.close();
     this.#retentionBlocked.close();
     for (const watch of this.#spaceWatches) watch.close();
+    this.#store.context.producers.close();
   }
 
   /**

@@ -9,7 +9,7 @@ export const DELAY_MS_MAX = 2 ** 31 - 1;
 export const LOG_CONCURRENCY = 8;
 
 export interface LogManagerOptions {
-  readonly host: Pick<Host, "clock" | "timers" | "disk" | "random" | "threads" | "log" | "buffers" | "fail">;
+  readonly host: Pick<Host, "clock" | "timers" | "disk" | "random" | "threads" | "log" | "buffers" | "memory" | "fail">;
   /** log.dirs, absolute. */
   readonly directories: readonly string[];
   /** Directories that already failed while their meta.properties was read. */
@@ -29,9 +29,11 @@ export interface LogManagerOptions {
   readonly recoveryPointCheckpointMs: number;
   readonly startOffsetCheckpointMs: number;
   readonly highWatermarkCheckpointMs: number;
-  /** transactional.id.expiration.ms, and the interval between expiration checks. */
+  /** producer.id.expiration.ms, and the interval between expiration checks. */
   readonly producerExpirationMs: number;
   readonly producerExpirationCheckMs: number;
+  /** odradek.producer.id.min.idle.ms */
+  readonly producerIdleMsMin: number;
   /** Memory limits across all logs: for the tail caches, and for the indexes of open inactive segments. */
   readonly tailBytesMax: number;
   readonly openSegmentBytesMax: number;
@@ -60,7 +62,8 @@ export const logManagerDefaults = {
   highWatermarkCheckpointMs: 5_000,
   fileDeleteDelayMs: 60_000,
   recoveriesPerDirectory: 1,
-  producerExpirationMs: 604_800_000,
+  producerExpirationMs: 86_400_000,
+  producerIdleMsMin: 900_000,
   producerExpirationCheckMs: 600_000,
   tailBytesMax: 32 * 1024 * 1024,
   openSegmentBytesMax: 64 * 1024 * 1024,

@@ -33,7 +33,8 @@ export async function abandon(log: LogState): Promise<void> {
 }
 
 async function closeFiles(log: LogState): Promise<void> {
-  const { tail, segments } = log.appender;
+  const { tail, segments, snapshots } = log.appender;
+  log.context.producers.release(snapshots);
   tail.truncateTo(0);
   await closeAll([log.deleter, ...segments.all]);
 }

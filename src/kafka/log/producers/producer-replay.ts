@@ -1,5 +1,4 @@
 import { NO_PRODUCER_ID, batchLastOffset, batchProducerId } from "../../records/batch.ts";
-import type { LogContext } from "../log-context.ts";
 import type { ProducerState } from "./producer-state.ts";
 import { scanBatches, type ScanOptions } from "../segments/scan.ts";
 import type { SegmentList } from "../segments/segment-list.ts";
@@ -21,9 +20,9 @@ export interface Replay {
 }
 
 /** Rebuilds `state` from the newest usable snapshot and the batches after it. */
-export async function replayProducers(context: LogContext, replay: Replay): Promise<void> {
+export async function replayProducers(replay: Replay): Promise<void> {
   const { state, snapshots, segments, startOffset, upTo } = replay;
-  await snapshots.load(state, startOffset, upTo, context.clock.wallMs(), context.producerExpirationMs);
+  await snapshots.load(state, startOffset, upTo);
   const newest = segments.all.slice(-SNAPSHOT_SEGMENTS);
   for (const segment of segments.from(state.endOffset)) {
     if (segment.baseOffset >= upTo || state.endOffset >= upTo) break;

@@ -1,7 +1,7 @@
 import { readInt64, writeInt64 } from "../../../lib/int64.ts";
 import { readLong, writeLong } from "../../../lib/long.ts";
 import { crc32c } from "../../records/crc.ts";
-import type { ProducerEntry } from "./producer-state.ts";
+import type { StoredProducer } from "./producer-entry.ts";
 
 const VERSION = 1;
 const HEADER_BYTES = 10;
@@ -17,7 +17,7 @@ const ENTRY_BYTES = 46;
  * Apache Kafka writes one entry for each producer. Pipelining leaves several batches unacknowledged, so this writes one
  * for each retained batch, oldest first. Apache Kafka loads them all, and each replaces the one before.
  */
-export function encodeSnapshot(producers: ReadonlyMap<number, ProducerEntry>): Buffer {
+export function encodeSnapshot(producers: ReadonlyMap<number, StoredProducer>): Buffer {
   let count = 0;
   for (const { batches } of producers.values()) count += Math.max(1, batches.length);
   const bytes = Buffer.alloc(HEADER_BYTES + count * ENTRY_BYTES);
@@ -25,7 +25,8 @@ export function encodeSnapshot(producers: ReadonlyMap<number, ProducerEntry>): B
   bytes.writeInt32BE(count, CHECKED_FROM);
   let at = HEADER_BYTES;
   for (const entry of producers.values()) {
-    for (const batch of entry.batches.length > 0 ? entry.batches : [undefined]) {
+    const { batches } = entry;
+    for (const batch of batches.length > 0 ? batches : [undefined]) {
       writeInt64(bytes, entry.producerId, at);
       bytes.writeInt16BE(entry.epoch, at + 8);
       bytes.writeInt32BE(batch?.lastSequence ?? -1, at + 10);
@@ -42,26 +43,20 @@ export function encodeSnapshot(producers: ReadonlyMap<number, ProducerEntry>): B
   return bytes;
 }
 
-/** Combines each producer's entries into one. */
-export function mergeEntries(entries: readonly ProducerEntry[]): ProducerEntry[] {
-  const merged = new Map<number, ProducerEntry>();
-  for (const entry of entries) {
-    entry.batches.unshift(...(merged.get(entry.producerId)?.batches ?? []));
-    merged.set(entry.producerId, entry);
-  }
-  return [...merged.values()];
-}
-
 /** Returns undefined if the file is corrupt or has another version. The caller falls back to an older snapshot. */
-export function decodeSnapshot(bytes: Buffer): ProducerEntry[] | undefined {
+export function decodeSnapshot(bytes: Buffer): Iterable<StoredProducer> | undefined {
   if (bytes.length < HEADER_BYTES || bytes.readInt16BE(0) !== VERSION) return undefined;
   if (bytes.readUInt32BE(CRC_AT) !== crc32c(bytes, CHECKED_FROM)) return undefined;
   const count = bytes.readInt32BE(CHECKED_FROM);
   if (count < 0 || bytes.length < HEADER_BYTES + count * ENTRY_BYTES) return undefined;
-  return Array.from({ length: count }, (_, index) => decodeEntry(bytes, HEADER_BYTES + index * ENTRY_BYTES));
+  return {
+    *[Symbol.iterator]() {
+      for (let index = 0; index < count; index++) yield decodeEntry(bytes, HEADER_BYTES + index * ENTRY_BYTES);
+    },
+  };
 }
 
-function decodeEntry(bytes: Buffer, at: number): ProducerEntry {
+function decodeEntry(bytes: Buffer, at: number): StoredProducer {
   const lastOffset = readInt64(bytes, at + 14);
   const timestamp = readLong(bytes, at + 26);
   const newest = {

@@ -1,9 +1,10 @@
 import { describe, expect, test } from "vitest";
+import { runSteps } from "../../../lib/steps.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { setBatchOffsetAndEpoch } from "../../records/batch.ts";
 import { buildBatch } from "../../records/build.ts";
 import { buildEndTxnMarker } from "../../records/control.ts";
-import { decodeSnapshot, encodeSnapshot, mergeEntries } from "./producer-snapshot.ts";
+import { decodeSnapshot, encodeSnapshot } from "./producer-snapshot.ts";
 import { ProducerState, type CompletedTxn } from "./producer-state.ts";
 
 interface Step {
@@ -166,12 +167,20 @@ describe("transactions", () => {
   });
 });
 
+test("a long replay keeps the first unstable offset until the markers are replicated", () => {
+  const log = new Producers();
+  for (let count = 0; count < 10_100; count++) log.marker(true);
+  expect(log.state.firstUnstableOffset).toBe(0);
+  log.state.onHighWatermark(10_050);
+  expect(log.state.firstUnstableOffset).toBe(10_050);
+});
+
 test("idle producers expire, unless they have an open transaction", () => {
   const log = new Producers();
   log.data({ pid: 1, timestamp: 1000 });
   log.data({ pid: 2, timestamp: 2000 });
   log.data({ pid: 3, timestamp: 1000, transactional: true });
-  log.state.expire(2500, 1000);
+  runSteps(log.state.expire((entry) => entry.lastTimestamp <= 1500));
   expect([...log.state.producers.keys()]).toEqual([2, 3]);
 });
 
@@ -186,8 +195,9 @@ describe("snapshots", () => {
 
   test("keep each producer's batches and open transaction", () => {
     const log = filled();
-    const entries = mergeEntries(decodeSnapshot(encodeSnapshot(log.state.producers)));
-    expect(entries).toEqual([
+    const again = new Producers();
+    again.state.reset(6, decodeSnapshot(encodeSnapshot(log.state.producers)));
+    expect([...again.state.producers.values()]).toMatchObject([
       {
         producerId: 1,
         epoch: 2,
@@ -201,8 +211,6 @@ describe("snapshots", () => {
       },
       { producerId: 2, epoch: 1, batches: [], coordinatorEpoch: 4, lastTimestamp: 99, currentTxnFirstOffset: -1 },
     ]);
-    const again = new Producers();
-    again.state.reset(6, entries);
     expect(again.state.firstUnstableOffset).toBe(3);
     expect(again.data({ pid: 1, epoch: 2, sequence: 3, count: 2, transactional: true })).toBe("duplicate of 3");
     expect(again.data({ pid: 1, epoch: 2, sequence: 5, transactional: true })).toBe("at 6");
@@ -212,7 +220,7 @@ describe("snapshots", () => {
   test("end with the entry that Apache Kafka would write, and all expire with it", () => {
     const log = new Producers();
     for (const [sequence, timestamp] of [10, 9000, 20].entries()) log.data({ sequence, timestamp });
-    const entries = decodeSnapshot(encodeSnapshot(log.state.producers));
+    const entries = [...decodeSnapshot(encodeSnapshot(log.state.producers))];
     expect(entries.map(({ batches }) => batches[0].lastSequence)).toEqual([0, 1, 2]);
     expect(entries.map(({ lastTimestamp }) => lastTimestamp)).toEqual([20, 20, 20]);
   });

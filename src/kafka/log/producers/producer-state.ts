@@ -1,10 +1,9 @@
 import { assert } from "../../../lib/assert.ts";
 import type { Long } from "../../../lib/long.ts";
+import type { Steps } from "../../../lib/steps.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import {
   NO_PRODUCER_EPOCH,
-  NO_SEQUENCE,
-  NO_TIMESTAMP,
   addToSequence,
   batchBaseOffset,
   batchBaseSequence,
@@ -18,27 +17,21 @@ import {
 } from "../../records/batch.ts";
 import { readEndTxnMarker } from "../../records/control.ts";
 import { refused, type Refusal } from "../../records/validate.ts";
+import { NO_OFFSET, ProducerEntry, type StoredProducer } from "./producer-entry.ts";
 
-/** A producer may have this many batches in flight, so this many are kept to detect duplicates. */
-export const RETAINED_BATCHES = 5;
-const NO_OFFSET = -1;
+/** A replay sees no high watermark, so it would otherwise keep every transaction of its segments. */
+const UNREPLICATED_MAX = 10_000;
+/** Looking at this many entries is one step of a sweep, which costs as much as STEP_ITEMS items of a request. */
+const STEP_ENTRIES = 64;
+const STEP_ITEMS = 8;
+const SAMPLES_MAX = 1000;
 
-export interface AppendedBatch {
-  readonly lastSequence: number;
-  readonly lastOffset: number;
-  readonly offsetDelta: number;
-  readonly timestamp: Long;
-}
-
-export interface ProducerEntry {
-  readonly producerId: number;
-  epoch: number;
-  /** Batches of the current epoch, oldest first. */
-  batches: AppendedBatch[];
-  coordinatorEpoch: number;
-  lastTimestamp: Long;
-  /** -1: no transaction is open. */
-  currentTxnFirstOffset: number;
+/** Counts the entries of all logs. */
+export interface ProducerCounter {
+  wallMs(): number;
+  /** May drop idle entries, of this state too. */
+  added(count: number): void;
+  removed(count: number): void;
 }
 
 export interface CompletedTxn {
@@ -83,6 +76,9 @@ export class ProducerState {
   readonly #lastMarkers = new Map<number, number>();
   /** The state reflects all batches below this offset. */
   endOffset = 0;
+  /** The batches from this offset on came straight from their producers, so the time of their arrival is known. */
+  ledFromOffset = Infinity;
+  counter: ProducerCounter | undefined;
 
   get producers(): ReadonlyMap<number, ProducerEntry> {
     return this.#producers;
@@ -114,6 +110,7 @@ export class ProducerState {
   check(batch: Buffer, at: number, size: number, origin: "client" | "coordinator"): Duplicate | Refusal | undefined {
     const producerId = batchProducerId(batch, at);
     const epoch = batchProducerEpoch(batch, at);
+    if (this.endOffset < this.ledFromOffset) this.ledFromOffset = this.endOffset;
     const entry = this.#producers.get(producerId);
     if (entry === undefined) return undefined;
     if (origin === "client") {
@@ -149,24 +146,23 @@ export class ProducerState {
   }
 
   /** Applies a stored batch that has a producer id. Returns the transaction that it completes, if any. */
-  apply(batch: Buffer, at: number, size: number): CompletedTxn | undefined {
+  apply(batch: Buffer, at: number, size: number, wallMs = this.counter?.wallMs() ?? 0): CompletedTxn | undefined {
     const producerId = batchProducerId(batch, at);
     if (!batchIsControl(batch, at)) {
-      this.#applyData(this.#entryOf(producerId), batch, at);
+      this.#applyData(this.#entryOf(producerId, wallMs), batch, at);
       return undefined;
     }
     const marker = readEndTxnMarker(batch, at, size);
     if (marker === undefined) return undefined;
-    const entry = this.#entryOf(producerId);
+    const entry = this.#entryOf(producerId, wallMs);
     const offset = batchBaseOffset(batch, at);
     const firstOffset = entry.currentTxnFirstOffset === NO_OFFSET ? offset : entry.currentTxnFirstOffset;
-    setEpoch(entry, batchProducerEpoch(batch, at));
-    entry.currentTxnFirstOffset = NO_OFFSET;
-    entry.coordinatorEpoch = marker.coordinatorEpoch;
-    entry.lastTimestamp = marker.timestamp;
+    entry.setEpoch(batchProducerEpoch(batch, at));
+    entry.addMarker(marker.coordinatorEpoch, marker.timestamp);
     this.#open.delete(firstOffset);
     this.#lastMarkers.set(producerId, offset);
     this.#unreplicated.push({ firstOffset, lastOffset: offset });
+    if (this.#unreplicated.length > UNREPLICATED_MAX) this.#mergeUnreplicated();
     const [oldestOpen] = this.#open.keys();
     return {
       producerId,
@@ -177,31 +173,33 @@ export class ProducerState {
     };
   }
 
+  /** The older half counts as one transaction, which can only make the last stable offset advance later. */
+  #mergeUnreplicated(): void {
+    const merged = this.#unreplicated
+      .splice(0, UNREPLICATED_MAX / 2)
+      .reduce((a, b) => ({ firstOffset: Math.min(a.firstOffset, b.firstOffset), lastOffset: b.lastOffset }));
+    this.#unreplicated.unshift(merged);
+  }
+
   #applyData(entry: ProducerEntry, batch: Buffer, at: number): void {
     const firstOffset = batchBaseOffset(batch, at);
     const lastOffset = batchLastOffset(batch, at);
-    setEpoch(entry, batchProducerEpoch(batch, at));
-    if (entry.batches.length === RETAINED_BATCHES) entry.batches.shift();
-    const timestamp = batchMaxTimestamp(batch, at);
-    entry.batches.push({
-      lastSequence: batchLastSequence(batch, at),
-      lastOffset,
-      offsetDelta: lastOffset - firstOffset,
-      timestamp,
-    });
-    entry.lastTimestamp = timestamp;
+    entry.setEpoch(batchProducerEpoch(batch, at));
+    entry.addBatch(batchLastSequence(batch, at), lastOffset, lastOffset - firstOffset, batchMaxTimestamp(batch, at));
     if (batchIsTransactional(batch, at) && entry.currentTxnFirstOffset === NO_OFFSET) {
       entry.currentTxnFirstOffset = firstOffset;
       this.#open.set(firstOffset, { producerId: entry.producerId, firstOffset });
     }
   }
 
-  #entryOf(producerId: number): ProducerEntry {
+  #entryOf(producerId: number, wallMs: number): ProducerEntry {
     let entry = this.#producers.get(producerId);
     if (entry === undefined) {
-      entry = emptyEntry(producerId);
+      this.counter?.added(1);
+      entry = new ProducerEntry(producerId);
       this.#producers.set(producerId, entry);
     }
+    entry.seenWallSeconds = Math.floor(wallMs / 1000);
     return entry;
   }
 
@@ -223,30 +221,61 @@ export class ProducerState {
   /** Ends an open transaction whose marker was lost, if all its records are below `offset`. */
   forgetTransaction(producerId: number, offset: number): void {
     const entry = this.#producers.get(producerId);
-    if (entry === undefined || (entry.batches.at(-1)?.lastOffset ?? NO_OFFSET) >= offset) return;
+    if (entry === undefined || entry.lastOffset >= offset) return;
     this.#open.delete(entry.currentTxnFirstOffset);
     entry.currentTxnFirstOffset = NO_OFFSET;
   }
 
-  /** Drops producers that have no open transaction and have been idle for `expirationMs`. */
-  expire(wallMs: number, expirationMs: number): void {
+  /** Drops the producers that `isIdle` selects, unless they have an open transaction. Returns how many. */
+  *expire(isIdle: (entry: ProducerEntry) => boolean): Steps<number> {
+    let [seen, dropped] = [0, 0];
     for (const entry of this.#producers.values()) {
-      if (!isExpired(entry, wallMs, expirationMs)) continue;
-      this.#producers.delete(entry.producerId);
-      this.#lastMarkers.delete(entry.producerId);
+      if (entry.currentTxnFirstOffset === NO_OFFSET && isIdle(entry)) {
+        this.#producers.delete(entry.producerId);
+        this.#lastMarkers.delete(entry.producerId);
+        this.counter?.removed(1);
+        dropped++;
+      }
+      if (++seen % STEP_ENTRIES === 0) yield STEP_ITEMS;
     }
+    return dropped;
+  }
+
+  /** The offset of the producer's last batch or marker. */
+  positionOf(entry: ProducerEntry): number {
+    return Math.max(entry.lastOffset, this.lastMarkerOffset(entry.producerId));
+  }
+
+  /** About half of the producers have written nothing after this offset. */
+  *medianPosition(): Steps<number> {
+    const stride = Math.ceil(this.#producers.size / SAMPLES_MAX);
+    const samples: number[] = [];
+    let seen = 0;
+    for (const entry of this.#producers.values()) {
+      if (seen % stride === 0) samples.push(this.positionOf(entry));
+      if (++seen % STEP_ENTRIES === 0) yield STEP_ITEMS;
+    }
+    return samples.toSorted((a, b) => a - b)[(samples.length - 1) >> 1] ?? NO_OFFSET;
   }
 
   /** Resets the state to the entries of a snapshot taken at `offset`. */
-  reset(offset: number, entries: Iterable<ProducerEntry> = []): void {
+  reset(offset: number, entries: Iterable<StoredProducer> = []): void {
+    this.counter?.removed(this.#producers.size);
     this.#producers.clear();
     this.#open.clear();
     this.#lastMarkers.clear();
     this.#unreplicated = [];
     this.endOffset = offset;
-    const open: OpenTxn[] = [];
-    for (const entry of entries) {
+    const seenWallSeconds = Math.floor((this.counter?.wallMs() ?? 0) / 1000);
+    for (const stored of entries) {
+      const entry = this.#producers.get(stored.producerId) ?? new ProducerEntry(stored.producerId);
+      entry.restore(stored);
+      entry.seenWallSeconds = seenWallSeconds;
       this.#producers.set(entry.producerId, entry);
+    }
+    this.counter?.added(this.#producers.size);
+    const open: OpenTxn[] = [];
+    for (const entry of this.#producers.values()) {
       if (entry.currentTxnFirstOffset !== NO_OFFSET)
         open.push({ producerId: entry.producerId, firstOffset: entry.currentTxnFirstOffset });
     }
@@ -261,43 +290,12 @@ export class ProducerState {
   }
 }
 
-export function isExpired(entry: ProducerEntry, wallMs: number, expirationMs: number): boolean {
-  return entry.currentTxnFirstOffset === NO_OFFSET && wallMs - Number(entry.lastTimestamp) >= expirationMs;
-}
-
-function emptyEntry(producerId: number): ProducerEntry {
-  return {
-    producerId,
-    epoch: NO_PRODUCER_EPOCH,
-    batches: [],
-    coordinatorEpoch: -1,
-    lastTimestamp: NO_TIMESTAMP,
-    currentTxnFirstOffset: NO_OFFSET,
-  };
-}
-
-/** Sequence numbers restart with each epoch. */
-function setEpoch(entry: ProducerEntry, epoch: number): void {
-  if (entry.epoch === epoch) return;
-  entry.epoch = epoch;
-  entry.batches = [];
-}
-
 function findDuplicate(entry: ProducerEntry, batch: Buffer, at: number): Duplicate | undefined {
   if (batchProducerEpoch(batch, at) !== entry.epoch) return undefined;
-  const firstSequence = batchBaseSequence(batch, at);
-  const lastSequence = batchLastSequence(batch, at);
-  for (const one of entry.batches) {
-    if (one.lastSequence === lastSequence && addToSequence(one.lastSequence, -one.offsetDelta) === firstSequence) {
-      return {
-        kind: "duplicate",
-        firstOffset: one.lastOffset - one.offsetDelta,
-        lastOffset: one.lastOffset,
-        timestamp: one.timestamp,
-      };
-    }
-  }
-  return undefined;
+  const found = entry.findBatch(batchBaseSequence(batch, at), batchLastSequence(batch, at));
+  if (found === undefined) return undefined;
+  const { lastOffset, offsetDelta, timestamp } = found;
+  return { kind: "duplicate", firstOffset: lastOffset - offsetDelta, lastOffset, timestamp };
 }
 
 function checkSequence(entry: ProducerEntry, epoch: number, sequence: number): Refusal | undefined {
@@ -309,7 +307,7 @@ function checkSequence(entry: ProducerEntry, epoch: number, sequence: number): R
           `Producer ${entry.producerId} started epoch ${epoch} with sequence number ${sequence} instead of 0.`,
         );
   }
-  const last = entry.batches.at(-1)?.lastSequence ?? NO_SEQUENCE;
+  const last = entry.lastSequence;
   return sequence === addToSequence(last, 1) || entry.epoch === NO_PRODUCER_EPOCH
     ? undefined
     : refused(

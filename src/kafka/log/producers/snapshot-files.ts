@@ -1,8 +1,8 @@
 import { readFileEagerly, type Disk } from "../../../host/disk.ts";
 import { writeFileSync } from "../../../host/durable-file.ts";
 import { segmentFileName } from "../files/names.ts";
-import { decodeSnapshot, encodeSnapshot, mergeEntries } from "./producer-snapshot.ts";
-import { isExpired, type ProducerState } from "./producer-state.ts";
+import { decodeSnapshot, encodeSnapshot } from "./producer-snapshot.ts";
+import type { ProducerState } from "./producer-state.ts";
 
 /** The `.snapshot` files of a log. Source: kafka.log.ProducerStateManager. */
 export class SnapshotFiles {
@@ -36,23 +36,14 @@ export class SnapshotFiles {
 
   /**
    * Resets `state` to the newest valid snapshot in (logStart, upTo], or to an empty state at `logStart`. Removes the
-   * corrupt snapshots that it encounters.
+   * corrupt snapshots that it encounters. Expired producers are loaded too: one with old timestamps may be retrying.
    */
-  async load(
-    state: ProducerState,
-    logStart: number,
-    upTo: number,
-    wallMs: number,
-    expirationMs: number,
-  ): Promise<void> {
+  async load(state: ProducerState, logStart: number, upTo: number): Promise<void> {
     for (const offset of this.#offsets.toReversed()) {
       if (offset > upTo || offset <= logStart) continue;
       const entries = decodeSnapshot(await readFileEagerly(this.#disk, this.#path(offset)));
       if (entries !== undefined) {
-        state.reset(
-          offset,
-          mergeEntries(entries).filter((entry) => !isExpired(entry, wallMs, expirationMs)),
-        );
+        state.reset(offset, entries);
         this.#lastSnapshotOffset = offset;
         return;
       }

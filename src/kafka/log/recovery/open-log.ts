@@ -12,7 +12,7 @@ import { MANIFEST_FILE, NO_MANIFEST } from "../files/side-format.ts";
 import { segmentOptions, type LogContext, type LogPath } from "../log-context.ts";
 import { PartitionLog } from "../log.ts";
 import { replayProducers } from "../producers/producer-replay.ts";
-import { ProducerState } from "../producers/producer-state.ts";
+import type { ProducerState } from "../producers/producer-state.ts";
 import { SnapshotFiles } from "../producers/snapshot-files.ts";
 import type { ScanOptions } from "../segments/scan.ts";
 import { SegmentList } from "../segments/segment-list.ts";
@@ -242,9 +242,9 @@ class LogLoader {
   }
 
   async #producersAt(offset: number, startOffset = this.#options.startOffset): Promise<ProducerState> {
-    const state = new ProducerState();
+    const state = this.#context.producers.newState(this.#snapshots);
     const replay = { state, snapshots: this.#snapshots, segments: this.segments, pace: this.#options.pace };
-    await replayProducers(this.#context, { ...replay, startOffset, upTo: Math.max(offset, startOffset) });
+    await replayProducers({ ...replay, startOffset, upTo: Math.max(offset, startOffset) });
     state.endOffset = offset;
     return state;
   }
@@ -416,7 +416,7 @@ class LogLoader {
     const snapshots = this.#snapshots;
     if (this.#options.clean && snapshots.offsets.length === 0 && this.#epochs.entries.length === 0) {
       // The log predates producer state, so there is nothing to replay. Empty snapshots avoid a scan next time.
-      const state = new ProducerState();
+      const state = this.#context.producers.newState(snapshots);
       for (const offset of [...this.segments.all.slice(-2).map((segment) => segment.baseOffset), endOffset]) {
         state.reset(offset);
         snapshots.take(state);

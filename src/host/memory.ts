@@ -1,0 +1,17 @@
+const MIB = 2 ** 20;
+/** What a server takes before it has clients: code, stacks and young generations. */
+const BASE_BYTES = 128 * MIB;
+const HEAP_BYTES_MIN = 32 * MIB;
+
+/** How much memory a server may use (docs/memory.md). */
+export interface Memory {
+  /** For the whole process. */
+  readonly bytes: number;
+  /** The part for long-lived objects. */
+  readonly heapBytes: number;
+}
+
+export function memoryOf(bytes: number, heapBytesMax = Infinity): Memory {
+  const heapBytes = Math.max(HEAP_BYTES_MIN, Math.min(bytes / 2, ((bytes - BASE_BYTES) * 2) / 3));
+  return { bytes, heapBytes: Math.floor(Math.min(heapBytes, heapBytesMax)) };
+}
