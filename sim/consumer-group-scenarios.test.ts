@@ -11,6 +11,7 @@ import { decodeAssignment, encodeAssignment, encodeSubscription } from "../src/k
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { buildBatch } from "../src/kafka/records/build.ts";
 import { must } from "../src/lib/assert.ts";
+import { runSteps } from "../src/lib/steps.ts";
 
 // Runs the group core with its real records, under lost responses, failed appends and failovers that lose the log's end.
 
@@ -267,10 +268,10 @@ test("a classic group converts when a member of the consumer protocol joins, and
   expect(beat()).toEqual(["t-3", "t-4"]);
   coordinator.failOver(false);
   expect(core.heartbeat(member, coordinator.now)).toBe(ErrorCode.NONE);
-  expect(core.list([], []).groups).toMatchObject([{ type: "consumer", state: "Stable" }]);
+  expect(runSteps(core.list([], [])).groups).toMatchObject([{ type: "consumer", state: "Stable" }]);
   beat(true);
   expect(core.heartbeat(member, coordinator.now)).toBe(ErrorCode.REBALANCE_IN_PROGRESS);
   expect(rebalance([0, 1, 2])).toEqual([0, 1, 2, 3, 4]);
   coordinator.failOver(false);
-  expect(core.list([], []).groups).toMatchObject([{ type: "classic", state: "Stable" }]);
+  expect(runSteps(core.list([], [])).groups).toMatchObject([{ type: "classic", state: "Stable" }]);
 });

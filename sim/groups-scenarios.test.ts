@@ -13,6 +13,7 @@ import { joinGroup } from "../src/kafka/protocol/messages/join-group.ts";
 import { syncGroup } from "../src/kafka/protocol/messages/sync-group.ts";
 import { GROUP_METADATA_TOPIC } from "../src/kafka/protocol/internal-topics.ts";
 import type { Long } from "../src/lib/long.ts";
+import { runSteps } from "../src/lib/steps.ts";
 import { checkCoordinators, checkReplicas } from "./kafka/check-group-state.ts";
 import { orUndefined } from "./kafka/client.ts";
 import { BROKER_PORT, LOG_DIRECTORY } from "./kafka/cluster-world.ts";
@@ -578,7 +579,7 @@ test("five thousand groups of one partition are loaded within five seconds", asy
     await g.nextAfter(before);
     expect(s.world.nowMs - begunMs).toBeLessThan(5000);
     expect(await g.committed("group-4321")).toBe(4321);
-    expect(s.cluster.running(g.coordinator)?.groups.list([], []).groups.length).toBe(5000);
+    expect(runSteps(s.cluster.running(g.coordinator).groups.list([], [])).groups.length).toBe(5000);
     await g.finish();
   });
 });

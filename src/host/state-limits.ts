@@ -5,6 +5,13 @@ import type { Host } from "./host.ts";
 /** What clients can make a server keep: each kind's share of the heap, and what to do when it runs out. */
 export const STATE_KINDS = {
   producers: { share: 0.15, action: "Make the client reuse its producer" },
+  groups: { share: 0.25, action: "Make the client reuse its group.id, delete unused groups" },
+  group_members: { share: 0.06, action: "Make the client close the consumers that it no longer uses" },
+  transactional_ids: {
+    share: 0.06,
+    action: "Make the client reuse its transactional.id, lower transactional.id.expiration.ms",
+  },
+  open_transactions: { share: 0.03, action: "Make the client end its transactions, lower its transaction.timeout.ms" },
 } as const;
 
 export type StateKind = keyof typeof STATE_KINDS;

@@ -4,6 +4,7 @@ import { parseExposition, sampleOf } from "../../../test/support/exposition.ts";
 import { appendRecords, commitOffsets, valuesOf } from "../../../test/support/group-lag.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
 import { prepareMetrics, renderMetrics } from "../../lib/metrics.ts";
+import { runSteps } from "../../lib/steps.ts";
 import { toBrokerId } from "../protocol/ids.ts";
 import { createTopics } from "../protocol/messages/create-topics.ts";
 import { deleteGroups } from "../protocol/messages/delete-groups.ts";
@@ -62,9 +63,11 @@ test("the series move with the coordinator", async () => {
   await scrape();
   // Without ZooKeeper the broker runs on, and is replaced as the coordinator.
   world.net.partition([cluster.node(coordinator)], [cluster.zookeeperNode]);
-  await world.run({ until: () => others.some((id) => cluster.broker(id).groups.list([], []).groups.length > 0) });
+  await world.run({
+    until: () => others.some((id) => runSteps(cluster.broker(id).groups.list([], [])).groups.length > 0),
+  });
   world.net.heal();
-  await world.run({ until: () => cluster.broker(coordinator).groups.list([], []).groups.length === 0 });
+  await world.run({ until: () => runSteps(cluster.broker(coordinator).groups.list([], [])).groups.length === 0 });
   await world.run({ forMs: 1000 });
   expect(valuesOf(await scrape(coordinator), LAG)).toEqual([]);
   const reported = [];

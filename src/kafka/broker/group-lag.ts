@@ -1,4 +1,7 @@
+import type { Timers } from "../../host/clock.ts";
+import { runInTurns } from "../../host/wait.ts";
 import { family, labels, single, type Family, type Sample } from "../../lib/metrics.ts";
+import type { Steps } from "../../lib/steps.ts";
 import type { Group } from "../coordinators/group/group.ts";
 import type { MetadataCache, PartitionMetadata } from "./metadata/metadata-cache.ts";
 import { partitionKey, type PartitionEnds } from "./partition-ends.ts";
@@ -6,6 +9,7 @@ import { partitionKey, type PartitionEnds } from "./partition-ends.ts";
 export interface GroupLagSources {
   /** The groups that this broker coordinates. */
   groups(): Iterable<Group>;
+  readonly timers: Timers;
   readonly metadata: Pick<MetadataCache, "partition">;
   readonly ends: Pick<PartitionEnds, "find">;
   /** odradek.metrics.group.offsets.max */
@@ -43,7 +47,7 @@ export function groupLagFamilies(sources: GroupLagSources): Family[] {
   let preparing: Promise<void> | undefined;
   const refresh = async (): Promise<void> => {
     // Commits are read first, so that none is beyond the end that it is compared with.
-    const { groups, omitted } = readCommits(sources);
+    const { groups, omitted } = await runInTurns(sources.timers, readCommits(sources));
     const partitions = new Set(groups.flatMap(({ commits }) => commits.map(({ partition }) => partition)));
     report = { groups, omitted, ends: await sources.ends.find(partitions) };
   };
@@ -83,11 +87,12 @@ export function groupLagFamilies(sources: GroupLagSources): Family[] {
 }
 
 /** Takes whole groups up to the limit. Those with members come first, so that abandoned ones cannot displace them. */
-function readCommits(sources: GroupLagSources): Pick<Report, "groups" | "omitted"> {
+function* readCommits(sources: GroupLagSources): Steps<Pick<Report, "groups" | "omitted">> {
   const taken = new Map<string, GroupCommits>();
   let [room, omitted] = [sources.offsetsMax, 0];
   for (const isEmpty of [false, true])
     for (const group of sources.groups()) {
+      yield 0.25;
       const { id, offsets } = group;
       const { members } = group.consumer ?? group;
       if (offsets.size === 0 || (members.size === 0) !== isEmpty) continue;

@@ -1,4 +1,5 @@
-import type { Clock } from "../../host/clock.ts";
+import type { Clock, Timers } from "../../host/clock.ts";
+import { forEachInTurns } from "../../host/wait.ts";
 import { family, labels, single, summary, type Family, type Histogram, type Sample } from "../../lib/metrics.ts";
 import type { ControllerContext, Partition as ControlledPartition } from "../controller/context.ts";
 import type { Controller } from "../controller/controller.ts";
@@ -24,7 +25,8 @@ export interface BrokerSources {
   readonly logs: Pick<LogManager, "cleaner" | "directories" | "maintenance" | "setAside">;
   readonly offlineLogDirectories: () => number;
   readonly controller: Pick<Controller, "active" | "context">;
-  readonly groups: Pick<GroupCoordinator, "list">;
+  readonly groups: Pick<GroupCoordinator, "core">;
+  readonly timers: Timers;
   /** By listener. */
   readonly connections: () => Iterable<readonly [listener: string, count: number]>;
   /** KafkaServer's BrokerState: 3 running, 6 in controlled shutdown, 7 shutting down. */
@@ -348,8 +350,16 @@ function countUndeleted(context: ControllerContext, test: (partition: Controlled
 }
 
 /** The idle ratios of Kafka's thread pools are not here: the process metrics derive them from the event loop. */
-function serverFamilies({ groups, connections, state }: BrokerSources): Family[] {
-  const listed = (): readonly { readonly state: string }[] => groups.list([], []).groups;
+function serverFamilies({ groups, timers, connections, state }: BrokerSources): Family[] {
+  let byState = new Map<string, number>();
+  const prepare = async (): Promise<void> => {
+    const counts = new Map<string, number>();
+    await forEachInTurns(timers, groups.core.groups(), (group) => {
+      const { state: name } = group.consumer ?? group;
+      counts.set(name, (counts.get(name) ?? 0) + 1);
+    });
+    byState = counts;
+  };
   return [
     single(
       "gauge",
@@ -365,18 +375,21 @@ function serverFamilies({ groups, connections, state }: BrokerSources): Family[]
         for (const [listener, count] of connections()) yield [labels({ listener, networkProcessor: "0" }), count];
       },
     ),
-    single(
-      "gauge",
-      "kafka_coordinator_group_groupmetadatamanager_numgroups",
-      "Groups that this broker coordinates",
-      () => listed().length,
-    ),
+    {
+      prepare,
+      ...single(
+        "gauge",
+        "kafka_coordinator_group_groupmetadatamanager_numgroups",
+        "Groups that this broker coordinates",
+        () => [...byState.values()].reduce((sum, count) => sum + count, 0),
+      ),
+    },
     ...GROUP_STATES.map(([name, of]) =>
       single(
         "gauge",
         `kafka_coordinator_group_groupmetadatamanager_${name}`,
         `Groups in the state ${of}`,
-        () => listed().filter((group) => group.state === of).length,
+        () => byState.get(of) ?? 0,
       ),
     ),
   ];

@@ -64,6 +64,8 @@ interface LeadershipTerm {
 /** A load yields to the event loop after this many bytes. */
 const LOAD_STEP_BYTES = 256 * 1024;
 const COUNT_RETRY_MS = 1000;
+/** A broker that leads only a few partitions must still have room for a large group. */
+const OWN_PART_MIN = 0.2;
 
 /**
  * Tracks which partitions of a coordinator's internal topic this broker leads, and replays each one's log from the
@@ -80,6 +82,8 @@ export class InternalTopic<Loader extends PartitionLoader> {
   #countRequested = false;
   #countTimer: Timer | undefined;
   readonly #terms = new Map<number, LeadershipTerm>();
+  /** Includes partitions whose replica has since been removed. */
+  readonly #followed = new Set<number>();
   readonly #loadQueue: LeadershipTerm[] = [];
   #isLoading = false;
   #closed = false;
@@ -103,9 +107,23 @@ export class InternalTopic<Loader extends PartitionLoader> {
   /** Call in the same turn as the role change. `leaderEpoch` is undefined if this broker is not the leader. */
   onRole(partition: number, leaderEpoch: number | undefined): void {
     if (this.#closed) return;
+    if (leaderEpoch === undefined) this.#followed.add(partition);
+    else this.#followed.delete(partition);
     if (this.#deferredRoles === undefined) this.#applyRole(partition, leaderEpoch);
     else this.#deferredRoles.set(partition, leaderEpoch);
     if (leaderEpoch !== undefined && !this.#countRequested) this.#requestCount();
+  }
+
+  /**
+   * The part of its memory that the coordinator may fill. It keeps the rest for the partitions that it follows, whose
+   * state it must load if their leaders fail.
+   */
+  get ownPart(): number {
+    const replicas = this.#options.replicas();
+    let followed = 0;
+    for (const partition of this.#followed)
+      if (typeof replicas.find(this.#options.topic, partition) !== "number") followed++;
+    return followed === 0 ? 1 : Math.max(OWN_PART_MIN, this.#terms.size / (this.#terms.size + followed));
   }
 
   #requestCount(): void {

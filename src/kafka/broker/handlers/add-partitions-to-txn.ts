@@ -67,7 +67,7 @@ export function addPartitionsToTxnRoute(transactions: TransactionCoordinator, me
         : ErrorCode.OPERATION_NOT_ATTEMPTED;
     });
     if (errors.some((error) => error !== ErrorCode.OPERATION_NOT_ATTEMPTED)) return errors;
-    return errors.fill(await transactions.addPartitions(request));
+    return errors.fill(await transactions.addPartitions(request, context));
   }
 }
 

@@ -59,21 +59,24 @@ export function consumerGroupHeartbeatRoute(services: ConsumerGroupHeartbeatServ
         await topicIds.prefetch(
           [...(topicNames ?? []), ...(match?.topics ?? [])].filter((name) => metadata.hasTopic(name)),
         );
-      const result = await groups.consumerHeartbeat({
-        groupId,
-        memberId,
-        memberEpoch,
-        instanceId: request.instanceId,
-        rackId: request.rackId,
-        clientId: context.clientId ?? "",
-        clientHost: `/${context.clientHost}`,
-        rebalanceTimeoutMs: request.rebalanceTimeoutMs,
-        topicNames,
-        pattern,
-        assignor: request.serverAssignor,
-        owned: request.topicPartitions,
-        match,
-      });
+      const result = await groups.consumerHeartbeat(
+        {
+          groupId,
+          memberId,
+          memberEpoch,
+          instanceId: request.instanceId,
+          rackId: request.rackId,
+          clientId: context.clientId ?? "",
+          clientHost: `/${context.clientHost}`,
+          rebalanceTimeoutMs: request.rebalanceTimeoutMs,
+          topicNames,
+          pattern,
+          assignor: request.serverAssignor,
+          owned: request.topicPartitions,
+          match,
+        },
+        context,
+      );
       if ("error" in result) return failed(result.error, result.message);
       const { assignment } = result;
       return {

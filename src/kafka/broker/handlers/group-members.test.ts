@@ -52,8 +52,8 @@ class FakeGroups implements Pick<
     members: [],
   };
 
-  join(...request: Parameters<GroupCoordinator["join"]>): ReturnType<GroupCoordinator["join"]> {
-    this.requested.push(...request);
+  join(request): ReturnType<GroupCoordinator["join"]> {
+    this.requested.push(request);
     return Promise.resolve(this.joined);
   }
 
@@ -77,7 +77,8 @@ class FakeGroups implements Pick<
     return this.described;
   }
 
-  list(...request: Parameters<GroupCoordinator["list"]>): ReturnType<GroupCoordinator["list"]> {
+  *list(...request: Parameters<GroupCoordinator["list"]>): ReturnType<GroupCoordinator["list"]> {
+    yield 1;
     this.requested.push(request);
     return {
       error: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,

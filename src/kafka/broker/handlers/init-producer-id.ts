@@ -52,7 +52,7 @@ export function initProducerIdRoute(
     if (isNew && !producerLimit.admits(client)) return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
     if (transactionalId === null) return { producerId: await producerIds.next(), producerEpoch: 0 };
     const current = producerId === -1 ? undefined : { producerId, producerEpoch };
-    return transactions.initProducer({ transactionalId, timeoutMs: transactionTimeoutMs, current });
+    return transactions.initProducer({ transactionalId, timeoutMs: transactionTimeoutMs, current }, client);
   }
 }
 

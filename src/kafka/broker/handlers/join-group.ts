@@ -19,22 +19,27 @@ export function joinGroupRoute(groups: Pick<GroupCoordinator, "join">): Route {
   return route(
     joinGroup,
     ({ groupId }) => [onGroup("Read", groupId)],
-    async (request, { apiVersion, clientId, clientHost }) => {
-      const result = await groups.join({
-        groupId: request.groupId,
-        memberId: request.memberId,
-        instanceId: request.groupInstanceId,
-        clientId: clientId ?? "",
-        // Java's format for an address without a host name.
-        clientHost: `/${clientHost}`,
-        rebalanceTimeoutMs: apiVersion < REBALANCE_TIMEOUT_FROM ? request.sessionTimeoutMs : request.rebalanceTimeoutMs,
-        sessionTimeoutMs: request.sessionTimeoutMs,
-        protocolType: request.protocolType,
-        protocols: request.protocols,
-        requireKnownMemberId: apiVersion >= KNOWN_MEMBER_ID_FROM && request.groupInstanceId === null,
-        supportsSkipping: apiVersion >= SKIPPING_FROM,
-        reason: request.reason,
-      });
+    async (request, context) => {
+      const { apiVersion, clientId, clientHost } = context;
+      const result = await groups.join(
+        {
+          groupId: request.groupId,
+          memberId: request.memberId,
+          instanceId: request.groupInstanceId,
+          clientId: clientId ?? "",
+          // Java's format for an address without a host name.
+          clientHost: `/${clientHost}`,
+          rebalanceTimeoutMs:
+            apiVersion < REBALANCE_TIMEOUT_FROM ? request.sessionTimeoutMs : request.rebalanceTimeoutMs,
+          sessionTimeoutMs: request.sessionTimeoutMs,
+          protocolType: request.protocolType,
+          protocols: request.protocols,
+          requireKnownMemberId: apiVersion >= KNOWN_MEMBER_ID_FROM && request.groupInstanceId === null,
+          supportsSkipping: apiVersion >= SKIPPING_FROM,
+          reason: request.reason,
+        },
+        context,
+      );
       if (result === "superseded") return closeConnection;
       return {
         errorCode: result.error,

@@ -10,14 +10,14 @@ import { listGroups } from "../../protocol/messages/list-groups.ts";
  */
 export function listGroupsRoute(groups: Pick<GroupCoordinator, "list">): Route {
   return route(listGroups, "none", async (request, context) => {
-    const listed = groups.list(request.statesFilter, request.typesFilter);
+    const listed = await context.pace.run(groups.list(request.statesFilter, request.typesFilter));
     const describeCluster = onCluster("Describe");
     const visible = await context.pace.filter(listed.groups, ({ groupId }) =>
       isAuthorized(context, { ...onGroup("Describe", groupId), impliedBy: describeCluster }),
     );
     return {
       errorCode: listed.error,
-      groups: visible.map(({ groupId, protocolType, state, type }) => ({
+      groups: await context.pace.map(visible, ({ groupId, protocolType, state, type }) => ({
         groupId,
         protocolType,
         groupState: state,

@@ -9,6 +9,7 @@ import { listTransactions } from "../../protocol/messages/list-transactions.ts";
 
 /** Kafka has two more states, in which no id is ever listed. */
 const KNOWN_STATES = new Set<string>([...TRANSACTION_STATES, "Dead", "PrepareEpochFence"]);
+const LOADING = { errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, unknownStateFilters: [], transactionStates: [] };
 
 /**
  * ListTransactions, versions 0 to 2 (KIP-664, KIP-994, KIP-1152): this coordinator's transactional ids that pass all filters and
@@ -24,11 +25,11 @@ export function listTransactionsRoute(transactions: TransactionCoordinator, cloc
     const states = new Set(stateFilters.filter((state) => KNOWN_STATES.has(state)));
     const producerIds = new Set<unknown>();
     await context.pace.map(producerIdFilters, (id) => producerIds.add(id));
-    if (view.isLoading)
-      return { errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, unknownStateFilters: [], transactionStates: [] };
+    if (view.isLoading) return LOADING;
+    const owned = view.ownedPartitions.join();
     const startedBefore = durationFilter < 0 ? Infinity : clock.wallMs() - durationFilter;
     const transactionStates = [];
-    for (const [transactionalId, { state, producerId, startWallMs }] of Array.from(view.transactions())) {
+    for (const [transactionalId, { state, producerId, startWallMs }] of view.transactions()) {
       if (context.pace.spend(pattern?.costOf(transactionalId.length) ?? 1)) await context.pace.pause();
       if (stateFilters.length > 0 && !states.has(state)) continue;
       if (producerIds.size > 0 && !producerIds.has(producerId)) continue;
@@ -36,6 +37,8 @@ export function listTransactionsRoute(transactions: TransactionCoordinator, cloc
       if (startWallMs < startedBefore && isAuthorized(context, onTransactionalId("Describe", transactionalId)))
         transactionStates.push({ transactionalId, producerId, transactionState: state });
     }
+    // A partition that moved meanwhile was listed in part.
+    if (view.ownedPartitions.join() !== owned) return LOADING;
     const unknownStateFilters = stateFilters.filter((state) => !states.has(state));
     return { errorCode: ErrorCode.NONE, unknownStateFilters, transactionStates };
   });

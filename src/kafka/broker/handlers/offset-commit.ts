@@ -62,15 +62,18 @@ export function offsetCommitRoute(services: OffsetCommitServices): Route {
     }
 
     function commit(wanted: readonly CommitPartition[]): Promise<readonly ErrorCode[]> {
-      return services.groups.commit({
-        groupId: request.groupId,
-        memberId: request.memberId,
-        instanceId: request.groupInstanceId,
-        generation: request.generationIdOrMemberEpoch,
-        retentionMs: request.retentionTimeMs === UNSET ? undefined : request.retentionTimeMs,
-        partitions: wanted,
-        predatesMemberEpochs: apiVersion < MEMBER_EPOCHS_FROM,
-      });
+      return services.groups.commit(
+        {
+          groupId: request.groupId,
+          memberId: request.memberId,
+          instanceId: request.groupInstanceId,
+          generation: request.generationIdOrMemberEpoch,
+          retentionMs: request.retentionTimeMs === UNSET ? undefined : request.retentionTimeMs,
+          partitions: wanted,
+          predatesMemberEpochs: apiVersion < MEMBER_EPOCHS_FROM,
+        },
+        context,
+      );
     }
   });
 

@@ -1,4 +1,5 @@
 import type { Decoded } from "../../../codec/schema.ts";
+import type { StateClient } from "../../../host/state-limits.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import type { CommitPartition } from "../../coordinators/group/types.ts";
 import { onGroup, onTopic, onTransactionalId } from "../../network/authorizer.ts";
@@ -34,9 +35,10 @@ export function txnOffsetCommitRoute({ groups, metadata, verifier }: TxnOffsetCo
     actionOf: ({ name }) => onTopic("Read", name),
     whole: ({ transactionalId, groupId }) => [onTransactionalId("Write", transactionalId), onGroup("Read", groupId)],
   });
-  return route(txnOffsetCommit, requires, (request, { apiVersion, pace }) =>
-    commitKnownPartitions(metadata, pace, request.topics, async (partitions) => {
-      const outcome = await commit(request, partitions);
+  return route(txnOffsetCommit, requires, (request, context) =>
+    commitKnownPartitions(metadata, context.pace, request.topics, async (partitions) => {
+      const { apiVersion } = context;
+      const outcome = await commit(request, partitions, context);
       return (typeof outcome === "number" ? partitions.map(() => outcome) : outcome).map((error) =>
         error === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS && apiVersion < LOAD_IN_PROGRESS_FROM
           ? ErrorCode.COORDINATOR_NOT_AVAILABLE
@@ -48,6 +50,7 @@ export function txnOffsetCommitRoute({ groups, metadata, verifier }: TxnOffsetCo
   async function commit(
     request: Request,
     partitions: readonly CommitPartition[],
+    client: StateClient,
   ): Promise<ErrorCode | readonly ErrorCode[]> {
     const { transactionalId, groupId, producerId, producerEpoch } = request;
     if (typeof producerId !== "number" || producerId < 0) return ErrorCode.INVALID_PRODUCER_ID_MAPPING;
@@ -62,15 +65,18 @@ export function txnOffsetCommitRoute({ groups, metadata, verifier }: TxnOffsetCo
       if (verdict !== ErrorCode.NONE) return verdict;
       if (groups.partitionOf(groupId) !== home) return ErrorCode.NOT_COORDINATOR;
     }
-    const errors = await groups.commit({
-      groupId,
-      memberId: request.memberId,
-      instanceId: request.groupInstanceId,
-      generation: request.generationId,
-      retentionMs: undefined,
-      partitions,
-      producer,
-    });
+    const errors = await groups.commit(
+      {
+        groupId,
+        memberId: request.memberId,
+        instanceId: request.groupInstanceId,
+        generation: request.generationId,
+        retentionMs: undefined,
+        partitions,
+        producer,
+      },
+      client,
+    );
     // Producers know only the classic protocol's error.
     return errors.map((error) => (error === ErrorCode.STALE_MEMBER_EPOCH ? ErrorCode.ILLEGAL_GENERATION : error));
   }

@@ -19,6 +19,7 @@ export function createGroupLag(
   shutdown.add(() => ends.close());
   return groupLagFamilies({
     groups: () => groups.core.groups(),
+    timers: context.host.timers,
     metadata,
     ends,
     offsetsMax: config.metricsGroupOffsetsMax,

@@ -215,9 +215,10 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     if (connection.client.state !== "connected") return "not connected to ZooKeeper";
     return routes.servesClients() ? undefined : "waiting for metadata from the controller";
   };
-  const limits = [logs.producers.limit];
+  const limits = [logs.producers.limit, ...groups.limits, ...transactions.limits];
   const families = brokerFamilies({
     clock: host.clock,
+    timers: host.timers,
     requests,
     replicas,
     inSyncMin: replication.inSyncMin,

@@ -83,12 +83,13 @@ export type PendingAppend =
       readonly errors: ErrorCode[];
     };
 
-/** State shared by the core's modules: the effect queue, the deadlines and the pending appends. */
+/** State shared by the core's modules: the effect queue, the deadlines, the pending appends and the memory in use. */
 export class GroupContext {
   readonly rules: GroupRules;
   readonly consumers: ConsumerEnvironment;
   readonly effects: GroupEffect[] = [];
   readonly deadlines = new Deadlines<DeadlineEvent>();
+  readonly usage = { groupBytes: 0, memberBytes: 0 };
   readonly #appends = new Map<number, PendingAppend>();
   #nextToken = 1;
 
@@ -165,7 +166,7 @@ export class GroupContext {
 
   dropPending(group: Group, memberId: string): boolean {
     this.deadlines.cancel(group.pendingMembers.get(memberId));
-    return group.pendingMembers.delete(memberId);
+    return group.removePending(memberId);
   }
 
   /** Removes the group and cancels its deadlines. The caller has already responded to its classic members. */
@@ -173,6 +174,22 @@ export class GroupContext {
     this.endConsumerGroup(group, ErrorCode.NOT_COORDINATOR);
     this.cancelDeadlines(group);
     group.home.groups.delete(group.id);
+    group.home.inTransaction.delete(group);
+    this.recount(group);
+  }
+
+  /** Brings `usage` up to date. Call it after each input that may have changed the group. */
+  recount(group: Group | undefined): void {
+    if (group === undefined) return;
+    const isLoaded = group.home.groups.get(group.id) === group;
+    this.count(group, isLoaded ? group.bytes : 0, isLoaded ? group.memberBytes : 0);
+  }
+
+  count(group: Group, bytes: number, memberBytes: number): void {
+    this.usage.groupBytes += bytes - group.countedBytes;
+    this.usage.memberBytes += memberBytes - group.countedMemberBytes;
+    group.countedBytes = bytes;
+    group.countedMemberBytes = memberBytes;
   }
 
   /** Discards the group's consumer protocol state, if it has any. Held responses get `error`. */

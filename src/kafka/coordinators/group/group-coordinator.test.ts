@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { assert, must } from "../../../lib/assert.ts";
 import { OperationalError } from "../../../lib/error.ts";
+import { runSteps } from "../../../lib/steps.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { Codec, batchCodec } from "../../records/batch.ts";
@@ -340,7 +341,7 @@ describe("members", () => {
       state: "Stable",
       members: [{ memberId: member.memberId, assignment: Buffer.from("all") }],
     });
-    expect(bench.coordinator.list([], []).groups).toMatchObject([{ groupId: "g", state: "Stable" }]);
+    expect(runSteps(bench.coordinator.list([], [])).groups).toMatchObject([{ groupId: "g", state: "Stable" }]);
     expect(
       bench.coordinator.heartbeat({
         groupId: "g",
@@ -466,10 +467,9 @@ describe("members", () => {
     bench.coordinator.partitionsDeleted([{ topic: "gone", partition: 0 }]);
     bench.follow();
     await bench.own();
-    expect([bench.offsets("h"), bench.coordinator.list([], []).groups.map(({ groupId }) => groupId)]).toEqual([
-      { "t-1": 2 },
-      ["h"],
-    ]);
+    expect([bench.offsets("h"), runSteps(bench.coordinator.list([], [])).groups.map(({ groupId }) => groupId)]).toEqual(
+      [{ "t-1": 2 }, ["h"]],
+    );
   });
 });
 
@@ -523,7 +523,7 @@ describe("expired offsets", () => {
     expect([bench.offsets("g"), bench.logged.includes("Removed expired offsets")]).toEqual([{}, true]);
     bench.follow();
     await bench.own();
-    expect(bench.coordinator.list([], []).groups).toEqual([]);
+    expect(runSteps(bench.coordinator.list([], [])).groups).toEqual([]);
   });
 });
 

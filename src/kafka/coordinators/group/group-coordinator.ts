@@ -1,6 +1,7 @@
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import { SLICE_ITEMS } from "../../../host/request-pacer.ts";
+import type { StateClient, StateLimit } from "../../../host/state-limits.ts";
 import { assert, assertNever } from "../../../lib/assert.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import { randomUuidText } from "../../../lib/uuid.ts";
@@ -15,8 +16,15 @@ import { produceTo, type InSyncMin } from "../../replication/produce.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { CoreDriver } from "../core-driver.ts";
 import { InternalTopic, type InternalTopicListener } from "../internal-topic.ts";
-import type { ConsumerEnvironment, ConsumerHeartbeat, ConsumerHeartbeatResult } from "./consumer/types.ts";
+import {
+  MemberEpoch,
+  type ConsumerEnvironment,
+  type ConsumerHeartbeat,
+  type ConsumerHeartbeatResult,
+} from "./consumer/types.ts";
+import { joinError } from "./context.ts";
 import { GroupCore, type GroupRules } from "./group-core.ts";
+import { GroupLimits } from "./group-limits.ts";
 import { GroupLoad } from "./group-load.ts";
 import { encodeRecord } from "./group-records.ts";
 import { MissedDeletions } from "./missed-deletions.ts";
@@ -82,6 +90,7 @@ export class GroupCoordinator {
   readonly #driver: CoreDriver<GroupEffect, Waiting>;
   /** The partitions of the offsets topic that have had a replica here. */
   readonly #hosted = new Set<number>();
+  readonly #limits: GroupLimits;
   readonly #missed = new MissedDeletions();
   /** Until the partition count is known, a placeholder that owns no partition and so returns NOT_COORDINATOR. */
   #core: GroupCore;
@@ -101,6 +110,15 @@ export class GroupCoordinator {
     });
     this.#core = new GroupCore({ rules: config.rules, consumers: options.consumers, partitionCount: 1 });
     this.#driver = new CoreDriver({ host, core: () => this.#core, apply: (effect) => this.#apply(effect) });
+    this.#limits = new GroupLimits(
+      host,
+      () => this.#core,
+      () => this.#topic.ownPart,
+    );
+  }
+
+  get limits(): readonly StateLimit[] {
+    return [this.#limits.groups, this.#limits.members];
   }
 
   /** Exposed for the simulation's checks. */
@@ -118,6 +136,8 @@ export class GroupCoordinator {
   /** Unloads all groups, fails waiting requests with NOT_COORDINATOR, and waits for pending appends. */
   async close(): Promise<void> {
     this.#driver.stop();
+    this.#driver.run(() => this.#core.finishSweeps());
+    for (const limit of this.limits) limit.close();
     await this.#topic.close();
     await this.#tasks.settled();
     this.#driver.assertAllAnswered();
@@ -125,7 +145,9 @@ export class GroupCoordinator {
 
   // ---- requests
 
-  join(request: Omit<JoinRequest, "memberSuffix">): Promise<JoinResult | "superseded"> {
+  join(request: Omit<JoinRequest, "memberSuffix">, client?: StateClient): Promise<JoinResult | "superseded"> {
+    const refusal = this.#limits.refuseJoin(request, client);
+    if (refusal !== undefined) return Promise.resolve(joinError(refusal.error, ""));
     const memberSuffix = randomUuidText(this.#options.host.random);
     return new Promise((settle) =>
       this.#driver.submit({ kind: "joined", settle }, (ticket, now) =>
@@ -140,7 +162,9 @@ export class GroupCoordinator {
     );
   }
 
-  consumerHeartbeat(request: ConsumerHeartbeat): Promise<ConsumerHeartbeatResult> {
+  consumerHeartbeat(request: ConsumerHeartbeat, client?: StateClient): Promise<ConsumerHeartbeatResult> {
+    const refusal = request.memberEpoch === MemberEpoch.join ? this.#limits.refuseJoin(request, client) : undefined;
+    if (refusal !== undefined) return Promise.resolve(refusal);
     return new Promise((settle) =>
       this.#driver.submit({ kind: "heartbeat", settle }, (ticket, now) =>
         this.#core.consumerHeartbeat(request, ticket, now),
@@ -157,9 +181,11 @@ export class GroupCoordinator {
   }
 
   /** Resolves with one error code per partition, in request order. */
-  commit(request: CommitRequest): Promise<readonly ErrorCode[]> {
+  commit(request: CommitRequest, client?: StateClient): Promise<readonly ErrorCode[]> {
     if (request.partitions.length > SLICE_ITEMS && this.#isTooLarge(request))
       return Promise.resolve(request.partitions.map(() => ErrorCode.INVALID_COMMIT_OFFSET_SIZE));
+    if (!this.#limits.admitsCommit(request, client))
+      return Promise.resolve(request.partitions.map(() => ErrorCode.POLICY_VIOLATION));
     return new Promise((settle) =>
       this.#driver.submit({ kind: "committed", settle }, (ticket, now) => this.#core.commit(request, ticket, now)),
     );

@@ -516,7 +516,9 @@ class World {
       group.pendingSync.size === 0 || state === "CompletingRebalance" || state === "Stable",
       "SyncGroups are pending only after the join phase",
     );
-    for (const member of group.pendingSync)
+    assert(group.countedBytes === group.bytes, "the group's counted bytes");
+    assert(group.countedMemberBytes === group.memberBytes, "the members' counted bytes");
+    for (const member of group.pendingSync.keys())
       assert(members.get(member.id) === member, "only current members have a pending SyncGroup");
     assert(group.generation >= (this.#generations.get(group.id) ?? 0), "generations never decrease");
     this.#generations.set(group.id, group.generation);

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { runSteps } from "../../../lib/steps.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { GroupCore, groupPartition, type GroupRules } from "./group-core.ts";
 import { dedent, GroupScript } from "./testing/group-script.ts";
@@ -335,7 +336,7 @@ test("ignores a load for another epoch, and an unload of a partition that it doe
   core.loaded(0, 2, [], now);
   expect(core.ownedPartitions).toEqual([0]);
   core.loaded(0, 2, [{ groupId: "g", group: undefined, offsets: [], transactional: [] }], now);
-  expect(core.list([], []).groups).toEqual([]);
+  expect(runSteps(core.list([], [])).groups).toEqual([]);
   core.unloaded(0, now);
   expect(core.ownedPartitions).toEqual([]);
 });

@@ -1,7 +1,9 @@
 import { assert, assertNever, must } from "../../../lib/assert.ts";
+import type { Steps } from "../../../lib/steps.ts";
 import { errorName, ErrorCode } from "../../protocol/error-codes.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { partitionForKey } from "../../protocol/internal-topics.ts";
+import { Sweeps } from "../sweeps.ts";
 import { groupAppendError } from "./append-errors.ts";
 import { classicHeartbeat, classicJoin, classicLeave, classicSync } from "./consumer/classic-members.ts";
 import { consumerHeartbeat, notAConsumerGroup } from "./consumer/heartbeat.ts";
@@ -11,14 +13,14 @@ import { scopeOf } from "./consumer/scope.ts";
 import { keepRecordFresh, restoreMembers } from "./consumer/storage.ts";
 import type { ConsumerEnvironment, ConsumerGroupDescription, ConsumerHeartbeat, Refusal } from "./consumer/types.ts";
 import { heartbeatProblem } from "./consumer/validate.ts";
-import { GroupContext, joinError, syncError, type GroupRules } from "./context.ts";
+import { GroupContext, joinError, syncError, type GroupRules, type PendingAppend } from "./context.ts";
 import { Group, type GroupsPartition } from "./group.ts";
 import { joinGroup } from "./join.ts";
 import { Member } from "./member.ts";
 import { heartbeat, leaveGroup } from "./membership.ts";
 import type { MissedDeletion } from "./missed-deletions.ts";
 import { commitOffsets, fetchOffsets, onCommitStored, rejectCommit } from "./offset-commits.ts";
-import { deleteGroup, deleteOffsets, expireOffsets, removeDeletedPartitions, removeMissed } from "./offset-removal.ts";
+import { deleteGroup, deleteOffsets, expireOffsets, Removal, removeMissed, TopicDeletions } from "./offset-removal.ts";
 import { onJoinDeadline, onSessionDeadline, onSyncDeadline, prepareRebalance, removePending } from "./rebalance.ts";
 import { onReplacementStored } from "./static-member.ts";
 import { onAssignmentsStored, syncGroup } from "./sync.ts";
@@ -35,6 +37,9 @@ import type {
 } from "./types.ts";
 
 export type { GroupRules } from "./context.ts";
+
+/** After a load, the sessions of all members that are gone end in the same moment. */
+const DEADLINES_AT_ONCE = 200;
 
 /** The offsets topic partition that stores a group. Its leader is the group's coordinator. */
 export function groupPartition(groupId: string, count: number): number {
@@ -68,10 +73,15 @@ export interface GroupDescription {
 export class GroupCore {
   readonly #context: GroupContext;
   readonly #partitionCount: number;
+  readonly #sweeps = new Sweeps();
+  readonly #deletions: TopicDeletions;
+  /** The partitions whose check for expired offsets is not over. */
+  readonly #expiring = new Set<GroupsPartition>();
   readonly #partitions = new Map<number, GroupsPartition>();
 
   constructor(options: { rules: GroupRules; consumers: ConsumerEnvironment; partitionCount: number }) {
     this.#context = new GroupContext(options.rules, options.consumers);
+    this.#deletions = new TopicDeletions(this.#context);
     this.#partitionCount = options.partitionCount;
   }
 
@@ -80,10 +90,28 @@ export class GroupCore {
     return this.#context.effects;
   }
 
+  /** Estimates of the memory in use. */
+  get usage(): Readonly<GroupContext["usage"]> {
+    return this.#context.usage;
+  }
+
+  /** The group if it exists, or the error that a request for it would get. */
+  find(groupId: string): Group | ErrorCode | undefined {
+    const home = this.#partitionOrError(groupId, "any");
+    return typeof home === "number" ? home : home.groups.get(groupId);
+  }
+
   /** This broker became the partition's leader in `epoch` and is loading it. */
   loading(partition: number, epoch: number): void {
     assert(this.#partitions.get(partition)?.state !== "owned", `partition ${partition} is loaded already`);
-    this.#partitions.set(partition, { partition, state: "loading", epoch, groups: new Map() });
+    this.#partitions.set(partition, {
+      partition,
+      state: "loading",
+      epoch,
+      groups: new Map(),
+      inTransaction: new Set(),
+      lastDeletion: this.#deletions.last,
+    });
   }
 
   /** This broker stays the leader in a new epoch. `loaded` ignores the old epoch from now on. */
@@ -100,6 +128,8 @@ export class GroupCore {
     let members = 0;
     for (const loaded of groups) {
       const group = this.#restore(home, loaded, now);
+      this.#context.recount(group);
+      if (group.offsets.transactional.size > 0) home.inTransaction.add(group);
       members += (group.consumer ?? group).members.size;
     }
     this.#context.log("info", "Loaded groups", { partition, epoch, groups: home.groups.size, members });
@@ -137,6 +167,8 @@ export class GroupCore {
     const groups = home.groups.size;
     let waiting = 0;
     for (const group of home.groups.values()) {
+      this.#context.count(group, 0, 0);
+      if (!group.hasMembers && group.pendingMembers.size === 0 && group.consumer === undefined) continue;
       for (const member of group.members.values()) {
         if (member.joinTicket !== undefined || member.syncTicket !== undefined) waiting++;
         this.#context.respondToJoin(group, member, joinError(ErrorCode.NOT_COORDINATOR, member.id));
@@ -144,6 +176,7 @@ export class GroupCore {
       }
       this.#context.dropGroup(group);
     }
+    home.groups.clear();
     this.#context.log("info", "Unloaded groups", { partition, epoch: home.epoch, groups, waiting });
   }
 
@@ -158,10 +191,11 @@ export class GroupCore {
       return reject(ErrorCode.INVALID_SESSION_TIMEOUT);
     const known = home.groups.get(groupId);
     const scope = scopeOf(this.#context, known, now);
-    if (scope !== undefined && classicJoin(scope, request, ticket)) return;
+    if (scope !== undefined && classicJoin(scope, request, ticket)) return this.#context.recount(known);
     if (known === undefined && memberId !== "") return reject(ErrorCode.UNKNOWN_MEMBER_ID);
     const group = known ?? newGroup(groupId, home, now);
     joinGroup(this.#context, group, request, ticket, now);
+    this.#context.recount(group);
     if (known === undefined) this.#dropIfUnused(group);
   }
 
@@ -196,6 +230,7 @@ export class GroupCore {
     const home = this.#partitionOrError(request.groupId, "named");
     if (typeof home === "number") return reject({ error: home, message: null });
     consumerHeartbeat(this.#context, home, request, ticket, now);
+    this.#context.recount(home.groups.get(request.groupId));
   }
 
   /** The pattern that the member will have after this heartbeat, unless the group has a match of this version for it. */
@@ -227,14 +262,13 @@ export class GroupCore {
     const home = this.#partitionOrError(groupId, "named");
     if (typeof home === "number") return { error: home, members: [] };
     const group = home.groups.get(groupId);
-    return {
-      error: ErrorCode.NONE,
-      members: members.map((leaving) => {
-        const scope = scopeOf(this.#context, group, now);
-        if (scope !== undefined) return classicLeave(scope, leaving);
-        return group === undefined ? ErrorCode.UNKNOWN_MEMBER_ID : leaveGroup(this.#context, group, leaving, now);
-      }),
-    };
+    const errors = members.map((leaving) => {
+      const scope = scopeOf(this.#context, group, now);
+      if (scope !== undefined) return classicLeave(scope, leaving);
+      return group === undefined ? ErrorCode.UNKNOWN_MEMBER_ID : leaveGroup(this.#context, group, leaving, now);
+    });
+    this.#context.recount(group);
+    return { error: ErrorCode.NONE, members: errors };
   }
 
   commit(request: CommitRequest, ticket: number, now: Now): void {
@@ -248,6 +282,7 @@ export class GroupCore {
     }
     const group = known ?? newGroup(groupId, home, now);
     commitOffsets(this.#context, group, request, ticket, now);
+    this.#context.recount(group);
     // A transactional commit leaves the group unused until `staged`.
     if (known === undefined && this.effects.at(-1)?.kind !== "append") this.#dropIfUnused(group);
   }
@@ -260,16 +295,22 @@ export class GroupCore {
     const append = this.#context.pendingAppend(token);
     assert(append?.kind === "transactional commit", `append ${token} is not a pending transactional commit`);
     const { group, producerId, offsets } = append;
-    if (appendedOffset === undefined) this.#dropIfUnused(group);
-    else for (const offset of offsets) group.offsets.stage(producerId, { ...offset, appendedOffset });
+    if (appendedOffset === undefined) return this.#dropIfUnused(group);
+    for (const offset of offsets) group.offsets.stage(producerId, { ...offset, appendedOffset });
+    group.home.inTransaction.add(group);
+    this.#context.recount(group);
   }
 
   /** Applies a marker that was just appended to a partition of the offsets topic. A running load reads it itself. */
   endTransaction(partition: number, producerId: number, committed: boolean): void {
-    for (const group of this.#partitions.get(partition)?.groups.values() ?? []) {
-      if (!group.offsets.transactional.has(producerId)) continue;
-      group.offsets.endTransaction(producerId, committed);
-      this.#dropIfUnused(group);
+    for (const group of this.#partitions.get(partition)?.inTransaction ?? []) {
+      const { transactional } = group.offsets;
+      if (transactional.has(producerId)) {
+        group.offsets.endTransaction(producerId, committed);
+        this.#context.recount(group);
+        this.#dropIfUnused(group);
+      }
+      if (transactional.size === 0) group.home.inTransaction.delete(group);
     }
   }
 
@@ -299,26 +340,27 @@ export class GroupCore {
    * Filters are case-insensitive, and an empty filter matches everything. While a partition is loading, returns the
    * groups loaded so far together with COORDINATOR_LOAD_IN_PROGRESS.
    */
-  list(
+  *list(
     states: readonly string[],
     types: readonly string[],
-  ): {
-    readonly error: ErrorCode;
-    readonly groups: readonly ListedGroup[];
-  } {
+  ): Steps<{ readonly error: ErrorCode; readonly groups: readonly ListedGroup[] }> {
     let error: ErrorCode = ErrorCode.NONE;
     const groups: ListedGroup[] = [];
     const wanted = new Set(states.map((state) => state.toLowerCase()));
     const wantedTypes = new Set(types.map((type) => type.toLowerCase()));
-    for (const home of this.#partitions.values()) {
+    for (const home of Array.from(this.#partitions.values())) {
       if (home.state === "loading") error = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
-      for (const group of home.groups.values()) {
+      let count = 0;
+      for (const group of Array.from(home.groups.values())) {
+        if (++count % 100 === 0) yield 25;
         const type = group.consumer === undefined ? "classic" : "consumer";
         if (wantedTypes.size > 0 && !wantedTypes.has(type)) continue;
         const { state } = group.consumer ?? group;
         if (wanted.size === 0 || wanted.has(state.toLowerCase()))
           groups.push({ groupId: group.id, protocolType: group.protocolType ?? "", state, type });
       }
+      // Its groups may be missing from the lists of both coordinators.
+      if (this.#partitions.get(home.partition) !== home) error = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
     }
     return { error, groups };
   }
@@ -375,9 +417,12 @@ export class GroupCore {
   /** Removes all groups' offsets for topic partitions that were deleted. */
   partitionsDeleted(partitions: readonly TopicPartition[], _now: Now): void {
     if (partitions.length === 0) return;
-    const offsets = removeDeletedPartitions(this.#context, this.#partitions.values(), partitions);
-    if (offsets > 0)
-      this.#context.log("info", "Removed offsets of deleted partitions", { partitions: partitions.length, offsets });
+    this.#sweeps.add(this.#deletions.begin([...this.#partitions.values()], partitions));
+  }
+
+  /** For a shutdown, after which nobody would know of the deletions in progress. */
+  finishSweeps(): void {
+    this.#sweeps.advance(Infinity);
   }
 
   /** Call right after `loaded`. */
@@ -389,9 +434,14 @@ export class GroupCore {
 
   /** Reports the outcome of an append. `error` is the log's error, which is mapped here to the one clients get. */
   appended(token: number, error: ErrorCode, baseOffset: number, now: Now): void {
-    const context = this.#context;
-    const append = context.takeAppend(token);
+    const append = this.#context.takeAppend(token);
     assert(append !== undefined, `append ${token} is not pending`);
+    this.#onStored(append, token, error, baseOffset, now);
+    this.#context.recount((append.kind === "replacement" ? append.replacement : append).group);
+  }
+
+  #onStored(append: PendingAppend, token: number, error: ErrorCode, baseOffset: number, now: Now): void {
+    const context = this.#context;
     if (append.kind === "commit" || append.kind === "transactional commit")
       return onCommitStored(context, append, error, baseOffset);
     if (append.kind === "consumer group")
@@ -420,17 +470,24 @@ export class GroupCore {
   }
 
   /**
-   * Removes expired offsets and groups in one partition of the offsets topic. Returns the number of offsets removed.
+   * Removes expired offsets and groups in one partition of the offsets topic. Returns the number of offsets that
+   * the first slice removed.
    */
   expireOffsets(partition: number, now: Now): number {
     const home = this.#partitions.get(partition);
-    if (home?.state !== "owned") return 0;
-    const removed = expireOffsets(this.#context, home, now);
-    for (const group of home.groups.values()) {
+    if (home?.state !== "owned" || this.#expiring.has(home)) return 0;
+    const removal = new Removal();
+    this.#expiring.add(home);
+    this.#sweeps.add(this.#expireOffsets(home, now, removal));
+    return removal.offsets;
+  }
+
+  *#expireOffsets(home: GroupsPartition, now: Now, removal: Removal): Steps<void> {
+    yield* expireOffsets(this.#context, home, now, removal, (group) => {
       const scope = scopeOf(this.#context, group, now);
       if (scope !== undefined) keepRecordFresh(scope);
-    }
-    return removed;
+    });
+    this.#expiring.delete(home);
   }
 
   get ownedPartitions(): readonly number[] {
@@ -439,12 +496,15 @@ export class GroupCore {
 
   /** When to call `expire` next. It may be early, because extending a session does not move its timer. */
   get nextDeadlineMs(): number | undefined {
-    return this.#context.deadlines.nextMs;
+    return this.#sweeps.isPending ? -Infinity : this.#context.deadlines.nextMs;
   }
 
   expire(now: Now): void {
     const context = this.#context;
-    for (let event = context.deadlines.take(now.ms); event !== undefined; event = context.deadlines.take(now.ms)) {
+    this.#sweeps.advance();
+    for (let count = 0; count < DEADLINES_AT_ONCE; count++) {
+      const event = context.deadlines.take(now.ms);
+      if (event === undefined) return;
       switch (event.kind) {
         case "session":
           onSessionDeadline(context, event.group, event.member, now);
@@ -472,6 +532,7 @@ export class GroupCore {
         default:
           assertNever(event);
       }
+      context.recount(event.group);
     }
   }
 
@@ -489,6 +550,7 @@ export class GroupCore {
     if (groupId === "" && allowed === "named") return ErrorCode.INVALID_GROUP_ID;
     const home = this.#partitions.get(groupPartition(groupId, this.#partitionCount));
     if (home === undefined) return ErrorCode.NOT_COORDINATOR;
+    this.#deletions.catchUp(home, groupId);
     return home.state === "loading" ? ErrorCode.COORDINATOR_LOAD_IN_PROGRESS : home;
   }
 

@@ -1,3 +1,4 @@
+import { LazyMap } from "../../../lib/lazy-map.ts";
 import { batchBaseOffset, batchIsControl, batchIsTransactional, batchProducerId } from "../../records/batch.ts";
 import { DECOMPRESSED_BYTES_MAX, type Decompressed } from "../../records/compression.ts";
 import { readEndTxnMarker } from "../../records/control.ts";
@@ -14,7 +15,7 @@ interface ReplayedGroup {
   group: StoredGroup | undefined;
   readonly offsets: Offsets;
   /** Offsets of open transactions, by producer id. */
-  readonly transactional: Map<number, Offsets>;
+  readonly transactional: LazyMap<number, Offsets>;
   members?: Map<string, LoadedMember>;
 }
 
@@ -66,12 +67,16 @@ export class GroupLoad implements PartitionLoader {
     else if (producerId === undefined)
       this.#set(replayed.offsets, record.topic, record.partition, record.value, baseOffset);
     else this.#set(this.#openOffsets(replayed, producerId), record.topic, record.partition, record.value, baseOffset);
+    // A log that is not compacted yet may hold many more deleted groups than fit in memory.
+    const { group, offsets, transactional, members } = replayed;
+    if (group === undefined && offsets.size + transactional.size + (members?.size ?? 0) === 0)
+      this.#groups.delete(record.groupId);
   }
 
   #replayed(groupId: string): ReplayedGroup {
     let replayed = this.#groups.get(groupId);
     if (replayed === undefined)
-      this.#groups.set(groupId, (replayed = { group: undefined, offsets: new Map(), transactional: new Map() }));
+      this.#groups.set(groupId, (replayed = { group: undefined, offsets: new Map(), transactional: new LazyMap() }));
     return replayed;
   }
 

@@ -1,4 +1,6 @@
+import { LazyMap } from "../../../lib/lazy-map.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
+import { Bytes, textBytes } from "../sizes.ts";
 import type { CommittedOffset, LoadedGroup, LoadedOffset } from "./types.ts";
 
 /** A group's offset state for one topic partition. */
@@ -14,6 +16,9 @@ export interface OffsetEntry extends TopicPartition {
   lastIndex: number;
 }
 
+const FEW_ENTRIES = 8;
+const NO_ENTRIES: readonly OffsetEntry[] = [];
+
 export type StagedOffset = Omit<LoadedOffset, "appendedOffset">;
 
 export type PartitionsByTopic = ReadonlyMap<string, ReadonlySet<number>>;
@@ -24,10 +29,18 @@ export type PartitionsByTopic = ReadonlyMap<string, ReadonlySet<number>>;
  * if one is deleted meanwhile it is detached, so the commit has no effect. Source: the offsets of GroupMetadata.
  */
 export class GroupOffsets {
-  readonly #topics = new Map<string, Map<number, OffsetEntry>>();
+  /** Most groups have a few entries, which take less memory in a list. It is replaced, never changed. */
+  #few: readonly OffsetEntry[] = NO_ENTRIES;
+  #topics: Map<string, Map<number, OffsetEntry>> | undefined;
   /** Offsets of open transactions, by producer id and then by `keyOf`. */
-  readonly transactional = new Map<number, Map<string, LoadedOffset>>();
+  readonly transactional = new LazyMap<number, Map<string, LoadedOffset>>();
   #size = 0;
+  #bytes = 0;
+
+  /** An estimate of their memory. */
+  get bytes(): number {
+    return this.#bytes + ((this.#topics?.size ?? 0) + this.transactional.size) * Bytes.topic;
+  }
 
   /** The number of entries. */
   get size(): number {
@@ -41,8 +54,7 @@ export class GroupOffsets {
   restore(loaded: Pick<LoadedGroup, "offsets" | "transactional">): void {
     for (const { topic, partition, committed, appendedOffset } of loaded.offsets) {
       const entry = this.entry(topic, partition);
-      entry.committed = committed;
-      entry.appendedOffset = appendedOffset;
+      this.#commit(entry, committed, appendedOffset);
     }
     for (const { producerId, ...offset } of loaded.transactional) this.stage(producerId, offset);
   }
@@ -50,40 +62,51 @@ export class GroupOffsets {
   /** Adds an offset to the producer's open transaction. */
   stage(producerId: number, offset: LoadedOffset): void {
     const open = this.transactional.get(producerId) ?? new Map<string, LoadedOffset>();
-    this.transactional.set(producerId, open.set(keyOf(offset.topic, offset.partition), offset));
+    const key = keyOf(offset.topic, offset.partition);
+    this.#bytes += bytesOf(offset) - bytesOf(open.get(key));
+    this.transactional.set(producerId, open.set(key, offset));
   }
 
   /** A committed transaction's offsets take effect, except where the log has a later commit. */
   endTransaction(producerId: number, isCommitted: boolean): void {
     const open = isCommitted ? this.transactional.get(producerId) : undefined;
+    for (const offset of this.transactional.get(producerId)?.values() ?? []) this.#bytes -= bytesOf(offset);
     this.transactional.delete(producerId);
     for (const { topic, partition, committed, appendedOffset } of open?.values() ?? []) {
       const entry = this.entry(topic, partition);
       if (entry.appendedOffset > appendedOffset) continue;
-      entry.committed = committed;
-      entry.appendedOffset = appendedOffset;
+      this.#commit(entry, committed, appendedOffset);
     }
   }
 
   find(topic: string, partition: number): OffsetEntry | undefined {
-    return this.#topics.get(topic)?.get(partition);
+    if (this.#topics !== undefined) return this.#topics.get(topic)?.get(partition);
+    return this.#few.find((entry) => entry.partition === partition && entry.topic === topic);
   }
 
   /** Returns the entry, creating it if necessary. */
   entry(topic: string, partition: number): OffsetEntry {
-    let partitions = this.#topics.get(topic);
-    if (partitions === undefined) this.#topics.set(topic, (partitions = new Map()));
-    let entry = partitions.get(partition);
-    if (entry === undefined) {
-      partitions.set(partition, (entry = newEntry(topic, partition)));
-      this.#size++;
+    const known = this.find(topic, partition);
+    if (known !== undefined) return known;
+    const entry = newEntry(topic, partition);
+    this.#size++;
+    this.#bytes += bytesOf(entry);
+    if (this.#topics === undefined && this.#size <= FEW_ENTRIES) {
+      const last = this.#few.findLastIndex((other) => other.topic === topic);
+      this.#few = this.#few.toSpliced(last < 0 ? this.#few.length : last + 1, 0, entry);
+      return entry;
     }
+    const topics = (this.#topics ??= new Map<string, Map<number, OffsetEntry>>());
+    for (const one of [...this.#few, entry])
+      topics.set(one.topic, (topics.get(one.topic) ?? new Map<number, OffsetEntry>()).set(one.partition, one));
+    this.#few = NO_ENTRIES;
     return entry;
   }
 
   /** Grouped by topic; topics and partitions come in the order of their first commit. */
   *entries(): Generator<OffsetEntry, void> {
-    for (const partitions of this.#topics.values()) yield* partitions.values();
+    yield* this.#few;
+    for (const partitions of this.#topics?.values() ?? []) yield* partitions.values();
   }
 
   /** Completes a pending commit. `appendedOffset` is undefined if the append failed. */
@@ -91,8 +114,7 @@ export class GroupOffsets {
     entry.pendingCommits--;
     // Appends may complete out of order; the later record in the log wins.
     if (appendedOffset !== undefined && appendedOffset > entry.appendedOffset) {
-      entry.committed = committed;
-      entry.appendedOffset = appendedOffset;
+      this.#commit(entry, committed, appendedOffset);
     }
     if (entry.pendingCommits === 0 && entry.committed === undefined) this.#forget(entry);
   }
@@ -105,18 +127,22 @@ export class GroupOffsets {
 
   /** Removes these partitions' offsets and returns the committed and pending entries that were removed. */
   removeAll(gone: PartitionsByTopic): OffsetEntry[] {
+    const isGone = ({ topic, partition }: TopicPartition): boolean => gone.get(topic)?.has(partition) === true;
     for (const [producerId, open] of this.transactional) {
-      for (const [key, { topic, partition }] of open) if (gone.get(topic)?.has(partition) === true) open.delete(key);
+      for (const [key, offset] of open) {
+        if (!isGone(offset)) continue;
+        open.delete(key);
+        this.#bytes -= bytesOf(offset);
+      }
       if (open.size === 0) this.transactional.delete(producerId);
     }
-    const removed: OffsetEntry[] = [];
+    const removed = this.#few.filter(isGone);
+    const topics = this.#topics;
     // This runs for every group when topics are deleted, so iterate over the smaller map.
-    for (const topic of (gone.size < this.#topics.size ? gone : this.#topics).keys()) {
-      const partitions = gone.get(topic);
-      if (partitions === undefined) continue;
-      for (const entry of this.#topics.get(topic)?.values() ?? [])
-        if (partitions.has(entry.partition)) removed.push(entry);
-    }
+    if (topics !== undefined)
+      for (const topic of (gone.size < topics.size ? gone : topics).keys())
+        if (gone.has(topic))
+          for (const entry of topics.get(topic)?.values() ?? []) if (isGone(entry)) removed.push(entry);
     for (const entry of removed) this.#forget(entry);
     return removed;
   }
@@ -132,18 +158,30 @@ export class GroupOffsets {
     return expired;
   }
 
+  #commit(entry: OffsetEntry, committed: CommittedOffset, appendedOffset: number): void {
+    const grown = textBytes(committed.metadata) - textBytes(entry.committed?.metadata ?? "");
+    if (grown !== 0 && this.find(entry.topic, entry.partition) === entry) this.#bytes += grown;
+    entry.committed = committed;
+    entry.appendedOffset = appendedOffset;
+  }
+
   #forget(entry: OffsetEntry): void {
-    const partitions = this.#topics.get(entry.topic);
-    if (partitions?.get(entry.partition) !== entry) return;
-    partitions.delete(entry.partition);
+    if (this.find(entry.topic, entry.partition) !== entry) return;
     this.#size--;
-    if (partitions.size === 0) this.#topics.delete(entry.topic);
+    this.#bytes -= bytesOf(entry);
+    const partitions = this.#topics?.get(entry.topic);
+    if (partitions === undefined) this.#few = this.#few.toSpliced(this.#few.indexOf(entry), 1);
+    else if (partitions.delete(entry.partition) && partitions.size === 0) this.#topics?.delete(entry.topic);
   }
 
   #isInTransaction(topic: string, partition: number): boolean {
     for (const open of this.transactional.values()) if (open.has(keyOf(topic, partition))) return true;
     return false;
   }
+}
+
+function bytesOf(offset: OffsetEntry | LoadedOffset | undefined): number {
+  return offset === undefined ? 0 : Bytes.offset + offset.topic.length + textBytes(offset.committed?.metadata ?? "");
 }
 
 function keyOf(topic: string, partition: number): string {

@@ -1,6 +1,8 @@
 import { assert, must } from "../../../lib/assert.ts";
+import { LazyMap } from "../../../lib/lazy-map.ts";
 import { subscribedTopics } from "../../protocol/consumer-protocol.ts";
 import type { DeadlineHandle } from "../deadlines.ts";
+import { Bytes, textBytes } from "../sizes.ts";
 import type { ConsumerGroup } from "./consumer/consumer-group.ts";
 import { GroupOffsets } from "./group-offsets.ts";
 import type { Member } from "./member.ts";
@@ -19,12 +21,18 @@ const allowedFrom: Readonly<Record<GroupState, readonly GroupState[]>> = {
 /** Subscriptions are parsed in every rebalance. Beyond this size they count as unknown, which keeps every offset. */
 const SUBSCRIPTION_BYTES_MAX = 2 * 1024 * 1024;
 
+const NO_TOPICS: ReadonlySet<string> = new Set();
+
 /** A partition of the offsets topic that this broker leads, and the groups stored in it. */
 export interface GroupsPartition {
   readonly partition: number;
   state: "loading" | "owned";
   epoch: number;
   readonly groups: Map<string, Group>;
+  /** The groups that have offsets in open transactions. */
+  readonly inTransaction: Set<Group>;
+  /** The number of the last deletion of topics. */
+  lastDeletion: number;
 }
 
 /**
@@ -51,16 +59,22 @@ export class Group {
   /** Set while the group uses the consumer protocol. All but its offsets is then that of an empty classic group. */
   consumer: ConsumerGroup | undefined;
   /** In join order, which breaks every tie: the next leader, equal protocol votes, the order of responses. */
-  readonly members = new Map<string, Member>();
-  readonly pendingMembers = new Map<string, DeadlineHandle>();
+  readonly members = new LazyMap<string, Member>();
+  readonly pendingMembers = new LazyMap<string, DeadlineHandle>();
   /** Members that have not yet sent a SyncGroup for this generation. */
-  readonly pendingSync = new Set<Member>();
+  readonly pendingSync = new LazyMap<Member, true>();
   syncDeadline: DeadlineHandle | undefined;
   rebalance: Rebalance | undefined;
   /** The token of the pending append of this generation's assignments. */
   assignmentToken: number | undefined;
   /** A member joined since the current initial delay began. */
   newMemberAdded = false;
+  /** The number of the last deletion of topics that its offsets reflect. */
+  lastDeletion: number;
+  /** What `GroupContext.recount` last saw of `bytes` and `memberBytes`. */
+  countedBytes = 0;
+  countedMemberBytes = 0;
+  #memberBytes = 0;
   #state: GroupState = "Empty";
   /** When the state last changed. Undefined if loaded from an old record without that field. */
   #stateWallMs: number | undefined;
@@ -70,13 +84,25 @@ export class Group {
   #leaderId: string | undefined;
   #subscribedTopics: ReadonlySet<string> | undefined;
   #waiting = 0;
-  readonly #staticMembers = new Map<string, string>();
-  readonly #protocolCounts = new Map<string, number>();
+  readonly #staticMembers = new LazyMap<string, string>();
+  readonly #protocolCounts = new LazyMap<string, number>();
 
   constructor(id: string, home: GroupsPartition, wallMs: number) {
     this.id = id;
     this.home = home;
+    this.lastDeletion = home.lastDeletion;
     this.#stateWallMs = wallMs;
+  }
+
+  /** An estimate of the memory that stays when the members have left. */
+  get bytes(): number {
+    const own = Bytes.group + textBytes(this.id) + textBytes(this.#protocolType ?? "");
+    return own + this.offsets.bytes + (this.consumer === undefined ? 0 : Bytes.consumerGroup);
+  }
+
+  get memberBytes(): number {
+    const bytes = this.#memberBytes + (this.consumer?.memberBytes ?? 0);
+    return bytes === 0 ? 0 : bytes + Bytes.activeGroup + (this.#subscribedTopics?.size ?? 0) * Bytes.subscribedTopic;
   }
 
   get state(): GroupState {
@@ -181,7 +207,7 @@ export class Group {
   becomeConsumerGroup(consumer: ConsumerGroup): void {
     this.#leaderId = undefined;
     for (const memberId of this.members.keys()) this.remove(memberId);
-    this.pendingMembers.clear();
+    for (const memberId of this.pendingMembers.keys()) this.removePending(memberId);
     this.rebalance = this.syncDeadline = this.#protocolName = this.#subscribedTopics = undefined;
     this.#state = "Empty";
     this.#generation = 0;
@@ -195,6 +221,23 @@ export class Group {
     assert(this.#protocolType === protocolType, `members of group ${this.id} have different protocol types`);
     this.#insert(member);
     this.awaitJoin(member, ticket);
+  }
+
+  addPending(memberId: string, deadline: DeadlineHandle): void {
+    this.removePending(memberId);
+    this.pendingMembers.set(memberId, deadline);
+    this.#memberBytes += Bytes.pendingMember + textBytes(memberId);
+  }
+
+  removePending(memberId: string): boolean {
+    if (!this.pendingMembers.delete(memberId)) return false;
+    this.#memberBytes -= Bytes.pendingMember + textBytes(memberId);
+    return true;
+  }
+
+  assign(member: Member, assignment: Buffer): void {
+    this.#memberBytes += assignment.length - member.assignment.length;
+    member.assignment = assignment;
   }
 
   #insert(member: Member): void {
@@ -333,6 +376,7 @@ export class Group {
   }
 
   #count(member: Member, change: 1 | -1): void {
+    this.#memberBytes += change * member.bytes;
     for (const name of member.protocolNames) {
       const count = (this.#protocolCounts.get(name) ?? 0) + change;
       if (count === 0) this.#protocolCounts.delete(name);
@@ -342,6 +386,7 @@ export class Group {
 
   #computeSubscribedTopics(): ReadonlySet<string> | undefined {
     if (!this.isConsumerGroup) return undefined;
+    if (this.members.size === 0) return NO_TOPICS;
     const topics = new Set<string>();
     let bytesLeft = SUBSCRIPTION_BYTES_MAX;
     let previous: Buffer | undefined;

@@ -150,7 +150,7 @@ function addPending(context: GroupContext, group: Group, memberId: string, sessi
       break;
     }
   }
-  group.pendingMembers.set(
+  group.addPending(
     memberId,
     context.deadlines.set(now.ms + sessionTimeoutMs, { kind: "pending member", group, memberId }),
   );

@@ -1,5 +1,6 @@
 import { must } from "../../../lib/assert.ts";
 import type { DeadlineHandle } from "../deadlines.ts";
+import { Bytes, protocolBytes, textBytes } from "../sizes.ts";
 import type { GroupProtocol, StoredMember } from "./types.ts";
 
 export const noBytes = Buffer.alloc(0);
@@ -17,6 +18,7 @@ export class Member {
   readonly clientHost: string;
   rebalanceTimeoutMs: number;
   sessionTimeoutMs: number;
+  /** Once the member is in a group, only `Group` may set this. */
   assignment: Buffer = noBytes;
   /** The member's waiting JoinGroup. Only `Group` may set this, because it counts them. */
   joinTicket: number | undefined;
@@ -43,6 +45,12 @@ export class Member {
     this.clientHost = member.clientHost;
     this.rebalanceTimeoutMs = member.rebalanceTimeoutMs;
     this.sessionTimeoutMs = member.sessionTimeoutMs;
+  }
+
+  /** An estimate of its memory. Its id repeats one of the two names. */
+  get bytes(): number {
+    const names = 2 * (textBytes(this.clientId) + textBytes(this.instanceId));
+    return Bytes.member + names + protocolBytes(this.#protocols) + this.assignment.length;
   }
 
   get isStatic(): boolean {

@@ -1,4 +1,5 @@
 import type { Long } from "../../../lib/long.ts";
+import type { Steps } from "../../../lib/steps.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import type { GroupContext } from "./context.ts";
@@ -16,23 +17,39 @@ import type { CommittedOffset, Now, StoredRecord } from "./types.ts";
 /** Tombstones per batch, so that a batch does not become too large to append. */
 const tombstonesMax = 500;
 
+/** A pass over all groups logs this many of them, and then only counts. */
+const LINES_MAX = 10;
+/** The work between two pauses of such a pass. Looking at a group counts as one item, and a tombstone as two. */
+const STEP_ITEMS = 1000;
+
+/** What one removal has done so far. */
+export class Removal {
+  offsets = 0;
+  groups = 0;
+  lines = 0;
+}
+
 /** Batches the tombstones for one partition of the offsets topic. */
 class Tombstones {
   readonly #context: GroupContext;
   readonly #partition: number;
   #records: StoredRecord[] = [];
+  readonly removal: Removal;
 
-  constructor(context: GroupContext, partition: number) {
+  constructor(context: GroupContext, partition: number, removal = new Removal()) {
+    this.removal = removal;
     this.#context = context;
     this.#partition = partition;
   }
 
   offset(group: Group, { topic, partition }: TopicPartition): void {
+    this.removal.offsets++;
     this.#add({ kind: "offset", groupId: group.id, topic, partition, value: null });
   }
 
   /** Call before the group is dropped. */
   group(group: Group): void {
+    this.removal.groups++;
     if (group.isStored) this.#add({ kind: "group", groupId: group.id, value: null });
   }
 
@@ -56,13 +73,14 @@ class Tombstones {
 
 /** Deletes the group if it has no members and no offsets. */
 function deleteIfUnused(context: GroupContext, group: Group, tombstones: Tombstones, reason: string): void {
-  if (!group.isUnused) return;
-  context.log("info", "Deleted group", {
-    group: group.id,
-    partition: group.home.partition,
-    generation: group.generation,
-    reason,
-  });
+  if (!group.isUnused) return context.recount(group);
+  if (tombstones.removal.lines++ < LINES_MAX)
+    context.log("info", "Deleted group", {
+      group: group.id,
+      partition: group.home.partition,
+      generation: group.generation,
+      reason,
+    });
   tombstones.group(group);
   context.dropGroup(group);
 }
@@ -108,21 +126,77 @@ export function deleteOffsets(
   return { error: ErrorCode.NONE, partitions: errors };
 }
 
-/** Removes the offsets of deleted partitions from all groups. Returns the number removed. */
-export function removeDeletedPartitions(
+/** Visits each group. Its tombstones are appended before a pause, or they could follow a newer commit. */
+function* sweep(
   context: GroupContext,
-  homes: Iterable<GroupsPartition>,
-  partitions: readonly TopicPartition[],
-): number {
-  const gone = byTopic(partitions);
-  let removed = 0;
-  for (const home of homes) {
-    const tombstones = new Tombstones(context, home.partition);
-    for (const group of home.groups.values())
-      removed += removeOffsets(context, group, gone, tombstones, "its topics were deleted");
+  home: GroupsPartition,
+  removal: Removal,
+  visit: (group: Group, tombstones: Tombstones) => void,
+): Steps<void> {
+  const tombstones = new Tombstones(context, home.partition, removal);
+  let items = 0;
+  for (const group of home.groups.values()) {
+    const { size } = group.offsets;
+    visit(group, tombstones);
+    items += 1 + size / 8 + 2 * (size - group.offsets.size);
+    if (items < STEP_ITEMS) continue;
+    tombstones.finish();
+    yield items;
+    items = 0;
+  }
+  tombstones.finish();
+  yield items;
+}
+
+/**
+ * Removes the offsets of deleted partitions from all groups, in steps. A group that a request names meanwhile is
+ * handled first, so it shows no stale offset, and keeps what it commits for a new topic of the same name.
+ */
+export class TopicDeletions {
+  readonly #context: GroupContext;
+  readonly #pending: { readonly number: number; readonly gone: PartitionsByTopic; readonly removal: Removal }[] = [];
+  #last = 0;
+
+  constructor(context: GroupContext) {
+    this.#context = context;
+  }
+
+  get last(): number {
+    return this.#last;
+  }
+
+  /** The sweeps must run in the order of the calls. */
+  begin(homes: readonly GroupsPartition[], partitions: readonly TopicPartition[]): Steps<void> {
+    const removal = new Removal();
+    this.#pending.push({ number: ++this.#last, gone: byTopic(partitions), removal });
+    for (const home of homes) home.lastDeletion = this.#last;
+    return this.#sweep(homes, removal, partitions.length);
+  }
+
+  catchUp(home: GroupsPartition, groupId: string): void {
+    const [oldest] = this.#pending;
+    const group = oldest && home.groups.get(groupId);
+    if (group === undefined) return;
+    const tombstones = new Tombstones(this.#context, home.partition, oldest?.removal);
+    this.#apply(group, tombstones);
     tombstones.finish();
   }
-  return removed;
+
+  *#sweep(homes: readonly GroupsPartition[], removal: Removal, partitions: number): Steps<void> {
+    for (const home of homes)
+      yield* sweep(this.#context, home, removal, (group, tombstones) => this.#apply(group, tombstones));
+    this.#pending.shift();
+    const { offsets, groups } = removal;
+    if (offsets > 0)
+      this.#context.log("info", "Removed offsets of deleted partitions", { partitions, offsets, groups });
+  }
+
+  #apply(group: Group, tombstones: Tombstones): void {
+    if (group.lastDeletion === this.#last) return;
+    for (const { number, gone } of this.#pending)
+      if (number > group.lastDeletion) removeOffsets(this.#context, group, gone, tombstones, "its topics were deleted");
+    group.lastDeletion = this.#last;
+  }
 }
 
 /** Removes the offsets that were committed before a deletion which the previous coordinator missed. */
@@ -148,11 +222,10 @@ function removeOffsets(
   gone: PartitionsByTopic,
   tombstones: Tombstones,
   reason: string,
-): number {
+): void {
   const removed = group.offsets.removeAll(gone);
   for (const entry of removed) tombstones.offset(group, entry);
   if (removed.length > 0) deleteIfUnused(context, group, tombstones, reason);
-  return removed.length;
 }
 
 function byTopic(partitions: Iterable<TopicPartition>): PartitionsByTopic {
@@ -165,11 +238,15 @@ function byTopic(partitions: Iterable<TopicPartition>): PartitionsByTopic {
   return topics;
 }
 
-/** Removes expired offsets and unused groups in one partition. Returns the number of offsets removed. */
-export function expireOffsets(context: GroupContext, home: GroupsPartition, now: Now): number {
-  const tombstones = new Tombstones(context, home.partition);
-  let removed = 0;
-  for (const group of home.groups.values()) {
+/** Removes expired offsets and unused groups in one partition. `onKept` is called for the other groups. */
+export function* expireOffsets(
+  context: GroupContext,
+  home: GroupsPartition,
+  now: Now,
+  removal: Removal,
+  onKept: (group: Group) => void,
+): Steps<void> {
+  yield* sweep(context, home, removal, (group, tombstones) => {
     const expiry = expiryOf(group);
     if (expiry !== undefined) {
       const expired = group.offsets.expire(
@@ -178,18 +255,19 @@ export function expireOffsets(context: GroupContext, home: GroupsPartition, now:
           isExpired(committed, expiry.sinceMs(committed), context.rules.offsetsRetentionMs, now),
       );
       for (const entry of expired) tombstones.offset(group, entry);
-      if (expired.length > 0)
+      if (expired.length > 0 && removal.lines++ < LINES_MAX)
         context.log("info", "Removed expired offsets", {
           group: group.id,
           partition: home.partition,
           offsets: expired.length,
         });
-      removed += expired.length;
     }
     deleteIfUnused(context, group, tombstones, "it has no members or offsets");
-  }
-  tombstones.finish();
-  return removed;
+    if (!group.isUnused) onKept(group);
+  });
+  const { offsets, groups, lines } = removal;
+  if (lines > LINES_MAX)
+    context.log("info", "Removed expired offsets and groups", { partition: home.partition, offsets, groups });
 }
 
 /** A retention time requested by an old client overrides the broker's. */

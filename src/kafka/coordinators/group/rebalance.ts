@@ -127,7 +127,7 @@ function respondToJoins(context: GroupContext, group: Group, now: Now): void {
     context.respondToJoin(group, member, currentGeneration(group, member));
     context.restartSession(group, member, now);
     member.isNew = false;
-    group.pendingSync.add(member);
+    group.pendingSync.set(member, true);
   }
   group.syncDeadline = context.deadlines.set(now.ms + syncTimeoutMs, { kind: "sync", group });
 }
@@ -149,7 +149,7 @@ export function currentGeneration(group: Group, member: Member): JoinResult {
 /** Clears all assignments and fails the waiting SyncGroups with `error`. */
 export function abortAssignments(context: GroupContext, group: Group, error: ErrorCode, now: Now): void {
   for (const member of group.members.values()) {
-    member.assignment = noBytes;
+    group.assign(member, noBytes);
     // Session timeouts are suspended while a member waits, so restart the session.
     if (context.respondToSync(member, syncError(error))) context.restartSession(group, member, now);
   }
@@ -173,7 +173,7 @@ export function onSyncDeadline(context: GroupContext, group: Group, now: Now): v
     group.state === "CompletingRebalance" || group.state === "Stable",
     `group ${group.id} has a sync deadline in state ${group.state}`,
   );
-  const overdue = [...group.pendingSync];
+  const overdue = [...group.pendingSync.keys()];
   if (overdue.length === 0) return;
   context.log("info", "Removing group members that did not send SyncGroup in time", {
     group: group.id,

@@ -85,7 +85,7 @@ export function onAssignmentsStored(
   }
   group.moveTo("Stable", now.wallMs);
   for (const member of group.members.values()) {
-    member.assignment = assignments.get(member.id) ?? noBytes;
+    group.assign(member, assignments.get(member.id) ?? noBytes);
     // Session timeouts are suspended while a member waits, so restart the session.
     if (context.respondToSync(member, assigned(group, member))) context.restartSession(group, member, now);
   }

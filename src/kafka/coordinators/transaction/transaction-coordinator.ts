@@ -1,5 +1,6 @@
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
+import { Fill, StateLimit, type StateClient } from "../../../host/state-limits.ts";
 import { assertNever } from "../../../lib/assert.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
@@ -52,7 +53,7 @@ export interface TransactionCoordinatorOptions {
 
 export type TransactionView = Pick<
   TransactionCore,
-  "verify" | "describe" | "transactions" | "isLoading" | "idCount" | "retrying" | "counts"
+  "verify" | "describe" | "transactions" | "isLoading" | "ownedPartitions" | "idCount" | "retrying" | "counts"
 >;
 
 /** The driver of `TransactionCore`: applies its effects, supplies the current time and fires its deadlines. */
@@ -63,6 +64,8 @@ export class TransactionCoordinator {
   readonly #tasks: TaskGroup;
   readonly #topic: InternalTopic<TransactionLoad>;
   readonly #driver: CoreDriver<TransactionEffect, (result: TransactionResult) => void>;
+  readonly #idLimit: StateLimit;
+  readonly #openLimit: StateLimit;
   /** Until the partition count is known, a placeholder that owns no partition and so returns NOT_COORDINATOR. */
   #core: TransactionCore;
 
@@ -81,6 +84,13 @@ export class TransactionCoordinator {
     });
     this.#core = new TransactionCore({ rules: config.rules, partitionCount: 1 });
     this.#driver = new CoreDriver({ host, core: () => this.#core, apply: (effect) => this.#apply(effect) });
+    const part = (): number => this.#topic.ownPart;
+    this.#idLimit = new StateLimit(host, "transactional_ids", { bytes: () => this.#core.bytes("ids"), part });
+    this.#openLimit = new StateLimit(host, "open_transactions", { bytes: () => this.#core.bytes("open"), part });
+  }
+
+  get limits(): readonly StateLimit[] {
+    return [this.#idLimit, this.#openLimit];
   }
 
   /** The queries that change nothing. */
@@ -98,6 +108,7 @@ export class TransactionCoordinator {
   /** Unloads all transactions and fails waiting requests with NOT_COORDINATOR. */
   async close(): Promise<void> {
     this.#driver.stop();
+    for (const limit of this.limits) limit.close();
     await this.#topic.close();
     this.#driver.assertAllAnswered();
   }
@@ -110,14 +121,23 @@ export class TransactionCoordinator {
   // ---- requests
 
   /** Rejects like `newProducerId`. */
-  async initProducer(request: Omit<InitRequest, "kind">): Promise<Producer | ErrorCode> {
+  async initProducer(request: Omit<InitRequest, "kind">, client?: StateClient): Promise<Producer | ErrorCode> {
+    const isNew = this.#core.describe(request.transactionalId) === ErrorCode.TRANSACTIONAL_ID_NOT_FOUND;
+    if (isNew && !this.#idLimit.admits(client)) return ErrorCode.POLICY_VIOLATION;
     let result = await this.#submit({ ...request, kind: "init" });
     while (result === "needs producer id")
       result = await this.#submit({ ...request, kind: "init", unusedProducerId: await this.#options.newProducerId() });
     return result;
   }
 
-  async addPartitions(request: Omit<AddRequest, "kind">): Promise<ErrorCode> {
+  async addPartitions(request: Omit<AddRequest, "kind">, client?: StateClient): Promise<ErrorCode> {
+    const stored = this.#core.describe(request.transactionalId);
+    // Clients retry this error, and timeouts make room. A producer's first transaction is the first to wait.
+    if (
+      typeof stored !== "number" &&
+      !this.#openLimit.admits(client, stored.state === "Empty" ? Fill.full : Fill.reserve)
+    )
+      return ErrorCode.CONCURRENT_TRANSACTIONS;
     return errorOf(await this.#submit({ ...request, kind: "add" }));
   }
 

@@ -1,10 +1,14 @@
 import type { LogFields } from "../../../host/log.ts";
+import { SLICE_ITEMS } from "../../../host/request-pacer.ts";
 import { assert, assertNever, must } from "../../../lib/assert.ts";
+import type { Steps } from "../../../lib/steps.ts";
 import { ErrorCode, errorName } from "../../protocol/error-codes.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { Deadlines, type DeadlineHandle } from "../deadlines.ts";
 import { partitionForKey } from "../../protocol/internal-topics.ts";
 import { fits } from "../record-codec.ts";
+import { Bytes, textBytes } from "../sizes.ts";
+import { Sweeps } from "../sweeps.ts";
 import {
   addPartitions,
   checkProducer,
@@ -45,6 +49,9 @@ interface Home {
   readonly entries: Map<string, Entry>;
   /** The entries whose transaction is ongoing or ending. */
   readonly open: Set<Entry>;
+  /** Estimates of the memory of the ids, and of their open transactions. */
+  readonly bytes: { ids: number; open: number };
+  isExpiring: boolean;
 }
 
 /** One transactional id. */
@@ -96,6 +103,8 @@ const RETRY_STEP_MS = 20;
 const RETRY_MS_MAX = 500;
 /** Markers are expected to fail during an election, so only this many failures are worth a warning. */
 const MARKER_FAILURES_WARNED = 50;
+/** The cost of an abort: a log line and an append. */
+const ABORT_ITEMS = 20;
 /** Roughly the size of a batch of tombstones. */
 const TOMBSTONE_CHARS_MAX = 32 * 1024;
 
@@ -130,6 +139,7 @@ export class TransactionCore {
   readonly #deadlines = new Deadlines<DeadlineEvent>();
   /** The entry of each write and each set of markers in progress. */
   readonly #byToken = new Map<number, Entry>();
+  readonly #sweeps = new Sweeps();
   #lastToken = 0;
 
   constructor(options: { rules: TransactionRules; partitionCount: number }) {
@@ -141,7 +151,15 @@ export class TransactionCore {
 
   loading(partition: number, epoch: number): void {
     assert(!this.#homes.has(partition), `transaction state partition ${partition} is owned already`);
-    this.#homes.set(partition, { partition, epoch, isLoaded: false, entries: new Map(), open: new Set() });
+    this.#homes.set(partition, {
+      partition,
+      epoch,
+      isLoaded: false,
+      entries: new Map(),
+      open: new Set(),
+      bytes: { ids: 0, open: 0 },
+      isExpiring: false,
+    });
   }
 
   /** This broker stays the leader in a new epoch. */
@@ -178,6 +196,8 @@ export class TransactionCore {
       this.#failWaiting(entry, ErrorCode.NOT_COORDINATOR);
     }
     this.#log("info", "Unloaded transactions", { partition, epoch: home.epoch, ids: home.entries.size });
+    home.entries.clear();
+    home.open.clear();
   }
 
   get ownedPartitions(): readonly number[] {
@@ -229,6 +249,12 @@ export class TransactionCore {
     for (const home of this.#homes.values())
       for (const { id, value } of which === "all" ? home.entries.values() : home.open)
         if (value !== undefined) yield [id, value];
+  }
+
+  bytes(of: keyof Home["bytes"]): number {
+    let sum = 0;
+    for (const home of this.#homes.values()) sum += home.bytes[of];
+    return sum;
   }
 
   get idCount(): number {
@@ -324,6 +350,9 @@ export class TransactionCore {
   }
 
   #set(entry: Entry, value: StoredTransaction): void {
+    const { bytes } = entry.home;
+    if (entry.value === undefined) bytes.ids += idBytes(entry.id);
+    bytes.open += openBytes(value) - openBytes(entry.value);
     entry.value = value;
     if (isOpen(value)) entry.home.open.add(entry);
     else entry.home.open.delete(entry);
@@ -397,10 +426,11 @@ export class TransactionCore {
   // ---- time
 
   get nextDeadlineMs(): number | undefined {
-    return this.#deadlines.nextMs;
+    return this.#sweeps.isPending ? -Infinity : this.#deadlines.nextMs;
   }
 
   expire(now: Now): void {
+    this.#sweeps.advance();
     for (let event = this.#deadlines.take(now.ms); event !== undefined; event = this.#deadlines.take(now.ms)) {
       if (event.kind === "held") {
         const { entry, held } = event;
@@ -417,35 +447,51 @@ export class TransactionCore {
 
   /** Aborts the partition's transactions that have exceeded their timeout, and fences their producers. */
   abortTimedOut(partition: number, { wallMs }: Now): void {
+    this.#sweeps.add(this.#abortTimedOut(partition, wallMs));
+  }
+
+  *#abortTimedOut(partition: number, wallMs: number): Steps<void> {
     for (const entry of this.#homes.get(partition)?.open ?? []) {
       const { value, write } = entry;
       if (write !== undefined || value?.state !== "Ongoing" || value.startWallMs + value.timeoutMs >= wallMs) continue;
       this.counts.timedOut++;
       this.#log("info", "Aborting a transaction that timed out", { ...fieldsOf(entry), timeoutMs: value.timeoutMs });
       this.#write(entry, { value: fenced(value, wallMs), bumpedBy: undefined, ticket: undefined, mayBeInLog: false });
+      yield ABORT_ITEMS;
     }
   }
 
   /** Forgets the partition's idle ids. If a tombstone is lost, the next coordinator expires the id again. */
   expireIds(partition: number, { wallMs }: Now): void {
     const home = this.#homes.get(partition);
-    if (home === undefined) return;
-    const before = home.entries.size;
+    if (home === undefined || home.isExpiring) return;
+    home.isExpiring = true;
+    this.#sweeps.add(this.#expireIds(home, wallMs - this.#rules.idExpirationMs));
+  }
+
+  *#expireIds(home: Home, updateWallMsMax: number): Steps<void> {
+    const { partition } = home;
     let records: TransactionRecord[] = [];
-    let chars = Infinity;
+    let [chars, seen, ids] = [Infinity, 0, 0];
     for (const { id, value, write } of home.entries.values()) {
-      if (write !== undefined || value === undefined || isOpen(value)) continue;
-      if (value.updateWallMs + this.#rules.idExpirationMs > wallMs) continue;
-      home.entries.delete(id);
-      if (chars >= TOMBSTONE_CHARS_MAX) {
-        chars = 0;
-        records = [];
-        this.effects.push({ kind: "append", partition, records, token: undefined });
+      if (write === undefined && value !== undefined && !isOpen(value) && value.updateWallMs <= updateWallMsMax) {
+        home.entries.delete(id);
+        home.bytes.ids -= idBytes(id);
+        ids++;
+        if (chars >= TOMBSTONE_CHARS_MAX) {
+          chars = 0;
+          records = [];
+          this.effects.push({ kind: "append", partition, records, token: undefined });
+        }
+        records.push({ transactionalId: id, value: null });
+        chars += id.length;
       }
-      records.push({ transactionalId: id, value: null });
-      chars += id.length;
+      if (++seen % SLICE_ITEMS !== 0) continue;
+      // The driver appends the batch during the pause.
+      chars = Infinity;
+      yield SLICE_ITEMS;
     }
-    const ids = before - home.entries.size;
+    home.isExpiring = false;
     if (ids > 0) this.#log("info", "Removed expired transactional ids", { partition, ids });
   }
 
@@ -474,6 +520,18 @@ export class TransactionCore {
   #log(level: "info" | "warn", message: string, fields: LogFields): void {
     this.effects.push({ kind: "log", level, message, fields });
   }
+}
+
+function idBytes(id: string): number {
+  return Bytes.transactionalId + textBytes(id);
+}
+
+function openBytes(value: StoredTransaction | undefined): number {
+  if (value === undefined || !isOpen(value)) return 0;
+  let bytes: number = Bytes.openTransaction;
+  for (const [topic, { size }] of value.partitions)
+    bytes += Bytes.topic + topic.length + size * Bytes.transactionPartition;
+  return bytes;
 }
 
 function newEntry(id: string, home: Home): Entry {

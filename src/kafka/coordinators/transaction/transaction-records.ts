@@ -1,5 +1,6 @@
 import { array, int16, int32, int64, int8, list, message, string, timestamp } from "../../../codec/notation.ts";
 import { decode, encode, type EncodedRecord } from "../record-codec.ts";
+import { NO_PARTITIONS } from "./transitions.ts";
 import { TRANSACTION_STATES, type TransactionRecord } from "./types.ts";
 
 /** The record format of `__transaction_state`. Source: TransactionLog.scala at 2.7.1. */
@@ -49,9 +50,15 @@ export function decodeTransaction(key: Buffer, value: Buffer | null): Transactio
   if (value === null) return { transactionalId, value: null };
   const decoded = decode(transactionValue, value);
   if (typeof decoded === "string") return `value of transactional id ${transactionalId} is ${decoded}`;
-  const { status, topics, ...fields } = decoded.fields;
+  const { status, topics, producerId, producerEpoch, timeoutMs, updateWallMs, startWallMs } = decoded.fields;
   const state = TRANSACTION_STATES[status];
   if (state === undefined) return `transactional id ${transactionalId} has the unknown state ${status}`;
-  const partitions = new Map((topics ?? []).map(({ topic, partitionIds }) => [topic, new Set(partitionIds)]));
-  return { transactionalId, value: { ...fields, state, partitions } };
+  const partitions =
+    topics === null || topics.length === 0
+      ? NO_PARTITIONS
+      : new Map(topics.map(({ topic, partitionIds }) => [topic, new Set(partitionIds)]));
+  return {
+    transactionalId,
+    value: { producerId, producerEpoch, state, timeoutMs, partitions, updateWallMs, startWallMs },
+  };
 }

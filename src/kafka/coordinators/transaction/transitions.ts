@@ -22,7 +22,7 @@ export type Transition =
 
 /** No producer gets this epoch, so that there is always one left to fence it with. */
 const EPOCH_MAX = 0x7fff;
-const NO_PARTITIONS: StoredTransaction["partitions"] = new Map();
+export const NO_PARTITIONS: StoredTransaction["partitions"] = new Map();
 const WAIT = { kind: "wait" } as const;
 
 /**
@@ -37,8 +37,18 @@ export function initProducer(
 ): Transition {
   const start = (producerId: number | undefined, producerEpoch: number): Transition => {
     if (producerId === undefined) return respond("needs producer id");
-    const empty = { state: "Empty", partitions: NO_PARTITIONS, startWallMs: -1 } as const;
-    return { kind: "write", value: { ...empty, producerId, producerEpoch, timeoutMs, updateWallMs: wallMs } };
+    return {
+      kind: "write",
+      value: {
+        producerId,
+        producerEpoch,
+        state: "Empty",
+        timeoutMs,
+        partitions: NO_PARTITIONS,
+        updateWallMs: wallMs,
+        startWallMs: -1,
+      },
+    };
   };
   if (stored === undefined) return start(unusedProducerId, 0);
   const isRetry = current !== undefined && bumpedBy !== undefined && isSame(current, bumpedBy);

@@ -1,4 +1,6 @@
 import { assert, must } from "../../../../lib/assert.ts";
+import { LazyMap } from "../../../../lib/lazy-map.ts";
+import { Bytes, protocolBytes, textBytes } from "../../sizes.ts";
 import { assignmentOf, hold, isSameAssignment, type Holdings, type TopicKey } from "./assignment.ts";
 import { assignors, type AssignorName } from "./assignors.ts";
 import { ConsumerMember } from "./member.ts";
@@ -12,7 +14,7 @@ import { Unsaved } from "./unsaved.ts";
  */
 export class ConsumerGroup {
   readonly incarnation: number;
-  readonly members = new Map<string, ConsumerMember>();
+  readonly members = new LazyMap<string, ConsumerMember>();
   readonly subscriptions = new Subscriptions();
   readonly unsaved = new Unsaved();
   /** Rises whenever the target assignment may have to change. */
@@ -25,11 +27,12 @@ export class ConsumerGroup {
   /** When the group was last known to have members. */
   activeWallMs: number;
   #classicMembers = 0;
-  readonly #staticMembers = new Map<string, ConsumerMember>();
-  readonly #assignorVotes = new Map<string, number>();
-  readonly #protocolCounts = new Map<string, number>();
+  #memberBytes = 0;
+  readonly #staticMembers = new LazyMap<string, ConsumerMember>();
+  readonly #assignorVotes = new LazyMap<string, number>();
+  readonly #protocolCounts = new LazyMap<string, number>();
   /** The partitions that some member is assigned or is revoking. */
-  readonly #held = new Map<TopicKey, Set<number>>();
+  readonly #held = new LazyMap<TopicKey, Set<number>>();
 
   constructor(incarnation: number, epoch: number, wallMs: number) {
     this.incarnation = incarnation;
@@ -43,6 +46,11 @@ export class ConsumerGroup {
     if (this.epoch > this.assignmentEpoch) return "Assigning";
     for (const member of this.members.values()) if (!member.isReconciledTo(this.assignmentEpoch)) return "Reconciling";
     return "Stable";
+  }
+
+  /** An estimate of the members' memory. */
+  get memberBytes(): number {
+    return this.#memberBytes + this.subscriptions.bytes + this.#held.size * 2 * Bytes.topic;
   }
 
   get classicMembers(): number {
@@ -90,6 +98,7 @@ export class ConsumerGroup {
   replace(old: ConsumerMember, id: string): ConsumerMember {
     const { assigned, revoking, target, details, subscription } = old;
     const member = Object.assign(new ConsumerMember(id, details, subscription), { assigned, revoking, target });
+    this.#memberBytes += textBytes(id) - textBytes(old.id);
     this.members.delete(old.id);
     this.members.set(id, member);
     this.#staticMembers.set(must(details.instanceId, "instance id of a static member"), member);
@@ -122,7 +131,9 @@ export class ConsumerGroup {
   }
 
   #count(member: ConsumerMember, change: 1 | -1): void {
-    const { instanceId, assignor, classic } = member.details;
+    const { instanceId, assignor, classic, clientId, rackId } = member.details;
+    const names = textBytes(member.id) + textBytes(instanceId) + textBytes(clientId) + textBytes(rackId);
+    this.#memberBytes += change * (Bytes.member + names + protocolBytes(classic?.protocols ?? []));
     if (instanceId !== null && change > 0) this.#staticMembers.set(instanceId, member);
     if (instanceId !== null && change < 0) this.#staticMembers.delete(instanceId);
     if (assignor !== null) count(this.#assignorVotes, assignor, change);
@@ -139,6 +150,7 @@ export class ConsumerGroup {
   acquire(holdings: Holdings, topic: TopicKey, partition: number, epoch: number): boolean {
     if (this.isHeld(topic, partition)) return false;
     this.#held.set(topic, (this.#held.get(topic) ?? new Set<number>()).add(partition));
+    this.#memberBytes += Bytes.assignedPartition;
     hold(holdings, topic, partition, epoch);
     return true;
   }
@@ -148,6 +160,7 @@ export class ConsumerGroup {
     for (const [topic, partitions] of holdings) {
       const held = must(this.#held.get(topic), `held partitions of ${topic}`);
       for (const partition of partitions.keys()) held.delete(partition);
+      this.#memberBytes -= partitions.size * Bytes.assignedPartition;
       if (held.size === 0) this.#held.delete(topic);
     }
     holdings.clear();

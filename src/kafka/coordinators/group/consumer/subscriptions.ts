@@ -1,3 +1,5 @@
+import { LazyMap } from "../../../../lib/lazy-map.ts";
+import { Bytes, textBytes } from "../../sizes.ts";
 import { nameOf, topicKey } from "./assignment.ts";
 import type { ConsumerMember, Subscription } from "./member.ts";
 import type { AssignableTopic } from "./pools.ts";
@@ -5,19 +7,27 @@ import type { PatternMatch, TopicCatalog } from "./types.ts";
 
 /** No real match has this version, so the pattern is still matched at its next heartbeat. */
 const ASSUMED = "assumed";
+const NO_TOPICS: ReadonlyMap<string, AssignableTopic> = new Map();
 
 /** What the members of one consumer group subscribe to, and the topics that this currently means. */
 export class Subscriptions {
-  readonly #byKey = new Map<string, Subscription>();
+  readonly #byKey = new LazyMap<string, Subscription>();
   /** How many distinct subscriptions have each name and each pattern. */
-  readonly #names = new Map<string, number>();
-  readonly #patterns = new Map<string, number>();
+  readonly #names = new LazyMap<string, number>();
+  readonly #patterns = new LazyMap<string, number>();
   /** Not stored: after a failover, each pattern is matched again at the first heartbeat of a member that has it. */
-  readonly #matches = new Map<string, PatternMatch>();
+  readonly #matches = new LazyMap<string, PatternMatch>();
   /** The subscribed topics that exist, by name. Undefined before the first complete refresh. */
   #topics: ReadonlyMap<string, AssignableTopic> | undefined;
   /** The catalog's version at the last refresh; undefined if another refresh is due. */
   #version: number | undefined;
+
+  #bytes = 0;
+
+  /** An estimate of their memory. */
+  get bytes(): number {
+    return this.#bytes + (this.#topics?.size ?? 0) * Bytes.subscribedTopic;
+  }
 
   /** Counts one more member with this subscription. */
   acquire(names: Iterable<string>, pattern: string): Subscription {
@@ -36,10 +46,12 @@ export class Subscriptions {
     if (--subscription.members > 0) return;
     this.#byKey.delete(subscription.key);
     this.#count(subscription, -1);
+    if (this.#byKey.size === 0) this.#topics &&= NO_TOPICS;
     if (!this.#patterns.has(subscription.pattern)) this.#matches.delete(subscription.pattern);
   }
 
-  #count({ names, pattern }: Subscription, change: 1 | -1): void {
+  #count({ key, names, pattern }: Subscription, change: 1 | -1): void {
+    this.#bytes += change * (2 * textBytes(key) + (3 + names.size) * Bytes.subscribedTopic);
     for (const name of names) count(this.#names, name, change);
     if (pattern !== "") count(this.#patterns, pattern, change);
     this.#version = undefined;
@@ -134,7 +146,7 @@ export class Subscriptions {
 }
 
 /** A count that reaches 0 is removed. */
-export function count(counts: Map<string, number>, key: string, change: 1 | -1): void {
+export function count(counts: LazyMap<string, number>, key: string, change: 1 | -1): void {
   const next = (counts.get(key) ?? 0) + change;
   if (next === 0) counts.delete(key);
   else counts.set(key, next);

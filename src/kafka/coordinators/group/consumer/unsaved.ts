@@ -1,3 +1,4 @@
+import { LazyMap } from "../../../../lib/lazy-map.ts";
 import type { ErrorCode } from "../../../protocol/error-codes.ts";
 import type { GroupEffect } from "../types.ts";
 import type { MemberRecord } from "./types.ts";
@@ -25,7 +26,7 @@ export class Unsaved {
   appending: readonly Change[] | undefined;
   /** Set after a batch was too large, until the queue is empty. */
   isOneByOne = false;
-  #queue = new Map<string, Change>();
+  #queue = new LazyMap<string, Change>();
   #held: { readonly after: number; readonly response: HeldResponse }[] = [];
   #lastNumber = 0;
 
@@ -64,7 +65,8 @@ export class Unsaved {
   }
 
   appendFailed(): void {
-    const queue = new Map((this.appending ?? []).map((change) => [change.kind + change.memberId, change]));
+    const queue = new LazyMap<string, Change>();
+    for (const change of this.appending ?? []) queue.set(change.kind + change.memberId, change);
     for (const [key, change] of this.#queue) if (!queue.has(key)) queue.set(key, change);
     this.#queue = queue;
     this.appending = undefined;

@@ -1,4 +1,5 @@
 import { must } from "../../../../lib/assert.ts";
+import { runSteps } from "../../../../lib/steps.ts";
 import { decodeSubscription, encodeSubscription } from "../../../protocol/consumer-protocol.ts";
 import { ErrorCode, errorName } from "../../../protocol/error-codes.ts";
 import type { TopicPartition } from "../../../protocol/topic-partition.ts";
@@ -196,7 +197,7 @@ export class GroupScript {
           text(name, "")
             .split(",")
             .filter((word) => word !== "");
-        const { error, groups } = core.list(split("states"), split("types"));
+        const { error, groups } = runSteps(core.list(split("states"), split("types")));
         return [
           errorName(error),
           ...groups.map(({ groupId, protocolType, state }) => `${groupId} ${protocolType} ${state}`),
