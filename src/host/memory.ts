@@ -15,3 +15,10 @@ export function memoryOf(bytes: number, heapBytesMax = Infinity): Memory {
   const heapBytes = Math.max(HEAP_BYTES_MIN, Math.min(bytes / 2, ((bytes - BASE_BYTES) * 2) / 3));
   return { bytes, heapBytes: Math.floor(Math.min(heapBytes, heapBytesMax)) };
 }
+
+/** A buffer or cache has its full size on a server with this much memory, and shrinks in proportion below it. */
+const FULL_SIZE_FROM_BYTES = 2048 * MIB;
+
+export function scaledTo({ bytes }: Memory, fullSize: number): number {
+  return Math.floor(fullSize * Math.min(1, bytes / FULL_SIZE_FROM_BYTES));
+}

@@ -68,6 +68,12 @@ export async function forEachInTurns<T>(
   }
 }
 
+/** Returns a function to await after each item of a loop. Every `count`th call waits for the next turn. */
+export function pauseEvery(timers: Timers, count: number): () => Promise<void> | undefined {
+  let calls = 0;
+  return () => (++calls % count === 0 ? nextTurn(timers) : undefined);
+}
+
 /** Runs background work, and lets requests run after each slice of it. */
 export async function runInTurns<T>(timers: Timers, steps: Steps<T>): Promise<T> {
   for (let spent = 0; ;) {

@@ -3,7 +3,7 @@ import { assert } from "./assert.ts";
 /** Smaller buffers are cheaper to allocate than to pool. */
 const POOLED_BYTES_MIN = 4096;
 /** Limit on idle buffers: about what a broker at peak load releases at once and needs again within a second. */
-const FREE_BYTES_MAX = 64 * 1024 * 1024;
+export const FREE_BYTES_MAX = 64 * 1024 * 1024;
 /** Buffers that stay idle for this long are dropped. Allocating them again costs several full collections. */
 const UNUSED_MS = 60_000;
 /** If the requested size class is empty, the next classes are tried, up to twice the size. */
@@ -22,6 +22,7 @@ export interface BufferPoolOptions {
   /** Overwrite buffers on release, so that a use after release shows up. */
   readonly poisons?: boolean;
   readonly bytesMin?: number;
+  readonly freeBytesMax?: number;
   /** Schedules a callback after `ms`. Without it, idle buffers are kept forever. */
   readonly later?: (callback: () => void, ms: number) => void;
 }
@@ -42,16 +43,23 @@ export class BufferPool {
   /** Smaller buffers are not pooled. */
   readonly bytesMin: number;
   readonly #poisons: boolean;
+  readonly #freeBytesMax: number;
   readonly #later: BufferPoolOptions["later"];
   #freeBytes = 0;
   /** The minimum of `#freeBytes` since `#trim` was scheduled. */
   #unusedBytes = 0;
   #trimScheduled = false;
 
-  constructor({ poisons = false, bytesMin = POOLED_BYTES_MIN, later }: BufferPoolOptions = {}) {
+  constructor({
+    poisons = false,
+    bytesMin = POOLED_BYTES_MIN,
+    freeBytesMax = FREE_BYTES_MAX,
+    later,
+  }: BufferPoolOptions = {}) {
     this.bytesMin = bytesMin;
     this.#poisons = poisons;
     this.#later = later;
+    this.#freeBytesMax = freeBytesMax;
   }
 
   get freeBytes(): number {
@@ -105,7 +113,7 @@ export class BufferPool {
     this.#free.set(pooled.size, same);
     same.push(pooled);
     this.#freeBytes += pooled.buffer.length;
-    this.#shrinkTo(FREE_BYTES_MAX);
+    this.#shrinkTo(this.#freeBytesMax);
     if (this.#trimScheduled || this.#later === undefined) return;
     this.#trimScheduled = true;
     this.#unusedBytes = this.#freeBytes;

@@ -2,8 +2,11 @@ export interface Closable {
   close(): Promise<void>;
 }
 
-/** Closes each in order, even if an earlier one fails. Rejects with the first failure. */
-export async function closeAll(open: Iterable<Closable | undefined>): Promise<void> {
+/** Closes each in order, with a `pause` after it, even if an earlier one fails. Rejects with the first failure. */
+export async function closeAll(
+  open: Iterable<Closable | undefined>,
+  pause?: () => Promise<void> | undefined,
+): Promise<void> {
   const failures: unknown[] = [];
   for (const one of open) {
     try {
@@ -11,6 +14,7 @@ export async function closeAll(open: Iterable<Closable | undefined>): Promise<vo
     } catch (error) {
       failures.push(error);
     }
+    if (pause !== undefined) await pause();
   }
   if (failures.length > 0) throw failures[0];
 }

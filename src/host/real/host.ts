@@ -1,7 +1,8 @@
 import { hostname } from "node:os";
-import { BufferPool } from "../../lib/buffer-pool.ts";
+import { BufferPool, FREE_BYTES_MAX } from "../../lib/buffer-pool.ts";
 import { isOperational, plainMessage } from "../../lib/error.ts";
 import type { Host } from "../host.ts";
+import { scaledTo } from "../memory.ts";
 import { CallbackTimes } from "./callbacks.ts";
 import { realClock, realTimers } from "./clock.ts";
 import { ConnectionLimit, fileCache } from "./descriptors.ts";
@@ -66,7 +67,10 @@ export function realHost(options: RealHostOptions): RealHost {
     random: realRandom,
     threads: realThreads(),
     log,
-    buffers: new BufferPool({ later: (callback, ms) => setTimeout(callback, ms).unref() }),
+    buffers: new BufferPool({
+      freeBytesMax: scaledTo(memory, FREE_BYTES_MAX),
+      later: (callback, ms) => setTimeout(callback, ms).unref(),
+    }),
     memory,
     hostName: hostname(),
     fail(reason) {

@@ -32,6 +32,8 @@ export class ResponseWriter {
   /** What follows the chunk in progress. Undefined while no range is being sent. */
   #queue: Queued[] | undefined;
   #queuedBytes = 0;
+  /** The part of them that is still in files. */
+  #rangeBytes = 0;
   /** Set once `end` waits for the queue. */
   #endTimer: Timer | undefined;
 
@@ -42,6 +44,11 @@ export class ResponseWriter {
   get unsentBytes(): number {
     const { connection } = this.#options;
     return connection.bufferedBytes + (connection.closed ? 0 : this.#queuedBytes);
+  }
+
+  /** The unsent bytes that take memory. */
+  get bufferedBytes(): number {
+    return this.#options.connection.closed ? 0 : this.unsentBytes - this.#rangeBytes;
   }
 
   /** `taken` is called once the kernel has all chunks, and maybe never if the connection closes. A buffer precedes each range. */
@@ -55,6 +62,7 @@ export class ResponseWriter {
         continue;
       }
       this.#queuedBytes += chunk.length;
+      if (!Buffer.isBuffer(chunk)) this.#rangeBytes += chunk.length;
       if (this.#queue === undefined) this.#start();
       this.#queue?.push({ chunk, taken: callback });
     }
@@ -93,6 +101,7 @@ export class ResponseWriter {
         taken?.();
       }
       this.#queuedBytes -= chunk.length;
+      if (!Buffer.isBuffer(chunk)) this.#rangeBytes -= chunk.length;
     }
     this.#queue = undefined;
     if (this.#endTimer === undefined) return onDrain();

@@ -34,6 +34,7 @@ import {
 } from "./request.ts";
 import { ResponseWriter } from "./response-writer.ts";
 import { SaslSession, type ListenerSasl } from "./sasl-session.ts";
+import { BEHIND_BYTES_MIN, type UnsentResponses } from "./unsent-responses.ts";
 
 /** The most requests of one connection that wait to be handled, and the most that are in flight. */
 const REQUESTS_MAX = 100;
@@ -59,6 +60,7 @@ interface ConnectionOptions {
   readonly listenerName: string;
   readonly requestBytesMax: number;
   readonly budget: RequestBudget;
+  readonly unsent: UnsentResponses | undefined;
   readonly queueLimit: RequestQueueLimit;
   readonly pacer: RequestPacer;
   readonly largeLogins: LargeLogins;
@@ -200,6 +202,7 @@ export class ServerConnection {
       close: () => {
         this.#isClosed = true;
         this.#writer.closed();
+        this.#options.unsent?.forget(this);
         this.#reader.close();
         this.#session?.close();
         if (this.#ended || this.#slots.some((slot) => slot.retryWindow < Infinity)) this.#dropPending();
@@ -218,6 +221,20 @@ export class ServerConnection {
 
   close(): void {
     this.#end();
+  }
+
+  get bufferedBytes(): number {
+    return this.#writer.bufferedBytes;
+  }
+
+  evict(): void {
+    const { log, id, connection } = this.#options;
+    log.warn("Closing connection that does not read its responses, because their memory is full", {
+      connection: id,
+      client: this.#client,
+      unsentBytes: this.bufferedBytes,
+    });
+    connection.destroy();
   }
 
   #drained(): void {
@@ -540,8 +557,10 @@ export class ServerConnection {
         this.#end();
         return;
       }
+      const hadCaughtUp = this.bufferedBytes < BEHIND_BYTES_MIN;
       this.#writer.write(first.chunks, first.onSent);
       const sentMs = host.clock.monotonicMs();
+      if (this.bufferedBytes >= BEHIND_BYTES_MIN) this.#options.unsent?.watch(this, hadCaughtUp, sentMs);
       first.metrics.record(first, sendingMs, sentMs);
       // The handler may have worked or waited since it returned. A pipelined one waits.
       if (!first.pipelined) this.#heldMs += sentMs - first.handledMs;

@@ -18,6 +18,7 @@ import type { RequestMeters, Route } from "./request.ts";
 import type { ListenerSasl } from "./sasl-session.ts";
 import { acceptTls, type ListenerTls } from "./secure-accept.ts";
 import { ServerConnection } from "./server-connection.ts";
+import type { UnsentResponses } from "./unsent-responses.ts";
 
 export interface ServerOptions {
   readonly listenerName: string;
@@ -39,6 +40,8 @@ export interface ServerOptions {
   readonly meters?: RequestMeters;
   /** queued.max.request.bytes, shared by all listeners. Without it there is no limit. */
   readonly budget?: RequestBudget;
+  /** Shared by all listeners. Without it there is no limit. */
+  readonly unsent?: UnsentResponses;
   /** queued.max.requests, shared by all listeners. Without it there is no limit. */
   readonly queueLimit?: RequestQueueLimit;
   /** max.connections */
@@ -191,6 +194,7 @@ export class Server {
       listenerName: this.#options.listenerName,
       requestBytesMax: this.#options.requestBytesMax,
       budget: this.#budget,
+      unsent: this.#options.unsent,
       queueLimit: this.#queueLimit,
       pacer: this.#pacer,
       largeLogins: this.#largeLogins,

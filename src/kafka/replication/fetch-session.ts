@@ -292,7 +292,7 @@ export abstract class FetchSession<K, E extends SessionEntry<K & PartitionFetch>
 }
 
 function addResult<E extends SessionEntry>(read: Read<E>, entry: E, allowance: number, fetched: Fetched): void {
-  read.budget.spend(fetched.bytes);
+  read.budget.spend(fetched);
   if (allowance < Infinity) read.limitedBytes += fetched.bytes;
   read.results.push({ entry, fetched: withPreferredReplica(fetched, entry.preferredReplica) });
 }

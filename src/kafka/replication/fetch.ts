@@ -32,7 +32,16 @@ export interface FetchTarget extends PartitionFetch {
   readonly preferredReplica?: number | undefined;
 }
 
+/** The memory for one response's records. */
+export interface RecordsLease {
+  /** How much the response may hold in all, as of now. */
+  readonly room: number;
+  /** Sets how much it holds. */
+  hold(bytes: number): void;
+}
+
 export interface FetchOptions {
+  readonly lease?: RecordsLease;
   readonly bound: ReadBound;
   readonly leaderOnly: boolean;
   readonly minBytes: number;
@@ -139,6 +148,7 @@ export function withPreferredReplica(fetched: Fetched, preferredReplica: number 
 export class ReadBudget {
   readonly #options: FetchOptions;
   #room: number;
+  #heldBytes = 0;
   #minOneMessage = true;
 
   constructor(options: FetchOptions) {
@@ -148,12 +158,19 @@ export class ReadBudget {
 
   /** The limits of the next read. With an `allowance` of 0 it returns no records. */
   limits(allowance: number): ReadOptions {
-    const { bound, leaderOnly, acceptsRange } = this.#options;
-    const maxBytes = Math.min(allowance, this.#room);
+    const { bound, leaderOnly, acceptsRange, lease } = this.#options;
+    let maxBytes = Math.min(allowance, this.#room);
+    if (lease !== undefined) {
+      maxBytes = Math.max(0, Math.min(maxBytes, lease.room - this.#heldBytes));
+      // Other fetches go on while this one reads a file.
+      lease.hold(this.#heldBytes + maxBytes);
+    }
     return { bound, leaderOnly, acceptsRange, maxBytes, minOneMessage: this.#minOneMessage && allowance > 0 };
   }
 
-  spend(bytes: number): void {
+  spend({ bytes, range }: Fetched): void {
+    if (range === undefined) this.#heldBytes += bytes;
+    this.#options.lease?.hold(this.#heldBytes);
     this.#room = Math.max(0, this.#room - bytes);
     if (bytes > 0) this.#minOneMessage = this.#options.firstBatch === "whole each" && this.#room > 0;
   }
@@ -167,7 +184,7 @@ async function readAll(targets: readonly FetchTarget[], options: FetchOptions): 
     const { partition, preferredReplica } = target;
     const read = readPartition(partition, target, budget.limits(preferredReplica === undefined ? Infinity : 0));
     const fetched = read instanceof Promise ? await read : read;
-    budget.spend(fetched.bytes);
+    budget.spend(fetched);
     results.push(withPreferredReplica(fetched, preferredReplica));
   }
   return results;

@@ -7,6 +7,7 @@ import { must } from "../../../lib/assert.ts";
 import type { RecordWork } from "../../log/work/record-work.ts";
 import { onCluster, permits } from "../../network/authorizer.ts";
 import { route, type Handler, type RequestContext, type Route } from "../../network/request.ts";
+import { RESPONSE_BYTES_MAX } from "../../network/unsent-responses.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { fetch, type fetchResponse } from "../../protocol/messages/fetch.ts";
 import { FINAL_EPOCH, INITIAL_EPOCH, NO_SESSION } from "../../replication/fetch-session.ts";
@@ -28,6 +29,7 @@ import {
   type PartitionKey,
   type ViewServices,
 } from "../fetch/consumer-view.ts";
+import { FetchLease, FetchMemory } from "../fetch/fetch-memory.ts";
 import { fetchMessages } from "../fetch/fetch-messages.ts";
 
 export interface FetchServices extends ViewServices {
@@ -38,6 +40,8 @@ export interface FetchServices extends ViewServices {
   readonly work: RecordWork;
   /** The pool that a response's record buffers come from. */
   readonly buffers: BufferPool;
+  /** For the records of consumers' unsent responses. */
+  readonly responseBytesMax?: number;
   /** fetch.max.bytes */
   readonly fetchBytesMax: number;
 }
@@ -53,13 +57,6 @@ const SESSIONS_FROM = 7;
 /** From here on consumers may read from any replica (KIP-392). */
 const ANY_REPLICA_FROM = 11;
 const READ_COMMITTED = 1;
-/**
- * A response stays in memory until the socket takes it, whereas a JVM broker sends from the page cache. Concurrent
- * fetches therefore share about this many bytes, and each gets at least SHARE_BYTES_MIN (the default of
- * max.partition.fetch.bytes).
- */
-const RESPONSES_BYTES = 128 * 1024 * 1024;
-const SHARE_BYTES_MIN = 1024 * 1024;
 const CLUSTER_ACTION = onCluster("ClusterAction");
 const SESSION_NOT_FOUND = { errorCode: ErrorCode.FETCH_SESSION_ID_NOT_FOUND, responses: [] };
 
@@ -73,27 +70,30 @@ type TopicResponse = Input<typeof fetchResponse>["responses"][number];
  * Source: KafkaApis.handleFetchRequest, ReplicaManager.fetchMessages.
  */
 export function fetchRoute(services: FetchServices): Route {
-  /** Fetches from consumers and followers whose responses have not been sent yet. */
-  let requestsInFlight = 0;
-  const failed = (error: unknown): never => {
-    requestsInFlight -= 1;
-    throw error;
-  };
+  const memory = new FetchMemory(services.responseBytesMax ?? RESPONSE_BYTES_MAX);
+  const leases = new Map<Input<typeof fetchResponse>, FetchLease>();
   const handle: Handler<typeof fetch> = (request, context) => {
-    requestsInFlight += 1;
-    const response =
-      replicaIdOf(request) >= 0
-        ? fetchAsReplica(services, request, context)
-        : fetchAsConsumer(services, request, context, requestsInFlight);
-    return response.catch(failed);
+    if (replicaIdOf(request) >= 0) return fetchAsReplica(services, request, context);
+    const lease = new FetchLease(memory);
+    return fetchAsConsumer(services, request, context, lease).then(
+      (response) => {
+        leases.set(response, lease);
+        return response;
+      },
+      (error: unknown) => {
+        lease.end();
+        throw error;
+      },
+    );
   };
   return route(fetch, "byHandler", handle, {
     purposeOf: (request) => (replicaIdOf(request) >= 0 ? "FetchFollower" : "FetchConsumer"),
-    releaseResponse: ({ responses }, apiVersion, wasSent) => {
-      requestsInFlight -= 1;
+    releaseResponse: (response, apiVersion, wasSent) => {
+      leases.get(response)?.end();
+      leases.delete(response);
       // Down-converted chunks do not map one to one to pooled buffers, so they are not released.
       if (apiVersion < BATCHES_FROM || !wasSent) return;
-      for (const { partitions } of responses)
+      for (const { partitions } of response.responses)
         for (const { records } of partitions)
           for (const chunk of records ?? []) if (Buffer.isBuffer(chunk)) services.buffers.release(chunk);
     },
@@ -104,7 +104,7 @@ async function fetchAsConsumer(
   services: FetchServices,
   request: Request,
   context: RequestContext,
-  requestsInFlight: number,
+  lease: FetchLease,
 ): Promise<Input<typeof fetchResponse>> {
   const { apiVersion } = context;
   const pace = context.pace.isLong ? context.pace : undefined;
@@ -117,8 +117,7 @@ async function fetchAsConsumer(
     const quotaBytes = context.meter?.admitFetch() ?? Infinity;
     // A throttled full fetch creates no session.
     if (quotaBytes === 0) return { sessionId: session?.id ?? NO_SESSION, responses: [] };
-    const shareBytes = Math.max(SHARE_BYTES_MIN, Math.floor(RESPONSES_BYTES / requestsInFlight));
-    const options = optionsOf(request, context, quotaBytes, Math.min(services.fetchBytesMax, shareBytes));
+    const options = optionsOf(request, context, quotaBytes, Math.min(services.fetchBytesMax, lease.bytesMax), lease);
     const { isolationLevel, rackId } = request;
     const view = new ConsumerView(services, { replicaId: replicaIdOf(request), isolationLevel, rackId }, context);
     if (begun instanceof ConsumerSession)
@@ -158,10 +157,12 @@ function optionsOf(
   { apiVersion, pace, acceptsRange }: RequestContext,
   quotaBytes: number,
   bytesMax: number,
+  lease: FetchLease,
 ): FetchOptions {
   const committed = request.isolationLevel === READ_COMMITTED ? "lastStableOffset" : "highWatermark";
   return {
     bound: replicaIdOf(request) === LOG_COPY_REPLICA_ID ? "end" : committed,
+    lease,
     leaderOnly: apiVersion < ANY_REPLICA_FROM,
     minBytes: Math.min(request.minBytes, quotaBytes),
     maxBytes: Math.min(request.maxBytes, quotaBytes, bytesMax),

@@ -1,12 +1,15 @@
+import { scaledTo } from "../../../host/memory.ts";
 import { RequestBudget } from "../../../host/request-budget.ts";
 import { ConnectionQuotas } from "../../network/connection-quotas.ts";
 import { RequestMetrics } from "../../network/request-metrics.ts";
 import { RequestQueueLimit } from "../../network/request-queue-limit.ts";
 import type { Route } from "../../network/request.ts";
 import { Server, type ServerOptions } from "../../network/server.ts";
+import { RESPONSE_BYTES_MAX, UnsentResponses } from "../../network/unsent-responses.ts";
 import type { Endpoint } from "../../protocol/endpoint.ts";
 import { plaintextClientLog } from "../../security/plaintext-clients.ts";
 import { ListenerSet } from "../lifecycle/listener-set.ts";
+import { bufferBytes } from "../settings/buffer-bytes.ts";
 import type { StartupContext } from "./context.ts";
 import type { Quotas } from "./quotas.ts";
 import type { ShutdownSteps } from "./shutdown-steps.ts";
@@ -14,10 +17,11 @@ import type { ShutdownSteps } from "./shutdown-steps.ts";
 export interface Listeners {
   readonly listeners: ListenerSet;
   readonly requests: RequestMetrics;
+  readonly unsent: UnsentResponses;
 }
 
 /** The limits that hold for all listeners together. */
-type SharedLimits = Required<Pick<ServerOptions, "quotas" | "rates" | "meters" | "budget" | "queueLimit">>;
+type SharedLimits = Required<Pick<ServerOptions, "quotas" | "rates" | "meters" | "budget" | "unsent" | "queueLimit">>;
 
 /** Binds every listener. The caller starts them. */
 export async function bindListeners(
@@ -34,7 +38,11 @@ export async function bindListeners(
     ),
     rates: quotas.connections,
     meters: quotas.clients,
-    budget: new RequestBudget(host, { bytesMax: config.queuedMaxRequestBytes, stallMsMax: config.requestTimeoutMs }),
+    budget: new RequestBudget(host, {
+      bytesMax: bufferBytes(settings, host.memory, "queued.max.request.bytes", config.queuedMaxRequestBytes),
+      stallMsMax: config.requestTimeoutMs,
+    }),
+    unsent: new UnsentResponses(host, scaledTo(host.memory, RESPONSE_BYTES_MAX)),
     queueLimit: new RequestQueueLimit(config.queuedMaxRequests),
   };
   const listeners = new ListenerSet({
@@ -43,7 +51,7 @@ export async function bindListeners(
   });
   shutdown.add(() => listeners.close());
   await listeners.bind();
-  return { listeners, requests };
+  return { listeners, requests, unsent: shared.unsent };
 }
 
 function serverOptions(

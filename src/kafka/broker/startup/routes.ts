@@ -1,7 +1,9 @@
+import { scaledTo } from "../../../host/memory.ts";
 import { SpaceProbe } from "../../../host/space-probe.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
 import { ParallelValidation } from "../../log/work/parallel-validation.ts";
 import type { Route } from "../../network/request.ts";
+import { RESPONSE_BYTES_MAX } from "../../network/unsent-responses.ts";
 import { desanitizeName } from "../../znodes/names.ts";
 import { anyTopicInMetadata } from "../../znodes/operations.ts";
 import { paths } from "../../znodes/paths.ts";
@@ -216,6 +218,7 @@ function dataRoutes(context: StartupContext, services: RouteServices, topicIds: 
       work,
       buffers: host.buffers,
       configOf: (topic) => topicConfigs.of(topic),
+      responseBytesMax: scaledTo(host.memory, RESPONSE_BYTES_MAX),
       fetchBytesMax: config.fetchMaxBytes,
     }),
     listOffsetsRoute(replicas),

@@ -148,7 +148,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
 
   const quotas = createQuotas(context);
   const served = options.wrapRoutes?.(routes.all, (id) => context.topicIds.nameOf(id)) ?? routes.all;
-  const { listeners, requests } = await bindListeners(context, served, quotas, shutdown);
+  const { listeners, requests, unsent } = await bindListeners(context, served, quotas, shutdown);
   const advertiser = new Advertiser(context, listeners);
   const registered = await register(context, { membership, logs, registration: advertiser.registration, owners });
   signal?.throwIfAborted();
@@ -233,6 +233,12 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     replication.families,
     quotas.families,
     groupLag,
+    single(
+      "gauge",
+      "odradek_unsent_response_bytes",
+      "Memory of responses that clients have not read",
+      () => unsent.bytes,
+    ),
     stateFamilies(() => limits),
     single(
       "counter",

@@ -1,4 +1,5 @@
 import type { Disk } from "../../../host/disk.ts";
+import { scaledTo } from "../../../host/memory.ts";
 import { runInTurns } from "../../../host/wait.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import { LogManager } from "../../log/manager/log-manager.ts";
@@ -32,8 +33,9 @@ export async function openStorage(context: StartupContext, options: StorageOptio
   const listeners: ((partitions: readonly string[]) => void)[] = [];
   const logs = await LogManager.open({
     ...logManagerDefaults,
-    ...(options.tailBytesMax !== undefined && { tailBytesMax: options.tailBytesMax }),
     host: { ...host, disk: options.disk },
+    tailBytesMax: options.tailBytesMax ?? scaledTo(host.memory, logManagerDefaults.tailBytesMax),
+    openSegmentBytesMax: scaledTo(host.memory, logManagerDefaults.openSegmentBytesMax),
     directories: options.directories,
     failed: options.failedDirectories,
     awaitsAssignments: true,
@@ -54,7 +56,7 @@ export async function openStorage(context: StartupContext, options: StorageOptio
     },
     producerIdleMsMin: config.odradekProducerIdMinIdleMs,
     producerExpirationCheckMs: config.producerIdExpirationCheckIntervalMs,
-    cleaner: cleanerConfig(settings),
+    cleaner: cleanerConfig(settings, host.memory),
     reserveBytes: config.diskReserveBytes,
     setAsideBytesMax: config.setAsideBytesMax,
     scrubber: config.scrubber,

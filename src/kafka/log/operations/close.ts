@@ -1,6 +1,6 @@
-import { closeAll } from "../../../lib/close-all.ts";
 import { syncFile } from "../../../host/durable-file.ts";
 import type { LogState } from "../log-state.ts";
+import { closeSegments } from "../segments/segment-deleter.ts";
 
 export async function close(log: LogState): Promise<void> {
   await log.exclusively(async () => {
@@ -36,5 +36,5 @@ async function closeFiles(log: LogState): Promise<void> {
   const { tail, segments, snapshots } = log.appender;
   log.context.producers.release(snapshots);
   tail.truncateTo(0);
-  await closeAll([log.deleter, ...segments.all]);
+  await closeSegments(log.context.timers, [log.deleter, ...segments.all]);
 }

@@ -1,9 +1,15 @@
 import type { Timer, Timers } from "../../../host/clock.ts";
-import { closeAll } from "../../../lib/close-all.ts";
+import { pauseEvery } from "../../../host/wait.ts";
+import { closeAll, type Closable } from "../../../lib/close-all.ts";
 import type { Segment } from "./segment.ts";
 
 /** The longest delay that a timer supports. */
 const DELAY_MS_MAX = 2 ** 31 - 1;
+
+/** Closing a segment need not wait for anything, so thousands would be closed in one turn. */
+export function closeSegments(timers: Timers, segments: readonly Closable[]): Promise<void> {
+  return closeAll(segments, pauseEvery(timers, 50));
+}
 
 /** Renames segments that were removed from their log to `.deleted`, and deletes their files after a delay. */
 export class SegmentDeleter {
@@ -48,6 +54,6 @@ export class SegmentDeleter {
     const segments = [...this.#waiting.values()].flat();
     for (const timer of this.#waiting.keys()) timer.cancel();
     this.#waiting.clear();
-    await closeAll(segments);
+    await closeSegments(this.#timers, segments);
   }
 }

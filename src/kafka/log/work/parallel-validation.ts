@@ -1,4 +1,5 @@
 import type { Host } from "../../../host/host.ts";
+import { scaledTo } from "../../../host/memory.ts";
 import { Slots } from "../../../lib/slots.ts";
 import { Codec, batchCodec, batchMagic, wholeBatchSize } from "../../records/batch.ts";
 import type { ProduceRules, Validated } from "../../records/validate.ts";
@@ -29,7 +30,9 @@ const CALL_BYTES = 512 * 1024;
  * batches that are stored as they are, so a result that waits for its turn to be appended holds no memory.
  */
 export class ParallelValidation {
-  readonly #host: Pick<Host, "clock" | "threads">;
+  readonly #host: Pick<Host, "clock" | "threads" | "memory">;
+  /** Each has a heap of its own, and the garbage of its codecs. */
+  readonly #threads: number;
   readonly #slots: Slots;
   #windowStartMs = -Infinity;
   #windowStartCpuMs = 0;
@@ -37,9 +40,10 @@ export class ParallelValidation {
   #fillsCore = true;
   #busyUntilMs = -Infinity;
 
-  constructor(host: Pick<Host, "clock" | "threads">) {
+  constructor(host: Pick<Host, "clock" | "threads" | "memory">) {
     this.#host = host;
-    this.#slots = new Slots(Math.min(host.threads.cores, THREADS_MAX));
+    this.#threads = Math.min(host.threads.cores, scaledTo(host.memory, THREADS_MAX));
+    this.#slots = new Slots(this.#threads);
   }
 
   /** Whether `start` may take the batch. */
@@ -61,7 +65,7 @@ export class ParallelValidation {
       ({ records, rules }) => (rules.codec ?? batchCodec(records, 0)) === batchCodec(records, 0),
     );
     const bytes = batches.reduce((sum, { records }) => sum + records.length, 0);
-    if (this.#host.threads.cores < 2 || bytes < REQUEST_BYTES_MIN || !this.#isBusyAfter(bytes)) return undefined;
+    if (this.#threads < 2 || bytes < REQUEST_BYTES_MIN || !this.#isBusyAfter(bytes)) return undefined;
     const results = new Map<Buffer, Validated>();
     const calls = splitIntoCalls(batches).map((call) => this.#slots.run(() => this.#validate(call, results)));
     return Promise.allSettled(calls).then(() => results);

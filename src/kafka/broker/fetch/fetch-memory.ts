@@ -1,0 +1,49 @@
+import type { RecordsLease } from "../../replication/fetch.ts";
+
+/** What a fetch gets while the memory is used up: the default of max.partition.fetch.bytes. */
+const SHARE_BYTES_MIN = 1024 * 1024;
+/** The same once even those shares have added half as much again. The first batch is always whole. */
+const LAST_SHARE_BYTES = 16 * 1024;
+
+/**
+ * Counts the records that consumers' fetches have read and not yet sent. A JVM broker sends them from the page cache,
+ * but here they stay in memory until the socket takes them. Responses get smaller as the memory fills, and none waits.
+ */
+export class FetchMemory {
+  usedBytes = 0;
+  leases = 0;
+  readonly bytesMax: number;
+
+  constructor(bytesMax: number) {
+    this.bytesMax = bytesMax;
+  }
+}
+
+/** One fetch's part of it. */
+export class FetchLease implements RecordsLease {
+  /** An equal share for each fetch in progress. */
+  readonly bytesMax: number;
+  readonly #memory: FetchMemory;
+  #heldBytes = 0;
+
+  constructor(memory: FetchMemory) {
+    this.#memory = memory;
+    this.bytesMax = Math.max(SHARE_BYTES_MIN, Math.floor(memory.bytesMax / ++memory.leases));
+  }
+
+  get room(): number {
+    const { bytesMax, usedBytes } = this.#memory;
+    const others = usedBytes - this.#heldBytes;
+    return Math.max(Math.floor((bytesMax - others) / 2), others < 1.5 * bytesMax ? SHARE_BYTES_MIN : LAST_SHARE_BYTES);
+  }
+
+  hold(bytes: number): void {
+    this.#memory.usedBytes += bytes - this.#heldBytes;
+    this.#heldBytes = bytes;
+  }
+
+  end(): void {
+    this.hold(0);
+    this.#memory.leases--;
+  }
+}
