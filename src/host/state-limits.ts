@@ -5,13 +5,18 @@ import type { Host } from "./host.ts";
 /** What clients can make a server keep: each kind's share of the heap, and what to do when it runs out. */
 export const STATE_KINDS = {
   producers: { share: 0.15, action: "Make the client reuse its producer" },
-  groups: { share: 0.25, action: "Make the client reuse its group.id, delete unused groups" },
-  group_members: { share: 0.06, action: "Make the client close the consumers that it no longer uses" },
+  groups: { share: 0.2, action: "Make the client reuse its group.id, delete unused groups" },
+  group_members: { share: 0.05, action: "Make the client close the consumers that it no longer uses" },
   transactional_ids: {
-    share: 0.06,
+    share: 0.05,
     action: "Make the client reuse its transactional.id, lower transactional.id.expiration.ms",
   },
-  open_transactions: { share: 0.03, action: "Make the client end its transactions, lower its transaction.timeout.ms" },
+  open_transactions: { share: 0.02, action: "Make the client end its transactions, lower its transaction.timeout.ms" },
+  partitions: { share: 0.25, action: "Delete unused topics, add brokers" },
+  fetch_sessions: { share: 0.05, action: "Make the client close the consumers that it no longer uses" },
+  // Most of their memory is outside the heap.
+  connections: { share: 0.25, action: "Make the client close its connections, lower connections.max.idle.ms" },
+  znodes: { share: 0.4, action: "Delete unused znodes" },
 } as const;
 
 export type StateKind = keyof typeof STATE_KINDS;
@@ -126,9 +131,9 @@ export function stateAction(kind: StateKind): string {
   return `${STATE_KINDS[kind].action}, or raise ODRADEK_MEMORY (docs/memory.md)`;
 }
 
-export function stateFamilies(limits: () => readonly StateLimit[], prefix = "odradek"): Family[] {
+export function stateFamilies(limits: () => readonly StateLimit[]): Family[] {
   const of = (type: "gauge" | "counter", name: string, help: string, field: "bytes" | "limitBytes" | "refusals") =>
-    family(type, `${prefix}_state_${name}`, help, () =>
+    family(type, `odradek_state_${name}`, help, () =>
       limits().map((limit) => [labels({ kind: limit.kind }), limit[field]]),
     );
   return [

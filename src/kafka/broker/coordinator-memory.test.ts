@@ -41,7 +41,7 @@ async function fill(add, error) {
 }
 
 test("at the limit, new groups are refused, and stored ones commit, load, and can be listed and deleted", async () => {
-  const cluster = await smallCluster("groups", 20_000);
+  const cluster = await smallCluster("groups", 50_000);
   await cluster.createTopic("u", [1]);
   const names = await fill((name) => commit(cluster, name), "POLICY_VIOLATION");
   expect(logOf(cluster)).toMatch(/near its memory limit.*groups.*clientId: 'test'/);
@@ -71,7 +71,7 @@ test("a broker keeps room for the groups that it inherits", async () => {
   await cluster.brokers.world.run({ forMs: 200 });
   await cluster.brokers.send(1, apis.findCoordinator, 2, { key: "g", coordinatorKeys: [] });
   await cluster.brokers.world.run({ forMs: 1000 });
-  expect(stateMetric(cluster, "groups", "limit_bytes")).toBe(whole / 2);
+  expect(stateMetric(cluster, "groups", "limit_bytes")).toBe(Math.floor(whole / 2));
   await cluster.brokers.stop(2);
   expect(stateMetric(cluster, "groups", "limit_bytes")).toBe(whole);
 });

@@ -1,3 +1,10 @@
+import type { Host } from "../../host/host.ts";
+import { Fill, StateLimit } from "../../host/state-limits.ts";
+
+const CONNECTION_BYTES = { plaintext: 8 * 1024, tls: 48 * 1024 } as const;
+/** An address with fewer connections, such as another broker's, may use the reserve. */
+const FEW_CONNECTIONS = 50;
+
 /**
  * Counts the connections from each address, across all listeners of a broker. `limitOf` is called for every new
  * connection, because the limits are dynamic configs. Source: ConnectionQuotas in SocketServer.scala.
@@ -6,7 +13,12 @@ export class ConnectionQuotas {
   readonly #limitOf: (address: string) => number;
   readonly #counts = new Map<string, number>();
 
-  constructor(limitOf: (address: string) => number) {
+  /** Undefined without a host. */
+  readonly memory: StateLimit | undefined;
+  #bytes = 0;
+
+  constructor(limitOf: (address: string) => number, host?: Host) {
+    this.memory = host && new StateLimit(host, "connections", { bytes: () => this.#bytes });
     this.#limitOf = limitOf;
   }
 
@@ -14,15 +26,19 @@ export class ConnectionQuotas {
     return this.#counts.get(address) ?? 0;
   }
 
-  /** Counts a new connection. Returns false, without counting it, if the address is at its limit. */
-  take(address: string): boolean {
+  /** Counts a new connection. Returns false, without counting it, if the address or the memory is at its limit. */
+  take(address: string, isTls = false): boolean {
     const count = this.countOf(address);
     if (count >= this.#limitOf(address)) return false;
+    const upTo = count < FEW_CONNECTIONS ? Fill.reserve : Fill.full;
+    if (this.memory?.admits({ clientHost: address, clientId: null }, upTo) === false) return false;
+    this.#bytes += CONNECTION_BYTES[isTls ? "tls" : "plaintext"];
     this.#counts.set(address, count + 1);
     return true;
   }
 
-  release(address: string): void {
+  release(address: string, isTls = false): void {
+    this.#bytes -= CONNECTION_BYTES[isTls ? "tls" : "plaintext"];
     const left = this.countOf(address) - 1;
     if (left > 0) this.#counts.set(address, left);
     else this.#counts.delete(address);

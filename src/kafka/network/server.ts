@@ -129,10 +129,14 @@ export class Server {
     for (const connection of this.#connections) connection.close();
   }
 
+  get #isTls(): boolean {
+    return this.#options.tls !== undefined;
+  }
+
   #accept(connection: Connection): void {
     const { quotas, connectionsMax, rates, listenerName } = this.#options;
     const { remoteHost } = connection;
-    if (this.connectionCount >= connectionsMax || quotas?.take(remoteHost) === false) {
+    if (this.connectionCount >= connectionsMax || quotas?.take(remoteHost, this.#isTls) === false) {
       this.#log.info("Rejected connection: too many connections", {
         from: remoteHost,
         open: this.connectionCount,
@@ -154,7 +158,7 @@ export class Server {
 
   #discard(connection: Connection): void {
     this.#delayed.delete(connection);
-    this.#options.quotas?.release(connection.remoteHost);
+    this.#options.quotas?.release(connection.remoteHost, this.#isTls);
     connection.destroy();
   }
 
@@ -167,7 +171,7 @@ export class Server {
   async #secure(accepted: Connection, tls: ListenerTls): Promise<void> {
     this.#handshaking.add(accepted);
     const secured = await acceptTls(this.#host, accepted, tls).catch((error: unknown) => {
-      this.#options.quotas?.release(accepted.remoteHost);
+      this.#options.quotas?.release(accepted.remoteHost, this.#isTls);
       // Health checks connect and leave without a word.
       this.#log[errorCode(error) === "ECONNRESET" ? "debug" : "info"]("Failed authentication", {
         listener: this.#options.listenerName,
@@ -207,7 +211,7 @@ export class Server {
       onClient: this.#options.onClient,
       routes: this.#routes,
       metrics: this.#metrics,
-      onClose: () => quotas?.release(remoteHost),
+      onClose: () => quotas?.release(remoteHost, this.#isTls),
       onDone: () => this.#connections.delete(served),
     });
     this.#connections.add(served);

@@ -1,3 +1,4 @@
+import { stateFamilies } from "../../host/state-limits.ts";
 import { certificateExpiryFamily } from "../../host/tls/expiry-metric.ts";
 import { family, labels, single, summary, type Family, type Histogram } from "../../lib/metrics.ts";
 import { voters } from "../config/ensemble.ts";
@@ -155,6 +156,7 @@ export function memberFamilies(server: ClientServer, database: Database): readon
       ["ZooKeeper clients", server.security.clientTls?.credentials.current],
       ["ZooKeeper quorum", server.security.quorum?.tls?.credentials.current],
     ]),
+    ...stateFamilies(() => server.role?.stateLimits ?? []),
     ...counters.map(([name, help, read]) => single("counter", name, help, read)),
     ...summaries.map(([name, help, observed]) => summary(name, help, options, () => [["", observed]])),
   ];

@@ -1,7 +1,5 @@
 /** A connection is not read while more than this much of its output is unread. */
 const UNREAD_BYTES_MAX = 4 * 1024 * 1024;
-/** Beyond this much for all clients, a connection is not read until all its output is gone. */
-const TOTAL_BYTES_TIGHT = 64 * 1024 * 1024;
 /** Beyond this much, connections are closed, first the one that has been behind for the longest. */
 export const TOTAL_UNREAD_BYTES_MAX = 256 * 1024 * 1024;
 /** Watch events, and responses to requests that were already accepted, may take one connection up to this much. */
@@ -18,6 +16,12 @@ export class OutputBudget {
   /** The connections whose sockets are full, oldest first. `largest` is the size of the largest write since then. */
   readonly #behind = new Map<Recipient, { bytes: number; largest: number }>();
   #totalBytes = 0;
+  readonly #bytesMax: number;
+
+  /** Beyond a quarter of `bytesMax`, a connection is not read until all its output is gone. */
+  constructor(bytesMax = TOTAL_UNREAD_BYTES_MAX) {
+    this.#bytesMax = bytesMax;
+  }
 
   /** Call after a write that filled the socket. Returns true if the connection must not be read until it drains. */
   wrote(recipient: Recipient, bytes: number): boolean {
@@ -28,8 +32,8 @@ export class OutputBudget {
     // One response may be as large as what it lists.
     if (entry.bytes - entry.largest > OWN_UNREAD_BYTES_MAX)
       recipient.refuse(`it has not read ${entry.bytes} bytes of responses and watch events`);
-    else if (this.#totalBytes - entry.largest > TOTAL_UNREAD_BYTES_MAX) this.#makeRoom(entry.largest);
-    return entry.bytes > UNREAD_BYTES_MAX || this.#totalBytes > TOTAL_BYTES_TIGHT;
+    else if (this.#totalBytes - entry.largest > this.#bytesMax) this.#makeRoom(entry.largest);
+    return entry.bytes > UNREAD_BYTES_MAX || this.#totalBytes > this.#bytesMax / 4;
   }
 
   /** The connection has drained, or its socket is closed. */
@@ -41,7 +45,7 @@ export class OutputBudget {
   #makeRoom(extraBytes: number): void {
     for (const [recipient, entry] of this.#behind) this.#recount(recipient, entry);
     for (const recipient of this.#behind.keys()) {
-      if (this.#totalBytes - extraBytes <= TOTAL_UNREAD_BYTES_MAX) return;
+      if (this.#totalBytes - extraBytes <= this.#bytesMax) return;
       recipient.refuse("clients leave too many responses unread, and this one has done so for the longest");
     }
   }

@@ -1,4 +1,5 @@
 import type { Host } from "../../host/host.ts";
+import type { StateLimit } from "../../host/state-limits.ts";
 import type { MemberConfig } from "../config/member-config.ts";
 import { juteLimits } from "../jute/limits.ts";
 import { ErrorCode } from "../protocol/errors.ts";
@@ -17,6 +18,7 @@ import { THIS_MEMBER, type CommitListener, type Committer, type Role } from "./r
 import type { SessionIds } from "./session-ids.ts";
 import { SessionTracker } from "./session-tracker.ts";
 import { Ticker } from "./ticker.ts";
+import { ZnodeLimit } from "./znode-limit.ts";
 
 const NO_BODY = Buffer.alloc(0);
 /** How often sessions are checked. Apache ZooKeeper checks once a tick, which would add up to 2 s to a failover. */
@@ -57,6 +59,7 @@ export interface PrimaryOptions {
 export class Primary implements Role {
   readonly mode: "standalone" | "leader";
   readonly outstandingMax: number;
+  readonly stateLimits: readonly StateLimit[];
   readonly #host: Host;
   readonly #options: PrimaryOptions;
   readonly #tracker: SessionTracker;
@@ -73,7 +76,10 @@ export class Primary implements Role {
     this.outstandingMax = Math.floor(config.globalOutstandingLimit / options.shares);
     const checkMs = Math.min(config.tickTime, EXPIRY_CHECK_MS_MAX);
     this.#tracker = new SessionTracker(checkMs, tree.sessions, host.clock.monotonicMs());
+    const memory = new ZnodeLimit(host, tree);
+    this.stateLimits = [memory.limit];
     this.#proposer = new Proposer({
+      memory,
       clock: host.clock,
       tree,
       lastZxid: options.lastZxid,
@@ -115,6 +121,7 @@ export class Primary implements Role {
     this.#options.committer.end();
     this.#sessionTicker.stop();
     this.#reaper.stop();
+    for (const limit of this.stateLimits) limit.close();
   }
 
   newSession(timeoutMs: number): SessionId {

@@ -10,6 +10,7 @@ import type { PrepareEnvironment, SessionAuthority } from "../tree/prepare.ts";
 import { PreparedState } from "../tree/prepared.ts";
 import type { DataTree } from "../tree/tree.ts";
 import type { SessionTracker } from "./session-tracker.ts";
+import type { ZnodeLimit } from "./znode-limit.ts";
 
 /** Returns the text of the requested config, whose version will be `zxid`. Undefined if reconfig is disabled. */
 export type Reconfigure = (request: ReconfigRequest, zxid: Zxid) => Buffer | ErrorCode;
@@ -21,6 +22,7 @@ export interface ProposerOptions {
   readonly lastZxid: Zxid;
   readonly policy: AclPolicy;
   readonly tracker: SessionTracker;
+  readonly memory: ZnodeLimit;
   readonly requestBytesMax: number;
   readonly reconfigure: Reconfigure | undefined;
 }
@@ -46,6 +48,7 @@ export class Proposer {
       state: new PreparedState(tree),
       policy: options.policy,
       owners: tree.options,
+      memory: options.memory,
       requestBytesMax: options.requestBytesMax,
       reconfigure: (request, { sessionId, owner }, id) => {
         if (options.reconfigure === undefined) return ErrorCode.reconfigDisabled;

@@ -1,5 +1,6 @@
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
+import { scaledTo } from "../../host/memory.ts";
 import type { Connection, Listener, ListenOptions } from "../../host/net.ts";
 import { listenWithRetry } from "../../host/listen-with-retry.ts";
 import { RequestBudget } from "../../host/request-budget.ts";
@@ -12,6 +13,7 @@ import { juteLimits } from "../jute/limits.ts";
 import { INVALID_SESSION, isPasswordOf, sessionPassword, type ConnectRequest } from "../protocol/connect.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { NO_SESSION, NO_ZXID, toHex, type SessionId } from "../protocol/ids.ts";
+import { LOOSE_WATCH_BYTES_MAX } from "../protocol/limits.ts";
 import { OpCode, Perms } from "../protocol/op-codes.ts";
 import { Handshakes } from "../security/handshakes.ts";
 import { closeMemberSecurity, type MemberSecurity } from "../security/member-security.ts";
@@ -25,7 +27,7 @@ import { ClientConnection, Hold, type ConnectionListener } from "./connection.ts
 import { ExpiryQueue } from "./expiry-queue.ts";
 import { runCommand, type ServerView } from "./four-letter-words.ts";
 import { NO_WATCHES, partsOfSetWatches, type WatchLists } from "./large-set-watches.ts";
-import { OutputBudget } from "./output-budget.ts";
+import { OutputBudget, TOTAL_UNREAD_BYTES_MAX } from "./output-budget.ts";
 import { ClientRequest, RequestPipeline } from "./pipeline.ts";
 import { connectReply, notification, plainReply } from "./replies.ts";
 import type { Role } from "./role.ts";
@@ -65,7 +67,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   readonly #log: Logger;
   readonly #tasks: TaskGroup;
   readonly #budget: RequestBudget;
-  readonly #output = new OutputBudget();
+  readonly #output: OutputBudget;
   readonly #connections = new Map<WatcherId, ClientConnection>();
   readonly #sessions = new Map<SessionId, ClientConnection>();
   readonly #connectionsByHost = new Map<string, number>();
@@ -95,7 +97,11 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
     this.#handshakes = new Handshakes(host);
     this.policy = this.#authenticator.policy;
     this.#tasks = new TaskGroup((error) => host.fail(error));
-    this.#budget = new RequestBudget(host, { bytesMax: REQUEST_BYTES_MAX, stallMsMax: config.maxSessionTimeout });
+    this.#output = new OutputBudget(scaledTo(host.memory, TOTAL_UNREAD_BYTES_MAX));
+    this.#budget = new RequestBudget(host, {
+      bytesMax: scaledTo(host.memory, REQUEST_BYTES_MAX),
+      stallMsMax: config.maxSessionTimeout,
+    });
     this.#idle = new ExpiryQueue(config.nioSessionlessCnxnTimeout);
     this.#idleTicker = new Ticker(host, config.nioSessionlessCnxnTimeout, (now) => {
       for (const connection of this.#idle.takeDue(now)) connection.destroy();
@@ -180,6 +186,8 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
 
   /** Starts accepting sessions in the given role. */
   serve(role: Role): void {
+    for (const table of [role.tree.watches.data, role.tree.watches.child])
+      table.looseBytesMax = scaledTo(this.host.memory, LOOSE_WATCH_BYTES_MAX);
     const pipeline = new RequestPipeline({
       clock: this.host.clock,
       policy: this.policy,

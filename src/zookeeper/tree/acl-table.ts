@@ -22,10 +22,16 @@ interface Counted extends Acl {
   uses: number;
 }
 
+function bytesOf({ key, entries }: Counted): number {
+  return 200 + 150 * entries.length + 2 * key.length;
+}
+
 export class AclTable {
   readonly #byKey = new Map<string, Counted>();
   readonly #byId = new Map<number, Counted>();
   #lastId = 0;
+  /** An estimate of the table's memory. */
+  bytes = 0;
 
   get size(): number {
     return this.#byKey.size;
@@ -45,6 +51,7 @@ export class AclTable {
     const counted = must(this.#byId.get(acl.id), `ACL ${acl.id}`);
     counted.uses -= 1;
     if (counted.uses > 0) return;
+    this.bytes -= bytesOf(counted);
     this.#byId.delete(counted.id);
     this.#byKey.delete(counted.key);
   }
@@ -56,6 +63,7 @@ export class AclTable {
 
   #add(id: number, key: string, entries: readonly AclEntry[]): Counted {
     const counted = { id, entries, key, uses: 0 };
+    this.bytes += bytesOf(counted);
     this.#byKey.set(key, counted);
     this.#byId.set(id, counted);
     this.#lastId = id;

@@ -35,6 +35,9 @@ export interface SessionAuthority {
   closing(session: SessionId): void;
 }
 
+/** What a write adds to the tree. */
+export type Growth = "znode" | "ephemeral" | "data" | "acl";
+
 /** The state for preparing writes during one leadership term, or on a standalone member. */
 export interface PrepareEnvironment {
   readonly state: PreparedState;
@@ -43,6 +46,8 @@ export interface PrepareEnvironment {
   readonly owners: OwnerOptions;
   /** A longer request could become a transaction too large for members to read back. */
   readonly requestBytesMax: number;
+  /** Whether there is memory for a write with this much data. Without it, there always is. */
+  readonly memory?: { admits(growth: Growth, path: string, bytes: number, origin: Origin): boolean };
   /** Returns the text of the requested configuration, whose version will be `zxid`, or an error code. */
   reconfigure(request: ReconfigRequest, origin: Origin, zxid: Zxid): Buffer | ErrorCode;
 }
@@ -120,6 +125,7 @@ export function prepareCreate(
   if (state.find(path) !== undefined) return ErrorCode.nodeExists;
   if (path.length > PATH_CHARS_MAX || !admitsQuota(context, path)) return ErrorCode.badArguments;
   if (ownershipOf(parent.owner, owners) === "session") return ErrorCode.noChildrenForEphemerals;
+  if (!hasRoom(context, mode.ephemeral ? "ephemeral" : "znode", path, request.data)) return ErrorCode.badArguments;
 
   const parentCVersion = (parent.cversion + 1) | 0;
   state.change(parent, zxid, { childCount: parent.childCount + 1, cversion: parentCVersion });
@@ -129,6 +135,10 @@ export function prepareCreate(
   if (type === OpCode.createContainer) return { type, record: { path, data, acl, parentCVersion } };
   if (type === OpCode.createTTL) return { type, record: { path, data, acl, parentCVersion, ttl } };
   return { type, record: { path, data, acl, ephemeral: mode.ephemeral, parentCVersion } };
+}
+
+function hasRoom({ environment, origin }: PrepareContext, growth: Growth, path: string, data: Buffer | null): boolean {
+  return environment.memory?.admits(growth, path, data?.length ?? 0, origin) ?? true;
 }
 
 /** A quota costs work on every write, and its stats znode a count of the subtree, which one request may cause once. */
@@ -199,6 +209,7 @@ export function prepareSetData(context: PrepareContext, request: SetDataRequest)
   if (typeof node === "number") return node;
   if (!permits(environment.policy, node.acl, Perms.write, context.origin.ids)) return ErrorCode.noAuth;
   if (!isExpected(request.version, node.version)) return ErrorCode.badVersion;
+  if (!hasRoom(context, "data", request.path, request.data)) return ErrorCode.badArguments;
   const version = (node.version + 1) | 0;
   environment.state.change(node, zxid, { version });
   return { type: OpCode.setData, record: { path: request.path, data: request.data, version } };
@@ -216,6 +227,7 @@ export function prepareSetAcl(context: PrepareContext, request: SetACLRequest): 
   if (node === undefined) return ErrorCode.noNode;
   if (!permits(policy, node.acl, Perms.admin, origin.ids)) return ErrorCode.noAuth;
   if (!isExpected(request.version, node.aversion)) return ErrorCode.badVersion;
+  if (acl.length > node.acl.length && !hasRoom(context, "acl", request.path, null)) return ErrorCode.badArguments;
   const aversion = (node.aversion + 1) | 0;
   state.change(node, zxid, { aversion, acl });
   return { type: OpCode.setACL, record: { path: request.path, acl, version: aversion } };

@@ -35,6 +35,7 @@ export class WatchTable {
   readonly #byPath = new Map<string, Map<WatcherId, number>>();
   readonly #byWatcher = new Map<WatcherId, Set<string>>();
   readonly #looseBytesByWatcher = new Map<WatcherId, number>();
+  looseBytesMax = LOOSE_WATCH_BYTES_MAX;
   #looseBytes = 0;
   #recursive = 0;
   #size = 0;
@@ -83,7 +84,7 @@ export class WatchTable {
     if (!this.has(path, watcher, LOOSE)) {
       const bytes = path.length + WATCH_BYTES;
       const own = this.#looseBytesByWatcher.get(watcher) ?? 0;
-      if (own + bytes > LOOSE_WATCH_BYTES_OWN && this.#looseBytes + bytes > LOOSE_WATCH_BYTES_MAX) return false;
+      if (own + bytes > LOOSE_WATCH_BYTES_OWN && this.#looseBytes + bytes > this.looseBytesMax) return false;
       this.#countLoose(watcher, bytes);
     }
     this.#add(path, watcher, mode | LOOSE);

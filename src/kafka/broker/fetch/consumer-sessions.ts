@@ -1,3 +1,4 @@
+import { Fill, type StateClient, type StateLimit } from "../../../host/state-limits.ts";
 import { must } from "../../../lib/assert.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { FetchSessionCache, type SessionCacheOptions } from "../../replication/fetch-session-cache.ts";
@@ -14,16 +15,22 @@ export interface SessionRequest {
   readonly forgotten: readonly PartitionKey[];
   /** When the request arrived. */
   readonly nowMs: number;
+  readonly client?: StateClient;
 }
 
 interface Options extends ConsumerSessionOptions {
   /** How many replicas this broker has. Without it, sessions may be of any size. */
   localPartitions?(): number;
+  /** Its usage is `bytes`. */
+  readonly limit?: StateLimit;
 }
 
 /** How many more partitions than this broker has a session may hold. A client with more must use full fetches. */
 const SURPLUS_PARTITIONS_MAX = 100;
 const TOPIC_LENGTH_MAX = 249;
+/** Estimates of the memory. */
+const SESSION_BYTES = 1500;
+const PARTITION_BYTES = 600;
 
 /** A session that is this old, or has been idle this long, can be evicted. */
 const EVICTION_MS = 120_000;
@@ -39,6 +46,12 @@ export class ConsumerSessions {
   constructor(options: SessionCacheOptions & Options) {
     this.#options = options;
     this.#cache = new FetchSessionCache(options);
+  }
+
+  get bytes(): number {
+    let bytes = 0;
+    for (const { size } of this.#cache.sessions) bytes += SESSION_BYTES + size * PARTITION_BYTES;
+    return bytes;
   }
 
   get size(): number {
@@ -64,7 +77,9 @@ export class ConsumerSessions {
     const sizeBefore = session.size;
     let fits = this.#fits(partitions) && this.#hasRoom(forgotten.length - sizeBefore);
     if (fits) session.update(partitions, forgotten);
-    fits &&= session.size <= sizeBefore || this.#hasRoom(session.size);
+    fits &&=
+      session.size <= sizeBefore ||
+      (this.#hasRoom(session.size) && this.#options.limit?.admits(request.client, Fill.reserve) !== false);
     if (fits && session.size > 0) return session;
     this.#cache.drop(session);
     return fits ? [] : ErrorCode.FETCH_SESSION_ID_NOT_FOUND;
@@ -86,6 +101,7 @@ export class ConsumerSessions {
       sessionEpoch !== INITIAL_EPOCH ||
       partitions.length === 0 ||
       !this.#fits(partitions) ||
+      !this.#reserveMemory(request) ||
       !this.#reserveSlot(request)
     )
       return NO_SESSION;
@@ -93,6 +109,20 @@ export class ConsumerSessions {
     for (const [index, requested] of partitions.entries()) session.add(requested, must(results[index], "a result"));
     session.endRequest();
     return session.id;
+  }
+
+  /** Sessions outlive their clients, so the idle ones go before they can cause a warning. */
+  #reserveMemory({ partitions, nowMs, client }: SessionRequest): boolean {
+    const { limit } = this.#options;
+    if (limit === undefined) return true;
+    const addedBytes = partitions.length * PARTITION_BYTES;
+    let excess = limit.bytes + addedBytes - Fill.recovered * limit.limitBytes;
+    for (const session of this.#cache.sessions) {
+      if (excess <= 0 || nowMs - session.lastUsedMs <= EVICTION_MS) break;
+      excess -= SESSION_BYTES + session.size * PARTITION_BYTES;
+      this.#cache.drop(session);
+    }
+    return limit.admits(client, Fill.full, addedBytes);
   }
 
   #reserveSlot(request: SessionRequest): boolean {

@@ -29,7 +29,8 @@ export function createPartitionsRoute(services: CreatePartitionsServices): Route
       actionOf: ({ name }) => onTopic("Alter", name),
       errorFirst: () => (services.deleting() === undefined ? ErrorCode.NOT_CONTROLLER : undefined),
     }),
-    async ({ topics, timeoutMs, validateOnly }, { meter, pace, repeated }) => {
+    async ({ topics, timeoutMs, validateOnly }, context) => {
+      const { meter, pace, repeated } = context;
       const deleting = services.deleting();
       let partitionsLeft = NEW_PARTITIONS_MAX;
 
@@ -52,7 +53,7 @@ export function createPartitionsRoute(services: CreatePartitionsServices): Route
         if (count > partitionsLeft) return resultOf(name, ErrorCode.POLICY_VIOLATION, tooManyPartitions);
         partitionsLeft -= count;
         pace.spend(count);
-        const growth = await services.topics.addPartitions(topic, validateOnly, meter);
+        const growth = await services.topics.addPartitions(topic, validateOnly, meter, context);
         if (growth.kind === "refused") return resultOf(name, growth.errorCode, growth.message);
         return { name, count: growth.znode.partitions.size };
       };

@@ -47,6 +47,7 @@ export function createTopicsRoute(services: CreateTopicsServices): Route {
     const outcomes = await services.topics.create(request.topics, {
       validateOnly: request.validateOnly,
       meter,
+      client: context,
       pace,
       repeated,
     });

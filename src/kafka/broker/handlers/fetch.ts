@@ -108,7 +108,7 @@ async function fetchAsConsumer(
 ): Promise<Input<typeof fetchResponse>> {
   const { apiVersion } = context;
   const pace = context.pace.isLong ? context.pace : undefined;
-  const sessionRequest = sessionRequestOf(request, apiVersion, services.clock.monotonicMs());
+  const sessionRequest = sessionRequestOf(request, context, services.clock.monotonicMs());
   if (pace !== undefined) await pace.pause();
   const begun = services.sessions.begin(sessionRequest);
   if (typeof begun === "number") return { errorCode: begun, responses: [] };
@@ -141,8 +141,10 @@ async function fetchAsConsumer(
   }
 }
 
-function sessionRequestOf(request: Request, apiVersion: number, nowMs: number): SessionRequest {
+function sessionRequestOf(request: Request, client: RequestContext, nowMs: number): SessionRequest {
+  const { apiVersion } = client;
   return {
+    client,
     sessionId: apiVersion < SESSIONS_FROM ? NO_SESSION : request.sessionId,
     sessionEpoch: apiVersion < SESSIONS_FROM ? FINAL_EPOCH : request.sessionEpoch,
     byTopicId: apiVersion >= TOPIC_IDS_FROM,

@@ -1,6 +1,7 @@
 import { ZERO_UUID } from "../../../codec/model.ts";
 import type { Decoded, Input } from "../../../codec/schema.ts";
 import type { Pace } from "../../../host/request-pacer.ts";
+import type { StateClient } from "../../../host/state-limits.ts";
 import { topicNameProblem } from "../../controller/create-topics.ts";
 import { isAuthorized, onTopic, permits } from "../../network/authorizer.ts";
 import { closeConnection, route, type RequestContext, type Route } from "../../network/request.ts";
@@ -20,7 +21,7 @@ export interface MetadataServices {
   isDemoted(): boolean;
   readonly autoCreateTopics: boolean;
   /** Creates a topic with the broker's defaults. Resolves with the error code. */
-  createTopic(topic: string, pace: Pace): Promise<number>;
+  createTopic(topic: string, pace: Pace, client: StateClient): Promise<number>;
   readonly offsetsTopic: Pick<CoordinatorTopic, "ensure">;
   readonly transactionTopic: Pick<CoordinatorTopic, "ensure">;
 }
@@ -170,7 +171,7 @@ export function metadataRoute(services: MetadataServices): Route {
     }
     if (!autoCreates) return failedTopic(name, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
     if (topicNameProblem(name) !== undefined) return failedTopic(name, ErrorCode.INVALID_TOPIC_EXCEPTION);
-    const error = creations.left-- > 0 ? await services.createTopic(name, context.pace) : ErrorCode.NONE;
+    const error = creations.left-- > 0 ? await services.createTopic(name, context.pace, context) : ErrorCode.NONE;
     return failedTopic(
       name,
       error === ErrorCode.NONE || error === ErrorCode.TOPIC_ALREADY_EXISTS ? ErrorCode.LEADER_NOT_AVAILABLE : error,

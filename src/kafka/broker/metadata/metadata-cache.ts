@@ -44,6 +44,8 @@ export class MetadataCache {
   #controllerEpoch = 0;
   readonly #waiters = new Set<() => boolean>();
   #version = 0;
+  #partitionTotal = 0;
+  readonly #replicaCounts = new Map<number, number>();
   #topicsVersion = 0;
 
   /** Increases with every change. */
@@ -56,11 +58,33 @@ export class MetadataCache {
     return this.#topicsVersion;
   }
 
+  get partitionTotal(): number {
+    return this.#partitionTotal;
+  }
+
+  /** The replicas of all partitions, divided among the brokers that are live or have one. */
+  get replicasPerBroker(): number {
+    const total = [...this.#replicaCounts.values()].reduce((sum, count) => sum + count, 0);
+    return total / Math.max(1, this.#brokers.size, this.#replicaCounts.size);
+  }
+
+  #count(partition: Pick<PartitionMetadata, "replicas"> | undefined, change: 1 | -1): void {
+    if (partition === undefined) return;
+    this.#partitionTotal += change;
+    for (const id of partition.replicas) {
+      const count = (this.#replicaCounts.get(id) ?? 0) + change;
+      if (count === 0) this.#replicaCounts.delete(id);
+      else this.#replicaCounts.set(id, count);
+    }
+  }
+
   /** Call before an update that holds all topics. */
   forgetTopics(): void {
     this.#version++;
     this.#topicsVersion++;
     this.#topics.clear();
+    this.#partitionTotal = 0;
+    this.#replicaCounts.clear();
   }
 
   /** Applies an UpdateMetadata request. Returns the deleted partitions, including those that were not cached. */
@@ -91,6 +115,8 @@ export class MetadataCache {
         const partitions = this.#topics.get(topic.topicName) ?? new Map<number, PartitionMetadata>();
         if (partitions.size === 0) this.#topicsVersion++;
         this.#topics.set(topic.topicName, partitions);
+        this.#count(state, 1);
+        this.#count(partitions.get(state.partitionIndex), -1);
         partitions.set(state.partitionIndex, {
           topic: topic.topicName,
           partition: state.partitionIndex,
@@ -178,6 +204,7 @@ export class MetadataCache {
   remove(topic: string, partition: number): void {
     this.#version++;
     const partitions = this.#topics.get(topic);
+    this.#count(partitions?.get(partition), -1);
     partitions?.delete(partition);
     if (partitions?.size === 0) {
       this.#topicsVersion++;

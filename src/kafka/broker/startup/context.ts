@@ -1,5 +1,6 @@
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
+import type { StateLimit } from "../../../host/state-limits.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import type { ClientSecurity } from "../../client/security.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
@@ -41,6 +42,8 @@ export interface StartupContext {
   readonly authorizer: Authorizer;
   /** Undefined without authorizer.class.name. */
   readonly acls: AclStore | undefined;
+  /** Each phase adds the limits of the state that it keeps for clients. */
+  readonly stateLimits: StateLimit[];
   readonly membership: Readonly<Membership>;
 }
 

@@ -1,5 +1,6 @@
 import { scaledTo } from "../../../host/memory.ts";
 import { SpaceProbe } from "../../../host/space-probe.ts";
+import { StateLimit } from "../../../host/state-limits.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
 import { ParallelValidation } from "../../log/work/parallel-validation.ts";
 import type { Route } from "../../network/request.ts";
@@ -177,6 +178,16 @@ function dataRoutes(context: StartupContext, services: RouteServices, topicIds: 
   const { work } = services.logs;
   const { replicas, inSyncMin } = services.replication;
   const { offsetsTopic, transactionTopic, verifier } = services.coordinators;
+  const limit: StateLimit = new StateLimit(host, "fetch_sessions", { bytes: () => sessions.bytes });
+  context.stateLimits.push(limit);
+  const sessions = new ConsumerSessions({
+    slots: config.maxIncrementalFetchSessionCacheSlots,
+    random: host.random,
+    timers: host.timers,
+    traffic: replicas.traffic,
+    localPartitions: () => replicas.partitions.length,
+    limit,
+  });
   return [
     metadataRoute({
       clusterId,
@@ -184,7 +195,7 @@ function dataRoutes(context: StartupContext, services: RouteServices, topicIds: 
       topicIds,
       isDemoted: () => context.membership.demoted.has(context.brokerId),
       autoCreateTopics: config.autoCreateTopicsEnable,
-      createTopic: (topic, pace) => topics.createWithDefaults(topic, pace),
+      createTopic: (topic, pace, client) => topics.createWithDefaults(topic, pace, client),
       offsetsTopic,
       transactionTopic,
     }),
@@ -206,13 +217,7 @@ function dataRoutes(context: StartupContext, services: RouteServices, topicIds: 
       metadata,
       replicas,
       topicIds,
-      sessions: new ConsumerSessions({
-        slots: config.maxIncrementalFetchSessionCacheSlots,
-        random: host.random,
-        timers: host.timers,
-        traffic: replicas.traffic,
-        localPartitions: () => replicas.partitions.length,
-      }),
+      sessions,
       clock: host.clock,
       timers: host.timers,
       work,

@@ -111,7 +111,9 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     topicIds: new TopicIds(zookeeper, clusterId),
     ...(await startAuthorizer(options, { zookeeper, tasks: connection.tasks }, shutdown)),
     membership,
+    stateLimits: [],
   };
+  shutdown.add(() => context.stateLimits.forEach((limit) => limit.close()));
 
   shutdown.add(() => context.tls.close());
 
@@ -140,6 +142,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   const topics = createTopicAdmin(context);
   const coordinators = createCoordinators(context, replication, topics);
   const { groups, transactions, verifier } = coordinators;
+  context.stateLimits.push(logs.producers.limit, ...groups.limits, ...transactions.limits, topics.limit);
 
   const routes = await createRoutes(context, { logs, replication, coordinators, topics });
   shutdown.add(() => routes.close());
@@ -215,7 +218,6 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     if (connection.client.state !== "connected") return "not connected to ZooKeeper";
     return routes.servesClients() ? undefined : "waiting for metadata from the controller";
   };
-  const limits = [logs.producers.limit, ...groups.limits, ...transactions.limits];
   const families = brokerFamilies({
     clock: host.clock,
     timers: host.timers,
@@ -239,7 +241,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
       "Memory of responses that clients have not read",
       () => unsent.bytes,
     ),
-    stateFamilies(() => limits),
+    stateFamilies(() => context.stateLimits),
     single(
       "counter",
       "odradek_producers_expired_early_total",

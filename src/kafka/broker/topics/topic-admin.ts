@@ -1,5 +1,6 @@
 import type { Host } from "../../../host/host.ts";
 import { Pace, WAITING_ITEMS_MAX } from "../../../host/request-pacer.ts";
+import type { StateClient, StateLimit } from "../../../host/state-limits.ts";
 import { must } from "../../../lib/assert.ts";
 import { createTopicConfigs } from "../../config/alter.ts";
 import {
@@ -11,6 +12,7 @@ import {
 import type { Candidate } from "../../controller/assignment.ts";
 import {
   createTopic,
+  partitionsMax,
   planTopicsInSteps,
   type CreatableTopic,
   type TopicPlan,
@@ -24,6 +26,7 @@ import { sendOne, exists, ZkCode } from "../../znodes/requests.ts";
 import { isOutage, type RunOptions, type ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import { waitForMetadata } from "../metadata/wait.ts";
+import { PartitionLimit } from "./partition-limit.ts";
 
 export interface TopicAdminOptions {
   readonly host: Host;
@@ -45,6 +48,7 @@ export interface TopicAdminOptions {
 
 interface WriteOptions extends RunOptions {
   readonly validateOnly: boolean;
+  readonly client?: StateClient | undefined;
   readonly meter?: RequestMeter | undefined;
   readonly pace?: Pace | undefined;
   /** The topics that the request named more than once. */
@@ -65,14 +69,24 @@ export type TopicOutcome =
  */
 export class TopicAdmin {
   readonly #options: TopicAdminOptions;
+  readonly #partitions: PartitionLimit;
 
   constructor(options: TopicAdminOptions) {
     this.#options = options;
+    this.#partitions = new PartitionLimit(options.host, options.metadata);
+  }
+
+  get limit(): StateLimit {
+    return this.#partitions.limit;
   }
 
   /** Creates a topic with the broker's defaults, without waiting for its leaders. */
-  createWithDefaults(name: string, pace?: Pace): Promise<ErrorCode> {
-    return this.autoCreate({ name, numPartitions: -1, replicationFactor: -1, assignments: [], configs: [] }, pace);
+  createWithDefaults(name: string, pace?: Pace, client?: StateClient): Promise<ErrorCode> {
+    return this.autoCreate(
+      { name, numPartitions: -1, replicationFactor: -1, assignments: [], configs: [] },
+      pace,
+      client,
+    );
   }
 
   /**
@@ -80,13 +94,19 @@ export class TopicAdmin {
    * rack error to. Resolves with LEADER_NOT_AVAILABLE while ZooKeeper is down, because the client's request may also
    * name existing topics. Source: AdminZkClient.getBrokerMetadatas, RackAwareMode.Safe.
    */
-  async autoCreate(topic: CreatableTopic, pace?: Pace): Promise<ErrorCode> {
+  async autoCreate(topic: CreatableTopic, pace?: Pace, client?: StateClient): Promise<ErrorCode> {
     const candidates = this.#candidates();
     const brokers = candidates.some(({ rack }) => rack === null)
       ? candidates.map(({ id }) => ({ id, rack: null }))
       : candidates;
     try {
-      const [outcome] = await this.#create([topic], { validateOnly: false, brokers, pace, unlessStalled: true });
+      const [outcome] = await this.#create([topic], {
+        validateOnly: false,
+        brokers,
+        pace,
+        client,
+        unlessStalled: true,
+      });
       return outcome === undefined || outcome.kind === "done" ? ErrorCode.NONE : outcome.errorCode;
     } catch (error) {
       if (isOutage(error)) return ErrorCode.LEADER_NOT_AVAILABLE;
@@ -141,6 +161,9 @@ export class TopicAdmin {
     const { zookeeper } = this.#options;
     if (!options.validateOnly && options.meter?.admitMutations(plan.replicas.length) === false)
       return failed(plan.name, ErrorCode.THROTTLING_QUOTA_EXCEEDED, OVER_QUOTA);
+    if (!this.#partitions.admits(plan.name, plan.replicas.length, replicationFactorOf(plan), options.client))
+      return failed(plan.name, ErrorCode.POLICY_VIOLATION, this.limit.refusal);
+    if (options.validateOnly) this.#partitions.forget(plan.name);
     const isTaken = options.validateOnly
       ? (await zookeeper.run(sendOne(exists(paths.topic(plan.name))))).code === ZkCode.OK
       : (await zookeeper.run(createTopic(plan), options)) !== ErrorCode.NONE;
@@ -149,9 +172,21 @@ export class TopicAdmin {
       : { kind: "done", plan };
   }
 
-  addPartitions(requested: PartitionsToAdd, validateOnly: boolean, meter?: RequestMeter): Promise<AddPartitionsResult> {
-    const admits = (count: number): boolean => meter?.admitMutations(count) ?? true;
-    return this.#options.zookeeper.run(addPartitions(requested, { brokers: this.#candidates(), validateOnly, admits }));
+  async addPartitions(
+    requested: PartitionsToAdd,
+    validateOnly: boolean,
+    meter?: RequestMeter,
+    client?: StateClient,
+  ): Promise<AddPartitionsResult> {
+    const { metadata, zookeeper } = this.#options;
+    const { name, count } = requested;
+    const replicas = metadata.partition(name, 0)?.replicas.length;
+    if (replicas !== undefined && count <= partitionsMax && !this.#partitions.admits(name, count, replicas, client))
+      return { kind: "refused", errorCode: ErrorCode.POLICY_VIOLATION, message: this.limit.refusal };
+    const admits = (added: number): boolean => meter?.admitMutations(added) ?? true;
+    const result = await zookeeper.run(addPartitions(requested, { brokers: this.#candidates(), validateOnly, admits }));
+    if (validateOnly || result.kind === "refused") this.#partitions.forget(name);
+    return result;
   }
 
   /** Resolves with false if the topic does not exist. */

@@ -137,7 +137,6 @@ export class GroupCoordinator {
   async close(): Promise<void> {
     this.#driver.stop();
     this.#driver.run(() => this.#core.finishSweeps());
-    for (const limit of this.limits) limit.close();
     await this.#topic.close();
     await this.#tasks.settled();
     this.#driver.assertAllAnswered();

@@ -108,7 +108,6 @@ export class TransactionCoordinator {
   /** Unloads all transactions and fails waiting requests with NOT_COORDINATOR. */
   async close(): Promise<void> {
     this.#driver.stop();
-    for (const limit of this.limits) limit.close();
     await this.#topic.close();
     this.#driver.assertAllAnswered();
   }
