@@ -35,6 +35,22 @@ groups:
         annotations:
           summary: "The event loop of the {{ $labels.loop }} on {{ $labels.instance }} lags by {{ $value | humanizeDuration }}"
           runbook: docs/alerts.md#odradekeventlooplag
+      - alert: OdradekHeapHigh
+        expr: odradek_heap_live_bytes{job=~"odradek.*"} / odradek_heap_limit_bytes{job=~"odradek.*"} > 0.8
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its heap"
+          runbook: docs/alerts.md#odradekheaphigh
+      - alert: OdradekClientStateHigh
+        expr: odradek_state_bytes{job=~"odradek.*"} / odradek_state_limit_bytes{job=~"odradek.*"} > 0.8
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory for {{ $labels.kind }}"
+          runbook: docs/alerts.md#odradekclientstatehigh
       - alert: OdradekOpenFilesHigh
         expr: |
           process_open_fds{job=~"odradek.*"}

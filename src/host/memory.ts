@@ -9,6 +9,8 @@ export interface Memory {
   readonly bytes: number;
   /** The part for long-lived objects. */
   readonly heapBytes: number;
+  /** What this thread's heap held after the last full garbage collection. */
+  liveHeapBytes?(): number;
 }
 
 export function memoryOf(bytes: number, heapBytesMax = Infinity): Memory {

@@ -28,7 +28,7 @@ export interface EndpointAddress {
 
 /** Observes a component in this thread, adding event loop metrics. `current` returns undefined until it has started. */
 export function observed(host: RealHost, name: "broker" | "member", current: () => Observation | undefined): Observed {
-  const loop = loopFamilies(name, host.callbacks);
+  const loop = loopFamilies(name, host.callbacks, host.memory);
   return {
     name,
     observe() {

@@ -47,6 +47,11 @@ const states = (state: string): Series =>
     ]),
   );
 const disk = (percent: number): Series => ({ odradek_disk_available_bytes: percent, odradek_disk_size_bytes: 100 });
+const heap = (percent: number): Series => ({ odradek_heap_live_bytes: percent, odradek_heap_limit_bytes: 100 });
+const groups = (percent: number): Series => ({
+  'odradek_state_bytes{kind="groups"}': percent,
+  'odradek_state_limit_bytes{kind="groups"}': 100,
+});
 const files = (open: number): Series => ({ process_open_fds: open, process_max_fds: 1000 });
 const scrubbed = (age: number): Series => ({ odradek_scrubber_age_seconds: age, odradek_scrubber_period_seconds: 100 });
 const lagReport = (omitted: number, unknown: number | string): Series => ({
@@ -64,6 +69,8 @@ const CASES: Readonly<Record<string, Case>> = {
     fires: { nodejs_eventloop_lag_p99_seconds: 0.2 },
     quiet: [{ nodejs_eventloop_lag_p99_seconds: 0.05 }, { nodejs_eventloop_lag_p99_seconds: "5 0x10" }],
   },
+  HeapHigh: { minute: 10, fires: heap(81), quiet: [heap(80)] },
+  ClientStateHigh: { minute: 5, fires: groups(81), quiet: [groups(80)] },
   OpenFilesHigh: { minute: 15, fires: files(600), quiet: [files(400)] },
   CertificateExpiring: { minute: 60, fires: { [EXPIRY]: 20 * DAY_S }, quiet: [{ [EXPIRY]: 22 * DAY_S }] },
   CertificateAboutToExpire: { minute: 5, fires: { [EXPIRY]: 1 }, quiet: [{ [EXPIRY]: 4 * DAY_S }] },

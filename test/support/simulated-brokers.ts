@@ -1,5 +1,6 @@
 import type { Decoded, Input } from "../../src/codec/schema.ts";
 import type { Host } from "../../src/host/host.ts";
+import type { Memory } from "../../src/host/memory.ts";
 import type { SimNode } from "../../src/host/sim/node.ts";
 import { World } from "../../src/host/sim/world.ts";
 import type { Broker } from "../../src/kafka/broker/broker.ts";
@@ -19,6 +20,7 @@ export interface SimulatedBrokersOptions {
   /** Lines of server.properties for every broker. They override the defaults. */
   readonly settings?: readonly string[];
   readonly seed?: number;
+  readonly zookeeperMemory?: Memory;
   /** How many log lines each node keeps. */
   readonly logLinesMax?: number;
   /** Replaces the normal startup, to pass options that server.properties cannot express. */
@@ -46,7 +48,7 @@ export class SimulatedBrokers {
     this.#options = options;
     this.zookeeperNode = this.world.addNode("zookeeper");
     this.clientNode = this.world.addNode("client");
-    spawn(this.zookeeperNode.host, (host) => {
+    spawn({ ...this.zookeeperNode.host, memory: options.zookeeperMemory ?? this.zookeeperNode.memory }, (host) => {
       const main = parseProperties("dataDir=/zookeeper\nclientPort=2181\ntickTime=500\n", "zoo.cfg");
       return StandaloneMember.start(
         host,

@@ -1,8 +1,10 @@
 import type { CheckResult, Finding } from "../finding.ts";
+import { isRunning } from "../health/facts.ts";
 import { checkAddresses } from "./check-addresses.ts";
 import { checkCluster, checkPartitions } from "./check-cluster.ts";
 import { checkIds } from "./check-ids.ts";
 import { checkDisks, checkFiles, checkLimits, checkUnits } from "./check-machine.ts";
+import { checkMemory } from "./check-memory.ts";
 import { checkReplication } from "./check-replication.ts";
 import { checkSecurity } from "./check-security.ts";
 import { servicesOf, type Facts } from "./facts.ts";
@@ -55,6 +57,12 @@ const CHECKS: readonly Check[] = [
     run: checkReplication,
   },
   { name: "partitions", title: "Partitions", skip: needsBroker, run: checkPartitions },
+  {
+    name: "memory",
+    title: "Memory",
+    skip: ({ cluster }) => (cluster !== undefined && isRunning(cluster) ? undefined : "no server responds"),
+    run: checkMemory,
+  },
   {
     name: "security",
     title: "Encryption and certificates",

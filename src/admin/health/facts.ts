@@ -1,3 +1,4 @@
+import type { MemoryPressure } from "../../host/memory-pressure.ts";
 import type { PartitionDescription } from "../../kafka/client/cluster-admin.ts";
 import type { HealthReport } from "../../kafka/znodes/health.ts";
 import type { Address } from "../../lib/address.ts";
@@ -109,6 +110,8 @@ export interface BrokerFacts {
   readonly protocol?: string | undefined;
   /** The log directories that refuse produce requests for lack of space. */
   readonly fullDirectories?: readonly string[];
+  /** Set if something is near its limit. */
+  readonly memory?: readonly MemoryPressure[] | undefined;
   /** The values in effect, and those of them that were set with kafka-configs.sh. */
   readonly settings: ReplicationSettings;
   readonly dynamicSettings: ReplicationSettings;

@@ -1,4 +1,5 @@
 import type { Host } from "../../host/host.ts";
+import { parsePressure, PRESSURE_CONFIG } from "../../host/memory-pressure.ts";
 import type { ClusterMetadata } from "../../kafka/client/kafka-client.ts";
 import { protocolOf } from "../../kafka/client/security.ts";
 import type { BrokerRegistration } from "../../kafka/znodes/broker.ts";
@@ -201,6 +202,7 @@ async function surveyBroker(id: number, { probes, probe, metadata, znodes }: Bro
     protocol: configs.find(({ name }) => name === "inter.broker.protocol.version")?.value ?? undefined,
     fullDirectories:
       usable !== undefined && advertised?.error === undefined ? await probes.fullDirectories(usable, id) : [],
+    memory: parsePressure(configs.find(({ name }) => name === PRESSURE_CONFIG)?.value),
     settings: replicationSettings(configs),
     dynamicSettings: replicationSettings(configs.filter(({ source }) => source.startsWith("DYNAMIC_"))),
   };

@@ -29,8 +29,21 @@ function heapLimitBytes(): number {
   return Math.min(mib > 0 ? mib * MIB : Infinity, getHeapStatistics().heap_size_limit);
 }
 
+let collectedBytes = 0;
+/** Its callback follows each full collection. Unlike an observer of them, it costs nothing for the frequent small ones. */
+let collections: FinalizationRegistry<undefined> | undefined;
+
+function watchCollections(): void {
+  collectedBytes = getHeapStatistics().used_heap_size;
+  (collections ??= new FinalizationRegistry(watchCollections)).register({}, undefined);
+}
+
 export function realMemory(): Memory {
   const heapBytes = heapLimitBytes();
   const wanted = memorySetting(process.env) ?? 2 * heapBytes;
-  return memoryOf(Math.min(wanted, process.constrainedMemory() || Infinity, totalmem()), heapBytes);
+  if (collections === undefined) watchCollections();
+  return {
+    ...memoryOf(Math.min(wanted, process.constrainedMemory() || Infinity, totalmem()), heapBytes),
+    liveHeapBytes: () => Math.min(collectedBytes, getHeapStatistics().used_heap_size),
+  };
 }

@@ -9,6 +9,7 @@ import {
 import process from "node:process";
 import { BUILD } from "../../lib/build.ts";
 import { histogram, Histogram, labels, line, single, family, type Family } from "../../lib/metrics.ts";
+import type { Memory } from "../memory.ts";
 import type { CallbackTimes } from "./callbacks.ts";
 import { openFileLimit } from "./descriptors.ts";
 
@@ -28,7 +29,7 @@ const GC_KINDS: Readonly<Record<number, string>> = { 1: "minor", 4: "major", 8: 
  * dashboards work. The idle ratio is also exported under the names of the Kafka thread pools that the loop replaces.
  * The `loop` label distinguishes the loops of one process. Lag and idle ratio cover the time since the last scrape.
  */
-export function loopFamilies(loop: string, callbacks: CallbackTimes): readonly Family[] {
+export function loopFamilies(loop: string, callbacks: CallbackTimes, memory: Memory): readonly Family[] {
   const label = labels({ loop });
   callbacks.begin();
   const delay = monitorEventLoopDelay({ resolution: DELAY_RESOLUTION_MS });
@@ -107,6 +108,8 @@ export function loopFamilies(loop: string, callbacks: CallbackTimes): readonly F
     ),
     heap("nodejs_heap_size_total_bytes", "Heap size of this thread", ({ heapTotal }) => heapTotal),
     heap("nodejs_heap_size_used_bytes", "Heap in use by this thread", ({ heapUsed }) => heapUsed),
+    gauge("odradek_heap_live_bytes", "Heap in use after the last full collection", () => memory.liveHeapBytes?.() ?? 0),
+    gauge("odradek_heap_limit_bytes", "The heap's part of the server's memory", () => memory.heapBytes),
     heap("nodejs_external_memory_bytes", "Off-heap memory, including buffers", ({ external }) => external),
   ];
 }

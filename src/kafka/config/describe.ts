@@ -1,3 +1,4 @@
+import { PRESSURE_CONFIG } from "../../host/memory-pressure.ts";
 import { BUILD, BUILD_CONFIG } from "../../lib/build.ts";
 import { brokerKeys } from "./broker-keys.ts";
 import { brokerSynonyms, effectiveProperties, isDynamic, isDynamicOnly, type BrokerLayers } from "./dynamic.ts";
@@ -59,12 +60,15 @@ export interface DescribeOptions {
 
 /** Not a setting: it is described so that tools can tell which build a broker runs. */
 const BUILD_KEY = { type: "string", doc: "The version and commit of Odradek that the broker runs" } as const;
+const PRESSURE_KEY = { type: "string", doc: "What is near its memory limit on the broker" } as const;
 
 /** Every config of this broker, including unknown keys (kafka/server/AdminManager.scala, describeConfigs). */
-export function describeBroker(layers: BrokerLayers, options: DescribeOptions): ConfigEntry[] {
+export function describeBroker(layers: BrokerLayers, options: DescribeOptions, pressure?: string): ConfigEntry[] {
   const properties = effectiveProperties(layers);
   const names = new Set([...Object.keys(brokerKeys), ...properties.keys(), BUILD_CONFIG]);
+  if (pressure !== undefined) names.add(PRESSURE_CONFIG);
   return wanted(names, options).map((name) => {
+    if (name === PRESSURE_CONFIG) return entry(name, pressure ?? null, PRESSURE_KEY, [], { readOnly: true, options });
     if (name === BUILD_CONFIG) return entry(name, BUILD.build, BUILD_KEY, [], { readOnly: true, options });
     const spec = specOf(name);
     const text = properties.get(name)?.value;

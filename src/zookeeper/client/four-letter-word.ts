@@ -1,4 +1,5 @@
 import type { Host } from "../../host/host.ts";
+import { parsePressure, type MemoryPressure } from "../../host/memory-pressure.ts";
 import { formatAddress } from "../../lib/address.ts";
 import { validBuild } from "../../lib/build.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
@@ -48,6 +49,7 @@ export type MemberState =
       readonly mode: MemberMode;
       readonly build?: string | undefined;
       readonly problem?: MemberProblem;
+      readonly memory?: readonly MemoryPressure[];
     }
   /** It runs, but is not part of a quorum. */
   | { readonly kind: "waiting"; readonly isReadOnly?: true; readonly problem?: MemberProblem }
@@ -72,7 +74,9 @@ export async function memberState(
     const mode = MODES.find((known) => known === /^Mode: (\S+)$/m.exec(response)?.[1]);
     const problem = problemIn(response);
     const reported = problem && { problem };
-    if (mode !== undefined) return { kind: "serving", mode, build: memberBuild(response), ...reported };
+    const memory = parsePressure(/^Memory pressure: (\S+)$/m.exec(response)?.[1]);
+    if (mode !== undefined)
+      return { kind: "serving", mode, build: memberBuild(response), ...reported, ...(memory && { memory }) };
     if (/^Mode: read-only$/m.test(response)) return { kind: "waiting", isReadOnly: true, ...reported };
     return response.includes("not currently serving") ? { kind: "waiting", ...reported } : { kind: "silent" };
   } catch (error) {

@@ -1,5 +1,6 @@
 import type { Disk } from "../../host/disk.ts";
 import type { Host } from "../../host/host.ts";
+import { formatPressure } from "../../host/memory-pressure.ts";
 import { must } from "../../lib/assert.ts";
 import { formatted, multiline, printable, type Printable } from "../../lib/printable.ts";
 import { formatEnsemble } from "../config/ensemble.ts";
@@ -28,7 +29,7 @@ export interface ConnectionView {
 
 /** The parts of the server that four-letter words and the AdminServer report or reset. */
 export interface ServerView {
-  readonly host: Pick<Host, "clock" | "disk" | "hostName">;
+  readonly host: Pick<Host, "clock" | "disk" | "hostName" | "memory">;
   readonly config: ServerConfig;
   readonly port: number | undefined;
   /** Undefined while the server is not serving requests. */
@@ -179,6 +180,7 @@ function versionLines(role: Role): string {
 }
 
 function serverLines(server: ServerView, role: Role): string {
+  const pressure = formatPressure(server.host.memory, role.stateLimits ?? []);
   const { latency, packetsReceived, packetsSent } = server.stats;
   return lines([
     `Latency min/avg/max: ${latency.min}/${latency.average}/${latency.max}`,
@@ -190,6 +192,7 @@ function serverLines(server: ServerView, role: Role): string {
     `Mode: ${role.mode}`,
     `Node count: ${role.tree.nodeCount}`,
     ...proposalSizes(role),
+    ...(pressure === undefined ? [] : [`Memory pressure: ${pressure}`]),
   ]);
 }
 

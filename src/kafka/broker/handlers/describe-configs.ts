@@ -38,6 +38,7 @@ export interface DescribeConfigsServices {
   readonly settings: Pick<BrokerSettings, "layers" | "config">;
   readonly zookeeper: ZooKeeperSession;
   readonly log: Logger;
+  memoryPressure?(): string | undefined;
 }
 
 type Result = Input<typeof describeConfigsResponse>["results"][number];
@@ -149,6 +150,6 @@ async function entriesOf(
   const problem = notThisBroker(resourceName, brokerId);
   if (problem !== undefined) return problem;
   return resourceType === ResourceType.broker
-    ? describeBroker(settings.layers, options)
+    ? describeBroker(settings.layers, options, services.memoryPressure?.())
     : describeLoggers(services.log, options.keys);
 }

@@ -1,3 +1,4 @@
+import { formatPressure } from "../../../host/memory-pressure.ts";
 import { scaledTo } from "../../../host/memory.ts";
 import { SpaceProbe } from "../../../host/space-probe.ts";
 import { StateLimit } from "../../../host/state-limits.ts";
@@ -248,7 +249,14 @@ function adminRoutes(context: StartupContext, services: RouteServices, topicIds:
     describeLogDirsRoute({ logs, replicas, space: new SpaceProbe(host.timers, host.disk) }),
     describeUserScramCredentialsRoute(zookeeper),
     alterUserScramCredentialsRoute(zookeeper, isController),
-    describeConfigsRoute({ brokerId, metadata, settings, zookeeper, log: context.log }),
+    describeConfigsRoute({
+      brokerId,
+      metadata,
+      settings,
+      zookeeper,
+      log: context.log,
+      memoryPressure: () => formatPressure(host.memory, context.stateLimits),
+    }),
     listConfigResourcesRoute({
       metadata,
       configuredGroups: () => Array.from(context.groupConfigs.names, desanitizeName),

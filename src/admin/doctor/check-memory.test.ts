@@ -1,0 +1,48 @@
+import { expect, test } from "vitest";
+import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { crash, smallCluster } from "../../../test/support/small-cluster.ts";
+import { TransactionCluster } from "../../../test/support/transaction-cluster.ts";
+import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
+import { surveyCluster } from "../health/survey.ts";
+import { diagnose } from "./diagnose.ts";
+
+async function findings({ world, clientNode }) {
+  const target = { bootstrap: [{ host: "kafka1", port: 9092 }], zookeeper: undefined };
+  const cluster = await world.settle(surveyCluster(clientNode.host, target, { timeoutMs: 2000, thorough: false }));
+  return diagnose({ nodes: [], cluster })
+    .find(({ name }) => name === "memory")
+    .findings.map(({ severity, message }) => `${severity}: ${message}`);
+}
+
+test("reports a broker's state near its limit, and its heap", async () => {
+  const cluster = await smallCluster("partitions", 260_000);
+  expect(await findings(cluster.brokers)).toEqual([]);
+  for (let count = 0; count < 14; count++) await cluster.createTopic(`t${count}`, [1]);
+  const node = cluster.brokers.node(1);
+  node.memory = { ...node.memory, liveHeapBytes: () => 0.9 * node.memory.heapBytes };
+  await crash(cluster);
+  expect(await findings(cluster.brokers)).toEqual([
+    "problem: Broker 1 uses 90 % of its heap.",
+    "warning: Broker 1 uses 85 % of its memory for partitions.",
+  ]);
+});
+
+test("a member at its limit refuses new znodes, is reported, and still serves Kafka", async () => {
+  const brokers = new SimulatedBrokers(1, { zookeeperMemory: { bytes: 2 ** 30, heapBytes: 100_000 } });
+  await brokers.start(1);
+  const client = new ZooKeeperClient(brokers.clientNode.host, { connect: "zookeeper:2181", sessionTimeoutMs: 6000 });
+  client.start();
+  const works = async (request) => (await brokers.world.settle(request)).ok;
+  let count = 0;
+  while (count < 100 && (await works(client.create(`/job-${count}`, Buffer.alloc(1000))))) count++;
+  expect(count).toBeLessThan(40);
+  expect(await works(client.setData("/job-0", Buffer.alloc(5000)))).toBe(true);
+  expect(await works(client.setData("/job-0", Buffer.alloc(50_000)))).toBe(false);
+  await brokers.stop(1);
+  await brokers.start(1);
+  await brokers.world.run({ forMs: 500 });
+  await new TransactionCluster(brokers).createTopic("t", [1]);
+  expect(await findings(brokers)).toEqual([expect.stringMatching(/^problem: .*member.*znodes, and refuses new ones/)]);
+  for (let index = 0; index < 10; index++) expect(await works(client.delete(`/job-${index}`))).toBe(true);
+  expect(await works(client.create("/new", null))).toBe(true);
+});

@@ -1,0 +1,31 @@
+import type { MemoryPressure } from "../../host/memory-pressure.ts";
+import { stateAction } from "../../host/state-limits.ts";
+import { formatAddress } from "../../lib/address.ts";
+import { problem, warning, type Finding } from "../finding.ts";
+import type { Facts } from "./facts.ts";
+
+export function checkMemory({ cluster }: Facts): Finding[] {
+  const { brokers = [], members = [] } = cluster ?? {};
+  return [
+    ...brokers.flatMap(({ id, memory = [] }) => memory.map((one) => findingOf(`Broker ${id}`, one))),
+    ...members.flatMap(({ address, state }) =>
+      (state.kind === "serving" ? (state.memory ?? []) : []).map((one) =>
+        findingOf(`The ZooKeeper member at ${formatAddress(address)}`, one),
+      ),
+    ),
+  ];
+}
+
+function findingOf(server: string, { kind, percent }: MemoryPressure): Finding {
+  if (kind === "heap")
+    return problem(
+      "heap-almost-full",
+      `${server} uses ${percent} % of its heap.`,
+      "Raise ODRADEK_MEMORY and restart it (docs/memory.md).",
+    );
+  const uses = `${server} uses ${percent} % of its memory for ${kind.replace("_", " ")}`;
+  const fix = `Its log names the client. ${stateAction(kind)}.`;
+  return percent < 100
+    ? warning("state-near-limit", `${uses}.`, fix)
+    : problem("state-at-limit", `${uses}, and refuses new ones.`, fix);
+}
