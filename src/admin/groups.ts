@@ -1,4 +1,4 @@
-import type { DescribedGroup, ListedGroup } from "../kafka/client/group-admin.ts";
+import { mapGroups, type DescribedGroup, type ListedGroup } from "../kafka/client/group-admin.ts";
 import { brokerError } from "../kafka/client/kafka-client.ts";
 import type { OffsetSpec } from "../kafka/client/partition-offsets.ts";
 import { decodeAssignment } from "../kafka/protocol/consumer-protocol.ts";
@@ -120,44 +120,42 @@ export function parseGroupStates(words: readonly string[], option: string): Grou
  * with its partitions sorted by number, followed by committed partitions that are not assigned to any member.
  */
 export async function groupOffsetRows(admin: Admin, groupIds: readonly string[]): Promise<GroupView<OffsetRow>[]> {
-  return Promise.all(
-    (await describe(admin, groupIds)).map(async ({ groupId: group, groupState: state, members }) => {
-      const committed = new Map(
-        (await admin.groups.offsets(group)).filter(({ offset }) => offset >= 0).map((one) => [nameOf(one), one]),
-      );
-      const owned = members
-        .map((member) => ({
-          member,
-          partitions: partitionsOf(member).toSorted((a, b) => a.partition - b.partition || byText(a.topic, b.topic)),
-        }))
-        .toSorted((a, b) => b.partitions.length - a.partitions.length)
-        .flatMap(({ member, partitions }) =>
-          partitions.map((partition) => ({
-            partition,
-            owner: { consumerId: member.memberId, host: member.clientHost, clientId: member.clientId },
-          })),
-        );
-      const taken = new Set(owned.map(({ partition }) => nameOf(partition)));
-      const free = [...committed.values()].filter((one) => !taken.has(nameOf(one))).toSorted(byTopicPartition);
-      const all = [...owned, ...free.map((partition) => ({ partition, owner: {} }))];
-      const ends = await admin.cluster.offsets(
-        all.map(({ partition }) => partition),
-        "latest",
-      );
-      const rows = all.map(({ partition: { topic, partition }, owner }, index): OffsetRow => {
-        const end = ends[index];
-        return {
-          group,
-          topic,
+  return mapGroups(await describe(admin, groupIds), async ({ groupId: group, groupState: state, members }) => {
+    const committed = new Map(
+      (await admin.groups.offsets(group)).filter(({ offset }) => offset >= 0).map((one) => [nameOf(one), one]),
+    );
+    const owned = members
+      .map((member) => ({
+        member,
+        partitions: partitionsOf(member).toSorted((a, b) => a.partition - b.partition || byText(a.topic, b.topic)),
+      }))
+      .toSorted((a, b) => b.partitions.length - a.partitions.length)
+      .flatMap(({ member, partitions }) =>
+        partitions.map((partition) => ({
           partition,
-          committed: committed.get(nameOf({ topic, partition }))?.offset,
-          end: end?.code === ErrorCode.NONE ? end.offset : undefined,
-          ...owner,
-        };
-      });
-      return { group, state, rows };
-    }),
-  );
+          owner: { consumerId: member.memberId, host: member.clientHost, clientId: member.clientId },
+        })),
+      );
+    const taken = new Set(owned.map(({ partition }) => nameOf(partition)));
+    const free = [...committed.values()].filter((one) => !taken.has(nameOf(one))).toSorted(byTopicPartition);
+    const all = [...owned, ...free.map((partition) => ({ partition, owner: {} }))];
+    const ends = await admin.cluster.offsets(
+      all.map(({ partition }) => partition),
+      "latest",
+    );
+    const rows = all.map(({ partition: { topic, partition }, owner }, index): OffsetRow => {
+      const end = ends[index];
+      return {
+        group,
+        topic,
+        partition,
+        committed: committed.get(nameOf({ topic, partition }))?.offset,
+        end: end?.code === ErrorCode.NONE ? end.offset : undefined,
+        ...owner,
+      };
+    });
+    return { group, state, rows };
+  });
 }
 
 export async function groupMemberRows(admin: Admin, groupIds: readonly string[]): Promise<GroupView<MemberRow>[]> {
@@ -178,16 +176,15 @@ export async function groupMemberRows(admin: Admin, groupIds: readonly string[])
 }
 
 export async function groupStateRows(admin: Admin, groupIds: readonly string[]): Promise<StateRow[]> {
-  return Promise.all(
-    (await describe(admin, groupIds)).map(
-      async ({ groupId: group, groupState: state, protocolData: strategy, members, epochs }) => {
-        const { id, host, port } = await admin.groups.coordinator(group);
-        const row = { group, coordinator: `${host}:${port} (${id})`, strategy, state, members: members.length };
-        return epochs === undefined
-          ? row
-          : { ...row, type: "consumer" as const, groupEpoch: epochs.group, assignmentEpoch: epochs.assignment };
-      },
-    ),
+  return mapGroups(
+    await describe(admin, groupIds),
+    async ({ groupId: group, groupState: state, protocolData: strategy, members, epochs }) => {
+      const { id, host, port } = await admin.groups.coordinator(group);
+      const row = { group, coordinator: `${host}:${port} (${id})`, strategy, state, members: members.length };
+      return epochs === undefined
+        ? row
+        : { ...row, type: "consumer" as const, groupEpoch: epochs.group, assignmentEpoch: epochs.assignment };
+    },
   );
 }
 

@@ -12,6 +12,7 @@ import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
 import { isOperational, OperationalError } from "../../lib/error.ts";
 import type { Long } from "../../lib/long.ts";
+import { forgetGroups, recentGroups } from "./group-pages.ts";
 import { exactLong } from "./record-formats.ts";
 import { LEADER_WAIT_MS } from "./records.ts";
 import { offsetRanges } from "./topics.ts";
@@ -71,9 +72,9 @@ export interface ResetPreviewRow extends TopicPartition {
 
 const OFFSET_FETCHES_IN_FLIGHT = 200;
 
-/** Sorted by id. Takes up to three requests to each broker, however many groups there are. */
-export async function groupSummaries(admin: Admin): Promise<GroupSummary[]> {
-  const listed = await admin.groups.list();
+/** Of all groups by default. Takes up to three requests to each broker, however many groups there are. */
+export async function groupSummaries(admin: Admin, page?: readonly ListedGroup[]): Promise<GroupSummary[]> {
+  const listed = page ?? (await admin.groups.list());
   const described = await describeListed(
     admin,
     listed.filter(({ state }) => state !== "Empty"),
@@ -117,9 +118,9 @@ async function describeListed({ client }: Admin, listed: readonly ListedGroup[])
   return new Map(perBroker.flat().map((group) => [group.groupId, group]));
 }
 
-/** The lag of every group. Each partition's offsets are looked up once, however many groups read it. */
-export async function groupLags(admin: Admin): Promise<GroupLag[]> {
-  const ids = (await admin.groups.list()).map(({ groupId }) => groupId);
+/** Of all groups by default. Each partition's offsets are looked up once, however many groups read it. */
+export async function groupLags(admin: Admin, page?: readonly ListedGroup[]): Promise<GroupLag[]> {
+  const ids = (page ?? (await admin.groups.list())).map(({ groupId }) => groupId);
   const committed: PartitionOffset[][] = [];
   for (let from = 0; from < ids.length; from += OFFSET_FETCHES_IN_FLIGHT) {
     const some = ids.slice(from, from + OFFSET_FETCHES_IN_FLIGHT);
@@ -230,13 +231,16 @@ export async function applyReset(
 export async function deleteGroup(admin: Admin, id: string): Promise<void> {
   const { state } = await existingGroup(admin, id);
   const code = must((await admin.groups.delete([id]))[0], "error code");
+  forgetGroups(admin);
   if (code === ErrorCode.NON_EMPTY_GROUP) throw stillActive(id, state);
   if (code !== ErrorCode.NONE) throw brokerError(`failed to delete group ${id}`, code);
 }
 
 /** Unlike a lookup of the coordinator, this never creates __consumer_offsets. */
-async function existingGroup({ groups }: Admin, id: string): Promise<ListedGroup> {
-  const found = (await groups.list()).find(({ groupId }) => groupId === id);
+async function existingGroup(admin: Admin, id: string): Promise<ListedGroup> {
+  const isIt = ({ groupId }: ListedGroup): boolean => groupId === id;
+  let found = (await recentGroups(admin)).find(isIt);
+  if (found === undefined && forgetGroups(admin)) found = (await recentGroups(admin)).find(isIt);
   if (found === undefined)
     throw new OperationalError("GROUP_ID_NOT_FOUND", `group ${id} does not exist, or ACLs hide it`);
   return found;

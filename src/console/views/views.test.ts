@@ -5,6 +5,7 @@ import { planAbort, planKey } from "../../admin/transactions.ts";
 import type { ConsumedRecord } from "../../kafka/client/fetched-batches.ts";
 import { Producer, type RecordToSend } from "../../kafka/client/producer.ts";
 import { TransactionalProducer } from "../../kafka/client/transactional-producer.ts";
+import { groupPage } from "./group-pages.ts";
 import { applyReset, deleteGroup, groupDetail, groupLags, groupSummaries, previewReset } from "./groups.ts";
 import { csvLines, jsonLines, PREVIEW, recordView } from "./record-formats.ts";
 import { scanRanges, type OffsetRange } from "./record-scan.ts";
@@ -138,6 +139,19 @@ test("previews cut text between characters, and downloads keep bytes exact and f
   expect(csvLines(odd)).toBe(
     `0,1,4611686018427387904,/w==,base64,"'=A1,""\u202e",utf8,[]\n0,1,4611686018427387904,,null,-5,utf8,[]\n`,
   );
+});
+
+test("pages and searches the groups, and computes the lag of one page", async () => {
+  await fill("shared", 3);
+  for (const offset of upTo(5))
+    await run(admin.groups.resetOffsets(`page-${offset}`, [{ topic: "shared", partition: 0, offset: 0 }]));
+  const { groups, counts } = await run(groupPage(admin, { search: "PAGE-", offset: 2, limit: 2 }));
+  expect(counts.matching).toBe(5);
+  expect(await run(groupLags(admin, groups))).toMatchObject([
+    { id: "page-2", lag: 1 },
+    { id: "page-3", lag: 1 },
+  ]);
+  for (const index of upTo(5)) await run(deleteGroup(admin, `page-${index}`));
 });
 
 test("reports lag, and resets a partition to what the preview showed", async () => {

@@ -1,4 +1,5 @@
 import type { Decoded } from "../../codec/schema.ts";
+import { Pace } from "../../host/request-pacer.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode as codeOf } from "../../lib/error.ts";
 import { encodeAssignment } from "../protocol/consumer-protocol.ts";
@@ -100,20 +101,18 @@ export class GroupAdmin {
 
   /** Returns results in the order of `groupIds`. An unknown group is reported as Dead, with no members. */
   describe(groupIds: readonly string[]): Promise<DescribedGroup[]> {
-    return Promise.all(
-      groupIds.map(async (groupId) => {
-        const described = await this.#describeConsumerGroup(groupId);
-        if (described !== undefined) return asClassic(described);
-        const { response } = await this.#client.sendToCoordinator(
-          groupId,
-          describeGroups,
-          () => ({ groups: [groupId], includeAuthorizedOperations: false }),
-          ({ groups }) => groups[0]?.errorCode ?? ErrorCode.NONE,
-          { versions: { last: UNKNOWN_IS_DEAD_UP_TO } },
-        );
-        return must(response.groups[0], `the description of group ${groupId}`);
-      }),
-    );
+    return mapGroups(groupIds, async (groupId) => {
+      const described = await this.#describeConsumerGroup(groupId);
+      if (described !== undefined) return asClassic(described);
+      const { response } = await this.#client.sendToCoordinator(
+        groupId,
+        describeGroups,
+        () => ({ groups: [groupId], includeAuthorizedOperations: false }),
+        ({ groups }) => groups[0]?.errorCode ?? ErrorCode.NONE,
+        { versions: { last: UNKNOWN_IS_DEAD_UP_TO } },
+      );
+      return must(response.groups[0], `the description of group ${groupId}`);
+    });
   }
 
   /** Undefined if the group does not use the consumer protocol, or its coordinator lacks that. */
@@ -135,17 +134,15 @@ export class GroupAdmin {
 
   /** Error codes in the order of `groupIds`. */
   delete(groupIds: readonly string[]): Promise<number[]> {
-    return Promise.all(
-      groupIds.map(async (groupId) => {
-        const { response } = await this.#client.sendToCoordinator(
-          groupId,
-          deleteGroups,
-          () => ({ groupsNames: [groupId] }),
-          ({ results }) => results[0]?.errorCode ?? ErrorCode.NONE,
-        );
-        return must(response.results[0], `the result for group ${groupId}`).errorCode;
-      }),
-    );
+    return mapGroups(groupIds, async (groupId) => {
+      const { response } = await this.#client.sendToCoordinator(
+        groupId,
+        deleteGroups,
+        () => ({ groupsNames: [groupId] }),
+        ({ results }) => results[0]?.errorCode ?? ErrorCode.NONE,
+      );
+      return must(response.results[0], `the result for group ${groupId}`).errorCode;
+    });
   }
 
   /** All of the group's committed offsets. */
@@ -229,4 +226,12 @@ function asClassic(group: ConsumerGroup): DescribedGroup {
       };
     }),
   };
+}
+
+/** With all of a cluster's groups at once, the last requests would time out behind the others. */
+const GROUPS_AT_ONCE = 200;
+
+/** Runs `task` for each group, and resolves with the results in order. */
+export function mapGroups<T, R>(groups: readonly T[], task: (group: T) => Promise<R>): Promise<R[]> {
+  return new Pace().map(groups, task, GROUPS_AT_ONCE);
 }

@@ -1,12 +1,19 @@
 import { z } from "zod";
+import type { Admin } from "../../../admin/admin.ts";
 import type { ResetScenario } from "../../../admin/reset-plan.ts";
 import { UsageError } from "../../../lib/error.ts";
-import { NO_INPUT, route } from "../../server/route.ts";
+import { route } from "../../server/route.ts";
+import { groupPage, type GroupPage, type GroupPageQuery } from "../../views/group-pages.ts";
 import { applyReset, deleteGroup, groupDetail, groupLags, groupSummaries, previewReset } from "../../views/groups.ts";
 import { identifier, offset, partitionNumber, PARTITIONS_MAX, topicName } from "./schemas.ts";
 
 // A group's id is never part of a path, because it may be empty or "..".
 const named = z.object({ group: identifier });
+const paged = z.object({
+  search: identifier.optional(),
+  offset: z.int().min(0).optional(),
+  limit: z.int().min(1).max(10_000).optional(),
+});
 const reset = named.extend({
   topic: topicName.optional(),
   partition: partitionNumber.optional(),
@@ -22,18 +29,28 @@ function scenarioOf({ to, value, topic, partition }: z.output<typeof reset>): Re
   return to === "time" ? { kind: "to-time", time: Math.max(0, value) } : { kind: "to-offset", offset: value };
 }
 
+async function pageOf<Row>(
+  admin: Admin,
+  query: GroupPageQuery,
+  rowsOf: (admin: Admin, groups: GroupPage["groups"]) => Promise<Row[]>,
+): Promise<{ groups: Row[]; counts?: GroupPage["counts"] }> {
+  const { groups, counts } = await groupPage(admin, query);
+  return { groups: await rowsOf(admin, groups), ...(query.limit !== undefined && { counts }) };
+}
+
 export const groupRoutes = {
   "GET /groups": route({
     changes: false,
-    summary: "Lists all groups with their state and number of members.",
-    input: NO_INPUT,
-    handle: async (_input, { admin }) => ({ groups: await groupSummaries(admin) }),
+    summary:
+      "Lists groups with their state and number of members. With `limit`, those with members come first, and `counts` is added.",
+    input: paged,
+    handle: (input, { admin }) => pageOf(admin, input, groupSummaries),
   }),
   "GET /group-lag": route({
     changes: false,
-    summary: "Each group's lag, in total and by topic. Null if unknown.",
-    input: NO_INPUT,
-    handle: async (_input, { admin }) => ({ groups: await groupLags(admin) }),
+    summary: "Each group's lag, in total and by topic. Null if unknown. Paged like `/api/groups`.",
+    input: paged,
+    handle: (input, { admin }) => pageOf(admin, input, groupLags),
   }),
   "GET /group": route({
     changes: false,

@@ -1,7 +1,8 @@
-import { useMemo, type ReactNode } from "react";
+import { useMemo, useState, type ReactNode } from "react";
 import { visible } from "./payload.ts";
 import {
   Badge,
+  Button,
   Card,
   Empty,
   Link,
@@ -20,13 +21,20 @@ import { includes, largest, Meter, Pending } from "./parts.tsx";
 import { useText } from "./texts.ts";
 
 const LAG_EVERY_MS = 5000;
+const PAGE_GROUPS = 1000;
 
 export function GroupsPage(): ReactNode {
   const t = useText();
   const format = useFormat();
   const [search, setSearch] = useParam("q");
-  const list = useApi("GET /groups", {}, { refreshMs: 3000 });
-  const lagQuery = useApi("GET /group-lag", {}, { refreshMs: LAG_EVERY_MS, enabled: list.data !== undefined });
+  const [offset, setOffset] = useState(0);
+  // While one page holds all groups, the search runs here, where it also knows their topics.
+  const [isPaged, setPaged] = useState(false);
+  const page = { offset, limit: PAGE_GROUPS, ...(isPaged && { search }) };
+  const list = useApi("GET /groups", page, { refreshMs: 3000, keepPrevious: true });
+  const lagQuery = useApi("GET /group-lag", page, { refreshMs: LAG_EVERY_MS, enabled: list.data !== undefined });
+  const counts = list.data?.counts ?? { all: 0, active: 0, matching: 0 };
+  if (!isPaged && counts.all > PAGE_GROUPS) setPaged(true);
   const lags = useMemo(() => new Map(lagQuery.data?.groups.map((one) => [one.id, one])), [lagQuery.data]);
   const lagMax = largest([...lags.values()].map(({ lag }) => lag));
   const all = list.data?.groups ?? [];
@@ -35,15 +43,23 @@ export function GroupsPage(): ReactNode {
       .get(id)
       ?.topics.map(({ topic }) => topic)
       .join(", ") ?? "";
-  const active = all.filter(({ members }) => (members ?? 0) > 0).length;
+  const active = isPaged ? counts.active : all.filter(({ members }) => (members ?? 0) > 0).length;
   return (
     <Page
       title={t.groups.title}
-      description={list.data && t.groups.summary(format.number(all.length), format.number(active))}
+      description={list.data && t.groups.summary(format.number(counts.all), format.number(active))}
     >
       <div className="data-bar">
-        <SearchInput label={t.groups.search} value={search} onChange={setSearch} />
+        <SearchInput
+          label={isPaged ? t.groups.searchIds : t.groups.search}
+          value={search}
+          onChange={(text) => {
+            setOffset(0);
+            setSearch(text);
+          }}
+        />
       </div>
+      <Pager offset={offset} total={counts.matching} onChange={setOffset} />
       <Card flush>
         <Loaded query={list}>
           {() => (
@@ -55,7 +71,7 @@ export function GroupsPage(): ReactNode {
               rows={all.filter(({ id }) => includes(id, search) || includes(topicsOf(id), search))}
               rowKey={({ id }) => id}
               empty={
-                all.length === 0 ? (
+                counts.all === 0 ? (
                   <Empty title={t.groups.none}>
                     {t.groups.noneHint}
                     <MayBeHidden />
@@ -112,42 +128,83 @@ export function GroupsPage(): ReactNode {
 
 export function GroupsOfTopic({ topic }: { readonly topic: string }): ReactNode {
   const t = useText();
-  const query = useApi("GET /group-lag", {}, { refreshMs: LAG_EVERY_MS });
+  const [offset, setOffset] = useState(0);
+  const query = useApi(
+    "GET /group-lag",
+    { offset, limit: PAGE_GROUPS },
+    { refreshMs: LAG_EVERY_MS, keepPrevious: true },
+  );
   const rows =
     query.data?.groups.flatMap(({ id, topics }) =>
       topics.filter((one) => one.topic === topic).map(({ lag }) => ({ id, lag })),
     ) ?? [];
+  const total = query.data?.counts?.all ?? 0;
   const max = largest(rows.map(({ lag }) => lag));
   return (
-    <Card flush title={t.common.groups}>
-      <Loaded query={query}>
-        {() => (
-          <Table
-            label={t.common.groups}
-            rows={rows}
-            rowKey={({ id }) => id}
-            empty={<Empty title={t.topics.noGroups}>{t.topics.noGroupsHint}</Empty>}
-            columns={[
-              {
-                id: "group",
-                header: t.groups.group,
-                width: "1fr",
-                sort: ({ id }) => id,
-                cell: ({ id }) => <GroupLink id={id} />,
-              },
-              {
-                id: "lag",
-                header: t.common.lag,
-                width: "13rem",
-                align: "right",
-                sort: ({ lag }) => lag ?? -1,
-                cell: ({ lag }) => <Lag lag={lag} max={max} />,
-              },
-            ]}
-          />
-        )}
-      </Loaded>
-    </Card>
+    <>
+      <Pager offset={offset} total={total} onChange={setOffset} />
+      <Card flush title={t.common.groups}>
+        <Loaded query={query}>
+          {() => (
+            <Table
+              label={t.common.groups}
+              rows={rows}
+              rowKey={({ id }) => id}
+              empty={
+                total > PAGE_GROUPS ? (
+                  <Empty title={t.groups.noneOnPage} />
+                ) : (
+                  <Empty title={t.topics.noGroups}>{t.topics.noGroupsHint}</Empty>
+                )
+              }
+              columns={[
+                {
+                  id: "group",
+                  header: t.groups.group,
+                  width: "1fr",
+                  sort: ({ id }) => id,
+                  cell: ({ id }) => <GroupLink id={id} />,
+                },
+                {
+                  id: "lag",
+                  header: t.common.lag,
+                  width: "13rem",
+                  align: "right",
+                  sort: ({ lag }) => lag ?? -1,
+                  cell: ({ lag }) => <Lag lag={lag} max={max} />,
+                },
+              ]}
+            />
+          )}
+        </Loaded>
+      </Card>
+    </>
+  );
+}
+
+function Pager({
+  offset,
+  total,
+  onChange,
+}: {
+  readonly offset: number;
+  readonly total: number;
+  readonly onChange: (offset: number) => void;
+}): ReactNode {
+  const t = useText();
+  const { number } = useFormat();
+  if (offset === 0 && total <= PAGE_GROUPS) return null;
+  const end = Math.min(total, offset + PAGE_GROUPS);
+  return (
+    <div className="data-bar">
+      <Button disabled={offset === 0} onClick={() => onChange(offset - PAGE_GROUPS)}>
+        {t.groups.previous}
+      </Button>
+      <Button disabled={end === total} onClick={() => onChange(end)}>
+        {t.groups.next}
+      </Button>
+      <span className="muted">{t.groups.page(number(Math.min(offset + 1, end)), number(end), number(total))}</span>
+    </div>
   );
 }
 
