@@ -5,6 +5,7 @@ import { isMainThread } from "node:worker_threads";
 /**
  * Loaded into a server with --import. On SIGUSR2 it prints the longest hold of the event loop since the last signal, by
  * the clock and in CPU time of the main thread. The second does not grow when other processes compete for the machine.
+ * It adds the memory in use, after a collection if the server runs with --expose-gc.
  */
 
 const cpuMs = (): number => Number(readFileSync("/proc/thread-self/schedstat", "latin1").split(" ")[0]) / 1e6;
@@ -21,7 +22,10 @@ if (isMainThread) {
   setInterval(sample, 1).unref();
   process.on("SIGUSR2", () => {
     sample();
-    process.stderr.write(`loop-probe ${JSON.stringify(longest)}\n`);
+    globalThis.gc?.();
+    const { heapUsed, arrayBuffers } = process.memoryUsage();
+    process.stderr.write(`loop-probe ${JSON.stringify({ ...longest, heapUsed, arrayBuffers })}\n`);
+    sample();
     longest = { clockMs: 0, cpuMs: 0 };
   });
 }

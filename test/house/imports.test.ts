@@ -240,6 +240,7 @@ const BENCH = [
   "src/index.ts",
   "src/kafka/client/",
   "src/kafka/protocol/",
+  "src/kafka/records/build.ts",
   "src/zookeeper/client/",
   "src/cluster/",
   "src/host/",

@@ -1,4 +1,4 @@
-/** Estimated memory in bytes, without names and metadata. bench/client-state.ts compares them with the heap. */
+/** Estimated memory in bytes, without names and metadata. bench/client-state compares them with the heap. */
 export const Bytes = {
   group: 600,
   /** More for a group of the consumer protocol. */

@@ -1,0 +1,181 @@
+import { randomUUID } from "node:crypto";
+import type { StateKind } from "../../src/host/state-limits.ts";
+import type { BrokerConnection } from "../../src/kafka/client/broker-connection.ts";
+import { apis } from "../../src/kafka/protocol/apis.ts";
+import { buildBatch } from "../../src/kafka/records/build.ts";
+import { isOperational } from "../../src/lib/error.ts";
+import type { ZooKeeperClient } from "../../src/zookeeper/client/client.ts";
+
+export const TOPIC = "events";
+export const PARTITIONS = Array.from({ length: 50 }, (_, index) => index);
+
+export interface Clients {
+  readonly kafka: BrokerConnection;
+  readonly zookeeper: ZooKeeperClient;
+  /** The connection stays open until the end of the row. */
+  readonly connect: () => Promise<BrokerConnection>;
+}
+
+export interface Growth {
+  readonly name: string;
+  readonly kind: StateKind;
+  /** The entries that one call of `add` makes, if not one. */
+  readonly entries?: number;
+  /** Does what one careless client does. Resolves with false if it is refused. */
+  add(clients: Clients): Promise<boolean>;
+}
+
+const newName = (): string => `job-${randomUUID()}`;
+
+export function initProducer(kafka: BrokerConnection, transactionalId: string | null) {
+  return kafka.send(apis.initProducerId, 4, { transactionalId, transactionTimeoutMs: 900_000 });
+}
+
+export async function produce(kafka: BrokerConnection, producerId: number, baseSequence: number): Promise<boolean> {
+  const records = [
+    buildBatch([{ key: null, value: null, timestamp: Date.now() }], { producerId, producerEpoch: 0, baseSequence }),
+  ];
+  const topicData = [{ name: TOPIC, partitionData: PARTITIONS.map((index) => ({ index, records })) }];
+  const { responses } = await kafka.send(apis.produce, 8, {
+    transactionalId: null,
+    acks: -1,
+    timeoutMs: 30_000,
+    topicData,
+  });
+  return responses[0]?.partitionResponses.every(({ errorCode }) => errorCode === 0) === true;
+}
+
+export async function commit(kafka: BrokerConnection, groupId: string, indexes = [0]): Promise<boolean> {
+  const partitions = indexes.map((partitionIndex) => ({ partitionIndex, committedOffset: 1, committedMetadata: "" }));
+  const { topics } = await kafka.send(apis.offsetCommit, 8, { groupId, topics: [{ name: TOPIC, partitions }] });
+  return topics[0]?.partitions[0]?.errorCode === 0;
+}
+
+export async function createTopic(kafka: BrokerConnection, name: string, numPartitions: number): Promise<boolean> {
+  const topics = [{ name, numPartitions, replicationFactor: 1, assignments: [], configs: [] }];
+  return (
+    (await kafka.send(apis.createTopics, 4, { topics, timeoutMs: 60_000, validateOnly: false })).topics[0]
+      ?.errorCode === 0
+  );
+}
+
+async function runProducer(kafka: BrokerConnection, batches: number): Promise<boolean> {
+  const { errorCode, producerId } = await initProducer(kafka, null);
+  let isAccepted = errorCode === 0;
+  for (let sequence = 0; isAccepted && sequence < batches; sequence++)
+    isAccepted = await produce(kafka, producerId, sequence);
+  return isAccepted;
+}
+
+async function heartbeat(kafka: BrokerConnection, groupId: string, memberEpoch: number): Promise<boolean> {
+  const request = {
+    groupId,
+    memberId: groupId,
+    memberEpoch,
+    rebalanceTimeoutMs: 60_000,
+    subscribedTopicNames: [TOPIC],
+    topicPartitions: [],
+  };
+  return (await kafka.send(apis.consumerGroupHeartbeat, 1, request)).errorCode === 0;
+}
+
+/** In an order in which one's limit does not keep the next from growing. */
+export const GROWTHS: readonly Growth[] = [
+  {
+    name: "open transaction",
+    kind: "open_transactions",
+    async add({ kafka }) {
+      const id = newName();
+      const { producerId, producerEpoch } = await initProducer(kafka, id);
+      const { resultsByTopicV3AndBelow } = await kafka.send(apis.addPartitionsToTxn, 3, {
+        transactions: [],
+        v3AndBelowTransactionalId: id,
+        v3AndBelowProducerId: producerId,
+        v3AndBelowProducerEpoch: producerEpoch,
+        v3AndBelowTopics: [{ name: TOPIC, partitions: PARTITIONS }],
+      });
+      return resultsByTopicV3AndBelow[0]?.resultsByPartition[0]?.partitionErrorCode === 0;
+    },
+  },
+  {
+    name: "transactional id",
+    kind: "transactional_ids",
+    add: async ({ kafka }) => (await initProducer(kafka, newName())).errorCode === 0,
+  },
+  {
+    name: "producer entry, one batch",
+    kind: "producers",
+    entries: PARTITIONS.length,
+    add: ({ kafka }) => runProducer(kafka, 1),
+  },
+  {
+    name: "producer entry, five batches",
+    kind: "producers",
+    entries: PARTITIONS.length,
+    add: ({ kafka }) => runProducer(kafka, 5),
+  },
+  {
+    name: "classic member",
+    kind: "group_members",
+    async add({ kafka }) {
+      const groupId = newName();
+      const protocols = [{ name: "range", metadata: Buffer.alloc(30) }];
+      const { errorCode, memberId, generationId } = await kafka.send(apis.joinGroup, 0, {
+        groupId,
+        memberId: "",
+        sessionTimeoutMs: 900_000,
+        protocolType: "consumer",
+        protocols,
+      });
+      const assignments = [{ memberId, assignment: Buffer.alloc(220) }];
+      if (errorCode === 0) await kafka.send(apis.syncGroup, 0, { groupId, memberId, generationId, assignments });
+      return errorCode === 0;
+    },
+  },
+  { name: "consumer protocol member", kind: "group_members", add: ({ kafka }) => heartbeat(kafka, newName(), 0) },
+  { name: "empty group", kind: "groups", add: ({ kafka }) => commit(kafka, newName()) },
+  {
+    name: "empty consumer protocol group",
+    kind: "groups",
+    async add({ kafka }) {
+      const id = newName();
+      return (await heartbeat(kafka, id, 0)) && (await heartbeat(kafka, id, -1)) && commit(kafka, id);
+    },
+  },
+  {
+    name: "offset",
+    kind: "groups",
+    entries: PARTITIONS.length,
+    add: ({ kafka }) => commit(kafka, newName(), PARTITIONS),
+  },
+  { name: "partition", kind: "partitions", entries: 10, add: ({ kafka }) => createTopic(kafka, newName(), 10) },
+  {
+    name: "fetch session",
+    kind: "fetch_sessions",
+    async add({ kafka }) {
+      const partitions = PARTITIONS.map((partition) => ({ partition, fetchOffset: 0, partitionMaxBytes: 1 }));
+      const request = { maxWaitMs: 0, minBytes: 0, topics: [{ topic: TOPIC, partitions }], forgottenTopicsData: [] };
+      const { sessionId } = await kafka.send(apis.fetch, 11, { ...request, sessionEpoch: 0 });
+      await kafka.send(apis.fetch, 11, { ...request, sessionId, sessionEpoch: 1 });
+      return sessionId !== 0;
+    },
+  },
+  {
+    name: "connection",
+    kind: "connections",
+    async add({ connect }) {
+      try {
+        await (await connect()).send(apis.heartbeat, 0, { groupId: "", memberId: "", generationId: 0 });
+        return true;
+      } catch (error) {
+        if (!isOperational(error)) throw error;
+        return false;
+      }
+    },
+  },
+  {
+    name: "znode",
+    kind: "znodes",
+    add: async ({ zookeeper }) => (await zookeeper.create(`/${newName()}`, Buffer.alloc(100))).ok,
+  },
+];
