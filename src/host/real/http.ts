@@ -98,7 +98,9 @@ async function handleRequest(options: HttpOptions, request: IncomingMessage, res
   if (request.method === "GET") {
     for (const chunk of chunks) {
       if (response.destroyed) return;
-      await (response.write(chunk) ? setImmediate() : drainedOrClosed(response));
+      if (!response.write(chunk)) await drainedOrClosed(response);
+      // A socket that has room drains within the same turn.
+      await setImmediate();
     }
   }
   response.end();
