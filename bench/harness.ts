@@ -1,4 +1,4 @@
-import { run } from "../test/support/processes.ts";
+import { run } from "../test/support/harness/processes.ts";
 import type { Case, Measured } from "./case.ts";
 import type { Clusters } from "./clusters.ts";
 import type { Contestant, ContestantName } from "./contestants/contestant.ts";

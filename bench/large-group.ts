@@ -8,10 +8,10 @@ import { BrokerConnection } from "../src/kafka/client/broker-connection.ts";
 import { apis } from "../src/kafka/protocol/apis.ts";
 import { ErrorCode, errorName } from "../src/kafka/protocol/error-codes.ts";
 import { must } from "../src/lib/assert.ts";
-import { apacheKafkaClassPath } from "../test/support/apache-kafka.ts";
-import { NEWEST_KAFKA, startNewestKafka, writeProperties } from "../test/support/newest-kafka.ts";
-import { packageRoot } from "../test/support/package-root.ts";
-import { eventually, freePort, ServerProcess, temporaryDirectory } from "../test/support/processes.ts";
+import { apacheKafkaClassPath } from "../test/support/apache/apache-kafka.ts";
+import { NEWEST_KAFKA, startNewestKafka, writeProperties } from "../test/support/apache/newest-kafka.ts";
+import { packageRoot } from "../test/support/harness/package-root.ts";
+import { eventually, freePort, ServerProcess, temporaryDirectory } from "../test/support/harness/processes.ts";
 import { loadAverage } from "./processes.ts";
 import { tableRow } from "./report.ts";
 

@@ -5,7 +5,7 @@ import { startLiveTraffic } from "./cases/latency.ts";
 import type { Contestant } from "./contestants/contestant.ts";
 import { discardAll, leftBehind } from "./contestants/deployment.ts";
 import { plan } from "./contestants/plan.ts";
-import { shippedNode } from "../test/support/shipped-node.ts";
+import { shippedNode } from "../test/support/harness/shipped-node.ts";
 import { buildDrivers, whatIsMissing } from "./drivers/build.ts";
 import { drive } from "./drivers/run.ts";
 import { memoryMb, processTree } from "./processes.ts";

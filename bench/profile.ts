@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
-import { run } from "../test/support/processes.ts";
+import { run } from "../test/support/harness/processes.ts";
 import { startProgram } from "./drivers/run.ts";
 import { isRunning, processTree } from "./processes.ts";
 

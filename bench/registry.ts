@@ -1,8 +1,8 @@
 import { Agent, get } from "node:http";
 import process from "node:process";
 import { must } from "../src/lib/assert.ts";
-import { freePlace, ODRADEK, odradek, up } from "../test/support/local-cluster.ts";
-import { eventually, run, ServerProcess } from "../test/support/processes.ts";
+import { freePlace, ODRADEK, odradek, up } from "../test/support/clusters/local-cluster.ts";
+import { eventually, run, ServerProcess } from "../test/support/harness/processes.ts";
 import { runAlone } from "./alone.ts";
 import type { Case } from "./case.ts";
 

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import process from "node:process";
 import { parseArgs } from "node:util";
 import { must } from "../src/lib/assert.ts";
-import { eventually, run } from "../test/support/processes.ts";
+import { eventually, run } from "../test/support/harness/processes.ts";
 import { runAlone } from "./alone.ts";
 import type { Case, Figure, Measured } from "./case.ts";
 import type { Contestant } from "./contestants/contestant.ts";

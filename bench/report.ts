@@ -1,7 +1,7 @@
 import { availableParallelism, cpus, totalmem } from "node:os";
 import process from "node:process";
-import { packageRoot } from "../test/support/package-root.ts";
-import { run as runCommand } from "../test/support/processes.ts";
+import { packageRoot } from "../test/support/harness/package-root.ts";
+import { run as runCommand } from "../test/support/harness/processes.ts";
 import { PARTS } from "./profile.ts";
 import type { Result, Row, Value } from "./rows.ts";
 import { versions } from "./settings.ts";

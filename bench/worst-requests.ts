@@ -5,9 +5,9 @@ import { parseArgs } from "node:util";
 import { realHost } from "../src/host/real/host.ts";
 import type { Api } from "../src/kafka/protocol/api.ts";
 import { apis } from "../src/kafka/protocol/apis.ts";
-import { packageRoot } from "../test/support/package-root.ts";
-import { eventually, freePort, ServerProcess, temporaryDirectory } from "../test/support/processes.ts";
-import { Target, TARGET_SETTINGS, type Sender } from "../test/support/worst-request-target.ts";
+import { packageRoot } from "../test/support/harness/package-root.ts";
+import { eventually, freePort, ServerProcess, temporaryDirectory } from "../test/support/harness/processes.ts";
+import { Target, TARGET_SETTINGS, type Sender } from "../test/support/requests/worst-request-target.ts";
 import {
   frameOf,
   itemsMaxOf,
@@ -17,7 +17,7 @@ import {
   type Shape,
   type WorstRequest,
   type WorstRow,
-} from "../test/support/worst-requests.ts";
+} from "../test/support/requests/worst-requests.ts";
 import { cpuMs, loadAverage, memoryMb } from "./processes.ts";
 import { tableRow } from "./report.ts";
 import { properties, type Settings } from "./settings.ts";

@@ -8,8 +8,8 @@ import { BALLAST_FILE } from "../src/host/ballast.ts";
 import type { SimNode } from "../src/host/sim/node.ts";
 import { apis } from "../src/kafka/protocol/apis.ts";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
-import { damagedCluster } from "../test/support/damaged-cluster.ts";
-import { movingCluster } from "../test/support/moving-cluster.ts";
+import { damagedCluster } from "../test/support/simulated/damaged-cluster.ts";
+import { movingCluster } from "../test/support/simulated/moving-cluster.ts";
 import { Scenario } from "./kafka/scenario.ts";
 
 const RESERVE = 1_000_000;

@@ -10,8 +10,8 @@ import { createTopics } from "../src/kafka/protocol/messages/create-topics.ts";
 import { Codec } from "../src/kafka/records/batch.ts";
 import { buildBatch } from "../src/kafka/records/build.ts";
 import { must } from "../src/lib/assert.ts";
-import { MessageDraw } from "../test/support/random-message.ts";
-import { SimulatedBrokers } from "../test/support/simulated-brokers.ts";
+import { MessageDraw } from "../test/support/requests/random-message.ts";
+import { SimulatedBrokers } from "../test/support/simulated/simulated-brokers.ts";
 
 /**
  * Sends a broker nonsensical requests, corrupt requests and random bytes. It must respond or close the connection,

@@ -13,7 +13,7 @@ import { produce } from "../src/kafka/protocol/messages/produce.ts";
 import { buildBatch, type BatchOptions } from "../src/kafka/records/build.ts";
 import type { Partition } from "../src/kafka/replication/partition.ts";
 import { must } from "../src/lib/assert.ts";
-import { SimulatedBrokers } from "../test/support/simulated-brokers.ts";
+import { SimulatedBrokers } from "../test/support/simulated/simulated-brokers.ts";
 
 const { NONE } = ErrorCode;
 const [TOPIC, BROKER] = [2, 4];

@@ -14,9 +14,9 @@ import { decodeRecord } from "../src/registry/core/records.ts";
 import type { RegistryState } from "../src/registry/core/state.ts";
 import { Registry } from "../src/registry/registry.ts";
 import { Store } from "../src/registry/store/store.ts";
-import { backupClusters, committedRecords } from "../test/support/backup-clusters.ts";
+import { backupClusters, committedRecords } from "../test/support/simulated/backup-clusters.ts";
 import { avroRecord, inlineSchemaWork } from "../test/support/registry/schemas.ts";
-import { SimulatedBrokers } from "../test/support/simulated-brokers.ts";
+import { SimulatedBrokers } from "../test/support/simulated/simulated-brokers.ts";
 
 const TOPIC = "_schemas";
 

@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { OperationalError } from "../../src/lib/error.ts";
-import { packageRoot } from "../../test/support/package-root.ts";
-import { run } from "../../test/support/processes.ts";
+import { packageRoot } from "../../test/support/harness/package-root.ts";
+import { run } from "../../test/support/harness/processes.ts";
 
 const BUILDS = join(packageRoot, ".cache/bench-builds");
 const STEP_MS_MAX = 900_000;

@@ -1,6 +1,6 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { run } from "../../test/support/processes.ts";
+import { run } from "../../test/support/harness/processes.ts";
 import { cpuPerGigabyte, throughput, type Case, type Load } from "../case.ts";
 import type { Contestant } from "../contestants/contestant.ts";
 import { drive, startDriver, type Arguments, type Printed } from "../drivers/run.ts";

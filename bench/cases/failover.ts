@@ -1,4 +1,4 @@
-import { eventually } from "../../test/support/processes.ts";
+import { eventually } from "../../test/support/harness/processes.ts";
 import type { Case, Measured } from "../case.ts";
 import type { Contestant } from "../contestants/contestant.ts";
 import { scaled } from "../scale.ts";

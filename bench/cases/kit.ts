@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import process from "node:process";
-import { run } from "../../test/support/processes.ts";
+import { run } from "../../test/support/harness/processes.ts";
 import { milliseconds, type Case, type Measured } from "../case.ts";
 
 const LIBRARY = resolve(import.meta.dirname, "../../bundle/index.js");

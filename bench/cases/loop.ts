@@ -1,5 +1,5 @@
-import { sampleOf, parseExposition } from "../../test/support/exposition.ts";
-import { freePort } from "../../test/support/processes.ts";
+import { sampleOf, parseExposition } from "../../test/support/monitoring/exposition.ts";
+import { freePort } from "../../test/support/harness/processes.ts";
 import { must } from "../../src/lib/assert.ts";
 import type { Case, Measured } from "../case.ts";
 import { planOdradek } from "../contestants/deployment.ts";

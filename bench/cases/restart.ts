@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { must } from "../../src/lib/assert.ts";
-import { run } from "../../test/support/processes.ts";
+import { run } from "../../test/support/harness/processes.ts";
 import type { Case, Measured } from "../case.ts";
 import type { Contestant } from "../contestants/contestant.ts";
 import { scaled } from "../scale.ts";

@@ -7,7 +7,7 @@ import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { Producer } from "../../src/kafka/client/producer.ts";
 import { electLeaders } from "../../src/kafka/protocol/messages/elect-leaders.ts";
 import { must } from "../../src/lib/assert.ts";
-import { eventually } from "../../test/support/processes.ts";
+import { eventually } from "../../test/support/harness/processes.ts";
 import { milliseconds, type Case, type Measured } from "../case.ts";
 import type { Contestant } from "../contestants/contestant.ts";
 import { plan } from "../contestants/plan.ts";

@@ -1,8 +1,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { must } from "../../src/lib/assert.ts";
-import { packageRoot } from "../../test/support/package-root.ts";
-import { eventually, ServerProcess } from "../../test/support/processes.ts";
+import { packageRoot } from "../../test/support/harness/package-root.ts";
+import { eventually, ServerProcess } from "../../test/support/harness/processes.ts";
 import { memoryMb } from "../processes.ts";
 import { properties, type Settings } from "../settings.ts";
 

@@ -7,7 +7,7 @@ import { BrokerConnection } from "../../src/kafka/client/broker-connection.ts";
 import { apis } from "../../src/kafka/protocol/apis.ts";
 import { assert } from "../../src/lib/assert.ts";
 import { ZooKeeperClient } from "../../src/zookeeper/client/client.ts";
-import { eventually, freePort, temporaryDirectory } from "../../test/support/processes.ts";
+import { eventually, freePort, temporaryDirectory } from "../../test/support/harness/processes.ts";
 import { loadAverage } from "../processes.ts";
 import { tableRow } from "../report.ts";
 import {

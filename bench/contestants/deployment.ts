@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { realHost } from "../../src/host/real/host.ts";
 import { ClusterAdmin } from "../../src/kafka/client/cluster-admin.ts";
 import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
-import { eventually, freePort, run, ServerProcess } from "../../test/support/processes.ts";
-import { packageRoot } from "../../test/support/package-root.ts";
+import { eventually, freePort, run, ServerProcess } from "../../test/support/harness/processes.ts";
+import { packageRoot } from "../../test/support/harness/package-root.ts";
 import { modes } from "../members.ts";
 import { isRunning, killIfRunning, processTree } from "../processes.ts";
 import {

@@ -1,4 +1,4 @@
-import { apacheKafkaClassPath } from "../../test/support/apache-kafka.ts";
+import { apacheKafkaClassPath } from "../../test/support/apache/apache-kafka.ts";
 import { versions, type Settings, type Topology } from "../settings.ts";
 import type { Contestant, ContestantName } from "./contestant.ts";
 import { planApache, planKraft, planOdradek, type OdradekOptions } from "./deployment.ts";

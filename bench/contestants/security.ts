@@ -1,6 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { TestAuthority } from "../../test/support/certificates.ts";
+import { TestAuthority } from "../../test/support/security/certificates.ts";
 import type { Settings } from "../settings.ts";
 
 /** Every request is authorized. The brokers' own are allowed because no ACL covers the cluster. */

@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
-import { packageRoot } from "../../test/support/package-root.ts";
-import { run } from "../../test/support/processes.ts";
+import { packageRoot } from "../../test/support/harness/package-root.ts";
+import { run } from "../../test/support/harness/processes.ts";
 
 const KAFKA = ["-lrdkafka"];
 

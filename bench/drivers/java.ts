@@ -1,5 +1,5 @@
-import { mavenClassPath } from "../../test/support/apache-kafka.ts";
-import { run } from "../../test/support/processes.ts";
+import { mavenClassPath } from "../../test/support/apache/apache-kafka.ts";
+import { run } from "../../test/support/harness/processes.ts";
 import { versions } from "../settings.ts";
 import type { Printed } from "./run.ts";
 

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import process from "node:process";
-import { packageRoot } from "../../test/support/package-root.ts";
-import { ServerProcess } from "../../test/support/processes.ts";
+import { packageRoot } from "../../test/support/harness/package-root.ts";
+import { ServerProcess } from "../../test/support/harness/processes.ts";
 import { built, type Driver } from "./build.ts";
 
 export type Arguments = Readonly<Record<string, string | number>>;

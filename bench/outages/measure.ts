@@ -7,7 +7,7 @@ import { toError } from "../../src/lib/error.ts";
 import type { Engine } from "../../test/support/outages/engines.ts";
 import { ThreeServers } from "../../test/support/outages/three-servers.ts";
 import { Writers, type Probe } from "../../test/support/outages/writers.ts";
-import { eventually } from "../../test/support/processes.ts";
+import { eventually } from "../../test/support/harness/processes.ts";
 import { changesOf, outageOf, STABLE_MS, type Changes, type Outage } from "./figures.ts";
 import type { Row } from "./rows.ts";
 

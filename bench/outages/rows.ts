@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { FAULTS, type Fault } from "../../test/support/outages/faults.ts";
 import { SERVERS, type Roles, type ThreeServers } from "../../test/support/outages/three-servers.ts";
-import { eventually } from "../../test/support/processes.ts";
+import { eventually } from "../../test/support/harness/processes.ts";
 import { drive } from "../drivers/run.ts";
 
 export interface Row {

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ENGINES, type Engine } from "../../test/support/outages/engines.ts";
-import { packageRoot } from "../../test/support/package-root.ts";
+import { packageRoot } from "../../test/support/harness/package-root.ts";
 import { tableRow } from "../report.ts";
 import { versions } from "../settings.ts";
 import type { Measured, Round } from "./measure.ts";

@@ -9,7 +9,7 @@ import { offsetFetch } from "../kafka/protocol/messages/offset-fetch.ts";
 import { errorCode } from "../lib/error.ts";
 import { adminOf, type Admin } from "./admin.ts";
 import { groupMemberRows, groupOffsetRows, listGroups, parseGroupStates } from "./groups.ts";
-import { ScriptedCluster, topicLedBy } from "../../test/support/scripted-cluster.ts";
+import { ScriptedCluster, topicLedBy } from "../../test/support/simulated/scripted-cluster.ts";
 
 async function setUp(): Promise<{
   readonly cluster: ScriptedCluster;

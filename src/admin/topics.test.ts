@@ -12,7 +12,7 @@ import {
   topicPattern,
   PARTITION_FILTERS,
 } from "./topics.ts";
-import { ScriptedCluster, topicLedBy } from "../../test/support/scripted-cluster.ts";
+import { ScriptedCluster, topicLedBy } from "../../test/support/simulated/scripted-cluster.ts";
 
 const codeOf = (run: () => unknown): string | undefined => {
   try {

@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import { PassThrough } from "node:stream";
 import { list } from "tar";
 import { expect, test } from "vitest";
-import { backupClusters } from "../../test/support/backup-clusters.ts";
+import { backupClusters } from "../../test/support/simulated/backup-clusters.ts";
 import { deletePartitionRecords } from "../admin/partitions.ts";
 import { alterScramUser } from "../kafka/client/scram-users.ts";
 import { Codec } from "../kafka/records/batch.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { backupClusters } from "../../test/support/backup-clusters.ts";
+import { backupClusters } from "../../test/support/simulated/backup-clusters.ts";
 import { adminOf } from "../admin/admin.ts";
 import { deletePartitionRecords } from "../admin/partitions.ts";
 import { encodeJson, requireManifest } from "./format/manifest.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { backupClusters } from "../../test/support/backup-clusters.ts";
+import { backupClusters } from "../../test/support/simulated/backup-clusters.ts";
 import { Codec } from "../kafka/records/batch.ts";
 import { encodeJson, requireManifest } from "./format/manifest.ts";
 

@@ -1,7 +1,7 @@
 import fs from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { temporaryDirectory } from "../../test/support/processes.ts";
+import { temporaryDirectory } from "../../test/support/harness/processes.ts";
 import { existingCluster, openCluster } from "./cluster-directory.ts";
 import { freshen } from "./fresh.ts";
 import { refreshCredentials } from "./security.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { SimulatedBrokers } from "../../test/support/simulated-brokers.ts";
+import { SimulatedBrokers } from "../../test/support/simulated/simulated-brokers.ts";
 import { clusterStatus } from "./status.ts";
 
 test("brokers are told apart by their addresses, whatever their broker.id; one that is down is missing", async () => {

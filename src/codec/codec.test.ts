@@ -2,7 +2,7 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { interpretRead, interpretWrite } from "./interpret.ts";
 import * as jute from "./jute.ts";
-import { arbitraryStruct } from "../../test/support/arbitrary-message.ts";
+import { arbitraryStruct } from "../../test/support/requests/arbitrary-message.ts";
 import type { Fields } from "./model.ts";
 import {
   array,

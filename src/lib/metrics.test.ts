@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { parseExposition, sampleOf } from "../../test/support/exposition.ts";
+import { parseExposition, sampleOf } from "../../test/support/monitoring/exposition.ts";
 import {
   family,
   fineBounds,

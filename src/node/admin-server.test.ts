@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { connect } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { memberConfig } from "../../test/support/zookeeper-member.ts";
+import { memberConfig } from "../../test/support/zookeeper/zookeeper-member.ts";
 import { World } from "../host/sim/world.ts";
 import { must } from "../lib/assert.ts";
 import { serveAdmin } from "./admin-server.ts";

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { routes } from "../../src/console/routes/index.ts";
 import { fieldsOf } from "../../src/console/server/input.ts";
 import { splitKey, type Route } from "../../src/console/server/route.ts";
-import { packageRoot } from "../support/package-root.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
 
 const page = join(packageRoot, "docs/console.md");
 const HEADER = "| Route | Input | Kind | Description |\n|---|---|---|---|\n";

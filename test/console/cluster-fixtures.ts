@@ -1,6 +1,6 @@
 import { throwIfFailed } from "../../src/admin/admin.ts";
 import { producerPerfTest } from "../../src/cli/kafka/producer-perf-test.ts";
-import { PrintedToolIo } from "../support/tool-io.ts";
+import { PrintedToolIo } from "../support/commands/tool-io.ts";
 import type { ConsoleUnderTest } from "./harness.ts";
 
 /** Arranges what the Overview, Brokers and ZooKeeper pages show, without the console. */

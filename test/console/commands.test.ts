@@ -1,9 +1,9 @@
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { createServer, type AddressInfo } from "node:net";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { expectConsoleServes } from "../support/console.ts";
-import { freePlace, isAlive, odradek, ODRADEK, up } from "../support/local-cluster.ts";
-import { eventually, ServerProcess } from "../support/processes.ts";
+import { expectConsoleServes } from "../support/clusters/console.ts";
+import { freePlace, isAlive, odradek, ODRADEK, up } from "../support/clusters/local-cluster.ts";
+import { eventually, ServerProcess } from "../support/harness/processes.ts";
 import { expectAccessible, openPage, screenshot, useConsole } from "./harness.ts";
 
 const children = (pid: number): number[] =>

@@ -9,7 +9,7 @@ import { parseBootstrap } from "../../src/cli/connection/bootstrap.ts";
 import { securityOf } from "../../src/cli/connection/client-security.ts";
 import { realHost } from "../../src/host/real/host.ts";
 import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
-import { freePlace, up, type Ready } from "../support/local-cluster.ts";
+import { freePlace, up, type Ready } from "../support/clusters/local-cluster.ts";
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 const SCREENSHOTS = process.env["SCREENSHOTS"];

@@ -1,8 +1,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
-import { freePlace, ODRADEK, up } from "../support/local-cluster.ts";
-import { run, type Finished } from "../support/processes.ts";
+import { freePlace, ODRADEK, up } from "../support/clusters/local-cluster.ts";
+import { run, type Finished } from "../support/harness/processes.ts";
 import { expectAccessible, screenshot, useConsole } from "./harness.ts";
 
 // The commands and the pages share a cluster with a registry.

@@ -9,8 +9,8 @@ import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { clientSecurityOf } from "../../src/kafka/client/security-properties.ts";
 import { metadata } from "../../src/kafka/protocol/messages/metadata.ts";
 import { errorCode } from "../../src/lib/error.ts";
-import { ODRADEK } from "../support/local-cluster.ts";
-import { eventually, ServerProcess } from "../support/processes.ts";
+import { ODRADEK } from "../support/clusters/local-cluster.ts";
+import { eventually, ServerProcess } from "../support/harness/processes.ts";
 import { expectAccessible, openPage, screenshot, useConsole } from "./harness.ts";
 
 const c = useConsole(["--secure", "--nodes", "1"]);

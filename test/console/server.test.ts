@@ -8,7 +8,7 @@ import { SESSION_MS, TICKET_MS } from "../../src/console/server/sessions.ts";
 import { realClock } from "../../src/host/real/clock.ts";
 import { realHost } from "../../src/host/real/host.ts";
 import { OperationalError } from "../../src/lib/error.ts";
-import { freePort } from "../support/processes.ts";
+import { freePort } from "../support/harness/processes.ts";
 
 const TOKEN = "a-token-of-enough-length";
 const ticks = { made: 0, ended: false };

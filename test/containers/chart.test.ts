@@ -5,10 +5,10 @@ import { describe, expect, onTestFailed, onTestFinished, test } from "vitest";
 import { createSecrets, issueIdentity } from "../../src/secure/credentials.ts";
 import { zookeeperClientSettings } from "../../src/secure/node-settings.ts";
 import { ServerNetwork } from "../nemesis/server-network.ts";
-import { ODRADEK } from "../support/local-cluster.ts";
-import { eventually, run, ServerProcess, temporaryDirectory } from "../support/processes.ts";
-import { MONITORING, shippedRules } from "../support/prometheus.ts";
-import { reportSkipped } from "../support/skipped.ts";
+import { ODRADEK } from "../support/clusters/local-cluster.ts";
+import { eventually, run, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
+import { MONITORING, shippedRules } from "../support/monitoring/prometheus.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
 import { CHART, hasTools, helm, IMAGE, onServer, Pod, render, tool } from "./kubernetes.ts";
 
 const SECURE = { security: { tlsSecret: "tls", passwordSecret: "passwords" } };

@@ -7,9 +7,9 @@ import { must } from "../../src/lib/assert.ts";
 import { writeTarball } from "../../src/deploy/tarball.ts";
 import { rootFilesystem } from "../servers/root-filesystem.ts";
 import { succeed } from "../servers/shell.ts";
-import { packageRoot } from "../support/package-root.ts";
-import { cachedRuntime } from "../support/pinned-runtime.ts";
-import { eventually, run, temporaryDirectory, type Finished } from "../support/processes.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { cachedRuntime } from "../support/deploy/pinned-runtime.ts";
+import { eventually, run, temporaryDirectory, type Finished } from "../support/harness/processes.ts";
 
 export const IMAGE = "odradek";
 const PROGRAMS = ["buildah", "podman", "podman-compose", "runc", "iptables", "dnsmasq", "debootstrap", "kcat"];

@@ -1,10 +1,10 @@
 import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
-import { packageRoot } from "../support/package-root.ts";
-import { eventually } from "../support/processes.ts";
-import { reportSkipped } from "../support/skipped.ts";
-import { StoreFactory } from "../support/tutorial-stores.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { eventually } from "../support/harness/processes.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
+import { StoreFactory } from "../support/security/tutorial-stores.ts";
 import { Engine, IMAGE } from "./engine.ts";
 
 const missing = await Engine.missingRequirement();

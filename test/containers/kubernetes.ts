@@ -3,10 +3,10 @@ import { join } from "node:path";
 import process from "node:process";
 import { parseAllDocuments } from "yaml";
 import type { ServerNetwork } from "../nemesis/server-network.ts";
-import { CACHE } from "../support/cache.ts";
-import { packageRoot } from "../support/package-root.ts";
-import { run, ServerProcess, type Finished } from "../support/processes.ts";
-import { reportSkipped } from "../support/skipped.ts";
+import { CACHE } from "../support/harness/cache.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { run, ServerProcess, type Finished } from "../support/harness/processes.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
 
 export const CHART = join(packageRoot, "charts/odradek");
 export const IMAGE = { image: { repository: "registry.example.com/odradek", tag: "test" } };

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { expect, onTestFinished, test } from "vitest";
-import { packageRoot } from "../support/package-root.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
 
 test("in the journal, a server's warnings and its failure to start are text with priorities", () => {
   const directory = mkdtempSync(join(tmpdir(), "odradek-journal-"));

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { CompressionTypes, Kafka, logLevel, type Admin, type Producer } from "kafkajs";
-import { startOdradekBroker, type OdradekBroker } from "../support/odradek-broker.ts";
-import { eventually } from "../support/processes.ts";
-import { startOurZooKeeper, type OurZooKeeper } from "../support/zookeeper-member.ts";
+import { startOdradekBroker, type OdradekBroker } from "../support/clusters/odradek-broker.ts";
+import { eventually } from "../support/harness/processes.ts";
+import { startOurZooKeeper, type OurZooKeeper } from "../support/zookeeper/zookeeper-member.ts";
 
 describe("kafkajs on our broker on our ZooKeeper member", () => {
   let zookeeper: OurZooKeeper;

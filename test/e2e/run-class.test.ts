@@ -1,7 +1,7 @@
 import { copyFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { run, temporaryDirectory } from "../support/processes.ts";
+import { run, temporaryDirectory } from "../support/harness/processes.ts";
 
 const SCRIPT = resolve(import.meta.dirname, "../../bin/kafka-run-class.sh");
 const directory = temporaryDirectory();

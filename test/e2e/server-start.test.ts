@@ -1,8 +1,8 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { expect, test } from "vitest";
-import { eventually, freePort, run, temporaryDirectory } from "../support/processes.ts";
-import { startOurZooKeeper } from "../support/zookeeper-member.ts";
+import { eventually, freePort, run, temporaryDirectory } from "../support/harness/processes.ts";
+import { startOurZooKeeper } from "../support/zookeeper/zookeeper-member.ts";
 
 const SCRIPT = resolve(import.meta.dirname, "../../bin/kafka-server-start.sh");
 

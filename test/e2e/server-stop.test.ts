@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { childEnvironment, eventually, run, temporaryDirectory, type Finished } from "../support/processes.ts";
+import { childEnvironment, eventually, run, temporaryDirectory, type Finished } from "../support/harness/processes.ts";
 
 /**
  * Dummy processes act as servers. They use a unique class name, so that the script cannot stop real servers

@@ -4,7 +4,7 @@ import { pathToFileURL } from "node:url";
 import { describe, expect, test } from "vitest";
 import { Kafka, logLevel } from "kafkajs";
 import type { LocalCluster, LocalClusterOptions } from "../../src/index.ts";
-import { run, temporaryDirectory } from "../support/processes.ts";
+import { run, temporaryDirectory } from "../support/harness/processes.ts";
 
 /** Imports the test kit from dist/, as users of the package do. */
 const { startCluster } = (await import(

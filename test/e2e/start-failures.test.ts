@@ -1,8 +1,8 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";
-import { freePlace, ODRADEK } from "../support/local-cluster.ts";
-import { run, temporaryDirectory } from "../support/processes.ts";
+import { freePlace, ODRADEK } from "../support/clusters/local-cluster.ts";
+import { run, temporaryDirectory } from "../support/harness/processes.ts";
 
 const scratch = temporaryDirectory();
 afterAll(() => scratch.remove());

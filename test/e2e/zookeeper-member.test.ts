@@ -9,9 +9,9 @@ import {
   zookeeper,
   type NodeClient,
   type NodeStat,
-} from "../support/node-zookeeper-client.ts";
-import { eventually, freePort, temporaryDirectory } from "../support/processes.ts";
-import { memberConfig, startOurZooKeeper, type OurZooKeeper } from "../support/zookeeper-member.ts";
+} from "../support/zookeeper/node-zookeeper-client.ts";
+import { eventually, freePort, temporaryDirectory } from "../support/harness/processes.ts";
+import { memberConfig, startOurZooKeeper, type OurZooKeeper } from "../support/zookeeper/zookeeper-member.ts";
 
 describe("node-zookeeper-client on our member", () => {
   let server: OurZooKeeper;

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { apis } from "../../src/kafka/protocol/apis.ts";
 import { apiVersions } from "../../src/kafka/protocol/messages/api-versions.ts";
 import type { Api } from "../../src/kafka/protocol/api.ts";
-import { SimulatedBrokers } from "../support/simulated-brokers.ts";
+import { SimulatedBrokers } from "../support/simulated/simulated-brokers.ts";
 
 test("a broker advertises all declared versions (only the newest of inter-broker APIs), as docs/differences.md lists them", async () => {
   const brokers = await SimulatedBrokers.start(1);

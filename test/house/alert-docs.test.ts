@@ -1,8 +1,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { packageRoot } from "../support/package-root.ts";
-import { shippedRules } from "../support/prometheus.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { shippedRules } from "../support/monitoring/prometheus.ts";
 
 const read = (page: string): string => readFileSync(join(packageRoot, "docs", page), "utf8");
 const manual = read("alerts.md");

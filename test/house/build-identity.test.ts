@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { identifyBuild } from "../../scripts/identify-build.js";
 import { validBuild } from "../../src/lib/build.ts";
-import { temporaryDirectory } from "../support/processes.ts";
+import { temporaryDirectory } from "../support/harness/processes.ts";
 
 test("a build is named by its commit, and by its sources if they differ from it or there is none", () => {
   const directory = temporaryDirectory();

@@ -1,7 +1,7 @@
 import { cpSync, readdirSync } from "node:fs";
 import { basename, delimiter, join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { packageRoot } from "../support/package-root.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
 import { Project } from "./project.ts";
 
 /** Each project in examples/, copied and run against the packed package. */

@@ -1,11 +1,11 @@
 import { readdirSync, readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { copyCheckout } from "../support/checkout.ts";
-import { expectConsoleServes } from "../support/console.ts";
-import { freePlace } from "../support/local-cluster.ts";
-import { packageRoot } from "../support/package-root.ts";
-import { run, temporaryDirectory } from "../support/processes.ts";
+import { copyCheckout } from "../support/harness/checkout.ts";
+import { expectConsoleServes } from "../support/clusters/console.ts";
+import { freePlace } from "../support/clusters/local-cluster.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { run, temporaryDirectory } from "../support/harness/processes.ts";
 import { brokenLinks } from "./links.ts";
 import { Project, ROUND_TRIP } from "./project.ts";
 

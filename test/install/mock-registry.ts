@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { create } from "tar";
 import { onTestFinished } from "vitest";
 import { NATIVE_PINS, NODE_PINS } from "../../src/deploy/registry/pins.ts";
-import { temporaryDirectory } from "../support/processes.ts";
+import { temporaryDirectory } from "../support/harness/processes.ts";
 
 export interface Behaviour {
   /** A package's .tgz file, or undefined for 404. */

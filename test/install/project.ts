@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { packageRoot } from "../support/package-root.ts";
-import { run, temporaryDirectory, type Finished } from "../support/processes.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { run, temporaryDirectory, type Finished } from "../support/harness/processes.ts";
 
 /** An empty npm project without a lockfile, as a new user has. */
 export class Project {

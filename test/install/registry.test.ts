@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { cacheDirectory } from "../../src/deploy/registry/cache.ts";
 import { fetchPackages, RegistryUnavailable, type FetchOptions } from "../../src/deploy/registry/fetch.ts";
 import { realClock, realTimers } from "../../src/host/real/clock.ts";
-import { freePort, temporaryDirectory } from "../support/processes.ts";
+import { freePort, temporaryDirectory } from "../support/harness/processes.ts";
 import { MockRegistry, packageFile, type Behaviour } from "./mock-registry.ts";
 
 const FILES = new Map(

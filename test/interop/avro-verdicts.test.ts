@@ -2,10 +2,10 @@ import { join } from "node:path";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { schemaOf } from "../../src/schemas/testing.ts";
-import { mavenClassPath } from "../support/apache-kafka.ts";
-import { jvm } from "../support/jvm.ts";
-import { packageRoot } from "../support/package-root.ts";
-import { run } from "../support/processes.ts";
+import { mavenClassPath } from "../support/apache/apache-kafka.ts";
+import { jvm } from "../support/apache/jvm.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { run } from "../support/harness/processes.ts";
 import { avroSchema } from "../support/schemas/avro-schemas.ts";
 import { related } from "../support/schemas/related.ts";
 

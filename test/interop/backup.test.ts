@@ -1,11 +1,11 @@
 import { join } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
 import { expect, onTestFinished, test } from "vitest";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
-import { KafkaCluster, type BrokerKind } from "../support/kafka-cluster.ts";
-import { ODRADEK, odradek } from "../support/local-cluster.ts";
-import { startNewestKafka } from "../support/newest-kafka.ts";
-import { eventually, run, temporaryDirectory } from "../support/processes.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
+import { KafkaCluster, type BrokerKind } from "../support/clusters/kafka-cluster.ts";
+import { ODRADEK, odradek } from "../support/clusters/local-cluster.ts";
+import { startNewestKafka } from "../support/apache/newest-kafka.ts";
+import { eventually, run, temporaryDirectory } from "../support/harness/processes.ts";
 
 const NEWEST = "4.4.0";
 const classPath = await apacheKafkaClassPath("2.7.1");

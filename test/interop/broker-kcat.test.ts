@@ -1,11 +1,16 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { apacheKafkaClassPath, dumpLog } from "../support/apache-kafka.ts";
-import { hasDebianZooKeeper, startApacheZooKeeper, zkCli, type ApacheZooKeeper } from "../support/apache-zookeeper.ts";
-import { startOdradekBroker, type OdradekBroker } from "../support/odradek-broker.ts";
-import { eventually, run, type Finished } from "../support/processes.ts";
-import { reportSkipped } from "../support/skipped.ts";
+import { apacheKafkaClassPath, dumpLog } from "../support/apache/apache-kafka.ts";
+import {
+  hasDebianZooKeeper,
+  startApacheZooKeeper,
+  zkCli,
+  type ApacheZooKeeper,
+} from "../support/apache/apache-zookeeper.ts";
+import { startOdradekBroker, type OdradekBroker } from "../support/clusters/odradek-broker.ts";
+import { eventually, run, type Finished } from "../support/harness/processes.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
 
 /**
  * One of our brokers on Apache ZooKeeper, checked with kcat (librdkafka) and Apache's kafka-dump-log 2.7.1.

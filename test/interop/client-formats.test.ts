@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { apacheKafkaClassPath, dumpLog } from "../support/apache-kafka.ts";
+import { apacheKafkaClassPath, dumpLog } from "../support/apache/apache-kafka.ts";
 import type { Codec } from "../support/client-matrix/client.ts";
 import { hasKcat, kcat } from "../support/client-matrix/drivers/kcat.ts";
 import { oldJava, oldKafkaPython, oldKcat } from "../support/client-matrix/drivers/old.ts";
 import { hasKafkaPython } from "../support/client-matrix/drivers/kafka-python.ts";
 import { testFormats, writeModern, type FormatSubject, type OldClient } from "../support/client-matrix/formats.ts";
-import type { BrokerKind, KafkaCluster } from "../support/kafka-cluster.ts";
-import { eventually } from "../support/processes.ts";
-import { startCluster } from "../support/odradek-cluster.ts";
+import type { BrokerKind, KafkaCluster } from "../support/clusters/kafka-cluster.ts";
+import { eventually } from "../support/harness/processes.ts";
+import { startCluster } from "../support/clusters/odradek-cluster.ts";
 
 /**
  * Clients that use message formats 0 and 1, either because they are old or by configuration, against three

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import type { ClientUnderTest, Consumer } from "../support/client-matrix/client.ts";
 import { JavaTools, javaClient, javaScripts } from "../support/client-matrix/drivers/java.ts";
 import { hasKcat, kcat } from "../support/client-matrix/drivers/kcat.ts";
@@ -7,10 +7,10 @@ import { hasKafkaPython, kafkaPython } from "../support/client-matrix/drivers/ka
 import { confluentKafka, hasConfluentKafka } from "../support/client-matrix/drivers/python.ts";
 import { GroupUnderTest } from "../support/client-matrix/group.ts";
 import { createTopic, testClient, testFailover } from "../support/client-matrix/judge.ts";
-import type { BrokerKind, KafkaCluster } from "../support/kafka-cluster.ts";
-import { StartedCluster } from "../support/local-cluster.ts";
-import { eventually } from "../support/processes.ts";
-import { startCluster } from "../support/odradek-cluster.ts";
+import type { BrokerKind, KafkaCluster } from "../support/clusters/kafka-cluster.ts";
+import { StartedCluster } from "../support/clusters/local-cluster.ts";
+import { eventually } from "../support/harness/processes.ts";
+import { startCluster } from "../support/clusters/odradek-cluster.ts";
 
 /**
  * Third-party clients against a cluster started by `npm start`. MATRIX_CLUSTER=apache runs the same tests

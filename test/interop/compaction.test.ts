@@ -4,12 +4,12 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { realHost } from "../../src/host/real/host.ts";
 import { ClusterAdmin } from "../../src/kafka/client/cluster-admin.ts";
 import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
-import { apacheKafkaClassPath, dumpLog, mavenClassPath } from "../support/apache-kafka.ts";
-import { fetchAll } from "../support/fetched-records.ts";
-import { jvm } from "../support/jvm.ts";
-import { KafkaCluster, type ClusterBroker } from "../support/kafka-cluster.ts";
-import { eventually, freePort, ServerProcess, temporaryDirectory } from "../support/processes.ts";
-import { produceBatch } from "../support/produce-batch.ts";
+import { apacheKafkaClassPath, dumpLog, mavenClassPath } from "../support/apache/apache-kafka.ts";
+import { fetchAll } from "../support/requests/fetched-records.ts";
+import { jvm } from "../support/apache/jvm.ts";
+import { KafkaCluster, type ClusterBroker } from "../support/clusters/kafka-cluster.ts";
+import { eventually, freePort, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
+import { produceBatch } from "../support/requests/produce-batch.ts";
 
 const classPath = (await apacheKafkaClassPath("2.7.1")) ?? "";
 const connectClassPath = await mavenClassPath("kafka-connect-2.7.1", [

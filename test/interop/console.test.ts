@@ -2,11 +2,11 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { launchBrowser, openPage } from "../console/harness.ts";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
-import { startApacheZooKeeper } from "../support/apache-zookeeper.ts";
-import { jvm } from "../support/jvm.ts";
-import { ODRADEK } from "../support/local-cluster.ts";
-import { eventually, freePort, ServerProcess, temporaryDirectory } from "../support/processes.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
+import { startApacheZooKeeper } from "../support/apache/apache-zookeeper.ts";
+import { jvm } from "../support/apache/jvm.ts";
+import { ODRADEK } from "../support/clusters/local-cluster.ts";
+import { eventually, freePort, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
 
 const classPath = await apacheKafkaClassPath("2.7.1");
 

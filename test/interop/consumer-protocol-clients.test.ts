@@ -6,19 +6,19 @@ import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { apis } from "../../src/kafka/protocol/apis.ts";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
 import { must } from "../../src/lib/assert.ts";
-import { apacheKafkaClassPath, mavenClassPath } from "../support/apache-kafka.ts";
+import { apacheKafkaClassPath, mavenClassPath } from "../support/apache/apache-kafka.ts";
 import type { ClientUnderTest } from "../support/client-matrix/client.ts";
 import { JVM, verifiableConsumer } from "../support/client-matrix/drivers/java.ts";
 import { kcat } from "../support/client-matrix/drivers/kcat.ts";
 import { installPlatformatic, node24, platformaticKafka } from "../support/client-matrix/drivers/node.ts";
 import { newestConfluentKafka } from "../support/client-matrix/drivers/python.ts";
 import { GroupUnderTest } from "../support/client-matrix/group.ts";
-import { earlierRelease } from "../support/earlier-release.ts";
-import { jvm } from "../support/jvm.ts";
-import { KafkaCluster } from "../support/kafka-cluster.ts";
-import { odradek } from "../support/local-cluster.ts";
-import { JVM_MS_MAX, NEWEST_KAFKA } from "../support/newest-kafka.ts";
-import { eventually, run, ServerProcess, temporaryDirectory } from "../support/processes.ts";
+import { earlierRelease } from "../support/harness/earlier-release.ts";
+import { jvm } from "../support/apache/jvm.ts";
+import { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
+import { odradek } from "../support/clusters/local-cluster.ts";
+import { JVM_MS_MAX, NEWEST_KAFKA } from "../support/apache/newest-kafka.ts";
+import { eventually, run, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
 
 /** Other people's clients with group.protocol=consumer (KIP-848). */
 

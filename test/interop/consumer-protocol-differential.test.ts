@@ -10,10 +10,10 @@ import { apis } from "../../src/kafka/protocol/apis.ts";
 import { encodeAssignment, encodeSubscription, decodeAssignment } from "../../src/kafka/protocol/consumer-protocol.ts";
 import { ErrorCode, errorName } from "../../src/kafka/protocol/error-codes.ts";
 import { must } from "../../src/lib/assert.ts";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
-import { jvm } from "../support/jvm.ts";
-import { eventually, freePort, run, ServerProcess, temporaryDirectory } from "../support/processes.ts";
-import { SimulatedBrokers } from "../support/simulated-brokers.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
+import { jvm } from "../support/apache/jvm.ts";
+import { eventually, freePort, run, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
+import { SimulatedBrokers } from "../support/simulated/simulated-brokers.ts";
 
 /** Sends the same requests of the consumer protocol to Odradek and to Apache Kafka, and compares the responses. */
 

@@ -2,13 +2,13 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { ClusterAdmin } from "../../src/kafka/client/cluster-admin.ts";
 import { GroupAdmin } from "../../src/kafka/client/group-admin.ts";
 import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import { JavaTools } from "../support/client-matrix/drivers/java.ts";
 import { hasKcat } from "../support/client-matrix/drivers/kcat.ts";
-import { KafkaCluster, type BrokerKind } from "../support/kafka-cluster.ts";
-import { ownClient } from "../support/own-client.ts";
-import { eventually, run } from "../support/processes.ts";
-import { reportSkipped } from "../support/skipped.ts";
+import { KafkaCluster, type BrokerKind } from "../support/clusters/kafka-cluster.ts";
+import { ownClient } from "../support/clusters/own-client.ts";
+import { eventually, run } from "../support/harness/processes.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
 
 /**
  * Stops all brokers and starts Apache Kafka 2.7.1 on the same directories and ZooKeeper, and vice versa.

@@ -1,10 +1,10 @@
 import { expect, onTestFinished, test } from "vitest";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
-import { parseExposition } from "../support/exposition.ts";
-import { appendRecords, commitOffsets, valuesOf } from "../support/group-lag.ts";
-import { KafkaCluster } from "../support/kafka-cluster.ts";
-import { ownClient } from "../support/own-client.ts";
-import { eventually, freePort } from "../support/processes.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
+import { parseExposition } from "../support/monitoring/exposition.ts";
+import { appendRecords, commitOffsets, valuesOf } from "../support/simulated/group-lag.ts";
+import { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
+import { ownClient } from "../support/clusters/own-client.ts";
+import { eventually, freePort } from "../support/harness/processes.ts";
 
 const classPath = await apacheKafkaClassPath("2.7.1");
 

@@ -4,12 +4,12 @@ import { brokerKeys } from "../../src/kafka/config/broker-keys.ts";
 import { whyKeyIsIgnored } from "../../src/kafka/config/keys/ignored.ts";
 import { topicKeys } from "../../src/kafka/config/topic-config.ts";
 import type { ConfigTable } from "../../src/lib/config/key.ts";
-import { apacheKafkaClassPath, mavenClassPath } from "../support/apache-kafka.ts";
-import { jvm } from "../support/jvm.ts";
-import { KafkaCluster } from "../support/kafka-cluster.ts";
-import { odradek } from "../support/local-cluster.ts";
-import { JVM_MS_MAX, NEWEST_KAFKA, startNewestKafka, writeProperties } from "../support/newest-kafka.ts";
-import { eventually, run, ServerProcess, temporaryDirectory } from "../support/processes.ts";
+import { apacheKafkaClassPath, mavenClassPath } from "../support/apache/apache-kafka.ts";
+import { jvm } from "../support/apache/jvm.ts";
+import { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
+import { odradek } from "../support/clusters/local-cluster.ts";
+import { JVM_MS_MAX, NEWEST_KAFKA, startNewestKafka, writeProperties } from "../support/apache/newest-kafka.ts";
+import { eventually, run, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
 
 const reference = (await apacheKafkaClassPath("2.7.1")) ?? "";
 const newest = (await apacheKafkaClassPath(NEWEST_KAFKA)) ?? "";
@@ -28,7 +28,7 @@ const OTHER_DEFAULTS = /timestamp\.after\.max\.ms$|^producer\.id\.expiration\.ms
 test.runIf(found)(
   "every config of the newest Kafka is known, and the later ones have its type and default",
   async () => {
-    const source = join(import.meta.dirname, "../support/ConfigKeys.java");
+    const source = join(import.meta.dirname, "../support/apache/ConfigKeys.java");
     const { stdout } = await run("java", jvm(newest, source), { timeoutMs: JVM_MS_MAX });
     const rows = stdout
       .trim()

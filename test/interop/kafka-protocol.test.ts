@@ -2,8 +2,8 @@ import { describe, expect, test } from "vitest";
 import { covers, type Field, type Fields, type Type, type VersionRange } from "../../src/codec/model.ts";
 import type { Api } from "../../src/kafka/protocol/api.ts";
 import { apis } from "../../src/kafka/protocol/apis.ts";
-import { mavenClassPath } from "../support/apache-kafka.ts";
-import { run } from "../support/processes.ts";
+import { mavenClassPath } from "../support/apache/apache-kafka.ts";
+import { run } from "../support/harness/processes.ts";
 
 /**
  * Compares src/kafka/protocol with the message definitions of Kafka 4.4.0 (2.7.1 for inter-broker APIs):

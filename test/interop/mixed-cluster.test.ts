@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
-import { KafkaCluster, type BrokerKind, type ClusterBroker } from "../support/kafka-cluster.ts";
-import { eventually, run } from "../support/processes.ts";
-import { hasConfluentKafka, ProducerHistory } from "../support/producer-history.ts";
-import { reportSkipped } from "../support/skipped.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
+import { KafkaCluster, type BrokerKind, type ClusterBroker } from "../support/clusters/kafka-cluster.ts";
+import { eventually, run } from "../support/harness/processes.ts";
+import { hasConfluentKafka, ProducerHistory } from "../support/clusters/producer-history.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
 
 /**
  * A cluster of two of our brokers and one of Apache Kafka 2.7.1. Each acts as follower, leader and

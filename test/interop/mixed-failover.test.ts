@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from "vitest";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
-import { KafkaCluster } from "../support/kafka-cluster.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
+import { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
 
 const classPath = await apacheKafkaClassPath("2.7.1");
 const REMOVED = /^.*Removed the registration of a dead broker.*$/gm;

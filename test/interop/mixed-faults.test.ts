@@ -1,10 +1,15 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
-import { expectIdenticalReplicas, FAULT_TOPICS, FaultWorkload, hasFaultClients } from "../support/fault-workload.ts";
-import { KafkaCluster, type BrokerKind } from "../support/kafka-cluster.ts";
-import { GROUP_SETTINGS } from "../support/odradek-cluster.ts";
-import { reportSkipped } from "../support/skipped.ts";
-import { ZooKeeperEnsemble, type MemberKind } from "../support/zookeeper-ensemble.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
+import {
+  expectIdenticalReplicas,
+  FAULT_TOPICS,
+  FaultWorkload,
+  hasFaultClients,
+} from "../support/clusters/fault-workload.ts";
+import { KafkaCluster, type BrokerKind } from "../support/clusters/kafka-cluster.ts";
+import { GROUP_SETTINGS } from "../support/clusters/odradek-cluster.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
+import { ZooKeeperEnsemble, type MemberKind } from "../support/zookeeper/zookeeper-ensemble.ts";
 
 /**
  * Two of our brokers and one of Apache Kafka 2.7.1, on an ensemble of two of our members and one of Apache

@@ -4,7 +4,7 @@ import { GroupAdmin } from "../../src/kafka/client/group-admin.ts";
 import { GroupMember } from "../../src/kafka/client/group-member.ts";
 import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { groupPartition } from "../../src/kafka/coordinators/group/group-core.ts";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import { JavaTools, javaClient } from "../support/client-matrix/drivers/java.ts";
 import { hasKafkaPython, kafkaPython } from "../support/client-matrix/drivers/kafka-python.ts";
 import { confluentKafka, hasConfluentKafka } from "../support/client-matrix/drivers/python.ts";
@@ -12,10 +12,10 @@ import { GroupUnderTest } from "../support/client-matrix/group.ts";
 import { startGroups, expectGroupsSurvive, slug, type ClientGroup } from "../support/client-matrix/judge.ts";
 import { Observer } from "../support/client-matrix/observer.ts";
 import { storedGroups } from "../support/client-matrix/stored-groups.ts";
-import { KafkaCluster, type BrokerKind } from "../support/kafka-cluster.ts";
-import { GROUP_SETTINGS } from "../support/odradek-cluster.ts";
-import { eventually } from "../support/processes.ts";
-import { reportSkipped } from "../support/skipped.ts";
+import { KafkaCluster, type BrokerKind } from "../support/clusters/kafka-cluster.ts";
+import { GROUP_SETTINGS } from "../support/clusters/odradek-cluster.ts";
+import { eventually } from "../support/harness/processes.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
 
 /**
  * Consumer groups of three clients on two of our brokers and one of Apache Kafka 2.7.1. The coordinator

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { alterPartitionReassignments } from "../../src/kafka/protocol/messages/alter-partition-reassignments.ts";
 import { listPartitionReassignments } from "../../src/kafka/protocol/messages/list-partition-reassignments.ts";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
-import { KafkaCluster, type BrokerKind } from "../support/kafka-cluster.ts";
-import { eventually } from "../support/processes.ts";
-import { reportSkipped } from "../support/skipped.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
+import { KafkaCluster, type BrokerKind } from "../support/clusters/kafka-cluster.ts";
+import { eventually } from "../support/harness/processes.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
 
 const TOPIC = "moving";
 const RECORDS = "one\ntwo\nthree\n";

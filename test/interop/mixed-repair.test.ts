@@ -2,9 +2,9 @@ import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
 import { expect, onTestFinished, test } from "vitest";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
-import { KafkaCluster } from "../support/kafka-cluster.ts";
-import { eventually } from "../support/processes.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
+import { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
+import { eventually } from "../support/harness/processes.ts";
 
 const classPath = await apacheKafkaClassPath("2.7.1");
 const PARTITIONS = [0, 1];

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from "vitest";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
-import { KafkaCluster } from "../support/kafka-cluster.ts";
-import { hasConfluentKafka, ProducerHistory } from "../support/producer-history.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
+import { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
+import { hasConfluentKafka, ProducerHistory } from "../support/clusters/producer-history.ts";
 
 /** The short form of mixed-cluster.test.ts. */
 

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import type { Message } from "../support/client-matrix/client.ts";
 import { JavaTools, javaClient } from "../support/client-matrix/drivers/java.ts";
 import { hasKcat, kcat } from "../support/client-matrix/drivers/kcat.ts";
@@ -8,9 +8,9 @@ import { hasKafkaPython } from "../support/client-matrix/drivers/kafka-python.ts
 import { confluentKafka, hasConfluentKafka } from "../support/client-matrix/drivers/python.ts";
 import { GroupUnderTest } from "../support/client-matrix/group.ts";
 import { cleanedOffsets, storedGroups } from "../support/client-matrix/stored-groups.ts";
-import { fetchAll } from "../support/fetched-records.ts";
-import { KafkaCluster, type BrokerKind, type ClusterBroker } from "../support/kafka-cluster.ts";
-import { reportSkipped } from "../support/skipped.ts";
+import { fetchAll } from "../support/requests/fetched-records.ts";
+import { KafkaCluster, type BrokerKind, type ClusterBroker } from "../support/clusters/kafka-cluster.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
 
 /**
  * Our broker and Apache Kafka 2.7.1 read each other's directories: groups and offsets, compacted logs, and

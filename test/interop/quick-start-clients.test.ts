@@ -4,9 +4,9 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { JavaTools, JVM } from "../support/client-matrix/drivers/java.ts";
 import { hasKcat } from "../support/client-matrix/drivers/kcat.ts";
 import { hasConfluentKafka, PYTHON } from "../support/client-matrix/drivers/python.ts";
-import { StartedCluster } from "../support/local-cluster.ts";
-import { run, temporaryDirectory, type Finished } from "../support/processes.ts";
-import { forBrokers, docsBlock } from "../support/docs-blocks.ts";
+import { StartedCluster } from "../support/clusters/local-cluster.ts";
+import { run, temporaryDirectory, type Finished } from "../support/harness/processes.ts";
+import { forBrokers, docsBlock } from "../support/harness/docs-blocks.ts";
 
 /** The quick start's code blocks for clients that are not on npm; test/system/newcomer.test.ts runs the others. */
 

@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test } from "vitest";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
-import { KafkaCluster } from "../support/kafka-cluster.ts";
-import { ODRADEK } from "../support/local-cluster.ts";
-import { eventually, ServerProcess } from "../support/processes.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
+import { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
+import { ODRADEK } from "../support/clusters/local-cluster.ts";
+import { eventually, ServerProcess } from "../support/harness/processes.ts";
 import { registryApi } from "../support/registry/http.ts";
 import { avroRecord } from "../support/registry/schemas.ts";
 

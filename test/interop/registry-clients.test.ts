@@ -1,9 +1,9 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
-import { CACHE } from "../support/cache.ts";
+import { CACHE } from "../support/harness/cache.ts";
 import { PYTHON } from "../support/client-matrix/drivers/python.ts";
-import { run } from "../support/processes.ts";
+import { run } from "../support/harness/processes.ts";
 import { startWithRegistry } from "../support/registry/cluster.ts";
 import { registryApi } from "../support/registry/http.ts";
 

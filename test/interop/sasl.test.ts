@@ -10,12 +10,12 @@ import { clientSecurityOf } from "../../src/kafka/client/security-properties.ts"
 import { formatLoginModule } from "../../src/lib/jaas.ts";
 import { MODULE_CLASSES } from "../../src/kafka/security/sasl/login-modules.ts";
 import { unsecuredToken } from "../../src/kafka/security/sasl/unsecured-token.ts";
-import { apacheKafkaClassPath, mavenClassPath } from "../support/apache-kafka.ts";
-import { startIdentityProvider } from "../support/identity-provider.ts";
-import { jvm } from "../support/jvm.ts";
-import { eventually, freePort, run, ServerProcess, temporaryDirectory } from "../support/processes.ts";
-import { hasConfluentKafka } from "../support/producer-history.ts";
-import { startOurZooKeeper } from "../support/zookeeper-member.ts";
+import { apacheKafkaClassPath, mavenClassPath } from "../support/apache/apache-kafka.ts";
+import { startIdentityProvider } from "../support/security/identity-provider.ts";
+import { jvm } from "../support/apache/jvm.ts";
+import { eventually, freePort, run, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
+import { hasConfluentKafka } from "../support/clusters/producer-history.ts";
+import { startOurZooKeeper } from "../support/zookeeper/zookeeper-member.ts";
 
 /** Third-party clients against our broker and Apache's, which use SCRAM between them. */
 

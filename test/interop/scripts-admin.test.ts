@@ -5,12 +5,12 @@ import { realHost } from "../../src/host/real/host.ts";
 import { Consumer } from "../../src/kafka/client/consumer.ts";
 import { GroupAdmin } from "../../src/kafka/client/group-admin.ts";
 import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
-import { jvm } from "../support/jvm.ts";
-import type { KafkaCluster } from "../support/kafka-cluster.ts";
-import { startCluster } from "../support/odradek-cluster.ts";
-import { run, temporaryDirectory, type Finished } from "../support/processes.ts";
-import { reportSkipped } from "../support/skipped.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
+import { jvm } from "../support/apache/jvm.ts";
+import type { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
+import { startCluster } from "../support/clusters/odradek-cluster.ts";
+import { run, temporaryDirectory, type Finished } from "../support/harness/processes.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
 
 /**
  * Compares our kafka-topics.sh, kafka-configs.sh and kafka-consumer-groups.sh with Apache Kafka 2.7.1's on

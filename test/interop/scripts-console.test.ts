@@ -1,11 +1,11 @@
 import { resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
-import { jvm } from "../support/jvm.ts";
-import { startCluster } from "../support/odradek-cluster.ts";
-import type { KafkaCluster } from "../support/kafka-cluster.ts";
-import { run, type Finished } from "../support/processes.ts";
-import { reportSkipped } from "../support/skipped.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
+import { jvm } from "../support/apache/jvm.ts";
+import { startCluster } from "../support/clusters/odradek-cluster.ts";
+import type { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
+import { run, type Finished } from "../support/harness/processes.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
 
 /**
  * Compares our kafka-console-producer.sh and kafka-console-consumer.sh with Apache Kafka 2.7.1's on our

@@ -2,10 +2,10 @@ import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { JavaTools } from "../support/client-matrix/drivers/java.ts";
-import { jvm } from "../support/jvm.ts";
-import type { KafkaCluster } from "../support/kafka-cluster.ts";
-import { startCluster } from "../support/odradek-cluster.ts";
-import { run, temporaryDirectory } from "../support/processes.ts";
+import { jvm } from "../support/apache/jvm.ts";
+import type { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
+import { startCluster } from "../support/clusters/odradek-cluster.ts";
+import { run, temporaryDirectory } from "../support/harness/processes.ts";
 
 /** Apache's ReassignPartitionsCommand against our cluster, and our script beside it on a topic of the same shape. */
 

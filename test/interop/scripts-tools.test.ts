@@ -2,11 +2,11 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { JavaTools } from "../support/client-matrix/drivers/java.ts";
-import { jvm } from "../support/jvm.ts";
-import type { KafkaCluster } from "../support/kafka-cluster.ts";
-import { startCluster } from "../support/odradek-cluster.ts";
-import { eventually, run, temporaryDirectory, type Finished } from "../support/processes.ts";
-import { segmentSamples } from "../support/segment-samples.ts";
+import { jvm } from "../support/apache/jvm.ts";
+import type { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
+import { startCluster } from "../support/clusters/odradek-cluster.ts";
+import { eventually, run, temporaryDirectory, type Finished } from "../support/harness/processes.ts";
+import { segmentSamples } from "../support/requests/segment-samples.ts";
 
 /**
  * The dump, performance, offset, election and deletion tools beside Apache Kafka's own classes: the same standard

@@ -3,12 +3,12 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { apis } from "../../src/kafka/protocol/apis.ts";
 import { buildBatch } from "../../src/kafka/records/build.ts";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import { JavaTools } from "../support/client-matrix/drivers/java.ts";
-import { jvm } from "../support/jvm.ts";
-import { KafkaCluster } from "../support/kafka-cluster.ts";
-import { ownClient } from "../support/own-client.ts";
-import { run, type Finished } from "../support/processes.ts";
+import { jvm } from "../support/apache/jvm.ts";
+import { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
+import { ownClient } from "../support/clusters/own-client.ts";
+import { run, type Finished } from "../support/harness/processes.ts";
 
 /**
  * Apache Kafka 2.7.1 accepts writes that leave transactions hanging. Our broker then takes its place, and our tools and

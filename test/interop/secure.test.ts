@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs";
 import { Kafka, logLevel } from "kafkajs";
 import { expect, onTestFinished, test } from "vitest";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
-import { jvm } from "../support/jvm.ts";
-import { freePlace, up } from "../support/local-cluster.ts";
-import { eventually, run, ServerProcess } from "../support/processes.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
+import { jvm } from "../support/apache/jvm.ts";
+import { freePlace, up } from "../support/clusters/local-cluster.ts";
+import { eventually, run, ServerProcess } from "../support/harness/processes.ts";
 
 const classPath = await apacheKafkaClassPath("2.7.1");
 

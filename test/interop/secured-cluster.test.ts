@@ -7,20 +7,20 @@ import { BrokerConnection } from "../../src/kafka/client/broker-connection.ts";
 import { clientSecurityOf } from "../../src/kafka/client/security-properties.ts";
 import { apis } from "../../src/kafka/protocol/apis.ts";
 import { ErrorCode } from "../../src/zookeeper/protocol/errors.ts";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import {
   metadataOf,
   outcomeOf,
   ROWS,
   runUnauthenticated,
   unauthenticatedOutcomes,
-} from "../support/authorization-table.ts";
-import { TestAuthority } from "../support/certificates.ts";
-import { KafkaCluster } from "../support/kafka-cluster.ts";
-import { packageRoot } from "../support/package-root.ts";
-import { eventually, run, temporaryDirectory } from "../support/processes.ts";
-import { withClient } from "../support/zookeeper-clients.ts";
-import { ZooKeeperEnsemble } from "../support/zookeeper-ensemble.ts";
+} from "../support/requests/authorization-table.ts";
+import { TestAuthority } from "../support/security/certificates.ts";
+import { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { eventually, run, temporaryDirectory } from "../support/harness/processes.ts";
+import { withClient } from "../support/zookeeper/zookeeper-clients.ts";
+import { ZooKeeperEnsemble } from "../support/zookeeper/zookeeper-ensemble.ts";
 
 const classPath = await apacheKafkaClassPath("2.7.1");
 const host = realHost({ logLevel: "silent" });

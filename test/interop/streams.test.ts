@@ -3,9 +3,9 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { JVM } from "../support/client-matrix/drivers/java.ts";
-import { jvm } from "../support/jvm.ts";
-import { startCluster } from "../support/odradek-cluster.ts";
-import { eventually, ServerProcess, temporaryDirectory } from "../support/processes.ts";
+import { jvm } from "../support/apache/jvm.ts";
+import { startCluster } from "../support/clusters/odradek-cluster.ts";
+import { eventually, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
 import { Driver, javaClient, PARTITIONS, streamsClassPath } from "../support/transactions/driver.ts";
 import {
   createInternalTopics,

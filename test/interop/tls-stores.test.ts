@@ -13,8 +13,8 @@ import { clientTlsOf } from "../../src/kafka/security/tls/client-properties.ts";
 import { Secret } from "../../src/lib/config/key.ts";
 import { derChildren, derElements } from "../../src/lib/der.ts";
 import { parseProperties } from "../../src/lib/properties.ts";
-import { temporaryDirectory } from "../support/processes.ts";
-import { StoreFactory } from "../support/tutorial-stores.ts";
+import { temporaryDirectory } from "../support/harness/processes.ts";
+import { StoreFactory } from "../support/security/tutorial-stores.ts";
 
 const directory = temporaryDirectory();
 const factory = new StoreFactory(directory.path);

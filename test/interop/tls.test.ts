@@ -6,12 +6,12 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { realHost } from "../../src/host/real/host.ts";
 import { loadIdentity, loadTrusted } from "../../src/host/tls/stores.ts";
 import { Secret } from "../../src/lib/config/key.ts";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
-import { TestAuthority } from "../support/certificates.ts";
-import { jvm } from "../support/jvm.ts";
-import { ClusterBroker, type BrokerKind } from "../support/kafka-cluster.ts";
-import { eventually, freePort, run, temporaryDirectory, type Finished } from "../support/processes.ts";
-import { startOurZooKeeper, type OurZooKeeper } from "../support/zookeeper-member.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
+import { TestAuthority } from "../support/security/certificates.ts";
+import { jvm } from "../support/apache/jvm.ts";
+import { ClusterBroker, type BrokerKind } from "../support/clusters/kafka-cluster.ts";
+import { eventually, freePort, run, temporaryDirectory, type Finished } from "../support/harness/processes.ts";
+import { startOurZooKeeper, type OurZooKeeper } from "../support/zookeeper/zookeeper-member.ts";
 
 const classPath = (await apacheKafkaClassPath("2.7.1")) ?? "";
 const BIN = resolve(import.meta.dirname, "../../bin");

@@ -4,10 +4,10 @@ import { Consumer, type ConsumerSource } from "../../src/kafka/client/consumer.t
 import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { TransactionalProducer } from "../../src/kafka/client/transactional-producer.ts";
 import { Codec } from "../../src/kafka/records/batch.ts";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
-import { KafkaCluster } from "../support/kafka-cluster.ts";
-import { ownClient } from "../support/own-client.ts";
-import { reportSkipped } from "../support/skipped.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
+import { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
+import { ownClient } from "../support/clusters/own-client.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
 
 const classPath = await apacheKafkaClassPath("2.7.1");
 if (classPath === undefined) reportSkipped("our transactional client: it needs Apache Kafka 2.7.1");

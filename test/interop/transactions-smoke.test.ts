@@ -1,6 +1,6 @@
 import { onTestFinished, test } from "vitest";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
-import { KafkaCluster } from "../support/kafka-cluster.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
+import { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
 import { Driver, javaClient } from "../support/transactions/driver.ts";
 import { createInternalTopics, Scenario, TRANSACTION_SETTINGS } from "../support/transactions/scenarios.ts";
 

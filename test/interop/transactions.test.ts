@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { apacheKafkaClassPath, dumpLog } from "../support/apache-kafka.ts";
-import { KafkaCluster, type BrokerKind } from "../support/kafka-cluster.ts";
-import { hasConfluentKafka } from "../support/producer-history.ts";
+import { apacheKafkaClassPath, dumpLog } from "../support/apache/apache-kafka.ts";
+import { KafkaCluster, type BrokerKind } from "../support/clusters/kafka-cluster.ts";
+import { hasConfluentKafka } from "../support/clusters/producer-history.ts";
 import {
   CONFLUENT_KAFKA,
   Driver,

@@ -1,9 +1,9 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, test } from "vitest";
-import { expectIdenticalReplicas, FaultWorkload, hasFaultClients } from "../support/fault-workload.ts";
-import { freePlace, odradek, up, type Place, type Ready } from "../support/local-cluster.ts";
-import { eventually, type ServerProcess } from "../support/processes.ts";
-import { reportSkipped } from "../support/skipped.ts";
+import { expectIdenticalReplicas, FaultWorkload, hasFaultClients } from "../support/clusters/fault-workload.ts";
+import { freePlace, odradek, up, type Place, type Ready } from "../support/clusters/local-cluster.ts";
+import { eventually, type ServerProcess } from "../support/harness/processes.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
 
 /**
  * Kills each node of an `odradek up` cluster in turn, then the ZooKeeper leader, then the controller, while

@@ -1,11 +1,11 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { mavenClassPath } from "../support/apache-kafka.ts";
-import { fourLetterWord, normalizeResponse } from "../support/apache-zookeeper.ts";
-import { jvm } from "../support/jvm.ts";
-import { hasKazoo } from "../support/kazoo.ts";
-import { eventually, freePort, ServerProcess, temporaryDirectory } from "../support/processes.ts";
+import { mavenClassPath } from "../support/apache/apache-kafka.ts";
+import { fourLetterWord, normalizeResponse } from "../support/apache/apache-zookeeper.ts";
+import { jvm } from "../support/apache/jvm.ts";
+import { hasKazoo } from "../support/zookeeper/kazoo.ts";
+import { eventually, freePort, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
 
 /** Takes an ensemble of ours and one of Apache's through the loss of the quorum, and compares what clients see. */
 
@@ -99,7 +99,7 @@ async function observe(kind: "odradek" | "apache") {
   const leaving = other.start();
   await eventually(`${kind} leads`, async () => (await fourLetterWord(port, "srvr")).includes("Mode: leader"));
   const kazoo = launch("/usr/bin/python3", [
-    resolve(import.meta.dirname, "../support/kazoo-read-only.py"),
+    resolve(import.meta.dirname, "../support/zookeeper/kazoo-read-only.py"),
     `127.0.0.1:${port}`,
   ]);
   const stage = (name: string): Promise<Record<string, unknown>> =>

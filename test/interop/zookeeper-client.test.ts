@@ -1,7 +1,7 @@
 import { describe } from "vitest";
-import { hasDebianZooKeeper, startApacheZooKeeper } from "../support/apache-zookeeper.ts";
-import { reportSkipped } from "../support/skipped.ts";
-import { clientSuite } from "../support/zookeeper-client-suite.ts";
+import { hasDebianZooKeeper, startApacheZooKeeper } from "../support/apache/apache-zookeeper.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
+import { clientSuite } from "../support/zookeeper/zookeeper-client-suite.ts";
 
 if (!hasDebianZooKeeper)
   reportSkipped(

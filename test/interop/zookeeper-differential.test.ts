@@ -6,17 +6,17 @@ import { writeMulti, writeMultiRead, type MultiOp } from "../../src/zookeeper/pr
 import { ZXID_ZERO } from "../../src/zookeeper/protocol/ids.ts";
 import { CreateFlag, OpCode, WatcherType } from "../../src/zookeeper/protocol/op-codes.ts";
 import * as records from "../../src/zookeeper/protocol/records.ts";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import {
   normalizeResponse,
   fourLetterWord,
   hasDebianZooKeeper,
   startApacheZooKeeper,
-} from "../support/apache-zookeeper.ts";
-import { eventually } from "../support/processes.ts";
-import { reportSkipped } from "../support/skipped.ts";
-import { ZooKeeperEnsemble } from "../support/zookeeper-ensemble.ts";
-import { startOurZooKeeper } from "../support/zookeeper-member.ts";
+} from "../support/apache/apache-zookeeper.ts";
+import { eventually } from "../support/harness/processes.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
+import { ZooKeeperEnsemble } from "../support/zookeeper/zookeeper-ensemble.ts";
+import { startOurZooKeeper } from "../support/zookeeper/zookeeper-member.ts";
 import { Wire } from "../../sim/zookeeper/wire.ts";
 
 /**

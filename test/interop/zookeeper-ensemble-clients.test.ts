@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, test } from "vitest";
-import { hasDebianZooKeeper } from "../support/apache-zookeeper.ts";
-import { hasKazoo, runKazoo } from "../support/kazoo.ts";
-import { reportSkipped } from "../support/skipped.ts";
-import { checkZkCliSession } from "../support/zkcli.ts";
-import { ZooKeeperEnsemble } from "../support/zookeeper-ensemble.ts";
+import { hasDebianZooKeeper } from "../support/apache/apache-zookeeper.ts";
+import { hasKazoo, runKazoo } from "../support/zookeeper/kazoo.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
+import { checkZkCliSession } from "../support/apache/zkcli.ts";
+import { ZooKeeperEnsemble } from "../support/zookeeper/zookeeper-ensemble.ts";
 
 if (!hasDebianZooKeeper)
   reportSkipped(

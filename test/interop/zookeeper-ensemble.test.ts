@@ -6,10 +6,15 @@ import type { WatchEvent } from "../../src/zookeeper/client/watches.ts";
 import { ErrorCode } from "../../src/zookeeper/protocol/errors.ts";
 import { CreateFlag } from "../../src/zookeeper/protocol/op-codes.ts";
 import { digestOf } from "../../src/zookeeper/tree/acl.ts";
-import { normalizeResponse, fourLetterWord } from "../support/apache-zookeeper.ts";
-import { hasKazoo, KAZOO_USER, runKazoo } from "../support/kazoo.ts";
-import { connectClient, Load, syncedTree, valueOf, withClient } from "../support/zookeeper-clients.ts";
-import { classPathOf, type EnsembleMember, type MemberKind, ZooKeeperEnsemble } from "../support/zookeeper-ensemble.ts";
+import { normalizeResponse, fourLetterWord } from "../support/apache/apache-zookeeper.ts";
+import { hasKazoo, KAZOO_USER, runKazoo } from "../support/zookeeper/kazoo.ts";
+import { connectClient, Load, syncedTree, valueOf, withClient } from "../support/zookeeper/zookeeper-clients.ts";
+import {
+  classPathOf,
+  type EnsembleMember,
+  type MemberKind,
+  ZooKeeperEnsemble,
+} from "../support/zookeeper/zookeeper-ensemble.ts";
 
 /** Ensembles of our members and Apache's, each kind leading and following the other. */
 

@@ -1,12 +1,12 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
-import { jvm } from "../support/jvm.ts";
-import { eventually, freePort, run, ServerProcess, temporaryDirectory } from "../support/processes.ts";
-import { connectClient } from "../support/zookeeper-clients.ts";
-import { ZooKeeperEnsemble } from "../support/zookeeper-ensemble.ts";
-import { startOurZooKeeper } from "../support/zookeeper-member.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
+import { jvm } from "../support/apache/jvm.ts";
+import { eventually, freePort, run, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
+import { connectClient } from "../support/zookeeper/zookeeper-clients.ts";
+import { ZooKeeperEnsemble } from "../support/zookeeper/zookeeper-ensemble.ts";
+import { startOurZooKeeper } from "../support/zookeeper/zookeeper-member.ts";
 
 const classPath = (await apacheKafkaClassPath("2.7.1")) ?? "";
 

@@ -6,19 +6,19 @@ import { ZooKeeperClient, type Session } from "../../src/zookeeper/client/client
 import { createOp, OPEN_ACL, setDataOp } from "../../src/zookeeper/client/operations.ts";
 import { CreateFlag } from "../../src/zookeeper/protocol/op-codes.ts";
 import { digestOf } from "../../src/zookeeper/tree/acl.ts";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import {
   debianZooKeeperClassPath,
   hasDebianZooKeeper,
   runDumpTool,
   startApacheZooKeeper,
-} from "../support/apache-zookeeper.ts";
-import { hasKazoo, runKazoo } from "../support/kazoo.ts";
-import { temporaryDirectory } from "../support/processes.ts";
-import { reportSkipped } from "../support/skipped.ts";
-import type { StandaloneServer } from "../support/zookeeper-client-suite.ts";
-import { checkZkCliSession } from "../support/zkcli.ts";
-import { startOurZooKeeper, type OurZooKeeper } from "../support/zookeeper-member.ts";
+} from "../support/apache/apache-zookeeper.ts";
+import { hasKazoo, runKazoo } from "../support/zookeeper/kazoo.ts";
+import { temporaryDirectory } from "../support/harness/processes.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
+import type { StandaloneServer } from "../support/zookeeper/zookeeper-client-suite.ts";
+import { checkZkCliSession } from "../support/apache/zkcli.ts";
+import { startOurZooKeeper, type OurZooKeeper } from "../support/zookeeper/zookeeper-member.ts";
 
 /** Kafka 2.7.1 includes ZooKeeper 3.5.9. */
 const classPath359 = await apacheKafkaClassPath("2.7.1");

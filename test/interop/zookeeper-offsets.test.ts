@@ -1,14 +1,14 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import type { ClientUnderTest, Consumer, Seen } from "../support/client-matrix/client.ts";
 import { hasKafkaPython, KAFKA_PYTHON } from "../support/client-matrix/drivers/kafka-python.ts";
 import { PYTHON } from "../support/client-matrix/drivers/python.ts";
 import { scriptedClient } from "../support/client-matrix/drivers/script.ts";
 import { Observer } from "../support/client-matrix/observer.ts";
-import { hasKazoo, kazooGet, kazooSet } from "../support/kazoo.ts";
-import type { BrokerKind, KafkaCluster } from "../support/kafka-cluster.ts";
-import { startCluster } from "../support/odradek-cluster.ts";
-import { eventually } from "../support/processes.ts";
+import { hasKazoo, kazooGet, kazooSet } from "../support/zookeeper/kazoo.ts";
+import type { BrokerKind, KafkaCluster } from "../support/clusters/kafka-cluster.ts";
+import { startCluster } from "../support/clusters/odradek-cluster.ts";
+import { eventually } from "../support/harness/processes.ts";
 
 /**
  * A Kafka 0.8.1 client stores its offsets in ZooKeeper through our brokers, and kazoo checks the znodes.

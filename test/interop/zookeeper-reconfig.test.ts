@@ -3,11 +3,11 @@ import { dirname, join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { digestOf } from "../../src/zookeeper/tree/acl.ts";
 import { CONFIG_PATH } from "../../src/zookeeper/tree/paths.ts";
-import { fourLetterWord } from "../support/apache-zookeeper.ts";
-import { hasKazoo, kazooReconfig, type KazooReconfig } from "../support/kazoo.ts";
-import { freePort, run } from "../support/processes.ts";
-import { connectClient, Load, valueOf, withClient } from "../support/zookeeper-clients.ts";
-import { classPathOf, ZooKeeperEnsemble, type MemberKind } from "../support/zookeeper-ensemble.ts";
+import { fourLetterWord } from "../support/apache/apache-zookeeper.ts";
+import { hasKazoo, kazooReconfig, type KazooReconfig } from "../support/zookeeper/kazoo.ts";
+import { freePort, run } from "../support/harness/processes.ts";
+import { connectClient, Load, valueOf, withClient } from "../support/zookeeper/zookeeper-clients.ts";
+import { classPathOf, ZooKeeperEnsemble, type MemberKind } from "../support/zookeeper/zookeeper-ensemble.ts";
 
 /** kazoo reconfigures ensembles of our members and Apache's, while clients write. */
 

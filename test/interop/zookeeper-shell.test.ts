@@ -1,10 +1,10 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
-import { startApacheZooKeeper, type ApacheZooKeeper } from "../support/apache-zookeeper.ts";
-import { jvm } from "../support/jvm.ts";
-import { packageRoot } from "../support/package-root.ts";
-import { run, type Finished } from "../support/processes.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
+import { startApacheZooKeeper, type ApacheZooKeeper } from "../support/apache/apache-zookeeper.ts";
+import { jvm } from "../support/apache/jvm.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { run, type Finished } from "../support/harness/processes.ts";
 
 /** Compares our zookeeper-shell.sh with Kafka 2.7.1's, on one Apache ZooKeeper 3.5.9 server. */
 

@@ -1,8 +1,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import { run, temporaryDirectory } from "../support/processes.ts";
-import { MONITORING, prometheusProgram, shippedRules } from "../support/prometheus.ts";
+import { run, temporaryDirectory } from "../support/harness/processes.ts";
+import { MONITORING, prometheusProgram, shippedRules } from "../support/monitoring/prometheus.ts";
 
 /** Runs promtool's unit tests on the shipped rules. */
 

@@ -4,9 +4,9 @@ import process from "node:process";
 import { Kafka, logLevel, type KafkaConfig } from "kafkajs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { parse, stringify } from "yaml";
-import { freePlace, odradek, up, type Place, type Running } from "../support/local-cluster.ts";
-import { eventually, freePort, ServerProcess, temporaryDirectory } from "../support/processes.ts";
-import { MONITORING, prometheusProgram, shippedRules } from "../support/prometheus.ts";
+import { freePlace, odradek, up, type Place, type Running } from "../support/clusters/local-cluster.ts";
+import { eventually, freePort, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
+import { MONITORING, prometheusProgram, shippedRules } from "../support/monitoring/prometheus.ts";
 
 /** A real Prometheus, with the shipped files, scrapes a secured cluster of three nodes. */
 

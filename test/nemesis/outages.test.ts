@@ -2,8 +2,8 @@ import { expect, onTestFinished, test } from "vitest";
 import { FAULTS } from "../support/outages/faults.ts";
 import { ThreeServers } from "../support/outages/three-servers.ts";
 import { Writers } from "../support/outages/writers.ts";
-import { eventually } from "../support/processes.ts";
-import { reportSkipped } from "../support/skipped.ts";
+import { eventually } from "../support/harness/processes.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
 
 const unavailable = await ThreeServers.unavailableReason();
 if (unavailable !== undefined) reportSkipped(`the failures of one server: ${unavailable}`);

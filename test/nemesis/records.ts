@@ -10,7 +10,7 @@ import { IdempotentProducer, PlainProducer, type ProducerOptions } from "../../s
 import { PartitionReader } from "../../sim/kafka/reader.ts";
 import { checkEqual, endOf, epochEndsOf, recordsOf, storedLogs } from "../../sim/kafka/stored-logs.ts";
 import { ensureTopic } from "../../sim/kafka/topic-churn.ts";
-import { eventually } from "../support/processes.ts";
+import { eventually } from "../support/harness/processes.ts";
 import type { ServerCluster } from "./server-cluster.ts";
 
 /** SAFE is written with acks=all and min.insync.replicas=2, LOOSE with acks=1 and min.insync.replicas=1. */

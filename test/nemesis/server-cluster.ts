@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { BROKER_PORT, LOG_DIRECTORY } from "../../sim/kafka/cluster-world.ts";
 import { filesOfDirectory, type StoredFiles } from "../../sim/stored-files.ts";
 import { CLIENT_PORT } from "../../sim/zookeeper/client-tap.ts";
-import { packageRoot } from "../support/package-root.ts";
-import { temporaryDirectory, ServerProcess } from "../support/processes.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { temporaryDirectory, ServerProcess } from "../support/harness/processes.ts";
 import { ServerNetwork } from "./server-network.ts";
 
 export const ROLES = ["member", "broker"] as const;

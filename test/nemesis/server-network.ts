@@ -1,8 +1,8 @@
 import { randomInt } from "node:crypto";
 import { join } from "node:path";
 import process from "node:process";
-import { packageRoot } from "../support/package-root.ts";
-import { eventually, run, ServerProcess } from "../support/processes.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { eventually, run, ServerProcess } from "../support/harness/processes.ts";
 
 /** The last octet of the first server's address. */
 const FIRST_SERVER = 11;

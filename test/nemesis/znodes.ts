@@ -9,7 +9,7 @@ import { Violation } from "../../sim/zookeeper/violation.ts";
 import { Worker } from "../../sim/zookeeper/workload.ts";
 import { toHex } from "../../src/zookeeper/protocol/ids.ts";
 import type { Transaction } from "../../src/zookeeper/protocol/transactions.ts";
-import { eventually } from "../support/processes.ts";
+import { eventually } from "../support/harness/processes.ts";
 import { MEMBER_FILES, type ServerCluster } from "./server-cluster.ts";
 
 const CLIENTS = 3;

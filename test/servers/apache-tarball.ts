@@ -2,8 +2,8 @@ import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeF
 import { basename, join, resolve } from "node:path";
 import { create } from "tar";
 import { stringify } from "yaml";
-import { mavenClassPath } from "../support/apache-kafka.ts";
-import { CACHE } from "../support/cache.ts";
+import { mavenClassPath } from "../support/apache/apache-kafka.ts";
+import { CACHE } from "../support/harness/cache.ts";
 import type { BareServer } from "./bare-server.ts";
 import { succeed } from "./shell.ts";
 

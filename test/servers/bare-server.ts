@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { eventually, run, ServerProcess, type Finished } from "../support/processes.ts";
+import { eventually, run, ServerProcess, type Finished } from "../support/harness/processes.ts";
 import { succeed } from "./shell.ts";
 
 /** The hierarchies in which systemd tracks processes: one with cgroup v2, and up to two with v1. */

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
-import { eventually, run, ServerProcess } from "../support/processes.ts";
+import { eventually, run, ServerProcess } from "../support/harness/processes.ts";
 import { ADDRESSES, type TestNetwork } from "./test-network.ts";
 import { succeed } from "./shell.ts";
 

@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { writeTarball } from "../../src/deploy/tarball.ts";
-import { packageRoot } from "../support/package-root.ts";
-import { cachedRuntime } from "../support/pinned-runtime.ts";
-import { reportSkipped } from "../support/skipped.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { cachedRuntime } from "../support/deploy/pinned-runtime.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
 import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
 import { Deployment, FATAL_ENVIRONMENT } from "./deployment.ts";
 import { ADDRESSES, TestNetwork } from "./test-network.ts";

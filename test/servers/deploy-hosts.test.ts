@@ -4,8 +4,8 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { shellWord } from "../../src/lib/shell-word.ts";
-import { childEnvironment, eventually } from "../support/processes.ts";
-import { reportSkipped } from "../support/skipped.ts";
+import { childEnvironment, eventually } from "../support/harness/processes.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
 import { Deployment } from "./deployment.ts";
 import { ADDRESSES, TestNetwork, SPARE_ADDRESSES } from "./test-network.ts";
 

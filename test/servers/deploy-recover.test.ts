@@ -1,8 +1,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { run } from "../support/processes.ts";
-import { reportSkipped } from "../support/skipped.ts";
+import { run } from "../support/harness/processes.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
 import { BOOTSTRAP, PARTITIONS, Producer } from "./clients.ts";
 import { Deployment } from "./deployment.ts";
 import { ADDRESSES, SPARE_ADDRESSES, TestNetwork } from "./test-network.ts";

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { NODE_VERSION } from "../../src/deploy/registry/pins.ts";
-import { DOWNLOADS_ENV } from "../support/pinned-runtime.ts";
-import { reportSkipped } from "../support/skipped.ts";
+import { DOWNLOADS_ENV } from "../support/deploy/pinned-runtime.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
 import { Deployment } from "./deployment.ts";
 import { ADDRESSES, TestNetwork } from "./test-network.ts";
 

@@ -1,9 +1,9 @@
 import { cpSync, existsSync, readFileSync, renameSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { packageRoot } from "../support/package-root.ts";
-import { run } from "../support/processes.ts";
-import { reportSkipped } from "../support/skipped.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { run } from "../support/harness/processes.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
 import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
 import { BOOTSTRAP } from "./clients.ts";
 import { Deployment, FATAL_ENVIRONMENT } from "./deployment.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, onTestFinished, test } from "vitest";
-import { reportSkipped } from "../support/skipped.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
 import { BOOTSTRAP, GroupConsumer, PARTITIONS, Producer } from "./clients.ts";
 import { Deployment } from "./deployment.ts";
 import { succeed } from "./shell.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { reportSkipped } from "../support/skipped.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
 import { Deployment } from "./deployment.ts";
 import { ADDRESSES, TestNetwork } from "./test-network.ts";
 

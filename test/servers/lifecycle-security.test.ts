@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import { eventually, run } from "../support/processes.ts";
-import { reportSkipped } from "../support/skipped.ts";
+import { eventually, run } from "../support/harness/processes.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
 import { BOOTSTRAP, GroupConsumer, PARTITIONS, Producer } from "./clients.ts";
 import { Deployment } from "./deployment.ts";
 import { ADDRESSES, TestNetwork } from "./test-network.ts";

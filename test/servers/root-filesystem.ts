@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { CACHE } from "../support/cache.ts";
+import { CACHE } from "../support/harness/cache.ts";
 import { succeed } from "./shell.ts";
 
 const SERVER_PACKAGES = ["systemd", "systemd-sysv", "dbus", "openssh-server", "sudo"];

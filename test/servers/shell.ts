@@ -1,4 +1,4 @@
-import { run } from "../support/processes.ts";
+import { run } from "../support/harness/processes.ts";
 
 /** Runs a command and returns its standard output. Throws if it fails. */
 export async function succeed(command: readonly string[], options: Parameters<typeof run>[2] = {}): Promise<string> {

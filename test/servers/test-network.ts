@@ -1,7 +1,7 @@
 import { randomInt } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { run, temporaryDirectory } from "../support/processes.ts";
+import { run, temporaryDirectory } from "../support/harness/processes.ts";
 import { BareServer } from "./bare-server.ts";
 import { rootFilesystem } from "./root-filesystem.ts";
 import { succeed } from "./shell.ts";

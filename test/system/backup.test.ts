@@ -2,10 +2,10 @@ import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { freePlace, ODRADEK, odradek, up } from "../support/local-cluster.ts";
-import { packageRoot } from "../support/package-root.ts";
-import { eventually, run, ServerProcess, temporaryDirectory } from "../support/processes.ts";
-import { canMountSmallDisk, SmallDisk } from "../support/small-disk.ts";
+import { freePlace, ODRADEK, odradek, up } from "../support/clusters/local-cluster.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { eventually, run, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
+import { canMountSmallDisk, SmallDisk } from "../support/harness/small-disk.ts";
 
 async function localCluster(...flags: readonly string[]) {
   const place = await freePlace();

@@ -7,8 +7,8 @@ import {
   platformaticKafka,
 } from "../support/client-matrix/drivers/node.ts";
 import { testClient, testFailover } from "../support/client-matrix/judge.ts";
-import { StartedCluster } from "../support/local-cluster.ts";
-import { startCluster } from "../support/odradek-cluster.ts";
+import { StartedCluster } from "../support/clusters/local-cluster.ts";
+import { startCluster } from "../support/clusters/odradek-cluster.ts";
 
 /** Clients from npm, against a cluster started by `npm start`. */
 

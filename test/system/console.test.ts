@@ -4,8 +4,8 @@ import { once } from "node:events";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { freePlace, odradek, up, type Place } from "../support/local-cluster.ts";
-import { startOdradekBroker } from "../support/odradek-broker.ts";
+import { freePlace, odradek, up, type Place } from "../support/clusters/local-cluster.ts";
+import { startOdradekBroker } from "../support/clusters/odradek-broker.ts";
 import {
   childEnvironment,
   eventually,
@@ -14,8 +14,8 @@ import {
   ServerProcess,
   temporaryDirectory,
   type Finished,
-} from "../support/processes.ts";
-import { startOurZooKeeper } from "../support/zookeeper-member.ts";
+} from "../support/harness/processes.ts";
+import { startOurZooKeeper } from "../support/zookeeper/zookeeper-member.ts";
 
 /**
  * Producing and consuming with `odradek` and with Kafka's scripts, and stopping servers with their scripts.

@@ -3,8 +3,8 @@ import { dirname } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
 import { expect, onTestFinished, test } from "vitest";
 import { must } from "../../src/lib/assert.ts";
-import { startCluster } from "../support/odradek-cluster.ts";
-import { eventually } from "../support/processes.ts";
+import { startCluster } from "../support/clusters/odradek-cluster.ts";
+import { eventually } from "../support/harness/processes.ts";
 
 const BATCHES = 101;
 const RECORDS_PER_BATCH = 1000;

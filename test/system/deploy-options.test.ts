@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { packageRoot } from "../support/package-root.ts";
-import { run } from "../support/processes.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { run } from "../support/harness/processes.ts";
 
 const PAGE = readFileSync(join(packageRoot, "docs/deploy.md"), "utf8");
 const flagsIn = (text: string): string[] => text.match(/(?<![\w-])--?[a-z][a-z-]*/g) ?? [];

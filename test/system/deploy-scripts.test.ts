@@ -7,7 +7,7 @@ import { parseClusterFile } from "../../src/deploy/cluster-file/load.ts";
 import { nodeFiles } from "../../src/deploy/node-files/files.ts";
 import { confirmScript, undoScript, uninstallScript, updateScript } from "../../src/deploy/roll/scripts.ts";
 import { surveyServer } from "../../src/deploy/survey/server.ts";
-import { reportSkipped } from "../support/skipped.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
 
 /** The deployer's scripts as root, on a temporary directory. The system's users daemon and bin run the services. */
 

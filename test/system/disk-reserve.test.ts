@@ -1,8 +1,8 @@
 import { resolve } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
 import { expect, onTestFinished, test } from "vitest";
-import { eventually, freePort, run, ServerProcess } from "../support/processes.ts";
-import { canMountExt4, canMountSmallDisk, SmallDisk } from "../support/small-disk.ts";
+import { eventually, freePort, run, ServerProcess } from "../support/harness/processes.ts";
+import { canMountExt4, canMountSmallDisk, SmallDisk } from "../support/harness/small-disk.ts";
 
 const BIN = resolve(import.meta.dirname, "../../bin");
 

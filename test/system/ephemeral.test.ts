@@ -4,8 +4,8 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { createInterface } from "node:readline";
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { freePlace, isAlive, odradek, ODRADEK, up, type Ready } from "../support/local-cluster.ts";
-import { childEnvironment, eventually, freePort, run, temporaryDirectory } from "../support/processes.ts";
+import { freePlace, isAlive, odradek, ODRADEK, up, type Ready } from "../support/clusters/local-cluster.ts";
+import { childEnvironment, eventually, freePort, run, temporaryDirectory } from "../support/harness/processes.ts";
 
 /** `odradek up --ephemeral`, `--faults` and `odradek fault`. */
 

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
 import type * as Library from "../../src/index.ts";
-import { packageRoot } from "../support/package-root.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
 
 const LIBRARY = join(packageRoot, "dist/bundle/index.mjs");
 const { startCluster } = (await import(pathToFileURL(LIBRARY).href)) as typeof Library;

@@ -2,10 +2,10 @@ import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { call, connectNodeClient, zookeeper } from "../support/node-zookeeper-client.ts";
-import { eventually, freePort, ServerProcess, temporaryDirectory } from "../support/processes.ts";
-import { canMountSmallDisk, SmallDisk } from "../support/small-disk.ts";
-import { startOurZooKeeper } from "../support/zookeeper-member.ts";
+import { call, connectNodeClient, zookeeper } from "../support/zookeeper/node-zookeeper-client.ts";
+import { eventually, freePort, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
+import { canMountSmallDisk, SmallDisk } from "../support/harness/small-disk.ts";
+import { startOurZooKeeper } from "../support/zookeeper/zookeeper-member.ts";
 
 /** Servers on a real file system that is full or unwritable. */
 

@@ -1,7 +1,14 @@
 import { cpSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { eventually, freePort, run, ServerProcess, temporaryDirectory, type Finished } from "../support/processes.ts";
+import {
+  eventually,
+  freePort,
+  run,
+  ServerProcess,
+  temporaryDirectory,
+  type Finished,
+} from "../support/harness/processes.ts";
 
 /**
  * Sets up a cluster as guides for Apache Kafka 2.7.1 do on three servers: unpack, edit two files, write

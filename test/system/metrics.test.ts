@@ -2,9 +2,9 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Kafka, logLevel } from "kafkajs";
-import { parseExposition, sampleOf, type ExposedFamily } from "../support/exposition.ts";
-import { freePlace, odradek, up, type Place, type Ready } from "../support/local-cluster.ts";
-import { eventually, ServerProcess, temporaryDirectory } from "../support/processes.ts";
+import { parseExposition, sampleOf, type ExposedFamily } from "../support/monitoring/exposition.ts";
+import { freePlace, odradek, up, type Place, type Ready } from "../support/clusters/local-cluster.ts";
+import { eventually, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
 
 /** /metrics and /ready, from dist/, as a scraper and a probe see them. */
 

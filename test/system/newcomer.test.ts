@@ -2,8 +2,8 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { copyCheckout } from "../support/checkout.ts";
-import { freePlace, isFree } from "../support/local-cluster.ts";
+import { copyCheckout } from "../support/harness/checkout.ts";
+import { freePlace, isFree } from "../support/clusters/local-cluster.ts";
 import {
   childEnvironment,
   eventually,
@@ -11,8 +11,8 @@ import {
   ServerProcess,
   temporaryDirectory,
   type Finished,
-} from "../support/processes.ts";
-import { forBrokers, docsBlock } from "../support/docs-blocks.ts";
+} from "../support/harness/processes.ts";
+import { forBrokers, docsBlock } from "../support/harness/docs-blocks.ts";
 
 /**
  * Runs the commands of README.md verbatim in a fresh clone: install, start, use, stop and restart. The

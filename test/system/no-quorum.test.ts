@@ -1,8 +1,8 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { freePort, ServerProcess, temporaryDirectory } from "../support/processes.ts";
-import { startOurZooKeeper } from "../support/zookeeper-member.ts";
+import { freePort, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
+import { startOurZooKeeper } from "../support/zookeeper/zookeeper-member.ts";
 
 const KAFKA = resolve(import.meta.dirname, "../../bin/kafka-server-start.sh");
 const PATIENTLY = { timeout: 60_000, interval: 100 };

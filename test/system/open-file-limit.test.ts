@@ -7,8 +7,8 @@ import { realHost } from "../../src/host/real/host.ts";
 import { BrokerConnection } from "../../src/kafka/client/broker-connection.ts";
 import { apis } from "../../src/kafka/protocol/apis.ts";
 import { buildBatch } from "../../src/kafka/records/build.ts";
-import { freePort, ServerProcess, temporaryDirectory } from "../support/processes.ts";
-import { startOurZooKeeper } from "../support/zookeeper-member.ts";
+import { freePort, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
+import { startOurZooKeeper } from "../support/zookeeper/zookeeper-member.ts";
 
 const KAFKA = resolve(import.meta.dirname, "../../bin/kafka-server-start.sh");
 const PATIENTLY = { timeout: 120_000, interval: 200 };

@@ -3,8 +3,8 @@ import { join } from "node:path";
 import process from "node:process";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { BUILD } from "../../src/lib/build.ts";
-import { packageRoot } from "../support/package-root.ts";
-import { eventually, freePort, run, ServerProcess, temporaryDirectory } from "../support/processes.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { eventually, freePort, run, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
 
 /** zkServer.sh, status, doctor and zk in a directory like the guide's /opt/kafka, from another working directory. */
 

@@ -2,13 +2,13 @@ import { resolve } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { readLayout } from "../../src/admin/rebalance/survey.ts";
 import { listReassignments } from "../../src/kafka/client/reassignments.ts";
-import { FaultWorkload, hasFaultClients } from "../support/fault-workload.ts";
-import { KafkaCluster } from "../support/kafka-cluster.ts";
-import { ODRADEK, odradek } from "../support/local-cluster.ts";
-import { GROUP_SETTINGS } from "../support/odradek-cluster.ts";
-import { ownClient } from "../support/own-client.ts";
-import { eventually, run, ServerProcess } from "../support/processes.ts";
-import { ZooKeeperEnsemble } from "../support/zookeeper-ensemble.ts";
+import { FaultWorkload, hasFaultClients } from "../support/clusters/fault-workload.ts";
+import { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
+import { ODRADEK, odradek } from "../support/clusters/local-cluster.ts";
+import { GROUP_SETTINGS } from "../support/clusters/odradek-cluster.ts";
+import { ownClient } from "../support/clusters/own-client.ts";
+import { eventually, run, ServerProcess } from "../support/harness/processes.ts";
+import { ZooKeeperEnsemble } from "../support/zookeeper/zookeeper-ensemble.ts";
 
 const PERF_TEST = resolve(import.meta.dirname, "../../bin/kafka-producer-perf-test.sh");
 

@@ -1,8 +1,8 @@
 import { chmodSync, chownSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { freePlace, ODRADEK, odradek, up } from "../support/local-cluster.ts";
-import { eventually, freePort, run, ServerProcess, temporaryDirectory } from "../support/processes.ts";
+import { freePlace, ODRADEK, odradek, up } from "../support/clusters/local-cluster.ts";
+import { eventually, freePort, run, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
 
 const script = (name: string): string => join(dirname(ODRADEK), name);
 

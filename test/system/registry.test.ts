@@ -1,8 +1,8 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { freePlace, ODRADEK, odradek, up } from "../support/local-cluster.ts";
-import { eventually, freePort, ServerProcess } from "../support/processes.ts";
+import { freePlace, ODRADEK, odradek, up } from "../support/clusters/local-cluster.ts";
+import { eventually, freePort, ServerProcess } from "../support/harness/processes.ts";
 import { startWithRegistry } from "../support/registry/cluster.ts";
 import { registryApi } from "../support/registry/http.ts";
 import { avroRecord } from "../support/registry/schemas.ts";

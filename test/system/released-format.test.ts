@@ -1,10 +1,10 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { freePlace, odradek, up } from "../support/local-cluster.ts";
-import { zookeeper } from "../support/node-zookeeper-client.ts";
-import { packageRoot } from "../support/package-root.ts";
-import { run, temporaryDirectory } from "../support/processes.ts";
+import { freePlace, odradek, up } from "../support/clusters/local-cluster.ts";
+import { zookeeper } from "../support/zookeeper/node-zookeeper-client.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { run, temporaryDirectory } from "../support/harness/processes.ts";
 import { Driver, KAFKAJS } from "../support/transactions/driver.ts";
 
 /**

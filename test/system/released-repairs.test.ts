@@ -1,10 +1,10 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { BrokersView } from "../support/brokers-view.ts";
-import { freePlace, ODRADEK, odradek, up } from "../support/local-cluster.ts";
-import { packageRoot } from "../support/package-root.ts";
-import { freePort, run } from "../support/processes.ts";
+import { BrokersView } from "../support/commands/brokers-view.ts";
+import { freePlace, ODRADEK, odradek, up } from "../support/clusters/local-cluster.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { freePort, run } from "../support/harness/processes.ts";
 
 const FIXTURE = join(packageRoot, "test/fixtures/format-3.tgz");
 const FIRST_PORT = 21_000;

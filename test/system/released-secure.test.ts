@@ -2,9 +2,9 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
 import { expect, onTestFinished, test } from "vitest";
-import { freePlace, odradek, up } from "../support/local-cluster.ts";
-import { packageRoot } from "../support/package-root.ts";
-import { run } from "../support/processes.ts";
+import { freePlace, odradek, up } from "../support/clusters/local-cluster.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { run } from "../support/harness/processes.ts";
 
 const FIRST_PORT = 21_000;
 

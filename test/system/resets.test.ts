@@ -8,8 +8,8 @@ import { requestHeader } from "../../src/kafka/protocol/header.ts";
 import { metadata } from "../../src/kafka/protocol/messages/metadata.ts";
 import { NO_SESSION, ZXID_ZERO } from "../../src/zookeeper/protocol/ids.ts";
 import { connectRequest } from "../../src/zookeeper/protocol/records.ts";
-import { startOdradekBroker, type OdradekBroker } from "../support/odradek-broker.ts";
-import { eventually, freePort, ServerProcess, temporaryDirectory } from "../support/processes.ts";
+import { startOdradekBroker, type OdradekBroker } from "../support/clusters/odradek-broker.ts";
+import { eventually, freePort, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
 
 /** Checks that connections reset by clients leak no memory or file descriptors in either server. */
 

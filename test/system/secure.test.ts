@@ -7,10 +7,10 @@ import { pathToFileURL } from "node:url";
 import { Kafka, logLevel } from "kafkajs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type * as Library from "../../src/index.ts";
-import { TestAuthority } from "../support/certificates.ts";
-import { freePlace, ODRADEK, up, type Place, type Running } from "../support/local-cluster.ts";
-import { packageRoot } from "../support/package-root.ts";
-import { run } from "../support/processes.ts";
+import { TestAuthority } from "../support/security/certificates.ts";
+import { freePlace, ODRADEK, up, type Place, type Running } from "../support/clusters/local-cluster.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { run } from "../support/harness/processes.ts";
 
 const script = (name: string, args: string[]) => run(join(packageRoot, "bin", name), args);
 

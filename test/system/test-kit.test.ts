@@ -19,8 +19,8 @@ import { produce } from "../../src/kafka/protocol/messages/produce.ts";
 import { buildBatch } from "../../src/kafka/records/build.ts";
 import { must } from "../../src/lib/assert.ts";
 import { fourLetterWord } from "../../src/zookeeper/client/four-letter-word.ts";
-import { packageRoot } from "../support/package-root.ts";
-import { childEnvironment, eventually, temporaryDirectory } from "../support/processes.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { childEnvironment, eventually, temporaryDirectory } from "../support/harness/processes.ts";
 
 const LIBRARY = join(packageRoot, "dist/bundle/index.mjs");
 const { startCluster } = (await import(pathToFileURL(LIBRARY).href)) as typeof Library;

@@ -4,8 +4,8 @@ import { createServer } from "node:net";
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { Kafka, logLevel } from "kafkajs";
 import { runningCluster } from "../../src/cluster/cluster-lock.ts";
-import { freePlace, isAlive, ODRADEK, odradek, up, type Place, type Ready } from "../support/local-cluster.ts";
-import { eventually, run, ServerProcess } from "../support/processes.ts";
+import { freePlace, isAlive, ODRADEK, odradek, up, type Place, type Ready } from "../support/clusters/local-cluster.ts";
+import { eventually, run, ServerProcess } from "../support/harness/processes.ts";
 
 /** `odradek up` and the commands around it, from dist/, as a newcomer runs them. */
 

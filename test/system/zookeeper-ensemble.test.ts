@@ -5,8 +5,8 @@ import {
   zookeeper,
   type NodeClient,
   type NodeStat,
-} from "../support/node-zookeeper-client.ts";
-import { ZooKeeperEnsemble } from "../support/zookeeper-ensemble.ts";
+} from "../support/zookeeper/node-zookeeper-client.ts";
+import { ZooKeeperEnsemble } from "../support/zookeeper/zookeeper-ensemble.ts";
 
 const { EPHEMERAL, PERSISTENT, PERSISTENT_SEQUENTIAL } = zookeeper.CreateMode;
 

@@ -5,9 +5,9 @@ import { alterReassignments } from "../../src/kafka/client/reassignments.ts";
 import { deleteRecords } from "../../src/kafka/protocol/messages/delete-records.ts";
 import { electLeaders } from "../../src/kafka/protocol/messages/elect-leaders.ts";
 import { must } from "../../src/lib/assert.ts";
-import type { PartitionLayout } from "../support/brokers-view.ts";
-import type { KafkaCluster } from "../support/kafka-cluster.ts";
-import { ownClient } from "../support/own-client.ts";
+import type { PartitionLayout } from "../support/commands/brokers-view.ts";
+import type { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
+import { ownClient } from "../support/clusters/own-client.ts";
 import type { Configs, Topic } from "./history.ts";
 
 const TIMEOUT_MS = 5000;

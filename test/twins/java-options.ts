@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { CACHE } from "../support/cache.ts";
-import { run, temporaryDirectory } from "../support/processes.ts";
+import { CACHE } from "../support/harness/cache.ts";
+import { run, temporaryDirectory } from "../support/harness/processes.ts";
 
 const OPTIONS = ["-Xms64m", "-Xmx192m", "-XX:CompileThresholdScaling=5", "-XX:-UsePerfData"];
 

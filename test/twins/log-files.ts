@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import type { ClusterBroker } from "../support/kafka-cluster.ts";
+import type { ClusterBroker } from "../support/clusters/kafka-cluster.ts";
 import type { Topic } from "./history.ts";
 
 /** Shows how far a broker's background work is, from the files that both engines write. */

@@ -1,7 +1,7 @@
 import { existsSync, renameSync, rmdirSync } from "node:fs";
 import { join } from "node:path";
-import { eventually, run } from "../support/processes.ts";
-import { reportSkipped } from "../support/skipped.ts";
+import { eventually, run } from "../support/harness/processes.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
 
 export function canMountLoopDisk(): boolean {
   const can = process.getuid?.() === 0 && existsSync("/dev/loop-control");

@@ -1,6 +1,6 @@
 import { must } from "../../src/lib/assert.ts";
-import type { ClusterBroker } from "../support/kafka-cluster.ts";
-import { eventually } from "../support/processes.ts";
+import type { ClusterBroker } from "../support/clusters/kafka-cluster.ts";
+import { eventually } from "../support/harness/processes.ts";
 import { Admin } from "./admin.ts";
 import type { Clients } from "./clients.ts";
 import type { Step, Topic } from "./history.ts";

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { CACHE } from "../support/cache.ts";
+import { CACHE } from "../support/harness/cache.ts";
 import type { Step } from "./history.ts";
 import type { Outcome } from "./outcome.ts";
 

@@ -1,9 +1,9 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { must } from "../../src/lib/assert.ts";
-import { fourLetterWord } from "../support/apache-zookeeper.ts";
-import { KafkaCluster, type BrokerKind, type SharedZooKeeper } from "../support/kafka-cluster.ts";
-import { eventually, freePort, ServerProcess, temporaryDirectory } from "../support/processes.ts";
+import { fourLetterWord } from "../support/apache/apache-zookeeper.ts";
+import { KafkaCluster, type BrokerKind, type SharedZooKeeper } from "../support/clusters/kafka-cluster.ts";
+import { eventually, freePort, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
 import { SERVERS, type Signal } from "./history.ts";
 import { LoopDisk } from "./loop-disk.ts";
 

@@ -1,8 +1,8 @@
 import { join, resolve } from "node:path";
 import { beforeAll, test } from "vitest";
-import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
-import type { BrokerKind } from "../support/kafka-cluster.ts";
-import { packageRoot } from "../support/package-root.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
+import type { BrokerKind } from "../support/clusters/kafka-cluster.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
 import { clientPackages } from "./clients.ts";
 import { generateHistory } from "./generate.ts";
 import { fastJavaOptions } from "./java-options.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
-import { crash, smallCluster } from "../../../test/support/small-cluster.ts";
-import { TransactionCluster } from "../../../test/support/transaction-cluster.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
+import { crash, smallCluster } from "../../../test/support/simulated/small-cluster.ts";
+import { TransactionCluster } from "../../../test/support/simulated/transaction-cluster.ts";
 import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import { surveyCluster } from "../health/survey.ts";
 import { diagnose } from "./diagnose.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { PrintedIo } from "../../../test/support/admin-io.ts";
-import { movingCluster } from "../../../test/support/moving-cluster.ts";
-import { specOf } from "../../../test/support/surveys.ts";
+import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
+import { movingCluster } from "../../../test/support/simulated/moving-cluster.ts";
+import { specOf } from "../../../test/support/deploy/surveys.ts";
 import { withAdmin } from "../../cli/connection/admin-session.ts";
 import { doctor } from "../../cli/odradek/doctor.ts";
 import { status } from "../../cli/odradek/status.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { ScriptedCluster, topicLedBy } from "../../../test/support/scripted-cluster.ts";
+import { ScriptedCluster, topicLedBy } from "../../../test/support/simulated/scripted-cluster.ts";
 import { verificationLines } from "../../cli/print/verification.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { describeConfigs } from "../../kafka/protocol/messages/describe-configs.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { filesDisk } from "../../../test/support/files-disk.ts";
+import { filesDisk } from "../../../test/support/simulated/files-disk.ts";
 import { World } from "../../host/sim/world.ts";
 import { formatAddress } from "../../lib/address.ts";
 import { errorCode } from "../../lib/error.ts";

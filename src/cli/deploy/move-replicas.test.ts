@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { PrintedIo } from "../../../test/support/admin-io.ts";
-import { movingCluster } from "../../../test/support/moving-cluster.ts";
-import { specOf } from "../../../test/support/surveys.ts";
+import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
+import { movingCluster } from "../../../test/support/simulated/moving-cluster.ts";
+import { specOf } from "../../../test/support/deploy/surveys.ts";
 import type { ReplicaStep } from "../../deploy/plan/steps.ts";
 import { topicMinIsr, viewCluster } from "../../deploy/survey/cluster-view.ts";
 import { moveReplicas } from "./move-replicas.ts";

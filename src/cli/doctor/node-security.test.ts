@@ -1,9 +1,9 @@
 import fs from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { TestAuthority } from "../../../test/support/certificates.ts";
-import { temporaryDirectory } from "../../../test/support/processes.ts";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { TestAuthority } from "../../../test/support/security/certificates.ts";
+import { temporaryDirectory } from "../../../test/support/harness/processes.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { checkSecurity } from "../../admin/doctor/check-security.ts";
 import type { Facts } from "../../admin/doctor/facts.ts";
 import { surveyCluster } from "../../admin/health/survey.ts";

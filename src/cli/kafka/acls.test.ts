@@ -1,6 +1,6 @@
 import { beforeAll, expect, test } from "vitest";
-import { AclCluster } from "../../../test/support/acl-cluster.ts";
-import { PrintedIo } from "../../../test/support/admin-io.ts";
+import { AclCluster } from "../../../test/support/clusters/acl-cluster.ts";
+import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { addCommand, listCommand, removeCommand, type AclsOptions } from "../odradek/acls.ts";
 import { describeGroups } from "../odradek/groups.ts";

@@ -1,7 +1,7 @@
 import { dirname } from "node:path";
 import { expect, test } from "vitest";
-import { segmentSamples } from "../../../test/support/segment-samples.ts";
-import { PrintedToolIo } from "../../../test/support/tool-io.ts";
+import { segmentSamples } from "../../../test/support/requests/segment-samples.ts";
+import { PrintedToolIo } from "../../../test/support/commands/tool-io.ts";
 import { World } from "../../host/sim/world.ts";
 import { buildBatch } from "../../kafka/records/build.ts";
 import { dumpLog } from "./dump-log.ts";

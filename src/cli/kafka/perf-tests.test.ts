@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { PrintedIo } from "../../../test/support/admin-io.ts";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
-import { PrintedToolIo } from "../../../test/support/tool-io.ts";
+import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
+import { PrintedToolIo } from "../../../test/support/commands/tool-io.ts";
 import { ProduceStats } from "../perf/produce-stats.ts";
 import { dateFormat } from "../print/date-format.ts";
 import { consoleConsumer } from "./console-consumer.ts";

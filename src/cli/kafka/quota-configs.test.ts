@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, test } from "vitest";
-import { PrintedIo } from "../../../test/support/admin-io.ts";
-import { QuotaCluster } from "../../../test/support/quota-cluster.ts";
+import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
+import { QuotaCluster } from "../../../test/support/simulated/quota-cluster.ts";
 import { apis } from "../../kafka/protocol/apis.ts";
 import { errorName } from "../../kafka/protocol/error-codes.ts";
 import type { AdminIo } from "../connection/admin-session.ts";

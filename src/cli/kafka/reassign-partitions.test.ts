@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { movingCluster } from "../../../test/support/moving-cluster.ts";
+import { movingCluster } from "../../../test/support/simulated/moving-cluster.ts";
 
 const FILE = "--reassignment-json-file /file.json";
 const CLEARED = "Clearing broker-level throttles on brokers 1,2\nClearing topic-level throttles on topic t\n";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { PrintedIo } from "../../../test/support/admin-io.ts";
+import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
 import { World } from "../../host/sim/world.ts";
 import type { ToolIo } from "../io/tool-io.ts";
 import { kafkaConfigs } from "./configs.ts";

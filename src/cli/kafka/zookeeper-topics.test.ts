@@ -1,6 +1,6 @@
 import { beforeAll, expect, test } from "vitest";
-import { PrintedIo } from "../../../test/support/admin-io.ts";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { clientSecurityOf } from "../../kafka/client/security-properties.ts";
 import { MODULE_CLASSES } from "../../kafka/security/sasl/login-modules.ts";
 import { kafkaConfigs } from "./configs.ts";

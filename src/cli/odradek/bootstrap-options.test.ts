@@ -1,7 +1,7 @@
 import { Command } from "commander";
 import { expect, test } from "vitest";
-import { PrintedIo } from "../../../test/support/admin-io.ts";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import type { ToolIo } from "../io/tool-io.ts";
 import { addConsume } from "./consume.ts";
 import { addGroups } from "./groups.ts";

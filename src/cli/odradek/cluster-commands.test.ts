@@ -1,7 +1,7 @@
 import { Command, CommanderError } from "commander";
 import { expect, test } from "vitest";
-import { PrintedIo } from "../../../test/support/admin-io.ts";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { GroupAdmin } from "../../kafka/client/group-admin.ts";
 import { errorCode } from "../../lib/error.ts";
 import { addGroups } from "./groups.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { PrintedIo } from "../../../test/support/admin-io.ts";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { ClusterAdmin } from "../../kafka/client/cluster-admin.ts";
 import { BUILD } from "../../lib/build.ts";
 import { doctor, type DoctorOptions } from "./doctor.ts";

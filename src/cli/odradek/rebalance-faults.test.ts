@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { PrintedIo } from "../../../test/support/admin-io.ts";
-import { movingCluster } from "../../../test/support/moving-cluster.ts";
-import { PrintedToolIo } from "../../../test/support/tool-io.ts";
+import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
+import { movingCluster } from "../../../test/support/simulated/moving-cluster.ts";
+import { PrintedToolIo } from "../../../test/support/commands/tool-io.ts";
 import { consoleConsumer } from "../kafka/console-consumer.ts";
 import { consoleProducer } from "../kafka/console-producer.ts";
 import { doctor } from "./doctor.ts";

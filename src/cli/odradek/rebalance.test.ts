@@ -1,6 +1,6 @@
 import { PassThrough } from "node:stream";
 import { expect, test } from "vitest";
-import { movingCluster } from "../../../test/support/moving-cluster.ts";
+import { movingCluster } from "../../../test/support/simulated/moving-cluster.ts";
 
 /** Small fetches, so that a throttle slows down a few kilobytes. */
 const SMALL_FETCHES = ["replica.fetch.max.bytes=2000"];

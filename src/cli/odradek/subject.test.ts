@@ -1,8 +1,8 @@
 import { appendFileSync, cpSync, existsSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { packageRoot } from "../../../test/support/package-root.ts";
-import { temporaryDirectory } from "../../../test/support/processes.ts";
+import { packageRoot } from "../../../test/support/harness/package-root.ts";
+import { temporaryDirectory } from "../../../test/support/harness/processes.ts";
 import { openCluster } from "../../cluster/cluster-directory.ts";
 import { realHost } from "../../host/real/host.ts";
 import { subjectOf } from "./subject.ts";

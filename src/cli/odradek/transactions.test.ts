@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { PrintedIo } from "../../../test/support/admin-io.ts";
-import { PrintedToolIo } from "../../../test/support/tool-io.ts";
-import { TransactionCluster, type TestProducer } from "../../../test/support/transaction-cluster.ts";
+import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
+import { PrintedToolIo } from "../../../test/support/commands/tool-io.ts";
+import { TransactionCluster, type TestProducer } from "../../../test/support/simulated/transaction-cluster.ts";
 import { adminOf } from "../../admin/admin.ts";
 import { abortTransaction, planAbort } from "../../admin/transactions.ts";
 import { buildBatch } from "../../kafka/records/build.ts";

@@ -1,7 +1,7 @@
 import { PassThrough } from "node:stream";
 import { expect, test } from "vitest";
-import { movingCluster } from "../../../test/support/moving-cluster.ts";
-import { produceBatch } from "../../../test/support/produce-batch.ts";
+import { movingCluster } from "../../../test/support/simulated/moving-cluster.ts";
+import { produceBatch } from "../../../test/support/requests/produce-batch.ts";
 
 test("reports equal replicas with a progress bar, and a stopped broker's as not verified", async () => {
   const { create, odradek, begin, world, brokers } = await movingCluster(3);

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { createTopicsOf } from "../../../test/support/authorization-table.ts";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { createTopicsOf } from "../../../test/support/requests/authorization-table.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { adminOf } from "../../admin/admin.ts";
 import { groupMemberRows, groupOffsetRows, groupStateRows, listGroups, resetGroup } from "../../admin/groups.ts";
 import { groupDetail, groupSummaries } from "../../console/views/groups.ts";

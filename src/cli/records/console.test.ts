@@ -11,7 +11,7 @@ import { consoleProducer } from "../kafka/console-producer.ts";
 import { consumeCommand, type ConsumeOptions } from "../odradek/consume.ts";
 import { produceCommand, type ProduceOptions } from "../odradek/produce.ts";
 import type { ToolIo } from "../io/tool-io.ts";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 
 /** One command's streams. `type` appends to the input, which stays open until `end`. */
 class Terminal {

@@ -2,7 +2,7 @@ import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import process from "node:process";
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { run, temporaryDirectory } from "../../../test/support/processes.ts";
+import { run, temporaryDirectory } from "../../../test/support/harness/processes.ts";
 import { runServer } from "./process.ts";
 
 describe("a server in the foreground", () => {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { PrintedIo } from "../../../test/support/admin-io.ts";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { parseShellArguments } from "./arguments.ts";
 import { javaDate } from "./format.ts";
 import { Shell } from "./shell.ts";

@@ -2,7 +2,7 @@ import fs from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { temporaryDirectory } from "../../../test/support/processes.ts";
+import { temporaryDirectory } from "../../../test/support/harness/processes.ts";
 import { removeAbandonedDirectories, TemporaryDirectory } from "./temporary-directory.ts";
 
 test("removes only what this user's dead clusters have left", async () => {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { movingCluster } from "../../../test/support/moving-cluster.ts";
-import { PrintedToolIo } from "../../../test/support/tool-io.ts";
+import { movingCluster } from "../../../test/support/simulated/moving-cluster.ts";
+import { PrintedToolIo } from "../../../test/support/commands/tool-io.ts";
 import { producerPerfTest } from "../../cli/kafka/producer-perf-test.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import { Checkup } from "./checkup.ts";

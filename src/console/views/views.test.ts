@@ -1,5 +1,5 @@
 import { beforeAll, expect, test } from "vitest";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { adminOf, type Admin } from "../../admin/admin.ts";
 import { planAbort, planKey } from "../../admin/transactions.ts";
 import type { ConsumedRecord } from "../../kafka/client/fetched-batches.ts";

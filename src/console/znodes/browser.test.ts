@@ -1,5 +1,5 @@
 import { beforeAll, expect, test } from "vitest";
-import { movingCluster } from "../../../test/support/moving-cluster.ts";
+import { movingCluster } from "../../../test/support/simulated/moving-cluster.ts";
 import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import { ZnodeBrowser } from "./browser.ts";
 import { meaningOf } from "./meaning.ts";

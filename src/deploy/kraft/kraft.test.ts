@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { KraftWorld } from "../../../test/support/kraft-world.ts";
-import { RELEASE, specOf, UNITS } from "../../../test/support/surveys.ts";
+import { KraftWorld } from "../../../test/support/deploy/kraft-world.ts";
+import { RELEASE, specOf, UNITS } from "../../../test/support/deploy/surveys.ts";
 import { CONTROLLER, type ClusterSpec } from "../cluster-file/spec.ts";
 import { nodeFiles } from "../node-files/files.ts";
 import { planDeploy } from "../plan/plan.ts";

@@ -1,7 +1,7 @@
 import { deepEqual } from "node:assert/strict";
 import { describe, expect, test, vi } from "vitest";
-import { ModelServers, type ModelServer } from "../../../test/support/model-servers.ts";
-import { RELEASE, UNITS } from "../../../test/support/surveys.ts";
+import { ModelServers, type ModelServer } from "../../../test/support/deploy/model-servers.ts";
+import { RELEASE, UNITS } from "../../../test/support/deploy/surveys.ts";
 import { parseClusterFile } from "../cluster-file/load.ts";
 import { membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
 import type { Change } from "../node-files/changes.ts";

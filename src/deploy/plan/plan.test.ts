@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { RELEASE, serverFacts, specOf, surveyOf, UNITS, type Situation } from "../../../test/support/surveys.ts";
+import { RELEASE, serverFacts, specOf, surveyOf, UNITS, type Situation } from "../../../test/support/deploy/surveys.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { actionText, planJson, planLines } from "./describe.ts";
 import { nextInRoll, obstacle } from "./gate.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { RELEASE, serverFacts, specOf, surveyOf, UNITS, type Situation } from "../../../test/support/surveys.ts";
+import { RELEASE, serverFacts, specOf, surveyOf, UNITS, type Situation } from "../../../test/support/deploy/surveys.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { planDestroy } from "../plan/destroy.ts";
 import { planDeploy } from "../plan/plan.ts";

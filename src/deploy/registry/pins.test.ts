@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { packageRoot } from "../../../test/support/package-root.ts";
+import { packageRoot } from "../../../test/support/harness/package-root.ts";
 import { isBinaryFor } from "../native-packages.ts";
 import { NATIVE_PINS } from "./pins.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { specOf, surveyOf } from "../../../test/support/surveys.ts";
+import { specOf, surveyOf } from "../../../test/support/deploy/surveys.ts";
 import { tarballError } from "../bare-server.ts";
 import { RegistryUnavailable } from "../registry/fetch.ts";
 import { NODE_VERSION } from "../registry/pins.ts";

@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { packageRoot } from "../../../test/support/package-root.ts";
+import { packageRoot } from "../../../test/support/harness/package-root.ts";
 import { realDisk } from "../../host/real/disk.ts";
 import { loadBrokerConfig, loadConnectionConfig } from "../../kafka/config/load.ts";
 import { must } from "../../lib/assert.ts";

@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { RELEASE, serverFacts, specOf, surveyOf, UNITS } from "../../../test/support/surveys.ts";
+import { RELEASE, serverFacts, specOf, surveyOf, UNITS } from "../../../test/support/deploy/surveys.ts";
 import { brokerSettings, memberSettings } from "../node-files/settings.ts";
 import { planJson, planLines } from "../plan/describe.ts";
 import { planDeploy } from "../plan/plan.ts";

@@ -1,6 +1,6 @@
 import { X509Certificate } from "node:crypto";
 import { describe, expect, test } from "vitest";
-import { RELEASE, serverFacts, specOf, surveyOf, UNITS } from "../../../test/support/surveys.ts";
+import { RELEASE, serverFacts, specOf, surveyOf, UNITS } from "../../../test/support/deploy/surveys.ts";
 import { readBrokerConfig } from "../../kafka/config/broker-config.ts";
 import { parseLoginModule } from "../../lib/jaas.ts";
 import { decodeProperties } from "../../lib/properties.ts";

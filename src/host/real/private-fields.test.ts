@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { connect as connectTcp, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
-import { TestAuthority } from "../../../test/support/certificates.ts";
+import { TestAuthority } from "../../../test/support/security/certificates.ts";
 import type { Connection } from "../net.ts";
 import type { SecuredConnection } from "../tls.ts";
 import { realHost } from "./host.ts";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import process from "node:process";
 import { buffer } from "node:stream/consumers";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { eventually, temporaryDirectory } from "../../../test/support/processes.ts";
+import { eventually, temporaryDirectory } from "../../../test/support/harness/processes.ts";
 import { must } from "../../lib/assert.ts";
 import type { Connection } from "../net.ts";
 import { realHost } from "./host.ts";

@@ -2,7 +2,7 @@ import { createHash, randomBytes } from "node:crypto";
 import { readdirSync, statSync } from "node:fs";
 import type { Socket } from "node:net";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { EXPIRED, TestAuthority } from "../../../test/support/certificates.ts";
+import { EXPIRED, TestAuthority } from "../../../test/support/security/certificates.ts";
 import { BufferPool } from "../../lib/buffer-pool.ts";
 import { FrameDecoder } from "../../lib/frames.ts";
 import type { Host } from "../host.ts";

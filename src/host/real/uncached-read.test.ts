@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { temporaryDirectory } from "../../../test/support/processes.ts";
+import { temporaryDirectory } from "../../../test/support/harness/processes.ts";
 import { realDisk } from "./disk.ts";
 
 const CONTENT = randomBytes(300_001);

@@ -1,6 +1,6 @@
 import { createPrivateKey, generateKeyPairSync } from "node:crypto";
 import { expect, test } from "vitest";
-import { TestAuthority } from "../../../test/support/certificates.ts";
+import { TestAuthority } from "../../../test/support/security/certificates.ts";
 import { Secret } from "../../lib/config/key.ts";
 import { loadIdentity, loadTrusted } from "./stores.ts";
 

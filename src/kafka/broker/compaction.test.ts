@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { parseExposition, sampleOf } from "../../../test/support/exposition.ts";
-import { produceBatch } from "../../../test/support/produce-batch.ts";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { parseExposition, sampleOf } from "../../../test/support/monitoring/exposition.ts";
+import { produceBatch } from "../../../test/support/requests/produce-batch.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { must } from "../../lib/assert.ts";
 import { renderMetrics } from "../../lib/metrics.ts";
 import { ClusterAdmin, type ConfigResource } from "../client/cluster-admin.ts";

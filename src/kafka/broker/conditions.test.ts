@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { LogFolder } from "../../host/log-folder.ts";
 import { startLoadedBroker } from "../../node/kafka-broker.ts";
 import { ZooKeeperClient } from "../../zookeeper/client/client.ts";

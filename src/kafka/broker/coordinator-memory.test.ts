@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
-import { crash, logOf, smallCluster, stateMetric } from "../../../test/support/small-cluster.ts";
-import { OFFSETS } from "../../../test/support/transaction-cluster.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
+import { crash, logOf, smallCluster, stateMetric } from "../../../test/support/simulated/small-cluster.ts";
+import { OFFSETS } from "../../../test/support/simulated/transaction-cluster.ts";
 import { apis } from "../protocol/apis.ts";
 import { errorName } from "../protocol/error-codes.ts";
 

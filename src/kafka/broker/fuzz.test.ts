@@ -1,6 +1,11 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { arbitraryStruct, expectBoundedCost, hostileBytes, SEED } from "../../../test/support/arbitrary-message.ts";
+import {
+  arbitraryStruct,
+  expectBoundedCost,
+  hostileBytes,
+  SEED,
+} from "../../../test/support/requests/arbitrary-message.ts";
 import { interpretRead, interpretWrite } from "../../codec/interpret.ts";
 import { Reader } from "../../codec/reader.ts";
 import type { Fields } from "../../codec/model.ts";

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { AclCluster } from "../../../test/support/acl-cluster.ts";
-import { parseExposition, sampleOf } from "../../../test/support/exposition.ts";
-import { appendRecords, commitOffsets, valuesOf } from "../../../test/support/group-lag.ts";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { AclCluster } from "../../../test/support/clusters/acl-cluster.ts";
+import { parseExposition, sampleOf } from "../../../test/support/monitoring/exposition.ts";
+import { appendRecords, commitOffsets, valuesOf } from "../../../test/support/simulated/group-lag.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { prepareMetrics, renderMetrics } from "../../lib/metrics.ts";
 import { runSteps } from "../../lib/steps.ts";
 import { toBrokerId } from "../protocol/ids.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import type { Input } from "../../codec/schema.ts";
 import { withTripwires } from "../../host/sim/tripwires.ts";
 import { must } from "../../lib/assert.ts";

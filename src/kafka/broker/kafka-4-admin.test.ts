@@ -1,6 +1,6 @@
 import { beforeAll, expect, test } from "vitest";
-import { createTopicsOf, metadataOf } from "../../../test/support/authorization-table.ts";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { createTopicsOf, metadataOf } from "../../../test/support/requests/authorization-table.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import type { Input } from "../../codec/schema.ts";
 import type { Api } from "../protocol/api.ts";
 import { apis } from "../protocol/apis.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { FileCache } from "../../host/file-cache.ts";
 import type { Connection } from "../../host/net.ts";
 import { startLoadedBroker } from "../../node/kafka-broker.ts";

@@ -1,7 +1,7 @@
 import { beforeAll, expect, test } from "vitest";
-import { TestAuthority } from "../../../test/support/certificates.ts";
-import { produceBatch } from "../../../test/support/produce-batch.ts";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { TestAuthority } from "../../../test/support/security/certificates.ts";
+import { produceBatch } from "../../../test/support/requests/produce-batch.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { withZooKeeper } from "../../cli/kafka/with-zookeeper.ts";
 import { startLoadedBroker } from "../../node/kafka-broker.ts";
 import { clientSecurityOf } from "../client/security-properties.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { parseExposition, sampleOf, type ExposedFamily } from "../../../test/support/exposition.ts";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { parseExposition, sampleOf, type ExposedFamily } from "../../../test/support/monitoring/exposition.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { renderMetrics } from "../../lib/metrics.ts";
 import { BrokerConnection } from "../client/broker-connection.ts";
 import { toBrokerId } from "../protocol/ids.ts";

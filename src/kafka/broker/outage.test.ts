@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { ZERO_UUID } from "../../codec/model.ts";
 import { must } from "../../lib/assert.ts";
 import { ZooKeeperClient } from "../../zookeeper/client/client.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { crash, logOf, smallCluster, stateMetric } from "../../../test/support/small-cluster.ts";
-import { produceErrors } from "../../../test/support/transaction-cluster.ts";
+import { crash, logOf, smallCluster, stateMetric } from "../../../test/support/simulated/small-cluster.ts";
+import { produceErrors } from "../../../test/support/simulated/transaction-cluster.ts";
 import { PRODUCER_ENTRY_BYTES } from "../log/producers/producer-memory.ts";
 import { apis } from "../protocol/apis.ts";
 import { errorName } from "../protocol/error-codes.ts";

@@ -1,6 +1,6 @@
 import process from "node:process";
 import { expect, onTestFailed, test } from "vitest";
-import { damagedCluster } from "../../../test/support/damaged-cluster.ts";
+import { damagedCluster } from "../../../test/support/simulated/damaged-cluster.ts";
 import { Prng } from "../../lib/prng.ts";
 
 const SEEDS = Array.from({ length: Number(process.env["REPAIR_SEEDS"] ?? 60) }, (_, seed) => seed);

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import type { Host } from "../../host/host.ts";
 import { withTripwires } from "../../host/sim/tripwires.ts";
 import type { World } from "../../host/sim/world.ts";

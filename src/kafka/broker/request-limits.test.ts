@@ -1,7 +1,7 @@
 import { beforeAll, expect, test } from "vitest";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
-import { Target, TARGET_SETTINGS } from "../../../test/support/worst-request-target.ts";
-import { frameOf } from "../../../test/support/worst-requests.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
+import { Target, TARGET_SETTINGS } from "../../../test/support/requests/worst-request-target.ts";
+import { frameOf } from "../../../test/support/requests/worst-requests.ts";
 import type { Connection } from "../../host/net.ts";
 import { BrokerConnection } from "../client/broker-connection.ts";
 import { apis } from "../protocol/apis.ts";

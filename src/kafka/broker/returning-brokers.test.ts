@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { BrokerConnection } from "../client/broker-connection.ts";
 import { ClusterAdmin } from "../client/cluster-admin.ts";
 import { metadata } from "../protocol/messages/metadata.ts";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 
 /** Tests what a broker knows and leads when it returns after being away. */
 

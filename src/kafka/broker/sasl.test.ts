@@ -1,9 +1,9 @@
 import * as fc from "fast-check";
 import { beforeAll, describe, expect, test } from "vitest";
-import { PrintedIo } from "../../../test/support/admin-io.ts";
-import { TestAuthority } from "../../../test/support/certificates.ts";
-import { produceBatch } from "../../../test/support/produce-batch.ts";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
+import { TestAuthority } from "../../../test/support/security/certificates.ts";
+import { produceBatch } from "../../../test/support/requests/produce-batch.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { ownClientProperties } from "../../cli/doctor/node-client.ts";
 import { kafkaConfigs } from "../../cli/kafka/configs.ts";
 import { withZooKeeper } from "../../cli/kafka/with-zookeeper.ts";

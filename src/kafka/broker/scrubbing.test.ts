@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { parseExposition, sampleOf } from "../../../test/support/exposition.ts";
-import { movingCluster } from "../../../test/support/moving-cluster.ts";
+import { parseExposition, sampleOf } from "../../../test/support/monitoring/exposition.ts";
+import { movingCluster } from "../../../test/support/simulated/moving-cluster.ts";
 import { renderMetrics } from "../../lib/metrics.ts";
 
 const SEGMENT = "/kafka/t-0/00000000000000000000";

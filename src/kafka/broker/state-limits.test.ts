@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { logOf, smallCluster, stateMetric } from "../../../test/support/small-cluster.ts";
+import { logOf, smallCluster, stateMetric } from "../../../test/support/simulated/small-cluster.ts";
 import { apis } from "../protocol/apis.ts";
 import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 

@@ -10,7 +10,7 @@ import {
   produceRequest,
   STATE,
   TransactionCluster,
-} from "../../../test/support/transaction-cluster.ts";
+} from "../../../test/support/simulated/transaction-cluster.ts";
 
 /** Tests transactions with complete brokers on simulated machines. */
 

@@ -6,7 +6,7 @@ import { fetch } from "../protocol/messages/fetch.ts";
 import { listGroups } from "../protocol/messages/list-groups.ts";
 import { apiVersionsResponse } from "../protocol/messages/api-versions.ts";
 import { commonVersion, NegotiatedConnection } from "./api-negotiation.ts";
-import { ScriptedCluster } from "../../../test/support/scripted-cluster.ts";
+import { ScriptedCluster } from "../../../test/support/simulated/scripted-cluster.ts";
 
 function versionOf(range: readonly [number, number] | undefined, bounds = {}): number | string | undefined {
   try {

@@ -9,8 +9,8 @@ import { incrementalAlterConfigs } from "../protocol/messages/incremental-alter-
 import { listOffsets } from "../protocol/messages/list-offsets.ts";
 import { listPartitionReassignments } from "../protocol/messages/list-partition-reassignments.ts";
 import { ClusterAdmin, outcomeText } from "./cluster-admin.ts";
-import { ScriptedCluster, topicLedBy } from "../../../test/support/scripted-cluster.ts";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { ScriptedCluster, topicLedBy } from "../../../test/support/simulated/scripted-cluster.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 
 async function stage(brokers = 3) {
   const cluster = await ScriptedCluster.start(brokers);

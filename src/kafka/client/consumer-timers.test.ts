@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { ClusterAdmin } from "./cluster-admin.ts";
 import { Consumer } from "./consumer.ts";
 

@@ -16,8 +16,8 @@ import {
 import { GroupAdmin } from "./group-admin.ts";
 import type { KafkaClient } from "./kafka-client.ts";
 import { Producer, type ProducerOptions } from "./producer.ts";
-import { ScriptedCluster, topicLedBy } from "../../../test/support/scripted-cluster.ts";
-import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { ScriptedCluster, topicLedBy } from "../../../test/support/simulated/scripted-cluster.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 
 const defaults = {
   reset: "earliest",

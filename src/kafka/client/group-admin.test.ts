@@ -10,7 +10,7 @@ import { offsetCommit } from "../protocol/messages/offset-commit.ts";
 import { offsetDelete } from "../protocol/messages/offset-delete.ts";
 import { offsetFetch } from "../protocol/messages/offset-fetch.ts";
 import { GroupAdmin } from "./group-admin.ts";
-import { ScriptedCluster } from "../../../test/support/scripted-cluster.ts";
+import { ScriptedCluster } from "../../../test/support/simulated/scripted-cluster.ts";
 
 /** Group g1 is coordinated by broker 1, g2 by broker 2, … */
 async function stage(): Promise<{ readonly cluster: ScriptedCluster; readonly admin: GroupAdmin }> {

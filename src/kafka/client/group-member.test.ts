@@ -17,7 +17,7 @@ import { offsetFetch } from "../protocol/messages/offset-fetch.ts";
 import { syncGroup } from "../protocol/messages/sync-group.ts";
 import { GroupMember, type GroupMemberOptions } from "./group-member.ts";
 import type { KafkaClient } from "./kafka-client.ts";
-import { ScriptedCluster, topicLedBy } from "../../../test/support/scripted-cluster.ts";
+import { ScriptedCluster, topicLedBy } from "../../../test/support/simulated/scripted-cluster.ts";
 
 type Joined = {
   errorCode?: number;

@@ -10,7 +10,7 @@ import { listGroups } from "../protocol/messages/list-groups.ts";
 import { listOffsets } from "../protocol/messages/list-offsets.ts";
 import { metadata } from "../protocol/messages/metadata.ts";
 import type { KafkaClient } from "./kafka-client.ts";
-import { ScriptedCluster, topicLedBy } from "../../../test/support/scripted-cluster.ts";
+import { ScriptedCluster, topicLedBy } from "../../../test/support/simulated/scripted-cluster.ts";
 
 const listing = () => ({ statesFilter: [], typesFilter: [] });
 const none = { errorCode: 0, groups: [] };

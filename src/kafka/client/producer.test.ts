@@ -9,7 +9,7 @@ import { batchBaseSequence, batchProducerId, Codec } from "../records/batch.ts";
 import { readFetched } from "./fetched-batches.ts";
 import { partitionFor } from "./partitioner.ts";
 import { Producer, type ProducerOptions, type RecordToSend } from "./producer.ts";
-import { ScriptedCluster, topicLedBy } from "../../../test/support/scripted-cluster.ts";
+import { ScriptedCluster, topicLedBy } from "../../../test/support/simulated/scripted-cluster.ts";
 
 const defaults: ProducerOptions = {
   acks: -1,

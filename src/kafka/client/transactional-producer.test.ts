@@ -10,7 +10,7 @@ import { produce } from "../protocol/messages/produce.ts";
 import { txnOffsetCommit } from "../protocol/messages/txn-offset-commit.ts";
 import { batchBaseSequence, batchIsTransactional, batchProducerEpoch, Codec } from "../records/batch.ts";
 import { TransactionalProducer } from "./transactional-producer.ts";
-import { ScriptedCluster, topicLedBy } from "../../../test/support/scripted-cluster.ts";
+import { ScriptedCluster, topicLedBy } from "../../../test/support/simulated/scripted-cluster.ts";
 
 type Step = "init" | "add" | "produce" | "group" | "offsets" | "end";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { filesDisk } from "../../../test/support/files-disk.ts";
+import { filesDisk } from "../../../test/support/simulated/files-disk.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import { loadBrokerConfig } from "./load.ts";
 

@@ -3,7 +3,7 @@ import { createConnection } from "node:net";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { temporaryDirectory } from "../../../test/support/processes.ts";
+import { temporaryDirectory } from "../../../test/support/harness/processes.ts";
 import { realHost } from "../../host/real/host.ts";
 import { World } from "../../host/sim/world.ts";
 import type { Connection } from "../../host/net.ts";

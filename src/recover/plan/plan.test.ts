@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { newTree } from "../../../test/support/zookeeper-tree.ts";
+import { newTree } from "../../../test/support/zookeeper/zookeeper-tree.ts";
 import { writeMetadata } from "../metadata-tree.ts";
 import type { Backup, Situation } from "../orders.ts";
 import { parseReports, type BrokerSettings, type Metadata, type Report, type StoredLog } from "../report.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { filesDisk as disk } from "../../../test/support/files-disk.ts";
+import { filesDisk as disk } from "../../../test/support/simulated/files-disk.ts";
 import { parseConnectString } from "../client/connect-string.ts";
 import { memberArguments } from "./arguments.ts";
 import { formatMember } from "./ensemble.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { counting } from "../../../test/support/work-counter.ts";
-import { WORST_RECONFIGS } from "../../../test/support/worst-zookeeper-requests.ts";
+import { counting } from "../../../test/support/requests/work-counter.ts";
+import { WORST_RECONFIGS } from "../../../test/support/requests/worst-zookeeper-requests.ts";
 import { must } from "../../lib/assert.ts";
 import { formatEnsemble, parseEnsemble } from "./ensemble.ts";
 import { changedEnsemble, type MembershipChange } from "./reconfig-request.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { TestAuthority } from "../../../test/support/certificates.ts";
+import { TestAuthority } from "../../../test/support/security/certificates.ts";
 import { replaceTextFile } from "../../host/durable-file.ts";
 import { World } from "../../host/sim/world.ts";
 import { readBrokerConfig } from "../../kafka/config/broker-config.ts";

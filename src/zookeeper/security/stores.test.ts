@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { EXPIRED, TestAuthority } from "../../../test/support/certificates.ts";
+import { EXPIRED, TestAuthority } from "../../../test/support/security/certificates.ts";
 import { World } from "../../host/sim/world.ts";
 import { credentialSource } from "./stores.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { parseExposition, sampleOf } from "../../../test/support/exposition.ts";
+import { parseExposition, sampleOf } from "../../../test/support/monitoring/exposition.ts";
 import { World } from "../../host/sim/world.ts";
 import { renderMetrics } from "../../lib/metrics.ts";
 import { parseProperties } from "../../lib/properties.ts";

@@ -1,7 +1,12 @@
 import { afterEach, beforeAll, describe, expect, test } from "vitest";
-import { counting } from "../../../test/support/work-counter.ts";
-import { multi, times, WORST_TREE, WORST_ZOOKEEPER_ROWS } from "../../../test/support/worst-zookeeper-requests.ts";
-import { memberConfig } from "../../../test/support/zookeeper-member.ts";
+import { counting } from "../../../test/support/requests/work-counter.ts";
+import {
+  multi,
+  times,
+  WORST_TREE,
+  WORST_ZOOKEEPER_ROWS,
+} from "../../../test/support/requests/worst-zookeeper-requests.ts";
+import { memberConfig } from "../../../test/support/zookeeper/zookeeper-member.ts";
 import { Wire } from "../../../sim/zookeeper/wire.ts";
 import type { Host } from "../../host/host.ts";
 import type { Connection } from "../../host/net.ts";

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { World } from "../../host/sim/world.ts";
 import type { SimNode } from "../../host/sim/node.ts";
-import { memberConfig } from "../../../test/support/zookeeper-member.ts";
+import { memberConfig } from "../../../test/support/zookeeper/zookeeper-member.ts";
 import { describeEvent, Wire, type ConnectOptions } from "../../../sim/zookeeper/wire.ts";
 import { sessionPassword } from "../protocol/connect.ts";
 import { ErrorCode } from "../protocol/errors.ts";

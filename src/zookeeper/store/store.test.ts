@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { beforeEach, describe, expect, test } from "vitest";
-import { dump, newTree, SESSIONS, Workload } from "../../../test/support/zookeeper-tree.ts";
+import { dump, newTree, SESSIONS, Workload } from "../../../test/support/zookeeper/zookeeper-tree.ts";
 import type { SimNode } from "../../host/sim/node.ts";
 import { World } from "../../host/sim/world.ts";
 import { must } from "../../lib/assert.ts";

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { beforeEach, describe, expect, test } from "vitest";
-import { hostileBytes, SEED } from "../../../test/support/arbitrary-message.ts";
-import { ALICE, BOB, dump, Member, multiBody, open, T0 } from "../../../test/support/zookeeper-tree.ts";
+import { hostileBytes, SEED } from "../../../test/support/requests/arbitrary-message.ts";
+import { ALICE, BOB, dump, Member, multiBody, open, T0 } from "../../../test/support/zookeeper/zookeeper-tree.ts";
 import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
 import { ErrorCode } from "../protocol/errors.ts";

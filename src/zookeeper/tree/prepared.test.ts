@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { ALICE, BOB, Member } from "../../../test/support/zookeeper-tree.ts";
+import { ALICE, BOB, Member } from "../../../test/support/zookeeper/zookeeper-tree.ts";
 import { zxid } from "../protocol/ids.ts";
 import type { PreparedNode } from "./prepared.ts";
 

@@ -1,4 +1,4 @@
-import { eventually, type ServerProcess, type ServerOptions } from "../processes.ts";
+import { eventually, type ServerProcess, type ServerOptions } from "../harness/processes.ts";
 
 export type Codec = "none" | "gzip" | "snappy" | "lz4" | "zstd";
 

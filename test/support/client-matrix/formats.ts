@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, test } from "vitest";
-import type { KafkaCluster } from "../kafka-cluster.ts";
+import type { KafkaCluster } from "../clusters/kafka-cluster.ts";
 import type { ClientUnderTest, Codec, Message, Seen } from "./client.ts";
 import { slug } from "./judge.ts";
 

@@ -1,6 +1,6 @@
 import { expect } from "vitest";
-import type { BrokersView } from "../brokers-view.ts";
-import { eventually } from "../processes.ts";
+import type { BrokersView } from "../commands/brokers-view.ts";
+import { eventually } from "../harness/processes.ts";
 import type { ClientUnderTest, Codec, Consumer, MemberOptions, Message } from "./client.ts";
 import { Observer } from "./observer.ts";
 

@@ -11,9 +11,9 @@
  * 7. After a coordinator failover, committed records are not redelivered and new ones are consumed and committed.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import type { BrokersView } from "../brokers-view.ts";
-import type { ClusterBroker, KafkaCluster } from "../kafka-cluster.ts";
-import { eventually } from "../processes.ts";
+import type { BrokersView } from "../commands/brokers-view.ts";
+import type { ClusterBroker, KafkaCluster } from "../clusters/kafka-cluster.ts";
+import { eventually } from "../harness/processes.ts";
 import type { ClientUnderTest, Consumer } from "./client.ts";
 import { GroupUnderTest, LEAVE_MS_MAX, TAKEOVER_MS_MAX } from "./group.ts";
 import { Observer } from "./observer.ts";

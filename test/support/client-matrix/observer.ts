@@ -5,8 +5,8 @@ import { findCoordinator } from "../../../src/kafka/protocol/messages/find-coord
 import { listOffsets } from "../../../src/kafka/protocol/messages/list-offsets.ts";
 import { offsetCommit } from "../../../src/kafka/protocol/messages/offset-commit.ts";
 import { offsetFetch } from "../../../src/kafka/protocol/messages/offset-fetch.ts";
-import type { BrokerAt, BrokersView } from "../brokers-view.ts";
-import { eventually } from "../processes.ts";
+import type { BrokerAt, BrokersView } from "../commands/brokers-view.ts";
+import { eventually } from "../harness/processes.ts";
 
 /** Errors returned while a topic or a coordinator is being created or moved. */
 const RETRIABLE = new Set([3, 5, 6, 14, 15, 16]);

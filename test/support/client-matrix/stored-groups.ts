@@ -1,8 +1,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
-import { dumpLog } from "../apache-kafka.ts";
-import type { ClusterBroker } from "../kafka-cluster.ts";
+import { dumpLog } from "../apache/apache-kafka.ts";
+import type { ClusterBroker } from "../clusters/kafka-cluster.ts";
 
 const TOPIC = "__consumer_offsets";
 

@@ -5,11 +5,11 @@ import { brokerSettings, memberSettings, propertiesText } from "../../../src/dep
 import { must } from "../../../src/lib/assert.ts";
 import { SERVER_PROPERTIES, ZOOKEEPER_PROPERTIES } from "../../servers/guide-files.ts";
 import { succeed } from "../../servers/shell.ts";
-import { apacheKafkaClassPath } from "../apache-kafka.ts";
-import { CACHE } from "../cache.ts";
-import { jvm } from "../jvm.ts";
-import { NEWEST_KAFKA, writeProperties } from "../newest-kafka.ts";
-import { packageRoot } from "../package-root.ts";
+import { apacheKafkaClassPath } from "../apache/apache-kafka.ts";
+import { CACHE } from "../harness/cache.ts";
+import { jvm } from "../apache/jvm.ts";
+import { NEWEST_KAFKA, writeProperties } from "../apache/newest-kafka.ts";
+import { packageRoot } from "../harness/package-root.ts";
 
 export const ENGINES = ["odradek", "apache", "kraft"] as const;
 export type Engine = (typeof ENGINES)[number];

@@ -1,7 +1,7 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync, readFileSync } from "node:fs";
-import { childEnvironment } from "../processes.ts";
+import { childEnvironment } from "../harness/processes.ts";
 
 /** RestartSec of the shipped units. */
 const RESTART_MS = 2000;

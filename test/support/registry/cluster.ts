@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { onTestFinished } from "vitest";
 import type * as Library from "../../../src/index.ts";
-import { packageRoot } from "../package-root.ts";
+import { packageRoot } from "../harness/package-root.ts";
 
 /** A cluster of the built package, for the current test. */
 export async function startWithRegistry(options: Library.LocalClusterOptions = {}): Promise<Library.LocalCluster> {

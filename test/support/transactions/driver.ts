@@ -2,11 +2,11 @@ import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { mavenClassPath } from "../apache-kafka.ts";
+import { mavenClassPath } from "../apache/apache-kafka.ts";
 import { JVM } from "../client-matrix/drivers/java.ts";
 import { PYTHON } from "../client-matrix/drivers/python.ts";
-import { jvm } from "../jvm.ts";
-import { childEnvironment } from "../processes.ts";
+import { jvm } from "../apache/jvm.ts";
+import { childEnvironment } from "../harness/processes.ts";
 
 /** The partition count of every topic that a driver uses. */
 export const PARTITIONS = 3;

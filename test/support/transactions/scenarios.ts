@@ -1,7 +1,7 @@
 import { expect } from "vitest";
 import { findCoordinator } from "../../../src/kafka/protocol/messages/find-coordinator.ts";
-import type { KafkaCluster, Settings } from "../kafka-cluster.ts";
-import { eventually } from "../processes.ts";
+import type { KafkaCluster, Settings } from "../clusters/kafka-cluster.ts";
+import { eventually } from "../harness/processes.ts";
 import { PARTITIONS, type Driver } from "./driver.ts";
 
 export const INTERNAL_TOPICS = ["__consumer_offsets", "__transaction_state"] as const;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { movingCluster } from "../../../../test/support/moving-cluster.ts";
+import { movingCluster } from "../../../../test/support/simulated/moving-cluster.ts";
 import { createApp } from "../../server/app.ts";
 import { openContext } from "../../server/context.ts";
 import { overviewOf, logDirectoriesOf } from "./views.ts";

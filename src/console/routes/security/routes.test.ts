@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { AclCluster } from "../../../../test/support/acl-cluster.ts";
-import { SimulatedBrokers } from "../../../../test/support/simulated-brokers.ts";
+import { AclCluster } from "../../../../test/support/clusters/acl-cluster.ts";
+import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";
 import { createApp } from "../../server/app.ts";
 import { openContext } from "../../server/context.ts";
 import { routes } from "../index.ts";

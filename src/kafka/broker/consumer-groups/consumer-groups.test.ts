@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { SimulatedBrokers } from "../../../../test/support/simulated-brokers.ts";
-import { TURN_WORK_MAX } from "../../../../test/support/request-bounds.ts";
-import { counting } from "../../../../test/support/work-counter.ts";
+import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";
+import { TURN_WORK_MAX } from "../../../../test/support/requests/request-bounds.ts";
+import { counting } from "../../../../test/support/requests/work-counter.ts";
 import type { Input } from "../../../codec/schema.ts";
 import { withTripwires } from "../../../host/sim/tripwires.ts";
 import { must } from "../../../lib/assert.ts";

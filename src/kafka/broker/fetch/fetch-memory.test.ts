@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { logOf } from "../../../../test/support/small-cluster.ts";
-import { TransactionCluster } from "../../../../test/support/transaction-cluster.ts";
-import { frameOf } from "../../../../test/support/worst-requests.ts";
+import { logOf } from "../../../../test/support/simulated/small-cluster.ts";
+import { TransactionCluster } from "../../../../test/support/simulated/transaction-cluster.ts";
+import { frameOf } from "../../../../test/support/requests/worst-requests.ts";
 import { memoryOf } from "../../../host/memory.ts";
 import { testBatch } from "../../log/testing.ts";
 import { apis } from "../../protocol/apis.ts";

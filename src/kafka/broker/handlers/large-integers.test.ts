@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { SimulatedBrokers } from "../../../../test/support/simulated-brokers.ts";
+import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";
 import type { Long } from "../../../lib/long.ts";
 import { ClusterAdmin } from "../../client/cluster-admin.ts";
 import { GroupAdmin } from "../../client/group-admin.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { SimulatedBrokers } from "../../../../test/support/simulated-brokers.ts";
+import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";
 import { must } from "../../../lib/assert.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { createTopics } from "../../protocol/messages/create-topics.ts";

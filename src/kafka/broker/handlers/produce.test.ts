@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { expect, test, vi } from "vitest";
-import { SimulatedBrokers } from "../../../../test/support/simulated-brokers.ts";
+import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";
 import { DEFAULT_FORMAT, formatRecord } from "../../../cli/print/records.ts";
 import type { Long } from "../../../lib/long.ts";
 import { readFetched } from "../../client/fetched-batches.ts";

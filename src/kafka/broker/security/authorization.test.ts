@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, test } from "vitest";
-import { AclCluster, ANONYMOUS_USER } from "../../../../test/support/acl-cluster.ts";
+import { AclCluster, ANONYMOUS_USER } from "../../../../test/support/clusters/acl-cluster.ts";
 import {
   createTopicsOf,
   fetchOf,
@@ -11,8 +11,8 @@ import {
   runRow,
   runUnauthenticated,
   unauthenticatedOutcomes,
-} from "../../../../test/support/authorization-table.ts";
-import { SimulatedBrokers } from "../../../../test/support/simulated-brokers.ts";
+} from "../../../../test/support/requests/authorization-table.ts";
+import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";
 import { ZERO_UUID } from "../../../codec/model.ts";
 import { must } from "../../../lib/assert.ts";
 import { apis } from "../../protocol/apis.ts";

@@ -1,8 +1,8 @@
 import { Command } from "commander";
 import { expect, test } from "vitest";
-import { PrintedIo } from "../../../../test/support/admin-io.ts";
-import { EXPIRED, TestAuthority } from "../../../../test/support/certificates.ts";
-import { SimulatedBrokers } from "../../../../test/support/simulated-brokers.ts";
+import { PrintedIo } from "../../../../test/support/commands/admin-io.ts";
+import { EXPIRED, TestAuthority } from "../../../../test/support/security/certificates.ts";
+import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";
 import { kafkaTopics } from "../../../cli/kafka/topics.ts";
 import { addTopics } from "../../../cli/odradek/topics.ts";
 import { replaceTextFile } from "../../../host/durable-file.ts";

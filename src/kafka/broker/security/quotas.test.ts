@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { AclCluster } from "../../../../test/support/acl-cluster.ts";
-import { QuotaCluster } from "../../../../test/support/quota-cluster.ts";
+import { AclCluster } from "../../../../test/support/clusters/acl-cluster.ts";
+import { QuotaCluster } from "../../../../test/support/simulated/quota-cluster.ts";
 import type { Input } from "../../../codec/schema.ts";
 import { BrokerConnection } from "../../client/broker-connection.ts";
 import { ClusterAdmin } from "../../client/cluster-admin.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { AclCluster, ANONYMOUS_USER } from "../../../../test/support/acl-cluster.ts";
-import { aclOf, metadataOf, outcomeOf } from "../../../../test/support/authorization-table.ts";
+import { AclCluster, ANONYMOUS_USER } from "../../../../test/support/clusters/acl-cluster.ts";
+import { aclOf, metadataOf, outcomeOf } from "../../../../test/support/requests/authorization-table.ts";
 import { ZooKeeperClient } from "../../../zookeeper/client/client.ts";
 import { aclToFields, filterToFields } from "../../protocol/acl-fields.ts";
 import { apis } from "../../protocol/apis.ts";

@@ -1,6 +1,6 @@
 import { SignJWT } from "jose";
 import { afterAll, expect, onTestFinished, test } from "vitest";
-import { startIdentityProvider } from "../../../../test/support/identity-provider.ts";
+import { startIdentityProvider } from "../../../../test/support/security/identity-provider.ts";
 import { realHost } from "../../../host/real/host.ts";
 import { clientLoginOf } from "./client-properties.ts";
 import { SignedTokenValidator } from "./signed-token.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { newTree, SESSIONS } from "../../../../test/support/zookeeper-tree.ts";
+import { newTree, SESSIONS } from "../../../../test/support/zookeeper/zookeeper-tree.ts";
 import { World } from "../../../host/sim/world.ts";
 import { must } from "../../../lib/assert.ts";
 import { juteLimits } from "../../jute/limits.ts";

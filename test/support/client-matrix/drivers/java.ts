@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import { mavenClassPath } from "../../apache-kafka.ts";
-import { jvm } from "../../jvm.ts";
-import { run, ServerProcess } from "../../processes.ts";
+import { mavenClassPath } from "../../apache/apache-kafka.ts";
+import { jvm } from "../../apache/jvm.ts";
+import { run, ServerProcess } from "../../harness/processes.ts";
 import { Consumer, type ClientUnderTest, type ConsumerEvent, type Seen } from "../client.ts";
 
 /** JVM options for a small heap and a fast start. */

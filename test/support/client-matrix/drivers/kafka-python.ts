@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { reportSkipped } from "../../skipped.ts";
+import { reportSkipped } from "../../harness/skipped.ts";
 import type { ClientUnderTest } from "../client.ts";
 import { PYTHON } from "./python.ts";
 import { scriptedClient } from "./script.ts";

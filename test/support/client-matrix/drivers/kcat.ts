@@ -1,5 +1,5 @@
-import { run, ServerProcess } from "../../processes.ts";
-import { reportSkipped } from "../../skipped.ts";
+import { run, ServerProcess } from "../../harness/processes.ts";
+import { reportSkipped } from "../../harness/skipped.ts";
 import { Consumer, type ClientUnderTest, type ConsumerEvent, type Seen } from "../client.ts";
 
 export const hasKcat = await run("kcat", ["-V"]).then(

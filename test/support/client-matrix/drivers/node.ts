@@ -1,8 +1,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { CACHE } from "../../cache.ts";
-import { run } from "../../processes.ts";
-import { reportSkipped } from "../../skipped.ts";
+import { CACHE } from "../../harness/cache.ts";
+import { run } from "../../harness/processes.ts";
+import { reportSkipped } from "../../harness/skipped.ts";
 import type { ClientUnderTest, Codec } from "../client.ts";
 import { runScript, scriptedClient } from "./script.ts";
 

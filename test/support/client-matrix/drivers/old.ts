@@ -1,8 +1,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { mavenClassPath } from "../../apache-kafka.ts";
-import type { KafkaCluster } from "../../kafka-cluster.ts";
-import { eventually, run, temporaryDirectory } from "../../processes.ts";
+import { mavenClassPath } from "../../apache/apache-kafka.ts";
+import type { KafkaCluster } from "../../clusters/kafka-cluster.ts";
+import { eventually, run, temporaryDirectory } from "../../harness/processes.ts";
 import type { Codec, Seen } from "../client.ts";
 import type { OldClient } from "../formats.ts";
 import { Observer } from "../observer.ts";

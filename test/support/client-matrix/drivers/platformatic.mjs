@@ -6,7 +6,7 @@
 import { text } from "node:stream/consumers";
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
-import { CACHE } from "../../cache.ts";
+import { CACHE } from "../../harness/cache.ts";
 
 const installed = createRequire(resolve(CACHE, "platformatic/package.json")).resolve("@platformatic/kafka");
 const { Admin, Consumer, ProduceAcks, Producer, stringDeserializers, stringSerializers } = await import(installed);

@@ -1,9 +1,9 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { CACHE } from "../../cache.ts";
-import { run } from "../../processes.ts";
-import { hasConfluentKafka } from "../../producer-history.ts";
-import { reportSkipped } from "../../skipped.ts";
+import { CACHE } from "../../harness/cache.ts";
+import { run } from "../../harness/processes.ts";
+import { hasConfluentKafka } from "../../clusters/producer-history.ts";
+import { reportSkipped } from "../../harness/skipped.ts";
 import type { ClientUnderTest } from "../client.ts";
 import { scriptedClient } from "./script.ts";
 

@@ -1,4 +1,4 @@
-import { run, ServerProcess } from "../../processes.ts";
+import { run, ServerProcess } from "../../harness/processes.ts";
 import { Consumer, driverEvent, type ClientUnderTest, type Codec } from "../client.ts";
 
 /** A client driven by one of the scripts in this directory. */
