@@ -3,7 +3,7 @@ import { createRequire } from "node:module";
 import { join, relative } from "node:path";
 import { extract } from "tar";
 import { checkBinary, tarballError, type Architecture } from "./bare-server.ts";
-import { NATIVE_PINS, type Pin } from "./registry/pins.ts";
+import { NATIVE_PINS, type Pin } from "./downloads/pins.ts";
 import type { Runtime } from "./runtime.ts";
 
 export interface Manifest {

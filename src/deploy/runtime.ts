@@ -8,8 +8,8 @@ import { Parser } from "tar";
 import { must } from "../lib/assert.ts";
 import { errorCode, toError } from "../lib/error.ts";
 import { checkBinary, tarballError, type Architecture } from "./bare-server.ts";
-import type { Packages } from "./registry/fetch.ts";
-import { NATIVE_PINS, NODE_PINS, type Pin } from "./registry/pins.ts";
+import type { Packages } from "./downloads/fetch.ts";
+import { NATIVE_PINS, NODE_PINS, type Pin } from "./downloads/pins.ts";
 
 /** A Node.js that runs on a bare server. */
 export interface Runtime {

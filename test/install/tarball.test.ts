@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { checkBinary } from "../../src/deploy/bare-server.ts";
 import { inspectTarball } from "../../src/deploy/engine/inspect-tarball.ts";
-import { NODE_VERSION } from "../../src/deploy/registry/pins.ts";
+import { NODE_VERSION } from "../../src/deploy/downloads/pins.ts";
 import { sourceOf } from "../../src/deploy/roll/source.ts";
 import { expectConsoleServes } from "../support/clusters/console.ts";
 import { freePlace } from "../support/clusters/local-cluster.ts";

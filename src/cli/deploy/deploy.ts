@@ -5,7 +5,7 @@ import { readUnitTemplates } from "../../deploy/node-files/units.ts";
 import { planDeploy } from "../../deploy/plan/plan.ts";
 import { withSafeMinIsr } from "../../deploy/plan/replicas.ts";
 import { preflight } from "../../deploy/preflight/preflight.ts";
-import type { FetchOptions } from "../../deploy/registry/fetch.ts";
+import type { FetchOptions } from "../../deploy/downloads/fetch.ts";
 import { sourceOf } from "../../deploy/roll/source.ts";
 import { withRegistries } from "../../deploy/schema-registry/plan.ts";
 import type { Survey } from "../../deploy/survey/facts.ts";

@@ -1,8 +1,8 @@
 import process from "node:process";
 import { tarballError, type Architecture } from "../../deploy/bare-server.ts";
 import { uninstalledPins } from "../../deploy/native-packages.ts";
-import { fetchPackages, registryAdvice, RegistryUnavailable, type FetchOptions } from "../../deploy/registry/fetch.ts";
-import { NODE_VERSION } from "../../deploy/registry/pins.ts";
+import { fetchPackages, registryAdvice, RegistryUnavailable, type FetchOptions } from "../../deploy/downloads/fetch.ts";
+import { NODE_VERSION } from "../../deploy/downloads/pins.ts";
 import { archivedRuntime, pinnedRuntime, pinsFor, runningRuntime, type Runtime } from "../../deploy/runtime.ts";
 import { writeTarball } from "../../deploy/tarball.ts";
 import { OperationalError } from "../../lib/error.ts";

@@ -1,6 +1,6 @@
 import process from "node:process";
-import { cacheDirectory } from "../../deploy/registry/cache.ts";
-import type { FetchOptions } from "../../deploy/registry/fetch.ts";
+import { cacheDirectory } from "../../deploy/downloads/cache.ts";
+import type { FetchOptions } from "../../deploy/downloads/fetch.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { ProgressBar } from "../odradek/progress-bar.ts";
 

@@ -6,7 +6,7 @@ import type { EngineProblem } from "../engine/problem.ts";
 import { javaProblems, logDirectoryProblems } from "../engine/problems.ts";
 import { releaseText } from "../plan/describe.ts";
 import { isSameRelease } from "../plan/planned-server.ts";
-import { NODE_LIBRARIES, NODE_VERSION } from "../registry/pins.ts";
+import { NODE_LIBRARIES, NODE_VERSION } from "../downloads/pins.ts";
 import type { Release, ServerFacts } from "../survey/facts.ts";
 import type { Server } from "./servers.ts";
 

@@ -9,8 +9,8 @@ import { architectureOfMachine, isOlder, type Architecture } from "../bare-serve
 import { readManifest } from "../native-packages.ts";
 import { isSameRelease } from "../plan/planned-server.ts";
 import type { Offer } from "../preflight/release.ts";
-import { RegistryUnavailable, type Packages } from "../registry/fetch.ts";
-import { NODE_VERSION, type Pin } from "../registry/pins.ts";
+import { RegistryUnavailable, type Packages } from "../downloads/fetch.ts";
+import { NODE_VERSION, type Pin } from "../downloads/pins.ts";
 import { placeText } from "../remote/fleet.ts";
 import { pinnedRuntime, pinsFor, type Runtime } from "../runtime.ts";
 import type { Release, Visit } from "../survey/facts.ts";

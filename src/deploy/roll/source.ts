@@ -6,7 +6,7 @@ import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { inspectTarball } from "../engine/inspect-tarball.ts";
 import { tarballProblems } from "../engine/problems.ts";
 import { engineFindings, type Offer } from "../preflight/release.ts";
-import { fetchPackages, registryAdvice, type FetchOptions } from "../registry/fetch.ts";
+import { fetchPackages, registryAdvice, type FetchOptions } from "../downloads/fetch.ts";
 import type { Place } from "../remote/fleet.ts";
 import { runningRuntime } from "../runtime.ts";
 import { checkRegistryRelease, needsOwnRelease, withRegistryReleases } from "../schema-registry/release.ts";

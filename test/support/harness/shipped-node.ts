@@ -1,9 +1,9 @@
 import { existsSync, mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
-import { cacheDirectory } from "../../../src/deploy/registry/cache.ts";
-import { fetchPackages } from "../../../src/deploy/registry/fetch.ts";
-import { NODE_PINS, NODE_VERSION } from "../../../src/deploy/registry/pins.ts";
+import { cacheDirectory } from "../../../src/deploy/downloads/cache.ts";
+import { fetchPackages } from "../../../src/deploy/downloads/fetch.ts";
+import { NODE_PINS, NODE_VERSION } from "../../../src/deploy/downloads/pins.ts";
 import { pinnedRuntime } from "../../../src/deploy/runtime.ts";
 import { realHost } from "../../../src/host/real/host.ts";
 import { CACHE } from "./cache.ts";
