@@ -1,4 +1,4 @@
-# Odradek's image, for Docker and Podman on x64 and arm64. See docs/container.md.
+# Odradek's image, for Docker and Podman on x64 and arm64. See docs/start/container.md.
 #   docker build -f Containerfile -t odradek .
 #   podman build --format docker -t odradek .
 
@@ -15,7 +15,7 @@ COPY . .
 RUN if [ -z "$TARBALL" ]; then npm ci --no-audit --no-fund && npm run dist -- --no-fallback --out /out; fi \
   && mkdir /odradek \
   && tar -xzf ${TARBALL:-/out/*.tgz} -C /odradek --strip-components=1 --no-same-owner \
-  && cd /odradek && rm -r config systemd zookeeper docs/images docs/design \
+  && cd /odradek && rm -r config systemd zookeeper docs/images docs/internals \
   && install -m 755 /src/container/bin/* bin/
 
 FROM ${BASE} AS root

@@ -33,7 +33,7 @@ const LONG_SCENARIOS =
   "sim/{{operator,recover,moves,registry,address,full-disk}-scenarios,hostile-requests,missing-files-repair,replays,zookeeper-outages}.test.ts";
 const SEEDS = "sim/{nodes,cluster,groups,backups,ensemble}.test.ts";
 
-/** docs/testing.md says what each project needs and which check runs it. */
+/** docs/internals/testing.md says what each project needs and which check runs it. */
 const projects = [
   {
     ...parallel,

@@ -5,7 +5,7 @@ export type Settings = Readonly<Record<string, string | number | boolean>>;
 /**
  * `one`, `plain`, `five`: one, three or five brokers, each with a member. `three`: like `plain`, with a second listener
  * for TLS clients. `acls`: like `plain`, with the ACL authorizer. `ensemble`: three members without brokers. `apart`:
- * like `plain`, but with broker and member in separate processes on every side, as in docs/servers.md. `tls`: like
+ * like `plain`, but with broker and member in separate processes on every side, as in docs/operate/servers.md. `tls`: like
  * `apart`, with TLS for clients and between brokers.
  */
 export type Topology = "three" | "plain" | "one" | "five" | "ensemble" | "apart" | "tls" | "acls";

@@ -1,4 +1,4 @@
-// Writes a benchmark run's table into docs/benchmarks.md, and draws the chart from that page's table.
+// Writes a benchmark run's table into docs/reference/benchmarks.md, and draws the chart from that page's table.
 // The run is the argument or .cache/bench/core.json. With --chart, only the chart is drawn.
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -6,7 +6,7 @@ import process from "node:process";
 import { fileURLToPath } from "node:url";
 
 const base = fileURLToPath(new URL("..", import.meta.url));
-const PAGE = join(base, "docs/benchmarks.md");
+const PAGE = join(base, "docs/reference/benchmarks.md");
 const CHART = "images/benchmarks.svg";
 const GENERATED = /(?<=<!-- results:begin -->\n)[^]*(?=<!-- results:end -->)/;
 
@@ -23,7 +23,7 @@ if (process.argv[2] !== "--chart") {
     process.exit(1);
   }
   const results = table(JSON.parse(readFileSync(file, "utf8")), { goals: false });
-  page = page.replace(GENERATED, () => `${results}\n![Odradek against the best peer in each case](${CHART})\n`);
+  page = page.replace(GENERATED, () => `${results}\n![Odradek against the best peer in each case](../${CHART})\n`);
   writeFileSync(PAGE, page);
 }
 writeFileSync(join(base, "docs", CHART), chartOf(barsOf(GENERATED.exec(page)[0])));

@@ -71,7 +71,7 @@ export function writeDocs(results: Results): void {
   const headlines = ROWS.filter(({ id }) => id in HEADLINES);
   const medians = (id: string): string[] => ENGINES.map((engine) => outage(results[`${engine} ${id}`])[0] ?? "");
   const pages = {
-    "docs/benchmarks.md": tables(results),
+    "docs/reference/benchmarks.md": tables(results),
     "README.md": table(
       ["How long writes stop when one server", ...HEADINGS],
       headlines.map(({ id, title }) => [title, ...medians(id)]),

@@ -1,4 +1,4 @@
-# docs/kubernetes.md explains these values.
+# docs/operate/kubernetes.md explains these values.
 
 image:
   # Both are required. No image is published: build the Containerfile, and push it to your registry.

@@ -1,4 +1,4 @@
-# Alert rules for Odradek. docs/alerts.md has the remedy for each.
+# Alert rules for Odradek. docs/operate/alerts.md has the remedy for each.
 # They select the jobs whose names start with "odradek", and tell clusters apart by the label "cluster".
 groups:
   - name: odradek-nodes
@@ -10,7 +10,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} does not respond to scrapes"
-          runbook: docs/alerts.md#odradeknodedown
+          runbook: docs/operate/alerts.md#odradeknodedown
       - alert: OdradekNodeNotReady
         expr: odradek_ready{job=~"odradek.*"} == 0
         for: 10m
@@ -18,7 +18,7 @@ groups:
           severity: warning
         annotations:
           summary: "The {{ $labels.component }} on {{ $labels.instance }} is not ready"
-          runbook: docs/alerts.md#odradeknodenotready
+          runbook: docs/operate/alerts.md#odradeknodenotready
       - alert: OdradekMixedBuilds
         expr: count by (cluster) (count by (cluster, build) (odradek_build_info{job=~"odradek.*"})) > 1
         for: 2h
@@ -26,7 +26,7 @@ groups:
           severity: warning
         annotations:
           summary: "The nodes run {{ $value }} different builds"
-          runbook: docs/alerts.md#odradekmixedbuilds
+          runbook: docs/operate/alerts.md#odradekmixedbuilds
       - alert: OdradekEventLoopLag
         expr: avg_over_time(nodejs_eventloop_lag_p99_seconds{job=~"odradek.*"}[5m]) > 0.1
         for: 10m
@@ -34,7 +34,7 @@ groups:
           severity: warning
         annotations:
           summary: "The event loop of the {{ $labels.loop }} on {{ $labels.instance }} lags by {{ $value | humanizeDuration }}"
-          runbook: docs/alerts.md#odradekeventlooplag
+          runbook: docs/operate/alerts.md#odradekeventlooplag
       - alert: OdradekHeapHigh
         expr: odradek_heap_live_bytes{job=~"odradek.*"} / odradek_heap_limit_bytes{job=~"odradek.*"} > 0.8
         for: 10m
@@ -42,7 +42,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its heap"
-          runbook: docs/alerts.md#odradekheaphigh
+          runbook: docs/operate/alerts.md#odradekheaphigh
       - alert: OdradekClientStateHigh
         expr: odradek_state_bytes{job=~"odradek.*"} / odradek_state_limit_bytes{job=~"odradek.*"} > 0.8
         for: 5m
@@ -50,7 +50,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory for {{ $labels.kind }}"
-          runbook: docs/alerts.md#odradekclientstatehigh
+          runbook: docs/operate/alerts.md#odradekclientstatehigh
       - alert: OdradekOpenFilesHigh
         expr: |
           process_open_fds{job=~"odradek.*"}
@@ -60,7 +60,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its open-file limit"
-          runbook: docs/alerts.md#odradekopenfileshigh
+          runbook: docs/operate/alerts.md#odradekopenfileshigh
       - alert: OdradekCertificateExpiring
         expr: odradek_certificate_expiry_timestamp_seconds{job=~"odradek.*"} - time() < 21 * 86400
         for: 1h
@@ -68,7 +68,7 @@ groups:
           severity: warning
         annotations:
           summary: "A certificate for {{ $labels.use }} on {{ $labels.instance }} expires within 21 days"
-          runbook: docs/alerts.md#odradekcertificateexpiring
+          runbook: docs/operate/alerts.md#odradekcertificateexpiring
       - alert: OdradekCertificateAboutToExpire
         expr: odradek_certificate_expiry_timestamp_seconds{job=~"odradek.*"} - time() < 3 * 86400
         for: 5m
@@ -76,7 +76,7 @@ groups:
           severity: critical
         annotations:
           summary: "A certificate for {{ $labels.use }} on {{ $labels.instance }} expires within 3 days, or has expired"
-          runbook: docs/alerts.md#odradekcertificateabouttoexpire
+          runbook: docs/operate/alerts.md#odradekcertificateabouttoexpire
   - name: odradek-zookeeper
     rules:
       - alert: OdradekZooKeeperNoQuorum
@@ -86,7 +86,7 @@ groups:
           severity: critical
         annotations:
           summary: "No ZooKeeper member is part of a quorum"
-          runbook: docs/alerts.md#odradekzookeepernoquorum
+          runbook: docs/operate/alerts.md#odradekzookeepernoquorum
       - alert: OdradekZooKeeperFollowerMissing
         expr: |
           synced_followers{job=~"odradek.*"}
@@ -96,7 +96,7 @@ groups:
           severity: warning
         annotations:
           summary: "The ZooKeeper leader {{ $labels.instance }} lacks a follower"
-          runbook: docs/alerts.md#odradekzookeeperfollowermissing
+          runbook: docs/operate/alerts.md#odradekzookeeperfollowermissing
   - name: odradek-partitions
     rules:
       - alert: OdradekNoSingleController
@@ -106,7 +106,7 @@ groups:
           severity: critical
         annotations:
           summary: "The cluster has {{ $value }} controllers"
-          runbook: docs/alerts.md#odradeknosinglecontroller
+          runbook: docs/operate/alerts.md#odradeknosinglecontroller
       - alert: OdradekPartitionsOffline
         expr: kafka_controller_kafkacontroller_offlinepartitionscount{job=~"odradek.*"} > 0
         for: 1m
@@ -114,7 +114,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $value }} partitions have no leader"
-          runbook: docs/alerts.md#odradekpartitionsoffline
+          runbook: docs/operate/alerts.md#odradekpartitionsoffline
       - alert: OdradekPartitionsUnderMinIsr
         expr: kafka_server_replicamanager_underminisrpartitioncount{job=~"odradek.*"} > 0
         for: 2m
@@ -122,7 +122,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $value }} partitions on {{ $labels.instance }} refuse writes with acks=all"
-          runbook: docs/alerts.md#odradekpartitionsunderminisr
+          runbook: docs/operate/alerts.md#odradekpartitionsunderminisr
       - alert: OdradekPartitionsUnderReplicated
         expr: kafka_server_replicamanager_underreplicatedpartitions{job=~"odradek.*"} > 0
         for: 15m
@@ -130,7 +130,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value }} partitions on {{ $labels.instance }} have a replica out of sync"
-          runbook: docs/alerts.md#odradekpartitionsunderreplicated
+          runbook: docs/operate/alerts.md#odradekpartitionsunderreplicated
       - alert: OdradekTransactionHanging
         expr: kafka_server_replicamanager_partitionswithlatetransactionscount{job=~"odradek.*"} > 0
         for: 5m
@@ -138,7 +138,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value }} partitions on {{ $labels.instance }} have a hanging transaction"
-          runbook: docs/alerts.md#odradektransactionhanging
+          runbook: docs/operate/alerts.md#odradektransactionhanging
   - name: odradek-storage
     rules:
       - alert: OdradekDiskSpaceLow
@@ -150,7 +150,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.directory }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} free"
-          runbook: docs/alerts.md#odradekdiskspacelow
+          runbook: docs/operate/alerts.md#odradekdiskspacelow
       - alert: OdradekDiskAlmostFull
         expr: |
           odradek_disk_available_bytes{job=~"odradek.*"}
@@ -160,7 +160,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.directory }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} free"
-          runbook: docs/alerts.md#odradekdiskalmostfull
+          runbook: docs/operate/alerts.md#odradekdiskalmostfull
       - alert: OdradekLogDirectoryFull
         expr: odradek_log_directory_full{job=~"odradek.*"} > 0
         for: 1m
@@ -168,7 +168,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.directory }} on {{ $labels.instance }} is full, and refuses produce requests"
-          runbook: docs/alerts.md#odradeklogdirectoryfull
+          runbook: docs/operate/alerts.md#odradeklogdirectoryfull
       - alert: OdradekLogDirectoryOffline
         expr: kafka_log_logmanager_offlinelogdirectorycount{job=~"odradek.*"} > 0
         for: 1m
@@ -176,7 +176,7 @@ groups:
           severity: critical
         annotations:
           summary: "A log directory on {{ $labels.instance }} is offline"
-          runbook: docs/alerts.md#odradeklogdirectoryoffline
+          runbook: docs/operate/alerts.md#odradeklogdirectoryoffline
       - alert: OdradekReplicaDamaged
         expr: odradek_damaged_replicas{job=~"odradek.*"} > 0
         for: 15m
@@ -184,7 +184,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value }} replicas on {{ $labels.instance }} wait for a repair"
-          runbook: docs/alerts.md#odradekreplicadamaged
+          runbook: docs/operate/alerts.md#odradekreplicadamaged
       - alert: OdradekTransactionUndecided
         expr: odradek_undecided_replicas{job=~"odradek.*"} > 0
         for: 1m
@@ -192,7 +192,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $value }} replicas on {{ $labels.instance }} have a transaction whose outcome is unknown"
-          runbook: docs/alerts.md#odradektransactionundecided
+          runbook: docs/operate/alerts.md#odradektransactionundecided
       - alert: OdradekRecordsLost
         expr: |
           odradek_repair_losses_total{job=~"odradek.*"} > 0
@@ -201,7 +201,7 @@ groups:
           severity: critical
         annotations:
           summary: "A repair on {{ $labels.instance }} gave up records"
-          runbook: docs/alerts.md#odradekrecordslost
+          runbook: docs/operate/alerts.md#odradekrecordslost
       - alert: OdradekRecordsSetAside
         expr: odradek_set_aside_logs{job=~"odradek.*"} > 0
         for: 5m
@@ -209,7 +209,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} has set aside {{ $value }} logs"
-          runbook: docs/alerts.md#odradekrecordssetaside
+          runbook: docs/operate/alerts.md#odradekrecordssetaside
       - alert: OdradekScrubberFoundDamage
         expr: |
           odradek_scrubber_damage_total{job=~"odradek.*"} > 0
@@ -218,7 +218,7 @@ groups:
           severity: warning
         annotations:
           summary: "The scrubber on {{ $labels.instance }} found damaged segments"
-          runbook: docs/alerts.md#odradekscrubberfounddamage
+          runbook: docs/operate/alerts.md#odradekscrubberfounddamage
       - alert: OdradekScrubberCannotRepair
         expr: odradek_scrubber_unrepaired_segments{job=~"odradek.*"} > 0
         for: 5m
@@ -226,7 +226,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $value }} segments on {{ $labels.instance }} cannot be read or repaired"
-          runbook: docs/alerts.md#odradekscrubbercannotrepair
+          runbook: docs/operate/alerts.md#odradekscrubbercannotrepair
       - alert: OdradekScrubberBehind
         expr: |
           odradek_scrubber_age_seconds{job=~"odradek.*"}
@@ -236,7 +236,7 @@ groups:
           severity: warning
         annotations:
           summary: "The scrubber on {{ $labels.instance }} has missed its period"
-          runbook: docs/alerts.md#odradekscrubberbehind
+          runbook: docs/operate/alerts.md#odradekscrubberbehind
       - alert: OdradekCompactionFailed
         expr: kafka_log_logcleanermanager_uncleanable_partitions_count{job=~"odradek.*"} > 0
         for: 15m
@@ -244,7 +244,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value }} logs on {{ $labels.instance }} cannot be compacted"
-          runbook: docs/alerts.md#odradekcompactionfailed
+          runbook: docs/operate/alerts.md#odradekcompactionfailed
   - name: odradek-groups
     rules:
       - alert: OdradekGroupFallingBehind
@@ -257,7 +257,7 @@ groups:
           severity: warning
         annotations:
           summary: "Group {{ $labels.consumergroup }} is {{ $value | humanize }} records behind on {{ $labels.topic }}, and losing ground"
-          runbook: docs/alerts.md#odradekgroupfallingbehind
+          runbook: docs/operate/alerts.md#odradekgroupfallingbehind
       - alert: OdradekGroupStalled
         expr: |
           kafka_consumergroup_lag{job=~"odradek.*"} > 100
@@ -268,7 +268,7 @@ groups:
           severity: warning
         annotations:
           summary: "Group {{ $labels.consumergroup }} has stopped committing on {{ $labels.topic }}-{{ $labels.partition }}"
-          runbook: docs/alerts.md#odradekgroupstalled
+          runbook: docs/operate/alerts.md#odradekgroupstalled
       - alert: OdradekGroupLagIncomplete
         expr: |
           odradek_group_lag_omitted_groups{job=~"odradek.*"}
@@ -278,4 +278,4 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} does not report the lag of all its groups"
-          runbook: docs/alerts.md#odradekgrouplagincomplete
+          runbook: docs/operate/alerts.md#odradekgrouplagincomplete

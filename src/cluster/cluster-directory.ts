@@ -74,7 +74,7 @@ export async function openCluster(directory: string, flags: ClusterFlags): Promi
     throw new UsageError(
       isSecure
         ? `the cluster in ${path} is secure, which cannot be turned off: leave the option out, or choose another directory`
-        : `the cluster in ${path} was created without --secure, and its data is open to anyone: choose another --dir for a secure cluster, or secure this one by hand (docs/security.md)`,
+        : `the cluster in ${path} was created without --secure, and its data is open to anyone: choose another --dir for a secure cluster, or secure this one by hand (docs/operate/security.md)`,
     );
   const read = await Promise.all(Array.from({ length: nodes.count }, (_, index) => readNode(path, index + 1)));
   checkFlags(read, flags);

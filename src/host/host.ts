@@ -13,7 +13,7 @@ import type { Tls } from "./tls.ts";
 /**
  * A component's only access to the outside: time, network, disk, randomness, threads and logging. `host/real`
  * implements it on this machine, `host/sim` as a seeded simulation of many nodes in one process
- * (docs/design/host.md).
+ * (docs/internals/host.md).
  */
 export interface Host {
   readonly clock: Clock;

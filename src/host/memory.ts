@@ -3,7 +3,7 @@ const MIB = 2 ** 20;
 const BASE_BYTES = 128 * MIB;
 const HEAP_BYTES_MIN = 32 * MIB;
 
-/** How much memory a server may use (docs/memory.md). */
+/** How much memory a server may use (docs/operate/sizing.md). */
 export interface Memory {
   /** For the whole process. */
   readonly bytes: number;

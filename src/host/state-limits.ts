@@ -128,7 +128,7 @@ export class StateLimit {
 }
 
 export function stateAction(kind: StateKind): string {
-  return `${STATE_KINDS[kind].action}, or raise ODRADEK_MEMORY (docs/memory.md)`;
+  return `${STATE_KINDS[kind].action}, or raise ODRADEK_MEMORY (docs/operate/sizing.md)`;
 }
 
 export function stateFamilies(limits: () => readonly StateLimit[]): Family[] {

@@ -2,7 +2,7 @@ import type { Brand } from "./brand.ts";
 
 /**
  * Odradek's own error codes by subject, each with its meaning and, where there is one, the fix. A released code keeps
- * its name. `npm run docs:errors` writes the tables of docs/troubleshooting.md from this, so links are relative to it.
+ * its name. `npm run docs:errors` writes the tables of docs/operate/troubleshooting.md from this, so links are relative to it.
  */
 // oxfmt-ignore
 export const ERROR_CODES = {
@@ -132,14 +132,14 @@ export const ERROR_CODES = {
     ERR_SCHEMA_REGISTRY: "A schema registry cannot be reached, or rejected a request.",
     ERR_REGISTRY: "The schema registry's process ended while it started. Read its output.",
     ERR_REGISTRY_TOPIC: "The registry's topic must have one partition and `cleanup.policy=compact`.",
-    ERR_REGISTRY_REQUEST: "The registry refused a request, with one of [its error codes](registry.md#errors).",
+    ERR_REGISTRY_REQUEST: "The registry refused a request, with one of [its error codes](../develop/registry.md#errors).",
   },
   "The console": {
     ERR_TOKEN: "The request lacks the console's token.",
     ERR_HOST: "The console does not know the host name. Use its IP address, or [allow the name](console.md#options).",
     ERR_ORIGIN: "The request came from another site's page.",
     ERR_READ_ONLY: "The console is read-only.",
-    ERR_FAULTS_DISABLED: "The cluster runs without faults. Start it with [`odradek up --faults`](test-kit.md#faults).",
+    ERR_FAULTS_DISABLED: "The cluster runs without faults. Start it with [`odradek up --faults`](../develop/test-kit.md#faults).",
     ERR_CONSOLE: "`odradek fault` cannot reach the console, or `odradek up --faults` cannot serve it.",
     ERR_INJECTION_NOT_FOUND: "The injection does not exist, or a reset has removed it.",
     ERR_NO_ROUTE: "The route does not exist.",

@@ -77,7 +77,7 @@ export interface ParsedSchema {
 }
 
 export interface Incompatibility {
-  /** A constant such as TYPE_MISMATCH, which docs/schemas.md explains. */
+  /** A constant such as TYPE_MISMATCH, which docs/develop/schemas.md explains. */
   readonly rule: string;
   readonly path: string;
   readonly detail: string;

@@ -6,7 +6,7 @@ import { apiVersions } from "../../src/kafka/protocol/messages/api-versions.ts";
 import type { Api } from "../../src/kafka/protocol/api.ts";
 import { SimulatedBrokers } from "../support/simulated/simulated-brokers.ts";
 
-test("a broker advertises all declared versions (only the newest of inter-broker APIs), as docs/differences.md lists them", async () => {
+test("a broker advertises all declared versions (only the newest of inter-broker APIs), as docs/reference/differences.md lists them", async () => {
   const brokers = await SimulatedBrokers.start(1);
   const { response } = await brokers.world.settle(
     brokers.client().send(1, apiVersions, () => ({ clientSoftwareName: "test", clientSoftwareVersion: "1" })),
@@ -37,7 +37,7 @@ test("a broker advertises all declared versions (only the newest of inter-broker
 
 /** Parses the table "Kafka: APIs" by API name. A row may list several APIs, each with its versions. */
 function documentedVersions(): ReadonlyMap<string, string> {
-  const compat = readFileSync(resolve(import.meta.dirname, "../../docs/differences.md"), "utf8");
+  const compat = readFileSync(resolve(import.meta.dirname, "../../docs/reference/differences.md"), "utf8");
   const table = /^## Kafka: APIs\n(?:[^#]*?)\|---[^\n]*\n((?:\|[^\n]*\n)+)/m.exec(compat)?.[1] ?? "";
   const rows = table
     .trim()

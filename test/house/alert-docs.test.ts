@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { shippedRules } from "../support/monitoring/prometheus.ts";
 
-const read = (page: string): string => readFileSync(join(packageRoot, "docs", page), "utf8");
+const read = (page: string): string => readFileSync(join(packageRoot, "docs/operate", page), "utf8");
 const manual = read("alerts.md");
 
 test("the manual has each alert's severity and remedy, where the alert points", () => {
@@ -15,7 +15,7 @@ test("the manual has each alert's severity and remedy, where the alert points", 
     expect(sections[index]).toMatch(
       new RegExp(`^${alert}\n\n${labels.severity}\\. .+\n\n\\*\\*Remedy:\\*\\* \\S`, "is"),
     );
-    expect(annotations.runbook).toBe(`docs/alerts.md#${alert.toLowerCase()}`);
+    expect(annotations.runbook).toBe(`docs/operate/alerts.md#${alert.toLowerCase()}`);
   }
 });
 
@@ -28,7 +28,8 @@ test("the remedies link to sections that exist", () => {
         .replaceAll(" ", "-"),
     );
   const broken = Array.from(manual.matchAll(/\]\(([\w-]+\.md)#([\w-]+)\)/g)).filter(
-    ([, page = "", anchor = ""]) => !existsSync(join(packageRoot, "docs", page)) || !anchorsOf(page).includes(anchor),
+    ([, page = "", anchor = ""]) =>
+      !existsSync(join(packageRoot, "docs/operate", page)) || !anchorsOf(page).includes(anchor),
   );
   expect(broken.map(([link]) => link)).toEqual([]);
 });

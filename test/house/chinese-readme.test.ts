@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 const page = (path: string): string => readFileSync(resolve(import.meta.dirname, "../..", path), "utf8");
 const chinese = page("README.zh.md");
 const readme = page("README.md");
-const steps = page("docs/servers.md")
+const steps = page("docs/operate/servers.md")
   .split(/^(?=## )/m)
   .filter((section) => /^## \d+\. /.test(section));
 
@@ -19,7 +19,7 @@ function figures(text: string): string[] {
   return text.match(/(?<=\| )\d[\d.,]* [\w/]+(?= \|)/g) ?? [];
 }
 
-test("README.zh.md has the code blocks of README.md and of the eight steps in docs/servers.md", () => {
+test("README.zh.md has the code blocks of README.md and of the eight steps in docs/operate/servers.md", () => {
   expect(steps).toHaveLength(8);
   expect(steps.map(codeBlocks)).not.toContainEqual([]);
   expect(codeBlocks(chinese)).toEqual([readme, ...steps].flatMap(codeBlocks));

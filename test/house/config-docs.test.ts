@@ -9,7 +9,7 @@ import { topicKeys } from "../../src/kafka/config/topic-config.ts";
 import type { ConfigKey, ConfigTable } from "../../src/lib/config/key.ts";
 import { memberKeys } from "../../src/zookeeper/config/member-keys.ts";
 
-const page = new URL("../../docs/config.md", import.meta.url);
+const page = new URL("../../docs/reference/config.md", import.meta.url);
 
 function cell(text: string): string {
   return text.replaceAll("|", "\\|").replaceAll("<", "&lt;");
@@ -75,7 +75,7 @@ A broker key that is marked with a later Kafka release, or that configures the c
 unless it is a SASL or delegation token key. If its value is refused or invalid, a warning names it, and the default applies.
 
 The keys of later releases, up to Kafka 4.4, are known too. An Apache broker that is older than a key ignores it, in a
-file or in a znode, but refuses to change a topic's configs while the topic has it. [The deployer](deploy.md) names such
+file or in a znode, but refuses to change a topic's configs while the topic has it. [The deployer](../operate/deploy.md) names such
 keys before it changes the engine.
 
 ## Brokers: server.properties
@@ -124,7 +124,7 @@ ${rows(memberKeys, (key) => key.allowed)}
 `;
 }
 
-test("docs/config.md matches the config tables (npm run docs:config rewrites it)", () => {
+test("docs/reference/config.md matches the config tables (npm run docs:config rewrites it)", () => {
   if (process.env["UPDATE_DOCS"] === "1") writeFileSync(page, render());
   expect(readFileSync(page, "utf8")).toBe(render());
 });

@@ -13,7 +13,7 @@ import { TOOLS } from "../../src/cli/kafka/tools.ts";
 import { TOPICS_SPECS } from "../../src/cli/kafka/topics.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
-const compat = readFileSync(resolve(ROOT, "docs/scripts.md"), "utf8");
+const compat = readFileSync(resolve(ROOT, "docs/reference/scripts.md"), "utf8");
 const scripts = readdirSync(resolve(ROOT, "bin")).filter((name) => name.endsWith(".sh"));
 
 /** The bin/ directory of Apache Kafka 2.7.1. */
@@ -34,7 +34,7 @@ function listedAs(status: "present" | "absent"): string[] {
   return rows.flatMap(([, names = ""]) => names.match(/[\w-]+\.sh/g) ?? []).toSorted();
 }
 
-test("docs/scripts.md lists the scripts in bin/ as present, and Apache's others as absent", () => {
+test("docs/reference/scripts.md lists the scripts in bin/ as present, and Apache's others as absent", () => {
   expect(listedAs("present")).toEqual(scripts.toSorted());
   const absent = listedAs("absent");
   expect(absent.filter((name) => scripts.includes(name))).toEqual([]);
@@ -48,7 +48,7 @@ test("every tool has a script that runs it", () => {
     );
 });
 
-test("docs/scripts.md lists every option of Kafka's scripts that is refused or has no effect", () => {
+test("docs/reference/scripts.md lists every option of Kafka's scripts that is refused or has no effect", () => {
   const specs = [
     ...TOPICS_SPECS,
     ...CONFIGS_SPECS,

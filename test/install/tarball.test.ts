@@ -113,7 +113,9 @@ test("the tarball has the pinned Node.js from the registry and all licences, and
   const { out, ...finished } = await distWith({ XDG_CACHE_HOME: newDirectory() });
   expect(finished).toMatchObject({ code: 0, stderr: expect.stringMatching(/^Downloading .*\n(Downloaded .*\n)+$/) });
   const { root, files } = await unpack(out, process.arch);
-  expect(files).toEqual(expect.arrayContaining(["systemd/kafka.service", "zookeeper", "docs/servers.md", "LICENSE"]));
+  expect(files).toEqual(
+    expect.arrayContaining(["systemd/kafka.service", "zookeeper", "docs/operate/servers.md", "LICENSE"]),
+  );
   expect(await shell("runtime/bin/node -p process.versions.node", root)).toBe(`${NODE_VERSION}\n`);
   expect(readFileSync(join(root, `licenses/node-${NODE_VERSION}.txt`), "utf8")).toMatch(/^Node.js is licensed/);
   const licensed = Object.entries({ ...manifest.dependencies, node: NODE_VERSION }).map(

@@ -28,7 +28,7 @@ const tools =
 const PARTITIONS = 3;
 const SETTINGS = {
   // librdkafka never reads a partition if the coordinator moves between its assignment and its OffsetFetch, also with
-  // Apache's brokers (docs/troubleshooting.md). So the coordinator moves only when a test kills it.
+  // Apache's brokers (docs/operate/troubleshooting.md). So the coordinator moves only when a test kills it.
   "auto.leader.rebalance.enable": false,
   "offsets.topic.num.partitions": 1,
   "transaction.state.log.num.partitions": 1,

@@ -22,7 +22,7 @@ const mirror =
   ])) ?? "";
 const found = [reference, newest, mirror].every((classPath) => classPath !== "");
 
-/** docs/config.md explains these. */
+/** docs/reference/config.md explains these. */
 const OTHER_DEFAULTS = /timestamp\.after\.max\.ms$|^producer\.id\.expiration\.ms$|\.jwt\.\w+\.class$/;
 
 test.runIf(found)(

@@ -26,7 +26,7 @@ describe("the quick start's clients", () => {
 
   const block = (language: string, word?: string): string =>
     forBrokers(
-      docsBlock("docs/quick-start.md", language, word),
+      docsBlock("docs/start/quick-start.md", language, word),
       cluster.brokers.map(({ bootstrap }) => bootstrap),
     );
   const shell = (text: string, cwd?: string): Promise<Finished> =>

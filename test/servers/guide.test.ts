@@ -21,7 +21,7 @@ const SERVICES = ["zookeeper", "kafka"];
 const POLL = { timeout: 30_000, interval: 300 };
 const SHIPPED_PROPERTIES = readFileSync(join(packageRoot, "config/server.properties"), "utf8");
 
-const manual = (word: string) => docsBlock("docs/servers.md", "sh", word);
+const manual = (word: string) => docsBlock("docs/operate/servers.md", "sh", word);
 
 /** Writes a record and reads it back in a consumer group, with the tarball's scripts. */
 async function roundTrip(server: BareServer, topic: string): Promise<string> {

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { run } from "../support/harness/processes.ts";
 
-const PAGE = readFileSync(join(packageRoot, "docs/deploy.md"), "utf8");
+const PAGE = readFileSync(join(packageRoot, "docs/operate/deploy.md"), "utf8");
 const flagsIn = (text: string): string[] => text.match(/(?<![\w-])--?[a-z][a-z-]*/g) ?? [];
 
 function rowsUnder(heading: string): string[][] {

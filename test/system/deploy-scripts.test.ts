@@ -160,7 +160,7 @@ describe.runIf(isRoot)("the scripts of deploy", () => {
   test("do not follow a link in the place of a data directory", async () => {
     const { deploy, update, asUser, run, survey, destroy, root } = server();
     deploy();
-    // As docs/servers.md leaves it.
+    // As docs/operate/servers.md leaves it.
     run("chown daemon opt/log");
     asUser(
       `rmdir opt/log/zookeeper; ln -s ${root}/victim/zookeeper opt/log; ln -s ${root}/victim opt/log/apache-kafka`,

@@ -137,12 +137,12 @@ describe("a newcomer", () => {
       "-e",
       forBrokers(docsBlock(page, "js", word), kafka),
     ];
-    const reading = new ServerProcess(process.execPath, javascript("docs/quick-start.md", "kafka.consumer"), {
+    const reading = new ServerProcess(process.execPath, javascript("docs/start/quick-start.md", "kafka.consumer"), {
       cwd: clone,
     });
     const [scripts, embedded] = await Promise.all([
-      shell(docsBlock("docs/quick-start.md", "sh", "kafka-topics.sh")),
-      run(process.execPath, javascript("docs/api.md", "startCluster"), { cwd: clone, timeoutMs: 60_000 }),
+      shell(docsBlock("docs/start/quick-start.md", "sh", "kafka-topics.sh")),
+      run(process.execPath, javascript("docs/develop/api.md", "startCluster"), { cwd: clone, timeoutMs: 60_000 }),
       eventually("what it has sent, and what was there before", () =>
         ["Node", "hello"].every((value) => reading.output.split("\n").includes(value)),
       ).finally(() => void reading.stop("SIGKILL")),

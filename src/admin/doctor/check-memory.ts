@@ -21,7 +21,7 @@ function findingOf(server: string, { kind, percent }: MemoryPressure): Finding {
     return problem(
       "heap-almost-full",
       `${server} uses ${percent} % of its heap.`,
-      "Raise ODRADEK_MEMORY and restart it (docs/memory.md).",
+      "Raise ODRADEK_MEMORY and restart it (docs/operate/sizing.md).",
     );
   const uses = `${server} uses ${percent} % of its memory for ${kind.replace("_", " ")}`;
   const fix = `Its log names the client. ${stateAction(kind)}.`;

@@ -15,7 +15,7 @@ import {
   type Slot,
 } from "./layout.ts";
 
-/** Plans partition moves, without I/O. docs/design/rebalance.md explains the method. */
+/** Plans partition moves, without I/O. docs/internals/rebalance.md explains the method. */
 
 export type Goal =
   | { readonly kind: "balance" }

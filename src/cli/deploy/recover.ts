@@ -32,7 +32,9 @@ export function recover(options: Options, io: AdminIo): Promise<number> {
   const work = async (site: Site): Promise<number> => {
     const { spec, host } = site;
     if (spec.engine !== "odradek")
-      throw refusal(`${spec.file} has engine: ${spec.engine}, so the servers lack this command. See docs/recover.md`);
+      throw refusal(
+        `${spec.file} has engine: ${spec.engine}, so the servers lack this command. See docs/operate/recover.md`,
+      );
     const backup = await readBackup(host.disk, options);
     const survey = await surveySite(site, { locks: options.plan !== true });
     const servers = reportingServers(site, survey, lost);
@@ -126,7 +128,7 @@ function reportingServers({ spec }: Site, { servers }: Survey, lost: readonly nu
     );
     if (holdsData && !isSetUp)
       throw refusal(
-        `${placeText(place)} has data, but no programs or settings in ${spec.paths.install}. Install them as docs/servers.md says`,
+        `${placeText(place)} has data, but no programs or settings in ${spec.paths.install}. Install them as docs/operate/servers.md says`,
       );
     return isSetUp;
   });
@@ -175,7 +177,7 @@ async function reportOf(site: Site, visit: Visit): Promise<Report> {
     const { message } = toError(error);
     throw refusal(
       message.includes("unknown command")
-        ? `${name} has Odradek ${visit.facts?.release?.version}, which lacks this command. See docs/recover.md`
+        ? `${name} has Odradek ${visit.facts?.release?.version}, which lacks this command. See docs/operate/recover.md`
         : `failed to read ${name}: ${message}`,
     );
   });

@@ -6,7 +6,7 @@ import { checkClusterOptions } from "./options.ts";
 test.each([
   [{ node: 1 }, "unknown option 'node': did you mean nodes?"],
   [{ settings: { "num.partitons": 3 } }, "unknown setting 'num.partitons': did you mean num.partitions?"],
-  [{ settings: { "no.such.thing": 3 } }, "unknown setting 'no.such.thing': see docs/config.md"],
+  [{ settings: { "no.such.thing": 3 } }, "unknown setting 'no.such.thing': see docs/reference/config.md"],
   [{ settings: { "retention.ms": 3 } }, "'retention.ms' is a topic config"],
   [{ topics: "a" }, "topics: expected an array"],
   [{ topics: ["a", { name: "a" }] }, "'a' is listed twice"],

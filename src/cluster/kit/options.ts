@@ -40,7 +40,12 @@ export function checkClusterOptions(options: LocalClusterOptions): NewTopic[] {
     if (whyKeyIsIgnored(key) !== undefined || key.startsWith("sasl.oauthbearer.")) continue;
     if (isTopicKey(key))
       throw new UsageError(`startCluster: setting ${shown(key)} is a topic config: put it in the config of a topic`);
-    throw unknownName("startCluster: unknown setting", key, keys, "see docs/config.md for the broker configs");
+    throw unknownName(
+      "startCluster: unknown setting",
+      key,
+      keys,
+      "see docs/reference/config.md for the broker configs",
+    );
   }
   if (!Array.isArray(topics)) throw new UsageError(`startCluster: topics: expected an array, not ${shown(topics)}`);
   const wanted = topics.map((topic: string | TopicOptions) => newTopic("startCluster: topics", topic));
@@ -63,7 +68,7 @@ export function newTopic(where: string, topic: string | TopicOptions): NewTopic 
       `${where}: ${name} has the unknown config`,
       unknown,
       Object.keys(topicKeys),
-      "see docs/config.md",
+      "see docs/reference/config.md",
     );
   const configs = new Map(Object.entries(config).map(([key, value]) => [key, String(value)]));
   return { name, partitions, replicationFactor, configs };

@@ -42,7 +42,10 @@ export function checkLayout(spec: ClusterSpec, source: YamlSource): void {
       );
   }
   if (spec.kraft !== undefined && spec.engine !== "apache")
-    source.addProblem(["kraft"], "KRaft needs engine: apache, and there is no way back from it: see docs/kafka-4.md");
+    source.addProblem(
+      ["kraft"],
+      "KRaft needs engine: apache, and there is no way back from it: see docs/operate/kafka-4.md",
+    );
   if (spec.kraft !== undefined && !nodes.some((node) => node.isController))
     source.addProblem(["hosts"], "no host runs a controller: set controller: true for at least one");
   if (spec.kraft === undefined && !nodes.some((node) => node.isMember))

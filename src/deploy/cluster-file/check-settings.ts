@@ -108,7 +108,7 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
           : near && `did you mean ${near}?`;
         // Apache's plug-ins bring settings of their own.
         if (hint === undefined && spec.engine === "apache") warnings.add(about(property, NOT_CHECKED));
-        else problems.add(about(property, `unknown setting: ${hint ?? "see docs/config.md"}`));
+        else problems.add(about(property, `unknown setting: ${hint ?? "see docs/reference/config.md"}`));
         kept.delete(key);
       } else if (/\$\{[^}]*:/.test(value) && known !== undefined && known.parse(value) === undefined) {
         // A config provider has the value, on the server.

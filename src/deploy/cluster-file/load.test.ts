@@ -184,7 +184,9 @@ test("Apache's engine takes settings that only it acts on", () => {
   expect(parseClusterFile(`${HOSTS}${settings}engine: apache\ntarball: k.tgz`, "c.yaml").warnings).toEqual([
     "c.yaml:4: my.plugin.url: not a setting of Apache's 2.7, so it is not checked",
   ]);
-  expect(mistakes(HOSTS + settings)).toEqual(["c.yaml:4: my.plugin.url: unknown setting: see docs/config.md"]);
+  expect(mistakes(HOSTS + settings)).toEqual([
+    "c.yaml:4: my.plugin.url: unknown setting: see docs/reference/config.md",
+  ]);
 });
 
 describe("the file that init writes", () => {

@@ -68,7 +68,7 @@ export function parseClusterFile(text: string, file: string): ClusterSpec {
       host.controller === undefined ? [] : [["hosts", index, "controller"]],
     );
     for (const path of [...paths, ...(content.metadataVersion === undefined ? [] : [["metadataVersion"]])])
-      source.addProblem(path, "this needs kraft: true; docs/kafka-4.md has the stages that lead there");
+      source.addProblem(path, "this needs kraft: true; docs/operate/kafka-4.md has the stages that lead there");
   }
   checkLayout(spec, source);
   // The settings are checked as part of the finished files, which a faulty layout would make faulty too.

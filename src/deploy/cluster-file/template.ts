@@ -18,7 +18,7 @@ export function clusterFileText({ hosts, sshUser, sshKey, sshOptions, security }
     value === undefined ? `#${key}: ${example}` : `${key}: ${value}`;
   const replicas = Math.min(hosts.length, 3);
   return `# The cluster as it should be. After any change, run: odradek deploy
-# It shows its plan and asks before it changes anything. docs/deploy.md describes every key.
+# It shows its plan and asks before it changes anything. docs/operate/deploy.md describes every key.
 
 # Each host runs a Kafka broker, and the first three also run a ZooKeeper member.
 #   To add a node, add a host with a new id.
@@ -43,10 +43,10 @@ ssh:
 # It can be turned on later while clients go on, but it can't be turned off again.
 ${security === true ? "" : "#"}security: true
 
-# Whether each host also runs a schema registry, with Confluent's API. See docs/registry.md.
+# Whether each host also runs a schema registry, with Confluent's API. See docs/develop/registry.md.
 #registry: false
 
-# Lines for server.properties. docs/config.md lists them all.
+# Lines for server.properties. docs/reference/config.md lists them all.
 settings:
   # ${replicas < 3 ? "With fewer than three hosts, the cluster can't take writes after the loss of just any one." : "Three copies of each record, and two before a write with acks=all succeeds: one server may be down."}
   # Unless you set these two, they follow the number of hosts.
@@ -80,6 +80,6 @@ ports:
 # To run Apache Kafka on the same data, set both of these. The servers then need Java.
 #engine: apache
 #tarball: kafka_2.13-3.9.2.tgz
-# docs/kafka-4.md leads on from there to KRaft and Kafka 4.
+# docs/operate/kafka-4.md leads on from there to KRaft and Kafka 4.
 `;
 }

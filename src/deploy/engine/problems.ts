@@ -208,7 +208,7 @@ function unusableByApacheMember({ environment }: ClusterSpec, { key, value }: Pr
 /** Odradek decompresses no batch beyond this. */
 const BATCH_BYTES_MAX = 64 * 1024 * 1024;
 
-/** The differences that docs/differences.md lists for the settings of brokers and topics. */
+/** The differences that docs/reference/differences.md lists for the settings of brokers and topics. */
 function readDifferently({ key, value }: Property, engine: Engine): EngineProblem | undefined {
   const version = parseApiVersion(value.trim());
   switch (key) {

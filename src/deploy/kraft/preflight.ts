@@ -102,7 +102,7 @@ function nextEdit({ spec: { file }, progress }: Subject): string {
       return `${bridge} and '${PROTOCOL}: "${BRIDGE}"' under settings, without kraft`;
     return `"kraft: true" and the present tarball, without metadataVersion`;
   };
-  return `First deploy ${file} with ${edit()}. docs/kafka-4.md has the stages.`;
+  return `First deploy ${file} with ${edit()}. docs/operate/kafka-4.md has the stages.`;
 }
 
 const skipped = (subject: Subject, message: string): Finding[] => [

@@ -18,7 +18,7 @@ function filesOf(text, index = 0) {
 }
 
 const changes = (file, existing) => fileChanges(file, Buffer.from(existing));
-const manual = [...readFileSync("docs/servers.md", "utf8").matchAll(/```properties\n(.*?)```/gs)].map(
+const manual = [...readFileSync("docs/operate/servers.md", "utf8").matchAll(/```properties\n(.*?)```/gs)].map(
   (match) => match[1],
 );
 

@@ -255,7 +255,7 @@ class Planner {
     this.#changeEnsemble(id, member, resumes);
   }
 
-  /** Gives the seat with this id to `member`, or to nobody. docs/design/deploy.md explains the order. */
+  /** Gives the seat with this id to `member`, or to nobody. docs/internals/deploy.md explains the order. */
   #changeEnsemble(id: number, member: MemberSpec | undefined, resumes: boolean): void {
     const from = this.#members;
     const staying = from.filter((one) => one.id !== id);

@@ -25,7 +25,7 @@ export function registryUnitText(
   return unitText({ ...spec, engine: "odradek" }, "kafka", templates)
     .replace(/^(?:#|Environment=ODRADEK_DETAILED|RestartPreventExitStatus=|TimeoutStopSec=).*\n/gm, "")
     .replace(/^Description=.*/m, "Description=Odradek schema registry")
-    .replace(/^Documentation=.*/m, `Documentation=file:${programs}/docs/registry.md`)
+    .replace(/^Documentation=.*/m, `Documentation=file:${programs}/docs/develop/registry.md`)
     .replace(/^After=.*/m, "After=network-online.target kafka.service\nPartOf=kafka.service")
     .replace(/^ExecStart=.*/m, `ExecStart=${command.join(" ")}\nKillMode=mixed`)
     .replace(/^SyslogIdentifier=.*/m, `SyslogIdentifier=${REGISTRY_UNIT}`)

@@ -9,7 +9,7 @@ import { sslKeys } from "./keys/ssl.ts";
 
 /**
  * Every config of a Kafka 2.7.1 broker (core/src/main/scala/kafka/server/KafkaConfig.scala; update modes from
- * DynamicBrokerConfig.scala), and those of later releases that are not among IGNORED_KEYS. docs/config.md is generated
+ * DynamicBrokerConfig.scala), and those of later releases that are not among IGNORED_KEYS. docs/reference/config.md is generated
  * from this table.
  */
 export const brokerKeys = {

@@ -5,7 +5,7 @@ import type { ControllerState } from "./state.ts";
 
 /**
  * Moves the leaderships of demoted brokers to other in-sync replicas. It runs after every event, because a partition
- * may get such a leader, or such a replica, at any time. See docs/design/failover.md.
+ * may get such a leader, or such a replica, at any time. See docs/internals/failover.md.
  */
 export function* handOverFromDemoted(state: ControllerState): Step<void> {
   const { context } = state;

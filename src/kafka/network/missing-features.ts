@@ -2,7 +2,7 @@ import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
 import type { LogFields, Logger } from "../../host/log.ts";
 
-const TO_KAFKA_4 = "or move the cluster to Apache Kafka 4 (docs/compat.md)";
+const TO_KAFKA_4 = "or move the cluster to Apache Kafka 4 (docs/reference/compat.md)";
 
 /** What clients of Kafka 4 may ask for, and this broker lacks. `keys` are the API keys that belong to it. */
 const FEATURES = {

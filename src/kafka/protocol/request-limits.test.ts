@@ -106,7 +106,7 @@ test("the distinct lists name fields that exist", () => {
 
 test("the manual states each API's limit", () => {
   const stated = new Map<string, number>();
-  const page = readFileSync(new URL("../../../docs/limits.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../../docs/reference/limits.md", import.meta.url), "utf8");
   for (const [, figure = "", names = ""] of page.matchAll(/^\| ([\d,]+)(?: from brokers)? \| (.*) \|$/gm))
     for (const name of names.split(", ")) stated.set(name, Number(figure.replaceAll(",", "")));
   for (const api of Object.values(apis) as Api[]) {

@@ -3,7 +3,7 @@ import { apis } from "./apis.ts";
 
 export { STRING_BYTES_MAX } from "../../codec/reader.ts";
 
-/** What one request of each API may hold. docs/limits.md explains the figures, and `Reader` how items are counted. */
+/** What one request of each API may hold. docs/reference/limits.md explains the figures, and `Reader` how items are counted. */
 
 /** For requests that have no list, or only short ones. */
 export const FEW_ITEMS = 10_000;

@@ -36,7 +36,7 @@ export interface Leadership {
   readonly zkVersion: number;
 }
 
-/** What a leader needs to know about demoted brokers (docs/design/failover.md). */
+/** What a leader needs to know about demoted brokers (docs/internals/failover.md). */
 export interface Demotions {
   /** Whether the follower may lag only for `lagMsMax`. */
   isDemoted(broker: number): boolean;

@@ -5,7 +5,7 @@ import { paths } from "./paths.ts";
 import { readBrokersWith, type Incarnation, type ProbedBroker } from "./probes.ts";
 import { create, expectCode, getData, remove, sendAll, sendOne, setData, ZkCode, type Step } from "./requests.ts";
 
-/** The ephemeral znodes in which brokers report what they observe (docs/design/failover.md). */
+/** The ephemeral znodes in which brokers report what they observe (docs/internals/failover.md). */
 
 const DISK_STATES = ["ok", "slow", "stalled", "full"] as const;
 

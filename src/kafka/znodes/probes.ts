@@ -21,7 +21,7 @@ import {
 } from "./requests.ts";
 
 /**
- * The probe znodes of fast failover (docs/design/failover.md). A broker that takes part owns one ephemeral znode for
+ * The probe znodes of fast failover (docs/internals/failover.md). A broker that takes part owns one ephemeral znode for
  * its current registration. Another broker writes to it to ask whether the owner is alive, and the owner clears it.
  */
 

@@ -60,7 +60,7 @@ export function createApp(options: AppOptions): Hono<{ Bindings: HttpBindings }>
       ),
     );
   }
-  app.notFound(() => failure(new ApiError("noRoute", "There is no such route: docs/registry.md lists them.")));
+  app.notFound(() => failure(new ApiError("noRoute", "There is no such route: docs/develop/registry.md lists them.")));
   app.onError((error) => {
     if (!isOperational(error)) log.error("Registry request failed", { error });
     return failure(apiErrorOf(error));

@@ -35,7 +35,7 @@ export interface Fetched {
   readonly turn: Turn | undefined;
 }
 
-/** The registry's partition, as a log with a conditional append. docs/design/registry.md says why that is safe. */
+/** The registry's partition, as a log with a conditional append. docs/internals/registry.md says why that is safe. */
 export class Partition {
   readonly #client: KafkaClient;
   readonly #at: TopicPartition;

@@ -304,7 +304,7 @@ export const commandLineKeys = {
   }),
 };
 
-/** Every key of a ZooKeeper 3.5.9 config file. docs/config.md is generated from this table. */
+/** Every key of a ZooKeeper 3.5.9 config file. docs/reference/config.md is generated from this table. */
 export const memberKeys = {
   ...fileKeys,
   ...propertyKeys,

@@ -1,4 +1,4 @@
-/** What a member accepts from a client, besides jute.maxbuffer. docs/limits.md explains the figures. */
+/** What a member accepts from a client, besides jute.maxbuffer. docs/reference/limits.md explains the figures. */
 
 /** A connect request has 45 bytes. */
 export const CONNECT_BYTES_MAX = 1024;

@@ -85,7 +85,7 @@ export const produceRequirement = eachItem(produce, {
 
 /**
  * Produce, versions 0 to 11. From version 3 on a connection's requests are pipelined
- * (docs/design/pipelined-produce.md). Its batches are appended one at a time, in the order of arrival: normally before
+ * (docs/internals/pipelined-produce.md). Its batches are appended one at a time, in the order of arrival: normally before
  * the handler returns, but when one has to wait for its validation on a thread or for the verification of its
  * transaction, all later ones wait behind it.
  * Source: KafkaApis.handleProduceRequest, ReplicaManager.appendRecords.

@@ -39,7 +39,7 @@ export interface HealthWatchOptions {
 
 /**
  * Reports this broker's disk and the brokers that do not answer it, and derives from all brokers' reports which of them
- * are demoted. See docs/design/failover.md.
+ * are demoted. See docs/internals/failover.md.
  */
 export class HealthWatch {
   readonly #options: HealthWatchOptions;

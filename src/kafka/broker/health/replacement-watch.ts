@@ -22,7 +22,7 @@ export interface ReplacementWatchOptions extends Omit<PeerLeadersOptions & Store
 
 /**
  * Finds out who has replaced this broker as leader when the controller cannot tell it, and sends its clients there. See
- * docs/design/failover.md.
+ * docs/internals/failover.md.
  */
 export class ReplacementWatch {
   readonly #options: ReplacementWatchOptions;

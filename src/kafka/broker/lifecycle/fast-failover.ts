@@ -31,7 +31,7 @@ export interface FastFailoverOptions {
 
 /**
  * Removes the registration of a broker whose process has died, without waiting for its session to expire, and answers
- * the probes by which other brokers tell whether this one has. See docs/design/failover.md.
+ * the probes by which other brokers tell whether this one has. See docs/internals/failover.md.
  */
 export class FastFailover {
   readonly #options: FastFailoverOptions;

@@ -43,7 +43,7 @@ export interface GateOptions {
  * Holds client requests at startup until the controller has sent at least one broker and every topic in `topics`,
  * except topics that it never will send: those deleted since, and those that never had a leader. Apache Kafka responds
  * at once with no brokers and no topics, which is the first response many clients get from a restarted broker. This
- * difference is deliberate; see docs/differences.md.
+ * difference is deliberate; see docs/reference/differences.md.
  */
 export function gateUntilMetadata(
   routes: readonly Route[],

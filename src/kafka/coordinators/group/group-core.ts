@@ -67,7 +67,7 @@ export interface GroupDescription {
  * The group coordinator's state machine for the `__consumer_offsets` partitions that this broker leads. It does no I/O
  * and reads no clock: each input changes the state in place and adds to `effects`, which the driver applies in order
  * and clears. A ticket identifies a waiting request and is settled exactly once. A token identifies an append, whose
- * outcome the driver reports once. Source: core/src/main/scala/kafka/coordinator/group at 3.8.0; docs/design/groups.md
+ * outcome the driver reports once. Source: core/src/main/scala/kafka/coordinator/group at 3.8.0; docs/internals/groups.md
  * lists the differences.
  */
 export class GroupCore {

@@ -1,6 +1,6 @@
 import type { LeaderEpochStart } from "./leader-epochs.ts";
 
-/** What a log's side files say about its records. docs/design/repair.md explains the terms. */
+/** What a log's side files say about its records. docs/internals/repair.md explains the terms. */
 
 /** The end of a range that runs from the log end offset on: the log may have been longer, by an unknown amount. */
 export const OPEN_END = Number.MAX_SAFE_INTEGER;

@@ -19,7 +19,7 @@ interface Boundary {
   readonly offset: number;
 }
 
-/** Describes verified batches by their place in a segment's file, without reading them (docs/design/sendfile.md). */
+/** Describes verified batches by their place in a segment's file, without reading them (docs/internals/sendfile.md). */
 export class RangeReader {
   readonly #log: CheckedLog;
   readonly #access: LogAccess;

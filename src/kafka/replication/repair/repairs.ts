@@ -22,7 +22,7 @@ export interface RepairsOptions extends RepairServices {
   unfollow(name: string): Promise<void>;
 }
 
-/** A broker's repairs and checks of gaps (docs/design/repair.md). A partition has at most one of them. */
+/** A broker's repairs and checks of gaps (docs/internals/repair.md). A partition has at most one of them. */
 export class Repairs {
   /** Repairs that gave up records, and the bytes that all repairs have read. */
   readonly counts = { losses: 0, bytes: 0 };
