@@ -6,7 +6,15 @@ import { gunzipSync } from "node:zlib";
 import { uncompressSync } from "snappy";
 import { expect, test } from "vitest";
 import { assert } from "./assert.ts";
-import { errorText, ignoreOperational, isOperational, isSystemError, OperationalError, plainMessage } from "./error.ts";
+import {
+  errorText,
+  ignoreCodes,
+  ignoreOperational,
+  isOperational,
+  isSystemError,
+  OperationalError,
+  plainMessage,
+} from "./error.ts";
 
 const ofSystem = (code: string): Error => Object.assign(new Error(`${code}: it can't be, write '/data/log'`), { code });
 
@@ -62,4 +70,11 @@ test.each<[string, () => unknown]>([
 test("system errors are those of the real and the simulated machine, and not our own", () => {
   const errors = [ofSystem("EIO"), new OperationalError("EIO", "simulated"), new OperationalError("ERR_CONFIG", "own")];
   expect(errors.map(isSystemError)).toEqual([true, true, false]);
+});
+
+test("ignoreCodes drops only the errors that it names", async () => {
+  const ignore = ignoreCodes("ENOENT", "EACCES");
+  expect(await readFile(new URL("missing", import.meta.url)).catch(ignore)).toBeUndefined();
+  for (const error of [ofSystem("EIO"), await thrownBy(() => assert(false, "broken"))])
+    expect(() => ignore(error)).toThrow(error);
 });

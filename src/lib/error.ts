@@ -89,6 +89,22 @@ export function ignoreOperational(error: unknown): undefined {
   return undefined;
 }
 
+/** For a `catch` that expects errors with these codes: `(await readdir(path).catch(ignoreCodes("ENOENT"))) ?? []`. */
+export function ignoreCodes(...codes: readonly string[]): (error: unknown) => undefined {
+  return (error) => {
+    if (!codes.includes(errorCode(error) ?? "")) throw error;
+    return undefined;
+  };
+}
+
+/**
+ * Resolves when `promise` settles, and marks its rejection as handled. Only for a promise whose error reaches someone
+ * else, such as the previous task of a queue, or a read-ahead that is awaited later.
+ */
+export function settled(promise: Promise<unknown>): Promise<unknown> {
+  return promise.catch(() => undefined);
+}
+
 /** The error's message, with a remedy added for a system error. */
 export function plainMessage(error: Error): string {
   const advice = error instanceof OperationalError ? undefined : ADVICE[errorCode(error) ?? ""];
