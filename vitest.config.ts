@@ -70,4 +70,6 @@ const projects = [
   { ...parallel, name: "seeds", include: [SEEDS], testTimeout: 600_000 },
 ];
 
-export default defineConfig({ test: { projects: projects.map((test) => ({ test })) } });
+export default defineConfig({
+  test: { projects: projects.map((test, groupOrder) => ({ test: { ...test, sequence: { groupOrder } } })) },
+});

@@ -1,5 +1,4 @@
-// Writes a benchmark run's table into docs/reference/benchmarks.md, and draws the chart from that page's table.
-// The run is the argument or .cache/bench/core.json. With --chart, only the chart is drawn.
+// Draws the chart from the table in docs/reference/benchmarks.md. Given a run's JSON file, it first writes that table.
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
@@ -16,8 +15,8 @@ const PLOT = { left: 400, right: 800, top: 44, barPitch: 22 };
 
 const { digits, table } = await import(join(base, "dist/bench/report.js"));
 let page = readFileSync(PAGE, "utf8");
-if (process.argv[2] !== "--chart") {
-  const file = process.argv[2] ?? join(base, ".cache/bench/core.json");
+const file = process.argv[2];
+if (file !== undefined) {
   if (!existsSync(file)) {
     console.error(`${file} does not exist; run npm run bench first`);
     process.exit(1);

@@ -1,3 +1,5 @@
+import { spawnSync } from "node:child_process";
+import { join } from "node:path";
 import process from "node:process";
 import { parseArgs } from "node:util";
 import type { Tally } from "./seed-runner.ts";
@@ -5,6 +7,7 @@ import { sweep } from "./sweep.ts";
 import { WORLDS } from "./worlds.ts";
 
 const USAGE = `npm run sim -- [--world ${[...WORLDS.keys()].join("|")}] [--seed N[..M]] [--sweep K] [--jobs J] [--minutes M] [--without kind,kind] [--only n,n,…] [--twice] [--shrink] [--stop] [--log] [--verbose]
+npm run sim -- --mutations [PART_OF_A_NAME…]   check that each deliberate fault is caught
 
   --world    nodes: members and brokers on the same machines, with clients of both kinds (default);
              cluster, groups: three brokers, with members on other machines; ensemble: members only
@@ -84,4 +87,11 @@ function rateOf({ simulatedMs, shortestMs, processorMs, operations }: Tally): st
   return `, ${Math.round((simulatedMs / processorMs) * 60)} simulated seconds a minute of one processor${served}; the shortest seed had ${Math.floor(shortestMs / 1000)} s`;
 }
 
-process.exitCode = await main();
+/** The mutants need a build of their own, which includes the simulation's tests. */
+function mutations(names: readonly string[]): number {
+  const options = { cwd: join(import.meta.dirname, "../.."), stdio: "inherit" } as const;
+  if (spawnSync("node_modules/.bin/tsc", ["-p", "sim/tsconfig.mutations.json"], options).status !== 0) return 1;
+  return spawnSync(process.execPath, ["dist/mutant/sim/mutate.js", ...names], options).status ?? 1;
+}
+
+process.exitCode = process.argv[2] === "--mutations" ? mutations(process.argv.slice(3)) : await main();

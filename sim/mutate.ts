@@ -8,7 +8,7 @@ import { applyMutation, editsOf, MUTATIONS, SEEDS_MAX, type Mutation, type Scena
 
 /**
  * Shows that the simulation's checks can fail: puts each deliberate fault into a copy of this build, and runs seeds
- * until one catches it, or the scenario that must. Usage: `npm run sim:mutations [-- PART_OF_A_NAME …]`. Prints one
+ * until one catches it, or the scenario that must. Usage: `npm run sim -- --mutations [PART_OF_A_NAME …]`. Prints one
  * line for each fault, and exits with 1 if one was not caught.
  */
 

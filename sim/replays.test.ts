@@ -4,7 +4,7 @@ import type { Fault } from "./fault-plan.ts";
 import { WORLDS } from "./worlds.ts";
 
 /**
- * Fault plans as `npm run sim:shrink` prints them. They survive changes to how seeds draw faults, but not every change
+ * Fault plans as `npm run sim -- --shrink` prints them. They survive changes to how seeds draw faults, but not every change
  * of timing, so a bug in the product also gets a scripted scenario.
  */
 

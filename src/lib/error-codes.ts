@@ -2,7 +2,7 @@ import type { Brand } from "./brand.ts";
 
 /**
  * Odradek's own error codes by subject, each with its meaning and, where there is one, the fix. A released code keeps
- * its name. `npm run docs:errors` writes the tables of docs/operate/troubleshooting.md from this, so links are relative to it.
+ * its name. `npm run docs` writes the tables of docs/operate/troubleshooting.md from this, so links are relative to it.
  */
 // oxfmt-ignore
 export const ERROR_CODES = {

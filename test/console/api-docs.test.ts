@@ -18,7 +18,7 @@ function row([key, { input, kind, changes, summary }]: [string, Route]): string 
   return `| \`${method} ${path}\` | ${fields.join(", ")} | ${what} | ${summary} |\n`;
 }
 
-test("docs/operate/console.md ends with the table of routes (npm run docs:console rewrites it)", () => {
+test("docs/operate/console.md ends with the table of routes (npm run docs rewrites it)", () => {
   const expected = readFileSync(page, "utf8").split(HEADER)[0] + HEADER + Object.entries(routes).map(row).join("");
   if (process.env["UPDATE_DOCS"] === "1") writeFileSync(page, expected);
   expect(readFileSync(page, "utf8")).toBe(expected);

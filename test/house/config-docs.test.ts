@@ -49,7 +49,7 @@ function render(): string {
   const counted = (kind: string): number => brokers.filter((key) => key.effect === kind).length;
   return `# Configuration
 
-Generated from the tables in src/kafka/config and src/zookeeper/config by \`npm run docs:config\`; do not edit.
+Generated from the tables in src/kafka/config and src/zookeeper/config by \`npm run docs\`; do not edit.
 
 Both files are read as Apache Kafka 2.7.1 and Apache ZooKeeper 3.5.9 read them, with their names, types and limits. The
 defaults are theirs too, with these exceptions:
@@ -124,7 +124,7 @@ ${rows(memberKeys, (key) => key.allowed)}
 `;
 }
 
-test("docs/reference/config.md matches the config tables (npm run docs:config rewrites it)", () => {
+test("docs/reference/config.md matches the config tables (npm run docs rewrites it)", () => {
   if (process.env["UPDATE_DOCS"] === "1") writeFileSync(page, render());
   expect(readFileSync(page, "utf8")).toBe(render());
 });

@@ -7,7 +7,7 @@ const source = new URL("../../src/", import.meta.url);
 const codes = Object.values(ERROR_CODES).flatMap((meanings) => Object.keys(meanings));
 
 /** The tables are the end of the page. */
-const MARKER = "<!-- Generated from src/lib/error-codes.ts by `npm run docs:errors`; do not edit below. -->\n";
+const MARKER = "<!-- Generated from src/lib/error-codes.ts by `npm run docs`; do not edit below. -->\n";
 
 function render(): string {
   const tables = Object.entries(ERROR_CODES).map(([subject, meanings]) => {
@@ -18,7 +18,7 @@ function render(): string {
   return `${written}${MARKER}${tables.join("")}`;
 }
 
-test("docs/operate/troubleshooting.md lists every error code (npm run docs:errors rewrites it)", () => {
+test("docs/operate/troubleshooting.md lists every error code (npm run docs rewrites it)", () => {
   if (process.env["UPDATE_DOCS"] === "1") writeFileSync(page, render());
   expect(readFileSync(page, "utf8")).toBe(render());
 });
