@@ -2,12 +2,12 @@ import type { Brand } from "./brand.ts";
 
 /**
  * Odradek's own error codes by subject, each with its meaning and, where there is one, the fix. A released code keeps
- * its name. `npm run docs` writes the tables of docs/operate/troubleshooting.md from this, so links are relative to it.
+ * its name. `npm run docs` writes the tables of docs/reference/errors.md from this, so links are relative to it.
  */
 // oxfmt-ignore
 export const ERROR_CODES = {
   "Installation and configuration": {
-    ERR_NATIVE_MODULE: "A native binary cannot be loaded. See [Installing and starting](#installing-and-starting).",
+    ERR_NATIVE_MODULE: "A native binary cannot be loaded. See [Installing and starting](../operate/troubleshooting.md#installing-and-starting).",
     ERR_UNSUPPORTED_SYSTEM: "Nodes cannot run on this system. On Windows, use WSL.",
     ERR_USAGE: "An option or argument is invalid, or contradicts an existing cluster's files.",
     ERR_CONFIG: "A config is invalid. Fix the lines that the message lists.",
@@ -28,8 +28,8 @@ export const ERROR_CODES = {
     ERR_LOG_DIRECTORY_NAME: "`log.dirs` contains a directory that is not a partition. Move it elsewhere. For `lost+found`, set `log.dirs` to a subdirectory of the mount point.",
     ERR_DUPLICATE_LOG: "Two log directories hold the same partition. Remove the older copy.",
     ERR_LOG_EXISTS: "A partition's directory is in use. If it appeared after the broker started, restart the broker. On a disk that ignores case, topic names must differ by more than case.",
-    ERR_LOG_STORAGE: "A log is closed, or its directory is offline. [Fix the disk](operations.md#a-failed-or-full-disk) and restart.",
-    ERR_NO_LOG_DIRECTORY: "All log directories are offline. [Fix the disk](operations.md#a-failed-or-full-disk) and restart.",
+    ERR_LOG_STORAGE: "A log is closed, or its directory is offline. [Fix the disk](../operate/disk-space.md#a-failed-disk) and restart.",
+    ERR_NO_LOG_DIRECTORY: "All log directories are offline. [Fix the disk](../operate/disk-space.md#a-failed-disk) and restart.",
     ERR_SET_ASIDE: "Records that were set aside could not be restored. They are unchanged.",
     ERR_RECORD_WORK: "Validating, converting or compacting records failed unexpectedly.",
     ERR_THREAD: "A worker thread failed.",
@@ -56,13 +56,13 @@ export const ERROR_CODES = {
   "ZooKeeper members": {
     ZK_DATA_DIRECTORY: "`dataDir` or `dataLogDir` is missing, or the two are swapped. Correct the paths.",
     ZK_LOCKED: "Another member is using the data directory. Stop it, or use another directory.",
-    ZK_LOG: "The transaction log is corrupt, incomplete or not writable. [Resynchronize the member](operations.md#a-corrupt-zookeeper-member). If the message mentions `jute.maxbuffer`, raise that instead.",
-    ZK_SNAPSHOT: "No snapshot can be read or written. [Resynchronize the member](operations.md#a-corrupt-zookeeper-member).",
-    ZK_EPOCH: "The epoch files are invalid or contradict the log. [Resynchronize the member](operations.md#a-corrupt-zookeeper-member).",
-    ZK_TRUNCATE: "The log cannot be truncated to match the leader's. [Resynchronize the member](operations.md#a-corrupt-zookeeper-member).",
+    ZK_LOG: "The transaction log is corrupt, incomplete or not writable. [Resynchronize the member](../operate/failures.md#a-corrupt-zookeeper-member). If the message mentions `jute.maxbuffer`, raise that instead.",
+    ZK_SNAPSHOT: "No snapshot can be read or written. [Resynchronize the member](../operate/failures.md#a-corrupt-zookeeper-member).",
+    ZK_EPOCH: "The epoch files are invalid or contradict the log. [Resynchronize the member](../operate/failures.md#a-corrupt-zookeeper-member).",
+    ZK_TRUNCATE: "The log cannot be truncated to match the leader's. [Resynchronize the member](../operate/failures.md#a-corrupt-zookeeper-member).",
     ZK_PACKET: "Another member sent a malformed packet or snapshot, and was disconnected.",
-    ZK_RECONFIGURED: "The leader changed the ensemble with `reconfig`, which is disabled on this member. [Enable it](reconfig.md#enable-it) and restart the member.",
-    ZK_CONFIG_WRITE: "A member with `reconfigEnabled=true` cannot write [its config files](reconfig.md#files). Fix their directory and restart the member.",
+    ZK_RECONFIGURED: "The leader changed the ensemble with `reconfig`, which is disabled on this member. [Enable it](../operate/reconfig.md#enable-it) and restart the member.",
+    ZK_CONFIG_WRITE: "A member with `reconfigEnabled=true` cannot write [its config files](../operate/reconfig.md#files). Fix their directory and restart the member.",
     ZK_UNKNOWN_OWNER: "A znode is of an extended type that is not supported.",
     ERR_SYNC_THREAD: "The fsync thread exited, so the latest writes may not be on disk.",
   },
@@ -74,10 +74,10 @@ export const ERROR_CODES = {
     ERR_TLS_HOST_NAME: "A certificate lacks the host name. Connect by a name that it lists.",
     ERR_TLS_CERTIFICATE_REQUIRED: "The server requires a client certificate. Give the client a key store.",
     ERR_TLS_PLAINTEXT: "Only one side uses TLS. Use the same security protocol on both.",
-    ERR_TLS_HANDSHAKE: "A TLS handshake failed for another reason. See [Security](#security).",
+    ERR_TLS_HANDSHAKE: "A TLS handshake failed for another reason. See [Security](../operate/troubleshooting.md#security).",
     ERR_TLS_PRINCIPAL: "No rule of `ssl.principal.mapping.rules` applies to a certificate.",
     ERR_JAAS: "A JAAS entry cannot be used. Correct what the message names.",
-    ERR_AUTHENTICATION: "A login to ZooKeeper, or between its members, failed. See [Security](#security).",
+    ERR_AUTHENTICATION: "A login to ZooKeeper, or between its members, failed. See [Security](../operate/troubleshooting.md#security).",
     ERR_IDENTITY_PROVIDER: "The OAUTHBEARER identity provider returned no usable token or keys.",
     ERR_HTTP: "An HTTP request to the identity provider failed.",
     ERR_ACL: "An ACL or an ACL filter is invalid.",
@@ -114,15 +114,15 @@ export const ERROR_CODES = {
     ERR_NOT_DECIDED: "No undecided transaction matches, or its leader has not applied the decision yet.",
     ERR_NOTHING_TO_ABORT: "No open transaction matches.",
     ERR_BACKUP: "The directory is not a backup of this cluster, is in use, has a newer format, or has reached a limit.",
-    ERR_BACKUP_DAMAGED: "A file of the backup is missing or changed. [Check the backup](backup.md#checking-a-backup) and replace the file.",
+    ERR_BACKUP_DAMAGED: "A file of the backup is missing or changed. [Check the backup](../operate/backup.md#checking-a-backup) and replace the file.",
     ERR_BACKUP_INCOMPLETE: "The last backup did not finish. Run it again, or restore with `--allow-incomplete`.",
-    ERR_RESTORE: "A topic to restore holds other records, or another client changed it. See [Restoring](backup.md#restoring).",
-    ERR_RECOVER: "`odradek recover` can't go on. Do what the message says, and [run it again](recover.md).",
+    ERR_RESTORE: "A topic to restore holds other records, or another client changed it. See [Restoring](../operate/backup.md#restoring).",
+    ERR_RECOVER: "`odradek recover` can't go on. Do what the message says, and [run it again](../operate/recover.md).",
     ERR_CORRUPT_INDEX: "A dumped index file is corrupt.",
     ERR_STOPPED: "A dump was stopped before its end.",
-    ERR_SSH: "`odradek deploy` lost a server. Fix the connection and [run it again](deploy.md#what-a-run-does).",
-    ERR_REMOTE: "A command failed on a server. Fix the cause and [deploy again](deploy.md#what-a-run-does).",
-    ERR_DEPLOY: "A step of `odradek deploy` failed. Fix the cause and [run it again](deploy.md#what-a-run-does).",
+    ERR_SSH: "`odradek deploy` lost a server. Fix the connection and [run it again](../operate/deploy.md#what-a-run-does).",
+    ERR_REMOTE: "A command failed on a server. Fix the cause and [deploy again](../operate/deploy.md#what-a-run-does).",
+    ERR_DEPLOY: "A step of `odradek deploy` failed. Fix the cause and [run it again](../operate/deploy.md#what-a-run-does).",
     ERR_TARBALL: "The server tarball cannot be built or used.",
   },
   Schemas: {
@@ -136,7 +136,7 @@ export const ERROR_CODES = {
   },
   "The console": {
     ERR_TOKEN: "The request lacks the console's token.",
-    ERR_HOST: "The console does not know the host name. Use its IP address, or [allow the name](console.md#options).",
+    ERR_HOST: "The console does not know the host name. Use its IP address, or [allow the name](../operate/console.md#options).",
     ERR_ORIGIN: "The request came from another site's page.",
     ERR_READ_ONLY: "The console is read-only.",
     ERR_FAULTS_DISABLED: "The cluster runs without faults. Start it with [`odradek up --faults`](../develop/test-kit.md#faults).",

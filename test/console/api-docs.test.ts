@@ -6,7 +6,7 @@ import { fieldsOf } from "../../src/console/server/input.ts";
 import { splitKey, type Route } from "../../src/console/server/route.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 
-const page = join(packageRoot, "docs/operate/console.md");
+const page = join(packageRoot, "docs/reference/console-api.md");
 const HEADER = "| Route | Input | Kind | Description |\n|---|---|---|---|\n";
 
 function row([key, { input, kind, changes, summary }]: [string, Route]): string {
@@ -18,7 +18,7 @@ function row([key, { input, kind, changes, summary }]: [string, Route]): string 
   return `| \`${method} ${path}\` | ${fields.join(", ")} | ${what} | ${summary} |\n`;
 }
 
-test("docs/operate/console.md ends with the table of routes (npm run docs rewrites it)", () => {
+test("docs/reference/console-api.md ends with the table of routes (npm run docs rewrites it)", () => {
   const expected = readFileSync(page, "utf8").split(HEADER)[0] + HEADER + Object.entries(routes).map(row).join("");
   if (process.env["UPDATE_DOCS"] === "1") writeFileSync(page, expected);
   expect(readFileSync(page, "utf8")).toBe(expected);

@@ -1,11 +1,10 @@
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { shippedRules } from "../support/monitoring/prometheus.ts";
 
-const read = (page: string): string => readFileSync(join(packageRoot, "docs/operate", page), "utf8");
-const manual = read("alerts.md");
+const manual = readFileSync(join(packageRoot, "docs/operate/alerts.md"), "utf8");
 
 test("the manual has each alert's severity and remedy, where the alert points", () => {
   const sections = manual.split(/^### /m).slice(1);
@@ -17,19 +16,4 @@ test("the manual has each alert's severity and remedy, where the alert points", 
     );
     expect(annotations.runbook).toBe(`docs/operate/alerts.md#${alert.toLowerCase()}`);
   }
-});
-
-test("the remedies link to sections that exist", () => {
-  const anchorsOf = (page: string): string[] =>
-    Array.from(read(page).matchAll(/^#+ (.+)$/gm), ([, title = ""]) =>
-      title
-        .toLowerCase()
-        .replaceAll(/[^\w -]/g, "")
-        .replaceAll(" ", "-"),
-    );
-  const broken = Array.from(manual.matchAll(/\]\(([\w-]+\.md)#([\w-]+)\)/g)).filter(
-    ([, page = "", anchor = ""]) =>
-      !existsSync(join(packageRoot, "docs/operate", page)) || !anchorsOf(page).includes(anchor),
-  );
-  expect(broken.map(([link]) => link)).toEqual([]);
 });

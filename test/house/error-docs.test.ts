@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { ERROR_CODES } from "../../src/lib/error-codes.ts";
 
-const page = new URL("../../docs/operate/troubleshooting.md", import.meta.url);
+const page = new URL("../../docs/reference/errors.md", import.meta.url);
 const source = new URL("../../src/", import.meta.url);
 const codes = Object.values(ERROR_CODES).flatMap((meanings) => Object.keys(meanings));
 
@@ -18,7 +18,7 @@ function render(): string {
   return `${written}${MARKER}${tables.join("")}`;
 }
 
-test("docs/operate/troubleshooting.md lists every error code (npm run docs rewrites it)", () => {
+test("docs/reference/errors.md lists every error code (npm run docs rewrites it)", () => {
   if (process.env["UPDATE_DOCS"] === "1") writeFileSync(page, render());
   expect(readFileSync(page, "utf8")).toBe(render());
 });

@@ -6,7 +6,7 @@ import { expectConsoleServes } from "../support/clusters/console.ts";
 import { freePlace } from "../support/clusters/local-cluster.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { run, temporaryDirectory } from "../support/harness/processes.ts";
-import { brokenLinks } from "./links.ts";
+import { brokenLinks } from "../support/harness/links.ts";
 import { Project, ROUND_TRIP } from "./project.ts";
 
 const manifest = JSON.parse(readFileSync(join(packageRoot, "package.json"), "utf8"));

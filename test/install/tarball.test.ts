@@ -13,7 +13,7 @@ import { cachedRuntime, DOWNLOADS, DOWNLOADS_ENV } from "../support/deploy/pinne
 import { eventually, freePort, run, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
 import { specOf, surveyOf } from "../support/deploy/surveys.ts";
-import { brokenLinks } from "./links.ts";
+import { brokenLinks } from "../support/harness/links.ts";
 import { MockRegistry, packageFile, type Behaviour } from "./mock-registry.ts";
 
 const manifest = JSON.parse(readFileSync(join(packageRoot, "package.json"), "utf8"));

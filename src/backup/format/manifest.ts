@@ -15,7 +15,7 @@ import { scramMechanisms } from "../../kafka/security/sasl/mechanism.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import { decodeText } from "../../lib/text-file.ts";
 
-/** The JSON files of a backup, and the names of its record files. docs/operate/backup.md describes the format. */
+/** The JSON files of a backup, and the names of its record files. docs/reference/data-files.md describes the format. */
 
 export const MANIFEST = "backup.json";
 export const MANIFEST_COPY = "backup.copy.json";

@@ -81,7 +81,7 @@ async function* checkedBeforeEach(events: AsyncIterable<unknown>, check: () => v
 }
 
 function notFound(): never {
-  throw new HttpError(404, "ERR_NO_ROUTE", "there is no such route: docs/operate/console.md lists them");
+  throw new HttpError(404, "ERR_NO_ROUTE", "there is no such route: docs/reference/console-api.md lists them");
 }
 
 function tooLarge(): never {

@@ -9,7 +9,7 @@ type Handler<Schema extends z.ZodObject, Result> = (
 ) => Result;
 
 interface Declaration<Schema extends z.ZodObject, Result> {
-  /** One sentence for the table in docs/operate/console.md. */
+  /** One sentence for the table in docs/reference/console-api.md. */
   readonly summary: string;
   /** Path parameters, with the query of a GET or the JSON body of any other method. */
   readonly input: Schema;

@@ -18,7 +18,7 @@ export function clusterFileText({ hosts, sshUser, sshKey, sshOptions, security }
     value === undefined ? `#${key}: ${example}` : `${key}: ${value}`;
   const replicas = Math.min(hosts.length, 3);
   return `# The cluster as it should be. After any change, run: odradek deploy
-# It shows its plan and asks before it changes anything. docs/operate/deploy.md describes every key.
+# It shows its plan and asks before it changes anything. docs/reference/cluster-file.md describes every key.
 
 # Each host runs a Kafka broker, and the first three also run a ZooKeeper member.
 #   To add a node, add a host with a new id.

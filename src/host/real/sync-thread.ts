@@ -43,7 +43,7 @@ interface SyncResponse {
 
 /**
  * Returns an fdatasync and a write that a busy pool cannot keep delaying. They use libuv's pool until the first slow one,
- * and a dedicated thread from then on (docs/internals/sync-thread.md). At most one call per file is in flight, because a
+ * and a dedicated thread from then on (docs/internals/optimizations.md). At most one call per file is in flight, because a
  * file's operations are serialized. The thread exits with its parent and keeps it alive only while a call is in flight.
  * Fails with the call's error, or with ERR_SYNC_THREAD if the thread exits during the call.
  */

@@ -326,13 +326,13 @@ export const metricKeys = {
     importance: "low",
     min: 1,
     doc: "Number of samples kept per metric",
-    noEffect: "metrics always cover the last one to two minutes (docs/internals/metrics.md)",
+    noEffect: "metrics always cover the last one to two minutes (docs/reference/metrics.md)",
   }),
   "metrics.sample.window.ms": long(30_000, {
     importance: "low",
     min: 1,
     doc: "Length of one metric sample",
-    noEffect: "metrics always cover the last one to two minutes (docs/internals/metrics.md)",
+    noEffect: "metrics always cover the last one to two minutes (docs/reference/metrics.md)",
   }),
   "metric.reporters": list([], {
     importance: "low",
@@ -343,7 +343,7 @@ export const metricKeys = {
   "metrics.recording.level": string("INFO", {
     importance: "low",
     doc: "Level of detail of metrics: INFO or DEBUG",
-    noEffect: "metrics always cover the last one to two minutes (docs/internals/metrics.md)",
+    noEffect: "metrics always cover the last one to two minutes (docs/reference/metrics.md)",
   }),
   "kafka.metrics.reporters": list([], {
     importance: "low",
