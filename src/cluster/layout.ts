@@ -1,7 +1,7 @@
 import { isWildcardAddress } from "../host/net.ts";
 import { formatHost } from "../lib/address.ts";
 import { UsageError } from "../lib/error.ts";
-import { brokerSettings, memberSettings, SECURE_LISTENER, type Setting } from "../secure/node-settings.ts";
+import { brokerSettings, memberSettings, SECURE_LISTENER, type Setting } from "../node/security/settings.ts";
 
 /** A port that a node opens, and the flag that chose it. */
 export interface Listen {

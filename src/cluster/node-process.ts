@@ -9,7 +9,7 @@ import { NO_HOST_FAULTS, type FaultState } from "./faults/fault-state.ts";
 import type { NodeFaults } from "./faults/node-faults.ts";
 import { MemberThread } from "./member-thread.ts";
 import { WITH_FAULTS, type NodeCommand, type NodeReport } from "./node-messages.ts";
-import { Startup } from "./startup.ts";
+import { Startup } from "../node/startup.ts";
 
 /**
  * A node's process: a broker in the main thread and a ZooKeeper member in a worker. It stops when the channel to its

@@ -6,7 +6,7 @@ import { must } from "../lib/assert.ts";
 import { decodeProperties } from "../lib/properties.ts";
 import { listenForRegistry, type ListenerOptions, type RegistryListener } from "../registry/listener.ts";
 import { DEFAULT_TOPIC, type RegistrySettings } from "../registry/messages.ts";
-import { NODE_IDENTITY_FILE } from "../secure/node-settings.ts";
+import { NODE_IDENTITY_FILE } from "../node/security/settings.ts";
 import type { Cluster } from "./cluster.ts";
 import { securityDirectory } from "./layout.ts";
 import { adminConfigOf } from "./security.ts";

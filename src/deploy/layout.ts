@@ -1,4 +1,4 @@
-import { AUTHORITY_FILE, NODE_IDENTITY_FILE, SECRETS_FILE } from "../secure/node-settings.ts";
+import { AUTHORITY_FILE, NODE_IDENTITY_FILE, SECRETS_FILE } from "../node/security/settings.ts";
 import { CONTROLLER, type ClusterSpec, type Service } from "./cluster-file/spec.ts";
 
 /** What the deployer keeps on a server besides the guide's files. */

@@ -113,7 +113,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "kafka/security",
     "kafka/znodes",
     "zookeeper/client",
-    "secure",
+    "node/security",
   ],
   backup: [
     "lib",
@@ -140,10 +140,12 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
   ],
 
   recover: ["lib", "host", "zookeeper", "kafka", "backup", "schemas"],
-  secure: ["lib", "host", "kafka/security"],
+  "node/security": ["lib", "host", "kafka/security"],
+  "node/config": ["lib", "kafka/config", "zookeeper/config", "node/security"],
+  "node/installed": ["lib", "host", "zookeeper", "kafka", "admin/health"],
   node: ["lib", "host", "codec", "zookeeper", "kafka"],
-  cluster: ["lib", "host", "codec", "zookeeper", "kafka", "node", "secure", "registry", "admin/health"],
-  container: ["lib", "host", "kafka", "zookeeper/config", "admin"],
+  cluster: ["lib", "host", "codec", "zookeeper", "kafka", "node", "registry", "admin/health"],
+  container: ["lib", "host", "kafka", "zookeeper/config", "admin", "node/config", "node/security"],
   deploy: [
     "lib",
     "host",
@@ -155,7 +157,8 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "zookeeper/config",
     "zookeeper/client",
     "admin",
-    "secure",
+    "node/config",
+    "node/security",
   ],
   cli: [
     "lib",
@@ -173,7 +176,6 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "console",
     "registry",
     "schemas",
-    "secure",
   ],
 };
 

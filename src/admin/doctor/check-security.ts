@@ -1,5 +1,5 @@
 import { counted, someOf } from "../../lib/wording.ts";
-import { RENEWAL_MS } from "../../secure/credentials.ts";
+import { RENEWAL_MS } from "../../node/security/credentials.ts";
 import { problem, warning, type Finding } from "../finding.ts";
 import type { CertificateFacts, SecurityFacts } from "../health/facts.ts";
 import { servicesOf, type Facts } from "./facts.ts";

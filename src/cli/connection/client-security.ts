@@ -2,7 +2,7 @@ import process from "node:process";
 import type { Host } from "../../host/host.ts";
 import { clientSecurityOf } from "../../kafka/client/security-properties.ts";
 import type { ClientSecurity } from "../../kafka/client/security.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { blameNode, ownEnsembleSecurity } from "../../node/installed/credentials.ts";
 import { loadZooKeeperSecurity, type ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { ClientConfig, readProperties } from "./client-properties.ts";
 
@@ -42,16 +42,5 @@ export async function ensembleSecurityOf(
     const file = { option: "--command-config", path: commandConfig };
     return loadZooKeeperSecurity(host, await readProperties({ disk: host.disk, file }), process.env);
   }
-  const properties = [...nodeProperties].map(
-    ([key, value]) => [key, { key, value, origin: "the node's files", line: undefined }] as const,
-  );
-  return loadZooKeeperSecurity(host, new Map(properties), process.env).catch(blameNode);
-}
-
-function blameNode(error: unknown): never {
-  if (!(error instanceof OperationalError)) throw error;
-  throw new OperationalError(
-    error.code,
-    `the node's own credentials can't be used: ${error.message}. Run as the broker's user, or give --command-config`,
-  );
+  return ownEnsembleSecurity(host, nodeProperties);
 }

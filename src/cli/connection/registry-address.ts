@@ -6,7 +6,7 @@ import { adminConfigOf } from "../../cluster/security.ts";
 import type { Disk } from "../../host/disk.ts";
 import { UsageError } from "../../lib/error.ts";
 import type { RegistryAddress } from "../../schemas/client.ts";
-import { clientPaths } from "../../secure/client-files.ts";
+import { clientPaths } from "../../node/security/client-files.ts";
 import { readUserText } from "../options/user-file.ts";
 
 export interface RegistryOptions {

@@ -12,7 +12,7 @@ import type { Survey } from "../../deploy/survey/facts.ts";
 import { surveySite, type Site } from "../../deploy/survey/survey.ts";
 import { must } from "../../lib/assert.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
-import { installationDirectory } from "../doctor/node-files.ts";
+import { installationDirectory } from "../../node/installed/files.ts";
 import { userDownloads } from "./downloads.ts";
 import { runPlan, type PlanOptions, type Prepared } from "./run-plan.ts";
 import { prepareSecurity, withWantedSecrets, type SecurityOptions } from "./security.ts";

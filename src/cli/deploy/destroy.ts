@@ -8,7 +8,7 @@ import { vaultDirectory } from "../../deploy/security/vault.ts";
 import { surveySite } from "../../deploy/survey/survey.ts";
 import { counted } from "../../lib/wording.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
-import { reportLines } from "../doctor/report.ts";
+import { reportLines } from "../../admin/doctor/report.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { findingsOf, hasProblem, humanOutput, requireConsent, withSite, type SiteOptions } from "./session.ts";
 

@@ -15,7 +15,7 @@ import type { ConnectOptions, Connection } from "../../host/net.ts";
 import { formatAddress } from "../../lib/address.ts";
 import { OperationalError, relayed, toError } from "../../lib/error.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
-import { reportLines } from "../doctor/report.ts";
+import { reportLines } from "../../admin/doctor/report.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { surveyedStatus } from "../odradek/status.ts";
 import { prepareDeploy } from "./deploy.ts";

@@ -17,7 +17,7 @@ import { skippedIds, type Survey } from "../../deploy/survey/facts.ts";
 import type { Site } from "../../deploy/survey/survey.ts";
 import { UsageError } from "../../lib/error.ts";
 import { someOf } from "../../lib/wording.ts";
-import { clientPaths } from "../../secure/client-files.ts";
+import { clientPaths } from "../../node/security/client-files.ts";
 
 /** The part of a deploy that `security: true` adds. */
 

@@ -11,9 +11,9 @@ import { listEntries, needsOperator, type SetAsideEntry } from "../../kafka/log/
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
 import { directoryFacts } from "./directories.ts";
-import { memberClientAddress, ownMemberState } from "./node-client.ts";
-import { localAddress, serverLinesOf, type LoadedFile, type LoadedNode } from "./node-files.ts";
-import { brokerSecurity, memberSecurity } from "./node-security.ts";
+import { memberClientAddress, ownMemberState } from "../../node/installed/client.ts";
+import { localAddress, serverLinesOf, type LoadedFile, type LoadedNode } from "../../node/installed/files.ts";
+import { brokerSecurity, memberSecurity } from "../../node/installed/security.ts";
 import { unitsOf, type Unit } from "./systemd.ts";
 
 export interface Machine {

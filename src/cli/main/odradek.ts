@@ -6,7 +6,7 @@ import { errorCode, errorText, toError } from "../../lib/error.ts";
 import { multiline } from "../../lib/printable.ts";
 import { hideSecrets } from "../../lib/secrets.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
-import { installationDirectory } from "../doctor/node-files.ts";
+import { installationDirectory } from "../../node/installed/files.ts";
 import { addAcls } from "../odradek/acls.ts";
 import { addBackup } from "../odradek/backup.ts";
 import { positive } from "../odradek/cluster-command.ts";

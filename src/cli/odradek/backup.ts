@@ -5,7 +5,13 @@ import type { AdminIo } from "../connection/admin-session.ts";
 import { bootstrapOf } from "../connection/bootstrap.ts";
 import { ensembleSecurityOf, securityOf } from "../connection/client-security.ts";
 import { backup, check, restore, type BackupOptions } from "../backup/commands.ts";
-import { installationDirectory, loadNode, localNodeFiles, nodePropertiesOf, targetOf } from "../doctor/node-files.ts";
+import {
+  installationDirectory,
+  loadNode,
+  localNodeFiles,
+  nodePropertiesOf,
+  targetOf,
+} from "../../node/installed/files.ts";
 import { clusterCommand, collect, type RunAdmin } from "./cluster-command.ts";
 import { addFileOptions, withDeployer } from "./deploy-commands.ts";
 import { rate } from "./moves.ts";

@@ -3,8 +3,8 @@ import { holdsSecureCluster } from "../../cluster/cluster-directory.ts";
 import { adminConfigOf } from "../../cluster/security.ts";
 import { realHost } from "../../host/real/host.ts";
 import { formatAddress } from "../../lib/address.ts";
-import { ownClientProperties } from "../doctor/node-client.ts";
-import { installationDirectory, loadNode } from "../doctor/node-files.ts";
+import { ownClientProperties } from "../../node/installed/client.ts";
+import { installationDirectory, loadNode } from "../../node/installed/files.ts";
 import {
   commandConfigOption,
   requireTarget,

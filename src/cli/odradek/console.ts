@@ -7,7 +7,13 @@ import type { ClusterTarget } from "../../admin/health/target.ts";
 import { formatAddress } from "../../lib/address.ts";
 import { errorCode, isOperational, OperationalError, toError, UsageError } from "../../lib/error.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
-import { nodePropertiesOf, installationDirectory, loadNode, localNodeFiles, targetOf } from "../doctor/node-files.ts";
+import {
+  nodePropertiesOf,
+  installationDirectory,
+  loadNode,
+  localNodeFiles,
+  targetOf,
+} from "../../node/installed/files.ts";
 import { collect, type RunAdmin } from "./cluster-command.ts";
 import { consoleLine, DEFAULT_CONSOLE_PORT, serveConsole } from "./console-server.ts";
 import { ExitCode } from "../io/command-io.ts";

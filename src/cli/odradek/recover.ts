@@ -1,6 +1,6 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 import type { PlanOptions } from "../deploy/run-plan.ts";
-import { installationDirectory } from "../doctor/node-files.ts";
+import { installationDirectory } from "../../node/installed/files.ts";
 import type { OnServerOptions } from "../recover/on-server.ts";
 import { positive, type RunAdmin } from "./cluster-command.ts";
 import { addFileOptions, WAIT_MS, withDeployer } from "./deploy-commands.ts";

@@ -12,7 +12,7 @@ import { OperationalError, UsageError } from "../../lib/error.ts";
 import { listenForRegistry, pemOf } from "../../registry/listener.ts";
 import { DEFAULT_REGISTRY_PORT, type Access } from "../../registry/messages.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
-import { nodePropertiesOf } from "../doctor/node-files.ts";
+import { nodePropertiesOf } from "../../node/installed/files.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { consoleSecurityOf } from "./console-security.ts";
 import { servedCluster, whenSignalled } from "./console.ts";

@@ -5,7 +5,7 @@ import { SET_ASIDE_REASONS, listEntries, type SetAsideEntry } from "../../kafka/
 import { UsageError } from "../../lib/error.ts";
 import { counted, sizeText } from "../../lib/wording.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
-import { installationDirectory, loadNode } from "../doctor/node-files.ts";
+import { installationDirectory, loadNode } from "../../node/installed/files.ts";
 import { fittedTable } from "../print/table.ts";
 import { entryAt, moveEntryBack, produceEntry } from "../set-aside/restore.ts";
 import { clusterCommand, collect, withCluster, type ClusterOptions, type RunAdmin } from "./cluster-command.ts";

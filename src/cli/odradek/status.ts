@@ -17,7 +17,7 @@ import { clusterStatus, type ClusterStatus } from "../../cluster/status.ts";
 import type { RegistryFacts } from "../../deploy/schema-registry/health.ts";
 import { formatAddress } from "../../lib/address.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
-import { loadNode } from "../doctor/node-files.ts";
+import { loadNode } from "../../node/installed/files.ts";
 import { fittedTable, MISSING } from "../print/table.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { requireTarget, securedTarget, subjectOf, type SubjectOptions } from "./subject.ts";

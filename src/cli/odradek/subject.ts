@@ -25,7 +25,7 @@ import {
   withoutSamples,
   type LoadedNode,
   type NodeFiles,
-} from "../doctor/node-files.ts";
+} from "../../node/installed/files.ts";
 
 /** The options that say which cluster `status`, `doctor` and `zk` look at. */
 export interface SubjectOptions extends BootstrapOptions {

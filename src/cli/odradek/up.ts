@@ -21,7 +21,7 @@ import { OperationalError, plainMessage, toError } from "../../lib/error.ts";
 import { formatted, joined, multiline, type Printable } from "../../lib/printable.ts";
 import { shellWord } from "../../lib/shell-word.ts";
 import type { RegistryListener } from "../../registry/listener.ts";
-import { clientPaths } from "../../secure/client-files.ts";
+import { clientPaths } from "../../node/security/client-files.ts";
 import type { SupervisedFaults } from "./console-faults.ts";
 import { SupervisedNodes } from "./console-nodes.ts";
 import { consoleLine, serveConsole, type ConsoleServer } from "./console-server.ts";

@@ -3,7 +3,7 @@ import { formatAddress } from "../../lib/address.ts";
 import { UsageError } from "../../lib/error.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { ensembleSecurityOf } from "../connection/client-security.ts";
-import { nodePropertiesOf, loadNode, localNodeFiles, targetOf } from "../doctor/node-files.ts";
+import { nodePropertiesOf, loadNode, localNodeFiles, targetOf } from "../../node/installed/files.ts";
 import { requireTarget, subjectOf, type SubjectOptions } from "./subject.ts";
 
 export interface ZkTarget {

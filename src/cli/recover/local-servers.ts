@@ -9,7 +9,7 @@ import type { Order } from "../../recover/orders.ts";
 import { carryOut, directoriesFor, type Server } from "../../recover/server.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { ensembleSecurityOf, securityOf } from "../connection/client-security.ts";
-import { loadNode, nodePropertiesOf, type NodeFiles } from "../doctor/node-files.ts";
+import { loadNode, nodePropertiesOf, type NodeFiles } from "../../node/installed/files.ts";
 import { overridesOf, serverUnits, unitsOf } from "../doctor/systemd.ts";
 
 /** The nodes of this machine, as a recovery needs them. */

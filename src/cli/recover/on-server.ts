@@ -10,7 +10,7 @@ import { nodeText, parseReports, refusal, type Report } from "../../recover/repo
 import { surveyServer } from "../../recover/server.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { requireConsent } from "../deploy/session.ts";
-import type { NodeFiles } from "../doctor/node-files.ts";
+import type { NodeFiles } from "../../node/installed/files.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { present, readBackup, type RecoverOptions } from "./dialogue.ts";
 import { carryOutAsOwner, loadServer } from "./local-servers.ts";

@@ -1,5 +1,5 @@
 import process from "node:process";
-import { Startup } from "../../cluster/startup.ts";
+import { Startup } from "../../node/startup.ts";
 import { checkSystem } from "../../cluster/system.ts";
 import { PRIORITY } from "../../host/log-text.ts";
 import { realHost, type RealHost } from "../../host/real/host.ts";

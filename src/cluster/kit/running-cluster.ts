@@ -4,7 +4,7 @@ import type { ClientSecurity } from "../../kafka/client/security.ts";
 import { formatAddress } from "../../lib/address.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
 import type { RegistryListener } from "../../registry/listener.ts";
-import { clientPaths, kafkajsOptions, librdkafkaOptions, type ClientSetup } from "../../secure/client-files.ts";
+import { clientPaths, kafkajsOptions, librdkafkaOptions, type ClientSetup } from "../../node/security/client-files.ts";
 import type { Cluster } from "../cluster.ts";
 import type { ConsumeOptions, Injection, InjectOptions, LocalCluster } from "../local-cluster.ts";
 import { checkName, checkOptions, checkWhole } from "./checks.ts";

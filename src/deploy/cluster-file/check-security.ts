@@ -1,6 +1,6 @@
 import { parseListenerKey } from "../../kafka/config/listener-keys.ts";
 import type { Properties, Property } from "../../lib/properties.ts";
-import { brokerSettings, memberSettings, SECURE_LISTENER } from "../../secure/node-settings.ts";
+import { brokerSettings, memberSettings, SECURE_LISTENER } from "../../node/security/settings.ts";
 import { ADDITIVE_SETTINGS, listenersOf } from "../node-files/settings.ts";
 import type { ClusterSpec } from "./spec.ts";
 

@@ -1,5 +1,5 @@
 import type { Properties } from "../../lib/properties.ts";
-import type { Logins } from "../../secure/node-settings.ts";
+import type { Logins } from "../../node/security/settings.ts";
 import type { MetadataVersion } from "../kraft/versions.ts";
 
 export const ENGINES = ["odradek", "apache"] as const;

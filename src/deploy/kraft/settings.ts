@@ -1,7 +1,7 @@
 import { brokerKeys } from "../../kafka/config/broker-keys.ts";
 import { formatAddress } from "../../lib/address.ts";
 import { mergeProperties, type Properties, type Property } from "../../lib/properties.ts";
-import { SECURE_LISTENER } from "../../secure/node-settings.ts";
+import { SECURE_LISTENER } from "../../node/security/settings.ts";
 import {
   CONTROLLER,
   controllersOf,

@@ -1,6 +1,6 @@
 import { splitList } from "../../kafka/config/listeners.ts";
 import type { Properties } from "../../lib/properties.ts";
-import { SECURE_LISTENER } from "../../secure/node-settings.ts";
+import { SECURE_LISTENER } from "../../node/security/settings.ts";
 import {
   SECURING_STAGES,
   type ClusterSpec,

@@ -4,7 +4,7 @@ import { replicationDefaults } from "../../kafka/config/replication-defaults.ts"
 import type { Endpoint } from "../../kafka/protocol/endpoint.ts";
 import { formatAddress } from "../../lib/address.ts";
 import { escapeNonAscii, mergeProperties, type Properties } from "../../lib/properties.ts";
-import * as secure from "../../secure/node-settings.ts";
+import * as secure from "../../node/security/settings.ts";
 import { PROMETHEUS_PROVIDER } from "../../zookeeper/config/member-keys.ts";
 import { separatorOf } from "../cluster-file/setting-lists.ts";
 import type { ClusterSpec, MemberSpec, NodeSpec } from "../cluster-file/spec.ts";

@@ -1,6 +1,6 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
 import { someOf } from "../../lib/wording.ts";
-import { NODE_IDENTITY_FILE } from "../../secure/node-settings.ts";
+import { NODE_IDENTITY_FILE } from "../../node/security/settings.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { securityDirectory, SERVICES } from "../layout.ts";
 import { placeText } from "../remote/fleet.ts";

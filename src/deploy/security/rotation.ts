@@ -1,8 +1,8 @@
 import type { KeyAndCertificate } from "../../host/tls/certificates.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { parseLoginModule } from "../../lib/jaas.ts";
-import { usersOf, type ClusterSecrets } from "../../secure/credentials.ts";
-import { AUTHORITY_FILE, NODE_IDENTITY_FILE, SECRETS_FILE, type Overlap } from "../../secure/node-settings.ts";
+import { usersOf, type ClusterSecrets } from "../../node/security/credentials.ts";
+import { AUTHORITY_FILE, NODE_IDENTITY_FILE, SECRETS_FILE, type Overlap } from "../../node/security/settings.ts";
 import type { ClusterSpec, Service } from "../cluster-file/spec.ts";
 import { securityDirectory, SERVICES } from "../layout.ts";
 import type { ServerFacts, Visit } from "../survey/facts.ts";

@@ -1,6 +1,6 @@
 import type { KeyAndCertificate } from "../../host/tls/certificates.ts";
-import type { ClusterSecrets } from "../../secure/credentials.ts";
-import { authorityFile, identityFile, NODE_IDENTITY_FILE, nodeSecretFiles } from "../../secure/node-settings.ts";
+import type { ClusterSecrets } from "../../node/security/credentials.ts";
+import { authorityFile, identityFile, NODE_IDENTITY_FILE, nodeSecretFiles } from "../../node/security/settings.ts";
 import { CONTROLLER, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
 import { securityDirectory, SERVICES } from "../layout.ts";
 import type { NodeFile } from "../node-files/files.ts";

@@ -4,7 +4,7 @@ import { RELEASE, serverFacts, specOf, surveyOf, UNITS } from "../../../test/sup
 import { readBrokerConfig } from "../../kafka/config/broker-config.ts";
 import { parseLoginModule } from "../../lib/jaas.ts";
 import { decodeProperties } from "../../lib/properties.ts";
-import { usersOf } from "../../secure/credentials.ts";
+import { usersOf } from "../../node/security/credentials.ts";
 import { readMemberConfig } from "../../zookeeper/config/member-config.ts";
 import { planDeploy } from "../plan/plan.ts";
 import { checkInstallation } from "../preflight/installation.ts";

@@ -1,4 +1,4 @@
-import { usersOf } from "../../secure/credentials.ts";
+import { usersOf } from "../../node/security/credentials.ts";
 import { SECURING_STAGES, type ClusterSpec, type Securing, type SecuringStage } from "../cluster-file/spec.ts";
 import type { Stage } from "../plan/stages.ts";
 import type { Access } from "../survey/reach.ts";

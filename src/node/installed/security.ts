@@ -15,8 +15,8 @@ import { errorCode, isOperational, toError } from "../../lib/error.ts";
 import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
 import { portUse, tlsSettings } from "../../zookeeper/security/member-security.ts";
 import { loadCredentials } from "../../zookeeper/security/stores.ts";
-import { ensembleSecurityOf } from "../connection/client-security.ts";
-import { brokerZooKeeperProperties } from "./node-client.ts";
+import { ownEnsembleSecurity } from "./credentials.ts";
+import { brokerZooKeeperProperties } from "./client.ts";
 
 /** What a node's files say about its ports and certificates. */
 
@@ -35,7 +35,7 @@ export async function brokerSecurity(host: Host, config: BrokerConfig): Promise<
   if (nodeProperties.size > 0)
     uses.push([
       "the broker's ZooKeeper client",
-      async () => (await ensembleSecurityOf({ nodeProperties }, host)).tls?.credentials,
+      async () => (await ownEnsembleSecurity(host, nodeProperties)).tls?.credentials,
     ]);
   return {
     plaintext: networkPorts(

@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { createAuthority, issueCertificate, type KeyAndCertificate } from "../host/tls/certificates.ts";
+import { createAuthority, issueCertificate, type KeyAndCertificate } from "../../host/tls/certificates.ts";
 
 /** The two users that a secure cluster starts with. Both are super users. */
 export const BROKER_USER = "broker";

@@ -15,7 +15,7 @@ import { formatLoginModule } from "../../lib/jaas.ts";
 import { memberState, type MemberState } from "../../zookeeper/client/four-letter-word.ts";
 import { zookeeperTlsKeys } from "../../zookeeper/client/tls-keys.ts";
 import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
-import { ensembleSecurityOf } from "../connection/client-security.ts";
+import { ownEnsembleSecurity } from "./credentials.ts";
 
 /**
  * The listener by which commands on a node reach its broker. A secured inter-broker listener comes first: the node's
@@ -79,7 +79,7 @@ export async function ownMemberState(
   timeoutMs: number,
 ): Promise<MemberState> {
   const nodeProperties = memberClientProperties(config);
-  const security = nodeProperties.size === 0 ? undefined : await ensembleSecurityOf({ nodeProperties }, host);
+  const security = nodeProperties.size === 0 ? undefined : await ownEnsembleSecurity(host, nodeProperties);
   return memberState(host, at, timeoutMs, security);
 }
 

@@ -9,8 +9,8 @@ import type { Facts } from "../../admin/doctor/facts.ts";
 import { surveyCluster } from "../../admin/health/survey.ts";
 import { openCluster, type ClusterFlags } from "../../cluster/cluster-directory.ts";
 import { realHost } from "../../host/real/host.ts";
-import { filesIn, loadNode } from "./node-files.ts";
-import { brokerSecurity, memberSecurity } from "./node-security.ts";
+import { filesIn, loadNode } from "./files.ts";
+import { brokerSecurity, memberSecurity } from "./security.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 

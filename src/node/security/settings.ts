@@ -1,7 +1,7 @@
-import type { KeyAndCertificate } from "../host/tls/certificates.ts";
-import { MODULE_CLASSES } from "../kafka/security/sasl/login-modules.ts";
-import { formatLoginModule } from "../lib/jaas.ts";
-import { formatProperties } from "../lib/properties.ts";
+import type { KeyAndCertificate } from "../../host/tls/certificates.ts";
+import { MODULE_CLASSES } from "../../kafka/security/sasl/login-modules.ts";
+import { formatLoginModule } from "../../lib/jaas.ts";
+import { formatProperties } from "../../lib/properties.ts";
 import { ADMIN_USER, BROKER_USER, usersOf, type ClusterSecrets } from "./credentials.ts";
 
 /*

@@ -23,7 +23,7 @@ import {
   ownClientProperties,
   memberClientAddress,
   ownListener,
-} from "./node-client.ts";
+} from "./client.ts";
 
 /** Absolute paths. */
 export interface NodeFiles {
@@ -31,7 +31,7 @@ export interface NodeFiles {
   readonly zookeeper: string | undefined;
 }
 
-/** The directory that holds bin/ and config/. This module runs from dist/bundle, or from src/cli/doctor. */
+/** The directory that holds bin/ and config/. This module runs from dist/bundle, or from src/node/installed. */
 export function installationDirectory(): string {
   const here = dirname(fileURLToPath(import.meta.url));
   return resolve(here, here.endsWith("/bundle") ? "../.." : "../../..");

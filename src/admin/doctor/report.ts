@@ -1,7 +1,7 @@
-import { servicesOf, type Facts } from "../../admin/doctor/facts.ts";
-import type { CheckResult, Finding, Severity } from "../../admin/finding.ts";
-import { buildLines, serviceBuilds } from "../../admin/health/builds.ts";
-import { isRunning, isUp } from "../../admin/health/facts.ts";
+import { servicesOf, type Facts } from "./facts.ts";
+import type { CheckResult, Finding, Severity } from "../finding.ts";
+import { buildLines, serviceBuilds } from "../health/builds.ts";
+import { isRunning, isUp } from "../health/facts.ts";
 import { counted } from "../../lib/wording.ts";
 
 const WIDTH = 100;

@@ -1,5 +1,5 @@
-import type { KeyAndCertificate } from "../host/tls/certificates.ts";
-import { escapeNonAscii } from "../lib/properties.ts";
+import type { KeyAndCertificate } from "../../host/tls/certificates.ts";
+import { escapeNonAscii } from "../../lib/properties.ts";
 import { usersOf, type ClusterSecrets } from "./credentials.ts";
 import {
   AUTHORITY_FILE,
@@ -10,7 +10,7 @@ import {
   zookeeperClientSettings,
   type SecureFile,
   type Setting,
-} from "./node-settings.ts";
+} from "./settings.ts";
 
 const NAMES = {
   java: "admin.properties",
