@@ -96,7 +96,8 @@ export class Registry {
   async #find(state: RegistryState, submission: Submission, visibility: Visibility): Promise<Version | undefined> {
     const { subject, content, id, version } = submission;
     const references = pinReferences(state, content.references, "all");
-    const hasSameText = (stored: Content): boolean => stored.text === content.text;
+    const mayShift = submission.normalize === true && content.text.includes("map_entry");
+    const hasSameText = (stored: Content): boolean => !mayShift && stored.text === content.text;
     const verbatim = { subject, id, version, content: { ...content, references }, hasSameText };
     return (
       findVersion(state, verbatim, "live") ??
@@ -117,7 +118,10 @@ export class Registry {
     const content = { ...given, references: pinReferences(state, given.references, referable) };
     // As in Confluent's registry, only normalization asks for valid Avro defaults.
     const strictness = !isNew ? "stored" : normalize === true ? "strict" : "new";
-    const forms = await this.#work.parse(await sourceOf(state, content), strictness);
+    const forms = await this.#work.parse(
+      { ...(await sourceOf(state, content)), skipsMapEntries: submission.normalize === true },
+      strictness,
+    );
     const form = normalize === true ? "normalized" : "canonical";
     return { content: { ...content, text: forms[form] }, form };
   }

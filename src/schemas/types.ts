@@ -47,6 +47,8 @@ export interface SchemaSource {
   readonly text: string;
   /** Direct and indirect references. Each comes after those that it needs. */
   readonly dependencies: readonly SchemaDependency[];
+  /** The writer's message indexes do not count map entries, as with Java's `normalize.schemas=true`. */
+  readonly skipsMapEntries?: boolean;
 }
 
 /**

@@ -9,7 +9,7 @@ import { OperationalError, toError } from "../../lib/error.ts";
 import { inDependency, invalidSchema, type SchemaDependency } from "../types.ts";
 import { BUILT_IN, WELL_KNOWN } from "./built-in.ts";
 import { camelCase, candidates, join, scopes } from "./descriptors.ts";
-import { interpretOptions, writeOptions } from "./options.ts";
+import { interpretOptions, isMapEntry, writeOptions } from "./options.ts";
 import { printProto } from "./print.ts";
 import { readText } from "./read-text.ts";
 import { validateProto } from "./validate.ts";
@@ -34,8 +34,13 @@ export class Linker {
   }
 
   /** `text` is a .proto file, or a file descriptor in base64. */
-  read(name: string, text: string, isNew: boolean): ProtoFile {
-    const written = readText(/^[\w+/]+={0,2}$/.test(text.trim()) ? this.#textOfDescriptor(text) : text);
+  read(name: string, text: string, isNew: boolean, skipsMapEntries = false): ProtoFile {
+    const isDescriptor = /^[\w+/\n]+={0,2}$/.test(text.trim());
+    const written = readText(isDescriptor ? this.#textOfDescriptor(text) : text);
+    // The clients that send a descriptor take their indexes from it, with or without normalization.
+    if (skipsMapEntries && !isDescriptor)
+      for (const message of scopes(written).flatMap(({ messages }) => messages))
+        message.nestedType.sort((a, b) => Number(isMapEntry(a)) - Number(isMapEntry(b)));
     if (isNew) validateProto(written);
     const qualified = clone(FileDescriptorProtoSchema, written);
     qualified.name = name;

@@ -17,6 +17,10 @@ export function writtenOptions({ options }: OptionHolder): WrittenOption[] {
   }));
 }
 
+export function isMapEntry(message: OptionHolder): boolean {
+  return writtenOptions(message).some(({ name, value }) => name === "map_entry" && value === "true");
+}
+
 /**
  * Turns written options into fields of the descriptor. Those that neither Protobuf nor `registry` declares are left
  * out, since Confluent's registry accepts them too.

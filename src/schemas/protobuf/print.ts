@@ -12,9 +12,15 @@ import {
   type ServiceDescriptorProto,
 } from "@bufbuild/protobuf/wkt";
 import { camelCase, FIELD_NUMBER_MAX, join, mapEntryName, type OptionHolder } from "./descriptors.ts";
-import { writtenOptions } from "./options.ts";
+import { isMapEntry, writtenOptions } from "./options.ts";
 
 type Lines = string[];
+/** A statement. `index` is the place among its scope's messages of the first one that it declares, such as a group. */
+interface Statement {
+  readonly lines: Lines;
+  readonly index?: number | undefined;
+}
+
 const VISIBILITY = {
   [SymbolVisibility.VISIBILITY_UNSET]: "",
   [SymbolVisibility.VISIBILITY_LOCAL]: "local ",
@@ -48,12 +54,11 @@ export function printProto(file: FileDescriptorProto, isSorted: boolean): string
   function fieldPrinter(scope: string, nested: readonly DescriptorProto[]) {
     const implied = new Set<DescriptorProto>();
     const byName = new Map(nested.map((one) => [one.name, one]));
-    const isEntry = (one: DescriptorProto): boolean => assignments(one).includes("map_entry = true");
-    const lastDeclared = nested.findLastIndex((one) => !isEntry(one));
+    const lastDeclared = nested.findLastIndex((one) => !isMapEntry(one));
     // An entry before a declared message stays a message, or the indexes in records would shift.
     const entries = new Set(nested.slice(lastDeclared + 1));
 
-    function print(field: FieldDescriptorProto): Lines {
+    function print(field: FieldDescriptorProto): Statement {
       const local = byName.get(field.typeName.replace(`.${scope === "" ? "" : `${scope}.`}`, ""));
       const tail = `= ${field.number}${brackets([...pseudoOptions(field), ...assignments(field)])}`;
       if (
@@ -63,17 +68,21 @@ export function printProto(file: FileDescriptorProto, isSorted: boolean): string
         field.label === Label.REPEATED
       ) {
         implied.add(local);
-        return [`map<${local.field.map(typeText).join(", ")}> ${field.name} ${tail};`];
+        const types = local.field.toSorted((a, b) => a.number - b.number).map(typeText);
+        return { lines: [`map<${types.join(", ")}> ${field.name} ${tail};`] };
       }
       if (local === undefined || field.type !== FieldType.GROUP || file.syntax === "editions")
-        return [`${label(field)}${typeText(field)} ${field.name} ${tail};`];
+        return { lines: [`${label(field)}${typeText(field)} ${field.name} ${tail};`] };
       implied.add(local);
-      return block(`${label(field)}group ${local.name} ${tail}`, body(local, scope));
+      return {
+        lines: block(`${label(field)}group ${local.name} ${tail}`, body(local, scope)),
+        index: nested.indexOf(local),
+      };
     }
 
     return {
       implied,
-      print: (fields: readonly FieldDescriptorProto[]) => sorted(fields, (one) => one.number).flatMap(print),
+      print: (fields: readonly FieldDescriptorProto[]) => sorted(fields, (one) => one.number).map(print),
     };
   }
 
@@ -84,16 +93,31 @@ export function printProto(file: FileDescriptorProto, isSorted: boolean): string
     return field.proto3Optional || (isProto2 && !isInOneof(field)) ? "optional " : "";
   }
 
-  function extensions(fields: readonly FieldDescriptorProto[], print: (list: FieldDescriptorProto[]) => Lines): Lines {
-    return [...new Set(fields.map((one) => one.extendee))].flatMap((extendee) =>
-      block(`extend ${extendee}`, print(fields.filter((one) => one.extendee === extendee))),
-    );
+  function extensions(
+    fields: readonly FieldDescriptorProto[],
+    print: (list: FieldDescriptorProto[]) => Statement[],
+  ): Statement[] {
+    return [...new Set(fields.map((one) => one.extendee))].flatMap((extendee) => {
+      const all = print(fields.filter((one) => one.extendee === extendee));
+      // Other messages may be declared between two groups.
+      const parts = all.some(({ index }) => index !== undefined) ? all.map((one) => [one]) : [all];
+      return parts.map((part) => enclosing(`extend ${extendee}`, [], part));
+    });
   }
 
-  function types(scope: string, messages: readonly DescriptorProto[], enums: readonly EnumDescriptorProto[]): Lines {
+  function types(
+    scope: string,
+    messages: readonly DescriptorProto[],
+    implied: ReadonlySet<DescriptorProto>,
+    enums: readonly EnumDescriptorProto[],
+  ): Statement[] {
     return [
-      ...messages.flatMap((one) => block(`${VISIBILITY[one.visibility]}message ${one.name}`, body(one, scope))),
-      ...enums.flatMap(enumeration),
+      ...messages.flatMap((one, index) =>
+        implied.has(one)
+          ? []
+          : { lines: block(`${VISIBILITY[one.visibility]}message ${one.name}`, body(one, scope)), index },
+      ),
+      ...enums.map((one) => ({ lines: enumeration(one) })),
     ];
   }
 
@@ -109,16 +133,16 @@ export function printProto(file: FileDescriptorProto, isSorted: boolean): string
     return sections(
       reserved(message, 1),
       optionLines(message),
-      print(message.field.filter((one) => !isInOneof(one))),
-      sorted(oneofs, ({ fields }) => Math.min(...fields.map((one) => one.number))).flatMap(({ oneof, fields }) =>
-        block(`oneof ${oneof.name}`, sections(optionLines(oneof), print(fields))),
-      ),
-      sorted(message.extensionRange, ({ start }) => start).map((one) => `extensions ${range(one, 1)};`),
-      extensions(message.extension, print),
-      types(
-        scope,
-        message.nestedType.filter((one) => !implied.has(one)),
-        message.enumType,
+      ...inIndexOrder(
+        print(message.field.filter((one) => !isInOneof(one))),
+        sorted(oneofs, ({ fields }) => Math.min(...fields.map((one) => one.number))).map(({ oneof, fields }) =>
+          enclosing(`oneof ${oneof.name}`, optionLines(oneof), print(fields)),
+        ),
+        sorted(message.extensionRange, ({ start }) => start).map((one) => ({
+          lines: [`extensions ${range(one, 1)};`],
+        })),
+        extensions(message.extension, print),
+        types(scope, message.nestedType, implied, message.enumType),
       ),
     );
   }
@@ -161,15 +185,27 @@ export function printProto(file: FileDescriptorProto, isSorted: boolean): string
     ],
     sorted(imports, (line) => line),
     optionLines(file),
-    types(
-      file.package,
-      file.messageType.filter((one) => !top.implied.has(one)),
-      file.enumType,
-    ),
-    extended,
+    ...inIndexOrder(types(file.package, file.messageType, top.implied, file.enumType), extended),
     file.service.flatMap(service),
   );
   return `${lines.join("\n")}\n`;
+}
+
+/** The lines of each section. If that would change the messages' order, what declares one goes last instead. */
+function inIndexOrder(...parts: (readonly Statement[])[]): Lines[] {
+  const declaring = parts.flat().filter(({ index }) => index !== undefined);
+  const ordered = declaring.toSorted((a, b) => (a.index ?? 0) - (b.index ?? 0));
+  const arranged = ordered.every((one, at) => one === declaring[at])
+    ? parts
+    : [...parts.map((part) => part.filter(({ index }) => index === undefined)), ordered];
+  return arranged.map((part) => part.flatMap(({ lines }) => lines));
+}
+
+function enclosing(head: string, options: Lines, fields: readonly Statement[]): Statement {
+  return {
+    lines: block(head, sections(options, ...inIndexOrder(fields))),
+    index: fields.find(({ index }) => index !== undefined)?.index,
+  };
 }
 
 function isInOneof(field: FieldDescriptorProto): boolean {

@@ -17,7 +17,8 @@ import { join } from "./descriptors.ts";
 import { mapValues, readable, writable } from "./values.ts";
 
 /** A payload starts with the path to its message in the file: a count and that many indexes, or 0 for the first. */
-export function decodeProtobuf(file: DescFile, registry: Registry, payload: Buffer): string {
+export function decodeProtobuf(schema: DescFile, registry: Registry, payload: Buffer): string {
+  const file = indexedFile(schema);
   return asDataError(() => {
     const reader = new BinaryReader(payload);
     const count = reader.sint32();
@@ -37,7 +38,8 @@ export function decodeProtobuf(file: DescFile, registry: Registry, payload: Buff
   });
 }
 
-export function encodeProtobuf(file: DescFile, registry: Registry, text: string, name: string | undefined): Buffer {
+export function encodeProtobuf(schema: DescFile, registry: Registry, text: string, name: string | undefined): Buffer {
+  const file = indexedFile(schema);
   const paths = messagePaths(file.proto.messageType, file.proto.package, []);
   const found = paths.find((one) => name === undefined || [name, join(file.proto.package, name)].includes(one.name));
   const type = found && registry.getMessage(found.name);
@@ -55,6 +57,13 @@ export function encodeProtobuf(file: DescFile, registry: Registry, text: string,
       writer.sint32(number);
     return Buffer.from(writer.raw(toBinary(type, fromJson(type, json as JsonValue, { registry }))).finish());
   });
+}
+
+/** A file that only imports another one publicly stands for it, as in Confluent's serializers. */
+function indexedFile(file: DescFile): DescFile {
+  const { messageType, dependency, publicDependency } = file.proto;
+  const isWrapper = messageType.length === 0 && dependency.length === 1 && publicDependency.length === 1;
+  return (isWrapper ? file.dependencies[0] : undefined) ?? file;
 }
 
 function messagePaths(

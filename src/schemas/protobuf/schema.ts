@@ -16,9 +16,9 @@ export class ProtobufSchema implements ParsedSchema {
   readonly #registry: FileRegistry;
   readonly #file: DescFile;
 
-  constructor({ text, dependencies }: SchemaSource, strictness: Strictness) {
+  constructor({ text, dependencies, skipsMapEntries }: SchemaSource, strictness: Strictness) {
     const linker = new Linker(dependencies);
-    this.#proto = linker.read(FILE_NAME, text, strictness !== "stored");
+    this.#proto = linker.read(FILE_NAME, text, strictness !== "stored", skipsMapEntries);
     this.#registry = linker.registry(this.#proto.linked);
     this.#file = must(this.#registry.getFile(FILE_NAME), "the schema's file");
   }
