@@ -15,7 +15,6 @@ async function bundlePrograms() {
     ...readdirSync(join(base, "src/cli/main")).map((name) => `cli/main/${name}`),
     "cluster/node-process.ts",
     "cluster/member-worker.ts",
-    "host/real/tls-threads/tls-thread.ts",
     "kafka/log/work/record-jobs.ts",
     "kafka/security/sasl/salt-password.ts",
     "schemas/schema-jobs.ts",

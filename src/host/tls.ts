@@ -53,27 +53,24 @@ export interface StoreOrigin {
 
 export type ClientAuth = "required" | "requested" | "none";
 
-interface HandshakeOptions {
-  /** The time limit of the handshake. */
-  readonly timeoutMs: number;
-  /** The host may move the connection to one of so many threads, which then does its I/O and encryption. */
-  readonly threads?: number | undefined;
-}
-
-export interface TlsAcceptOptions extends HandshakeOptions {
+export interface TlsAcceptOptions {
   readonly credentials: TlsCredentials;
   /** With "requested", a client may present no certificate, but one that it presents must be trusted. */
   readonly clientAuth: ClientAuth;
+  /** The time limit of the handshake. */
+  readonly timeoutMs: number;
   /** A client whose first bytes are not TLS is served in plaintext instead of being refused. */
   readonly allowsPlaintext?: boolean;
 }
 
-export interface TlsConnectOptions extends HandshakeOptions {
+export interface TlsConnectOptions {
   readonly credentials: TlsCredentials;
   /** The host name or address that was connected to. */
   readonly serverName: string;
   /** Whether the server's certificate must be for `serverName`. */
   readonly verifiesHostName: boolean;
+  /** The time limit of the handshake. */
+  readonly timeoutMs: number;
 }
 
 export interface SecuredConnection {
@@ -90,7 +87,6 @@ export interface PeerCertificate {
   readonly subject: string;
   /** The end of its validity, in ms since the epoch. */
   readonly expiresMs: number;
-  readonly der: Uint8Array;
   /** Whether the certificate is for this host name or address. */
   isFor(host: string): boolean;
 }

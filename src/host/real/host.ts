@@ -17,7 +17,7 @@ import { realRandom } from "./random.ts";
 import { SendFile } from "./send-file.ts";
 import { threadedWrites } from "./sync-thread.ts";
 import { realThreads } from "./threads.ts";
-import { threadedTls } from "./tls-threads/threaded-tls.ts";
+import { realTls } from "./tls.ts";
 
 /** Matches Kafka's exit code when all log directories have failed, and ZooKeeper's ExitCode.UNEXPECTED_ERROR. */
 const EXIT_CODE_FAILED = 1;
@@ -60,7 +60,7 @@ export function realHost(options: RealHostOptions): RealHost {
     clock: realClock,
     timers,
     net: createNetwork(callbacks.enter, new ConnectionLimit(netLog), new SendFile(callbacks.enter, netLog)),
-    tls: threadedTls(callbacks.enter, netLog),
+    tls: realTls,
     disk,
     fileIdentity: realFileIdentity,
     http: realHttpClient({ disk, log, environment: process.env }),

@@ -29,7 +29,7 @@ const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: 60_000 };
 const END_LINGER_MS = 2000;
 
 /** Upper bound on `end`, however slowly the peer reads. */
-export const END_MS_MAX = 30_000;
+const END_MS_MAX = 30_000;
 
 /** For port 0: how many ephemeral ports to try until one is free on all of a host name's addresses. */
 const FREE_PORT_TRIES = 20;
@@ -221,21 +221,11 @@ const FRAME_START_BYTES = 4096;
 /** State shared by all connections of one host. */
 interface Shared {
   readonly enter: () => void;
-  readonly limit: Pick<ConnectionLimit, "opened" | "closed">;
+  readonly limit: ConnectionLimit;
   readonly sendFile: SendFile;
   /** One read buffer suffices, because each chunk is consumed within its callback. */
   readBuffer: Buffer | undefined;
 }
-
-/** Returns a function that makes connections of the descriptors that another thread has handed over, and still counts. */
-export function socketAdopter(): (fd: number) => SocketConnection {
-  const limit = { opened: ignore, closed: ignore };
-  const shared: Shared = { enter: ignore, limit, sendFile: new SendFile(ignore), readBuffer: undefined };
-  return (fd) =>
-    new SocketConnection(new Socket({ fd, allowHalfOpen: true, pauseOnCreate: true } as SocketConstructorOpts), shared);
-}
-
-function ignore(): void {}
 
 export class SocketConnection implements Connection {
   readonly remoteHost: string;
@@ -256,7 +246,6 @@ export class SocketConnection implements Connection {
   #ending = false;
   #error: Error | undefined;
   #fileSender: FileSender | undefined;
-  #successor: Connection | undefined;
 
   constructor(socket: Socket, shared: Shared, onClosed?: () => void) {
     this.remoteHost = plainAddress(socket.remoteAddress ?? "");
@@ -275,7 +264,7 @@ export class SocketConnection implements Connection {
   }
 
   get closed(): boolean {
-    return (this.#successor?.closed ?? true) && this.#socket.destroyed;
+    return this.#socket.destroyed;
   }
 
   get fileSender(): FileSender | undefined {
@@ -297,21 +286,6 @@ export class SocketConnection implements Connection {
       this.#error ??= explain(error);
       secure.destroy();
     });
-  }
-
-  /**
-   * Closes this descriptor, once `successor` has a duplicate of it. The connection counts as open until the returned
-   * function is called, and `destroy` and `reset` still end it.
-   */
-  handOver(successor: Connection): () => void {
-    this.#successor = successor;
-    this.#socket.destroy();
-    return () => this.#forget();
-  }
-
-  #forget(): void {
-    this.#shared.limit.closed();
-    this.#onClosed?.();
   }
 
   start(handlers: ConnectionHandlers): void {
@@ -356,7 +330,8 @@ export class SocketConnection implements Connection {
       this.#error = error;
     });
     this.#socket.on("close", () => {
-      if (this.#successor === undefined) this.#forget();
+      this.#shared.limit.closed();
+      this.#onClosed?.();
     });
   }
 
@@ -442,12 +417,10 @@ export class SocketConnection implements Connection {
   }
 
   destroy(): void {
-    this.#successor?.destroy();
     this.#socket.destroy();
   }
 
   reset(): void {
-    if (this.#successor !== undefined) return this.#successor.reset();
     (this.#transport ?? this.#socket).resetAndDestroy();
     if (this.#transport !== undefined) this.#socket.destroy();
   }

@@ -1,7 +1,7 @@
 import { availableParallelism } from "node:os";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
-import { SHARE_ENV, Worker, type ResourceLimits } from "node:worker_threads";
+import { SHARE_ENV, Worker } from "node:worker_threads";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import type { BoundedThread, ThreadLimits, ThreadProgram, Threads } from "../threads.ts";
 
@@ -36,7 +36,7 @@ function mapBytes(object, change) {
   return object;
 }
 
-load().then(({ program, serve }) => serve ? serve(parentPort) : parentPort.on("message", (input) => {
+load().then(({ program }) => parentPort.on("message", (input) => {
   const output = program.run(mapBytes(input, (bytes) => Buffer.from(bytes.buffer)));
   const copies = [];
   parentPort.postMessage(mapBytes(output, (bytes) => {
@@ -46,20 +46,6 @@ load().then(({ program, serve }) => serve ? serve(parentPort) : parentPort.on("m
   }), copies);
 })).then(() => parentPort.postMessage("loaded"));
 `;
-
-/**
- * The module exports a ThreadProgram as `program`, or a function `serve` that is given the thread's port. The thread's
- * first message is "loaded".
- */
-export function startWorker(module: URL, resourceLimits?: ResourceLimits): Worker {
-  return new Worker(MAIN, {
-    eval: true,
-    env: SHARE_ENV,
-    execArgv: [],
-    ...(resourceLimits && { resourceLimits }),
-    workerData: { path: fileURLToPath(module.href), url: module.href },
-  });
-}
 
 /** Starts threads on demand and reuses them. An idle thread does not keep the process alive. */
 export function realThreads(): Threads {
@@ -120,7 +106,13 @@ class Thread {
     this.url = module.href;
     this.#limits = limits;
     this.#onEnd = onEnd;
-    this.#worker = startWorker(module, limits && { maxOldGenerationSizeMb: limits.heapMb });
+    this.#worker = new Worker(MAIN, {
+      eval: true,
+      env: SHARE_ENV,
+      execArgv: [],
+      ...(limits && { resourceLimits: { maxOldGenerationSizeMb: limits.heapMb } }),
+      workerData: { path: fileURLToPath(module.href), url: module.href },
+    });
     this.#idleTimer = setTimeout(() => {
       if (this.isIdle) this.stop();
     }, IDLE_MS).unref();

@@ -1,7 +1,6 @@
 import { createHash, randomBytes } from "node:crypto";
-import { readdirSync, statSync } from "node:fs";
 import type { Socket } from "node:net";
-import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { EXPIRED, TestAuthority } from "../../../test/support/security/certificates.ts";
 import { BufferPool } from "../../lib/buffer-pool.ts";
 import { FrameDecoder } from "../../lib/frames.ts";
@@ -10,7 +9,6 @@ import type { Connection } from "../net.ts";
 import { World } from "../sim/world.ts";
 import type { SecuredConnection, TlsAcceptOptions, TlsConnectOptions } from "../tls.ts";
 import { realHost } from "./host.ts";
-import { ThreadConnection } from "./tls-threads/thread-connection.ts";
 
 const ca = await TestAuthority.create();
 const otherCa = await TestAuthority.create("Other CA");
@@ -27,23 +25,6 @@ interface Machine {
 }
 
 const real: Machine = { host: realHost({ logLevel: "silent" }), settle: (promise) => promise };
-
-/** Moves both ends of each connection to threads. */
-const threaded: Machine = {
-  ...real,
-  host: {
-    ...real.host,
-    tls: {
-      ...real.host.tls,
-      accept: (connection, options) => real.host.tls.accept(connection, { ...options, threads: 2 }),
-      connect: (connection, options) => real.host.tls.connect(connection, { ...options, threads: 2 }),
-    },
-  },
-};
-const onThisMachine = [
-  ["on the main thread", real],
-  ["on other threads", threaded],
-] as const;
 
 function simulated(): Machine {
   const world = new World({ seed: 1 });
@@ -87,7 +68,6 @@ function drain(connection: Connection): Promise<{ bytes: Buffer; error: Error | 
 
 describe.each([
   ["real", () => real],
-  ["threaded", () => threaded],
   ["simulated", simulated],
 ])("the %s host", (_name, create) => {
   test("carries data in order, and tells each side who the other is", async () => {
@@ -192,53 +172,47 @@ describe.each([
   });
 });
 
-test.each(onThisMachine)(
-  "%s, a TLS 1.3 client learns after its handshake that a certificate was required",
-  async (_name, machine) => {
-    const { connect } = await dial(machine, { clientAuth: "required" });
-    const { connection } = await connect();
-    expect((await drain(connection)).error).toMatchObject({ code: "ERR_TLS_CERTIFICATE_REQUIRED" });
-  },
-);
+test("a TLS 1.3 client learns after its handshake that a certificate was required", async () => {
+  const { connect } = await dial(real, { clientAuth: "required" });
+  const { connection } = await connect();
+  expect((await drain(connection)).error).toMatchObject({ code: "ERR_TLS_CERTIFICATE_REQUIRED" });
+});
 
-test.each(onThisMachine)(
-  "%s, a receiver of borrowed chunks that pauses often gets every byte, and a reset reaches it",
-  async (_name, machine) => {
-    const { accepted, connect } = await dial(machine);
-    const sender = (await connect()).connection;
-    const sent = randomBytes(4_000_000);
-    void drain(sender);
-    sender.write(sent);
-    const { connection } = await accepted;
-    const hash = createHash("sha1");
-    const memories = new Set<ArrayBufferLike>();
-    let [left, chunks, isPaused] = [sent.length, 0, false];
-    const error = await new Promise((close) => {
-      connection.start({
-        chunksAreBorrowed: true,
-        data: (chunk) => {
-          if (isPaused) close(new Error("data during a pause"));
-          hash.update(chunk);
-          memories.add(chunk.buffer);
-          left -= chunk.length;
-          if (left === 0) sender.reset();
-          if (++chunks % 7 !== 0) return;
-          isPaused = true;
-          connection.pause();
-          setImmediate(() => {
-            isPaused = false;
-            connection.resume();
-          });
-        },
-        close,
-      });
+test("a receiver of borrowed chunks that pauses often gets every byte, and a reset reaches it", async () => {
+  const { accepted, connect } = await dial(real);
+  const sender = (await connect()).connection;
+  const sent = randomBytes(4_000_000);
+  void drain(sender);
+  sender.write(sent);
+  const { connection } = await accepted;
+  const hash = createHash("sha1");
+  const memories = new Set<ArrayBufferLike>();
+  let [left, chunks, isPaused] = [sent.length, 0, false];
+  const error = await new Promise((close) => {
+    connection.start({
+      chunksAreBorrowed: true,
+      data: (chunk) => {
+        if (isPaused) close(new Error("data during a pause"));
+        hash.update(chunk);
+        memories.add(chunk.buffer);
+        left -= chunk.length;
+        if (left === 0) sender.reset();
+        if (++chunks % 7 !== 0) return;
+        isPaused = true;
+        connection.pause();
+        setImmediate(() => {
+          isPaused = false;
+          connection.resume();
+        });
+      },
+      close,
     });
-    expect(hash.digest("hex")).toBe(createHash("sha1").update(sent).digest("hex"));
-    expect(error).toMatchObject({ code: "ECONNRESET" });
-    // Only the records that arrive during a pause get memory of their own.
-    if (machine === real) expect(memories.size).toBeLessThan(chunks * 0.9);
-  },
-);
+  });
+  expect(hash.digest("hex")).toBe(createHash("sha1").update(sent).digest("hex"));
+  expect(error).toMatchObject({ code: "ECONNRESET" });
+  // Only the records that arrive during a pause get memory of their own.
+  expect(memories.size).toBeLessThan(chunks * 0.9);
+});
 
 test("large frames are decrypted in place, and survive pauses", async () => {
   const { accepted, connect } = await dial(real);
@@ -273,8 +247,8 @@ test("large frames are decrypted in place, and survive pauses", async () => {
   expect(inPlace).toBeGreaterThan(0);
 });
 
-test.each(onThisMachine)("%s, large and small writes of one turn arrive in order", async (_name, machine) => {
-  const { accepted, connect } = await dial(machine);
+test("large and small writes of one turn arrive in order", async () => {
+  const { accepted, connect } = await dial(real);
   const sender = (await connect()).connection;
   const sent = [300_000, 5, 3000, 3000, 2_000_000, 262_144, 7].map((bytes) => randomBytes(bytes));
   void drain(sender);
@@ -285,95 +259,16 @@ test.each(onThisMachine)("%s, large and small writes of one turn arrive in order
   expect(bytes.equals(Buffer.concat(sent))).toBe(true);
 });
 
-test.each(onThisMachine)(
-  "%s, a connection that is destroyed between large writes gives their buffers back",
-  async (_name, machine) => {
-    const { accepted, connect } = await dial(machine);
-    const sender = (await connect()).connection;
-    const closed = drain(sender);
-    const large = Buffer.alloc(4_000_000);
-    const taken = Array.from({ length: 20 }, () => new Promise((resolve) => sender.write(large, resolve)));
-    const { connection } = await accepted;
-    connection.start({ data: () => sender.destroy(), close: () => undefined });
-    await Promise.all(taken);
-    expect((await closed).error).toBeUndefined();
-  },
-);
-
-describe("a connection on another thread", () => {
-  async function pair() {
-    const { accepted, plain, connect } = await dial(threaded);
-    const [client, served] = [(await connect()).connection, (await accepted).connection];
-    expect([client, served]).toEqual([expect.any(ThreadConnection), expect.any(ThreadConnection)]);
-    return { client, served, plain };
-  }
-
-  test("holds its sender back while it is paused, and delays no other connection", async () => {
-    const [held, other] = [await pair(), await pair()];
-    const sent = randomBytes(40_000_000);
-    let drains = 0;
-    held.client.start({ data: () => undefined, drain: () => drains++, close: () => undefined });
-    const received = drain(held.served);
-    held.served.pause();
-    expect(held.client.write(sent)).toBe(false);
-    void drain(other.client);
-    other.client.write(sent);
-    other.client.end();
-    expect((await drain(other.served)).bytes.equals(sent)).toBe(true);
-    // The kernel's buffers take a few megabytes.
-    expect([held.client.bufferedBytes > sent.length / 2, drains]).toEqual([true, 0]);
-    held.served.resume();
-    await vi.waitFor(() => expect([held.client.bufferedBytes, drains]).toEqual([0, 1]), { timeout: 30_000 });
-    held.client.end();
-    expect((await received).bytes.equals(sent)).toBe(true);
-  });
-
-  test("reports the peer's end after its last bytes, and can still answer", async () => {
-    const { client, served } = await pair();
-    const answer = drain(client);
-    client.write(Buffer.from("question"));
-    client.end();
-    const events: string[] = [];
-    await new Promise((close) => {
-      served.start({
-        data: (chunk) => events.push(String(chunk)),
-        end: () => (events.push("end"), served.end()),
-        close,
-      });
-      served.pause();
-      setImmediate(() => served.resume());
-    });
-    expect([events, (await answer).error, client.closed]).toEqual([["question", "end"], undefined, true]);
-  });
-
-  test("is ended through the connection that it took over, even during the handshake", async () => {
-    const { served, plain } = await pair();
-    expect(plain.closed).toBe(false);
-    plain.reset();
-    expect((await drain(served)).error).toMatchObject({ code: "ECONNRESET" });
-
-    const early = await dial(threaded);
-    const connecting = early.connect();
-    early.plain.destroy();
-    await expect(connecting).rejects.toMatchObject({ code: "ECONNRESET" });
-  });
-
-  test("leaves no descriptor behind, however it ends", async () => {
-    const sockets = (): number =>
-      readdirSync("/proc/self/fd").filter((fd) =>
-        statSync(`/proc/self/fd/${fd}`, { throwIfNoEntry: false })?.isSocket(),
-      ).length;
-    const before = sockets();
-    const pairs = [await pair(), await pair(), await pair()];
-    const refused = await dial(threaded, { credentials: ca.credentials(stranger) });
-    await expect(refused.connect()).rejects.toMatchObject({ code: "ERR_TLS_UNTRUSTED" });
-    for (const [at, how] of (["end", "destroy", "reset"] as const).entries()) {
-      void drain(pairs[at].client);
-      pairs[at].served[how]();
-    }
-    // Only the four listeners remain.
-    await vi.waitFor(() => expect(sockets()).toBeLessThanOrEqual(before + 4), { timeout: 30_000 });
-  });
+test("a connection that is destroyed between large writes gives their buffers back", async () => {
+  const { accepted, connect } = await dial(real);
+  const sender = (await connect()).connection;
+  const closed = drain(sender);
+  const large = Buffer.alloc(4_000_000);
+  const taken = Array.from({ length: 20 }, () => new Promise((resolve) => sender.write(large, resolve)));
+  const { connection } = await accepted;
+  connection.start({ data: () => sender.destroy(), close: () => undefined });
+  await Promise.all(taken);
+  expect((await closed).error).toBeUndefined();
 });
 
 test("a damaged record closes the connection", async () => {

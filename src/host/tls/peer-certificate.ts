@@ -9,7 +9,6 @@ export function peerCertificate(certificate: X509Certificate): PeerCertificate {
   return {
     subject: subjectOf(certificate),
     expiresMs: Date.parse(certificate.validTo),
-    der: certificate.raw,
     isFor: (host) => isFor(certificate, host),
   };
 }

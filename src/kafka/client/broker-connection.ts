@@ -94,11 +94,10 @@ export class BrokerConnection {
     const timeoutMs = options.connectTimeoutMs;
     let connection = await host.net.connect({ host: options.host, port: options.port, timeoutMs });
     if (tls !== undefined) {
-      const { credentials, verifiesHostName, threads } = tls;
+      const { credentials, verifiesHostName } = tls;
       const [serverName, plain] = [options.host, connection];
       options.onHandshake?.(() => plain.destroy());
-      const settings = { credentials, serverName, verifiesHostName, timeoutMs, threads };
-      ({ connection } = await host.tls.connect(connection, settings));
+      ({ connection } = await host.tls.connect(connection, { credentials, serverName, verifiesHostName, timeoutMs }));
     }
     const opened = new BrokerConnection(host, options, connection);
     options.onHandshake?.(() => opened.close());

@@ -15,8 +15,6 @@ export interface ClientTls {
   /** Read for each new connection, so that a getter can supply reloaded certificates. */
   readonly credentials: TlsCredentials;
   readonly verifiesHostName: boolean;
-  /** odradek.ssl.threads */
-  readonly threads?: number;
 }
 
 export type Send = <A extends Api>(

@@ -62,7 +62,6 @@ interface Derived {
   readonly odradekSendfileEnable: boolean;
   readonly setAsideBytesMax: number | undefined;
   readonly diskReserveBytes: number | undefined;
-  readonly odradekSslThreads: number;
   readonly odradekProducerIdMinIdleMs: number;
   readonly odradekSslAllowWeakCertificates: boolean;
 }
@@ -187,10 +186,10 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
     diskReserveBytes: own.values.odradekDiskReserveBytes ?? undefined,
     setAsideBytesMax: own.values.odradekSetAsideMaxBytes ?? undefined,
     odradekProducerIdMinIdleMs: own.values.odradekProducerIdMinIdleMs,
-    odradekSslThreads: own.values.odradekSslThreads,
     odradekSslAllowWeakCertificates: own.values.odradekSslAllowWeakCertificates,
   };
-  return { config, warnings: reading.warnings.map((warning) => warning.message) };
+  // Both readings warn about the file's encoding.
+  return { config, warnings: [...new Set([...reading.warnings, ...own.warnings].map(({ message }) => message))] };
 }
 
 type Reading = ConfigReading<typeof brokerKeys>;

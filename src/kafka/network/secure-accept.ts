@@ -10,8 +10,6 @@ const HANDSHAKE_MS_MAX = 10_000;
 export interface ListenerTls {
   readonly credentials: TlsCredentials;
   readonly clientAuth: ClientAuth;
-  /** odradek.ssl.threads */
-  readonly threads?: number;
   /** Applies ssl.principal.mapping.rules to a certificate's subject. Throws if no rule matches. */
   principalNameOf(subject: string): string;
 }
@@ -22,11 +20,10 @@ export async function acceptTls(
   accepted: Connection,
   tls: ListenerTls,
 ): Promise<{ readonly connection: Connection; readonly principal: Principal }> {
-  const { credentials, clientAuth, threads } = tls;
+  const { credentials, clientAuth } = tls;
   const { connection, peer } = await host.tls.accept(accepted, {
     credentials,
     clientAuth,
-    threads,
     timeoutMs: HANDSHAKE_MS_MAX,
   });
   if (peer === undefined) return { connection, principal: ANONYMOUS };

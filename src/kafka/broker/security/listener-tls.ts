@@ -105,7 +105,6 @@ export class BrokerTls {
         get verifiesHostName() {
           return reloader.current.verifiesHostName;
         },
-        threads: this.#settings.config.odradekSslThreads,
         principalNameOf: (subject) => reloader.current.principalNameOf(subject),
       }
     );

@@ -29,7 +29,8 @@ export const ownKeys = {
   "odradek.ssl.threads": int(0, {
     min: 0,
     max: 16,
-    doc: "Threads that do the socket I/O and encryption of TLS connections, for a server with spare cores; with 0 the main thread does",
+    doc: "Number of threads for TLS connections",
+    noEffect: "a single event loop does this work",
   }),
   "odradek.sendfile.enable": boolean(true, {
     doc: "Whether bytes that were written or verified within odradek.scrubber.period.ms may go to plaintext consumers without another check; needs the scrubber",

@@ -67,7 +67,7 @@ export const serverKeys = {
     update: "cluster-wide",
     min: 1,
     doc: "Number of threads for socket I/O",
-    noEffect: `${oneLoop}; odradek.ssl.threads moves TLS connections off it`,
+    noEffect: oneLoop,
   }),
   "num.io.threads": int(8, {
     importance: "high",
