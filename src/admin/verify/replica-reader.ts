@@ -1,3 +1,4 @@
+import { buildFetch, FETCH_VERSIONS, readFetch } from "../../kafka/client/fetch-request.ts";
 import { isLeaderMoving, type KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { fetch } from "../../kafka/protocol/messages/fetch.ts";
@@ -9,8 +10,8 @@ import { splitBatches, type StoredBatch } from "./stored-batch.ts";
 
 /** With this replica id, followers answer too, up to their high watermark. Source: Request.DebuggingConsumerId. */
 const DEBUGGING_REPLICA_ID = -2;
-/** Earlier versions read only leaders, and later ones need topic ids. */
-const FETCH_VERSIONS = { first: 11, last: 12 } as const;
+/** Earlier versions read only leaders. */
+const FOLLOWER_VERSIONS = { ...FETCH_VERSIONS, first: 11 };
 const FETCH_BYTES = 1024 * 1024;
 const EARLIEST = -2;
 /** A follower learns the high watermark one fetch after its leader. */
@@ -110,21 +111,12 @@ export class ReplicaReader {
   /** Reads as read_committed where possible, because only then does the replica say which transactions it aborted. */
   async #fetch(isStable: boolean): Promise<number> {
     const { client } = this.#context;
-    const { topic, partition } = this.#at;
     const from = this.position;
-    const wanted = { partition, currentLeaderEpoch: -1, lastFetchedEpoch: -1, partitionMaxBytes: FETCH_BYTES };
-    const request = {
-      replicaId: DEBUGGING_REPLICA_ID,
-      maxWaitMs: 0,
-      minBytes: 0,
-      maxBytes: FETCH_BYTES,
-      isolationLevel: isStable ? 1 : 0,
-      topics: [{ topic, partitions: [{ ...wanted, fetchOffset: from }] }],
-      forgottenTopicsData: [],
-    };
-    const options = { channel: CHANNEL, versions: FETCH_VERSIONS };
-    const { response } = await client.send(this.broker, fetch, () => request, options);
-    const result = response.responses[0]?.partitions[0];
+    const wanted = [{ ...this.#at, offset: from, bytesMax: FETCH_BYTES }];
+    const query = { wanted, readCommitted: isStable, responseBytesMax: FETCH_BYTES, replicaId: DEBUGGING_REPLICA_ID };
+    const options = { channel: CHANNEL, versions: FOLLOWER_VERSIONS };
+    const { response } = await client.send(this.broker, fetch, () => buildFetch(query), options);
+    const [result] = readFetch(query, response);
     if (result === undefined) {
       if (response.throttleTimeMs <= 0) return response.errorCode || ErrorCode.UNKNOWN_SERVER_ERROR;
       await client.pause(response.throttleTimeMs);
@@ -138,10 +130,8 @@ export class ReplicaReader {
     this.highWatermark = result.highWatermark;
     const bound = isStable ? result.lastStableOffset : result.highWatermark;
     if (from >= bound) return from < result.highWatermark ? this.#fetch(false) : ErrorCode.NONE;
-    const bytes = Buffer.concat(result.records ?? []);
-    this.#context.onBytes(bytes.length);
-    const aborted = isStable ? (result.abortedTransactions ?? []) : undefined;
-    const { batches, isCorrupt } = splitBatches({ bytes, from, aborted });
+    this.#context.onBytes(result.bytes.length);
+    const { batches, isCorrupt } = splitBatches(result);
     this.#batches = batches.filter(({ baseOffset }) => baseOffset < bound).toReversed();
     const [last] = this.#batches;
     if (isCorrupt) this.stop = { kind: "corrupt" };

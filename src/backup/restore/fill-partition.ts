@@ -1,4 +1,5 @@
 import { brokerError, isLeaderMoving, type KafkaClient } from "../../kafka/client/kafka-client.ts";
+import { buildProduce, produceVersions, readProduce } from "../../kafka/client/produce-request.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { produce } from "../../kafka/protocol/messages/produce.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
@@ -39,8 +40,6 @@ const IN_FLIGHT_MAX = 5;
 const RETRY_MS = 100;
 /** How long the leader waits for its followers. */
 const BROKER_TIMEOUT_MS = 30_000;
-/** The first version with v2 batches. */
-const PRODUCE_VERSIONS = { first: 3 } as const;
 /** The partition's end is not where the batch belongs. */
 const MISPLACED = new Set<number>([
   ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
@@ -163,21 +162,15 @@ async function produceAt(
 ): Promise<Failure | undefined> {
   const { topic, partition } = target;
   const what = `failed to write offset ${offset} of ${topic}-${partition}`;
-  const request = {
-    transactionalId: null,
-    acks: -1,
-    timeoutMs: BROKER_TIMEOUT_MS,
-    topicData: [{ name: topic, partitionData: [{ index: partition, records: [batch] }] }],
-  };
+  const request = buildProduce(topic, [[partition, batch]], { acks: -1, timeoutMs: BROKER_TIMEOUT_MS });
   try {
     const leader = client.partition(target)?.leader ?? -1;
-    const { response } = await client.send(leader, produce, () => request, { channel, versions: PRODUCE_VERSIONS });
-    const result = must(response.responses[0]?.partitionResponses[0], "the result for the partition");
-    const { errorCode: code, baseOffset, errorMessage } = result;
+    const { response } = await client.send(leader, produce, () => request, { channel, versions: produceVersions() });
+    const { code, offset: baseOffset, message } = readProduce(response)(partition);
     if (code === ErrorCode.NONE && baseOffset === offset) return undefined;
     if (code === ErrorCode.NONE)
       return { error: new OperationalError("ERR_RESTORE", `${what}: it got offset ${baseOffset}`), retriable: true };
-    return { error: brokerError(what, code, errorMessage), retriable: isLeaderMoving(code) || MISPLACED.has(code) };
+    return { error: brokerError(what, code, message), retriable: isLeaderMoving(code) || MISPLACED.has(code) };
   } catch (error) {
     return { error: toError(error), retriable: client.isRetriable(error) };
   }

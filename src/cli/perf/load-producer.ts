@@ -1,6 +1,7 @@
 import type { Timer } from "../../host/clock.ts";
 import { Sleeper } from "../../host/wait.ts";
 import { brokerError, isLeaderMoving, type KafkaClient } from "../../kafka/client/kafka-client.ts";
+import { buildProduce, produceVersions, readProduce } from "../../kafka/client/produce-request.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { metadata } from "../../kafka/protocol/messages/metadata.ts";
 import { produce } from "../../kafka/protocol/messages/produce.ts";
@@ -63,14 +64,12 @@ interface Broker {
   unconfirmedBytes: number;
 }
 
+type Results = (partition: number) => { readonly code: number };
 type Sending = readonly (readonly [Partition, LoadBatch])[];
 
 /** A record's lengths, deltas and attributes, at their usual sizes. */
 export const RECORD_OVERHEAD_BYTES = 10;
 const CHANNEL = "produce";
-/** The first Produce versions that support v2 record batches and Zstandard. */
-const BATCHES_FROM = 3;
-const ZSTD_FROM = 7;
 /** With acks=0 nothing else would keep the unsent bytes from piling up in memory. */
 const CONFIRM_EVERY_BYTES = 1024 * 1024;
 
@@ -246,42 +245,38 @@ export class LoadProducer {
   }
 
   async #request(leader: number, sending: Sending): Promise<void> {
-    let codes: ReadonlyMap<number, number> | Error;
+    let results: Results | Error;
     try {
-      codes = await this.#produce(leader, sending);
+      results = await this.#produce(leader, sending);
     } catch (error) {
       if (!this.#client.isRetriable(error)) throw error;
-      codes = toError(error);
+      results = toError(error);
     }
     for (const [partition, batch] of sending) {
       partition.inFlight--;
-      if (codes instanceof Error) this.#retry(partition, batch, codes);
-      else this.#complete(partition, batch, codes.get(partition.index) ?? ErrorCode.UNKNOWN_SERVER_ERROR);
+      if (results instanceof Error) this.#retry(partition, batch, results);
+      else this.#complete(partition, batch, results(partition.index).code);
     }
     this.#broker(leader).inFlight--;
     this.#sendReady();
     this.#sleeper.wake();
   }
 
-  /** Returns the error code of each partition. */
-  async #produce(leader: number, sending: Sending): Promise<Map<number, number>> {
+  async #produce(leader: number, sending: Sending): Promise<Results> {
     const { topic, transactionalId, acks, codec, requestTimeoutMs: timeoutMs } = this.#settings;
-    const partitionData = sending.map(([partition, batch]) => ({
-      index: partition.index,
-      records: [this.#encode(partition, batch)],
-    }));
-    const request = { transactionalId, acks, timeoutMs, topicData: [{ name: topic, partitionData }] };
-    const options = { channel: CHANNEL, versions: { first: codec === Codec.zstd ? ZSTD_FROM : BATCHES_FROM } };
+    const batches = sending.map(([partition, batch]) => [partition.index, this.#encode(partition, batch)] as const);
+    const request = buildProduce(topic, batches, { transactionalId, acks, timeoutMs });
+    const options = { channel: CHANNEL, versions: produceVersions(codec) };
     this.requestCount++;
     if (acks !== 0) {
       const { response } = await this.#client.send(leader, produce, () => request, options);
-      return new Map(response.responses[0]?.partitionResponses.map(({ index, errorCode }) => [index, errorCode]));
+      return readProduce(response);
     }
     await this.#client.post(leader, produce, () => request, options);
     const broker = this.#broker(leader);
-    for (const { records } of partitionData) broker.unconfirmedBytes += records[0]?.length ?? 0;
+    for (const [, batch] of batches) broker.unconfirmedBytes += batch.length;
     if (broker.unconfirmedBytes >= CONFIRM_EVERY_BYTES) await this.#roundTrip(leader);
-    return new Map(partitionData.map(({ index }) => [index, ErrorCode.NONE]));
+    return () => ({ code: ErrorCode.NONE });
   }
 
   #encode(partition: Partition, batch: LoadBatch): Buffer {

@@ -1,3 +1,4 @@
+import { buildFetch, FETCH_VERSIONS, readFetch } from "../../kafka/client/fetch-request.ts";
 import { readFetched, type ConsumedRecord as FetchedRecord } from "../../kafka/client/fetched-batches.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
 import { partitionOffsets } from "../../kafka/client/partition-offsets.ts";
@@ -13,8 +14,6 @@ import { Refusal, type Session } from "./session.ts";
 
 const FETCH_BYTES = 1024 * 1024;
 const TOTAL_BYTES_MAX = 256 * 1024 * 1024;
-/** The versions that name topics and return v2 batches. */
-const FETCH_VERSIONS = { first: 4, last: 12 } as const;
 
 export function checkConsume(topic: string, options: ConsumeOptions): void {
   checkName("consume: topic", topic);
@@ -101,31 +100,20 @@ class TopicReader {
   /** Returns the next offset to read. */
   async #fetch({ topic, partition }: TopicPartition, from: number): Promise<number> {
     const { client } = this.#session;
-    const { response } = await client.send(
-      client.partition({ topic, partition })?.leader ?? -1,
-      fetch,
-      () => ({
-        maxWaitMs: 100,
-        minBytes: 1,
-        isolationLevel: this.#readCommitted ? 1 : 0,
-        topics: [{ topic, partitions: [{ partition, fetchOffset: from, partitionMaxBytes: FETCH_BYTES }] }],
-        forgottenTopicsData: [],
-      }),
-      { versions: FETCH_VERSIONS },
-    );
-    const result = must(response.responses[0]?.partitions[0], "the fetched partition");
+    const query = {
+      wanted: [{ topic, partition, offset: from, bytesMax: FETCH_BYTES }],
+      readCommitted: this.#readCommitted,
+      responseBytesMax: FETCH_BYTES,
+      wait: { bytesMin: 1, msMax: 100 },
+    };
+    const leader = client.partition({ topic, partition })?.leader ?? -1;
+    const { response } = await client.send(leader, fetch, () => buildFetch(query), { versions: FETCH_VERSIONS });
+    const result = must(readFetch(query, response)[0], "the fetched partition");
     if (result.errorCode !== ErrorCode.NONE) throw brokerError(`cannot read ${topic}-${partition}`, result.errorCode);
-    const bytes = Buffer.concat(result.records ?? []);
-    const { records, next, problem } = readFetched({
-      topic,
-      partition,
-      from,
-      bytes,
-      aborted: this.#readCommitted ? (result.abortedTransactions ?? []) : undefined,
-    });
+    const { records, next, problem } = readFetched(result);
     if (problem !== undefined) throw new Refusal("CORRUPT_MESSAGE", `cannot read ${topic}-${partition}: ${problem}`);
     for (const record of records) this.records.push(record);
-    this.#bytes += bytes.length;
+    this.#bytes += result.bytes.length;
     if (this.#bytes > TOTAL_BYTES_MAX)
       throw new UsageError(`consume: ${topic} holds more than 256 MiB: use a Kafka client`);
     return next;

@@ -4,14 +4,14 @@ import { errorCode, isOperational, OperationalError, toError } from "../../lib/e
 import type { Long } from "../../lib/long.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import type { Timer } from "../../host/clock.ts";
-import type { Decoded } from "../../codec/schema.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { fetch } from "../protocol/messages/fetch.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import type { Assignor } from "./assignors.ts";
+import { buildFetch, FETCH_VERSIONS, readFetch, type FetchedPartition } from "./fetch-request.ts";
 import { readFetched, type ConsumedRecord } from "./fetched-batches.ts";
 import { GroupMember, type Assignment } from "./group-member.ts";
-import { perTopic, type GroupMetadata } from "./group-offsets.ts";
+import type { GroupMetadata } from "./group-offsets.ts";
 import { brokerError, isLeaderMoving, type KafkaClient } from "./kafka-client.ts";
 import { partitionOffsets, type OffsetSpec } from "./partition-offsets.ts";
 
@@ -89,8 +89,6 @@ interface Consumed extends TopicPartition {
 const RETRY_MS = 100;
 /** How often a waiting poll checks for time-based work. */
 const CHECK_INTERVAL_MS = 1000;
-/** Needs v2 record batches, and validates positions by leader epoch (KIP-595). Later versions use topic IDs. */
-const FETCH_VERSIONS = { first: 4, last: 12 } as const;
 const CHANNEL = "fetch";
 const REQUEST_TIMEOUT_MS = 30_000;
 
@@ -503,9 +501,9 @@ export class Consumer {
   async #fetch(leader: number, states: readonly PartitionState[]): Promise<void> {
     const {
       readCommitted,
-      fetchBytesMin: minBytes,
-      fetchBytesMax: maxBytes,
-      fetchWaitMs: maxWaitMs,
+      fetchBytesMin,
+      fetchBytesMax,
+      fetchWaitMs,
       partitionBytesMax,
       requestTimeoutMs = REQUEST_TIMEOUT_MS,
     } = this.#options;
@@ -514,39 +512,26 @@ export class Consumer {
       topic: state.topic,
       partition: state.partition,
       position: must(state.position, "position"),
+      // Rounding affects only a committed offset beyond every log, which is out of range either way.
+      offset: Number(state.position),
+      bytesMax: partitionBytesMax,
+      lastFetchedEpoch: state.leaderEpoch,
     }));
+    const wait = { bytesMin: fetchBytesMin, msMax: fetchWaitMs };
+    const query = { wanted: requested, readCommitted, responseBytesMax: fetchBytesMax, wait };
     for (const { state } of requested) state.fetching = true;
     try {
-      const topics = perTopic(requested, ({ state, topic, partition, position }) => ({
-        partition,
-        currentLeaderEpoch: this.#client.partition({ topic, partition })?.leaderEpoch ?? -1,
-        // Rounding affects only a committed offset beyond every log, which is out of range either way.
-        fetchOffset: Number(position),
-        lastFetchedEpoch: state.leaderEpoch,
-        partitionMaxBytes: partitionBytesMax,
-      })).map(({ name: topic, partitions }) => ({ topic, partitions }));
-      const request = {
-        maxWaitMs,
-        minBytes,
-        maxBytes,
-        isolationLevel: readCommitted ? 1 : 0,
-        topics,
-        forgottenTopicsData: [],
-      };
+      const request = buildFetch(query, (at) => this.#client.partition(at)?.leaderEpoch ?? -1);
       const { response } = await this.#client.send(leader, fetch, () => request, {
         channel: CHANNEL,
-        timeoutMs: maxWaitMs + requestTimeoutMs,
+        timeoutMs: fetchWaitMs + requestTimeoutMs,
         versions: FETCH_VERSIONS,
       });
       if (response.errorCode !== ErrorCode.NONE)
         throw brokerError(`failed to fetch from broker ${leader}`, response.errorCode);
-      const results = new Map(
-        response.responses.flatMap(({ topic, partitions }) =>
-          partitions.map((partition) => [`${topic}-${partition.partitionIndex}`, partition] as const),
-        ),
-      );
-      for (const { state, position } of requested) {
-        const result = results.get(`${state.topic}-${state.partition}`);
+      const results = readFetch(query, response);
+      for (const [index, { state, position }] of requested.entries()) {
+        const result = results[index];
         // Skip partitions that were revoked or repositioned during the fetch.
         if (
           result !== undefined &&
@@ -590,14 +575,7 @@ export class Consumer {
         divergingEpoch.epoch,
       ];
     } else {
-      const aborted = this.#options.readCommitted ? (result.abortedTransactions ?? []) : undefined;
-      const bytes = result.records ?? [];
-      const { records, next, leaderEpoch, problem } = (this.#options.read ?? readFetched)({
-        ...state,
-        bytes: bytes.length === 1 ? must(bytes[0], "bytes") : Buffer.concat(bytes),
-        from: Number(position),
-        aborted,
-      });
+      const { records, next, leaderEpoch, problem } = (this.#options.read ?? readFetched)(result);
       state.position = next;
       state.leaderEpoch = leaderEpoch ?? state.leaderEpoch;
       state.buffered = records;
@@ -640,8 +618,6 @@ export class Consumer {
     this.#timers.add(timer);
   }
 }
-
-type FetchedPartition = Decoded<typeof fetch.response>["responses"][number]["partitions"][number];
 
 /** Error codes that retrying cannot fix. */
 const FATAL: ReadonlySet<string> = new Set([

@@ -2,16 +2,10 @@ import { toError } from "../../lib/error.ts";
 import type { Long } from "../../lib/long.ts";
 import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import { fetch } from "../protocol/messages/fetch.ts";
-import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { batchFirstTimestamp, batchIsTransactional, batchProducerId, wholeBatchSize } from "../records/batch.ts";
+import { buildFetch, FETCH_VERSIONS, readFetch, type FetchQuery, type FetchWanted } from "./fetch-request.ts";
 import { readFetched, type FetchedRecords } from "./fetched-batches.ts";
-import { perTopic } from "./group-offsets.ts";
 import type { KafkaClient } from "./kafka-client.ts";
-
-export interface FetchWanted extends TopicPartition {
-  readonly offset: number;
-  readonly bytesMax: number;
-}
 
 export interface FetchResult extends FetchedRecords {
   readonly bytes: number;
@@ -21,14 +15,9 @@ export interface FetchResult extends FetchedRecords {
   readonly transaction: { readonly producerId: number; readonly timestamp: Long } | undefined;
 }
 
-export interface FetchOnceOptions {
-  readonly readCommitted: boolean;
-  /** Per leader. The first batch of a response is returned whatever its size. */
-  readonly responseBytesMax: number;
-}
+/** The limit is per leader. */
+export type FetchOnceOptions = Pick<FetchQuery, "readCommitted" | "responseBytesMax">;
 
-/** Needs v2 record batches. Later versions use topic IDs. */
-const FETCH_VERSIONS = { first: 4, last: 12 } as const;
 /** Large responses must not delay metadata requests. */
 const CHANNEL = "fetch once";
 
@@ -67,45 +56,24 @@ async function fetchFrom(
   client: KafkaClient,
   leader: number,
   wanted: readonly FetchWanted[],
-  { readCommitted, responseBytesMax }: FetchOnceOptions,
+  options: FetchOnceOptions,
 ): Promise<(readonly [FetchWanted, FetchResult])[]> {
-  const topics = perTopic(wanted, ({ partition, offset, bytesMax }) => ({
-    partition,
-    currentLeaderEpoch: -1,
-    fetchOffset: offset,
-    lastFetchedEpoch: -1,
-    partitionMaxBytes: bytesMax,
-  })).map(({ name: topic, partitions }) => ({ topic, partitions }));
-  const request = {
-    maxWaitMs: 0,
-    minBytes: 0,
-    maxBytes: responseBytesMax,
-    isolationLevel: readCommitted ? 1 : 0,
-    topics,
-    forgottenTopicsData: [],
-  };
+  const query = { ...options, wanted };
+  const request = buildFetch(query);
   const { response } = await client.send(leader, fetch, () => request, { channel: CHANNEL, versions: FETCH_VERSIONS });
-  const reported = new Map(
-    response.responses.flatMap(({ topic, partitions }) =>
-      partitions.map((one) => [`${topic}-${one.partitionIndex}`, one] as const),
-    ),
-  );
-  const exhausted = [...reported.values()].every(({ records }) => (records ?? []).every(({ length }) => length === 0));
-  return wanted.map((one) => {
-    const { topic, partition, offset: from } = one;
-    const result = reported.get(`${topic}-${partition}`);
+  const reported = readFetch(query, response);
+  const exhausted = reported.every((result) => (result?.bytes.length ?? 0) === 0);
+  return wanted.map((one, index) => {
+    const result = reported[index];
     const code = response.errorCode || (result?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR);
     if (result === undefined || code !== ErrorCode.NONE) return [one, failed(one, errorName(code))];
-    const bytes = Buffer.concat(result.records ?? []);
-    const aborted = readCommitted ? (result.abortedTransactions ?? []) : undefined;
+    // A copy, so that a record that is kept does not hold the whole response.
+    const bytes = Buffer.from(result.bytes);
     const transaction =
       wholeBatchSize(bytes, 0, bytes.length) > 0 && batchIsTransactional(bytes, 0)
         ? { producerId: batchProducerId(bytes, 0), timestamp: batchFirstTimestamp(bytes, 0) }
         : undefined;
-    return [
-      one,
-      { ...readFetched({ topic, partition, bytes, from, aborted }), bytes: bytes.length, exhausted, transaction },
-    ];
+    return [one, { ...readFetched({ ...result, bytes }), bytes: bytes.length, exhausted, transaction }];
   });
 }
 

@@ -1,4 +1,4 @@
-import { assert, must } from "../../lib/assert.ts";
+import { assert } from "../../lib/assert.ts";
 import { errorCode, isOperational, OperationalError, toError } from "../../lib/error.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import type { Timer } from "../../host/clock.ts";
@@ -8,17 +8,11 @@ import { initProducerId } from "../protocol/messages/init-producer-id.ts";
 import { metadata as metadataApi } from "../protocol/messages/metadata.ts";
 import { produce } from "../protocol/messages/produce.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
-import {
-  addToSequence,
-  BATCH_HEADER_BYTES,
-  Codec,
-  NO_PRODUCER_EPOCH,
-  NO_PRODUCER_ID,
-  NO_SEQUENCE,
-} from "../records/batch.ts";
+import { addToSequence, BATCH_HEADER_BYTES, NO_PRODUCER_EPOCH, NO_PRODUCER_ID, NO_SEQUENCE } from "../records/batch.ts";
 import { buildBatch, type RecordToWrite } from "../records/build.ts";
 import { brokerError, isCoordinatorMoving, isLeaderMoving, type KafkaClient } from "./kafka-client.ts";
 import { partitionFor, StickyPartition } from "./partitioner.ts";
+import { buildProduce, produceVersions, readProduce, type ProduceResult } from "./produce-request.ts";
 
 export interface ProducerOptions {
   /** -1 waits for all in-sync replicas. With 0 there is no response, so offsets are unknown. */
@@ -117,9 +111,6 @@ export interface TransactionLink {
 }
 
 const NO_IDENTITY: Identity = { producerId: NO_PRODUCER_ID, producerEpoch: NO_PRODUCER_EPOCH };
-/** The first Produce versions that support v2 record batches and Zstandard. */
-const BATCHES_FROM = 3;
-const ZSTD_FROM = 7;
 /** An upper bound on a record's lengths, deltas and attributes. */
 const RECORD_OVERHEAD_BYTES = 21;
 const HEADER_OVERHEAD_BYTES = 10;
@@ -435,10 +426,7 @@ export class Producer {
     }
   }
 
-  async #attempt(
-    queue: Queue,
-    batch: Batch,
-  ): Promise<{ readonly code: number; readonly offset: number; readonly message: string | null }> {
+  async #attempt(queue: Queue, batch: Batch): Promise<ProduceResult> {
     const { acks, codec, requestTimeoutMs } = this.#options;
     const client = this.#client;
     const { leader = -1 } = client.partition(queue) ?? {};
@@ -454,32 +442,16 @@ export class Producer {
       batch.records.map(({ record }) => record),
       { codec, producerId, producerEpoch, baseSequence, transactional: transaction !== undefined },
     );
-    const request = {
-      transactionalId: transaction?.transactionalId ?? null,
-      acks,
-      timeoutMs: requestTimeoutMs,
-      topicData: [{ name: queue.topic, partitionData: [{ index: queue.partition, records: [records] }] }],
-    };
-    const options = {
-      channel: CHANNEL,
-      timeoutMs: requestTimeoutMs,
-      versions: { first: codec === Codec.zstd ? ZSTD_FROM : BATCHES_FROM },
-    };
+    const settings = { transactionalId: transaction?.transactionalId, acks, timeoutMs: requestTimeoutMs };
+    const request = buildProduce(queue.topic, [[queue.partition, records]], settings);
+    const options = { channel: CHANNEL, timeoutMs: requestTimeoutMs, versions: produceVersions(codec) };
     if (acks === 0) {
       await client.post(leader, produce, () => request, options);
       this.#posted.add(leader);
       return { code: ErrorCode.NONE, offset: -1, message: null };
     }
     const { response } = await client.send(leader, produce, () => request, options);
-    const result = must(
-      response.responses[0]?.partitionResponses[0],
-      `the result for ${queue.topic}-${queue.partition}`,
-    );
-    return {
-      code: result.errorCode,
-      offset: result.baseOffset,
-      message: result.recordErrors[0]?.batchIndexErrorMessage ?? result.errorMessage,
-    };
+    return readProduce(response)(queue.partition);
   }
 
   /** Gives the queue a producer ID if it has none. Sequence numbers restart at 0 with each new ID. */

@@ -1,5 +1,7 @@
+import { buildFetch, FETCH_VERSIONS, fetchErrorCode, readFetch } from "../../kafka/client/fetch-request.ts";
 import { readFetched } from "../../kafka/client/fetched-batches.ts";
 import { brokerError, type KafkaClient } from "../../kafka/client/kafka-client.ts";
+import { buildProduce, produceVersions, readProduce } from "../../kafka/client/produce-request.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { fetch } from "../../kafka/protocol/messages/fetch.ts";
 import { listOffsets } from "../../kafka/protocol/messages/list-offsets.ts";
@@ -77,24 +79,18 @@ export class Partition {
   }
 
   async read(from: number): Promise<Fetched> {
-    const { topic, partition } = this.#at;
-    const wanted = { partition, fetchOffset: from, lastFetchedEpoch: -1, partitionMaxBytes: FETCH_BYTES };
+    const { topic } = this.#at;
+    const wanted = [{ ...this.#at, offset: from, bytesMax: FETCH_BYTES }];
+    const query = { wanted, readCommitted: false, responseBytesMax: FETCH_BYTES, wait: { bytesMin: 1, msMax: 100 } };
     const { response } = await this.#client.sendToLeader(
       this.#at,
       fetch,
-      (_, currentLeaderEpoch) => ({
-        maxWaitMs: 100,
-        minBytes: 1,
-        maxBytes: FETCH_BYTES,
-        isolationLevel: 0,
-        topics: [{ topic, partitions: [{ ...wanted, currentLeaderEpoch }] }],
-        forgottenTopicsData: [],
-      }),
-      ({ errorCode, responses }) => errorCode || codeOf(responses[0]?.partitions[0]),
-      { versions: { first: 4, last: 12 }, firstBackoffMs: FIRST_BACKOFF_MS },
+      (_, leaderEpoch) => buildFetch(query, () => leaderEpoch),
+      fetchErrorCode,
+      { versions: FETCH_VERSIONS, firstBackoffMs: FIRST_BACKOFF_MS },
     );
-    const bytes = Buffer.concat(this.#succeeded("read", response.responses[0]?.partitions[0]).records ?? []);
-    const { records, next, problem } = readFetched({ topic, partition, bytes, from, aborted: undefined });
+    const fetched = this.#succeeded("read", readFetch(query, response)[0]);
+    const { records, next, problem } = readFetched(fetched);
     if (problem !== undefined) throw new OperationalError("CORRUPT_MESSAGE", `failed to read ${topic}: ${problem}`);
     return {
       records: records.map(({ offset, key, value }) => ({
@@ -103,7 +99,7 @@ export class Partition {
         value: value?.toString() ?? null,
       })),
       next,
-      turn: turnAfter(bytes),
+      turn: turnAfter(fetched.bytes),
     };
   }
 
@@ -112,7 +108,7 @@ export class Partition {
    * batch for a duplicate of that one and report success, so only reading the partition tells which happened.
    */
   async append(records: readonly TextRecord[], { epoch, sequence }: Turn): Promise<void> {
-    const { topic: name, partition: index } = this.#at;
+    const { topic, partition } = this.#at;
     const timestamp = Math.floor(this.#client.host.clock.wallMs());
     const batch = buildBatch(
       records.map(({ key, value }) => ({
@@ -125,17 +121,12 @@ export class Partition {
     const { response } = await this.#client.sendToLeader(
       this.#at,
       produce,
-      () => ({
-        transactionalId: null,
-        acks: -1,
-        timeoutMs: REPLICATION_MS_MAX,
-        topicData: [{ name, partitionData: [{ index, records: [batch] }] }],
-      }),
-      ({ responses }) => codeOf(responses[0]?.partitionResponses[0]),
-      { channel: "write", versions: { first: 3 }, firstBackoffMs: FIRST_BACKOFF_MS },
+      () => buildProduce(topic, [[partition, batch]], { acks: -1, timeoutMs: REPLICATION_MS_MAX }),
+      (produced) => readProduce(produced)(partition).code,
+      { channel: "write", versions: produceVersions(), firstBackoffMs: FIRST_BACKOFF_MS },
     );
-    const result = response.responses[0]?.partitionResponses[0];
-    if (!TURN_TAKEN.has(codeOf(result))) this.#succeeded("write to", result);
+    const { code } = readProduce(response)(partition);
+    if (code !== ErrorCode.NONE && !TURN_TAKEN.has(code)) throw brokerError(`failed to write to topic ${topic}`, code);
   }
 
   #succeeded<Result extends { readonly errorCode: number }>(action: string, result: Result | undefined): Result {
