@@ -1,4 +1,4 @@
-import { isOperational } from "../lib/error.ts";
+import { ignoreOperational, isOperational } from "../lib/error.ts";
 import type { Timers } from "./clock.ts";
 import type { Disk, DiskSpace } from "./disk.ts";
 import { within } from "./wait.ts";
@@ -35,7 +35,7 @@ export class SpaceProbe {
     if (known !== undefined) return known;
     const space = this.#disk
       .space(path)
-      .catch(() => undefined)
+      .catch(ignoreOperational)
       .finally(() => this.#pending.delete(path));
     const bounded = within(this.#timers, WAIT_MS_MAX, space);
     this.#pending.set(path, bounded);

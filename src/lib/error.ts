@@ -101,8 +101,8 @@ export function ignoreCodes(...codes: readonly string[]): (error: unknown) => un
  * Resolves when `promise` settles, and marks its rejection as handled. Only for a promise whose error reaches someone
  * else, such as the previous task of a queue, or a read-ahead that is awaited later.
  */
-export function settled(promise: Promise<unknown>): Promise<unknown> {
-  return promise.catch(() => undefined);
+export function settled(promise: Promise<unknown> | undefined): Promise<unknown> {
+  return promise?.catch(() => undefined) ?? Promise.resolve();
 }
 
 /** The error's message, with a remedy added for a system error. */

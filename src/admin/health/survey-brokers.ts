@@ -7,7 +7,7 @@ import { apiVersions } from "../../kafka/protocol/messages/api-versions.ts";
 import { describeQuorum } from "../../kafka/protocol/messages/kraft-admin.ts";
 import { formatAddress, sameAddress, type Address } from "../../lib/address.ts";
 import { BUILD_CONFIG, validBuild } from "../../lib/build.ts";
-import { errorCode } from "../../lib/error.ts";
+import { errorCode, ignoreOperational } from "../../lib/error.ts";
 import { unnamedBuild } from "./builds.ts";
 import {
   REPLICATION_KEYS,
@@ -37,7 +37,7 @@ export interface BrokerResponse extends PortFacts {
   readonly metadata: ClusterMetadata | undefined;
 }
 
-/** Asks particular addresses, each once, where a KafkaClient would ask any broker. No method rejects. */
+/** Asks particular addresses, each once, where a KafkaClient would ask any broker. Only a bug makes a method reject. */
 export class BrokerProbes {
   readonly security: ClientSecurity | undefined;
   readonly #host: Host;
@@ -85,10 +85,11 @@ export class BrokerProbes {
     return this.#with(at, async (client) => {
       const { topics } = await takeSnapshot(client);
       const resources = withConfigs ? topics.map(({ name }) => ({ type: "topic" as const, name })) : [];
-      const configs = await new ClusterAdmin(client).describeConfigs(resources, { synonyms: false }).catch(() => []);
+      const admin = new ClusterAdmin(client);
+      const configs = await admin.describeConfigs(resources, { synonyms: false }).catch(ignoreOperational);
       return topics.map(({ name, partitions }, index) => ({
         name,
-        minInsyncReplicas: replicationSettings(configs[index]?.entries ?? [])["min.insync.replicas"],
+        minInsyncReplicas: replicationSettings(configs?.[index]?.entries ?? [])["min.insync.replicas"],
         partitions,
       }));
     });
@@ -138,8 +139,8 @@ export class BrokerProbes {
     });
     try {
       return await work(client);
-    } catch {
-      return undefined;
+    } catch (error) {
+      return ignoreOperational(error);
     } finally {
       await client.close();
     }

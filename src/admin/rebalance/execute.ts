@@ -2,7 +2,7 @@ import { outcomeText } from "../../kafka/client/cluster-admin.ts";
 import { replicasOn } from "../../kafka/client/log-dirs.ts";
 import { alterReassignments, listReassignments, type ReassignmentFailure } from "../../kafka/client/reassignments.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { ignoreOperational, OperationalError } from "../../lib/error.ts";
 import { someOf } from "../../lib/wording.ts";
 import type { Admin } from "../admin.ts";
 import { comparePartitions, electPartitionLeaders, partitionName } from "../partitions.ts";
@@ -188,7 +188,7 @@ export class Mover {
         .filter((id) => live.has(id))
         .map(async (id) => {
           // The sizes only feed the display, so a broker that does not respond is no failure.
-          for (const replica of await replicasOn(this.#admin.client, id, options).catch(() => []))
+          for (const replica of (await replicasOn(this.#admin.client, id, options).catch(ignoreOperational)) ?? [])
             copied.set(`${partitionName(replica)}:${id}`, replica.bytes);
         }),
     );

@@ -6,6 +6,7 @@ import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { batchIsControl, batchLastOffset, wholeBatchSize } from "../../kafka/records/batch.ts";
 import { must } from "../../lib/assert.ts";
 import { fetchPartition, type Fetched } from "../../kafka/client/fetch-partition.ts";
+import { settled } from "../../lib/error.ts";
 import { readBounds } from "../cluster-reads.ts";
 import type { PartitionCopy } from "../format/manifest.ts";
 import { readLastBatch } from "../format/record-files.ts";
@@ -134,7 +135,7 @@ export class Copier {
         await this.#transfer.pace(fetched.bytes.length);
         if (batches.next < end && batches.problem === undefined) reading = read(batches.next);
         // A failed write abandons this request.
-        reading?.catch(() => undefined);
+        void settled(reading);
         if (mayMissTombstones && batches.records + batches.skipped < batches.next - from) copy.mayLackTombstones = true;
         await writer.append(batches);
         buffers.release(fetched.bytes);

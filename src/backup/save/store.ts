@@ -4,7 +4,7 @@ import { makeDirectoryDurably } from "../../host/durable-directory.ts";
 import { syncFile } from "../../host/durable-file.ts";
 import type { Host } from "../../host/host.ts";
 import { extendCrc32c } from "../../kafka/records/crc.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { ignoreOperational, OperationalError } from "../../lib/error.ts";
 import { forEach } from "../../lib/for-each.ts";
 import {
   encodeJson,
@@ -84,7 +84,7 @@ export class Store {
   }
 
   async close(): Promise<void> {
-    await this.#checkpoints.catch(() => undefined);
+    await this.#checkpoints.catch(ignoreOperational);
     await this.#lock.release();
   }
 

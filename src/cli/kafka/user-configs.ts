@@ -9,7 +9,7 @@ import {
   ITERATIONS_MIN,
   saltPassword,
 } from "../../kafka/security/sasl/scram-credential.ts";
-import { UsageError } from "../../lib/error.ts";
+import { ignoreOperational, UsageError } from "../../lib/error.ts";
 
 /** SCRAM credentials in kafka-configs.sh. Source of the outputs: ConfigCommand.scala of Apache Kafka 2.7.1. */
 
@@ -24,7 +24,8 @@ export function credentialsLine({ user, credentials, error }: ScramUser): string
 export function parseUserConfigs(text: string, option: string): Map<string, string> {
   try {
     return parseConfigs(text, option);
-  } catch {
+  } catch (error) {
+    ignoreOperational(error);
     throw new UsageError(`${option}: expected name=value pairs, with a credential in brackets: SCRAM-SHA-512=[...]`);
   }
 }

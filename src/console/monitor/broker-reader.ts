@@ -8,6 +8,7 @@ import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { listOffsets } from "../../kafka/protocol/messages/list-offsets.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import type { Address } from "../../lib/address.ts";
+import { ignoreOperational } from "../../lib/error.ts";
 
 export interface LogDirectory {
   readonly path: string;
@@ -53,9 +54,9 @@ export class BrokerReader {
         return await this.#client.metadata(topics);
       }
       return await metadataFrom(this.#client, id, topics);
-    } catch {
+    } catch (error) {
       await this.disconnect();
-      return undefined;
+      return ignoreOperational(error);
     }
   }
 
@@ -72,13 +73,13 @@ export class BrokerReader {
       timestamp: LATEST,
     }));
     try {
-      const [{ response }, directories] = await Promise.all([
+      const [{ response }, directories = []] = await Promise.all([
         client.send(id, listOffsets, () => ({ replicaId: -1, isolationLevel: 0, topics }), {
           ...STORAGE,
           versions: { first: 1 },
         }),
         // A user who may not describe the cluster still gets record rates.
-        logDirsOf(client, id, STORAGE).catch(() => []),
+        logDirsOf(client, id, STORAGE).catch(ignoreOperational),
       ]);
       const offsets = new Map<string, number>();
       for (const { name: topic, partitions } of response.topics)
@@ -101,8 +102,8 @@ export class BrokerReader {
           ),
         })),
       };
-    } catch {
-      return undefined;
+    } catch (error) {
+      return ignoreOperational(error);
     }
   }
 

@@ -1,5 +1,5 @@
 import type { Timer } from "../../host/clock.ts";
-import { toError } from "../../lib/error.ts";
+import { settled, toError } from "../../lib/error.ts";
 import type { StorageReading } from "./broker-reader.ts";
 import { changesBetween, withChanges, type Change, type TimelineEvent } from "./events.ts";
 import type { Sample } from "./sample.ts";
@@ -66,7 +66,7 @@ export class ClusterMonitor {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#timer?.cancel();
-    await this.#round?.catch(() => undefined);
+    await settled(this.#round);
     await this.#sampler.close();
   }
 

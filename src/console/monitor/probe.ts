@@ -4,13 +4,12 @@ export class Probe<T> {
   value: T | undefined;
   #pending: Promise<void> | undefined;
 
-  /** Resolves with the answer's arrival, or at once if the last question is still open. `ask` must not reject. */
+  /** Resolves with the answer's arrival, or at once if the last question is still open. Rejects if `ask` does. */
   refresh(ask: () => Promise<T | undefined>): Promise<void> {
     if (this.#pending !== undefined) return Promise.resolve();
-    this.#pending = (async () => {
-      this.value = await ask();
-      this.#pending = undefined;
-    })();
+    this.#pending = ask()
+      .then((value) => void (this.value = value))
+      .finally(() => (this.#pending = undefined));
     return this.#pending;
   }
 

@@ -5,6 +5,7 @@ import { within } from "../../host/wait.ts";
 import type { ClusterMetadata } from "../../kafka/client/kafka-client.ts";
 import type { Reassignment } from "../../kafka/client/reassignments.ts";
 import { sameAddress, type Address } from "../../lib/address.ts";
+import { ignoreOperational, OperationalError } from "../../lib/error.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { BrokerReader, type Connect, type StorageReading } from "./broker-reader.ts";
 import { readMember, readMemberId, type MemberReading } from "./members.ts";
@@ -144,10 +145,10 @@ export class Sampler {
   async #askSeeds(): Promise<void> {
     const asked = this.#seeds.map(async ({ reader, view }) => {
       await view.refresh(() => reader.metadata(undefined, []));
-      if (view.value === undefined) throw new Error("no response");
+      if (view.value === undefined) throw new OperationalError("BROKER_NOT_AVAILABLE", "no response");
       return view.value;
     });
-    const first = Promise.any(asked).catch(() => undefined);
+    const first = Promise.any(asked).catch(({ errors }: AggregateError) => errors.forEach(ignoreOperational));
     const found = await within(this.#options.host.timers, this.#isFirst ? TIMEOUT_MS : PATIENCE_MS, first);
     if (found === undefined) return;
     await this.#register(found);

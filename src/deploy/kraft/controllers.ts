@@ -2,6 +2,7 @@ import { QUORUM_REQUEST, quorumOf } from "../../admin/health/quorum.ts";
 import { NegotiatedConnection } from "../../kafka/client/api-negotiation.ts";
 import { apiVersions } from "../../kafka/protocol/messages/api-versions.ts";
 import { describeQuorum } from "../../kafka/protocol/messages/kraft-admin.ts";
+import { ignoreOperational } from "../../lib/error.ts";
 import type { ClusterView, ControllerView } from "../survey/facts.ts";
 import type { Reach } from "../survey/reach.ts";
 
@@ -51,7 +52,7 @@ export async function viewControllers(
     [...new Set([...listed, ...addresses])].map((address) =>
       withController(reach, address, viewOf).then(
         (view) => [[address, view] as const],
-        () => [],
+        (error: unknown) => ignoreOperational(error) ?? [],
       ),
     ),
   );

@@ -1,7 +1,7 @@
 import { createReadStream } from "node:fs";
 import { sleep } from "../../host/wait.ts";
 import { must } from "../../lib/assert.ts";
-import { errorCode, OperationalError, toError } from "../../lib/error.ts";
+import { errorCode, ignoreOperational, OperationalError, toError } from "../../lib/error.ts";
 import { joined, multiline, type Printable } from "../../lib/printable.ts";
 import { attemptAction } from "../kraft/actions.ts";
 import { SERVICES, STEP_SECONDS_MAX } from "../layout.ts";
@@ -169,7 +169,7 @@ export class Executor {
       if (isReversible(update)) await this.#change(place, "cleaning up", confirmScript(spec));
       return this.#report(place, update.start.length > 0 ? "up" : "done");
     }
-    const log = await journalSince(ssh, update.start, since).catch(() => []);
+    const log = (await journalSince(ssh, update.start, since).catch(ignoreOperational)) ?? [];
     const outcome = isReversible(update) ? await this.#undo(update) : "Nothing on it was changed.";
     throw deployError([
       multiline(`${placeText(place)} did not come up: ${reason}`),

@@ -54,8 +54,8 @@ async function brokerView(reach: Reach, at: Address): Promise<BrokerView | undef
       brokers: brokers.map(({ nodeId: id, host: address }) => ({ id, address })).toSorted((a, b) => a.id - b.id),
       topics: topics.map(({ name, partitions }) => ({ name, minInsyncReplicas: undefined, partitions })),
     };
-  } catch {
-    return undefined;
+  } catch (error) {
+    return ignoreOperational(error);
   } finally {
     await client.close();
   }

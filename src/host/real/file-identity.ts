@@ -1,4 +1,5 @@
 import { readFile, stat } from "node:fs/promises";
+import { ignoreOperational } from "../../lib/error.ts";
 import type { FileIdentity } from "../file-identity.ts";
 
 /** Unlike /etc/machine-id, the boot id is not on the disk, so a cloned image does not share it. */
@@ -9,7 +10,7 @@ export const realFileIdentity: FileIdentity = async (path) => {
     const bootId = (await readFile(BOOT_ID, "latin1")).trim();
     const { dev, ino } = await stat(path, { bigint: true });
     return bootId === "" ? undefined : `${bootId}:${dev}:${ino}`;
-  } catch {
-    return undefined;
+  } catch (error) {
+    return ignoreOperational(error);
   }
 };

@@ -2,7 +2,7 @@ import { availableParallelism } from "node:os";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { SHARE_ENV, Worker } from "node:worker_threads";
-import { errorCode, OperationalError } from "../../lib/error.ts";
+import { errorCode, OperationalError, settled } from "../../lib/error.ts";
 import type { BoundedThread, ThreadLimits, ThreadProgram, Threads } from "../threads.ts";
 
 /** A thread that is idle for this long exits. That frees its memory, but the next one must compile its code again. */
@@ -82,7 +82,7 @@ export function boundedThread(module: URL, limits: ThreadLimits): BoundedThread 
         thread ??= new Thread(module, forget, limits);
         return thread.run(input);
       });
-      last = result.catch(() => undefined);
+      last = settled(result);
       return result;
     },
     close() {

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { toError } from "../../lib/error.ts";
+import { ignoreOperational, toError } from "../../lib/error.ts";
 import type { Timer } from "../clock.ts";
 import { Condition } from "../condition.ts";
 import type { Host } from "../host.ts";
@@ -49,7 +49,7 @@ export class Reloader<T> {
     return this.#current;
   }
 
-  /** Looks for changes now. Never rejects. */
+  /** Looks for changes now. Rejects only for a bug. */
   refresh(): Promise<void> {
     return (this.#last = this.#last.then(() => this.#reload()));
   }
@@ -97,6 +97,8 @@ const RETRY_MS = 60_000;
 async function fingerprintOf<T>(options: ReloaderOptions<T>): Promise<string> {
   const { settings, paths } = options.inputs();
   const hash = createHash("sha256").update(settings);
-  for (const path of paths) hash.update(await options.host.disk.readFile(path, STORE_BYTES_MAX).catch(() => "missing"));
+  // Node takes a path with a NUL for a bug of the caller. Loading reports it, like any other unreadable file.
+  for (const path of paths.filter((one) => !one.includes("\0")))
+    hash.update((await options.host.disk.readFile(path, STORE_BYTES_MAX).catch(ignoreOperational)) ?? "missing");
   return hash.digest("hex");
 }

@@ -2,7 +2,7 @@ import type { Decoded, Input } from "../../codec/schema.ts";
 import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
 import { Sleeper } from "../../host/wait.ts";
-import { isOperational, OperationalError, toError } from "../../lib/error.ts";
+import { isOperational, OperationalError, settled, toError } from "../../lib/error.ts";
 import type { Api } from "../protocol/api.ts";
 import type { Link, PeerLink } from "./peer-link.ts";
 
@@ -51,7 +51,7 @@ export class ControllerLink {
     isNotController: (response: Decoded<A["response"]>) => boolean,
   ): Promise<Decoded<A["response"]>> {
     const result = this.#last.then(() => this.#exchange(api, version, request, isNotController));
-    this.#last = result.catch(() => undefined);
+    this.#last = settled(result);
     return result;
   }
 

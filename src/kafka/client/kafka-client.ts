@@ -4,7 +4,7 @@ import type { Host } from "../../host/host.ts";
 import { Backoff, Sleeper } from "../../host/wait.ts";
 import { formatAddress, type Address } from "../../lib/address.ts";
 import { must } from "../../lib/assert.ts";
-import { errorCode, isOperational, OperationalError } from "../../lib/error.ts";
+import { errorCode, ignoreOperational, isOperational, OperationalError } from "../../lib/error.ts";
 import { ERR_NATIVE_MODULE } from "../../lib/native-module.ts";
 import type { Api } from "../protocol/api.ts";
 import { ErrorCode, errorName } from "../protocol/error-codes.ts";
@@ -354,7 +354,7 @@ export class KafkaClient {
     for (const abort of waiting) abort(closedError());
     const connections = [...this.#connections.values()];
     this.#connections.clear();
-    for (const connecting of connections) await connecting.then((connection) => connection.close(), ignored);
+    for (const opening of connections) await opening.then((connection) => connection.close(), ignoreOperational);
   }
 
   async #locate(id: number): Promise<Address> {
@@ -538,8 +538,4 @@ function describeKey(key: CoordinatorKey): string {
 
 function closedError(): OperationalError {
   return new OperationalError("ECONNABORTED", "the client was closed locally");
-}
-
-function ignored(): void {
-  // A connection that failed to open needs no closing.
 }

@@ -1,4 +1,5 @@
 import type { Disk } from "../../host/disk.ts";
+import { ignoreOperational } from "../../lib/error.ts";
 import { decodeProperties, placeOf, quoteProperty, type Properties, type Property } from "../../lib/properties.ts";
 import { brokerKeys } from "./broker-keys.ts";
 import { splitList } from "./listeners.ts";
@@ -64,7 +65,7 @@ async function storedId(disk: Files, properties: Properties): Promise<number | u
     const id = await disk
       .readFile(path)
       .then((bytes) => decodeProperties(bytes, path).get("broker.id")?.value)
-      .catch(() => undefined);
+      .catch(ignoreOperational);
     if (id !== undefined) return Number(id);
   }
   return undefined;

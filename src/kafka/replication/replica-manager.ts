@@ -2,7 +2,7 @@ import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
-import { errorCode, isOperational, toError } from "../../lib/error.ts";
+import { errorCode, isOperational, settled, toError } from "../../lib/error.ts";
 import { forEach } from "../../lib/for-each.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import type { LogManager } from "../log/manager/log-manager.ts";
@@ -529,7 +529,7 @@ export class ReplicaManager {
 
   #serialized<T>(task: () => Promise<T>): Promise<T> {
     const result = this.#lastRequest.then(task);
-    this.#lastRequest = result.catch(() => undefined);
+    this.#lastRequest = settled(result);
     return result;
   }
 }

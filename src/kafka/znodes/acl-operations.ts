@@ -1,5 +1,5 @@
 import { must } from "../../lib/assert.ts";
-import { errorCode, OperationalError, toError } from "../../lib/error.ts";
+import { errorCode, ignoreOperational, OperationalError, toError } from "../../lib/error.ts";
 import {
   aclOf,
   byPattern,
@@ -171,8 +171,8 @@ export function isValidPath(path: string): boolean {
   try {
     checkPath(path);
     return true;
-  } catch {
-    return false;
+  } catch (error) {
+    return ignoreOperational(error) ?? false;
   }
 }
 

@@ -1,4 +1,5 @@
 import { formatAddress } from "../../../lib/address.ts";
+import { ignoreOperational } from "../../../lib/error.ts";
 import { Checkup } from "../../monitor/checkup.ts";
 import { ClusterMonitor } from "../../monitor/monitor.ts";
 import { RebalanceJobs } from "../../monitor/rebalance-jobs.ts";
@@ -36,9 +37,8 @@ export function services(context: ConsoleContext): Services {
   const znodes =
     zookeeper &&
     new ZnodeBrowser(host, zookeeper.servers.map(formatAddress).join(",") + zookeeper.chroot, zookeeperSecurity);
-  context.closed.addEventListener(
-    "abort",
-    () => void Promise.allSettled([monitor.close(), jobs.close(), znodes?.close()]),
+  context.closed.addEventListener("abort", () =>
+    [monitor, jobs, znodes].forEach((service) => void service?.close().catch(ignoreOperational)),
   );
   return { monitor, checkup: new Checkup(host, target), jobs, znodes };
 }

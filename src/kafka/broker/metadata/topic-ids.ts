@@ -1,4 +1,5 @@
 import { ZERO_UUID } from "../../../codec/model.ts";
+import { ignoreOperational } from "../../../lib/error.ts";
 import { decodeTopic } from "../../znodes/topic.ts";
 import { topicId } from "../../znodes/topic-id.ts";
 import { paths } from "../../znodes/paths.ts";
@@ -57,7 +58,8 @@ export class TopicIds {
 
   /** Caches ids before clients ask, when ZooKeeper may be down. A lookup that fails is repeated on first use. */
   async prefetch(topics: readonly string[]): Promise<void> {
-    await Promise.allSettled(topics.filter((topic) => !this.#ids.has(topic)).map((topic) => this.idOf(topic)));
+    const lookups = topics.filter((topic) => !this.#ids.has(topic)).map((topic) => this.idOf(topic));
+    for (const one of await Promise.allSettled(lookups)) if (one.status === "rejected") ignoreOperational(one.reason);
   }
 
   /** Undefined until `idOf` has found it. */

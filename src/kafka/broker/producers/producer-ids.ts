@@ -1,3 +1,4 @@
+import { ignoreOperational } from "../../../lib/error.ts";
 import { allocateProducerIdBlock } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 
@@ -23,7 +24,7 @@ export class ProducerIds {
   /** Claims a block in the background if few ids are left. A failure surfaces in `next` once none are. */
   reserve(): void {
     const left = this.#blocks.reduce((sum, { next, last }) => sum + last - next + 1, 0);
-    if (left < RESERVED_IDS_MIN) this.#claim().catch(() => undefined);
+    if (left < RESERVED_IDS_MIN) this.#claim().catch(ignoreOperational);
   }
 
   /** Rejects if a new block is needed and ZooKeeper is unavailable. */

@@ -1,3 +1,4 @@
+import { settled } from "../../../lib/error.ts";
 import type { LogContext, LogPath } from "../log-context.ts";
 import type { CoalescingWriter } from "../files/coalescing-writer.ts";
 import type { SegmentList } from "../segments/segment-list.ts";
@@ -56,7 +57,7 @@ export class Flusher {
 
   /** Resolves when the flush in progress, if any, has succeeded or failed. */
   async settled(): Promise<void> {
-    await this.#running?.catch(() => undefined);
+    await settled(this.#running);
   }
 
   /** Called after the log is truncated to `endOffset`. */

@@ -1,4 +1,5 @@
 import { must } from "../../../lib/assert.ts";
+import { settled } from "../../../lib/error.ts";
 import {
   batchBaseOffset,
   batchIsControl,
@@ -164,7 +165,7 @@ export class CleanerPass {
           isSwapping = true;
           swapping = this.#swap(sources, cleaned);
           // An error is thrown where the swap is awaited.
-          swapping.catch(() => undefined);
+          void settled(swapping);
         } finally {
           if (!isSwapping) await this.#discard(cleaned);
         }

@@ -1,3 +1,4 @@
+import { settled } from "../../../lib/error.ts";
 import {
   batchBaseOffset,
   batchCodec,
@@ -77,7 +78,7 @@ export class PassReader {
           bytesMin = nextSize;
           ahead = incomplete || position + whole === end ? undefined : read(position + whole, bytesMin);
           // An error is thrown where the read is awaited.
-          ahead?.catch(() => undefined);
+          void settled(ahead);
           for (let at = 0; at < whole;) {
             const size = declaredBatchSize(window, at, whole);
             if (!isBatchChecksumValid(window, at, size)) throw damaged(segment, position + at, "has a wrong checksum");

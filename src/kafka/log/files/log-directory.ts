@@ -1,6 +1,6 @@
 import { syncAncestor } from "../../../host/durable-directory.ts";
 import { replaceTextFile, syncFile } from "../../../host/durable-file.ts";
-import { OperationalError, errorCode } from "../../../lib/error.ts";
+import { errorCode, OperationalError, settled } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import type { Timers } from "../../../host/clock.ts";
 import { forEachInTurns } from "../../../host/wait.ts";
@@ -163,12 +163,10 @@ export class LogDirectory {
       this.#entriesSync = this.#disk.syncDirectory(this.path).finally(() => (this.#entriesSync = undefined));
       return this.#entriesSync;
     }
-    this.#nextEntriesSync ??= this.#entriesSync
-      .catch(() => undefined)
-      .then(() => {
-        this.#nextEntriesSync = undefined;
-        return this.syncEntries();
-      });
+    this.#nextEntriesSync ??= settled(this.#entriesSync).then(() => {
+      this.#nextEntriesSync = undefined;
+      return this.syncEntries();
+    });
     return this.#nextEntriesSync;
   }
 

@@ -1,4 +1,5 @@
 import { syncFile } from "../../../host/durable-file.ts";
+import { ignoreOperational } from "../../../lib/error.ts";
 import type { LogState } from "../log-state.ts";
 import { closeSegments } from "../segments/segment-deleter.ts";
 
@@ -29,7 +30,7 @@ export async function abandon(log: LogState): Promise<void> {
   while (log.access.busy !== undefined) await log.access.busy;
   await log.appender.queue.settled();
   // Errors from closing the files no longer matter.
-  await closeFiles(log).catch(() => undefined);
+  await closeFiles(log).catch(ignoreOperational);
 }
 
 async function closeFiles(log: LogState): Promise<void> {

@@ -1,5 +1,6 @@
 import { replaceTextFile } from "../../../host/durable-file.ts";
 import { closeAll } from "../../../lib/close-all.ts";
+import { ignoreOperational } from "../../../lib/error.ts";
 import type { Slots } from "../../../lib/slots.ts";
 import type { NewLogOptions } from "../create-log.ts";
 import { formatLeaderEpochs, readLeaderEpochs } from "../files/checkpoint.ts";
@@ -58,7 +59,7 @@ export async function openLog(context: LogContext, options: OpenLogOptions): Pro
   try {
     return await loader.open();
   } catch (error) {
-    await closeAll(loader.segments.all).catch(() => undefined);
+    await closeAll(loader.segments.all).catch(ignoreOperational);
     throw error;
   }
 }

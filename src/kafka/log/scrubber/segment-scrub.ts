@@ -1,6 +1,6 @@
 import type { Clock } from "../../../host/clock.ts";
 import type { Disk, File } from "../../../host/disk.ts";
-import { errorCode, isSystemError, plainMessage, toError } from "../../../lib/error.ts";
+import { errorCode, ignoreOperational, isSystemError, plainMessage, toError } from "../../../lib/error.ts";
 import { segmentFileName } from "../files/names.ts";
 import type { PartitionLog } from "../log.ts";
 import { SegmentGone, type Segment } from "../segments/segment.ts";
@@ -79,7 +79,7 @@ export class SegmentScrub {
 
   /** Without it, a repair would fail the whole log directory. */
   async #hasDirectory(): Promise<boolean> {
-    return (await this.#context.disk.stat(this.#log.directory).catch(() => undefined)) !== undefined;
+    return (await this.#context.disk.stat(this.#log.directory).catch(ignoreOperational)) !== undefined;
   }
 
   get #path(): string {

@@ -1,3 +1,4 @@
+import { ignoreOperational } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 
 /** Holds memory and a file handle until it is released. */
@@ -35,7 +36,7 @@ export class SegmentCache {
       if (oldest.inUse) continue;
       this.forget(oldest);
       // The segment is already durable, so an error on close is harmless.
-      this.#tasks.run(() => oldest.release().catch(() => undefined));
+      this.#tasks.run(() => oldest.release().catch(ignoreOperational));
     }
   }
 
