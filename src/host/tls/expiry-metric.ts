@@ -10,7 +10,7 @@ import { parseCertificates, pathOf } from "./trust.ts";
 export function certificateExpiryFamily(
   uses: () => Iterable<readonly [use: string, credentials: TlsCredentials | undefined]>,
 ): Family {
-  const help = "Earliest expiry of a certificate in use and its issuers, in seconds since the Unix epoch";
+  const help = "Earliest expiry of a certificate and its issuers, by use and subject, in Unix seconds";
   return family("gauge", "odradek_certificate_expiry_timestamp_seconds", help, function* () {
     for (const [use, credentials] of uses()) {
       const { path } = pathOf(parseCertificates(credentials?.identity?.chain), parseCertificates(credentials?.trusted));

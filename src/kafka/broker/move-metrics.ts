@@ -24,7 +24,7 @@ export function moveFamilies(
     family(
       "gauge",
       "odradek_replication_throttle_bytes_per_second",
-      "The rate of each replication throttle that is set",
+      "The rate of each replication throttle that is set, by throttle: leader, follower or log_dirs",
       perThrottle(({ bytesPerSecond }) => bytesPerSecond),
     ),
     single(

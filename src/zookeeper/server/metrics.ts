@@ -93,13 +93,13 @@ const GAUGES: readonly Gauge[] = [
     help: "Learners connected to this leader",
     read: (_server, role) => role.mntrValues()["followers"],
   },
-  ...["synced_followers", "pending_syncs", "last_proposal_size", "max_proposal_size", "min_proposal_size"].map(
-    (name): Gauge => ({
-      name,
-      help: `The value of zk_${name} in mntr (leader only)`,
-      read: (_server, role) => role.mntrValues()[name],
-    }),
-  ),
+  ...Object.entries({
+    synced_followers: "Followers that are in sync with this leader",
+    pending_syncs: "Sync requests that wait for a commit on this leader",
+    last_proposal_size: "Bytes of this leader's last proposal",
+    max_proposal_size: "Bytes of this leader's largest proposal",
+    min_proposal_size: "Bytes of this leader's smallest proposal",
+  }).map(([name, help]): Gauge => ({ name, help, read: (_server, role) => role.mntrValues()[name] })),
 ];
 
 /** The `state` labels of odradek_member_state. ZooKeeper has no numeric metric for the server state. */

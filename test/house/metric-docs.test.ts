@@ -1,0 +1,79 @@
+import { readFileSync, writeFileSync } from "node:fs";
+import { expect, test } from "vitest";
+import { CallbackTimes } from "../../src/host/real/callbacks.ts";
+import { diskFamilies } from "../../src/host/real/disk-metrics.ts";
+import { loopFamilies } from "../../src/host/real/process-metrics.ts";
+import { createTopics } from "../../src/kafka/protocol/messages/create-topics.ts";
+import { prepareMetrics, type Family } from "../../src/lib/metrics.ts";
+import { parseProperties } from "../../src/lib/properties.ts";
+import { serveMetrics } from "../../src/node/metrics-endpoint.ts";
+import { readMemberConfig } from "../../src/zookeeper/config/member-config.ts";
+import { StandaloneMember } from "../../src/zookeeper/server/standalone-member.ts";
+import { parseExposition } from "../support/monitoring/exposition.ts";
+import { appendRecords, commitOffsets } from "../support/simulated/group-lag.ts";
+import { SimulatedBrokers } from "../support/simulated/simulated-brokers.ts";
+
+const page = new URL("../../docs/reference/metrics.md", import.meta.url);
+
+/** The tables are the end of the page. */
+const MARKER = "<!-- Generated from the metrics' declarations by `npm run docs`; do not edit below. -->\n";
+
+/** Labels are not declared, so they are read from the samples. */
+function row(family: Family): string {
+  const names = new Set([...family.lines()].join("\n").match(/(?<=[{,])\w+(?==")/g));
+  const labels = [...names].filter((name) => name !== "le" && name !== "quantile").map((name) => `\`${name}\``);
+  return `| \`${family.name}\` | ${family.type} | ${labels.join(", ")} | ${family.help} |\n`;
+}
+
+function table(title: string, families: readonly Family[]): string {
+  const rows = families.toSorted((a, b) => (a.name < b.name ? -1 : 1)).map(row);
+  return `\n## ${title}\n\n| Metric | Type | Labels | Meaning |\n|---|---|---|---|\n${rows.join("")}`;
+}
+
+/** The metrics that the endpoint adds to those of its components. */
+async function endpointFamilies(): Promise<Family[]> {
+  const component = { name: "broker", observe: () => ({ unready: undefined, families: [] }) };
+  const server = await serveMetrics({ host: "127.0.0.1", port: 0, setting: "" }, [component], []);
+  try {
+    const text = await (await fetch(`http://127.0.0.1:${server.port}/metrics`)).text();
+    return Array.from(parseExposition(text), ([name, { type, help, samples }]) => ({
+      name,
+      type,
+      help,
+      lines: () => samples.keys(),
+    }));
+  } finally {
+    await server.close();
+  }
+}
+
+// Some of the process's metrics exist only on Linux.
+test.runIf(process.platform === "linux")("docs/reference/metrics.md lists every metric (npm run docs)", async () => {
+  const cluster = await SimulatedBrokers.start(1, [
+    "offsets.topic.num.partitions=1",
+    "offsets.topic.replication.factor=1",
+    "quota.producer.default=1000000",
+  ]);
+  const { world, clientNode } = cluster;
+  const client = cluster.client();
+  const topics = [{ name: "t", numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }];
+  await world.settle(client.send(1, createTopics, () => ({ topics, timeoutMs: 10_000, validateOnly: false })));
+  await world.settle(appendRecords(client, "t", [2]));
+  await world.settle(commitOffsets(client, "g", "t", [1]));
+  const broker = cluster.broker(1).families;
+  const disks = diskFamilies(clientNode.host, ["/"]);
+  await world.settle(prepareMetrics([...broker, ...disks]));
+  const main = parseProperties("dataDir=/zookeeper\nclientPort=2181\n", "zoo.cfg");
+  const { config } = readMemberConfig({ main, origin: "zoo.cfg", myId: undefined, dynamic: undefined });
+  const member = await world.settle(StandaloneMember.start(clientNode.host, config));
+  const loop = loopFamilies("broker", new CallbackTimes(), clientNode.host.memory);
+
+  const [written] = readFileSync(page, "utf8").split(MARKER);
+  const expected =
+    `${written}${MARKER}` +
+    table("Brokers", broker) +
+    table("ZooKeeper members", member.families) +
+    table("Every process", [...disks, ...loop, ...(await endpointFamilies())]);
+  if (process.env["UPDATE_DOCS"] === "1") writeFileSync(page, expected);
+  expect(readFileSync(page, "utf8")).toBe(expected);
+});
