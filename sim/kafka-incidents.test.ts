@@ -9,7 +9,7 @@ import { ZooKeeperClient } from "../src/zookeeper/client/client.ts";
 import { Scenario } from "./kafka/scenario.ts";
 import { CLIENT_PORT } from "./zookeeper/client-tap.ts";
 
-/** Published incidents of Apache Kafka, each with its ticket or KIP. docs/internals/simulation.md lists them. */
+/** Published incidents of Apache Kafka, each with its ticket or KIP. */
 
 const { NONE } = ErrorCode;
 const LONG_LAG_LIMIT = "replica.lag.time.max.ms=60000";

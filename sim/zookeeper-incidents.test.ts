@@ -22,7 +22,7 @@ import {
 } from "../src/zookeeper/quorum/zab/packets.ts";
 import { EnsembleScenario } from "./zookeeper/scenario.ts";
 
-/** Published incidents of Apache ZooKeeper, each with its ticket. docs/internals/simulation.md lists them. */
+/** Published incidents of Apache ZooKeeper, each with its ticket. */
 
 const SLOW: [number, number] = [3000, 3000];
 const NEW = Buffer.from("new");
