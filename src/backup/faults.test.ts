@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { shortOrFull } from "../../test/support/harness/iterations.ts";
 import { backupClusters } from "../../test/support/simulated/backup-clusters.ts";
 import { Codec } from "../kafka/records/batch.ts";
 import { encodeJson, requireManifest } from "./format/manifest.ts";
@@ -33,7 +34,7 @@ test.each(["kill", "powerLoss"] as const)("a backup survives %s at every disk op
   await source.succeed("topics create t --partitions 3");
   const codes = new Set<unknown>();
   const run = { isOver: false };
-  for (let calls = 1; !run.isOver; calls++) {
+  for (let calls = 1; !run.isOver; calls += shortOrFull(3, 1)) {
     await fill(clusters, 3);
     const goal = operator.disk.calls + calls;
     void source.begin("backup /b").then(() => (run.isOver = true));
@@ -113,49 +114,52 @@ test("a backup follows a new leader, copies what it can while a broker is down, 
   await expectEqual(clusters);
 });
 
-test.each([1, 2, 3, 4, 5, 6])("a restore writes each record once, whatever is killed (seed %i)", async (seed) => {
-  const targetSettings = [
-    "log.retention.check.interval.ms=50",
-    "log.cleaner.backoff.ms=50",
-    "log.message.timestamp.difference.max.ms=60000",
-    "log.message.timestamp.type=LogAppendTime",
-    "message.max.bytes=5000",
-    "log.retention.ms=-1",
-  ];
-  const clusters = await backupClusters({ source: 3, target: 3, targetSettings, seed });
-  const { source, target, world, operator, brokers, launch } = clusters;
-  const create = "topics create t --partitions 3 --replication-factor 3 --config flush.ms=99999";
-  await source.succeed(create);
-  if (seed % 2 === 0) await target.succeed(`${create} --config segment.bytes=999999`);
-  await fill(clusters, 150, DAY_MS);
-  await source.commit("g", "t", 17, 1);
-  await source.succeed("backup /b");
-  const prng = world.prng("faults");
-  let kills = 0;
-  const codes: unknown[] = [];
-  for (; !codes.includes(0); kills++) {
-    expect(kills).toBeLessThan(300);
-    void target.begin("restore /b --throttle 2M").then(({ code }) => codes.push(code));
-    await world.run({ forMs: prng.below(kills < 60 ? 60 : 30_000) });
-    const id = 4 + prng.below(3);
-    // Requests that are held up arrive while the next run is writing.
-    if (prng.chance(1, 2)) world.net.clog(operator, brokers.node(id), prng.below(100));
-    await world.run({ forMs: prng.below(20) });
-    operator.kill();
-    if (kills % 25 === 24 && brokers.runningIds.length === 6) {
-      brokers.kill(id);
-      await world.run({ forMs: 7000 });
-      launch(id);
+test.each(shortOrFull([1, 2], [1, 2, 3, 4, 5, 6]))(
+  "a restore writes each record once, whatever is killed (seed %i)",
+  async (seed) => {
+    const targetSettings = [
+      "log.retention.check.interval.ms=50",
+      "log.cleaner.backoff.ms=50",
+      "log.message.timestamp.difference.max.ms=60000",
+      "log.message.timestamp.type=LogAppendTime",
+      "message.max.bytes=5000",
+      "log.retention.ms=-1",
+    ];
+    const clusters = await backupClusters({ source: 3, target: 3, targetSettings, seed });
+    const { source, target, world, operator, brokers, launch } = clusters;
+    const create = "topics create t --partitions 3 --replication-factor 3 --config flush.ms=99999";
+    await source.succeed(create);
+    if (seed % 2 === 0) await target.succeed(`${create} --config segment.bytes=999999`);
+    await fill(clusters, 150, DAY_MS);
+    await source.commit("g", "t", 17, 1);
+    await source.succeed("backup /b");
+    const prng = world.prng("faults");
+    let kills = 0;
+    const codes: unknown[] = [];
+    for (; !codes.includes(0); kills++) {
+      expect(kills).toBeLessThan(300);
+      void target.begin("restore /b --throttle 2M").then(({ code }) => codes.push(code));
+      await world.run({ forMs: prng.below(kills < 60 ? 60 : 30_000) });
+      const id = 4 + prng.below(3);
+      // Requests that are held up arrive while the next run is writing.
+      if (prng.chance(1, 2)) world.net.clog(operator, brokers.node(id), prng.below(100));
+      await world.run({ forMs: prng.below(20) });
+      operator.kill();
+      if (kills % 25 === 24 && brokers.runningIds.length === 6) {
+        brokers.kill(id);
+        await world.run({ forMs: 7000 });
+        launch(id);
+      }
     }
-  }
-  expect(kills).toBeGreaterThan(5);
-  await expectEqual(clusters);
-  expect(await target.offsets("g")).toBe("t-1@17");
-  expect(await target.configs("t")).toEqual({
-    "flush.ms": "99999",
-    ...(seed % 2 === 0 && { "segment.bytes": "999999" }),
-  });
-});
+    expect(kills).toBeGreaterThan(5);
+    await expectEqual(clusters);
+    expect(await target.offsets("g")).toBe("t-1@17");
+    expect(await target.configs("t")).toEqual({
+      "flush.ms": "99999",
+      ...(seed % 2 === 0 && { "segment.bytes": "999999" }),
+    });
+  },
+);
 
 test("two restores at once, over connections that break, write each record once", async () => {
   const clusters = await backupClusters();

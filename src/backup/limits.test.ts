@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { IS_FULL } from "../../test/support/harness/iterations.ts";
 import { backupClusters } from "../../test/support/simulated/backup-clusters.ts";
 import { encodeJson, requireManifest } from "./format/manifest.ts";
 
@@ -26,22 +27,34 @@ async function withBackup() {
   return { ...clusters, read, grown };
 }
 
-test("reads a manifest of more bytes than a string has characters, and writes none that is too long", async () => {
-  const { source, put, grown } = await withBackup();
+test("writes no manifest that is too long to read", async () => {
+  const { grown } = await withBackup();
   expect(() => grown(512)).toThrow("backup.json is left as it was, because it would exceed 512 MiB");
-  put("/b/backup.json", grown(172, "组"));
-  expect((await source.succeed("backup /b --check")).stdout).toContain("173 groups");
-}, 300_000);
+});
 
-test("a manifest that is full of offsets takes new records and moved offsets, and names the groups left out", async () => {
-  const { source, put, grown, read } = await withBackup();
-  put("/b/backup.json", grown(480));
-  await source.write("t", "a");
-  for (const group of ["stored", "new"]) await source.commit(group, "t", 1);
-  expect(await source.odradek("backup /b --topic t")).toMatchObject({
-    code: 1,
-    stdout: expect.stringContaining("Copied 1 new record"),
-    stderr: expect.stringContaining("Offsets of 1 group (new) were not copied"),
-  });
-  expect((await read()).topics[1].groups).toMatchObject([{ group: "stored", offset: 1 }]);
-}, 300_000);
+test.runIf(IS_FULL)(
+  "reads a manifest of more bytes than a string has characters",
+  async () => {
+    const { source, put, grown } = await withBackup();
+    put("/b/backup.json", grown(172, "组"));
+    expect((await source.succeed("backup /b --check")).stdout).toContain("173 groups");
+  },
+  300_000,
+);
+
+test.runIf(IS_FULL)(
+  "a manifest that is full of offsets takes new records and moved offsets, and names the groups left out",
+  async () => {
+    const { source, put, grown, read } = await withBackup();
+    put("/b/backup.json", grown(480));
+    await source.write("t", "a");
+    for (const group of ["stored", "new"]) await source.commit(group, "t", 1);
+    expect(await source.odradek("backup /b --topic t")).toMatchObject({
+      code: 1,
+      stdout: expect.stringContaining("Copied 1 new record"),
+      stderr: expect.stringContaining("Offsets of 1 group (new) were not copied"),
+    });
+    expect((await read()).topics[1].groups).toMatchObject([{ group: "stored", offset: 1 }]);
+  },
+  300_000,
+);

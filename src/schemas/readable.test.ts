@@ -3,12 +3,13 @@ import { Validator } from "@cfworker/json-schema";
 import * as fc from "fast-check";
 import protobuf from "protobufjs";
 import { expect, test } from "vitest";
+import { shortOrFull } from "../../test/support/harness/iterations.ts";
 import { choices, picker, related, type Pick } from "../../test/support/schemas/related.ts";
 import { schemaOf } from "./testing.ts";
 
 /** Whatever is written under one schema can be read under any that we call compatible. Libraries write and read. */
 
-const numRuns = Number(process.env["SCHEMA_RUNS"] ?? 3000);
+const numRuns = Number(process.env["SCHEMA_RUNS"] ?? shortOrFull(300, 3000));
 
 function jsonSchema(pick: Pick, depth = 0): unknown {
   if (depth > 2) return pick([true, false, { type: "string" }, { type: "integer" }, { type: "number" }, { const: 1 }]);

@@ -1,11 +1,12 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { shortOrFull } from "../../../test/support/harness/iterations.ts";
 import type { ClusterLayout } from "./layout.ts";
 import { addedBy, afterMoves, planMoves, type Goal, type Plan } from "./plan.ts";
 
 const MIB = 1024 ** 2;
 const BALANCE: Goal = { kind: "balance" };
-const RUNS = { numRuns: 300 };
+const RUNS = { numRuns: shortOrFull(30, 300) };
 
 /** Brokers are numbered from 1. A partition is its replicas and its size in MiB. */
 function layoutOf(

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { shortOrFull } from "../../../test/support/harness/iterations.ts";
 import { KraftWorld } from "../../../test/support/deploy/kraft-world.ts";
 import { RELEASE, specOf, UNITS } from "../../../test/support/deploy/surveys.ts";
 import { CONTROLLER, type ClusterSpec } from "../cluster-file/spec.ts";
@@ -74,7 +75,7 @@ function expectResumable(start: () => KraftWorld, wish: Wish): void {
   });
   const whole = start();
   const count = deploy(whole, wish)?.length ?? 0;
-  for (let limit = 1; limit <= count; limit++) {
+  for (let limit = 1; limit <= count; limit += shortOrFull(5, 1)) {
     const world = start();
     deploy(world, wish, limit);
     deploy(world, wish);

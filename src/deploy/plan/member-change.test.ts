@@ -1,5 +1,6 @@
 import { deepEqual } from "node:assert/strict";
 import { describe, expect, test, vi } from "vitest";
+import { everyNth } from "../../../test/support/harness/iterations.ts";
 import { ModelServers, type ModelServer } from "../../../test/support/deploy/model-servers.ts";
 import { RELEASE, UNITS } from "../../../test/support/deploy/surveys.ts";
 import { parseClusterFile } from "../cluster-file/load.ts";
@@ -232,7 +233,7 @@ function check(kinds: readonly string[]): void {
 }
 
 describe("a change of hosts keeps one quorum with the data, and can be resumed after any step", () => {
-  test.each([...new Set([...CHANGES.map((kinds) => kinds.join(" ")), ...COMBINED])])("%s", (kinds) =>
+  test.each(everyNth(20, [...new Set([...CHANGES.map((kinds) => kinds.join(" ")), ...COMBINED])]))("%s", (kinds) =>
     check(kinds.split(" ")),
   );
 });

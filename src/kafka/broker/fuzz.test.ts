@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { shortOrFull } from "../../../test/support/harness/iterations.ts";
 import {
   arbitraryStruct,
   expectBoundedCost,
@@ -59,7 +60,7 @@ describe.each(messages)("%s", (_name, schema) => {
           expect([reader.bad, reader.remaining]).toEqual([false, 0]);
           expect(schema.encode(decoded, version).equals(encoded)).toBe(true);
         }),
-        { numRuns: 5, seed: SEED },
+        { numRuns: shortOrFull(1, 5), seed: SEED },
       );
       const bytes = hostileBytes(value.map((drawn) => schema.encode(drawn, version)));
       fc.assert(
@@ -73,7 +74,7 @@ describe.each(messages)("%s", (_name, schema) => {
           expect(compiled.position).toBeLessThanOrEqual(input.length);
           if (!compiled.bad) expect(values[0]).toEqual(values[1]);
         }),
-        { numRuns: 15, seed: SEED },
+        { numRuns: shortOrFull(3, 15), seed: SEED },
       );
     }
   });
@@ -133,7 +134,7 @@ describe("records", () => {
           for (let count = 0; reader.next(); count++) expect(count).toBeLessThan(DECOMPRESSED_BYTES_MAX);
         });
       }),
-      { numRuns: 2000, seed: SEED },
+      { numRuns: shortOrFull(200, 2000), seed: SEED },
     );
   });
 });
@@ -162,7 +163,7 @@ describe("log directory files and __consumer_offsets records", () => {
           }
         });
       }),
-      { numRuns: 2000, seed: SEED },
+      { numRuns: shortOrFull(200, 2000), seed: SEED },
     );
   });
 });
@@ -181,7 +182,7 @@ describe("the consumer protocol", () => {
       fc.property(hostileBytes(fc.constantFrom(subscription, assignment)), (input) => {
         expectBoundedCost(() => [decodeSubscription(input), decodeAssignment(input), subscribedTopics(input)]);
       }),
-      { numRuns: 2000, seed: SEED },
+      { numRuns: shortOrFull(200, 2000), seed: SEED },
     );
   });
 });

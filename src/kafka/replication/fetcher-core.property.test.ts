@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { shortOrFull } from "../../../test/support/harness/iterations.ts";
 import type { Decoded, Input } from "../../codec/schema.ts";
 import { World } from "../../host/sim/world.ts";
 import type { Host } from "../../host/host.ts";
@@ -393,7 +394,7 @@ async function run(seed: number): Promise<Cluster> {
   return cluster;
 }
 
-const SEEDS = 12;
+const SEEDS = shortOrFull(3, 12);
 
 test(`logs converge without gaps or lost commits over ${SEEDS} seeds of elections, crashes and message loss`, async () => {
   let removed = 0;

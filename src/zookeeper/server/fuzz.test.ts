@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { shortOrFull } from "../../../test/support/harness/iterations.ts";
 import {
   arbitraryStruct,
   expectBoundedCost,
@@ -51,7 +52,7 @@ describe.each(schemas.map((schema): [string, Schema<Fields>] => [schema.name, sc
         const decoded = must(schema.decode(encoded), "what was written");
         expect(schema.encode(decoded).equals(encoded)).toBe(true);
       }),
-      { numRuns: 30, seed: SEED },
+      { numRuns: shortOrFull(5, 30), seed: SEED },
     );
     fc.assert(
       fc.property(hostileBytes(value.map((drawn) => schema.encode(drawn))), (input) => {
@@ -60,12 +61,12 @@ describe.each(schemas.map((schema): [string, Schema<Fields>] => [schema.name, sc
         expect([compiled.bad, compiled.position <= input.length]).toEqual([plain.bad, true]);
         if (!compiled.bad) expect(values[0]).toEqual(values[1]);
       }),
-      { numRuns: 100, seed: SEED },
+      { numRuns: shortOrFull(15, 100), seed: SEED },
     );
   });
 });
 
-const RUNS = { numRuns: 1500, seed: SEED };
+const RUNS = { numRuns: shortOrFull(150, 1500), seed: SEED };
 const txn = transactions.encodeTransaction(
   { clientId: NO_SESSION, cxid: 1, zxid: 1 as Zxid, time: 1 },
   {

@@ -1,4 +1,5 @@
 import { afterEach, beforeAll, describe, expect, test } from "vitest";
+import { everyNth } from "../../../test/support/harness/iterations.ts";
 import { counting } from "../../../test/support/requests/work-counter.ts";
 import {
   multi,
@@ -181,7 +182,7 @@ const cases = Object.entries(WORST_ZOOKEEPER_ROWS).flatMap(([name, row]) =>
   ),
 );
 
-describe.each(cases)("%s", (_name, type, worst) => {
+describe.each(everyNth(8, cases))("%s", (_name, type, worst) => {
   const { body, existingBytes = 0 } = worst;
 
   test.each([

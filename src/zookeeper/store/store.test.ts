@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { beforeEach, describe, expect, test } from "vitest";
+import { shortOrFull } from "../../../test/support/harness/iterations.ts";
 import { dump, newTree, SESSIONS, Workload } from "../../../test/support/zookeeper/zookeeper-tree.ts";
 import type { SimNode } from "../../host/sim/node.ts";
 import { World } from "../../host/sim/world.ts";
@@ -61,7 +62,7 @@ describe("tree serialization", () => {
         expect(dump(again)).toEqual(dump(tree));
         expect(again.acls.size).toBe(tree.acls.size);
       }),
-      { numRuns: 100 },
+      { numRuns: shortOrFull(15, 100) },
     );
   });
 
@@ -76,7 +77,7 @@ describe("tree serialization", () => {
         expect(dump(again)).toEqual(dump(workload.tree));
         expect(workload.tree.snapshotTrackers.size).toBe(0);
       }),
-      { numRuns: 200 },
+      { numRuns: shortOrFull(25, 200) },
     );
   });
 
@@ -126,7 +127,7 @@ describe("tree serialization", () => {
         reader.push(damaged);
         reader.push(Buffer.alloc(8000, 1));
       }),
-      { numRuns: 2000 },
+      { numRuns: shortOrFull(200, 2000) },
     );
   });
 });
@@ -587,10 +588,10 @@ describe("a database", () => {
 
   describe("after a crash, has every durable or previously loaded transaction in order, and no invented ones", () => {
     test.each([
-      ["power loss", Array.from({ length: 40 }, (_, seed) => seed)],
-      ["kill", Array.from({ length: 10 }, (_, seed) => seed)],
-      ["kill or power loss", Array.from({ length: 40 }, (_, seed) => seed)],
-      ["failed sync, then power loss", Array.from({ length: 20 }, (_, seed) => seed)],
+      ["power loss", Array.from({ length: shortOrFull(6, 40) }, (_, seed) => seed)],
+      ["kill", Array.from({ length: shortOrFull(3, 10) }, (_, seed) => seed)],
+      ["kill or power loss", Array.from({ length: shortOrFull(6, 40) }, (_, seed) => seed)],
+      ["failed sync, then power loss", Array.from({ length: shortOrFull(4, 20) }, (_, seed) => seed)],
     ] as const)("%s", async (how, seeds) => {
       let torn = 0;
       for (const seed of seeds) {

@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { beforeEach, describe, expect, test } from "vitest";
+import { shortOrFull } from "../../../test/support/harness/iterations.ts";
 import { hostileBytes, SEED } from "../../../test/support/requests/arbitrary-message.ts";
 import { ALICE, BOB, dump, Member, multiBody, open, T0 } from "../../../test/support/zookeeper/zookeeper-tree.ts";
 import { Reader } from "../../codec/reader.ts";
@@ -70,7 +71,7 @@ describe("requests forwarded by another member", () => {
             }
           },
         ),
-        { numRuns: 20, seed: SEED },
+        { numRuns: shortOrFull(4, 20), seed: SEED },
       );
     },
   );
@@ -887,7 +888,7 @@ test("pipelined preparation yields the same transactions as sequential preparati
       expect(dump(ahead.tree)).toEqual(dump(serial.tree));
       expect(ahead.state.size).toBe(0);
     }),
-    { numRuns: 300 },
+    { numRuns: shortOrFull(40, 300) },
   );
 });
 
@@ -903,6 +904,6 @@ test("replaying a log over a tree that is ahead converges to the log's final sta
       for (const txn of origin.log.slice(from)) applyTransaction(again.tree, txn);
       expect(dump(again.tree)).toEqual(dump(origin.tree));
     }),
-    { numRuns: 500 },
+    { numRuns: shortOrFull(60, 500) },
   );
 });

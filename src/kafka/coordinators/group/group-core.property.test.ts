@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { shortOrFull } from "../../../../test/support/harness/iterations.ts";
 import { assert, must } from "../../../lib/assert.ts";
 import { Prng } from "../../../lib/prng.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
@@ -570,7 +571,7 @@ class World {
   }
 }
 
-const seeds = 500;
+const seeds = shortOrFull(150, 500);
 const steps = 300;
 
 test(`the invariants hold after each of ${steps} operations, for ${seeds} seeds`, () => {
@@ -618,5 +619,5 @@ test(`the invariants hold after each of ${steps} operations, for ${seeds} seeds`
     ...[NONE, REBALANCE_IN_PROGRESS, ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID].map((error) => `committed ${error}`),
   ];
   // The seeds must reach the branches that they are meant to cover.
-  expect(expected.filter((what) => (seen.get(what) ?? 0) < 20)).toEqual([]);
+  expect(expected.filter((what) => (seen.get(what) ?? 0) < shortOrFull(1, 20))).toEqual([]);
 }, 120_000);

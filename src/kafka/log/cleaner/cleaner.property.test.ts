@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { shortOrFull } from "../../../../test/support/harness/iterations.ts";
 import { Prng } from "../../../lib/prng.ts";
 import { Codec, setBatchOffsetAndEpoch } from "../../records/batch.ts";
 import { buildBatch, type RecordToWrite } from "../../records/build.ts";
@@ -8,7 +9,7 @@ import { legacyMessage } from "../../records/legacy.ts";
 import { LogFixture } from "../testing.ts";
 import { CleanerFixture, lastValuesOf, packed, storedRecords, type Stored } from "./testing.ts";
 
-const SEEDS = Array.from({ length: 40 }, (_, seed) => seed);
+const SEEDS = Array.from({ length: shortOrFull(5, 40) }, (_, seed) => seed);
 const STEPS = 90;
 const TRANSACTIONAL = [1, 2];
 const IDEMPOTENT = 3;

@@ -1,4 +1,5 @@
 import { describe, expect, test, vi } from "vitest";
+import { shortOrFull } from "../../../../test/support/harness/iterations.ts";
 import {
   Codec,
   batchBaseOffset,
@@ -517,7 +518,7 @@ describe("a segment swap", () => {
     "does not affect reads, timestamp lookups or appends that arrive at any disk operation",
     { timeout: 120_000 },
     async () => {
-      for (let n = 1; ; n++) {
+      for (let n = 1; ; n += shortOrFull(5, 1)) {
         const fixture = await dirty();
         const { calls } = fixture.node.disk;
         const fold = await fixture.lastValues();
@@ -567,7 +568,7 @@ describe("a segment swap", () => {
   ] as const) {
     test(`is safe against a concurrent ${what} that starts at any disk operation`, { timeout: 120_000 }, async () => {
       let aborted = 0;
-      for (let n = 1; ; n++) {
+      for (let n = 1; ; n += what === "retention" ? 1 : shortOrFull(5, 1)) {
         const fixture = await dirty(
           what === "retention" ? { cleanupPolicy: ["compact", "delete"], retentionBytes: 1800, retentionMs: -1 } : {},
         );

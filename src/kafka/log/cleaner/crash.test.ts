@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { shortOrFull } from "../../../../test/support/harness/iterations.ts";
 import { buildEndTxnMarker } from "../../records/control.ts";
 import { CleanerFixture, type Stored } from "./testing.ts";
 
@@ -195,7 +196,7 @@ describe("a pass over five segments", () => {
     "never brings back a replaced segment after a power loss before any directory sync",
     { timeout: 180_000 },
     async () => {
-      for (let seed = 1000; seed < 1006; seed++) {
+      for (let seed = 1000; seed < shortOrFull(1001, 1006); seed++) {
         for (let n = 1; ; n++) {
           const state = await filled(seed * 16 + n);
           const { fixture } = state;

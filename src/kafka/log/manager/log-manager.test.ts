@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { shortOrFull } from "../../../../test/support/harness/iterations.ts";
 import type { Host } from "../../../host/host.ts";
 import { World } from "../../../host/sim/world.ts";
 import { errorCode } from "../../../lib/error.ts";
@@ -141,7 +142,7 @@ describe("startup and shutdown", () => {
   });
 
   test("startup removes the clean shutdown marker durably", async () => {
-    for (let seed = 0; seed < 30; seed++) {
+    for (let seed = 0; seed < shortOrFull(6, 30); seed++) {
       const machine = new Machine({ seed });
       const manager = await machine.open();
       append(await machine.create(manager, "t"), 3);

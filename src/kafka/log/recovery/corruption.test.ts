@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { shortOrFull } from "../../../../test/support/harness/iterations.ts";
 import { errorCode } from "../../../lib/error.ts";
 import { BATCH_HEADER_BYTES, declaredBatchSize } from "../../records/batch.ts";
 import { LogFixture } from "../testing.ts";
@@ -41,7 +42,7 @@ test.each([0, 1])(
     const content = fixture().content(SEGMENT);
     const sizeBytes = declaredBatchSize(content, 0, content.length);
     const problems: string[] = [];
-    for (let bit = 0; bit < 8 * BATCH_HEADER_BYTES; bit++) {
+    for (let bit = 0; bit < 8 * BATCH_HEADER_BYTES; bit += shortOrFull(7, 1)) {
       const log = fixture();
       const reported = new Set<number>();
       log.log.onCorrupt = (baseOffset) => reported.add(baseOffset);

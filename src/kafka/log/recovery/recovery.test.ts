@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { shortOrFull } from "../../../../test/support/harness/iterations.ts";
 import { SMALL_FILE_BYTES_MAX } from "../../../host/disk.ts";
 import { Prng } from "../../../lib/prng.ts";
 import { BATCH_HEADER_BYTES } from "../../records/batch.ts";
@@ -574,7 +575,7 @@ async function runCrashCycles(seed: number, crash: "kill" | "powerLoss"): Promis
 }
 
 describe("crashes", () => {
-  const seeds = Array.from({ length: 50 }, (_, seed) => seed);
+  const seeds = Array.from({ length: shortOrFull(8, 50) }, (_, seed) => seed);
 
   test("records below the recovery point survive a kill, a recovery and then a power loss", async () => {
     for (const seed of seeds) {

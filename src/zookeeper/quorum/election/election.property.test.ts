@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { shortOrFull } from "../../../../test/support/harness/iterations.ts";
 import { must } from "../../../lib/assert.ts";
 import { Heap } from "../../../lib/heap.ts";
 import { Prng } from "../../../lib/prng.ts";
@@ -169,7 +170,7 @@ class Ensemble {
 }
 
 test("members that start together and communicate within 200 ms all elect the one with the highest epoch and zxid", () => {
-  for (let seed = 1; seed <= 300; seed++) {
+  for (let seed = 1; seed <= shortOrFull(50, 300); seed++) {
     const prng = new Prng(seed);
     const ensemble = new Ensemble(prng.pick([1, 2, 3, 4, 5, 7]), prng);
     ensemble.delayMsMax = prng.between(1, 190);
@@ -187,7 +188,7 @@ test("members that start together and communicate within 200 ms all elect the on
 
 test("under message faults and partitions, a leader is the best of its quorum and a stable majority has one leader", () => {
   let decisions = 0;
-  for (let seed = 1; seed <= 500; seed++) {
+  for (let seed = 1; seed <= shortOrFull(50, 500); seed++) {
     const prng = new Prng(seed);
     const ensemble = new Ensemble(prng.pick([3, 5, 7]), prng);
     const ids = [...ensemble.electorate.voters];
@@ -215,5 +216,5 @@ test("under message faults and partitions, a leader is the best of its quorum an
     ).toEqual([...majority].toSorted((a, b) => a - b));
     decisions += ensemble.decisions;
   }
-  expect(decisions).toBeGreaterThan(1000);
+  expect(decisions).toBeGreaterThan(shortOrFull(100, 1000));
 });

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { shortOrFull } from "../../../../test/support/harness/iterations.ts";
 import type { SimNode } from "../../../host/sim/node.ts";
 import type { TraceEntry } from "../../../host/sim/schedule.ts";
 import { withTripwires } from "../../../host/sim/tripwires.ts";
@@ -6,6 +7,7 @@ import { World } from "../../../host/sim/world.ts";
 import { must } from "../../../lib/assert.ts";
 import { ensembleOf, TestMember, type Stored } from "./testing.ts";
 
+const SEEDS = shortOrFull(2, 20);
 const HARM_MS = 30_000;
 /** At maximum backoff a member sends only one notification per minute. */
 const HEAL_MS = 180_000;
@@ -145,7 +147,7 @@ test.each(Object.entries(shapes))(
   async (_, shape) => {
     let epochs = 0;
     let kills = 0;
-    for (let seed = 1; seed <= 20; seed++) {
+    for (let seed = 1; seed <= SEEDS; seed++) {
       const traces: TraceEntry[][] = [[], []];
       const [one, two] = await withTripwires(
         async () =>
@@ -168,8 +170,8 @@ test.each(Object.entries(shapes))(
       kills += one.kills;
     }
     // Check that the runs exercised something.
-    expect(epochs).toBeGreaterThan(40);
-    expect(kills).toBeGreaterThan(40);
+    expect(epochs).toBeGreaterThan(2 * SEEDS);
+    expect(kills).toBeGreaterThan(2 * SEEDS);
   },
   300_000,
 );
