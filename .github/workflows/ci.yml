@@ -7,31 +7,52 @@ on:
   schedule:
     - cron: "17 3 * * *"
   workflow_dispatch:
+  workflow_call:
 
 permissions:
   contents: read
 
 jobs:
-  check:
-    # .ci/run for every change; .ci/full nightly and on request.
+  list:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 5
+    outputs:
+      stages: ${{ steps.query.outputs.stages }}
+    steps:
+      - uses: actions/checkout@v4
+      - id: query
+        name: List the stage "run" for a change, and every stage at night, on request and for a release
+        env:
+          ONLY: ${{ (github.event_name == 'pull_request' || github.event_name == 'push' && github.ref_type == 'branch') && 'run' || '' }}
+        run: |
+          stages=$(node .ci/query.js --json ${ONLY:+"$ONLY"})
+          echo "stages=$stages" >>"$GITHUB_OUTPUT"
+
+  stage:
+    name: ${{ matrix.name }}
+    needs: list
+    strategy:
+      fail-fast: false
+      matrix:
+        include: ${{ fromJSON(needs.list.outputs.stages) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: ${{ matrix.minutes }}
+    # The tests are written for Debian 12's peers. Ubuntu has other versions, and restricts user namespaces.
+    container:
+      image: node:20.19.4-bookworm
+      # /tmp is a volume because Podman's storage and direct I/O need a file system that is not an overlay.
+      options: --init --shm-size 1g --volume /tmp ${{ matrix.root && '--privileged --volume /dev:/dev' || '' }}
     steps:
       - uses: actions/checkout@v4
         with:
-          # The test of upgrades builds earlier releases.
+          # The tests of upgrades build earlier releases.
           fetch-depth: 0
-      - uses: actions/setup-node@v4
+      - name: Let git read the checkout, which belongs to the runner's user
+        run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - if: matrix.conda
+        uses: mamba-org/setup-micromamba@v2
         with:
-          node-version: 24
-      - run: echo "ODRADEK_TEST_NODE24=$(command -v node)" >> "$GITHUB_ENV"
-      - uses: actions/setup-node@v4
-        with:
-          node-version: 20.19.4
-          cache: npm
-      - name: Allow the user namespaces that the full-disk tests mount in
-        run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
-      - if: github.event_name == 'push' || github.event_name == 'pull_request'
-        run: .ci/run
-      - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
-        run: .ci/full
+          init-shell: none
+      - run: .ci/full "$STAGE"
+        env:
+          STAGE: ${{ matrix.name }}

@@ -8,7 +8,11 @@ permissions:
   contents: read
 
 jobs:
+  test:
+    uses: ./.github/workflows/ci.yml
+
   build:
+    needs: test
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
@@ -40,6 +44,7 @@ jobs:
     # Apart from the build, so that no dependency runs with permission to write.
     needs: build
     runs-on: ubuntu-24.04
+    timeout-minutes: 10
     permissions:
       contents: write
     steps:

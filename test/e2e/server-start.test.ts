@@ -22,9 +22,11 @@ test("kafka-server-start.sh -daemon applies --override to the file's settings, a
     stdout: "",
     stderr: "",
   });
+  // A slim system has no pgrep.
+  const search = "grep -laF -f - /proc/[0-9]*/cmdline";
   const pid = await eventually(
     "the broker",
-    async () => (await run("pgrep", ["-f", `kafka.Kafka ${config}`])).stdout.trim() || undefined,
+    async () => /\d+/.exec((await run("sh", ["-c", search], { input: `kafka.Kafka ${config}` })).stdout)?.[0],
   );
   try {
     await eventually(
@@ -40,7 +42,7 @@ test("kafka-server-start.sh -daemon applies --override to the file's settings, a
     await run("env", [`MAINPID=${pid}`, SCRIPT.replace("start.sh", "stop.sh")]);
     await eventually("it stops", () => readFileSync(log, "utf8").includes("Broker shut down"));
   } finally {
-    await run("kill", ["-9", pid]);
+    await run("sh", ["-c", `kill -9 ${pid}`]);
     await zookeeper.stop();
     place.remove();
   }

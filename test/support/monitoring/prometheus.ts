@@ -25,6 +25,6 @@ export function shippedRules(): AlertRule[] {
 /** The path of one of Prometheus' programs: as .ci/full unpacks it, or else as Debian installs it. */
 export function prometheusProgram(name: "prometheus" | "promtool"): string | undefined {
   const found = [join(CACHE, "prometheus/usr/bin", name), join("/usr/bin", name)].find((path) => existsSync(path));
-  if (found === undefined) reportSkipped(`what needs ${name}: run .ci/full monitoring, or apt-get install prometheus`);
+  if (found === undefined) reportSkipped(`what needs ${name}: run .ci/full system, or apt-get install prometheus`);
   return found;
 }

@@ -1,0 +1,190 @@
+// The one list of suites. vitest.config.ts, npm run suite, .ci/run, .ci/full and the workflows read it.
+
+/** Tests that repeat a run for every seed, disk operation or bit, or are otherwise too slow for `npm test`. */
+const EXHAUSTIVE = [
+  "src/admin/rebalance/plan.test.ts",
+  "src/backup/{faults,limits}.test.ts",
+  "src/cli/{odradek/{rebalance,rebalance-faults,verify},deploy/move-replicas,kafka/perf-tests}.test.ts",
+  "src/deploy/{plan/member-change,kraft/kraft,security/stages}.test.ts",
+  "src/host/sim/power-loss.test.ts",
+  "src/kafka/broker/{fuzz,outage,repair-faults,request-bounds}.test.ts",
+  "src/kafka/log/{cleaner/{cleaner,cleaner.property,crash},recovery/{corruption,recovery},manager/log-manager}.test.ts",
+  "src/kafka/{replication/fetcher-core,coordinators/group/group-core}.property.test.ts",
+  "src/schemas/{readable,worker}.test.ts",
+  "src/zookeeper/quorum/election/{simulation,election.property}.test.ts",
+  "src/zookeeper/{store/store,server/{fuzz,request-bounds},tree/operations}.test.ts",
+];
+const LONG_SIMULATIONS = [
+  "sim/{nodes,cluster,groups,backups,ensemble}.test.ts",
+  "sim/{operator,recover,moves,registry,address,full-disk}-scenarios.test.ts",
+  "sim/{hostile-requests,missing-files-repair,replays,zookeeper-outages}.test.ts",
+];
+
+/** kcat, Apache's servers and the Java client, which Maven fetches and a JDK runs from source. */
+const PEERS = ["kcat", "zookeeper", "python3-confluent-kafka", "maven", "default-jdk-headless", "unzip", "procps"];
+const OTHER_CLIENTS = ["kazoo", "kafka", "snappy", "lz4", "zstandard", "xxhash", "pip"].map((one) => `python3-${one}`);
+const BARE_SERVERS = ["iproute2", "debootstrap", "debian-archive-keyring", "xz-utils"];
+const ON_SERVERS = { testTimeout: 180_000, hookTimeout: 600_000 };
+const SWEEP = 'node dist/sim/main.js --stop --jobs "$(nproc)"';
+
+/**
+ * about     what it tests
+ * files     its test files, less those in `except`; a test file is in exactly one suite
+ * isolated  if given, only these files get a process each, and the others share their workers, which halves their time
+ * vitest    options for its files; by default they run one at a time
+ * minutes   the time limit of its job in the workflows; a suite without one is a part of `npm test`, not a stage
+ * root      whether .ci/full runs its files as root
+ * packages  what it needs from Debian; `conda` names environments from conda-forge, and `setup` functions of .ci/common
+ * gate      the commands that are its part of .ci/run
+ * full      the commands that .ci/full runs after its files
+ */
+export const SUITES = [
+  {
+    name: "unit",
+    about: "cores and whole brokers on the simulated host, house rules, and recorded bytes",
+    files: ["{src,bench,test/house,test/golden}/**/*.test.ts"],
+    except: EXHAUSTIVE,
+    // They use this machine or replace modules.
+    isolated: [
+      "{src/{host,cli,cluster},bench}/**/*.test.ts",
+      "src/kafka/{log/real-disk,log/work/record-work,network/server}.test.ts",
+    ],
+    vitest: { maxWorkers: "100%" },
+  },
+  {
+    name: "e2e",
+    about: "the built programs, with real sockets and npm's clients",
+    files: ["test/e2e/**/*.test.ts"],
+  },
+  {
+    name: "run",
+    about: ".ci/run, which includes the suites unit and e2e",
+    minutes: 30,
+    packages: [...PEERS, "git", "lz4"],
+    setup: ["find_chromium", "find_node24"],
+    full: [".ci/run"],
+  },
+  {
+    name: "exhaustive",
+    about: "faults at every disk operation or bit, fuzzers, and models of the planners",
+    files: EXHAUSTIVE,
+    isolated: ["src/deploy/plan/member-change.test.ts", "src/cli/kafka/perf-tests.test.ts"],
+    vitest: { maxWorkers: "100%" },
+    minutes: 45,
+    gate: ["suite exhaustive"],
+  },
+  {
+    name: "simulation",
+    about: "scripted incidents, random faults and deliberate bugs in the simulation",
+    files: ["sim/**/*.test.ts"],
+    vitest: { maxWorkers: "100%", testTimeout: 600_000 },
+    minutes: 300,
+    gate: [`suite_except sim ${LONG_SIMULATIONS.join(" ")}`, `${SWEEP} --sweep 10`],
+    full: [
+      `${SWEEP} --seed 11..120`,
+      `${SWEEP} --world operators --sweep 60`,
+      `${SWEEP} --world outages --sweep 200`,
+      "node dist/sim/main.js --mutations",
+    ],
+  },
+  {
+    name: "system",
+    about: "odradek up, full disks, directories of earlier releases, the console in Chromium, and Prometheus",
+    files: ["test/{system,console,monitoring}/**/*.test.ts"],
+    minutes: 90,
+    root: true,
+    packages: [...PEERS, "git", "curl", "e2fsprogs", "iproute2", "python3-pip"],
+    setup: ["find_chromium", "unpack_prometheus"],
+    gate: [
+      "suite system test/console/smoke.test.ts test/system/{guide,released-format,metrics,zookeeper-ensemble}.test.ts",
+    ],
+  },
+  {
+    name: "interop",
+    about: "other clients, and Apache's servers and tools beside ours and on our directories",
+    files: ["test/interop/**/*.test.ts"],
+    // Half of their time is spent waiting for sessions to expire.
+    vitest: { maxWorkers: 2 },
+    minutes: 150,
+    packages: [...PEERS, ...OTHER_CLIENTS, "git", "curl"],
+    setup: ["find_node24"],
+    gate: [
+      "suite interop test/interop/{kafka-protocol,broker-kcat,zookeeper-differential,mixed-smoke,transactions-smoke}.test.ts",
+    ],
+  },
+  {
+    name: "install",
+    about: "the package, a git URL, test runners, the server tarballs, the examples, and the workflows' files",
+    files: ["test/install/**/*.test.ts"],
+    vitest: { testTimeout: 300_000, hookTimeout: 300_000 },
+    minutes: 60,
+    packages: [...PEERS, "git", "xz-utils", "python3-venv", "qemu-user", "libc6-arm64-cross", "libstdc++6-arm64-cross"],
+    // The example needs Go 1.21, which Debian 12 lacks.
+    conda: ["go go-nocgo", "linters actionlint shellcheck"],
+    gate: [
+      "suite install test/install/install.test.ts --testNamePattern='^the packed file'",
+      "on_node24 suite install test/install/install.test.ts --testNamePattern='^the packed file runs a cluster'",
+    ],
+    full: ["actionlint", "shellcheck .ci/{common,run,full}"],
+  },
+  {
+    name: "nemesis",
+    about: "real processes under faults, and the same histories on our brokers and on Apache's",
+    files: ["test/{nemesis,twins}/**/*.test.ts"],
+    vitest: { testTimeout: 600_000, maxConcurrency: 2 },
+    minutes: 120,
+    root: true,
+    packages: [...PEERS, "iproute2", "e2fsprogs", "nftables"],
+  },
+  {
+    name: "servers",
+    about: "the guide and odradek deploy on bare servers, from upgrades to the way to Kafka 4",
+    files: ["test/servers/**/*.test.ts"],
+    vitest: ON_SERVERS,
+    minutes: 240,
+    root: true,
+    packages: [...PEERS, ...OTHER_CLIENTS, ...BARE_SERVERS, "git", "curl", "systemd-container", "openssh-client"],
+    setup: ["find_node24"],
+  },
+  {
+    name: "containers",
+    about: "the image under Podman, compose files, and the Helm chart",
+    files: ["test/containers/**/*.test.ts"],
+    vitest: ON_SERVERS,
+    minutes: 90,
+    root: true,
+    packages: [
+      ...PEERS,
+      ...BARE_SERVERS,
+      ..."buildah podman podman-compose runc iptables dnsmasq-base netcat-openbsd curl".split(" "),
+      "containernetworking-plugins",
+      "golang-github-containernetworking-plugin-dnsname",
+    ],
+    conda: ["kubernetes kubernetes-helm kubernetes-server=1.34 kubernetes-client etcd"],
+  },
+  {
+    name: "node24",
+    about: "unit tests, clusters, the package and equal simulation hashes on Node.js 24",
+    minutes: 60,
+    packages: ["git"],
+    setup: ["find_node24"],
+    full: [
+      "on_node24 suite unit src/{host,lib,codec,cli,node,cluster} src/kafka/{records,protocol,client}",
+      "on_node24 suite e2e test/e2e/{start-cluster,bundle}.test.ts",
+      "on_node24 suite install test/install/{tooling,install}.test.ts",
+      "compare_hashes nodes cluster groups ensemble operators outages",
+    ],
+  },
+];
+
+/** The vitest projects of a suite. */
+export function projectsOf({ name, files, except = [], isolated, vitest }) {
+  if (files === undefined) return [];
+  // Longer than the 30 s that a single wait may take, so that a failure names the condition that was awaited.
+  const project = { name, include: files, exclude: except, testTimeout: 60_000, hookTimeout: 90_000, maxWorkers: 1 };
+  if (isolated === undefined) return [{ ...project, ...vitest }];
+  return [
+    { ...project, ...vitest, exclude: [...except, ...isolated], isolate: false, restoreMocks: true },
+    { ...project, ...vitest, name: `${name}-isolated`, include: isolated },
+  ];
+}
