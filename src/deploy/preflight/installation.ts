@@ -4,7 +4,7 @@ import { CONTROLLER, type ClusterSpec } from "../cluster-file/spec.ts";
 import { dataDirectories, PROGRAM_ENTRIES, SERVICES, settingsPath } from "../layout.ts";
 import { fileChanges } from "../node-files/changes.ts";
 import { nodeFiles } from "../node-files/files.ts";
-import type { Target } from "../plan/plan.ts";
+import type { Target } from "../plan/draft.ts";
 import { placeText, type Place } from "../remote/fleet.ts";
 import { hasData, isStarted, type ServerDirectory, type ServerFacts } from "../survey/facts.ts";
 import { servicesOf, type Server } from "./servers.ts";

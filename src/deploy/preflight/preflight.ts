@@ -1,6 +1,6 @@
 import { warning, type CheckResult, type Finding } from "../../admin/finding.ts";
 import { engineProblems } from "../engine/problems.ts";
-import type { Target } from "../plan/plan.ts";
+import type { Target } from "../plan/draft.ts";
 import { skippedIds, type Survey } from "../survey/facts.ts";
 import { checkChanges } from "./changes.ts";
 import { checkClusterIds, checkInstallation } from "./installation.ts";

@@ -1,0 +1,165 @@
+import { must } from "../../lib/assert.ts";
+import { membersOf, type ClusterSpec, type MemberSpec, type NodeSpec, type Service } from "../cluster-file/spec.ts";
+import { Voters } from "../kraft/voters.ts";
+import { nodeFiles, type NodeFile } from "../node-files/files.ts";
+import type { UnitTemplates } from "../node-files/units.ts";
+import type { SecretFiles } from "../security/secret-files.ts";
+import { isSameNode, type Release, type Survey } from "../survey/facts.ts";
+import { ensembleOf, leavers, type Ensemble } from "./ensemble.ts";
+import { inRollOrder } from "./gate.ts";
+import { Invariants } from "./invariants.ts";
+import { isAmong } from "./member-change.ts";
+import { PlannedServer } from "./planned-server.ts";
+import type { Stage } from "./stages.ts";
+import type { Gate, Step, Update } from "./steps.ts";
+
+/** What the servers are to become. */
+export interface Target {
+  readonly spec: ClusterSpec;
+  readonly units: UnitTemplates;
+  readonly release: Release;
+  readonly secretFiles?: SecretFiles | undefined;
+  /** For a change that takes several rolls. Their `spec` and `secretFiles` replace those above. */
+  readonly stages?: readonly Stage[] | undefined;
+}
+
+/** The steps that have been planned so far, and the cluster as it will be after them. */
+export class Draft {
+  /** That of the stage that is being planned. */
+  target: Target;
+  readonly survey: Survey;
+  readonly listed: readonly PlannedServer[];
+  readonly leaving: readonly PlannedServer[];
+  readonly servers: readonly PlannedServer[];
+  /** As it was surveyed. */
+  readonly ensemble: Ensemble;
+  readonly voters: Voters;
+  readonly steps: Step[] = [];
+  #members: readonly MemberSpec[];
+  readonly #invariants: Invariants;
+
+  constructor(target: Target, survey: Survey) {
+    this.target = target;
+    this.survey = survey;
+    const leaving = survey.isRecovered === true ? [] : leavers(survey);
+    this.listed = survey.servers.map((visit) => new PlannedServer(visit, survey.cluster));
+    this.leaving = leaving.map((visit) => new PlannedServer(visit, survey.cluster));
+    this.servers = [...this.listed, ...this.leaving];
+    this.ensemble = ensembleOf(target.spec, survey);
+    this.#members = this.ensemble.members;
+    this.voters = new Voters(target.spec, survey);
+    this.#invariants = new Invariants(survey, leaving, this.ensemble.changing);
+  }
+
+  get spec(): ClusterSpec {
+    return this.target.spec;
+  }
+
+  get members(): readonly MemberSpec[] {
+    return this.#members;
+  }
+
+  setMembers(members: readonly MemberSpec[]): void {
+    this.#invariants.checkMembers(this.#members, members);
+    this.#members = members;
+  }
+
+  push(...steps: readonly Step[]): void {
+    for (const step of steps) {
+      this.#invariants.checkStep(step, this.#members, this.voters.current);
+      this.steps.push(step);
+    }
+  }
+
+  add(planned: readonly (Update | undefined)[]): void {
+    const updates = planned.filter((update) => update !== undefined);
+    const [free, gated] = [updates.filter(({ gate }) => !gate), updates.filter(({ gate }) => gate)];
+    if (free.length > 0) this.push({ kind: "start", updates: free });
+    if (gated.length > 0) this.push({ kind: "roll", updates: inRollOrder(this.survey.cluster, gated) });
+  }
+
+  /** The gate applies if a running service is stopped. The release changes only along with all that runs. */
+  update(server: PlannedServer, node: NodeSpec, services: readonly Service[], gate: Gate): Update | undefined {
+    const { spec, units, release, secretFiles } = this.target;
+    const wanted = membersOf(spec);
+    const known = wanted.some((member) => this.isMember(member)) ? wanted : [...this.members, ...wanted];
+    const files = services.flatMap((service) => {
+      const isOwn = (file: NodeFile): boolean => file.service === service;
+      const own = nodeFiles(spec, node, units, service === "kafka" ? known : this.members).filter(isOwn);
+      return own.length === 0 ? [] : [...own, ...(secretFiles?.get(node.address) ?? []).filter(isOwn)];
+    });
+    const running = [...server.running];
+    const isWhole = running.every((service) => files.some((file) => file.service === service));
+    const update = server.update(files, isWhole && this.listed.includes(server) ? release : undefined);
+    const interrupts = running.some((service) => update?.stop.includes(service));
+    return update && { ...update, joins: false, gate: interrupts ? gate : undefined };
+  }
+
+  retire(server: PlannedServer, services: readonly Service[], gate: Gate | undefined): void {
+    const installed = services.filter((service) => server.installed.has(service));
+    const isServing = services.some((service) => server.running.has(service));
+    if (installed.length > 0)
+      this.push({
+        kind: "retire",
+        place: server.place,
+        services: installed,
+        gate: isServing ? gate : undefined,
+      });
+    for (const service of services) for (const set of [server.running, server.installed]) set.delete(service);
+  }
+
+  rollBrokers(servers: readonly PlannedServer[]): void {
+    const gate = this.asItRuns(false);
+    const running = servers.filter((server) => server.running.has("kafka"));
+    this.add(running.map((server) => this.update(server, this.nodeAt(server), ["kafka"], gate)));
+  }
+
+  /** Every listed node is up, and every replica in sync. */
+  whole(): Gate {
+    const brokers = this.listed.map(({ place }) => place);
+    const members = brokers.filter((place) => this.isMember(place));
+    return { members, controllers: this.voters.current, brokers, excused: [] };
+  }
+
+  /** What runs at this point of the plan still does. No broker may be stopped while another is excused. */
+  asItRuns(excusesDown: boolean): Gate {
+    const all = this.servers;
+    const running = (service: Service) => all.filter((one) => one.running.has(service)).map(({ place }) => place);
+    const brokers = running("kafka");
+    const down = all.map(({ place }) => place.id).filter((id) => !brokers.some((broker) => broker.id === id));
+    return {
+      members: running("zookeeper").filter((place) => this.isMember(place)),
+      controllers: this.voters.current,
+      brokers,
+      excused: excusesDown ? [...new Set(down)] : [],
+    };
+  }
+
+  isMember(node: MemberSpec): boolean {
+    return isAmong(this.members, node);
+  }
+
+  runsMember(node: MemberSpec): boolean {
+    return this.serverAt(node)?.running.has("zookeeper") === true;
+  }
+
+  formerServers(id: number): PlannedServer[] {
+    return this.leaving.filter(({ place }) => place.id === id);
+  }
+
+  formerMember(id: number): PlannedServer | undefined {
+    const member = this.members.find((one) => one.id === id);
+    return member && this.serverAt(member);
+  }
+
+  serverAt(member: MemberSpec): PlannedServer | undefined {
+    return this.servers.find(({ place }) => isSameNode(place, member));
+  }
+
+  /** A member that is about to leave gets the settings of one that stays, until it does. */
+  nodeAt({ place }: PlannedServer): NodeSpec {
+    const { nodes } = this.spec;
+    const model = nodes.find((node) => isSameNode(node, place)) ?? nodes.find((node) => node.isMember);
+    return { ...must(model, "member"), ...place };
+  }
+}
