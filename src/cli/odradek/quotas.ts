@@ -105,9 +105,7 @@ Quotas, each of which holds per broker:
   consumer_byte_rate        bytes per second that a client may fetch
   request_percentage        percent of the broker's thread that a client may use
   controller_mutation_rate  partitions per second that a client may create or delete
-  connection_creation_rate  new connections per second from an IP address
-
-Example: odradek quotas set --user alice producer_byte_rate=1048576`;
+  connection_creation_rate  new connections per second from an IP address`;
 
 export function addQuotas(program: Command, directory: string, run: RunAdmin): void {
   const parent = program.command("quotas").description("list, set or remove quotas of users, clients and addresses");

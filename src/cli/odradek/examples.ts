@@ -1,0 +1,50 @@
+import type { Command } from "commander";
+
+/** Each is shown in the help of the command that it runs, and of that command's parent. */
+export const EXAMPLES: readonly string[] = [
+  "up",
+  "up --nodes 1 --topic orders:3 --detach",
+  "up --secure --dir secure-data",
+  "logs --follow 2",
+  "fault kill 2",
+  "fault reset",
+  "topics create orders --partitions 3 --replication-factor 3",
+  "topics describe --under-replicated --bootstrap kafka1:9092",
+  "topics alter orders --set retention.ms=3600000",
+  "produce orders --key-separator : < orders.txt",
+  "consume orders --from-beginning --max 10",
+  "consume orders --group billing --print offset,key,value",
+  "groups describe billing",
+  "groups reset billing --topic orders --to-earliest --execute",
+  "transactions find-hanging",
+  "schemas register orders-value order.avsc",
+  "init --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --ssh-user ubuntu",
+  "deploy --plan",
+  "deploy --file cluster.yaml --yes",
+  "restart 2",
+  "status --bootstrap kafka1:9092",
+  "status --file cluster.yaml",
+  "doctor --server-config /opt/kafka/config/server.properties",
+  "console --bootstrap kafka1:9092 --zookeeper kafka1:2181",
+  "verify orders",
+  "zk ls /brokers/ids",
+  "rebalance --execute --throttle 20M",
+  "rebalance --drain 4 --execute",
+  "backup /mnt/backups/kafka --file cluster.yaml",
+  "restore /mnt/backups/kafka --bootstrap new1:9092 --zookeeper new1:2181",
+  "recover --file cluster.yaml --lost 3 --plan",
+  "users create alice",
+  "acls add --principal alice --producer --topic orders",
+  "quotas set --user alice producer_byte_rate=1048576",
+];
+
+export function addExamples(parent: Command, path = ""): void {
+  for (const command of parent.commands) {
+    const prefix = `${path}${command.name()} `;
+    command.addHelpText("after", () => {
+      const lines = EXAMPLES.filter((line) => `${line} `.startsWith(prefix)).map((line) => `  odradek ${line}`);
+      return lines.length === 0 ? "" : ["\nExamples:", ...lines].join("\n");
+    });
+    addExamples(command, prefix);
+  }
+}

@@ -1,0 +1,213 @@
+import process from "node:process";
+import { Command, Option } from "commander";
+import { realHost } from "../../host/real/host.ts";
+import { BUILD } from "../../lib/build.ts";
+import { multiline } from "../../lib/printable.ts";
+import { hideSecrets } from "../../lib/secrets.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
+import { installationDirectory } from "../../node/installed/files.ts";
+import { addAcls } from "./acls.ts";
+import { addBackup } from "./backup.ts";
+import { positive } from "./cluster-command.ts";
+import { addCompletion } from "./completion.ts";
+import { addConsole, addConsoleOptions } from "./console.ts";
+import { addConsume } from "./consume.ts";
+import { addDeployCommands, addFileOptions, withDeployer } from "./deploy-commands.ts";
+import { doctor } from "./doctor.ts";
+import { down } from "./down.ts";
+import { addExamples } from "./examples.ts";
+import { addFault } from "./fault.ts";
+import { fresh } from "./fresh.ts";
+import { addGroups } from "./groups.ts";
+import { logs, type LogsOptions } from "./logs.ts";
+import { addProduce } from "./produce.ts";
+import { addQuotas } from "./quotas.ts";
+import { addRebalance } from "./rebalance.ts";
+import { addRegistry, addRegistryOptions } from "./registry.ts";
+import { addRecover } from "./recover.ts";
+import { addSchemas } from "./schemas.ts";
+import { addSetAside } from "./set-aside.ts";
+import { status } from "./status.ts";
+import { addSubjectOptions, commandConfigOption, subjectOptions } from "./subject.ts";
+import { addTopics } from "./topics.ts";
+import { addTransactions } from "./transactions.ts";
+import { up, upDetached, type UpOptions } from "./up.ts";
+import { topicOption } from "./up-topics.ts";
+import { addUsers } from "./users.ts";
+import { addVerify } from "./verify.ts";
+import { withSeparator, zkTarget } from "./zk.ts";
+import type { ToolRun } from "../io/tool-io.ts";
+import { processIo, withToolIo } from "../io/tool-process.ts";
+import { SESSION_TIMEOUT_MS } from "../zookeeper/arguments.ts";
+import { runShellProcess } from "../zookeeper/terminal.ts";
+
+/** Declares the commands of odradek, in the order of its help. */
+
+const DEFAULT_DIRECTORY = "./odradek-data";
+const RESPONSE_TIMEOUT_MS = 2000;
+
+export const io = processIo();
+
+export const program = new Command("odradek")
+  .description("A Kafka cluster on Node.js: brokers and ZooKeeper members, with no JVM and no container.")
+  .version(
+    process.argv.includes("--json") ? JSON.stringify(BUILD) : BUILD.version,
+    "-V, --version",
+    "print the version; with --json, also the commit",
+  )
+  .exitOverride()
+  .configureOutput({
+    writeOut: (text) => process.stdout.write(text),
+    writeErr: (text) => io.err(multiline(text.trimEnd())),
+    outputError: (text, write) => write(hideSecrets(text)),
+  });
+
+/** Sets the process's exit code to the command's result. */
+async function setExitCode(run: Promise<number>): Promise<void> {
+  process.exitCode = await run;
+}
+
+/** Runs a command that administers a cluster. */
+const administering = (run: (adminIo: AdminIo) => Promise<number>): Promise<void> =>
+  setExitCode(
+    run({ ...io, host: realHost({ logLevel: "silent" }), terminal: process.stdout.isTTY ? process.stdout : undefined }),
+  );
+
+/** Exits explicitly, because unread standard input would keep the process alive. */
+const streaming = async (run: ToolRun): Promise<void> => process.exit(await withToolIo(run));
+
+program.commandsGroup("Run a local cluster:");
+const upCommand = program
+  .command("up")
+  .description("create or restart a local cluster; Ctrl-C stops it")
+  .option("--dir <directory>", "directory for the nodes' configuration and data", DEFAULT_DIRECTORY)
+  .option("--nodes <n>", "number of nodes (default: 3)", positive)
+  .option("--kafka-port <port>", "first Kafka port; each node takes the next (default: 9092)", positive)
+  .option("--zookeeper-port <port>", "first ZooKeeper client port (default: 2181)", positive)
+  .option("--quorum-port <port>", "first ZooKeeper quorum port (default: 2888)", positive)
+  .option("--election-port <port>", "first ZooKeeper election port (default: 3888)", positive)
+  .option("--metrics-port <port>", "first port for /metrics and /ready (default: none)", positive)
+  .option("--host <host>", "address to listen on (default: localhost)")
+  .option("--advertise <host>", "address that clients connect to (default: --host)")
+  .addOption(topicOption())
+  .option("--secure", "create the cluster with TLS, logins and ACLs on every port, and write client files")
+  .option("-d, --detach", "run in the background")
+  .addOption(
+    new Option(
+      "--ephemeral",
+      "for tests: use free ports and a temporary directory, and stop when standard input closes",
+    ).conflicts(["dir", "detach"]),
+  )
+  .addOption(
+    new Option("--faults", "for tests: allow faults and resets through the console and odradek fault").conflicts(
+      "console",
+    ),
+  )
+  .option("--json", "print one JSON object when the cluster is ready")
+  .action(async (options: UpOptions) =>
+    setExitCode(
+      options.detach === true
+        ? upDetached(
+            options,
+            process.argv.slice(1).filter((arg) => arg !== "--detach" && arg !== "-d"),
+            io,
+          )
+        : options.ephemeral === true
+          ? (await import("./ephemeral.ts")).upEphemeral(options, io)
+          : up(options, io),
+    ),
+  );
+addConsoleOptions(upCommand, "console-").option("--no-console", "serve no web console");
+addRegistryOptions(upCommand.option("--registry", "also serve a schema registry"), "registry-");
+
+program
+  .command("down")
+  .description("stop a local cluster")
+  .option("--dir <directory>", "the cluster's directory", DEFAULT_DIRECTORY)
+  .action((options: { dir: string }) => setExitCode(down(options, io)));
+
+addFileOptions(program.command("logs [node]"), "--file <file>")
+  .description("show the last log lines of all nodes, or of one")
+  .option("--dir <directory>", "the cluster's directory", DEFAULT_DIRECTORY)
+  .option("-f, --follow", "keep printing new lines; -f before a .yaml file means --file")
+  .option("--json", "print the raw JSON lines")
+  .action((node: string | undefined, { file, ...options }: LogsOptions & { file?: string }) =>
+    file === undefined
+      ? setExitCode(logs(node, options, io))
+      : administering((adminIo) => withDeployer((deployer) => deployer.logs(node, { file, ...options }, adminIo))),
+  );
+
+addFault(program, DEFAULT_DIRECTORY, administering);
+program
+  .command("fresh <node-directory>")
+  .description("reset a copied node directory: delete its data, keep its config and myid")
+  .option("--yes", "confirm the deletion")
+  .action((directory: string, options: { yes?: boolean }) => setExitCode(fresh(directory, options, io)));
+
+program.commandsGroup("Work with topics and records:");
+addTopics(program, DEFAULT_DIRECTORY, administering);
+addProduce(program, DEFAULT_DIRECTORY, streaming);
+addConsume(program, DEFAULT_DIRECTORY, streaming);
+addGroups(program, DEFAULT_DIRECTORY, administering);
+addTransactions(program, DEFAULT_DIRECTORY, administering);
+addSchemas(program, DEFAULT_DIRECTORY, administering);
+addRegistry(program, DEFAULT_DIRECTORY, administering);
+
+program.commandsGroup("Deploy to servers:");
+addDeployCommands(program, administering);
+
+program.commandsGroup("Inspect a cluster:");
+for (const [name, description, run] of [
+  ["status", "show the members, the brokers, the controller and unhealthy partitions of any cluster", status],
+  ["doctor", "check a node's files and its cluster, and print each finding with its fix", doctor],
+] as const) {
+  addFileOptions(addSubjectOptions(program.command(name).description(description), DEFAULT_DIRECTORY))
+    .option("--timeout <ms>", "how long to wait for each response", positive, RESPONSE_TIMEOUT_MS)
+    .option("--json", "print one JSON object")
+    .action(({ file }: { file?: string }, command: Command) =>
+      administering((adminIo) =>
+        file === undefined
+          ? run(subjectOptions(command, installationDirectory()), adminIo)
+          : withDeployer((deployer) => deployer[name](command.opts(), adminIo)),
+      ),
+    );
+}
+
+addConsole(program, DEFAULT_DIRECTORY, administering);
+addVerify(program, DEFAULT_DIRECTORY, administering);
+program
+  .command("zk [command...]")
+  .description("run one command of ZooKeeper's shell, such as ls /brokers/ids, or open the shell")
+  .option(
+    "--zookeeper <host:port,.../chroot>",
+    "members to connect to (default: the cluster in --dir, or this server's)",
+  )
+  .option("--dir <directory>", "a local cluster, or a node's directory", DEFAULT_DIRECTORY)
+  .addOption(commandConfigOption())
+  // The shell's commands have options of their own.
+  .allowUnknownOption()
+  .action((words: string[], _options, command: Command) =>
+    administering(async ({ host }) => {
+      const options = subjectOptions(command, installationDirectory());
+      const target = await zkTarget(withSeparator(words, process.argv), options, host);
+      return runShellProcess({ ...target, sessionTimeoutMs: SESSION_TIMEOUT_MS, banner: false });
+    }),
+  );
+
+program.commandsGroup("Move, back up and recover data:");
+addRebalance(program, DEFAULT_DIRECTORY, administering);
+addBackup(program, DEFAULT_DIRECTORY, administering);
+addRecover(program, DEFAULT_DIRECTORY, administering);
+addSetAside(program, DEFAULT_DIRECTORY, administering);
+
+program.commandsGroup("Control access:");
+addUsers(program, DEFAULT_DIRECTORY, administering);
+addAcls(program, DEFAULT_DIRECTORY, administering);
+addQuotas(program, DEFAULT_DIRECTORY, administering);
+
+program.commandsGroup("Get help:");
+addCompletion(program);
+program.helpCommand("help [command]", "show a command's options and examples");
+addExamples(program);
+// Set last, so that subcommands do not inherit it. Names alone leave room for the descriptions.
+program.configureHelp({ subcommandTerm: (command) => command.name() });
