@@ -6,6 +6,7 @@ import { Kafka, logLevel } from "kafkajs";
 import { runningCluster } from "../../src/cluster/cluster-lock.ts";
 import { freePlace, isAlive, ODRADEK, odradek, up, type Place, type Ready } from "../support/clusters/local-cluster.ts";
 import { eventually, run, ServerProcess } from "../support/harness/processes.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
 
 /** `odradek up` and the commands around it, from dist/, as a newcomer runs them. */
 
@@ -339,24 +340,23 @@ test("a detached cluster outlives the command, until down", async () => {
 });
 
 const NEW_PID_NAMESPACE = ["--map-root-user", "--pid", "--fork", "--mount-proc", "--kill-child"];
+const canUnshare = spawnSync("unshare", [...NEW_PID_NAMESPACE, "true"]).status === 0;
+if (!canUnshare) reportSkipped("odradek down across pid namespaces: unshare can't create one here");
 
-test.runIf(spawnSync("unshare", [...NEW_PID_NAMESPACE, "true"]).status === 0)(
-  "down stops a cluster in another pid namespace only if it can see the supervisor",
-  async () => {
-    const place = await newPlace();
-    const one = { ...place, flags: [...place.flags, "--nodes", "1"] };
-    const { process: started, ready } = await up(one, ["unshare", ...NEW_PID_NAMESPACE]);
-    onTestFinished(() => void started.child.kill("SIGKILL"));
-    const dir = ["--dir", place.directory];
-    expect(await run("unshare", [...NEW_PID_NAMESPACE, ODRADEK, "down", ...dir])).toMatchObject({
-      code: 1,
-      stderr: expect.stringContaining("not visible from here") as string,
-    });
-    const { supervisor, nodes } = JSON.parse((await odradek(["status", "--json", ...dir])).stdout);
-    expect(supervisor).not.toBe(ready.pids.up);
-    expect(readFileSync(`/proc/${supervisor}/cmdline`, "utf8")).toContain(place.directory);
-    expect(readFileSync(`/proc/${nodes[0].pid}/cmdline`, "utf8")).toContain(`${place.directory}/node-1`);
-    expect((await odradek(["down", ...dir])).code).toBe(0);
-    expect(await started.ended()).toBe(0);
-  },
-);
+test.runIf(canUnshare)("down stops a cluster in another pid namespace only if it can see the supervisor", async () => {
+  const place = await newPlace();
+  const one = { ...place, flags: [...place.flags, "--nodes", "1"] };
+  const { process: started, ready } = await up(one, ["unshare", ...NEW_PID_NAMESPACE]);
+  onTestFinished(() => void started.child.kill("SIGKILL"));
+  const dir = ["--dir", place.directory];
+  expect(await run("unshare", [...NEW_PID_NAMESPACE, ODRADEK, "down", ...dir])).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("not visible from here") as string,
+  });
+  const { supervisor, nodes } = JSON.parse((await odradek(["status", "--json", ...dir])).stdout);
+  expect(supervisor).not.toBe(ready.pids.up);
+  expect(readFileSync(`/proc/${supervisor}/cmdline`, "utf8")).toContain(place.directory);
+  expect(readFileSync(`/proc/${nodes[0].pid}/cmdline`, "utf8")).toContain(`${place.directory}/node-1`);
+  expect((await odradek(["down", ...dir])).code).toBe(0);
+  expect(await started.ended()).toBe(0);
+});

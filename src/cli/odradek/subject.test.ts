@@ -1,6 +1,6 @@
-import { appendFileSync, cpSync, existsSync } from "node:fs";
+import { appendFileSync, cpSync } from "node:fs";
 import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { packageRoot } from "../../../test/support/harness/package-root.ts";
 import { temporaryDirectory } from "../../../test/support/harness/processes.ts";
 import { openCluster } from "../../cluster/cluster-directory.ts";
@@ -18,9 +18,14 @@ function setUp() {
   return { server, options: { dir: join(place.path, "odradek-data"), installation: place.path } };
 }
 
-const samplesHaveRun = existsSync("/tmp/zookeeper") || existsSync("/tmp/kafka-logs");
+// The samples' data directories have fixed paths, which something else on this machine may have created.
+vi.mock(import("node:fs"), async (original) => {
+  const fs = await original();
+  const isSample = (path: unknown) => path === "/tmp/zookeeper" || path === "/tmp/kafka-logs";
+  return { ...fs, existsSync: (path) => !isSample(path) && fs.existsSync(path) };
+});
 
-test.skipIf(samplesHaveRun)("an installation's file counts once it has been set up", async () => {
+test("an installation's file counts once it has been set up", async () => {
   const { server, options } = setUp();
   await expect(subjectOf(options, host)).rejects.toThrow(/^there is no cluster in /);
   appendFileSync(server, "zookeeper.connect=a:2181,b:2181,c:2181\n");

@@ -5,6 +5,7 @@ import { Server } from "node:net";
 import { networkInterfaces, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test, vi } from "vitest";
+import { reportSkipped } from "../../../test/support/harness/skipped.ts";
 import { errorCode } from "../../lib/error.ts";
 import { readFileEagerly, SMALL_FILE_BYTES_MAX } from "../disk.ts";
 import type { Connection } from "../net.ts";
@@ -21,6 +22,7 @@ vi.mock("node:dns/promises", async (importOriginal) => ({
 const hasIpv6 = Object.values(networkInterfaces()).some((addresses) =>
   addresses?.some(({ address }) => address === "::1"),
 );
+if (!hasIpv6) reportSkipped("what needs IPv6: this machine has no ::1");
 
 const host = realHost({ logLevel: "silent" });
 const directory = mkdtempSync(join(tmpdir(), "odradek-host-"));

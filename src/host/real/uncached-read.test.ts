@@ -4,6 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { temporaryDirectory } from "../../../test/support/harness/processes.ts";
+import { reportSkipped } from "../../../test/support/harness/skipped.ts";
 import { realDisk } from "./disk.ts";
 
 const CONTENT = randomBytes(300_001);
@@ -46,7 +47,10 @@ test("leaves the page cache alone", async ({ skip }) => {
   const path = written();
   const cached = () => execFileSync("fincore", ["-nbo", "RES", path], { encoding: "utf8" }).trim();
   spawnSync("dd", [`of=${path}`, "oflag=nocache", "conv=notrunc,fdatasync", "count=0"]);
-  if (spawnSync("fincore", [path]).status !== 0 || cached() !== "0") skip("cannot empty this file system's cache");
+  if (spawnSync("fincore", [path]).status !== 0 || cached() !== "0") {
+    reportSkipped("the uncached read: it needs fincore, and a file system whose cache can be emptied");
+    skip();
+  }
   expect(await realDisk.readUncached(path, Buffer.alloc(200_000), 77)).toBe(200_000);
   expect(cached()).toBe("0");
 });
