@@ -220,3 +220,16 @@ test("a stall of the observers does not count towards the time that a broker has
     expect((await s.finish()).get("t-0")).toEqual(["before"]);
   });
 });
+
+test("the cluster does not fail over from a partition's last in-sync replica, whose disk must be kept", async () => {
+  await Scenario.play({ topics: ["t"] }, async (s) => {
+    await s.topic("t", { assignments: [[1, 2]] });
+    s.kill(2);
+    expect(await s.convergence.failsOver(2)).toBe(true);
+    expect(s.isr("t")).toEqual([1]);
+    s.kill(1);
+    s.start(2);
+    expect(await s.convergence.failsOver(1)).toBe(false);
+    await s.finish();
+  });
+});

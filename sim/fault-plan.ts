@@ -48,20 +48,13 @@ export function drawPlan<Kind extends string, Target extends string>(
 
 /** Selects the faults to inject. */
 export interface PlanPart<Kind extends string = string> {
-  /** Replaces the plan that the seed draws. */
-  readonly plan?: readonly Fault[];
   /** Indexes into the plan. Default: all. */
   readonly only?: readonly number[] | undefined;
   readonly without?: readonly Kind[];
 }
 
-export function partOf<F extends Fault>(
-  drawn: readonly F[],
-  { plan = drawn, only, without = [] }: PlanPart<F["kind"]>,
-): F[] {
-  return (plan as readonly F[]).filter(
-    ({ kind }, index) => !without.includes(kind) && (only === undefined || only.includes(index)),
-  );
+export function partOf<F extends Fault>(plan: readonly F[], { only, without = [] }: PlanPart<F["kind"]>): F[] {
+  return plan.filter(({ kind }, index) => !without.includes(kind) && (only === undefined || only.includes(index)));
 }
 
 /** The time by which every planned fault has ended. */

@@ -10,11 +10,12 @@ import { encodeAssignment, encodeSubscription } from "../src/kafka/protocol/cons
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { heartbeat } from "../src/kafka/protocol/messages/heartbeat.ts";
 import { joinGroup } from "../src/kafka/protocol/messages/join-group.ts";
+import { leaveGroup } from "../src/kafka/protocol/messages/leave-group.ts";
 import { syncGroup } from "../src/kafka/protocol/messages/sync-group.ts";
 import { GROUP_METADATA_TOPIC } from "../src/kafka/protocol/internal-topics.ts";
 import type { Long } from "../src/lib/long.ts";
 import { runSteps } from "../src/lib/steps.ts";
-import { checkCoordinators, checkReplicas } from "./kafka/check-group-state.ts";
+import { checkCoordinators, checkReplicas, fold } from "./kafka/check-group-state.ts";
 import { orUndefined } from "./kafka/client.ts";
 import { BROKER_PORT, LOG_DIRECTORY } from "./kafka/cluster-world.ts";
 import { Consumer, Ledger } from "./kafka/group-workload.ts";
@@ -83,6 +84,10 @@ class Groups {
 
   get coordinator(): number {
     return must(this.s.leader(GROUP_METADATA_TOPIC), "coordinator");
+  }
+
+  get described() {
+    return this.s.cluster.running(this.coordinator)?.groups.describe("g");
   }
 
   settle<T>(promise: Promise<T>): Promise<T> {
@@ -188,10 +193,11 @@ async function joinAt(
   g: Groups,
   broker: number,
   memberId = "",
+  client = g.s.client,
 ): Promise<{ readonly code: number | undefined; readonly memberId: string; readonly generation: number }> {
   const metadata = encodeSubscription({ topics: ["t"] }, 0);
   const response = await orUndefined(
-    g.s.client.send(
+    client.send(
       broker,
       joinGroup,
       3,
@@ -396,6 +402,61 @@ test("commits fail below min.insync.replicas, and succeed again when the replica
     expect(await g.commit(3)).toEqual([NONE]);
     expect(await g.committed()).toBe(3);
     await g.finish();
+  });
+});
+
+/** Compares the coordinator's memory with its log. */
+function compareCoordinator({ s, coordinator }: Groups, isUnstored?: (group: string, generation: number) => boolean) {
+  const broker = must(s.cluster.running(coordinator), "coordinator");
+  return checkCoordinators(
+    [{ broker, logs: storedLogs(filesOfNode(s.cluster.node(coordinator))) }],
+    undefined,
+    isUnstored,
+  );
+}
+
+test("a group that waits for a dead member differs from its log until the rebalance ends", async () => {
+  await Groups.play({}, async (g) => {
+    const { s } = g;
+    const first = await g.settle(joinAt(g, g.coordinator));
+    const joining = joinAt(g, g.coordinator, "", s.newClient());
+    await s.until("a rebalance begins", () => g.described?.state === "PreparingRebalance");
+    const { generation } = await g.settle(joinAt(g, g.coordinator, first.memberId));
+    await g.settle(joining);
+    expect(await g.settle(syncAt(g, g.coordinator, first.memberId, generation))).toBe(NONE);
+    await g.settle(s.client.send(g.coordinator, leaveGroup, 1, { groupId: "g", memberId: first.memberId }));
+    expect(g.described).toMatchObject({ state: "PreparingRebalance", members: { length: 1 } });
+    expect(() => compareCoordinator(g)).toThrow("differ in g:");
+    await s.until("the group is empty", () => g.described?.state !== "PreparingRebalance");
+    await g.finish();
+  });
+});
+
+test("a coordinator's log may lack the empty generation whose append failed", async () => {
+  await Groups.play({}, async (g) => {
+    const { s, coordinator } = g;
+    expect(await g.commit(1)).toEqual([NONE]);
+    for (const id of s.others(coordinator)) s.kill(id);
+    await s.until("the coordinator is alone", () => s.isr(GROUP_METADATA_TOPIC).length === 1);
+    await g.settle(joinAt(g, coordinator));
+    await s.until("the append fails", () => s.logLines("Failed to store group metadata").length > 0);
+    expect(s.logLines("Group is empty")).toMatchObject([{ fields: { group: "g", generation: 2 } }]);
+    expect(() => compareCoordinator(g)).toThrow("differ in g:");
+    expect(compareCoordinator(g, (group, generation) => group === "g" && generation === 2)).toBe(1);
+  });
+});
+
+test("an offset may expire on the last broker that stops", async () => {
+  await Groups.play({ settings: ["offsets.retention.minutes=1", "min.insync.replicas=1"] }, async (g) => {
+    const { s, coordinator } = g;
+    expect(await g.commit(1)).toEqual([NONE]);
+    for (const id of s.others(coordinator)) await s.stop(id);
+    await s.until("the offset expires", () => g.described?.state === "Dead", 90_000);
+    await s.stop(coordinator);
+    const logs = [coordinator, ...s.others(coordinator)].map((id) => storedLogs(filesOfNode(s.cluster.node(id))));
+    const hasOffset = logs.map((one) => fold(must(one.get(`${GROUP_METADATA_TOPIC}-0`), "log")).has("g t-0"));
+    expect(hasOffset).toEqual([false, true, true]);
+    expect(() => checkReplicas(logs)).not.toThrow();
   });
 });
 

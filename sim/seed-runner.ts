@@ -144,8 +144,8 @@ export class SeedRunner<Kind extends string> {
         else from += size;
       }
     }
-    console.log(`seed ${seed} still fails with --only "${kept.join(",")}". As a scenario for sim/replays.test.ts:\n`);
-    console.log(scenarioOf(this.#sweepOptions, seed, kindOf(failure), partOf(plan, { only: kept })));
+    console.log(`seed ${seed} still fails with --only "${kept.join(",")}", which are these faults:`);
+    for (const fault of partOf(plan, { only: kept })) console.log(inspect(fault, { breakLength: Infinity }));
   }
 
   async #attempt(seed: string, options: RunOptions<Kind>): Promise<RunResult | Error> {
@@ -166,23 +166,6 @@ export class SeedRunner<Kind extends string> {
     });
     return result;
   }
-}
-
-/** The source of a test that replays these faults on this seed's cluster. */
-function scenarioOf({ world, minutes }: SweepOptions, seed: string, rule: string, plan: readonly Fault[]): string {
-  const faults = plan.map(
-    (fault) =>
-      `    ${inspect(fault, { breakLength: Infinity })
-        .replaceAll("'", '"')
-        .replace(/\[ (.*) \]/, "[$1]")},`,
-  );
-  return [
-    `test(${JSON.stringify(rule)}, async () => {`,
-    `  await replay("${world}", "${seed}", [`,
-    ...faults,
-    `  ]${minutes > 0 ? `, ${minutes}` : ""});`,
-    "});",
-  ].join("\n");
 }
 
 /** Classifies a failure by its rule or error code, so that shrinking can recognize it. */
