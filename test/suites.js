@@ -17,7 +17,7 @@ const EXHAUSTIVE = [
 const LONG_SIMULATIONS = [
   "sim/{nodes,cluster,groups,backups,ensemble}.test.ts",
   "sim/{operator,recover,moves,registry,address,full-disk}-scenarios.test.ts",
-  "sim/{hostile-requests,missing-files-repair,replays,zookeeper-outages}.test.ts",
+  "sim/{hostile-requests,missing-files-repair,zookeeper-outages}.test.ts",
 ];
 
 /** kcat, Apache's servers and the Java client, which Maven fetches and a JDK runs from source. */
