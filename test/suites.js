@@ -96,7 +96,7 @@ export const SUITES = [
     packages: [...PEERS, "git", "curl", "e2fsprogs", "iproute2", "python3-pip"],
     setup: ["find_chromium", "unpack_prometheus"],
     gate: [
-      "suite system test/console/smoke.test.ts test/system/{guide,released-format,metrics,zookeeper-ensemble}.test.ts",
+      "suite system test/console/smoke.test.ts test/system/{guide,released-{format,secure,repairs},metrics,zookeeper-ensemble}.test.ts",
     ],
   },
   {

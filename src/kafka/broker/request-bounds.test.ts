@@ -2,10 +2,11 @@ import { describe } from "vitest";
 import { IS_FULL } from "../../../test/support/harness/iterations.ts";
 import { testRequestBounds } from "../../../test/support/requests/request-bounds.ts";
 
-describe("just over one slice of work, so that every request is interrupted", () =>
-  testRequestBounds({ itemsMax: 2100, shapes: ["most", "repeated", "longest", "too many", "too long"] }));
+describe("just over one slice of work, so that every request is interrupted", () => {
+  testRequestBounds({ itemsMax: 2100, shapes: ["most", "repeated", "longest", "too many", "too long"] });
+});
 
 // The benchmark goes up to the limits.
-describe.runIf(IS_FULL)("more items than one turn may handle", () =>
-  testRequestBounds({ itemsMax: 30_000, shapes: ["most"] }),
-);
+describe.runIf(IS_FULL)("more items than one turn may handle", () => {
+  testRequestBounds({ itemsMax: 30_000, shapes: ["most"] });
+});
