@@ -1,5 +1,6 @@
 import { X509Certificate } from "node:crypto";
 import { describe, expect, test } from "vitest";
+import { shortOrFull } from "../../../test/support/harness/iterations.ts";
 import { RELEASE, serverFacts, specOf, surveyOf, UNITS } from "../../../test/support/deploy/surveys.ts";
 import { readBrokerConfig } from "../../kafka/config/broker-config.ts";
 import { parseLoginModule } from "../../lib/jaas.ts";
@@ -312,7 +313,7 @@ describe.each([
   });
 });
 
-test.each([3, 9, 15])(
+test.each(shortOrFull([9], [3, 9, 15]))(
   "secrets that are lost after %i restarts of their own rotation are replaced too",
   async (restarts) => {
     const cluster = await Cluster.secure();

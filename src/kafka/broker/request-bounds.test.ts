@@ -1,9 +1,10 @@
 import { describe } from "vitest";
-import { IS_FULL } from "../../../test/support/harness/iterations.ts";
+import { IS_FULL, shortOrFull } from "../../../test/support/harness/iterations.ts";
 import { testRequestBounds } from "../../../test/support/requests/request-bounds.ts";
 
 describe("just over one slice of work, so that every request is interrupted", () => {
-  testRequestBounds({ itemsMax: 2100, shapes: ["most", "repeated", "longest", "too many", "too long"] });
+  const more = shortOrFull([], ["repeated", "longest", "too long"]);
+  testRequestBounds({ itemsMax: 2100, shapes: ["most", "too many", ...more] });
 });
 
 // The benchmark goes up to the limits.

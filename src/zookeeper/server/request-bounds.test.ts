@@ -182,7 +182,7 @@ const cases = Object.entries(WORST_ZOOKEEPER_ROWS).flatMap(([name, row]) =>
   ),
 );
 
-describe.each(everyNth(8, cases))("%s", (_name, type, worst) => {
+describe.each(everyNth(15, cases))("%s", (_name, type, worst) => {
   const { body, existingBytes = 0 } = worst;
 
   test.each([

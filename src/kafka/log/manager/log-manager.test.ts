@@ -377,7 +377,7 @@ describe.each(["kill", "powerLoss"] as const)("a %s at any disk operation", (cra
 
   /** Yields the reloaded log and its damage after a crash at each disk operation, and after one that follows the step. */
   async function* crashesOf(prepare: (machine: Machine) => Promise<() => Promise<unknown>>) {
-    for (let at = 1; ; at++) {
+    for (let at = 1; ; at += shortOrFull(3, 1)) {
       let isOver = false;
       const machine = new Machine({ seed: at, config: { segmentBytes: 1024 } });
       const step = await prepare(machine);
@@ -528,7 +528,7 @@ describe("a log directory failure", () => {
   test.each(["a clean shutdown", "a kill"])(
     "at any disk operation of a startup after %s leaves no file open",
     async (end) => {
-      for (let at = 1; ; at++) {
+      for (let at = 1; ; at += shortOrFull(3, 1)) {
         const machine = new Machine({ config: { segmentBytes: 500 } });
         await machine.make("/e/x");
         const before = await machine.open();
@@ -548,7 +548,7 @@ describe("a log directory failure", () => {
   );
 
   test("at any disk operation takes the directory offline and never fails an assertion", async () => {
-    for (let at = 1; ; at++) {
+    for (let at = 1; ; at += shortOrFull(3, 1)) {
       const machine = new Machine({ config: { segmentBytes: 500 } });
       await machine.make("/e/x");
       let failed: string | undefined;
@@ -759,7 +759,7 @@ describe("compaction", () => {
   });
 
   test("takes the directory offline on any I/O error, and continues in the other directory", async () => {
-    for (let at = 1; ; at++) {
+    for (let at = 1; ; at += shortOrFull(3, 1)) {
       const machine = new Machine({ config });
       const manager = await machine.open({ ...compacting, directories: ["/d", "/e"] });
       const [first, second] = [await filled(machine, manager, "__x", 0), await filled(machine, manager, "__x", 1)];
