@@ -53,8 +53,8 @@ test("a topic that the surviving member never heard of is rebuilt with its ident
     await recover(site);
     await site.healAndCheck();
     expect(await znode(site, "/brokers/topics/newest")).toMatchObject({ czxid });
-    expect((await znode(site, "/config/topics/newest")).config["retention.ms"]).toBe("-1");
-    expect((await znode(site, "/config/topics/newer")).config).toEqual({});
+    for (const topic of ["newer", "newest"])
+      expect((await znode(site, `/config/topics/${topic}`)).config["retention.ms"]).toBe("-1");
   }));
 
 test("transactions that were open when ZooKeeper's data was lost are committed and aborted", () =>

@@ -4,6 +4,7 @@ import {
   decodeProducerIdBlock,
   encodeControllerEpoch,
 } from "../kafka/znodes/cluster.ts";
+import { decodeConfig } from "../kafka/znodes/config.ts";
 import { decodeGeneration } from "../kafka/znodes/generation.ts";
 import { paths } from "../kafka/znodes/paths.ts";
 import { secureAcl } from "../kafka/znodes/security.ts";
@@ -63,7 +64,11 @@ function metadataAt(tree: DataTree, chroot: string): Metadata {
     lastProducerId: read(paths.producerIdBlock, decodeProducerIdBlock)?.last ?? -1,
     generations: Object.fromEntries(children(parentPath(paths.generation(0))).map((id) => [id, generationOf(id)])),
     created: creationOf(paths.clusterId),
-    topics: topics.map((name) => ({ name, created: creationOf(paths.topic(name)) })),
+    topics: topics.map((name) => ({
+      name,
+      created: creationOf(paths.topic(name)),
+      configs: read(paths.config("topics", name), (data, path) => Object.fromEntries(decodeConfig(path, data))),
+    })),
     partitions: topics.flatMap((topic) =>
       Array.from(
         read(paths.topic(topic), (data) => decodeTopic(topic, data).partitions) ?? [],
@@ -110,7 +115,8 @@ export function writeMetadata(tree: DataTree, metadata: NewMetadata, wallMs: num
   tree.lastZxid = now;
   tree.sessions.clear();
   tree.closeUnknownSessions();
-  for (const { path, data, created } of metadata.znodes) put(path, Buffer.from(data), created);
+  for (const { path, data, created, keepsExisting = false } of metadata.znodes)
+    if (!keepsExisting || tree.find(chroot + path) === undefined) put(path, Buffer.from(data), created);
   put(paths.controllerEpoch, encodeControllerEpoch(controllerEpoch));
   const written = new Set(metadata.znodes.map(({ path }) => path));
   for (const [topic, elections] of grouped(metadata.elections, (one) => one.topic)) {

@@ -60,6 +60,7 @@ export interface NewZnode {
   readonly data: string;
   /** `CZXID@CTIME`, if the znode is to have its former identity. */
   readonly created?: string | undefined;
+  readonly keepsExisting?: boolean;
 }
 
 /** Makes `leader` the only in-sync replica, so that the controller can elect no other. */

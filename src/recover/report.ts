@@ -64,7 +64,7 @@ const metadata = z.object({
   generations: z.record(z.string(), z.int()),
   /** When a broker last wrote one of these znodes. */
   activeMs: z.optional(z.number()),
-  topics: z.array(z.object({ name: z.string(), created: z.optional(creation) })),
+  topics: z.array(z.object({ name: z.string(), created: z.optional(creation), configs: z.optional(settings) })),
   partitions: z.array(z.object(partitionState)),
 });
 

@@ -3,6 +3,7 @@ import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import { portFix, problem, warning, type Finding } from "../finding.ts";
 import type { ClusterFacts } from "../health/facts.ts";
 import { portErrorText } from "../health/wording.ts";
+import { isDemoted } from "./check-broker-faults.ts";
 import type { Facts, NodeFacts } from "./facts.ts";
 
 /** Whether the addresses in a node's files can work. */
@@ -65,7 +66,7 @@ function checkListeners({ broker, member }: NodeFacts, cluster: ClusterFacts | u
         ),
       );
   }
-  for (const { address, error } of cluster?.bootstrap ?? []) {
+  for (const { address, error } of isDemoted(cluster, id) ? [] : (cluster?.bootstrap ?? [])) {
     if (error === "ERR_NOT_A_BROKER" && listeners.some((own) => sameAddress(own.address, address)))
       findings.push(
         problem(

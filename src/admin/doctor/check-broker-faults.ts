@@ -15,19 +15,24 @@ export function checkHealthReports({ reports = [] }: ClusterFacts): Finding[] {
   const demoted = brokersToDemote(reports);
   const links = cutLinks(reports);
   return reports.flatMap(({ id, disk }) => {
-    const isDemoted = demoted.includes(id);
+    const isOut = demoted.includes(id);
     const isCut = links.some(({ from, to }) =>
-      isDemoted ? from === id || to === id : to === id && !demoted.includes(from),
+      isOut ? from === id || to === id : to === id && !demoted.includes(from),
     );
     if (disk !== "stalled" && !isCut) return [];
-    const message = `Broker ${id} ${isDemoted ? "is demoted" : "has a fault"}: ${faultsOf(reports, id).join(", and ")}.`;
-    const outlook = isDemoted
+    const message = `Broker ${id} ${isOut ? "is demoted" : "has a fault"}: ${faultsOf(reports, id).join(", and ")}.`;
+    const outlook = isOut
       ? "The other brokers take over what they can, and it rejoins by itself."
       : "It keeps its roles, because too few brokers are healthy.";
     return disk === "stalled"
       ? problem("disk-stalled", message, `${DISK_FIX} ${outlook}`)
       : problem("broker-link-cut", message, `${LINK_FIX} ${outlook}`);
   });
+}
+
+/** Such a broker runs, although it disconnects clients until the controller has reached it. */
+export function isDemoted(cluster: ClusterFacts | undefined, id: number | undefined): boolean {
+  return brokersToDemote(cluster?.reports ?? []).some((demoted) => demoted === id);
 }
 
 /** Why a broker is not registered, if its address shows more than that its process is not running. */

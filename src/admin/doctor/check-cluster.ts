@@ -21,9 +21,9 @@ import {
   type PartitionState,
 } from "../health/predicates.ts";
 import { memberText, portErrorText } from "../health/wording.ts";
-import { checkHealthReports, checkUnregistered } from "./check-broker-faults.ts";
+import { checkHealthReports, checkUnregistered, isDemoted } from "./check-broker-faults.ts";
 import { checkProtocol, checkQuorum } from "./check-apache.ts";
-import { checkMemberProblem } from "./check-member-problem.ts";
+import { checkMemberProblem, IF_MOST_ARE_LOST } from "./check-member-problem.ts";
 import { checkFullDisks } from "./check-full-disks.ts";
 import { servicesOf, type Facts } from "./facts.ts";
 
@@ -40,6 +40,7 @@ export function checkCluster(facts: Facts): Finding[] {
     ...cluster.members.flatMap(checkMember),
     ...checkOwnMembers(facts, cluster),
     ...checkOneEnsemble(cluster),
+    ...checkOneCluster(cluster),
     ...checkHealthReports(cluster),
     ...checkPeerPorts(cluster),
     ...cluster.brokers.flatMap((broker) => checkUnregistered(broker) ?? checkBroker(broker, facts)),
@@ -101,8 +102,7 @@ function checkMember({ id, address, state }: MemberFacts): Finding[] {
         "no-quorum",
         `${name} runs, but is not part of a quorum.`,
         "More than half of the members must run and reach each other on their quorum and election ports. If they " +
-          "do run, compare their server lines and myid files: run the doctor on each server. If half or more are lost for good, " +
-          'run "odradek recover" before you start empty ones.',
+          `do run, compare their server lines and myid files: run the doctor on each server. ${IF_MOST_ARE_LOST}`,
       ),
     ];
   const start = `Start it: "systemctl start zookeeper" on ${address.host}. If it runs, compare its clientPort with this address.`;
@@ -132,6 +132,19 @@ function checkOneEnsemble({ members }: ClusterFacts): Finding[] {
       `The members do not form one ensemble: ${modes.join(", ")}. Brokers see different data on each.`,
       "Give every member the same server.N lines and its own myid. Stop all brokers and members, and keep the " +
         "version-2 directories only on the member that has the cluster's data. Then start the members.",
+    ),
+  ];
+}
+
+function checkOneCluster({ bootstrap, clusterId }: ClusterFacts): Finding[] {
+  const others = bootstrap.filter(({ error }) => error === "ERR_OTHER_CLUSTER");
+  if (others.length === 0) return [];
+  return [
+    problem(
+      "separate-clusters",
+      `The broker at ${someOf(others.map(({ address }) => formatAddress(address)))} belongs to another cluster than ${clusterId}, which this report describes.`,
+      "Check the addresses. If lost servers were replaced with empty ones, those have founded a new cluster: keep that " +
+        'broker\'s disks, stop the clients, and run "odradek recover".',
     ),
   ];
 }
@@ -186,6 +199,7 @@ function checkBroker(
   return [advertised, ...otherListeners].flatMap((port) => {
     if (port?.error === undefined) return [];
     const { address, error } = port;
+    if (error === "ERR_NOT_A_BROKER" && isDemoted(cluster, id)) return [];
     // The check of the node's own addresses reports these.
     const isReported = own?.settings?.advertised.some(
       (at) => at.error !== undefined && sameAddress(at.address, address),
@@ -227,7 +241,9 @@ export function checkPartitions({ cluster }: Facts): Finding[] {
       topic.partitions.filter((one) => holds(one, topic)).flatMap(neededBrokers),
     );
     const missing = [...new Set(needed)].toSorted((a, b) => a - b);
-    const running = missing.filter((id) => cluster?.brokers.some((broker) => broker.id === id && isUp(broker)));
+    const running = missing.filter(
+      (id) => isDemoted(cluster, id) || cluster?.brokers.some((broker) => broker.id === id && isUp(broker)),
+    );
     const stopped = missing.filter((id) => !running.includes(id));
     const named = (ids: number[]): string => `${ids.length === 1 ? "broker" : "brokers"} ${ids.join(", ")}`;
     const full = running.filter((id) => cluster?.brokers.some((broker) => broker.id === id && isFull(broker)));

@@ -1,6 +1,8 @@
 import type { MemberProblem } from "../../zookeeper/client/four-letter-word.ts";
 import { problem, type Finding } from "../finding.ts";
 
+export const IF_MOST_ARE_LOST = 'If half or more are lost for good, run "odradek recover" before you start empty ones.';
+
 const TEXTS: Readonly<Record<MemberProblem["kind"], { code: string; state: string; fix: string }>> = {
   "disk-stalled": {
     code: "member-disk-stalled",
@@ -15,7 +17,7 @@ const TEXTS: Readonly<Record<MemberProblem["kind"], { code: string; state: strin
   "peers-unreachable": {
     code: "no-quorum",
     state: "runs, but is not part of a quorum",
-    fix: "Start those members. If they run, check the network and the firewalls between them and this member.",
+    fix: `Start those members. If they run, check the network and the firewalls between them and this member. ${IF_MOST_ARE_LOST}`,
   },
 };
 

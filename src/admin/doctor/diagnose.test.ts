@@ -163,6 +163,12 @@ test.each<[string, string, Change]>([
     (s) => s.cluster.brokers[1]!.otherListeners.push({ ...open(2, 9093), error: "ETIMEDOUT" }),
   ],
   ["problem port-taken", "ss -ltnp", (s) => (s.cluster.bootstrap[0]!.error = "ERR_NOT_A_BROKER")],
+  ["problem separate-clusters", "odradek recover", (s) => (s.cluster.bootstrap[0]!.error = "ERR_OTHER_CLUSTER")],
+  [
+    "problem no-quorum",
+    "odradek recover",
+    (s) => (s.cluster.members[1]!.state = { kind: "waiting", problem: { kind: "peers-unreachable", reason: "alone" } }),
+  ],
   [
     "warning metrics-unreachable",
     "odradek.metrics.port",

@@ -137,13 +137,14 @@ export function isRunning({ members, topics }: ClusterFacts): boolean {
   return topics !== undefined || members.some(({ state }) => state.kind === "serving" || state.kind === "waiting");
 }
 
-export function isHealthy({ members, brokers, controllerId, topics, kraft }: ClusterFacts): boolean {
+export function isHealthy({ members, bootstrap, brokers, controllerId, topics, kraft }: ClusterFacts): boolean {
   const controllers = kraft?.quorum?.voters.map(({ isInSync }) => isInSync) ?? [];
   const level = healthLevel({
     services: [
       ...members.map(({ state }) => state.kind === "serving" && state.problem === undefined),
       ...controllers,
       ...brokers.map(isUp),
+      ...bootstrap.map(({ error }) => error !== "ERR_OTHER_CLUSTER"),
     ],
     hasFullDisk: brokers.some(isFull),
     hasController: controllerId !== undefined,

@@ -92,7 +92,7 @@ export async function surveyCluster(on: Host, target: ClusterTarget, options: Su
     members: members.map((member) => ({ id: idOf(member.address, servers), ...member })),
     ensemble,
     registry: znodes && { clusterId: znodes.clusterId },
-    bootstrap: bootstrap.map(({ address, error }) => ({ address, error })),
+    bootstrap: bootstrap.map((response) => portOf(response, metadata ?? znodes)),
     reports: znodes?.reports,
     brokers: brokers.map((broker) => ({ ...broker, presumed: presumed.get(broker.id) })),
     clusterId: metadata?.clusterId ?? znodes?.clusterId,
@@ -109,10 +109,13 @@ function informed(responses: readonly BrokerResponse[], znodes: Znodes | undefin
   return usable.find(({ metadata }) => metadata?.brokers.length === znodes?.brokers.length) ?? usable[0];
 }
 
-function isOtherCluster(
-  { clusterId }: ClusterMetadata,
-  known: { clusterId: string | null | undefined } | undefined,
-): boolean {
+type KnownCluster = { readonly clusterId: string | null | undefined } | undefined;
+
+function portOf({ address, error, metadata }: BrokerResponse, known: KnownCluster): PortFacts {
+  return { address, error: metadata !== undefined && isOtherCluster(metadata, known) ? "ERR_OTHER_CLUSTER" : error };
+}
+
+function isOtherCluster({ clusterId }: ClusterMetadata, known: KnownCluster): boolean {
   return clusterId !== null && clusterId !== (known?.clusterId ?? clusterId);
 }
 
@@ -181,13 +184,7 @@ async function surveyBroker(id: number, { probes, probe, metadata, znodes }: Bro
   const usable = listed ?? (registration && usableAddress(registration, probes)[0]);
   const first = usable ?? registration?.endpoints[0];
   const others = registration?.endpoints.filter((at) => first === undefined || !sameAddress(at, first)) ?? [];
-  const ask = async (at: Address): Promise<PortFacts> => {
-    const { address, error, metadata: own } = await probes.ask(at);
-    return {
-      address,
-      error: own !== undefined && isOtherCluster(own, metadata ?? znodes) ? "ERR_OTHER_CLUSTER" : error,
-    };
-  };
+  const ask = async (at: Address): Promise<PortFacts> => portOf(await probes.ask(at), metadata ?? znodes);
   const [advertised, otherListeners] = await Promise.all([
     usable === undefined ? first && probe(first) : ask(usable),
     Promise.all(others.map(probe)),

@@ -152,7 +152,9 @@ function brokerError({ registered, advertised }: BrokerFacts, { kraft }: Cluster
 
 function hints({ bootstrap, topics, controllerId }: ClusterFacts): string[] {
   const failed = bootstrap.flatMap(({ address, error }) =>
-    topics !== undefined || error === undefined ? [] : `${formatAddress(address)}: ${portErrorText(error)}`,
+    error === undefined || (topics !== undefined && error !== "ERR_OTHER_CLUSTER")
+      ? []
+      : `${formatAddress(address)}: ${portErrorText(error)}`,
   );
   return [
     ...failed,

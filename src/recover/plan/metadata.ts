@@ -8,7 +8,7 @@ import { epochOf, zxid } from "../../zookeeper/protocol/ids.ts";
 import { ascending, listing, nameOf } from "../elections.ts";
 import type { NewZnode, Order, Plan, Situation } from "../orders.ts";
 import { refusal, type BrokerReport, type BrokerSettings, type Metadata } from "../report.ts";
-import { planAccess } from "./access.ts";
+import { planAccess, planStaleAccess } from "./access.ts";
 import { chooseSource, isOutvoted, rankSources, unlistedLogs, type Source } from "./source.ts";
 import { newest, planTopics } from "./topics.ts";
 import { acceptances, lostByRepairs } from "./waiting.ts";
@@ -55,6 +55,7 @@ export function planMetadata(situation: Situation, clusterId: string): Plan {
   const keepers = ranked.filter(
     (one) =>
       one.isCurrent &&
+      !one.isStale &&
       one.metadata?.clusterId === clusterId &&
       one.history.damage === undefined &&
       !lacksTopics(one) &&
@@ -89,7 +90,7 @@ export function planMetadata(situation: Situation, clusterId: string): Plan {
     highest([...logs.map(({ epoch }) => epoch), ...(metadata?.partitions ?? []).map((one) => one.leaderEpoch)]) +
     LEADER_EPOCH_MARGIN;
   const created = metadata?.created ?? newest(logs.map(({ identity }) => identity?.cluster));
-  const isStale = target.isStale || lacksTopics(target);
+  const isStale = target.isStale || lacksTopics(target) || target.history.damage !== undefined;
   const topics = planTopics({
     clusterCreated: created,
     clusterId,
@@ -103,7 +104,11 @@ export function planMetadata(situation: Situation, clusterId: string): Plan {
     lost,
     leaderEpoch,
   });
-  const access = hasMetadata ? undefined : planAccess(survivors, backup, topics.unknown);
+  const access = !hasMetadata
+    ? planAccess(survivors, backup, topics.unknown)
+    : isStale
+      ? planStaleAccess(survivors, backup, topics.unknown, metadata.activeMs ?? 0)
+      : undefined;
   const zxids = [
     ...ranked.map(({ history }) => history.zxid),
     ...logs.map(({ identity }) => Number.parseInt(identity?.topic ?? "0", 10)),
@@ -164,7 +169,8 @@ export function planMetadata(situation: Situation, clusterId: string): Plan {
       ),
       ...topics.losses,
       ...lostByRepairs(accepted),
-      ...(access?.losses ?? [lostChanges({ ...target, isStale })]),
+      ...(hasMetadata ? [lostChanges(target, isStale)] : []),
+      ...(access?.losses ?? []),
       ...(backup?.manifest.problems ?? []).map((problem) => `The backup is incomplete: ${problem}`),
     ],
     advice: [...topics.advice, ...(access?.advice ?? [])],
@@ -244,10 +250,9 @@ function displaced(ranked: readonly Source[], source: Source | undefined, own: s
   return [...new Set(ranked.filter(({ isCurrent }) => isCurrent).flatMap(idsIn))].filter((id) => !kept.has(id));
 }
 
-function lostChanges({ member, history, isStale }: Source): string {
-  if (history.damage === undefined && !isStale)
-    return `Anything that the other servers accepted while node ${member.id} was down or cut off.`;
-  return `The latest changes to configs, users and ACLs: member ${member.id} is ${isStale ? "out of date" : "damaged"}. Check them, and above all each topic's retention.`;
+function lostChanges({ member, history }: Source, isStale: boolean): string {
+  if (!isStale) return `Anything that the other servers accepted while node ${member.id} was down or cut off.`;
+  return `The latest changes to configs, users and ACLs: member ${member.id} is ${history.damage === undefined ? "out of date" : "damaged"}. Check them.`;
 }
 
 function pathOf({ member, history }: Source): string {

@@ -133,6 +133,58 @@ test.each<[string, Partial<StoredLog>, Partial<Metadata>?]>([
   );
 });
 
+const STALE = {
+  generations: {},
+  topics: [{ name: "t", created: "2@2", configs: { "retention.ms": "5", "segment.ms": "9" } }],
+};
+
+test("the retention in an out-of-date history deletes nothing, and the plan gives its value", () => {
+  const reports = [keeper([{}], STALE), node(2, [{}])];
+  expect(plan(reports, { backup: backupOf({}) }).at("/config/topics/t").config).toEqual({
+    ...DEFAULTS,
+    "retention.ms": "-1",
+    "segment.ms": "9",
+  });
+  expect(planRecovery({ reports, lost: [], wallMs: 1 }).losses.join()).toContain("t (retention.ms=5)");
+  const current = [keeper([{}], { topics: STALE.topics }), node(2, [{}])];
+  expect(plan(current, { lost: [3] }).at("/config/topics/t")).toBeNull();
+});
+
+test("an out-of-date history leaves nothing open, and takes what it lacks only from a newer backup", () => {
+  const reports = [keeper([{}], STALE), node(2, [{}], { authorizer: { allowsWithoutAcl: true, isSuperUser: false } })];
+  const acl = {
+    resourceType: "Topic",
+    name: "t",
+    patternType: "Literal",
+    principal: "User:a",
+    host: "*",
+    operation: "All",
+    permission: "Allow",
+  } as const;
+  const takenAt = (startedMs: number) => {
+    const backup = backupOf({});
+    return { backup: { ...backup, manifest: { ...backup.manifest, startedMs, acls: [acl] } } };
+  };
+  const protectedBy = (more = {}) =>
+    plan(reports, more).znodes.flatMap(({ path }) => /^\/kafka-acl\/(.*)/.exec(path)?.[1] ?? []);
+  for (const more of [{}, takenAt(49)]) expect(protectedBy(more)).toEqual(["Topic/*", "Group/*", "TransactionalId/*"]);
+  expect(protectedBy(takenAt(51))).toEqual(["Topic/t"]);
+
+  const tree = newTree();
+  const order = { ...plan(reports, takenAt(51)), elections: [] };
+  writeMetadata(tree, { ...order, znodes: [{ path: "/config/users/a", data: "kept" }] }, 1);
+  writeMetadata(tree, order, 2);
+  expect(String(tree.dataOf(tree.find("/config/users/a")!))).toBe("kept");
+  expect(String(tree.dataOf(tree.find("/kafka-acl/Topic/t")!))).toContain("User:a");
+});
+
+test("the plan doubts a replication factor that lost disks may have lowered", () => {
+  const adviceOf = (lost: number[]) =>
+    planRecovery({ reports: [node(1, [{}]), node(2, [])], lost, wallMs: 1 }).advice.join();
+  expect(adviceOf([3])).toMatch(/Check the replication factors.*: t\./);
+  expect(adviceOf([])).not.toContain("replication factors");
+});
+
 test("a log that may be a deleted topic's is only named", () => {
   const reports = [keeper([{}]), node(2, [{ topic: "old", ...createdAt("3@3") }])];
   const { orders, advice } = planRecovery({ reports, lost: [], wallMs: 1 });

@@ -80,6 +80,10 @@ export function planTopics(inputs: TopicInputs): TopicPlan {
   );
   const rebuilt = topics.filter(({ isRebuilt }) => isRebuilt);
   const unknown = rebuilt.filter(({ configs }) => configs === undefined);
+  // A retention that was raised after the history ended would delete records, and even a backup may be older.
+  const doubted = (inputs.isMetadataIncomplete ? (metadata?.topics ?? []) : []).filter(
+    ({ name }) => !isInternal(name, inputs.settings) && !rebuilt.some((one) => one.name === name),
+  );
   const names = (some: readonly Topic[]): string[] => some.map(({ name }) => name);
   const hasUnknownCuts = inputs.isMetadataIncomplete && hasLostDisks(inputs);
   const cut = describeCuts(
@@ -89,14 +93,17 @@ export function planTopics(inputs: TopicInputs): TopicPlan {
     hasUnknownCuts,
   );
   return {
-    znodes: rebuilt.flatMap(({ name, logs, created, configs = KEEP_ALL }) => [
-      {
-        path: paths.topic(name),
-        data: encodeTopic({ partitions: new Map(), rest: idFields(logs) }).toString(),
-        created,
-      },
-      { path: paths.config("topics", name), data: encodeConfig(new Map(Object.entries(configs))).toString() },
-    ]),
+    znodes: [
+      ...rebuilt.flatMap(({ name, logs, created, configs = KEEP_ALL }) => [
+        {
+          path: paths.topic(name),
+          data: encodeTopic({ partitions: new Map(), rest: idFields(logs) }).toString(),
+          created,
+        },
+        configZnode(name, configs),
+      ]),
+      ...doubted.map(({ name, configs }) => configZnode(name, { ...configs, ...KEEP_ALL })),
+    ],
     elections: outcomes.map(({ election }) => election),
     unknown: names(unknown),
     steps: [
@@ -125,16 +132,30 @@ export function planTopics(inputs: TopicInputs): TopicPlan {
         "topic",
         names(unknown),
       ),
+      ...listing(
+        "The retention and cleanup.policy of topics, which may have changed since. They keep all their records until you " +
+          "set these again. They last had the defaults, or the values shown",
+        "topic",
+        doubted.map(({ name, configs = {} }) => {
+          const former = Object.entries(configs).filter(([key]) => Object.hasOwn(KEEP_ALL, key));
+          return former.length === 0 ? name : `${name} (${former.map((entry) => entry.join("=")).join(" ")})`;
+        }),
+      ),
     ],
     advice: [
       ...cut.advice,
-      ...(unknown.length > 0
+      ...(unknown.length + doubted.length > 0
         ? ['Set retention before the disks fill: "odradek topics alter TOPIC --set retention.ms=MS".']
         : []),
       ...listing(
         "Set cleanup.policy=compact where the logs show compaction",
         "topic",
         names(unknown.filter(({ logs }) => logs.some((log) => log.wasCompacted))),
+      ),
+      ...listing(
+        "Check the replication factors, which may have been higher with the lost disks",
+        "topic",
+        hasLostDisks(inputs) ? names(unknown.filter((one) => one.replicationFactor < inputs.future.length)) : [],
       ),
       ...listing("Raise the replication factor again once there are more brokers", "topic", [
         ...new Set(outcomes.filter(({ isNarrowed }) => isNarrowed).map(({ election }) => election.topic)),
@@ -152,6 +173,14 @@ export function planTopics(inputs: TopicInputs): TopicPlan {
 export function newest(creations: readonly (string | undefined)[]): string | undefined {
   const timeOf = (created: string): number => Number(created.split("@")[1]);
   return [...new Set(creations)].filter((one) => one !== undefined).toSorted((a, b) => timeOf(b) - timeOf(a))[0];
+}
+
+function configZnode(topic: string, configs: Readonly<Record<string, string>>): NewZnode {
+  return { path: paths.config("topics", topic), data: encodeConfig(new Map(Object.entries(configs))).toString() };
+}
+
+function isInternal(name: string, { internalTopics }: BrokerSettings): boolean {
+  return name === SCHEMAS_TOPIC || internalTopics.some((one) => one.name === name);
 }
 
 function hasLostDisks({ lost, survivors }: TopicInputs): boolean {
@@ -233,10 +262,10 @@ function configsOf({ configs, inherited }: TopicCopy, { retention }: BrokerSetti
 }
 
 /** The topic's name with the configs that delete records, if a backup gave it any. */
-function deletionsOf({ name, configs }: Topic, { retention, internalTopics }: BrokerSettings): string[] {
-  if (configs === undefined || name === SCHEMAS_TOPIC || internalTopics.some((one) => one.name === name)) return [];
+function deletionsOf({ name, configs }: Topic, settings: BrokerSettings): string[] {
+  if (configs === undefined || isInternal(name, settings)) return [];
   const deleting = Object.entries(KEEP_ALL).flatMap(([key, safe]) => {
-    const value = configs[key] ?? retention[key] ?? safe;
+    const value = configs[key] ?? settings.retention[key] ?? safe;
     return value === safe ? [] : `${key}=${value}`;
   });
   return deleting.length === 0 ? [] : [`${name} (${deleting.join(" ")})`];

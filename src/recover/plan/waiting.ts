@@ -80,7 +80,9 @@ export function planWaiting({ reports, lost }: Situation, live: LiveReport): Pla
       ...cut.advice,
       ...(left.length > 0 ? [`${unavailable}.`] : []),
       ...(elsewhere.length > 0 ? [`Repairs wait on broker ${elsewhere.join(", ")}: run this command there too.`] : []),
-      ...(lost.length > 0 ? [`Replace broker ${lost.join(", ")} with an empty one, or drain it.`] : []),
+      ...(lost.length > 0
+        ? [`If broker ${lost.join(", ")} has replicas, replace it with an empty one, or drain it.`]
+        : []),
     ],
     orders: [...accepted, ...(elects ? [{ server, kind: "elect", elections } as const] : [])],
   };
