@@ -53,7 +53,7 @@ export function textLines(text: string): string[] {
   return text.split(/\r\n|\r|\n/);
 }
 
-function decodeWide(bytes: Buffer, encoding: WideEncoding): string {
+export function decodeWide(bytes: Buffer, encoding: WideEncoding): string {
   if (encoding === "UTF-16LE" || encoding === "UTF-16BE") return new TextDecoder(encoding).decode(bytes);
   return Array.from({ length: Math.floor(bytes.length / 4) }, (_, index) => {
     const code = encoding === "UTF-32LE" ? bytes.readUInt32LE(index * 4) : bytes.readUInt32BE(index * 4);

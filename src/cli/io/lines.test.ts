@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { splitLines } from "./lines.ts";
+import { asUtf8, splitLines } from "./lines.ts";
 
 async function lines(...chunks: readonly (string | Buffer)[]): Promise<string[]> {
   const given: string[] = [];
@@ -52,4 +52,22 @@ test("yields the same lines however the input is chunked", async () => {
       expect(await lines(...chunks)).toEqual(await lines(bytes));
     }),
   );
+});
+
+const TEXT = '{"a":"é😀"}\r\n1\n';
+const utf32 = (text: string): Buffer => Buffer.from(Uint32Array.from(text, (char) => char.codePointAt(0) ?? 0).buffer);
+
+test.each([
+  ["UTF-8", Buffer.from(TEXT)],
+  ["UTF-8 with a mark", Buffer.from(`\ufeff${TEXT}`)],
+  ["UTF-16LE", Buffer.from(`\ufeff${TEXT}`, "utf16le")],
+  ["UTF-16LE without a mark", Buffer.from(TEXT, "utf16le")],
+  ["UTF-16BE", Buffer.from(`\ufeff${TEXT}`, "utf16le").swap16()],
+  ["UTF-32LE", utf32(`\ufeff${TEXT}`)],
+])("%s becomes UTF-8, wherever its chunks end", async (_, bytes) => {
+  for (let at = 0; at <= bytes.length; at++) {
+    const parts: Buffer[] = [];
+    for await (const part of asUtf8(stream([bytes.subarray(0, at), bytes.subarray(at)]))) parts.push(part);
+    expect(Buffer.concat(parts).toString()).toBe(TEXT);
+  }
 });

@@ -1,3 +1,5 @@
+import { decodeWide, textLayout, type TextLayout } from "../../lib/text-file.ts";
+
 const [LINE_FEED, RETURN] = [0x0a, 0x0d];
 
 /**
@@ -24,4 +26,32 @@ export async function* splitLines(chunks: AsyncIterable<Buffer>): AsyncGenerator
     if (from < chunk.length) parts.push(chunk.subarray(from));
   }
   if (parts.length > 0) yield Buffer.concat(parts);
+}
+
+/** Drops a byte order mark, and converts UTF-16 and UTF-32. Other input stays as it is. */
+export async function* asUtf8(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void, undefined> {
+  let layout: TextLayout | undefined;
+  let held = Buffer.alloc(0);
+  for await (const chunk of chunks) {
+    held = Buffer.concat([held, chunk]);
+    if (layout === undefined) {
+      // The longest mark has four bytes, and a short line that is typed must not wait for more.
+      if (held.length < 4 && (held.at(-1) !== LINE_FEED || held.includes(0))) continue;
+      layout = textLayout(held);
+      held = held.subarray(layout.markBytes);
+    }
+    const end = wholeCharacters(held, layout);
+    yield layout.wide === undefined ? held : Buffer.from(decodeWide(held.subarray(0, end), layout.wide));
+    held = held.subarray(end);
+  }
+  // The rest of a character that was cut off makes its line invalid.
+  if (held.length > 0) yield layout === undefined ? held : Buffer.from([0xff]);
+}
+
+function wholeCharacters(bytes: Buffer, { wide }: TextLayout): number {
+  if (wide === undefined) return bytes.length;
+  if (wide.startsWith("UTF-32")) return bytes.length & ~3;
+  const end = bytes.length & ~1;
+  const isHalfOfPair = ((bytes[wide === "UTF-16LE" ? end - 1 : end - 2] ?? 0) & 0xfc) === 0xd8;
+  return isHalfOfPair ? end - 2 : end;
 }

@@ -7,7 +7,7 @@ import type { Address } from "../../lib/address.ts";
 import { errorCode, toError } from "../../lib/error.ts";
 import { textLayout } from "../../lib/text-file.ts";
 import { waitForCluster, errorReporter } from "../connection/bootstrap.ts";
-import { splitLines } from "../io/lines.ts";
+import { asUtf8, splitLines } from "../io/lines.ts";
 import { endTransaction } from "./produce-transaction.ts";
 import { parseLine, type LineRecord, type LineRules } from "./record-line.ts";
 import { unlessAborted, untilAborted, type ToolIo } from "../io/tool-io.ts";
@@ -18,7 +18,7 @@ export interface ProduceRequest {
   readonly clientId: string;
   readonly topic: string;
   readonly rules: LineRules;
-  /** Converts each line's record, or throws ERR_LINE. Blank lines are then skipped. */
+  /** Converts each line's record, or throws ERR_LINE. The input is then text in any Unicode encoding, and blank lines are skipped. */
   readonly encode?: ((record: LineRecord, number: number) => Promise<LineRecord>) | undefined;
   /** Wait for each record's acknowledgement before sending the next, and stop at the first failure. */
   readonly sync: boolean;
@@ -109,13 +109,14 @@ async function sendLines(
   };
   let number = 0;
   await prompt();
-  for await (const line of splitLines(untilAborted(io.input, stop))) {
+  const input = untilAborted(io.input, stop);
+  for await (const line of splitLines(encode === undefined ? input : asUtf8(input))) {
     if (stop.aborted) break;
     if (number === 0) warnOfWideText(line, err);
     let record: LineRecord;
     try {
       number++;
-      if (encode !== undefined && line.length === 0 && rules.nullMarker !== "") continue;
+      if (encode !== undefined && isBlank(line, rules)) continue;
       record = parseLine(line, number, rules);
       if (encode !== undefined) record = await encode(record, number);
     } catch (error) {
@@ -137,6 +138,10 @@ async function sendLines(
     await prompt();
   }
   return outcome;
+}
+
+function isBlank(line: Buffer, { nullMarker }: LineRules): boolean {
+  return line.every((byte) => [0x09, 0x1a, 0x20].includes(byte)) && line.toString() !== nullMarker;
 }
 
 function warnOfWideText(firstLine: Buffer, err: ToolIo["err"]): void {

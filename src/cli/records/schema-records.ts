@@ -39,9 +39,10 @@ export async function lineEncoder(
         : [{ problem: "the text is not UTF-8. Convert it with iconv -t UTF-8" }];
       const encoded = must(result, "result");
       if ("value" in encoded) return framed(schema.id, encoded.value);
+      const advice = /^\s*[[{]\s*$/.test(bytes.toString()) ? ". Put each value on one line, as jq -c does" : "";
       throw new OperationalError(
         "ERR_LINE",
-        `line ${number} does not fit version ${schema.version} of ${name}: ${encoded.problem}`,
+        `line ${number} does not fit version ${schema.version} of ${name}: ${encoded.problem}${advice}`,
       );
     };
   }
