@@ -9,7 +9,7 @@ import { deleteRecords } from "../src/kafka/protocol/messages/delete-records.ts"
 import { must } from "../src/lib/assert.ts";
 import { ignoreOperational, toError } from "../src/lib/error.ts";
 import { deleteSubject } from "../src/registry/core/deletion.ts";
-import { requireContent } from "../src/registry/core/queries.ts";
+import { requireId } from "../src/registry/core/queries.ts";
 import { decodeRecord } from "../src/registry/core/records.ts";
 import type { RegistryState } from "../src/registry/core/state.ts";
 import { Registry } from "../src/registry/registry.ts";
@@ -38,12 +38,12 @@ async function openRegistry(host: Host, brokers: readonly number[]) {
     purge: async (subject: string) => {
       for (const permanent of [false, true]) await store.write((state) => deleteSubject(state, subject, permanent));
     },
-    text: (id: number) => store.read((state) => requireContent(state, id).text),
+    text: (id: number) => store.read((state) => requireId(state, id).content.text),
   };
 }
 
 function contentOf(state: RegistryState): unknown {
-  return { maxId: state.maxId, versions: state.subjects().flatMap((subject) => state.versions(subject)) };
+  return { maxId: state.maxId(), versions: state.subjects().flatMap((subject) => state.versions(subject)) };
 }
 
 /** An odd seed compacts the topic within seconds. */
@@ -116,8 +116,8 @@ test.each([1, 2])("three instances under kills, pauses and partitions, seed %i",
   const { store } = await world.settle(openRegistry(brokers.clientNode.host, brokers.ids));
   expect(kept.length).toBeGreaterThan(100);
   for (const { subject, id } of kept)
-    expect([...store.state.withId(id)]).toMatchObject([{ subject, content: { text: given.get(id) } }]);
-  expect(store.state.maxId).toBeGreaterThanOrEqual(Math.max(...given.keys()));
+    expect(store.state.withId(id)).toMatchObject([{ subject, content: { text: given.get(id) } }]);
+  expect(store.state.maxId()).toBeGreaterThanOrEqual(Math.max(...given.keys()));
   // A registry that applies every record, as Confluent's does, must find none that lost a race.
   const records = await world.settle(committedRecords(observer, TOPIC));
   const written = records

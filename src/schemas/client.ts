@@ -50,6 +50,9 @@ export class RegistryError extends OperationalError {
   }
 }
 
+/** Asks for references with their context. */
+const QUALIFIED = "referenceFormat=qualified";
+
 /** Returns undefined for a response of another shape. */
 type Shape<T> = (json: unknown) => T | undefined;
 
@@ -98,19 +101,38 @@ export class RegistryClient {
 
   /** A version that was deleted softly is found only with `includesDeleted`. */
   version(subject: string, version: number | "latest", includesDeleted = false): Promise<SubjectVersion> {
-    return this.#call(`${pathOf(subject)}/versions/${version}${includesDeleted ? "?deleted=true" : ""}`, VERSION);
+    return this.#call(
+      `${pathOf(subject)}/versions/${version}?${QUALIFIED}${includesDeleted ? "&deleted=true" : ""}`,
+      VERSION,
+    );
   }
 
-  byId(id: number): Promise<Schema> {
-    return this.#call(`/schemas/ids/${id}`, SCHEMA);
+  /** Each context has ids of its own. `subject` is where the id is expected, or a context as `:.name:`. */
+  async byId(id: number, subject?: string): Promise<Schema> {
+    const path = `/schemas/ids/${id}?${QUALIFIED}`;
+    const expected =
+      subject === undefined ? undefined : this.#call(`${path}&subject=${encodeURIComponent(subject)}`, SCHEMA);
+    return (await expected?.catch(ignoreNotFound)) ?? this.#call(path, SCHEMA);
   }
 
-  /** The subject's own level, or else the registry's. */
+  async byGuid(guid: string): Promise<Schema & { readonly id: number }> {
+    const [use] = await this.#call(`/schemas/guids/${guid}/ids`, (json) =>
+      Array.isArray(json) ? json.map(fields) : undefined,
+    );
+    if (use === undefined) throw new RegistryError(404, `Schema ${guid} not found.`);
+    const [id, context] = [Number(use["id"]), String(use["context"])];
+    const path = `/schemas/ids/${id}?${QUALIFIED}&subject=${encodeURIComponent(`:${context}:`)}`;
+    return { id, ...(await this.#call(path, SCHEMA)) };
+  }
+
+  /** The subject's own level, or else its context's or the registry's. */
   async level(subject: string): Promise<CompatibilityLevel> {
     const shape = (json: unknown) => ({
       compatibilityLevel: COMPATIBILITY_LEVELS.find((one) => one === fields(json)["compatibilityLevel"]),
     });
-    const own = await this.#call(`/config/${encodeURIComponent(subject)}`, shape).catch(ignoreNotFound);
+    const own = await this.#call(`/config/${encodeURIComponent(subject)}?defaultToGlobal=true`, shape).catch(
+      ignoreNotFound,
+    );
     return own?.compatibilityLevel ?? (await this.#call("/config", shape)).compatibilityLevel ?? "BACKWARD";
   }
 
@@ -133,7 +155,7 @@ export class RegistryClient {
 
   /** Fetches the schema's references. */
   async sourceOf({ schemaType, schema, references }: Schema): Promise<SchemaSource> {
-    const dependencies = await resolveReferences(references, async ({ subject, version }) => {
+    const dependencies = await resolveReferences(schemaType, references, async ({ subject, version }) => {
       const found = await this.version(subject, version, true).catch(ignoreNotFound);
       return found && { text: found.schema, references: found.references };
     });

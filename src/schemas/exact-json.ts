@@ -51,12 +51,12 @@ export function parseJson(text: string, fail: (place: string, problem: string) =
   }
 }
 
-export function printJson(value: Json, isSorted = false): string {
-  if (value instanceof LosslessNumber) return value.value;
-  if (Array.isArray(value)) return `[${value.map((item) => printJson(item, isSorted)).join(",")}]`;
+export function printJson(value: Json, isSorted = false, number?: (digits: string) => string): string {
+  if (value instanceof LosslessNumber) return number?.(value.value) ?? value.value;
+  if (Array.isArray(value)) return `[${value.map((item) => printJson(item, isSorted, number)).join(",")}]`;
   if (!isObject(value)) return JSON.stringify(value);
   const entries = isSorted ? sortedEntries(value) : Object.entries(value);
-  return `{${entries.map(([key, item]) => `${JSON.stringify(key)}:${printJson(item, isSorted)}`).join(",")}}`;
+  return `{${entries.map(([key, item]) => `${JSON.stringify(key)}:${printJson(item, isSorted, number)}`).join(",")}}`;
 }
 
 export function plainJson(value: Json, number: (digits: string) => unknown): unknown {

@@ -1,13 +1,38 @@
-import type { CompatibilityLevel, SchemaSource, Strictness, VersionedSource } from "./types.ts";
+import type {
+  CompatibilityLevel,
+  CompatibilityPolicy,
+  SchemaFormat,
+  SchemaSource,
+  Strictness,
+  VersionedSource,
+} from "./types.ts";
+
+export interface Forms {
+  readonly canonical: string;
+  readonly normalized: string;
+}
+
+/** Digests of `ParsedSchema.identity`. */
+export interface Identity {
+  readonly whole: string;
+  readonly reduced: string;
+}
 
 /** The outcome for one record, which does not affect the others of its job. */
 export type Converted<T> = { readonly value: T } | { readonly problem: string };
 
 /** What a `SchemaWorker` asks of its thread. */
 export interface SchemaJobs {
-  parse(input: { source: SchemaSource; strictness: Strictness }): { canonical: string; normalized: string };
-  serialized(input: { source: SchemaSource }): string;
-  check(input: { level: CompatibilityLevel; candidate: SchemaSource; earlier: readonly VersionedSource[] }): string[];
+  parse(input: { source: SchemaSource; strictness: Strictness }): Forms;
+  identify(input: { source: SchemaSource; isNormalized: boolean }): Identity;
+  formatted(input: { source: SchemaSource; format: SchemaFormat }): string;
+  fieldNames(input: { source: SchemaSource }): string[];
+  check(input: {
+    level: CompatibilityLevel;
+    candidate: SchemaSource;
+    earlier: readonly VersionedSource[];
+    policy: CompatibilityPolicy | undefined;
+  }): string[];
   decode(input: { source: SchemaSource; payloads: readonly Buffer[] }): Converted<string>[];
   encode(input: {
     source: SchemaSource;

@@ -17,11 +17,17 @@ const FORMATS: Record<SchemaType, new (source: SchemaSource, strictness: Strictn
   JSON: JsonSchema,
 };
 
+/** Without a byte order mark and DOS's end of file, and with line feeds: a `//` comment would run past a bare CR. */
+function plainText(text: string): string {
+  return (text.endsWith("\x1a") ? text.slice(0, -1) : text).replace(/^\ufeff+/, "").replace(/\r\n?/g, "\n");
+}
+
 export function parseSchema(source: SchemaSource, strictness: Strictness = "strict"): ParsedSchema {
   const bytes = Buffer.byteLength(source.text);
   if (bytes > SCHEMA_LIMITS.bytes)
     throw invalidSchema("", `the schema has ${bytes} bytes, and the limit is ${sizeText(SCHEMA_LIMITS.bytes)}`);
-  const text = source.text.replace(/^\ufeff/, "");
+  const text = plainText(source.text);
   if (text.trim() === "") throw invalidSchema("", "the schema is empty");
-  return new FORMATS[source.type]({ ...source, text }, strictness);
+  const dependencies = source.dependencies.map((one) => ({ ...one, text: plainText(one.text) }));
+  return new FORMATS[source.type]({ ...source, text, dependencies }, strictness);
 }

@@ -62,10 +62,16 @@ test("JSON Schema", () => {
     fc.property(related(modern), ([writer, reader]) => {
       if (schemaOf("JSON", reader).reasons(schemaOf("JSON", writer)).length > 0) return;
       if (JSON.stringify(writer) === JSON.stringify(reader)) return;
-      const [writes, reads] = [writer, reader].map((schema) => new Validator(structuredClone(schema), "2020-12"));
+      // The exception: a value may match two branches of the reader's oneOf.
+      const relaxed: object = JSON.parse(JSON.stringify(reader), (_, value) =>
+        value?.oneOf ? { ...value, oneOf: [{ anyOf: value.oneOf }] } : value,
+      );
+      const [writes, ...readers] = [writer, reader, relaxed].map(
+        (schema) => new Validator(structuredClone(schema), "2020-12"),
+      );
       const written = VALUES.filter((value) => writes?.validate(value).valid);
       if (written.length > 0) checked++;
-      expect(written.filter((value) => reads?.validate(value).valid !== true)).toEqual([]);
+      expect(written.filter((value) => !readers.some((reads) => reads.validate(value).valid))).toEqual([]);
     }),
     { numRuns, seed: 1 },
   );

@@ -22,7 +22,7 @@ const LONG = { status: 200, body: JSON.stringify({ schema: '"long"' }) };
 
 test("each record gets its own result, and data without a schema id gets none", async () => {
   const decode = decoderWith(({ url }) =>
-    Promise.resolve(url.endsWith("/1") ? LONG : { status: 404, body: '{"message":"Schema not found"}' }),
+    Promise.resolve(url.includes("/ids/1?") ? LONG : { status: 404, body: '{"message":"Schema not found"}' }),
   );
   expect(await decode(record(1, 2), record(1), record(2, 2), Buffer.from("plain"), Buffer.alloc(8))).toEqual([
     { schemaId: 1, schemaType: "AVRO", json: "1" },
@@ -49,7 +49,7 @@ test("a registry that is down is asked once, and again after a while", async () 
 test("references come after those that they need, and a cycle is named", async () => {
   const to = (names: string) => names.split("").map((name) => ({ name, subject: name, version: 1 }));
   const resolve = (graph: Record<string, string>) =>
-    resolveReferences(to("a"), ({ subject }) =>
+    resolveReferences("AVRO", to("a"), ({ subject }) =>
       subject in graph ? { text: subject, references: to(graph[subject] ?? "") } : undefined,
     );
   expect((await resolve({ a: "bc", b: "c", c: "" })).map(({ name }) => name)).toEqual(["c", "b", "a"]);

@@ -6,6 +6,8 @@ import type { SchemaWorker } from "./worker.ts";
 
 /** Confluent's wire format: a zero byte, the schema's id in four bytes, and the data. */
 const HEADER_BYTES = 5;
+/** In a record header, the id may instead be a byte of 1 and a GUID. The data then has no prefix. */
+const GUID_BYTES = 17;
 const JOB_RECORDS_MAX = 500;
 const JOB_BYTES_MAX = 256 * 1024;
 const SCHEMAS_KEPT = 1000;
@@ -15,7 +17,29 @@ const FAILURE_KEPT_MS = 5000;
 
 export type Decoded =
   | { readonly schemaId: number; readonly schemaType: SchemaType; readonly json: string }
-  | { readonly schemaId: number; readonly problem: string };
+  /** The id is a GUID if the registry did not give the number for it. */
+  | { readonly schemaId: number | string; readonly problem: string };
+
+interface DecodableRecord {
+  readonly topic?: string;
+  readonly key: Buffer | null;
+  readonly value: Buffer | null;
+  readonly headers?: readonly { readonly key: string; readonly value: Buffer | null }[];
+}
+
+/** The keys or values that name one schema. */
+interface Group {
+  readonly id: number | string;
+  /** Where the id is expected, which tells contexts apart. */
+  readonly subject: string | undefined;
+  readonly items: Item[];
+}
+
+interface Item {
+  readonly bytes: Buffer;
+  /** What follows the id: Protobuf's message indexes, and the data. */
+  readonly payload: Buffer;
+}
 
 export function framed(schemaId: number, payload: Uint8Array): Buffer {
   const header = Buffer.alloc(HEADER_BYTES);
@@ -28,9 +52,9 @@ export class RecordDecoder {
   readonly #client: RegistryClient;
   readonly #worker: SchemaWorker;
   readonly #clock: Clock;
-  readonly #sources = new Map<number, SchemaSource>();
-  /** By schema id. Under 0 is a failure of the registry as a whole. */
-  readonly #failures = new Map<number, { problem: string; untilMs: number }>();
+  readonly #sources = new Map<string, { schemaId: number; source: SchemaSource }>();
+  /** Both are by the key of a group. Under "" is a failure of the registry as a whole. */
+  readonly #failures = new Map<string, { problem: string; untilMs: number }>();
   readonly #results = new WeakMap<Buffer, Decoded>();
 
   constructor(client: RegistryClient, worker: SchemaWorker, clock: Clock) {
@@ -44,40 +68,55 @@ export class RecordDecoder {
     return bytes === null ? undefined : this.#results.get(bytes);
   }
 
-  async decode(records: readonly { readonly key: Buffer | null; readonly value: Buffer | null }[]): Promise<void> {
-    const byId = new Map<number, Buffer[]>();
-    for (const bytes of records.flatMap(({ key, value }) => [key, value])) {
-      if (bytes === null || bytes.length < HEADER_BYTES || bytes[0] !== 0 || this.#results.has(bytes)) continue;
-      const id = bytes.readInt32BE(1);
-      if (id > 0) (byId.get(id) ?? byId.set(id, []).get(id))?.push(bytes);
-    }
+  async decode(records: readonly DecodableRecord[]): Promise<void> {
+    const groups = new Map<string, Group>();
+    for (const record of records)
+      for (const part of ["key", "value"] as const) {
+        const bytes = record[part];
+        if (bytes === null || this.#results.has(bytes)) continue;
+        const named = schemaNamed(bytes, record.headers?.findLast(({ key }) => key === `__${part}_schema_id`)?.value);
+        if (named === undefined) continue;
+        const { id, payload } = named;
+        const subject = record.topic === undefined ? undefined : `${record.topic}-${part}`;
+        const key = `${id} ${subject}`;
+        const group = groups.get(key) ?? { id, subject, items: [] };
+        groups.set(key, group);
+        group.items.push({ bytes, payload });
+      }
     let unknown = 0;
-    for (const [schemaId, all] of byId) {
-      const isSkipped = unknown >= UNKNOWN_IDS_MAX && !this.#sources.has(schemaId);
+    for (const [key, group] of groups) {
+      const isSkipped = unknown >= UNKNOWN_IDS_MAX && !this.#sources.has(key);
       const problem = isSkipped
         ? `not looked up, because ${UNKNOWN_IDS_MAX} other ids of these records were unknown`
-        : await this.#decodeAll(schemaId, all);
+        : await this.#decodeAll(key, group);
       if (problem === undefined) continue;
       unknown++;
-      for (const bytes of all) if (!this.#results.has(bytes)) this.#results.set(bytes, { schemaId, problem });
+      for (const { bytes } of group.items)
+        if (!this.#results.has(bytes)) this.#results.set(bytes, { schemaId: group.id, problem });
     }
   }
 
+  async #fetch({ id, subject }: Group): Promise<{ schemaId: number; source: SchemaSource }> {
+    const schema =
+      typeof id === "string" ? await this.#client.byGuid(id) : { id, ...(await this.#client.byId(id, subject)) };
+    return { schemaId: schema.id, source: await this.#client.sourceOf(schema) };
+  }
+
   /** Returns why the schema cannot be used, if it cannot. */
-  async #decodeAll(schemaId: number, all: readonly Buffer[]): Promise<string | undefined> {
-    const known = this.#sources.get(schemaId);
-    const failures = [this.#failures.get(schemaId), known === undefined ? this.#failures.get(0) : undefined];
+  async #decodeAll(key: string, group: Group): Promise<string | undefined> {
+    const known = this.#sources.get(key);
+    const failures = [this.#failures.get(key), known === undefined ? this.#failures.get("") : undefined];
     const failure = failures.find((one) => one !== undefined && one.untilMs > this.#clock.monotonicMs());
     if (failure !== undefined) return failure.problem;
     try {
-      const source = known ?? (await this.#client.sourceOf(await this.#client.byId(schemaId)));
-      remember(this.#sources, schemaId, source);
-      for (const job of jobsOf(all)) {
+      const { schemaId, source } = known ?? (await this.#fetch(group));
+      remember(this.#sources, key, { schemaId, source });
+      for (const job of jobsOf(group.items)) {
         const results = await this.#worker.decode(
           source,
-          job.map((bytes) => bytes.subarray(HEADER_BYTES)),
+          job.map(({ payload }) => payload),
         );
-        for (const [index, bytes] of job.entries()) {
+        for (const [index, { bytes }] of job.entries()) {
           const result = results[index] ?? { problem: "not decoded" };
           this.#results.set(
             bytes,
@@ -89,7 +128,7 @@ export class RecordDecoder {
     } catch (error) {
       if (!(error instanceof OperationalError)) throw error;
       const isGeneral = error instanceof RegistryError && (error.status === undefined || error.status === 401);
-      remember(this.#failures, isGeneral ? 0 : schemaId, {
+      remember(this.#failures, isGeneral ? "" : key, {
         problem: error.message,
         untilMs: this.#clock.monotonicMs() + FAILURE_KEPT_MS,
       });
@@ -98,18 +137,34 @@ export class RecordDecoder {
   }
 }
 
-function remember<T>(map: Map<number, T>, id: number, value: T): void {
-  if (map.size >= SCHEMAS_KEPT && !map.has(id)) map.clear();
-  map.set(id, value);
+/** A header comes first, since data without a prefix may start with a zero. */
+function schemaNamed(
+  bytes: Buffer,
+  header: Buffer | null = null,
+): { id: number | string; payload: Buffer } | undefined {
+  const prefix = header ?? bytes;
+  const after = (size: number): Buffer =>
+    header === null ? bytes.subarray(size) : Buffer.concat([header.subarray(size), bytes]);
+  if (header?.[0] === 1 && header.length >= GUID_BYTES) {
+    const id = header.toString("hex", 1, GUID_BYTES).replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
+    return { id, payload: after(GUID_BYTES) };
+  }
+  const id = prefix.length >= HEADER_BYTES && prefix[0] === 0 ? prefix.readInt32BE(1) : 0;
+  return id > 0 ? { id, payload: after(HEADER_BYTES) } : undefined;
+}
+
+function remember<T>(map: Map<string, T>, key: string, value: T): void {
+  if (map.size >= SCHEMAS_KEPT && !map.has(key)) map.clear();
+  map.set(key, value);
 }
 
 /** Small enough for the worker's time limit. */
-function* jobsOf(all: readonly Buffer[]): Generator<Buffer[]> {
-  let job: Buffer[] = [];
+function* jobsOf(all: readonly Item[]): Generator<Item[]> {
+  let job: Item[] = [];
   let size = 0;
-  for (const bytes of all) {
-    job.push(bytes);
-    size += bytes.length;
+  for (const item of all) {
+    job.push(item);
+    size += item.payload.length;
     if (job.length < JOB_RECORDS_MAX && size < JOB_BYTES_MAX) continue;
     yield job;
     [job, size] = [[], 0];

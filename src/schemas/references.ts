@@ -1,5 +1,5 @@
 import { sizeText } from "../lib/wording.ts";
-import { invalidSchema, SCHEMA_LIMITS, type SchemaDependency, type SchemaReference } from "./types.ts";
+import { invalidSchema, SCHEMA_LIMITS, type SchemaDependency, type SchemaReference, type SchemaType } from "./types.ts";
 
 export interface ReferencedSchema {
   readonly text: string;
@@ -7,35 +7,42 @@ export interface ReferencedSchema {
 }
 
 /**
- * The direct and indirect references, each after those that it needs. A name stands for one schema: of two references
- * with the same name, the nearer one counts. `load` returns undefined for a version that does not exist.
+ * The direct and indirect references, each after those that it needs. In Avro and Protobuf a name stands for one schema:
+ * of two references with the same name, the nearer one counts. In JSON Schema a name is relative to the schema that uses
+ * it. `load` returns undefined for a version that does not exist.
  */
 export async function resolveReferences(
+  type: SchemaType,
   references: readonly SchemaReference[],
   load: (reference: SchemaReference) => ReferencedSchema | undefined | Promise<ReferencedSchema | undefined>,
 ): Promise<SchemaDependency[]> {
+  const keyOf = ({ name, subject, version }: SchemaReference): string =>
+    type === "JSON" ? JSON.stringify([name, subject, version]) : name;
   const chosen = new Map<string, SchemaReference>();
-  const dependencies = new Map<string, SchemaDependency>();
+  const dependencies = new Map<string, SchemaDependency & { listedBy: number[] }>();
   let bytes = 0;
 
   async function visit(list: readonly SchemaReference[], path: readonly SchemaReference[]): Promise<void> {
-    for (const reference of list) if (!chosen.has(reference.name)) chosen.set(reference.name, reference);
+    for (const reference of list) if (!chosen.has(keyOf(reference))) chosen.set(keyOf(reference), reference);
     if (chosen.size > SCHEMA_LIMITS.dependencies)
       throw invalidSchema("references", `more than ${SCHEMA_LIMITS.dependencies} schemas are referred to`);
     for (const listed of list) {
-      const { name } = listed;
-      if (dependencies.has(name)) continue;
-      if (path.some((outer) => outer.name === name))
+      const key = keyOf(listed);
+      if (dependencies.has(key)) continue;
+      if (path.some((outer) => keyOf(outer) === key))
         throw invalidSchema("references", `they form a cycle: ${[...path, listed].map(describe).join(" -> ")}`);
-      const reference = chosen.get(name) ?? listed;
+      const reference = chosen.get(key) ?? listed;
       const schema = await load(reference);
       if (schema === undefined) throw invalidSchema(`reference ${describe(reference)}`, "no such version exists");
       bytes += Buffer.byteLength(schema.text);
       if (bytes > SCHEMA_LIMITS.dependencyBytes)
         throw invalidSchema("references", `together they exceed ${sizeText(SCHEMA_LIMITS.dependencyBytes)}`);
       await visit(schema.references, [...path, reference]);
-      dependencies.set(name, { name, text: schema.text });
+      dependencies.set(key, { name: listed.name, text: schema.text, listedBy: [] });
     }
+    // The schema that has this list is the next to be added.
+    for (const listed of list)
+      dependencies.get(keyOf(listed))?.listedBy.push(path.length === 0 ? -1 : dependencies.size);
   }
 
   await visit(references, []);

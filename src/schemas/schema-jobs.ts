@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import type { ThreadProgram } from "../host/threads.ts";
 import { errorCode, OperationalError, toError } from "../lib/error.ts";
 import type { Converted, SchemaJobs } from "./jobs.ts";
@@ -50,8 +51,15 @@ const JOBS: SchemaJobs = {
     const schema = parseSchema(source, strictness);
     return { canonical: schema.canonical(), normalized: schema.normalized() };
   },
-  serialized: ({ source }) => cached(source).serialized(),
-  check: ({ level, candidate, earlier }) => levelReasons(level, candidate, earlier),
+  identify({ source, isNormalized }) {
+    const schema = cached(source);
+    const digest = (isReduced: boolean): string =>
+      createHash("sha256").update(schema.identity({ isNormalized, isReduced })).digest("base64");
+    return { whole: digest(false), reduced: digest(true) };
+  },
+  formatted: ({ source, format }) => cached(source).formatted(format),
+  fieldNames: ({ source }) => cached(source).fieldNames(),
+  check: ({ level, candidate, earlier, policy }) => levelReasons(level, candidate, earlier, policy),
   decode({ source, payloads }) {
     const schema = cached(source);
     return payloads.map((payload) => convert(() => schema.decode(payload)));

@@ -14,6 +14,10 @@ export const COMPATIBILITY_LEVELS = [
 ] as const;
 export type CompatibilityLevel = (typeof COMPATIBILITY_LEVELS)[number];
 
+/** LENIENT lets a JSON schema add and remove properties, whatever its `additionalProperties`. */
+export const COMPATIBILITY_POLICIES = ["STRICT", "LENIENT"] as const;
+export type CompatibilityPolicy = (typeof COMPATIBILITY_POLICIES)[number];
+
 export const SCHEMA_LIMITS = {
   /** Of one schema's text. */
   bytes: 1024 ** 2,
@@ -39,6 +43,8 @@ export interface SchemaReference {
 export interface SchemaDependency {
   readonly name: string;
   readonly text: string;
+  /** The schemas that list this one as a reference, by their index among the dependencies. -1 is the schema itself. */
+  readonly listedBy?: readonly number[];
 }
 
 /** Everything that is needed to parse a schema. */
@@ -53,9 +59,22 @@ export interface SchemaSource {
 
 /**
  * How much of a schema is checked. A `stored` one was accepted by some registry, so it only has to be usable. A `new` one
- * must be valid, apart from the defaults of Avro fields, which only `strict` checks.
+ * must be valid, apart from the defaults of Avro fields, which only `strict` checks. A `lenient` one may also have any
+ * Avro namespace, and Protobuf imports that are missing or indirect.
  */
-export type Strictness = "stored" | "new" | "strict";
+export type Strictness = "stored" | "lenient" | "new" | "strict";
+
+/** The values of the parameter `format`. One that is for another schema type gives the canonical text. */
+export const SCHEMA_FORMATS = ["resolved", "serialized", "ignore_extensions"] as const;
+export type SchemaFormat = (typeof SCHEMA_FORMATS)[number];
+
+/** What `ParsedSchema.identity` may disregard, beyond spelling. */
+export interface IdentityOptions {
+  /** Whatever normalization changes. */
+  readonly isNormalized: boolean;
+  /** Whatever Confluent's registry does not store of a schema that was sent in this form. */
+  readonly isReduced: boolean;
+}
 
 export interface VersionedSource {
   readonly version: number;
@@ -68,10 +87,13 @@ export interface ParsedSchema {
   canonical(): string;
   /** The canonical text, with names qualified and whatever has no order sorted. */
   normalized(): string;
-  /** Protobuf: the file descriptor in base64. Otherwise the canonical text. */
-  serialized(): string;
+  /** A text that two schemas of a format share exactly if they are the same schema. */
+  identity(options: IdentityOptions): string;
+  formatted(format: SchemaFormat): string;
+  /** The names of the top-level fields. */
+  fieldNames(): string[];
   /** Why this schema cannot read all data of `writer`, which has the same format. Empty if it can. */
-  reasons(writer: this): Incompatibility[];
+  reasons(writer: this, policy?: CompatibilityPolicy): Incompatibility[];
   /** The JSON text of a record's bytes after the schema id. Throws ERR_SCHEMA_DATA. */
   decode(payload: Buffer): string;
   /** The inverse of `decode`. `message` names a Protobuf message, by default the file's first. */

@@ -1,9 +1,11 @@
 import type { BoundedThread, ThreadLimits } from "../host/threads.ts";
 import { errorCode, OperationalError, toError } from "../lib/error.ts";
-import type { Converted, SchemaJobs } from "./jobs.ts";
+import type { Converted, Forms, Identity, SchemaJobs } from "./jobs.ts";
 import {
   invalidSchema,
   type CompatibilityLevel,
+  type CompatibilityPolicy,
+  type SchemaFormat,
   type SchemaSource,
   type Strictness,
   type VersionedSource,
@@ -24,18 +26,32 @@ export class SchemaWorker {
     this.#thread = createThread(new URL("./schema-jobs.js", import.meta.url), limits);
   }
 
-  parse(source: SchemaSource, strictness: Strictness = "new"): Promise<{ canonical: string; normalized: string }> {
+  parse(source: SchemaSource, strictness: Strictness = "new"): Promise<Forms> {
     return this.#run("parse", { source, strictness });
   }
 
-  serialized(source: SchemaSource): Promise<string> {
-    return this.#run("serialized", { source });
+  identify(source: SchemaSource, isNormalized: boolean): Promise<Identity> {
+    return this.#run("identify", { source, isNormalized });
+  }
+
+  formatted(source: SchemaSource, format: SchemaFormat): Promise<string> {
+    return this.#run("formatted", { source, format });
+  }
+
+  fieldNames(source: SchemaSource): Promise<string[]> {
+    return this.#run("fieldNames", { source });
   }
 
   /** Why `candidate` may not follow the `earlier` versions, which come oldest first. Empty if it may. */
-  check(level: CompatibilityLevel, candidate: SchemaSource, earlier: readonly VersionedSource[]): Promise<string[]> {
+  check(
+    level: CompatibilityLevel,
+    candidate: SchemaSource,
+    earlier: readonly VersionedSource[],
+    policy?: CompatibilityPolicy,
+  ): Promise<string[]> {
     return this.#run("check", {
       level,
+      policy,
       candidate,
       earlier: level.endsWith("_TRANSITIVE") ? earlier : earlier.slice(-1),
     });

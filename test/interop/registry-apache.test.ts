@@ -36,6 +36,6 @@ test.runIf(classPath)(
     expect(ids.toSorted((a, b) => a - b)).toEqual(schemas.map((_, at) => at + 1));
     for (const api of apis)
       for (const [at, id] of ids.entries())
-        expect((await api(`GET /schemas/ids/${id}`)).body).toEqual({ schema: schemas[at] });
+        expect((await api(`GET /schemas/ids/${id}`)).body).toMatchObject({ schema: schemas[at] });
   },
 );

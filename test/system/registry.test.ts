@@ -45,7 +45,7 @@ test("two instances register concurrently while a broker and an instance are kil
   await Promise.all(writers);
   expect(new Set(given.map(({ id }) => id)).size).toBe(given.length);
   for (const api of apis)
-    for (const { id, schema } of given) expect((await api(`GET /schemas/ids/${id}`)).body).toEqual({ schema });
+    for (const { id, schema } of given) expect((await api(`GET /schemas/ids/${id}`)).body).toMatchObject({ schema });
 });
 
 test("reset() empties the kit's registry", async () => {

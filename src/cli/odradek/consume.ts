@@ -129,7 +129,8 @@ function jsonPart(bytes: Buffer | null, decoder: RecordDecoder | undefined): str
   if (decoded === undefined) return JSON.stringify(jsonBytes(bytes));
   const { schemaId } = decoded;
   if ("json" in decoded) return `{"schemaId":${schemaId},"json":${printable(decoded.json)}}`;
-  return printable(JSON.stringify({ base64: bytes?.toString("base64"), schemaId, error: decoded.problem }));
+  const named = typeof schemaId === "string" ? { schemaGuid: schemaId } : { schemaId };
+  return printable(JSON.stringify({ base64: bytes?.toString("base64"), ...named, error: decoded.problem }));
 }
 
 function jsonLine(

@@ -17,7 +17,8 @@ export interface Payload {
   /** For data that names a schema: its JSON, or why there is none. */
   readonly schema?:
     | { readonly id: number; readonly type: SchemaType; readonly json: Payload }
-    | { readonly id: number; readonly problem: string };
+    /** The id is a GUID if the registry does not know it. */
+    | { readonly id: number | string; readonly problem: string };
 }
 
 export interface RecordView {
@@ -60,10 +61,9 @@ export function recordView(record: ConsumedRecord, limits: ViewLimits, decoder?:
     const payload = payloadOf(bytes, payloadBytesMax);
     const decoded = decoder?.get(bytes);
     if (payload === null || decoded === undefined) return payload;
-    const id = decoded.schemaId;
-    if ("problem" in decoded) return { ...payload, schema: { id, problem: decoded.problem } };
+    if ("problem" in decoded) return { ...payload, schema: { id: decoded.schemaId, problem: decoded.problem } };
     const json = payloadOf(Buffer.from(printable(decoded.json)), payloadBytesMax) ?? payload;
-    return { ...payload, schema: { id, type: decoded.schemaType, json } };
+    return { ...payload, schema: { id: decoded.schemaId, type: decoded.schemaType, json } };
   };
   return {
     partition: record.partition,

@@ -1,3 +1,4 @@
+import { DEFAULT_CONTEXT, inContext } from "./contexts.ts";
 import { ApiError } from "./errors.ts";
 import type { Change, Decision } from "./model.ts";
 import { requireUnreferenced, requireVersion, requireVersions, visible, type VersionName } from "./queries.ts";
@@ -45,6 +46,16 @@ export function deleteSubject(state: RegistryState, subject: string, permanent: 
     : // Compaction keeps only a subject's last such record, so it must cover what earlier ones deleted.
       [{ kind: "delete-subject", subject, last: all.at(-1)?.version ?? 0 }];
   return { changes: [...changes, ...forgetSettings(state, subject)], result: targets.map(({ version }) => version) };
+}
+
+export function deleteContext(state: RegistryState, context: string): Decision<undefined> {
+  if (context === DEFAULT_CONTEXT) throw new ApiError("notPermitted", "The default context can't be deleted.");
+  if (state.subjectsIn(inContext(context, "")).length > 0)
+    throw new ApiError(
+      "contextNotEmpty",
+      `Context '${context}' has subjects: delete them first, with ?permanent=true.`,
+    );
+  return { changes: [{ kind: "context", context, value: null }], result: undefined };
 }
 
 function forgetSettings(state: RegistryState, subject: string): Change[] {

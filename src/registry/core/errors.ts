@@ -28,6 +28,7 @@ export const ApiCode = {
   invalidSubject: 42208,
   schemaTooLarge: 42209,
   invalidRuleSet: 42210,
+  contextNotEmpty: 42211,
   busy: 42901,
   store: 50001,
   timeout: 50002,

@@ -1,4 +1,4 @@
-import type { CompatibilityLevel, SchemaReference, SchemaType } from "../../schemas/types.ts";
+import type { CompatibilityLevel, CompatibilityPolicy, SchemaReference, SchemaType } from "../../schemas/types.ts";
 
 /** Ids and versions are Java's ints. */
 export const NUMBER_MAX = 2 ** 31 - 1;
@@ -6,14 +6,21 @@ export const NUMBER_MAX = 2 ** 31 - 1;
 export const MODES = ["READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT"] as const;
 export type Mode = (typeof MODES)[number];
 
+/** A JSON object that is kept as it was written. */
+export type Opaque = Readonly<Record<string, unknown>>;
+
+export interface Annotations {
+  readonly metadata?: Opaque | undefined;
+  readonly ruleSet?: Opaque | undefined;
+}
+
 /** What an id stands for. */
-export interface Content {
+export interface Content extends Annotations {
   readonly type: SchemaType;
   readonly text: string;
   readonly references: readonly SchemaReference[];
-  /** Both are stored and returned, and mean nothing to the registry. */
-  readonly metadata?: Readonly<Record<string, unknown>> | undefined;
-  readonly ruleSet?: Readonly<Record<string, unknown>> | undefined;
+  /** In base64. The GUID, where another registry has computed it from other values than these. */
+  readonly md5?: string | undefined;
 }
 
 export interface Version {
@@ -31,14 +38,25 @@ export type Reservation = Pick<Version, "subject" | "version" | "id">;
 /** Settings that only Confluent's registry knows are kept too. */
 export interface Config {
   readonly compatibilityLevel?: CompatibilityLevel | undefined;
+  readonly compatibilityPolicy?: CompatibilityPolicy | undefined;
+  /** A metadata property. Only versions with the same value of it are compared. */
+  readonly compatibilityGroup?: string | undefined;
   readonly normalize?: boolean | undefined;
+  readonly validateNewSchemas?: boolean | undefined;
+  readonly validateFields?: boolean | undefined;
+  /** The subject that this one stands for. */
+  readonly alias?: string | undefined;
+  readonly defaultMetadata?: Opaque | undefined;
+  readonly overrideMetadata?: Opaque | undefined;
+  readonly defaultRuleSet?: Opaque | undefined;
+  readonly overrideRuleSet?: Opaque | undefined;
 }
 
-/** A subject, or null for the whole registry. */
-export type Scope = string | null;
+/** Null removes a setting. */
+export type ConfigUpdate = { readonly [Key in keyof Config]?: Config[Key] | null };
 
-/** Confluent's context above all others. Its config and mode apply where the registry has none of its own. */
-export const GLOBAL_CONTEXT = ":.__GLOBAL:";
+/** A subject, a context as `:.name:`, or null for the default context. */
+export type Scope = string | null;
 
 /** One record of the topic. A value of null is a tombstone. */
 export type Change =
@@ -49,6 +67,8 @@ export type Change =
   | { readonly kind: "clear"; readonly subject: Scope }
   | { readonly kind: "config"; readonly subject: Scope; readonly value: Config | null }
   | { readonly kind: "mode"; readonly subject: Scope; readonly value: Mode | null }
+  /** Declares a context other than the default one, and keeps its highest id through compaction. */
+  | { readonly kind: "context"; readonly context: string; readonly value: { readonly maxId: number } | null }
   /** Ends each of our batches. It keeps the highest id through compaction, and tells a writer that its batch is in. */
   | { readonly kind: "seal"; readonly maxId: number; readonly write: string };
 
@@ -56,14 +76,4 @@ export type Change =
 export interface Decision<T> {
   readonly changes: readonly Change[];
   readonly result: T;
-}
-
-/** Confluent's contexts, such as `:.staging:orders`, have ids of their own. */
-export function isInContext(subject: Scope): boolean {
-  return subject?.startsWith(":.") === true;
-}
-
-/** `:.:` names the default context. */
-export function plainSubject(subject: string): string {
-  return subject.replace(/^:\.:(?=.)/s, "");
 }

@@ -1,6 +1,8 @@
 import { someOf } from "../../lib/wording.ts";
+import { propertyOf, RULE_LISTS, ruleSetValue } from "./annotations.ts";
+import { contextOf, DEFAULT_CONTEXT, inContext, withoutContext } from "./contexts.ts";
 import { ApiError } from "./errors.ts";
-import type { Content, Version } from "./model.ts";
+import type { Version } from "./model.ts";
 import type { RegistryState } from "./state.ts";
 
 export type VersionName = number | "latest";
@@ -12,14 +14,55 @@ export function visible(versions: Iterable<Version>, visibility: Visibility): Ve
   return [...versions].filter(({ deleted }) => visibility === "all" || deleted === (visibility === "deleted"));
 }
 
+/** A prefix is for one context, unless it begins with `:*:`. */
+function hasPrefix(subject: string, prefix: string): boolean {
+  if (prefix.startsWith(":*:")) return withoutContext(subject).startsWith(prefix.slice(3));
+  return subject.startsWith(prefix) && contextOf(subject) === contextOf(prefix);
+}
+
 /** A subject counts as deleted once all its versions are. */
 export function listSubjects(state: RegistryState, prefix: string, visibility: Visibility): string[] {
   return state.subjects().filter((subject) => {
-    if (!subject.startsWith(prefix)) return false;
+    if (!hasPrefix(subject, prefix)) return false;
     return (
       visibility === "all" || state.versions(subject).every(({ deleted }) => deleted) === (visibility === "deleted")
     );
   });
+}
+
+export interface SchemaFilter {
+  readonly prefix: string;
+  readonly visibility: Visibility;
+  readonly isLatestOnly: boolean;
+  /** Also the subjects whose aliases have the prefix. */
+  readonly hasAliases: boolean;
+  readonly ruleType: string | undefined;
+}
+
+export function listSchemas(
+  state: RegistryState,
+  filter: SchemaFilter,
+): { version: Version; aliases: string[] | undefined }[] {
+  const { prefix, visibility, isLatestOnly, hasAliases, ruleType } = filter;
+  const aliases = new Map<string, string[]>();
+  for (const alias of hasAliases ? state.aliases().filter((one) => hasPrefix(one, prefix)) : [])
+    aliases.set(state.dealiased(alias), [...(aliases.get(state.dealiased(alias)) ?? []), alias]);
+  const hasRule = ({ content }: Version): boolean =>
+    ruleType === undefined ||
+    RULE_LISTS.some((key) => ruleSetValue(content.ruleSet)[key].some(({ type }) => type === ruleType));
+  return state
+    .subjects()
+    .filter((subject) => hasPrefix(subject, prefix) || aliases.has(subject))
+    .flatMap((subject) => visible(state.versions(subject), visibility).slice(isLatestOnly ? -1 : 0))
+    .filter(hasRule)
+    .map((version) => ({ version, aliases: aliases.get(version.subject) }));
+}
+
+/** A subject without a context, and then its namesakes in the other contexts. Readers try them in this order. */
+export function namesakes(state: RegistryState, subject: string): string[] {
+  return contextOf(subject) === DEFAULT_CONTEXT
+    ? state.contexts().map((context) => inContext(context, subject))
+    : [subject];
 }
 
 /** Oldest first, and not empty. */
@@ -41,16 +84,53 @@ export function requireVersion(
   return found;
 }
 
-/** A soft-deleted schema is still served by its id, so that its records stay readable. */
-export function requireContent(state: RegistryState, id: number): Content {
-  const [holder] = state.withId(id);
-  if (holder === undefined) throw new ApiError("schemaNotFound", `Schema ${id} not found.`);
-  return holder.content;
+export function requireVersionInAnyContext(
+  state: RegistryState,
+  subject: string,
+  name: VersionName,
+  visibility: Visibility,
+): Version {
+  const holder = namesakes(state, subject).find((one) =>
+    visible(state.versions(one), visibility).some(({ version }) => name === "latest" || version === name),
+  );
+  return requireVersion(state, holder ?? subject, name, visibility);
 }
 
-export function usesOf(state: RegistryState, id: number, visibility: Visibility): Version[] {
-  requireContent(state, id);
-  return visible(state.withId(id), visibility).toSorted((a, b) =>
+/** The id's version in a subject, or in any subject of a context. `scope` is empty for the default context. */
+export function findId(state: RegistryState, id: number, scope: string): Version | undefined {
+  const wanted = state.dealiased(scope);
+  const isAny = withoutContext(wanted) === "";
+  return state.withId(id, contextOf(wanted)).find(({ subject }) => isAny || subject === wanted);
+}
+
+/**
+ * Contexts have the same ids, so consumers name the subject that they expect. A soft-deleted schema is still served, so
+ * that its records stay readable.
+ */
+export function requireId(state: RegistryState, id: number, scope = ""): Version {
+  const wanted = state.dealiased(scope);
+  const isSubject = wanted !== "" && contextOf(wanted) === DEFAULT_CONTEXT;
+  for (const one of isSubject ? [...namesakes(state, wanted), ""] : [wanted]) {
+    const found = findId(state, id, one);
+    if (found !== undefined) return found;
+  }
+  throw new ApiError("schemaNotFound", `Schema ${id} not found.`);
+}
+
+/** One version for each context that has the schema, the default context first. */
+export function usesOfGuid(state: RegistryState, guid: string): Version[] {
+  const uses = [...state.withGuid(guid)];
+  return state.contexts().flatMap((context) => uses.find(({ subject }) => contextOf(subject) === context) ?? []);
+}
+
+export function requireGuid(state: RegistryState, guid: string): Version {
+  const [first] = usesOfGuid(state, guid);
+  if (first === undefined) throw new ApiError("schemaNotFound", `Schema ${guid} not found.`);
+  return first;
+}
+
+export function usesOf(state: RegistryState, { id, subject }: Version, visibility: Visibility): Version[] {
+  return visible(state.withId(id, contextOf(subject)), visibility).toSorted((a, b) =>
     a.subject === b.subject ? a.version - b.version : a.subject < b.subject ? -1 : 1,
   );
 }
@@ -63,10 +143,7 @@ export function latestWithProperties(
   versions: readonly Version[],
   wanted: readonly (readonly [key: string, value: string])[],
 ): Version {
-  const found = versions.findLast(({ content }) => {
-    const properties = new Map(Object.entries(content.metadata?.["properties"] ?? {}));
-    return wanted.every(([key, value]) => properties.get(key) === value);
-  });
+  const found = versions.findLast(({ content }) => wanted.every(([key, value]) => propertyOf(content, key) === value));
   if (found === undefined) throw new ApiError("schemaNotFound", "No version has these metadata properties.");
   return found;
 }

@@ -1,16 +1,8 @@
 import { z } from "zod";
-import { COMPATIBILITY_LEVELS, SCHEMA_TYPES } from "../../schemas/types.ts";
-import {
-  GLOBAL_CONTEXT,
-  isInContext,
-  MODES,
-  NUMBER_MAX,
-  plainSubject,
-  type Change,
-  type Content,
-  type Reservation,
-  type Version,
-} from "./model.ts";
+import { COMPATIBILITY_LEVELS, COMPATIBILITY_POLICIES, SCHEMA_TYPES } from "../../schemas/types.ts";
+import { plainSubject } from "./contexts.ts";
+import { md5Of } from "./guid.ts";
+import { MODES, NUMBER_MAX, type Change, type Content, type Reservation, type Version } from "./model.ts";
 
 /** The records of `_schemas`, as Confluent's registry writes them: JSON keys and values. */
 
@@ -24,9 +16,12 @@ export interface TextRecord {
  * that their own no-op records do not replace it.
  */
 const SEAL_KEY = '{"keytype": "NOOP", "magic": 0}';
+const TENANT = "default";
 
 export function encodeKey(change: Change): string {
   if (change.kind === "seal") return SEAL_KEY;
+  if (change.kind === "context")
+    return JSON.stringify({ keytype: "CONTEXT", tenant: TENANT, context: change.context, magic: 0 });
   const subject = change.subject ?? undefined;
   if (change.kind === "version")
     return JSON.stringify({ keytype: "SCHEMA", subject, version: change.version, magic: 1 });
@@ -41,10 +36,11 @@ export function encodeRecord(change: Change): TextRecord {
 
 function valueOf(change: Change): object | null {
   if (change.kind === "seal") return { maxId: change.maxId, write: change.write };
+  if (change.kind === "context") return change.value && { tenant: TENANT, context: change.context, ...change.value };
   const subject = change.subject ?? undefined;
   switch (change.kind) {
     case "version":
-      return change.value && { ...versionJson(change.value), deleted: change.value.deleted };
+      return change.value && versionJson(change.value);
     case "delete-subject":
       return { subject, version: change.last };
     case "clear":
@@ -67,8 +63,8 @@ export function contentJson({ type, text, references, metadata, ruleSet }: Conte
   };
 }
 
-export function versionJson({ subject, version, id, content }: Version): object {
-  return { subject, version, id, ...contentJson(content) };
+function versionJson({ subject, version, id, content, deleted }: Version): object {
+  return { subject, version, id, md5: content.md5, ...contentJson(content), deleted };
 }
 
 const subjectSchema = z.string().transform(plainSubject);
@@ -77,7 +73,8 @@ const opaque = z.record(z.string(), z.unknown()).nullish();
 const versionSchema = z.object({
   id: z.int().min(0),
   schemaType: z.enum(SCHEMA_TYPES).nullish(),
-  references: z.array(z.object({ name: z.string(), subject: subjectSchema, version: z.int() })).nullish(),
+  references: z.array(z.object({ name: z.string(), subject: z.string(), version: z.int() })).nullish(),
+  md5: z.string().nullish(),
   metadata: opaque,
   ruleSet: opaque,
   schema: z.string(),
@@ -85,8 +82,17 @@ const versionSchema = z.object({
 });
 const configSchema = z.looseObject({
   compatibilityLevel: z.enum(COMPATIBILITY_LEVELS).nullish(),
+  compatibilityPolicy: z.enum(COMPATIBILITY_POLICIES).nullish().catch(null),
+  compatibilityGroup: z.string().nullish(),
   normalize: z.boolean().nullish(),
+  alias: z.string().nullish(),
+  defaultMetadata: opaque,
+  overrideMetadata: opaque,
+  defaultRuleSet: opaque,
+  overrideRuleSet: opaque,
 });
+const contextKeySchema = z.object({ context: z.string().regex(/^\.[^:]+$/) });
+const contextSchema = z.object({ maxId: z.int().default(0) });
 const modeSchema = z.object({ mode: z.enum(MODES) });
 const deletionSchema = z.object({ version: z.int() });
 const reservedKeySchema = z.object({ keytype: z.literal("SCHEMA"), subject: subjectSchema, version: z.int() });
@@ -104,11 +110,11 @@ export function decodeRecord(record: TextRecord): Change | string | undefined {
   }
 }
 
-/** For a record that `decodeRecord` can't use. Other contexts have ids of their own. */
+/** For a record that `decodeRecord` can't use. */
 export function reservationOf({ key, value }: TextRecord): Reservation | undefined {
   try {
     const { subject, version } = reservedKeySchema.parse(JSON.parse(key));
-    return isInContext(subject) ? undefined : { subject, version, ...reservedSchema.parse(JSON.parse(value ?? "")) };
+    return { subject, version, ...reservedSchema.parse(JSON.parse(value ?? "")) };
   } catch (error) {
     if (error instanceof SyntaxError || error instanceof z.ZodError) return undefined;
     throw error;
@@ -118,8 +124,6 @@ export function reservationOf({ key, value }: TextRecord): Reservation | undefin
 function decode({ key, value: text }: TextRecord): Change | string | undefined {
   const { keytype, subject = null, version } = keySchema.parse(JSON.parse(key));
   if (keytype === "NOOP" && key !== SEAL_KEY) return undefined;
-  const isGlobalSetting = subject === GLOBAL_CONTEXT && (keytype === "CONFIG" || keytype === "MODE");
-  if (isInContext(subject) && !isGlobalSetting) return "contexts are not supported";
   const value: unknown = text === null ? null : JSON.parse(text);
   switch (keytype) {
     case "NOOP":
@@ -139,6 +143,12 @@ function decode({ key, value: text }: TextRecord): Change | string | undefined {
       );
       return { kind: "config", subject, value: Object.fromEntries(settings) };
     }
+    case "CONTEXT":
+      return {
+        kind: "context",
+        ...contextKeySchema.parse(JSON.parse(key)),
+        value: value === null ? null : contextSchema.parse(value),
+      };
     case "MODE":
       return { kind: "mode", subject, value: value === null ? null : modeSchema.parse(value).mode };
     default:
@@ -147,13 +157,16 @@ function decode({ key, value: text }: TextRecord): Change | string | undefined {
 }
 
 function versionOf(subject: string, version: number, value: unknown): Version {
-  const { id, schemaType, references, metadata, ruleSet, schema, deleted } = versionSchema.parse(value);
-  const content = {
+  const { id, md5, schemaType, references, metadata, ruleSet, schema, deleted } = versionSchema.parse(value);
+  const written = {
     type: schemaType ?? "AVRO",
     text: schema,
     references: references ?? [],
     metadata: metadata ?? undefined,
     ruleSet: ruleSet ?? undefined,
   };
+  const plain = written.references.map((one) => ({ ...one, subject: plainSubject(one.subject) }));
+  const isRespelled = plain.some((one, at) => one.subject !== written.references[at]?.subject);
+  const content = { ...written, references: plain, md5: md5 ?? (isRespelled ? md5Of(written) : undefined) };
   return { subject, version, id, content, deleted: deleted === true };
 }

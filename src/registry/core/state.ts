@@ -1,41 +1,72 @@
 import type { CompatibilityLevel } from "../../schemas/types.ts";
 import {
-  GLOBAL_CONTEXT,
-  type Change,
-  type Config,
-  type Mode,
-  type Reservation,
-  type Scope,
-  type Version,
-} from "./model.ts";
+  contextOf,
+  contextScope,
+  DEFAULT_CONTEXT,
+  GLOBAL_SCOPE,
+  inContext,
+  isContextScope,
+  plainSubject,
+  qualified,
+} from "./contexts.ts";
+import { guidOf } from "./guid.ts";
+import type { Change, Config, Mode, Reservation, Scope, Version } from "./model.ts";
 
 export const DEFAULT_LEVEL: CompatibilityLevel = "BACKWARD";
 
 /** The registry's content: the result of applying the topic's records in order. */
 export class RegistryState {
   readonly #subjects = new Map<string, Map<number, Version>>();
+  /** Both have the versions of all contexts. */
   readonly #byId = new Index<number>();
   readonly #byText = new Index<string>();
+  /** Built by the first request for a GUID, so that a start does not hash every schema. */
+  #byGuid: Index<string> | undefined;
+  readonly #contexts = new Set([DEFAULT_CONTEXT]);
   /** By `placeOf` the version that they refer to. */
   readonly #referrers = new Index<string>();
   readonly #configs = new Map<Scope, Config>();
   readonly #modes = new Map<Scope, Mode>();
   /** By their `placeOf`. */
   readonly #reservations = new Map<string, Reservation>();
-  #maxId: number;
+  readonly #maxIds: Map<string, number>;
 
-  constructor(maxId = 0) {
-    this.#maxId = maxId;
+  /** `earlier` was read from the same topic before, and has ids that may be in use. */
+  constructor(earlier?: RegistryState) {
+    this.#maxIds = new Map(earlier === undefined ? [] : earlier.#maxIds);
   }
 
   /** The highest id that was ever given, even if its schema is gone. */
-  get maxId(): number {
-    return this.#maxId;
+  maxId(context = DEFAULT_CONTEXT): number {
+    return this.#maxIds.get(context) ?? 0;
   }
 
-  /** Sorted. Like all that follows, it includes what is soft-deleted. */
+  /** Sorted, so the default context is first. */
+  contexts(): string[] {
+    return [...this.#contexts].toSorted();
+  }
+
+  /** Of all contexts, sorted. Like all that follows, it includes what is soft-deleted. */
   subjects(): string[] {
     return [...this.#subjects.keys()].toSorted();
+  }
+
+  subjectsIn(scope: Scope): string[] {
+    if (scope !== null && !isContextScope(scope)) return [scope];
+    return this.subjects().filter((subject) => scope === GLOBAL_SCOPE || contextScope(subject) === scope);
+  }
+
+  /** The subject that an alias stands for, or else the subject itself. */
+  dealiased(subject: string): string {
+    const alias = isContextScope(subject) ? undefined : this.#configs.get(subject)?.alias;
+    return alias ? plainSubject(inContext(contextOf(subject), alias)) : subject;
+  }
+
+  aliases(): string[] {
+    return [...this.#configs.keys()]
+      .filter((scope) => scope !== null)
+      .filter((one) => this.dealiased(one) !== one)
+      .toSorted();
   }
 
   /** Oldest first. */
@@ -47,12 +78,21 @@ export class RegistryState {
     return this.#subjects.get(subject)?.get(version);
   }
 
-  withId(id: number): ReadonlySet<Version> {
-    return this.#byId.get(id);
+  withId(id: number, context = DEFAULT_CONTEXT): Version[] {
+    return [...this.#byId.get(id)].filter(({ subject }) => contextOf(subject) === context);
   }
 
-  withText(text: string): ReadonlySet<Version> {
-    return this.#byText.get(text);
+  withText(text: string, context: string): Version[] {
+    return [...this.#byText.get(text)].filter(({ subject }) => contextOf(subject) === context);
+  }
+
+  withGuid(guid: string): ReadonlySet<Version> {
+    if (this.#byGuid === undefined) {
+      this.#byGuid = new Index();
+      for (const versions of this.#subjects.values())
+        for (const version of versions.values()) this.#byGuid.add(guidOf(version.content), version);
+    }
+    return this.#byGuid.get(guid);
   }
 
   referrers(target: Version): ReadonlySet<Version> {
@@ -65,7 +105,7 @@ export class RegistryState {
 
   reserve(reservation: Reservation): void {
     this.#reservations.set(placeOf(reservation), reservation);
-    this.#maxId = Math.max(this.#maxId, reservation.id);
+    this.#noteId(contextOf(reservation.subject), reservation.id);
   }
 
   ownConfig(scope: Scope): Config | undefined {
@@ -73,17 +113,22 @@ export class RegistryState {
   }
 
   config(scope: Scope): Config & { readonly compatibilityLevel: CompatibilityLevel } {
-    const config = { ...this.#configs.get(GLOBAL_CONTEXT), ...this.#configs.get(null), ...this.#configs.get(scope) };
-    return { ...config, compatibilityLevel: config.compatibilityLevel ?? DEFAULT_LEVEL };
+    const own = this.#configs.get(scope);
+    const config = { ...this.#configs.get(GLOBAL_SCOPE), ...this.#configs.get(contextScope(scope)), ...own };
+    return { ...config, alias: own?.alias, compatibilityLevel: config.compatibilityLevel ?? DEFAULT_LEVEL };
   }
 
   ownMode(scope: Scope): Mode | undefined {
     return this.#modes.get(scope);
   }
 
+  scopesWithMode(): Scope[] {
+    return [...this.#modes.keys()];
+  }
+
   mode(scope: Scope): Mode {
-    const global = this.#modes.get(null) ?? this.#modes.get(GLOBAL_CONTEXT) ?? "READWRITE";
-    return global === "READONLY_OVERRIDE" ? global : (this.#modes.get(scope) ?? global);
+    const outer = this.#modes.get(contextScope(scope)) ?? this.#modes.get(GLOBAL_SCOPE) ?? "READWRITE";
+    return outer === "READONLY_OVERRIDE" ? outer : (this.#modes.get(scope) ?? outer);
   }
 
   /** Returns the reason if the change is ignored. */
@@ -91,7 +136,7 @@ export class RegistryState {
     switch (change.kind) {
       case "version": {
         const { subject, version, value } = change;
-        const [holder] = value === null ? [] : this.withId(value.id);
+        const [holder] = value === null ? [] : this.withId(value.id, contextOf(subject));
         if (holder !== undefined && holder.content.text !== value?.content.text)
           return "its id belongs to another schema";
         this.#reservations.delete(placeOf(change));
@@ -107,7 +152,7 @@ export class RegistryState {
         }
         break;
       case "clear":
-        for (const subject of change.subject === null ? this.subjects() : [change.subject])
+        for (const subject of this.subjectsIn(change.subject))
           for (const version of this.versions(subject)) if (version.deleted) this.#remove(version);
         break;
       case "config":
@@ -116,10 +161,19 @@ export class RegistryState {
       case "mode":
         put(this.#modes, change.subject, change.value);
         break;
+      case "context":
+        if (change.value !== null) this.#noteId(change.context, change.value.maxId);
+        else if (this.subjectsIn(inContext(change.context, "")).length === 0) this.#contexts.delete(change.context);
+        break;
       case "seal":
-        this.#maxId = Math.max(this.#maxId, change.maxId);
+        this.#noteId(DEFAULT_CONTEXT, change.maxId);
     }
     return undefined;
+  }
+
+  #noteId(context: string, id: number): void {
+    this.#contexts.add(context);
+    this.#maxIds.set(context, Math.max(this.maxId(context), id));
   }
 
   #add(version: Version): void {
@@ -127,8 +181,10 @@ export class RegistryState {
     this.#subjects.set(version.subject, versions.set(version.version, version));
     this.#byId.add(version.id, version);
     this.#byText.add(version.content.text, version);
-    for (const reference of version.content.references) this.#referrers.add(placeOf(reference), version);
-    this.#maxId = Math.max(this.#maxId, version.id);
+    for (const reference of version.content.references)
+      this.#referrers.add(placeOf(qualified(version.subject, reference)), version);
+    this.#byGuid?.add(guidOf(version.content), version);
+    this.#noteId(contextOf(version.subject), version.id);
   }
 
   #remove(version: Version | undefined): void {
@@ -138,7 +194,9 @@ export class RegistryState {
     if (versions?.size === 0) this.#subjects.delete(version.subject);
     this.#byId.delete(version.id, version);
     this.#byText.delete(version.content.text, version);
-    for (const reference of version.content.references) this.#referrers.delete(placeOf(reference), version);
+    for (const reference of version.content.references)
+      this.#referrers.delete(placeOf(qualified(version.subject, reference)), version);
+    this.#byGuid?.delete(guidOf(version.content), version);
   }
 }
 

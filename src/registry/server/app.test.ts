@@ -1,74 +1,11 @@
-import { once } from "node:events";
-import type { AddressInfo } from "node:net";
-import { createAdaptorServer } from "@hono/node-server";
-import { describe, expect, onTestFinished, test } from "vitest";
-import { registryApi } from "../../../test/support/registry/http.ts";
-import { avroRecord, inlineSchemaWork } from "../../../test/support/registry/schemas.ts";
-import { realHost } from "../../host/real/host.ts";
-import type { TextRecord } from "../core/records.ts";
-import { Registry } from "../registry.ts";
-import { Replica } from "../store/replica.ts";
-import { createApp, type AppOptions } from "./app.ts";
+import { describe, expect, test } from "vitest";
+import { avroRecord } from "../../../test/support/registry/schemas.ts";
+import { compacted, serve, stored, storedSchema as schema } from "../../../test/support/registry/server.ts";
 import { BODY_BYTES_MAX } from "./input.ts";
-import { routesOf } from "./routes.ts";
 
 const [A1, A2, B] = [avroRecord("A", ["x"]), avroRecord("A", ["x", "y"]), avroRecord("B")];
 const containing = (text: string): unknown => expect.stringContaining(text);
-
-/** The real server, on a topic that is an array. */
-async function serve(initial: readonly TextRecord[] = [], options: Partial<AppOptions> = {}) {
-  const replica = new Replica();
-  const topic: TextRecord[] = [];
-  const ignored: string[] = [];
-  const append = (batch: readonly TextRecord[]): void => {
-    const records = batch.map((record) => ({ ...record, offset: topic.push(record) - 1 }));
-    const listener = { onSeal: () => undefined, onIgnored: (at: number, why: string) => ignored.push(`${at} ${why}`) };
-    replica.apply({ records, next: topic.length, turn: undefined }, listener);
-  };
-  append(initial);
-  const registry = new Registry(
-    {
-      state: replica.state,
-      read: async (query) => query(replica.state),
-      write: async (decide) => {
-        const { changes, result } = await decide(replica.state);
-        if (changes.length > 0) append(replica.batchFor(changes, "w"));
-        return result;
-      },
-    },
-    inlineSchemaWork(),
-  );
-  const app = createApp({
-    routes: routesOf(registry, "cluster"),
-    anonymous: "write",
-    logins: undefined,
-    allowedHosts: ["registry"],
-    topic: "_schemas",
-    log: realHost({ logLevel: "error" }).log,
-    ...options,
-  });
-  const server = createAdaptorServer({ fetch: app.fetch, overrideGlobalObjects: false }).listen(0, "127.0.0.1");
-  onTestFinished(() => void server.close());
-  await once(server, "listening");
-  const api = registryApi(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
-  /** The body of a success, or the error code. */
-  const call = async (line: string, body?: unknown): Promise<unknown> => {
-    const reply = await api(line, body);
-    if (reply.status === 200) return reply.body;
-    expect(String(reply.body.error_code)).toMatch(new RegExp(`^${reply.status}`));
-    return `error ${reply.body.error_code}`;
-  };
-  const register = async (subject: string, schema: string, more: object = {}): Promise<unknown> => {
-    const result = await call(`POST /subjects/${encodeURIComponent(subject)}/versions`, { schema, ...more });
-    return typeof result === "string" ? result : { id: (result as { id: number }).id };
-  };
-  return { api, call, register, topic, ignored };
-}
-
-/** The last record of each key, without tombstones. */
-function compacted(topic: readonly TextRecord[]): TextRecord[] {
-  return topic.filter((record) => record.value !== null && topic.findLast(({ key }) => key === record.key) === record);
-}
+const guid: unknown = expect.stringMatching(/^[\da-f-]{36}$/);
 
 describe("subjects and versions", () => {
   test("a schema has one id in all subjects, whatever its layout", async () => {
@@ -81,10 +18,16 @@ describe("subjects and versions", () => {
     expect(await call("GET /subjects?subjectPrefix=dir")).toEqual(["dir/b 100%.proto"]);
     expect(await call("GET /subjects?offset=0&limit=1")).toEqual(["a"]);
     expect(await call("GET /subjects/a/versions/")).toEqual([1, 2]);
-    expect(await call("GET /subjects/a/versions/latest")).toEqual({ subject: "a", version: 2, id: 2, schema: A2 });
+    expect(await call("GET /subjects/a/versions/latest")).toEqual({
+      subject: "a",
+      version: 2,
+      id: 2,
+      guid,
+      schema: A2,
+    });
     expect(await call("GET /subjects/:.:a/versions/1/schema")).toEqual(JSON.parse(A1));
     expect(await call("POST /subjects/a", { schema: ` ${A1}` })).toMatchObject({ version: 1, id: 1 });
-    expect(await call("GET /schemas/ids/2")).toEqual({ schema: A2 });
+    expect(await call("GET /schemas/ids/2")).toEqual({ guid, schema: A2 });
     expect(await call("GET /schemas/ids/1/subjects")).toEqual(["a", "dir/b 100%.proto"]);
     expect(await call("GET /schemas/ids/2/versions")).toEqual([{ subject: "a", version: 2 }]);
     expect(await call("GET /schemas?latestOnly=True")).toMatchObject([{ id: 2 }, { id: 1 }]);
@@ -94,7 +37,7 @@ describe("subjects and versions", () => {
     const { call, register } = await serve();
     await register("other", B);
     const body = { schemaType: "JSON", schema: '{ "type": "string" }' };
-    const expected = { id: 2, version: 1, schemaType: "JSON", schema: '{"type":"string"}' };
+    const expected = { id: 2, version: 1, guid, schemaType: "JSON", schema: '{"type":"string"}' };
     expect(await call("POST /subjects/a/versions", body)).toEqual(expected);
     expect(await call("POST /subjects/a/versions", body)).toEqual(expected);
   });
@@ -122,7 +65,8 @@ describe("subjects and versions", () => {
       "GET /schemas/ids/1e0": 40403,
       "GET /config/a": 40408,
       "GET /mode/a": 40409,
-      "GET /subjects/:.other:a/versions": 42208,
+      "GET /subjects/:.other:a/versions": 40401,
+      "GET /subjects/:.__GLOBAL:a/versions": 42208,
       "GET /subjects/a%0A/versions": 42208,
       "GET /subjects?deleted=maybe": 400,
       "GET /nothing": 404,
@@ -134,14 +78,13 @@ describe("subjects and versions", () => {
 
   test("normalizes on request, or by the config", async () => {
     const { call, register } = await serve();
-    const field = (properties: object): string =>
-      JSON.stringify({ type: "record", name: "N", fields: [], ...properties });
-    const [first, second] = [field({ p: 1, q: 2 }), field({ q: 2, p: 1 })];
-    expect(await register("a", second)).toEqual({ id: 1 });
-    expect(await call("POST /subjects/a", { schema: first })).toBe("error 40403");
-    expect(await call("POST /subjects/a?normalize=true", { schema: first })).toMatchObject({ id: 1 });
+    const [first, second] = ['{"p":1,"q":2}', '{"q":2,"p":1}'];
+    const json = { schemaType: "JSON" };
+    expect(await register("a", second, json)).toEqual({ id: 1 });
+    expect(await call("POST /subjects/a", { schema: first, ...json })).toBe("error 40403");
+    expect(await call("POST /subjects/a?normalize=true", { schema: first, ...json })).toMatchObject({ id: 1 });
     await call("PUT /config", { normalize: true });
-    expect(await register("a", first)).toEqual({ id: 1 });
+    expect(await register("a", first, json)).toEqual({ id: 1 });
   });
 
   test("metadata is part of a schema, and is inherited", async () => {
@@ -181,7 +124,7 @@ test("compatibility follows the subject's level, or else the registry's", async 
   await call("DELETE /config");
   expect(await call("GET /config")).toEqual({ compatibilityLevel: "BACKWARD" });
   expect(await call("PUT /config", { compatibility: "SIDEWAYS" })).toBe("error 42203");
-  expect(await call("PUT /config", { compatibilityGroup: "major" })).toBe("error 422");
+  expect(await call("PUT /config", { validateRules: true })).toBe("error 422");
 });
 
 describe("deletion", () => {
@@ -202,7 +145,7 @@ describe("deletion", () => {
     expect(await call("DELETE /subjects/a")).toBe("error 40404");
     expect([await call("GET /subjects"), await call("GET /subjects?deletedOnly=true")]).toEqual([[], ["a"]]);
     expect(await call("GET /config/a")).toBe("error 40408");
-    expect(await call("GET /schemas/ids/2")).toEqual({ schema: A2 });
+    expect(await call("GET /schemas/ids/2")).toEqual({ guid, schema: A2 });
     expect(await call("DELETE /subjects/a?permanent=true")).toEqual([1, 2, 3]);
     expect(await call("GET /schemas/ids/2")).toBe("error 40403");
   });
@@ -297,13 +240,6 @@ test("after the highest id, the error says how to go on", async () => {
 });
 
 describe("the records of the topic", () => {
-  const stored = (key: object, value: object | null): TextRecord => ({
-    key: JSON.stringify(key),
-    value: value && JSON.stringify(value),
-  });
-  const schema = (subject: string, version: number, id: number, text: string, more: object = {}): TextRecord =>
-    stored({ keytype: "SCHEMA", subject, version, magic: 1 }, { subject, version, id, schema: text, ...more });
-
   test("are written in Confluent's format", async () => {
     const { call, register, topic } = await serve();
     await register("a", '"int"');
@@ -335,16 +271,16 @@ describe("the records of the topic", () => {
       stored({ keytype: "CONFIG", subject: null, magic: 0 }, { compatibilityLevel: "FULL", validateFields: true }),
       { key: "junk", value: "" },
     ]);
-    expect(ignored).toEqual(["3 its id belongs to another schema", "4 contexts are not supported", "8 it is not JSON"]);
-    expect(await call("GET /subjects?deleted=true")).toEqual(["a", "old"]);
+    expect(ignored).toEqual(["3 its id belongs to another schema", "8 it is not JSON"]);
+    expect(await call("GET /subjects?deleted=true")).toEqual([":.other:a", "a", "old"]);
     expect(await register("a", A1)).toEqual({ id: 22 });
     expect(await register("a", A2)).toEqual({ id: 24 });
-    expect(await call("GET /schemas/ids/24")).toEqual({ schema: A2, ruleSet });
+    expect(await call("GET /schemas/ids/24")).toEqual({ guid, schema: A2, ruleSet });
     await call("PUT /config", { compatibility: "NONE" });
     await call("DELETE /subjects/old");
     await call("DELETE /subjects/old?permanent=true");
     const later = await serve(compacted(topic));
-    expect(await later.call("GET /subjects?deleted=true")).toEqual(["a"]);
+    expect(await later.call("GET /subjects?deleted=true")).toEqual([":.other:a", "a"]);
     expect(await later.call("GET /config")).toEqual({ compatibilityLevel: "NONE", validateFields: true });
   });
 
@@ -409,7 +345,7 @@ test("bad input gets a 4xx that names the place, and changes nothing", async () 
     });
   expect(topic).toEqual([]);
   const withMark = Buffer.from(`\ufeff${JSON.stringify({ schema: A1 })}`);
-  expect((await api("POST /subjects/a/versions", withMark)).body).toEqual({ id: 1, version: 1, schema: A1 });
+  expect((await api("POST /subjects/a/versions", withMark)).body).toEqual({ id: 1, version: 1, guid, schema: A1 });
 });
 
 test("refuses web pages, unknown host names, and writes that anonymous users may not make", async () => {

@@ -55,7 +55,9 @@ export function createApp(options: AppOptions): Hono<{ Bindings: HttpBindings }>
         after(
           hasBody ? bodies.use(call.env.incoming, (body) => handle(call.req, body)) : handle(call.req, undefined),
           (result) =>
-            new Response(typeof result === "string" ? result : JSON.stringify(result), { headers: { ...HEADERS } }),
+            result === undefined
+              ? new Response(null, { status: 204 })
+              : new Response(typeof result === "string" ? result : JSON.stringify(result), { headers: { ...HEADERS } }),
         ),
       ),
     );

@@ -3,9 +3,11 @@ import { z } from "zod";
 import { toError } from "../../lib/error.ts";
 import { decodeText } from "../../lib/text-file.ts";
 import { sizeText } from "../../lib/wording.ts";
-import { COMPATIBILITY_LEVELS, SCHEMA_LIMITS, SCHEMA_TYPES } from "../../schemas/types.ts";
+import { COMPATIBILITY_LEVELS, COMPATIBILITY_POLICIES, SCHEMA_LIMITS, SCHEMA_TYPES } from "../../schemas/types.ts";
+import { RULE_LISTS, withoutEmpty } from "../core/annotations.ts";
+import { plainSubject } from "../core/contexts.ts";
 import { ApiError } from "../core/errors.ts";
-import { isInContext, MODES, NUMBER_MAX, plainSubject, type Config, type Mode } from "../core/model.ts";
+import { MODES, NUMBER_MAX, type ConfigUpdate, type Mode } from "../core/model.ts";
 import type { VersionName } from "../core/queries.ts";
 import type { Submission } from "../registry.ts";
 
@@ -73,7 +75,6 @@ function validated<T>(schema: z.ZodType<T>, body: unknown, kind: ConstructorPara
 
 export function subjectOf(text: string): string {
   const subject = plainSubject(text);
-  if (isInContext(subject)) throw new ApiError("invalidSubject", "Contexts are not supported: use a plain subject.");
   if (subject === "" || subject.length > NAME_LENGTH_MAX || /\p{Cc}/u.test(subject))
     throw new ApiError("invalidSubject", `A subject has 1 to ${NAME_LENGTH_MAX} characters, and no control character.`);
   return subject;
@@ -88,6 +89,11 @@ export function idOf(text: string): number {
   if (id === undefined)
     throw new ApiError("schemaNotFound", `Schema not found: an id is a number up to ${NUMBER_MAX}.`);
   return id;
+}
+
+export function guidIn(text: string): string {
+  if (/^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i.test(text)) return text.toLowerCase();
+  throw new ApiError("schemaNotFound", "Schema not found: a GUID has the form of a UUID.");
 }
 
 export function versionOf(text: string): VersionName {
@@ -113,34 +119,102 @@ export function countOf(name: string, text: string | undefined): number | undefi
 }
 
 const name = z.string().min(1).max(NAME_LENGTH_MAX);
-const number = z.int().min(-1).max(NUMBER_MAX);
+/** Confluent's JSON parser converts between strings, numbers and booleans, and scripts rely on that. */
+const number = z.preprocess(
+  (value) => (typeof value === "string" && /^-?\d+$/.test(value) ? Number(value) : value),
+  z.int().min(-1).max(NUMBER_MAX),
+);
+const boolean = z.preprocess(
+  (value) => (value === "true" || value === "false" ? value === "true" : value),
+  z.boolean(),
+);
+const string = z.preprocess(
+  (value) => (["number", "boolean"].includes(typeof value) ? String(value) : value),
+  z.string(),
+);
 const upperCase = z.string().toUpperCase();
 /** The check of size comes first, so that a large value does not get a message for each of its parts. */
 const small = z.unknown().refine((value) => !isLarger(value, METADATA_BYTES_MAX), {
   error: `larger than ${sizeText(METADATA_BYTES_MAX)}`,
 });
 
+const unsupported = z
+  .unknown()
+  .refine((value) => !value || (Array.isArray(value) && value.length === 0), { error: "not supported. Leave it out" })
+  .optional();
+
+const metadataSchema = small.pipe(
+  z
+    .object({
+      tags: z.record(z.string(), z.array(string)).nullish(),
+      properties: z.record(z.string(), string).nullish(),
+      sensitive: z.array(string).nullish(),
+    })
+    .transform(withoutEmpty),
+);
+
+function rulesWith(modes: readonly [string, ...string[]]) {
+  const rule = z.object({
+    name,
+    doc: z.string().nullish(),
+    kind: z
+      .enum(["TRANSFORM", "CONDITION"])
+      .nullish()
+      .transform((kind) => kind ?? "TRANSFORM"),
+    mode: z.preprocess((mode) => mode ?? "WRITEREAD", z.enum(modes)),
+    type: name,
+    tags: z.array(string).nullish(),
+    params: z.record(z.string(), string).nullish(),
+    expr: z.string().nullish(),
+    onSuccess: z.string().nullish(),
+    onFailure: z.string().nullish(),
+    disabled: boolean.nullish(),
+  });
+  return z
+    .array(
+      rule.transform(({ disabled, ...rest }) => ({
+        ...withoutEmpty(rest),
+        name: rest.name,
+        disabled: disabled === true,
+      })),
+    )
+    .nullish();
+}
+
+const ruleSetSchema = small.pipe(
+  z
+    .object({
+      migrationRules: rulesWith(["UPGRADE", "DOWNGRADE", "UPDOWN"]),
+      domainRules: rulesWith(["WRITE", "READ", "WRITEREAD"]),
+      encodingRules: rulesWith(["WRITE", "READ", "WRITEREAD"]),
+      enableAt: z.enum(["ALL", "CLIENT", "GATEWAY", "SERVER", "NONE"]).nullish(),
+    })
+    .refine(
+      (ruleSet) => {
+        const names = RULE_LISTS.flatMap((key) => ruleSet[key] ?? []).map((rule) => rule.name);
+        return new Set(names).size === names.length;
+      },
+      { error: "two rules have the same name" },
+    )
+    .transform(withoutEmpty),
+);
+
 const submissionSchema = z.object({
-  schema: z.string({ error: "expected the schema as a string, with its quotes escaped" }),
+  schema: z.string({ error: "expected the schema as a string, with its quotes escaped" }).nullish(),
   schemaType: z.enum([...SCHEMA_TYPES, ""]).nullish(),
   references: z
     .array(z.unknown())
     .max(SCHEMA_LIMITS.dependencies)
     .pipe(z.array(z.object({ name, subject: name, version: number })))
     .nullish(),
-  metadata: small
-    .pipe(
-      z.object({
-        tags: z.record(z.string(), z.array(z.string())).nullish(),
-        properties: z.record(z.string(), z.string()).nullish(),
-        sensitive: z.array(z.string()).nullish(),
-      }),
-    )
-    .nullish(),
-  ruleSet: z.record(z.string(), z.unknown()).nullish(),
+  metadata: metadataSchema.nullish(),
   id: number.nullish(),
   version: number.nullish(),
+  schemaTagsToAdd: unsupported,
+  schemaTagsToRemove: unsupported,
+  propagateSchemaTags: unsupported,
 });
+const submittedRulesSchema = z.object({ ruleSet: ruleSetSchema.nullish() });
 
 function isLarger(value: unknown, bytesMax: number): boolean {
   try {
@@ -151,47 +225,70 @@ function isLarger(value: unknown, bytesMax: number): boolean {
   }
 }
 
-function withoutEmpty(object: object | null | undefined): Record<string, unknown> | undefined {
-  const entries = Object.entries(object ?? {}).filter(([, value]) => Object.keys(value ?? {}).length > 0);
-  return entries.length === 0 ? undefined : Object.fromEntries(entries);
-}
-
+/** With metadata or rules, a schema that is left out stands for the subject's latest, and becomes an empty text. */
 export function submissionOf(subject: string, body: unknown, normalize: boolean | undefined): Submission {
-  const { schema, schemaType, references, metadata, ruleSet, id, version } = validated(
-    submissionSchema,
-    body,
-    "invalidSchema",
-  );
-  if (Buffer.byteLength(schema) > SCHEMA_LIMITS.bytes)
+  const { schema, schemaType, references, metadata, id, version } = validated(submissionSchema, body, "invalidSchema");
+  const { ruleSet } = validated(submittedRulesSchema, body, "invalidRuleSet");
+  if (Buffer.byteLength(schema ?? "") > SCHEMA_LIMITS.bytes)
     throw new ApiError(
       "schemaTooLarge",
       `schema: larger than ${sizeText(SCHEMA_LIMITS.bytes)}. Split it, with references.`,
     );
+  const text = schema?.trim() ? schema : "";
+  if (text === "" && !metadata && !ruleSet)
+    throw new ApiError(
+      "invalidSchema",
+      "schema: missing or empty. Expected the schema as a string, with its quotes escaped.",
+    );
   const content = {
     type: schemaType || "AVRO",
-    text: schema,
+    text,
     references: (references ?? []).map((reference) => ({ ...reference, subject: subjectOf(reference.subject) })),
-    metadata: withoutEmpty(metadata),
-    ruleSet: withoutEmpty(ruleSet),
+    metadata: metadata ?? undefined,
+    ruleSet: ruleSet ?? undefined,
   } as const;
-  // Clients send 0 or -1 for none.
-  const given = (value: number | null | undefined): number | undefined => (value && value > 0 ? value : undefined);
-  return { subject, content, id: given(id), version: given(version), normalize };
+  // Clients send 0 for none, and as an id also -1.
+  return { subject, content, id: id && id > 0 ? id : undefined, version: version || undefined, normalize };
 }
 
-const configSchema = z.looseObject({
+const levelsSchema = z.looseObject({
   compatibility: upperCase.pipe(z.enum(COMPATIBILITY_LEVELS)).nullish(),
   // What a GET returns, and some clients send back.
   compatibilityLevel: upperCase.pipe(z.enum(COMPATIBILITY_LEVELS)).nullish(),
-  normalize: z.boolean().nullish(),
+  compatibilityPolicy: upperCase.pipe(z.enum(COMPATIBILITY_POLICIES)).nullish(),
+  normalize: boolean.nullish(),
+});
+const ruleSetsSchema = z.object({ defaultRuleSet: ruleSetSchema.nullish(), overrideRuleSet: ruleSetSchema.nullish() });
+const settingsSchema = z.object({
+  compatibilityGroup: z.string().max(NAME_LENGTH_MAX).nullish(),
+  validateNewSchemas: boolean.nullish(),
+  validateFields: boolean.nullish(),
+  alias: z.string().nullish(),
+  defaultMetadata: metadataSchema.nullish(),
+  overrideMetadata: metadataSchema.nullish(),
 });
 
-export function configOf(body: unknown): Config {
-  const { compatibility, compatibilityLevel, normalize, ...rest } = validated(configSchema, body, "invalidLevel");
-  const [unknown] = Object.entries(rest).find(([, value]) => value !== null && value !== false) ?? [];
+export function configOf(body: unknown): ConfigUpdate {
+  const { compatibility, compatibilityLevel, compatibilityPolicy, normalize, ...rest } = validated(
+    levelsSchema,
+    body,
+    "invalidLevel",
+  );
+  const settings = {
+    ...validated(settingsSchema, body, "invalidBody"),
+    ...validated(ruleSetsSchema, body, "invalidRuleSet"),
+  };
+  const [unknown] =
+    Object.entries(rest).find(([key, value]) => !Object.hasOwn(settings, key) && value !== null && value !== false) ??
+    [];
   if (unknown !== undefined)
-    throw new ApiError("invalidBody", `${unknown.slice(0, 100)}: not supported. Set compatibility or normalize.`);
-  return { compatibilityLevel: compatibility ?? compatibilityLevel ?? undefined, normalize: normalize ?? undefined };
+    throw new ApiError(
+      "invalidBody",
+      `${unknown.slice(0, 100)}: not supported. docs/develop/registry.md lists the settings.`,
+    );
+  if (settings.alias) subjectOf(settings.alias);
+  const level = compatibility === null ? (compatibilityLevel ?? null) : (compatibility ?? compatibilityLevel);
+  return { compatibilityLevel: level, compatibilityPolicy, normalize, ...settings };
 }
 
 const modeSchema = z.object({ mode: upperCase.pipe(z.enum(MODES)) });

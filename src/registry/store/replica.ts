@@ -1,3 +1,4 @@
+import { contextOf, DEFAULT_CONTEXT } from "../core/contexts.ts";
 import type { Change } from "../core/model.ts";
 import { decodeRecord, encodeKey, encodeRecord, reservationOf, type TextRecord } from "../core/records.ts";
 import { RegistryState } from "../core/state.ts";
@@ -18,8 +19,8 @@ export class Replica {
   /** Other spellings of our keys, as older registries wrote them. Compaction takes each for a key of its own. */
   readonly #spellings = new Map<string, Set<string>>();
 
-  constructor(maxId = 0) {
-    this.state = new RegistryState(maxId);
+  constructor(earlier?: RegistryState) {
+    this.state = new RegistryState(earlier);
   }
 
   apply({ records, next, turn }: Fetched, listener: ReplicaListener): void {
@@ -48,9 +49,19 @@ export class Replica {
 
   /** A record under another spelling is removed first. It would come back once our tombstone is compacted away. */
   batchFor(changes: readonly Change[], write: string): TextRecord[] {
-    const ids = changes.map((change) => (change.kind === "version" ? (change.value?.id ?? 0) : 0));
-    const maxId = ids.reduce((a, b) => Math.max(a, b), this.state.maxId);
-    return [...changes, { kind: "seal", maxId, write } as const].map(encodeRecord).flatMap((record) => {
+    const maxIds = new Map([[DEFAULT_CONTEXT, this.state.maxId()]]);
+    for (const change of changes) {
+      if (change.kind !== "version") continue;
+      const context = contextOf(change.subject);
+      maxIds.set(context, Math.max(maxIds.get(context) ?? this.state.maxId(context), change.value?.id ?? 0));
+    }
+    // The default context's is the seal, which must be last.
+    const marks = [...maxIds]
+      .toReversed()
+      .map(([context, maxId]): Change =>
+        context === DEFAULT_CONTEXT ? { kind: "seal", maxId, write } : { kind: "context", context, value: { maxId } },
+      );
+    return [...changes, ...marks].map(encodeRecord).flatMap((record) => {
       const others = [...(this.#spellings.get(record.key) ?? [])];
       return [...others.map((key) => ({ key, value: null })), record];
     });

@@ -39,7 +39,7 @@ export class Store {
   #refusal: string | undefined;
   #readAtMs: number;
   #isBehind = false;
-  #lastRead: Promise<void> = Promise.resolve();
+  #lastRead: Promise<unknown> = Promise.resolve();
   #nextRead: Promise<void> | undefined;
   #waitingWrites = 0;
   /** The batches that the current write has sent, and whether each has been read back. */
@@ -218,7 +218,8 @@ export class Store {
       this.#nextRead = undefined;
       return this.#readToEnd();
     });
-    this.#lastRead = this.#nextRead.catch(() => undefined);
+    // It only orders the reads: each caller gets its read's error.
+    this.#lastRead = Promise.allSettled([this.#nextRead]);
     return this.#nextRead;
   }
 
@@ -236,7 +237,7 @@ export class Store {
       this.#refusal = undefined;
       end = await this.#partition.end();
     }
-    const replica = reloads ? new Replica(this.state.maxId) : this.#replica;
+    const replica = reloads ? new Replica(this.state) : this.#replica;
     while (replica.next < end) await this.#readInto(replica);
     if (reloads) {
       log.warn("The registry has read its topic again from the beginning", { topic: this.#topic, end });

@@ -1,5 +1,42 @@
+import { LosslessNumber } from "lossless-json";
 import { digitsOf, excerpt, isObject, own, type Json } from "../exact-json.ts";
 import { typeName, type AvroField, type AvroType } from "./model.ts";
+
+/** As in Avro's Java library, the default of a float or double may be a number in quotes. */
+export function defaultOf({ type, json }: AvroField): Json | undefined {
+  const value = json["default"];
+  if (typeof value !== "string" || (type.kind !== "float" && type.kind !== "double")) return value;
+  const number = Number(/^\s*([-+]?[\d.]+(?:e[-+]?\d+)?)[fd]?\s*$/i.exec(value)?.[1]);
+  if (!Number.isFinite(number)) return value;
+  return doubleOf(number);
+}
+
+function doubleOf(number: number): Json {
+  return new LosslessNumber(Object.is(number, -0) ? "-0.0" : String(number).replace(/^-?\d+$/, "$&.0"));
+}
+
+/** A default with its numbers as their types hold them, so that 0 and 0.0 are one double. */
+export function typedDefault(type: AvroType | undefined, value: Json): Json {
+  if (type === undefined) return value;
+  if (type.kind === "union")
+    return typedDefault(
+      type.branches.find((branch) => isDefault(branch, value, [])),
+      value,
+    );
+  if (type.kind === "float" || type.kind === "double") {
+    const number = type.kind === "float" ? Math.fround(Number(digitsOf(value))) : Number(digitsOf(value));
+    return Number.isFinite(number) ? doubleOf(number) : value;
+  }
+  const inner = (key: string): AvroType | undefined =>
+    "element" in type
+      ? type.element
+      : "fields" in type
+        ? type.fields.find(({ name }) => name === key)?.type
+        : undefined;
+  if (Array.isArray(value)) return value.map((item) => typedDefault(inner(""), item));
+  if (!isObject(value)) return value;
+  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, typedDefault(inner(key), item)]));
+}
 
 /** Why the field's default can't stand in for a value, or undefined if it can. Registries accept such defaults. */
 export function defaultProblem(field: AvroField): string | undefined {
@@ -12,7 +49,7 @@ export function defaultProblem(field: AvroField): string | undefined {
 
 /** `outer` are the fields whose defaults need this one. */
 function hasValidDefault(field: AvroField, outer: readonly AvroField[]): boolean {
-  const value = field.json["default"];
+  const value = defaultOf(field);
   return value !== undefined && !outer.includes(field) && isDefault(field.type, value, [...outer, field]);
 }
 

@@ -4,7 +4,7 @@ import { someOf } from "../../lib/wording.ts";
 import { nearestFloat, parseDecimal, rescale, twosComplement, wholeNumber } from "../decimal.ts";
 import { digitsOf, excerpt, isObject, own, type Json } from "../exact-json.ts";
 import { invalidData, SCHEMA_LIMITS } from "../types.ts";
-import { defaultProblem } from "./defaults.ts";
+import { defaultOf, defaultProblem } from "./defaults.ts";
 import { typeName, type AvroOf, type AvroType } from "./model.ts";
 import { decimalOf } from "./values.ts";
 
@@ -117,7 +117,7 @@ function writeRecord(writer: BinaryWriter, type: AvroOf<"record">, value: Json, 
     const problem = given === undefined ? defaultProblem(field) : undefined;
     if (problem !== undefined) throw invalidData(place.path, `the field is missing, and has ${problem}`);
     if (given !== undefined) write(writer, field.type, given, place);
-    else write(writer, field.type, field.json["default"] ?? null, { ...place, isDefault: true });
+    else write(writer, field.type, defaultOf(field) ?? null, { ...place, isDefault: true });
   }
   return writer;
 }

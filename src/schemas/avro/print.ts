@@ -1,4 +1,5 @@
 import { jsonNumber, printJson, sortedEntries, type Json, type JsonObject } from "../exact-json.ts";
+import { defaultOf, typedDefault } from "./defaults.ts";
 import { namespaceOf, simpleName, type AvroField, type AvroType, type NamedType } from "./model.ts";
 
 const NAMED_KEYS = ["type", "name", "namespace", "doc", "aliases"];
@@ -12,11 +13,16 @@ const STANDARD_KEYS: Readonly<Record<string, readonly string[]>> = {
 };
 
 /**
- * The schema as Java's Avro library prints it, which is what Confluent's registry stores. `known` are the types of the
- * references, which appear by name only.
+ * The schema as Java's Avro library prints it, which is what Confluent's registry stores. Types that are `isKnown`, such
+ * as those of references, appear by name only. An identity is sorted, and has one spelling for each value.
  */
-export function printAvro(root: AvroType, known: Iterable<NamedType>, isNormalized: boolean): string {
-  const printed = new Set(known);
+export function printAvro(
+  root: AvroType,
+  isKnown: (type: NamedType) => boolean,
+  form: "canonical" | "normalized" | "identity" | "normalized identity",
+): string {
+  const isNormalized = form !== "canonical";
+  const printed = new Set<NamedType>();
 
   function custom(json: JsonObject, kind: string): JsonObject {
     const standard = STANDARD_KEYS[kind] ?? ["type", "doc"];
@@ -35,13 +41,17 @@ export function printAvro(root: AvroType, known: Iterable<NamedType>, isNormaliz
     return !isNormalized && namespaceOf(name) === namespace ? simpleName(name) : name;
   }
 
-  function field({ name, type, json, aliases: names }: AvroField, namespace: string): Json {
+  function field(declared: AvroField, namespace: string): Json {
+    const { name, type, json, aliases: names } = declared;
     const { order } = json;
+    const fallback = defaultOf(declared);
     return {
       name,
       type: print(type, namespace),
       ...doc(json),
-      ...(json["default"] === undefined ? {} : { default: json["default"] }),
+      ...(fallback === undefined
+        ? {}
+        : { default: form === "normalized identity" ? typedDefault(type, fallback) : fallback }),
       ...(typeof order === "string" && order.toLowerCase() !== "ascending" ? { order: order.toLowerCase() } : {}),
       ...aliases(names),
       ...custom(json, "field"),
@@ -50,7 +60,7 @@ export function printAvro(root: AvroType, known: Iterable<NamedType>, isNormaliz
 
   function named(type: NamedType, outer: string): Json {
     const namespace = namespaceOf(type.name);
-    if (printed.has(type)) return namespace === "" ? type.name : relative(type.name, outer);
+    if (printed.has(type) || isKnown(type)) return namespace === "" ? type.name : relative(type.name, outer);
     printed.add(type);
     const fallback = type.json["default"];
     return {
@@ -76,7 +86,13 @@ export function printAvro(root: AvroType, known: Iterable<NamedType>, isNormaliz
     return Object.keys(rest).length === 0 ? type.kind : { type: type.kind, ...rest };
   }
 
-  return printJson(print(root, ""));
+  return form.endsWith("identity") ? printJson(print(root, ""), true, numberValue) : printJson(print(root, ""));
+}
+
+/** Java reads a number with a fraction or an exponent as a double, which never equals an integer. */
+function numberValue(digits: string): string {
+  if (/^-?\d+$/.test(digits)) return digits === "-0" ? "0" : digits;
+  return Object.is(Number(digits), -0) ? "-0d" : `${Number(digits)}d`;
 }
 
 function doc(json: JsonObject): JsonObject {

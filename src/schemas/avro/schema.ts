@@ -4,40 +4,53 @@ import {
   inDependency,
   invalidData,
   invalidSchema,
+  type IdentityOptions,
   type Incompatibility,
   type ParsedSchema,
+  type SchemaFormat,
   type SchemaSource,
   type Strictness,
 } from "../types.ts";
 import { avroReasons } from "./compatibility.ts";
 import { decodeAvro } from "./decode.ts";
 import { encodeAvro } from "./encode.ts";
-import { linkType, type AvroType, type NamedType } from "./model.ts";
+import { linkSchema } from "./link.ts";
+import type { AvroType, NamedType } from "./model.ts";
 import { printAvro } from "./print.ts";
 import { validateAvro } from "./validate.ts";
 
 export class AvroSchema implements ParsedSchema {
   readonly #root: AvroType;
-  readonly #referenced: readonly NamedType[];
+  readonly #referenced: ReadonlySet<NamedType>;
 
   constructor({ text, dependencies }: SchemaSource, strictness: Strictness) {
     const names = new Map<string, NamedType>();
-    for (const dependency of dependencies) inDependency(dependency, () => linkType(readSchema(dependency.text), names));
-    this.#referenced = [...names.values()];
-    this.#root = linkType(readSchema(text), names);
+    for (const dependency of dependencies)
+      inDependency(dependency, () => linkSchema(readSchema(dependency.text), names));
+    this.#referenced = new Set(names.values());
+    this.#root = linkSchema(readSchema(text), names);
     if (strictness !== "stored") validateAvro(this.#root, this.#referenced, strictness);
   }
 
   canonical(): string {
-    return printAvro(this.#root, this.#referenced, false);
+    return printAvro(this.#root, (type) => this.#referenced.has(type), "canonical");
   }
 
   normalized(): string {
-    return printAvro(this.#root, this.#referenced, true);
+    return printAvro(this.#root, (type) => this.#referenced.has(type), "normalized");
   }
 
-  serialized(): string {
-    return this.canonical();
+  /** With the referenced types written out, which is all that a Java class has. */
+  identity({ isNormalized }: IdentityOptions): string {
+    return printAvro(this.#root, () => false, isNormalized ? "normalized identity" : "identity");
+  }
+
+  formatted(format: SchemaFormat): string {
+    return format === "resolved" ? printAvro(this.#root, () => false, "canonical") : this.canonical();
+  }
+
+  fieldNames(): string[] {
+    return this.#root.kind === "record" ? this.#root.fields.map(({ name }) => name) : [];
   }
 
   reasons(writer: this): Incompatibility[] {

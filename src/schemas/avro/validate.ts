@@ -2,7 +2,7 @@ import avsc from "avsc/etc/browser/avsc-types.js";
 import { toError } from "../../lib/error.ts";
 import { invalidSchema, type Strictness } from "../types.ts";
 import { defaultProblem } from "./defaults.ts";
-import { typeName, type AvroType, type NamedType } from "./model.ts";
+import { simpleName, typeName, type AvroType, type NamedType } from "./model.ts";
 
 /**
  * Checks a new schema against the specification. avsc gets each declaration alone, so that an error has a place. It
@@ -15,7 +15,7 @@ export function validateAvro(root: AvroType, known: Iterable<NamedType>, strictn
     if (seen.has(type)) return;
     seen.add(type);
     const place = "name" in type ? `${type.kind} ${type.name}` : outer;
-    if ("name" in type) check(place, declaration(type));
+    if ("name" in type) check(place, declaration(type, strictness === "lenient" ? simpleName(type.name) : type.name));
     if ("element" in type) visit(type.element, place);
     if (type.kind === "union") {
       const names = new Set<string>();
@@ -39,8 +39,7 @@ export function validateAvro(root: AvroType, known: Iterable<NamedType>, strictn
   visit(root, "the top level");
 }
 
-function declaration(type: NamedType): object {
-  const { name } = type;
+function declaration(type: NamedType, name: string): object {
   if (type.kind === "fixed") return { type: "fixed", name, size: type.size };
   if (type.kind === "enum")
     return { type: "enum", name, symbols: type.symbols.map(safe), default: safe(type.json["default"]) };

@@ -1,5 +1,5 @@
 import { someOf } from "../../lib/wording.ts";
-import { invalidSchema, type Incompatibility } from "../types.ts";
+import { invalidSchema, type CompatibilityPolicy, type Incompatibility } from "../types.ts";
 import { keywordReasons } from "./keyword-rules.ts";
 import { closureOf, propertySchemas } from "./members.ts";
 import { accepts, flatten, isSame, JSON_TYPES, type JsonType, type Keywords, type Node } from "./node.ts";
@@ -19,7 +19,8 @@ interface Written {
 
 interface Place {
   readonly path: string;
-  readonly usesDefaults: boolean;
+  /** False inside a proof about a condition, where none of the exceptions applies. */
+  readonly allowsExceptions: boolean;
 }
 
 const ANYTHING: Written = { all: [], none: [], types: JSON_TYPES, split: new Set() };
@@ -38,6 +39,21 @@ function narrow(written: Written, nodes: readonly Node[]): Written {
     types: parts.includes(false) ? [] : written.types.filter((type) => added.every((part) => allows(part, type))),
     split: written.split,
   };
+}
+
+/** As in Confluent's registry, a oneOf may get a branch although a written value might then match two. */
+function mayOverlap(written: Written, at: Place): boolean {
+  return at.allowsExceptions && written.all.every(({ anyOf = [] }) => anyOf.length < 2);
+}
+
+/** Like `accepts`, with each `oneOf` for the value itself taken as an `anyOf`. */
+function acceptsOverlap(node: Node, value: unknown): boolean {
+  return flatten([node]).every((part) =>
+    typeof part === "boolean"
+      ? part
+      : accepts({ ...part, allOf: [], oneOf: [true] }, value) &&
+        (part.oneOf?.some((branch) => acceptsOverlap(branch, value)) ?? true),
+  );
 }
 
 /** The possible values, if they can be listed. */
@@ -70,7 +86,7 @@ function cases(written: Written): Written[] | undefined {
  * Tries to prove that the reader accepts every value that the writer does, and returns where that fails. Rule names
  * are those of Confluent's registry where it has one.
  */
-export function jsonSchemaReasons(rootReader: Node, rootWriter: Node): Incompatibility[] {
+export function jsonSchemaReasons(rootReader: Node, rootWriter: Node, policy?: CompatibilityPolicy): Incompatibility[] {
   const ids = new Map<Node, number>();
   const results = new Map<string, Incompatibility[]>();
   const passed: string[] = [];
@@ -91,7 +107,7 @@ export function jsonSchemaReasons(rootReader: Node, rootWriter: Node): Incompati
   /** A recursive schema meets the same question again at a smaller value, where it may be taken as answered. */
   function member(reader: Node, writers: readonly Node[], at: Place): Incompatibility[] {
     if (reader === true) return [];
-    const key = `${at.usesDefaults} ${idOf(reader)} ${[...new Set(writers.map(idOf))].join()}`;
+    const key = `${at.allowsExceptions} ${idOf(reader)} ${[...new Set(writers.map(idOf))].join()}`;
     const known = results.get(key);
     if (known !== undefined) return known.slice(0, 1);
     const mark = passed.length;
@@ -111,7 +127,9 @@ export function jsonSchemaReasons(rootReader: Node, rootWriter: Node): Incompati
     if (reader === true || written.types.length === 0 || written.all.some((part) => isSame(reader, part))) return [];
     const values = listValues(written);
     if (values !== undefined) {
-      const lost = values.filter((value) => !accepts(reader, value)).map((value) => JSON.stringify(value).slice(0, 60));
+      const lost = values
+        .filter((value) => !accepts(reader, value) && !(mayOverlap(written, at) && acceptsOverlap(reader, value)))
+        .map((value) => JSON.stringify(value).slice(0, 60));
       if (lost.length === 0) return [];
       const isEnum = written.all.some((part) => part.enum !== undefined);
       return reason(isEnum ? "ENUM_ARRAY_NARROWED" : "TYPE_NARROWED", `the reader rejects ${someOf(lost)}`);
@@ -146,6 +164,7 @@ export function jsonSchemaReasons(rootReader: Node, rootWriter: Node): Incompati
         reader,
         writers: written.all,
         ...at,
+        isLenient: at.allowsExceptions && policy === "LENIENT",
         member: (schema, writers, name) => member(schema, writers, { ...at, path: `${at.path}/${name}` }),
         same: (schema, also) => compare(schema, narrow(written, also), at),
       }),
@@ -166,9 +185,10 @@ export function jsonSchemaReasons(rootReader: Node, rootWriter: Node): Incompati
         if (!excludes(written, branch, at.path)) failures.push(reasons);
         continue;
       }
-      const overlap = isExclusive
-        ? branches.findIndex((other, i) => i !== index && !excludes(written, other, at.path))
-        : -1;
+      const overlap =
+        isExclusive && !mayOverlap(written, at)
+          ? branches.findIndex((other, i) => i !== index && !excludes(written, other, at.path))
+          : -1;
       if (overlap < 0) return [];
       const detail = `a value could match both branch ${index} and branch ${overlap} of the reader's oneOf. Use anyOf, or a required property that tells them apart`;
       return [{ rule: "ONE_OF_OVERLAPS", path: at.path, detail }];
@@ -189,7 +209,7 @@ export function jsonSchemaReasons(rootReader: Node, rootWriter: Node): Incompati
     if (condition === undefined) return [];
     const twins = written.all.filter((part) => isSame(part.if, condition));
     const otherwise = { ...written, none: [...written.none, condition] };
-    const isAlways = compare(condition, written, { ...at, usesDefaults: false }).length === 0;
+    const isAlways = compare(condition, written, { ...at, allowsExceptions: false }).length === 0;
     return [
       ...(excludes(written, condition, at.path)
         ? []
@@ -226,9 +246,9 @@ export function jsonSchemaReasons(rootReader: Node, rootWriter: Node): Incompati
       );
     if (needed.some((name) => isImpossible(valueOf(name), path, depth + 1))) return true;
     return written.none.some(
-      (node) => compare(node, { ...written, none: [] }, { path, usesDefaults: false }).length === 0,
+      (node) => compare(node, { ...written, none: [] }, { path, allowsExceptions: false }).length === 0,
     );
   }
 
-  return member(rootReader, [rootWriter], { path: "#", usesDefaults: true });
+  return member(rootReader, [rootWriter], { path: "#", allowsExceptions: true });
 }

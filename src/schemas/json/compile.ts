@@ -1,25 +1,9 @@
-import { dereference, type Schema } from "@cfworker/json-schema";
-import { toError } from "../../lib/error.ts";
-import { parseJson } from "../exact-json.ts";
-import { inDependency, invalidSchema, type SchemaSource } from "../types.ts";
+import { invalidSchema, type SchemaSource } from "../types.ts";
+import { findTarget, isRaw, loadDocuments, type Document, type Raw } from "./documents.ts";
 import { inPlace, JSON_TYPES, type Keywords, type Node } from "./node.ts";
-import { plainSchema, type ToDouble } from "./numbers.ts";
+import type { ToDouble } from "./numbers.ts";
+import { usablePattern } from "./patterns.ts";
 
-type Raw = Record<string, unknown>;
-
-interface Document {
-  /** The reference's name, or empty for the schema itself. */
-  readonly name: string;
-  readonly root: unknown;
-  readonly uri: string;
-  /** Every subschema by its URIs. */
-  readonly lookup: Record<string, unknown>;
-  /** Before draft 2019-09, keywords beside `$ref` do not count. Without `$schema`, the draft is 7. */
-  readonly isRefAlone: boolean;
-}
-
-/** Only for resolving relative references. Nothing is ever fetched. */
-const BASE = "https://schema.invalid/";
 const META_SCHEMA = /^https?:\/\/json-schema\.org\/draft[^#]*\/schema#?$/;
 
 const SINGLE = [
@@ -51,9 +35,9 @@ const BOUNDS = [
 ] as const;
 
 /** Checks a schema's keywords, and links its references. */
-export function compileJsonSchema({ text, dependencies }: SchemaSource, toDouble: ToDouble): Node {
-  const main = load("", text, toDouble);
-  const documents = dependencies.map((one) => inDependency(one, () => load(one.name, one.text, toDouble)));
+export function compileJsonSchema(source: SchemaSource, toDouble: ToDouble): Node {
+  const documents = loadDocuments(source, toDouble);
+  const [main] = documents;
   const compiled = new Map<unknown, Keywords>();
   const places = new Map<Node, string>();
 
@@ -81,20 +65,9 @@ export function compileJsonSchema({ text, dependencies }: SchemaSource, toDouble
   function follow(raw: Raw, key: string, from: Document, place: string): Node {
     const reference = raw[key];
     if (typeof reference !== "string") throw unexpected(place, "a URI", reference);
-    const base = (raw as Schema).__absolute_uri__ ?? from.uri;
-    const uri = (key === "$ref" ? (raw as Schema).__absolute_ref__ : undefined) ?? resolve(reference, base);
-    const [resource = "", fragment = ""] = uri.split("#");
-    const suffix = fragment === "" ? "" : `#${fragment}`;
-    const named = documents.find(({ name }) => name === reference.split("#")[0] || resolve(name, base) === resource);
-    for (const document of [from, ...(named === undefined ? [...documents, main] : [named])]) {
-      const prefix = document === named ? document.uri : resource;
-      const target =
-        document.lookup[prefix + suffix] ??
-        Object.entries(document.lookup).find(
-          ([at, one]) => at.startsWith(prefix) && isRaw(one) && one["$dynamicAnchor"] === fragment,
-        )?.[1];
-      if (target !== undefined) return compile(target, document, `${document.name}#${fragment}`);
-    }
+    const target = findTarget(documents, from, raw, reference);
+    if (target !== undefined)
+      return compile(target.schema, target.document, `${target.document.name}#${target.fragment}`);
     if (META_SCHEMA.test(reference)) return true;
     const problem = "is neither in this schema nor in its references. URLs and files are never read";
     throw invalidSchema(place, `${JSON.stringify(reference.slice(0, 200))} ${problem}`);
@@ -103,23 +76,6 @@ export function compileJsonSchema({ text, dependencies }: SchemaSource, toDouble
   const root = compile(main.root, main, "#");
   rejectCycles(places);
   return root;
-}
-
-function load(name: string, text: string, toDouble: ToDouble): Document {
-  const root = plainSchema(parseJson(text, invalidSchema), toDouble);
-  if (typeof root !== "boolean" && !isRaw(root)) throw unexpected("#", "a schema", root);
-  const base = resolve(name, BASE) || BASE;
-  try {
-    const lookup = dereference(root, undefined, new URL(base));
-    const { __absolute_uri__: uri = base, $schema = "" } = root as Schema;
-    return { name, root, uri, lookup, isRefAlone: !/draft\/20\d\d-/.test($schema) };
-  } catch (error) {
-    throw invalidSchema("$id or $ref", toError(error).message.slice(0, 200));
-  }
-}
-
-function resolve(reference: string, base: string): string {
-  return URL.canParse(reference, base) ? new URL(reference, base).href : "";
 }
 
 function readSubschemas(raw: Raw, node: Keywords, place: string, child: (value: unknown, key: string) => Node): void {
@@ -180,27 +136,10 @@ function readAssertions(raw: Raw, node: Keywords, place: string): void {
   if (has("default")) node.default = true;
 }
 
-/** The validator compiles patterns in Unicode mode, which rejects needless escapes and `[\w-.]`. */
 function pattern(value: unknown, place: string): string {
-  if (typeof value !== "string") throw unexpected(place, "a regular expression", value);
-  const strict = value.replace(/\\[wdsWDS]-(?=[^\]])|\\[^]/g, (escape, at: number) => {
-    const isInClass = value.lastIndexOf("[", at) > value.lastIndexOf("]", at);
-    if (escape.length === 3) return isInClass ? `${escape.slice(0, 2)}\\x2d` : escape;
-    return /[-_ !"#%&',:;<=>@`~]/.test(escape.slice(1)) ? `\\x${escape.charCodeAt(1).toString(16)}` : escape;
-  });
-  for (const [source, flags] of [
-    [value, "u"],
-    [strict, "u"],
-    [value, ""],
-  ] as const) {
-    try {
-      RegExp(source, flags);
-      return source;
-    } catch {
-      continue;
-    }
-  }
-  throw unexpected(place, "a regular expression of ECMA-262", value);
+  const usable = typeof value === "string" ? usablePattern(value) : undefined;
+  if (usable === undefined) throw unexpected(place, "a regular expression of ECMA-262", value);
+  return usable;
 }
 
 /** A schema that leads back to itself without entering a property or an item could never be evaluated. */
@@ -217,10 +156,6 @@ function rejectCycles(places: ReadonlyMap<Node, string>): void {
     done.add(node);
   };
   for (const node of places.keys()) visit(node);
-}
-
-function isRaw(value: unknown): value is Raw {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 function dictionary<T>(): Record<string, T> {

@@ -138,7 +138,17 @@ describe("compatibility", () => {
   test.each<[string, unknown, unknown]>([
     ["TYPE_CHANGED", string, number],
     ["PATTERN_CHANGED", { pattern: "a" }, { pattern: "b" }],
-    ["ONE_OF_OVERLAPS", { oneOf: [object({ a: string })] }, { oneOf: [object({ a: string }), object({ b: string })] }],
+    [
+      "ONE_OF_OVERLAPS",
+      { anyOf: [object({ a: string }), object({ b: string })] },
+      { oneOf: [object({ a: string }), object({ b: string })] },
+    ],
+    [
+      "",
+      { oneOf: [{ type: "null" }, { enum: ["a"] }] },
+      { oneOf: [{ type: "null" }, { enum: ["a"] }, { required: ["b"] }] },
+    ],
+    ["", { oneOf: [object({ a: string })] }, { oneOf: [object({ a: string }), object({ b: string })] }],
     [
       "",
       { oneOf: [closed({ a: string }), closed({ b: string })] },

@@ -9,7 +9,9 @@ export interface Comparison {
   readonly writers: readonly Keywords[];
   readonly path: string;
   /** Whether a missing property is excused by its default. */
-  readonly usesDefaults: boolean;
+  readonly allowsExceptions: boolean;
+  /** Whether properties that only one side declares are left out. */
+  readonly isLenient: boolean;
   /** Compares the schemas of a property or an item. */
   member(reader: Node, writers: readonly Node[], step: string): Incompatibility[];
   /** Compares for the same value, which is also known to satisfy `also`. */
@@ -177,6 +179,7 @@ function namedProperties(comparison: Comparison): Incompatibility[] {
   const read = new Set(Object.keys(reader.properties ?? {}));
   const declared = new Set(valuesOf(comparison, "properties").flatMap((properties) => Object.keys(properties)));
   return [...new Set([...read, ...declared])].flatMap((name) => {
+    if (comparison.isLenient && read.has(name) !== declared.has(name)) return [];
     const written = writers.flatMap((writer) => propertySchemas(writer, name));
     return propertySchemas(reader, name).flatMap((schema) =>
       read.has(name) && declared.has(name)
@@ -208,7 +211,7 @@ function otherProperties(comparison: Comparison): Incompatibility[] {
       ? []
       : reason(comparison, "PATTERN_PROPERTY_ADDED", "the writer allows other values for such properties", key);
   });
-  if (!fitsAll(additionalProperties, Object.keys(patternProperties))) {
+  if (!comparison.isLenient && !fitsAll(additionalProperties, Object.keys(patternProperties))) {
     const rule = `ADDITIONAL_PROPERTIES_${additionalProperties === false ? "REMOVED" : "NARROWED"}`;
     reasons.push(...reason(comparison, rule, "the writer allows further properties that the reader rejects"));
   }
@@ -218,12 +221,12 @@ function otherProperties(comparison: Comparison): Incompatibility[] {
 }
 
 function required(comparison: Comparison): Incompatibility[] {
-  const { reader, writers, usesDefaults } = comparison;
+  const { reader, writers, allowsExceptions } = comparison;
   const present = new Set(valuesOf(comparison, "required").flat());
   const isPossible = (name: string): boolean =>
     !writers.some((writer) => propertySchemas(writer, name).includes(false));
   const hasDefault = (name: string): boolean =>
-    usesDefaults &&
+    allowsExceptions &&
     flatten([reader.properties?.[name] ?? true]).some(
       (schema) => typeof schema === "object" && schema.default === true,
     );

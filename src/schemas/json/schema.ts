@@ -1,9 +1,12 @@
 import { isUtf8 } from "node:buffer";
 import { isDeepStrictEqual } from "node:util";
-import { parseJson, plainJson, printJson, type Json } from "../exact-json.ts";
+import { parseDecimal } from "../decimal.ts";
+import { isObject, parseJson, plainJson, printJson, type Json } from "../exact-json.ts";
 import {
   invalidData,
   invalidSchema,
+  type CompatibilityPolicy,
+  type IdentityOptions,
   type Incompatibility,
   type ParsedSchema,
   type SchemaSource,
@@ -36,14 +39,28 @@ export class JsonSchema implements ParsedSchema {
     return printJson(this.#json, true);
   }
 
-  serialized(): string {
+  /** Java prints 1e2 as 1E+2, and keeps the digits of 1.00. */
+  identity({ isNormalized }: IdentityOptions): string {
+    return printJson(this.#json, isNormalized, (digits) => {
+      const decimal = parseDecimal(digits);
+      return decimal === undefined ? digits : `${decimal.unscaled}e${-decimal.scale}`;
+    });
+  }
+
+  formatted(): string {
     return this.canonical();
   }
 
-  reasons(writer: this): Incompatibility[] {
+  fieldNames(): string[] {
+    const properties = isObject(this.#json) ? this.#json["properties"] : undefined;
+    return isObject(properties) ? Object.keys(properties) : [];
+  }
+
+  reasons(writer: this, policy?: CompatibilityPolicy): Incompatibility[] {
     const [reads, writes] = [this.#root(), writer.#root()];
     const literals = [...this.#literals, ...writer.#literals];
-    if (literals.every(({ digits }) => isFaithful(digits))) return withPatterns(() => jsonSchemaReasons(reads, writes));
+    if (literals.every(({ digits }) => isFaithful(digits)))
+      return withPatterns(() => jsonSchemaReasons(reads, writes, policy));
     if (isDeepStrictEqual([this.#json, this.#source.dependencies], [writer.#json, writer.#source.dependencies]))
       return [];
     const { toDouble, restore, doubtful } = standInsFor(literals);
@@ -52,7 +69,7 @@ export class JsonSchema implements ParsedSchema {
       return [{ rule: "NUMBER_NOT_COMPARABLE", path: "#", detail }];
     }
     return withPatterns(() =>
-      jsonSchemaReasons(compileJsonSchema(this.#source, toDouble), compileJsonSchema(writer.#source, toDouble)),
+      jsonSchemaReasons(compileJsonSchema(this.#source, toDouble), compileJsonSchema(writer.#source, toDouble), policy),
     ).map((reason) => ({ ...reason, detail: restore(reason.detail) }));
   }
 

@@ -6,7 +6,7 @@ import {
   FileDescriptorProtoSchema,
   type DescriptorProto,
 } from "@bufbuild/protobuf/wkt";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { parseSchema } from "../parse.ts";
 import { schemaOf } from "../testing.ts";
@@ -108,7 +108,7 @@ test.each<[string, (file: Declared[]) => string, boolean, boolean]>([
       const sent = parseSchema({ type: "PROTOBUF", text: send(file), dependencies: [], skipsMapEntries });
       for (const text of [sent.canonical(), sent.normalized()]) {
         const stored = schemaOf("PROTOBUF", text);
-        const serialized = stored.serialized();
+        const serialized = stored.formatted("serialized");
         const { messageType } = fromBinary(FileDescriptorProtoSchema, Buffer.from(serialized, "base64"));
         const readers = [stored, schemaOf("PROTOBUF", serialized)];
         for (const [name, indexes] of indexesOf(file, countsMaps)) {

@@ -1,3 +1,4 @@
+import { posix } from "node:path";
 import { clone, create, createFileRegistry, fromBinary, type FileRegistry } from "@bufbuild/protobuf";
 import {
   FieldDescriptorProto_Type as FieldType,
@@ -6,23 +7,33 @@ import {
   type FileDescriptorProto,
 } from "@bufbuild/protobuf/wkt";
 import { OperationalError, toError } from "../../lib/error.ts";
-import { inDependency, invalidSchema, type SchemaDependency } from "../types.ts";
+import { inDependency, invalidSchema, type SchemaDependency, type Strictness } from "../types.ts";
 import { BUILT_IN, WELL_KNOWN } from "./built-in.ts";
-import { camelCase, candidates, join, scopes } from "./descriptors.ts";
-import { interpretOptions, isMapEntry, writeOptions } from "./options.ts";
+import { camelCase, candidates, join, optionHolders, scopes } from "./descriptors.ts";
+import { interpretOptions, isCustom, isMapEntry, writeOptions, writtenOptions } from "./options.ts";
 import { printProto } from "./print.ts";
 import { readText } from "./read-text.ts";
-import { validateProto } from "./validate.ts";
+import { requireDeclarations, validateProto } from "./validate.ts";
 
 export interface ProtoFile {
   readonly written: FileDescriptorProto;
   /** Like `written`, with full type names. */
   readonly qualified: FileDescriptorProto;
-  /** Like `qualified`, with Protobuf's own options interpreted. */
+  /** Like `qualified`, with Protobuf's own options interpreted, and without the imports that nothing provides. */
   readonly linked: FileDescriptorProto;
+  /** Whether it was given as a file descriptor. */
+  readonly isDescriptor: boolean;
 }
 
-/** Reads a schema and whatever it imports, which must be among its references or built in. */
+export function keepImports(file: FileDescriptorProto, kept: readonly string[]): void {
+  const renumbered = (indexes: readonly number[]): number[] =>
+    indexes.map((index) => kept.indexOf(file.dependency[index] ?? "")).filter((index) => index >= 0);
+  file.publicDependency = renumbered(file.publicDependency);
+  file.weakDependency = renumbered(file.weakDependency);
+  file.dependency = [...kept];
+}
+
+/** Reads a schema and whatever it imports from its references and the built-in files. */
 export class Linker {
   readonly #dependencies: ReadonlyMap<string, SchemaDependency>;
   /** Each after its imports. */
@@ -34,21 +45,28 @@ export class Linker {
   }
 
   /** `text` is a .proto file, or a file descriptor in base64. */
-  read(name: string, text: string, isNew: boolean, skipsMapEntries = false): ProtoFile {
+  read(name: string, text: string, strictness: Strictness, skipsMapEntries = false): ProtoFile {
+    const isNew = strictness !== "stored";
     const isDescriptor = /^[\w+/\n]+={0,2}$/.test(text.trim());
     const written = readText(isDescriptor ? this.#textOfDescriptor(text) : text);
     // The clients that send a descriptor take their indexes from it, with or without normalization.
     if (skipsMapEntries && !isDescriptor)
       for (const message of scopes(written).flatMap(({ messages }) => messages))
         message.nestedType.sort((a, b) => Number(isMapEntry(a)) - Number(isMapEntry(b)));
+    if (isNew) requireDeclarations(written, text);
     if (isNew) validateProto(written);
     const qualified = clone(FileDescriptorProtoSchema, written);
     qualified.name = name;
     for (const imported of written.dependency) this.#load(imported);
-    this.#qualify(qualified, isNew);
-    const linked = clone(FileDescriptorProtoSchema, qualified);
+    const missing = written.dependency.find((imported) => !this.#loaded.has(imported));
+    // Confluent's registry needs no reference for a file that only declares options.
+    const mayBeForOptions = optionHolders(written).some(({ holder }) => writtenOptions(holder).some(isCustom));
+    const checksImports = isNew && strictness !== "lenient";
+    if (missing !== undefined && checksImports && !mayBeForOptions) throw missingImport(missing);
+    this.#qualify(qualified, checksImports, missing);
+    const linked = this.#withKnownImports(qualified);
     interpretOptions(linked, undefined, isNew);
-    return { written, qualified, linked };
+    return { written, qualified, linked, isDescriptor };
   }
 
   registry(file: FileDescriptorProto): FileRegistry {
@@ -65,12 +83,21 @@ export class Linker {
       if (file.name + file.package + file.syntax === "" && file.messageType.length === 0)
         throw new Error("it is empty");
       for (const imported of file.dependency) this.#load(imported);
-      writeOptions(file, this.registry(file));
+      writeOptions(file, this.registry(this.#withKnownImports(file)));
       return printProto(file, false);
     } catch (error) {
       if (error instanceof OperationalError) throw error;
       throw invalidSchema("", `neither a .proto file nor a file descriptor in base64: ${toError(error).message}`);
     }
+  }
+
+  #withKnownImports(file: FileDescriptorProto): FileDescriptorProto {
+    const copy = clone(FileDescriptorProtoSchema, file);
+    keepImports(
+      copy,
+      file.dependency.filter((name) => this.#loaded.has(name)),
+    );
+    return copy;
   }
 
   #load(name: string): void {
@@ -80,14 +107,19 @@ export class Linker {
     this.#loading.add(name);
     const known = WELL_KNOWN.get(name);
     for (const imported of known?.dependency ?? []) this.#load(imported);
-    this.#loaded.set(name, known ?? this.#readImport(name));
+    const file = known ?? this.#readImport(name);
+    if (file !== undefined) this.#loaded.set(name, file);
     this.#loading.delete(name);
   }
 
-  #readImport(name: string): FileDescriptorProto {
-    const text = this.#dependencies.get(name)?.text ?? BUILT_IN.get(name);
-    if (text === undefined) throw invalidSchema(`import "${name.slice(0, 200)}"`, "no reference has this name");
-    return inDependency({ name, text }, () => this.read(name, text, false).linked);
+  #readImport(name: string): FileDescriptorProto | undefined {
+    const text = (this.#dependencies.get(name) ?? this.#withPath(name))?.text ?? BUILT_IN.get(name);
+    if (text === undefined) return undefined;
+    return inDependency({ name, text }, () => this.read(name, text, "stored").linked);
+  }
+
+  #withPath(path: string): SchemaDependency | undefined {
+    return [...this.#dependencies.values()].find(({ name }) => posix.normalize(name) === posix.normalize(path));
   }
 
   /** The files whose types `file` may use: its imports, and what those import publicly. */
@@ -100,19 +132,16 @@ export class Linker {
     return [...names].flatMap((name) => this.#loaded.get(name) ?? []);
   }
 
-  #qualify(file: FileDescriptorProto, isNew: boolean): void {
-    const kinds = new Map<string, FieldType>();
-    for (const { name: scope, messages, enums } of [
-      ...(isNew ? this.#visible(file) : this.#loaded.values()),
-      file,
-    ].flatMap(scopes)) {
-      for (const { name } of messages) kinds.set(join(scope, name), FieldType.MESSAGE);
-      for (const { name } of enums) kinds.set(join(scope, name), FieldType.ENUM);
-    }
+  #qualify(file: FileDescriptorProto, checksImports: boolean, missing: string | undefined): void {
+    const visible = typesOf([...this.#visible(file), file]);
+    const kinds = checksImports ? visible : typesOf([...this.#loaded.values(), file]);
     const resolve = (name: string, scope: string, place: string): string => {
-      const found = candidates(name, scope).find((one) => kinds.has(one));
-      if (found === undefined) throw invalidSchema(place, `unknown type ${name}. Define it, or import its file`);
-      return `.${found}`;
+      const meanings = candidates(name, scope);
+      const found = meanings.find((one) => visible.has(one)) ?? meanings.find((one) => kinds.has(one));
+      if (found !== undefined) return `.${found}`;
+      throw missing === undefined
+        ? invalidSchema(place, `unknown type ${name}. Define it, or import its file`)
+        : missingImport(missing);
     };
     for (const { name: scope, fields } of scopes(file))
       for (const field of fields) {
@@ -128,4 +157,17 @@ export class Linker {
       method.outputType = resolve(method.outputType, file.package, `rpc ${method.name}`);
     }
   }
+}
+
+function typesOf(files: readonly FileDescriptorProto[]): Map<string, FieldType> {
+  const kinds = new Map<string, FieldType>();
+  for (const { name: scope, messages, enums } of files.flatMap(scopes)) {
+    for (const { name } of messages) kinds.set(join(scope, name), FieldType.MESSAGE);
+    for (const { name } of enums) kinds.set(join(scope, name), FieldType.ENUM);
+  }
+  return kinds;
+}
+
+function missingImport(name: string): Error {
+  return invalidSchema(`import "${name.slice(0, 200)}"`, "no reference has this name");
 }

@@ -21,16 +21,28 @@ export function isMapEntry(message: OptionHolder): boolean {
   return writtenOptions(message).some(({ name, value }) => name === "map_entry" && value === "true");
 }
 
+/** Confluent's registry knows Protobuf's options and its own. */
+export function isCustom({ name }: WrittenOption): boolean {
+  return /^\((?!\.?confluent\.)/.test(name);
+}
+
 /**
  * Turns written options into fields of the descriptor. Those that neither Protobuf nor `registry` declares are left
- * out, since Confluent's registry accepts them too.
+ * out, since Confluent's registry accepts them too, and returned.
  */
-export function interpretOptions(file: FileDescriptorProto, registry: Registry | undefined, isNew: boolean): void {
+export function interpretOptions(
+  file: FileDescriptorProto,
+  registry: Registry | undefined,
+  isNew: boolean,
+): Map<OptionHolder, WrittenOption[]> {
+  const undeclared = new Map<OptionHolder, WrittenOption[]>();
   for (const { holder, schema, place } of optionHolders(file)) {
     const written = writtenOptions(holder);
     const { options } = holder;
     if (options === undefined) continue;
     options.uninterpretedOption = [];
+    const left: WrittenOption[] = [];
+    undeclared.set(holder, left);
     for (const { name, value } of written) {
       const steps = (name.match(/\([^)]*\)|[^.()]+/g) ?? []).map((step) => {
         if (!step.startsWith("(")) return step;
@@ -38,16 +50,21 @@ export function interpretOptions(file: FileDescriptorProto, registry: Registry |
         return found === undefined ? "" : `[${found}]`;
       });
       const isStandard = schema.fields.some((field) => field.name === steps[0]);
-      if (steps.includes("") || !(isStandard || name.startsWith("("))) continue;
+      if (steps.includes("") || !(isStandard || name.startsWith("("))) {
+        left.push({ name, value });
+        continue;
+      }
       const text = `${steps.join(" { ")}: ${value}${" }".repeat(steps.length - 1)}`;
       try {
         mergeFromBinary(schema, options, toBinary(schema, fromText(schema, text, { registry })));
       } catch (error) {
         if (isNew && isStandard)
           throw invalidSchema(`option ${name} of ${place || "the file"}`, toError(error).message);
+        left.push({ name, value });
       }
     }
   }
+  return undeclared;
 }
 
 /** The inverse of `interpretOptions`. Options that `registry` does not declare have no name, and are lost. */
@@ -67,4 +84,8 @@ export function writeOptions(file: FileDescriptorProto, registry: Registry): voi
     }
     holder.options = Object.assign(create(schema), { uninterpretedOption: written.map(uninterpreted) });
   }
+}
+
+export function setOptions(holder: OptionHolder, options: readonly WrittenOption[]): void {
+  if (holder.options !== undefined) holder.options.uninterpretedOption = options.map(uninterpreted);
 }

@@ -58,18 +58,17 @@ export function printProto(file: FileDescriptorProto, isSorted: boolean): string
     // An entry before a declared message stays a message, or the indexes in records would shift.
     const entries = new Set(nested.slice(lastDeclared + 1));
 
+    /** Java has other names for the entries of a schema that it has parsed itself. */
+    const isEntryOf = ({ name }: FieldDescriptorProto, entry: DescriptorProto): boolean =>
+      entry.name === mapEntryName(name) || (isSorted && !byName.has(mapEntryName(name)) && entry.field.length === 2);
+
     function print(field: FieldDescriptorProto): Statement {
       const local = byName.get(field.typeName.replace(`.${scope === "" ? "" : `${scope}.`}`, ""));
       const tail = `= ${field.number}${brackets([...pseudoOptions(field), ...assignments(field)])}`;
-      if (
-        local !== undefined &&
-        entries.has(local) &&
-        local.name === mapEntryName(field.name) &&
-        field.label === Label.REPEATED
-      ) {
+      if (local !== undefined && entries.has(local) && isEntryOf(field, local) && field.label === Label.REPEATED) {
         implied.add(local);
-        const types = local.field.toSorted((a, b) => a.number - b.number).map(typeText);
-        return { lines: [`map<${types.join(", ")}> ${field.name} ${tail};`] };
+        const keyAndValue = local.field.toSorted((a, b) => a.number - b.number).map(typeText);
+        return { lines: [`map<${keyAndValue.join(", ")}> ${field.name} ${tail};`] };
       }
       if (local === undefined || field.type !== FieldType.GROUP || file.syntax === "editions")
         return { lines: [`${label(field)}${typeText(field)} ${field.name} ${tail};`] };
@@ -161,7 +160,7 @@ export function printProto(file: FileDescriptorProto, isSorted: boolean): string
     const methods = type.method.flatMap((method) => {
       const side = (isStream: boolean, name: string): string => `(${isStream ? "stream " : ""}${name})`;
       const head = `rpc ${method.name} ${side(method.clientStreaming, method.inputType)} returns ${side(method.serverStreaming, method.outputType)}`;
-      return method.options === undefined ? [`${head};`] : block(head, optionLines(method));
+      return writtenOptions(method).length === 0 ? [`${head};`] : block(head, optionLines(method));
     });
     return block(`service ${type.name}`, sections(optionLines(type), methods));
   }

@@ -12,7 +12,7 @@ import { BUILT_IN, WELL_KNOWN } from "./built-in.ts";
 const proto = (text: string, references = {}): ParsedSchema =>
   schemaOf("PROTOBUF", /^(syntax|edition)/.test(text) ? text : `syntax = "proto3"; ${text}`, references);
 const descriptorOf = (schema: ParsedSchema): FileDescriptorProto =>
-  fromBinary(FileDescriptorProtoSchema, Buffer.from(schema.serialized(), "base64"));
+  fromBinary(FileDescriptorProtoSchema, Buffer.from(schema.formatted("serialized"), "base64"));
 const base64 = (file: FileDescriptorProto): string =>
   Buffer.from(toBinary(FileDescriptorProtoSchema, file)).toString("base64");
 
@@ -100,7 +100,7 @@ describe("forms", () => {
     LEGACY,
     'edition = "2023"; option features = { field_presence: IMPLICIT }; message A { reserved b; int32 a = 1; }',
   ])("a descriptor gives the same schema as its text (%#)", (text) =>
-    expect(schemaOf("PROTOBUF", proto(text).serialized()).normalized()).toBe(proto(text).normalized()),
+    expect(schemaOf("PROTOBUF", proto(text).formatted("serialized")).normalized()).toBe(proto(text).normalized()),
   );
 
   test("a descriptor keeps the indexes of nested messages", () => {

@@ -13,6 +13,7 @@ import { OperationalError, toError } from "../../lib/error.ts";
 import { someOf } from "../../lib/wording.ts";
 import { parseJson, plainJson, type Json } from "../exact-json.ts";
 import { invalidData, invalidSchema } from "../types.ts";
+import { repackUnknown } from "./any.ts";
 import { join } from "./descriptors.ts";
 import { mapValues, readable, writable } from "./values.ts";
 
@@ -33,7 +34,11 @@ export function decodeProtobuf(schema: DescFile, registry: Registry, payload: Bu
     const type = registry.getMessage(name);
     if (type === undefined) throw invalidData("", `the schema has no message at index ${indexes.join(".")}`);
     const message = fromBinary(type, payload.subarray(reader.pos));
-    const json = toJson(type, message, { registry, useProtoFieldName: true, alwaysEmitImplicit: true });
+    const json = toJson(type, message, {
+      registry: repackUnknown(type, message, registry),
+      useProtoFieldName: true,
+      alwaysEmitImplicit: true,
+    });
     return JSON.stringify(mapValues(registry, type, json, readable));
   });
 }

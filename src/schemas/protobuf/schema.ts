@@ -1,9 +1,17 @@
 import { clone, toBinary, type DescFile, type FileRegistry } from "@bufbuild/protobuf";
-import { FileDescriptorProtoSchema } from "@bufbuild/protobuf/wkt";
+import { FileDescriptorProtoSchema, type FileDescriptorProto } from "@bufbuild/protobuf/wkt";
 import { must } from "../../lib/assert.ts";
-import type { Incompatibility, ParsedSchema, SchemaSource, Strictness } from "../types.ts";
+import type {
+  IdentityOptions,
+  Incompatibility,
+  ParsedSchema,
+  SchemaFormat,
+  SchemaSource,
+  Strictness,
+} from "../types.ts";
 import { protobufReasons } from "./compatibility.ts";
-import { Linker, type ProtoFile } from "./link.ts";
+import { respelled, withoutCustomOptions, withoutExtensions } from "./identity.ts";
+import { keepImports, Linker, type ProtoFile } from "./link.ts";
 import { interpretOptions } from "./options.ts";
 import { printProto } from "./print.ts";
 import { decodeProtobuf, encodeProtobuf } from "./records.ts";
@@ -15,10 +23,12 @@ export class ProtobufSchema implements ParsedSchema {
   readonly #proto: ProtoFile;
   readonly #registry: FileRegistry;
   readonly #file: DescFile;
+  /** By whether it is normalized. */
+  readonly #respelled = new Map<boolean, FileDescriptorProto>();
 
   constructor({ text, dependencies, skipsMapEntries }: SchemaSource, strictness: Strictness) {
     const linker = new Linker(dependencies);
-    this.#proto = linker.read(FILE_NAME, text, strictness !== "stored", skipsMapEntries);
+    this.#proto = linker.read(FILE_NAME, text, strictness, skipsMapEntries);
     this.#registry = linker.registry(this.#proto.linked);
     this.#file = must(this.#registry.getFile(FILE_NAME), "the schema's file");
   }
@@ -31,8 +41,24 @@ export class ProtobufSchema implements ParsedSchema {
     return printProto(this.#proto.qualified, true);
   }
 
-  serialized(): string {
+  /** Messages keep their indexes in it. Confluent's registry drops the custom options of a file descriptor. */
+  identity({ isNormalized, isReduced }: IdentityOptions): string {
+    const { written, qualified, isDescriptor } = this.#proto;
+    const file =
+      this.#respelled.get(isNormalized) ?? respelled(isNormalized ? qualified : written, this.#registry, isNormalized);
+    this.#respelled.set(isNormalized, file);
+    return printProto(isReduced && isDescriptor ? withoutCustomOptions(file) : file, isNormalized);
+  }
+
+  fieldNames(): string[] {
+    return this.#file.messages.flatMap(({ fields }) => fields.map(({ name }) => name));
+  }
+
+  formatted(format: SchemaFormat): string {
+    if (format === "ignore_extensions") return printProto(withoutExtensions(this.#proto.written), false);
+    if (format !== "serialized") return this.canonical();
     const file = clone(FileDescriptorProtoSchema, this.#proto.qualified);
+    keepImports(file, this.#proto.linked.dependency);
     interpretOptions(file, this.#registry, false);
     return Buffer.from(toBinary(FileDescriptorProtoSchema, file)).toString("base64");
   }

@@ -35,3 +35,13 @@ export function validateProto(file: FileDescriptorProto): void {
     }
   }
 }
+
+/** A file whose line breaks were lost is a comment from its first `//` on, and would be stored without its messages. */
+export function requireDeclarations(file: FileDescriptorProto, text: string): void {
+  const { messageType, enumType, service, extension, dependency, options } = file;
+  if (messageType.length + enumType.length + service.length + extension.length > 0) return;
+  if (/\b(?:message|enum)\s+\w+\s*\{/.test(text))
+    throw invalidSchema("", "all of the schema's types are inside a comment. Check that its line breaks were kept");
+  if (dependency.length === 0 && options === undefined)
+    throw invalidSchema("", "the schema is empty: it has no message, enum, service, import or option");
+}

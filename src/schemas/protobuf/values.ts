@@ -11,6 +11,7 @@ import {
 } from "../decimal.ts";
 import { digitsOf, excerpt, isObject, type Json } from "../exact-json.ts";
 import { invalidData } from "../types.ts";
+import { unknownAny } from "./any.ts";
 
 /** The values in a message's JSON that the library would round, or accept although they are not valid. */
 
@@ -58,8 +59,10 @@ export function mapValues(registry: Registry, root: DescMessage, rootJson: unkno
 
   function any(json: unknown, path: string): unknown {
     const url = (json as Record<string, unknown> | null)?.["@type"];
-    const type = typeof url === "string" ? registry.getMessage(url.slice(url.lastIndexOf("/") + 1)) : undefined;
-    if (type === undefined) return json;
+    if (typeof url !== "string") return json;
+    const unknown = unknownAny(url, json as object);
+    const type = registry.getMessage(url.slice(url.lastIndexOf("/") + 1));
+    if (unknown !== undefined || type === undefined) return unknown ?? json;
     // A well-known type with a JSON form of its own is under "value".
     if (!type.typeName.startsWith("google.protobuf.") || !Object.hasOwn(json as object, "value"))
       return message(type, json, path);

@@ -26,7 +26,7 @@ export function registryApi(url: string, defaults: CallOptions = {}): Api {
         response.setEncoding("utf8").on("data", (chunk: string) => (text += chunk));
         response
           .on("error", reject)
-          .on("end", () => resolve({ status: response.statusCode ?? 0, body: JSON.parse(text) }));
+          .on("end", () => resolve({ status: response.statusCode ?? 0, body: JSON.parse(text || "null") }));
       });
       request.on("error", reject).end(body === undefined || Buffer.isBuffer(body) ? body : JSON.stringify(body));
     });

@@ -111,7 +111,7 @@ export const useText = messages({
       text: "Text",
       empty: "empty",
       schema: (format: string, id: number) => `${format}, schema ${id}`,
-      notDecoded: (id: number) => `Could not be decoded with schema ${id}:`,
+      notDecoded: (id: number | string) => `Could not be decoded with schema ${id}:`,
       notJson: "This is not JSON, so it is shown as text.",
       truncated: (shown: string, size: string) =>
         `Showing the first ${shown} of ${size}. Download the bytes for the rest.`,
