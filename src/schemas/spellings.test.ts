@@ -59,7 +59,7 @@ test("a Protobuf import finds its reference by another spelling of the path", ()
   const schema = schemaOf("PROTOBUF", 'import "./b.proto"; message A { optional B b = 1; }', {
     "b.proto": "message B {}",
   });
-  expect(schema.decode(schema.encode('{"b":{}}'))).toBe('{"b":{}}');
+  expect(schema.canonical()).toContain('import "b.proto";');
 });
 
 describe("Avro references", () => {

@@ -49,6 +49,7 @@ export class Linker {
     const isNew = strictness !== "stored";
     const isDescriptor = /^[\w+/\n]+={0,2}$/.test(text.trim());
     const written = readText(isDescriptor ? this.#textOfDescriptor(text) : text);
+    written.dependency = written.dependency.map((path) => this.#referenceName(path));
     // The clients that send a descriptor take their indexes from it, with or without normalization.
     if (skipsMapEntries && !isDescriptor)
       for (const message of scopes(written).flatMap(({ messages }) => messages))
@@ -113,13 +114,15 @@ export class Linker {
   }
 
   #readImport(name: string): FileDescriptorProto | undefined {
-    const text = (this.#dependencies.get(name) ?? this.#withPath(name))?.text ?? BUILT_IN.get(name);
+    const text = this.#dependencies.get(name)?.text ?? BUILT_IN.get(name);
     if (text === undefined) return undefined;
     return inDependency({ name, text }, () => this.read(name, text, "stored").linked);
   }
 
-  #withPath(path: string): SchemaDependency | undefined {
-    return [...this.#dependencies.values()].find(({ name }) => posix.normalize(name) === posix.normalize(path));
+  /** Clients find an import's reference by its exact name. */
+  #referenceName(path: string): string {
+    if (this.#dependencies.has(path)) return path;
+    return [...this.#dependencies.keys()].find((name) => posix.normalize(name) === posix.normalize(path)) ?? path;
   }
 
   /** The files whose types `file` may use: its imports, and what those import publicly. */
