@@ -14,6 +14,7 @@ export interface Clients {
   readonly zookeeper: ZooKeeperClient;
   /** The connection stays open until the end of the row. */
   readonly connect: () => Promise<BrokerConnection>;
+  readonly openSession: () => ZooKeeperClient;
 }
 
 export interface Growth {
@@ -26,6 +27,7 @@ export interface Growth {
 }
 
 const newName = (): string => `job-${randomUUID()}`;
+const WATCHED = Array.from({ length: 2000 }, () => `/${newName()}`);
 
 export function initProducer(kafka: BrokerConnection, transactionalId: string | null) {
   return kafka.send(apis.initProducerId, 4, { transactionalId, transactionTimeoutMs: 900_000 });
@@ -171,6 +173,27 @@ export const GROWTHS: readonly Growth[] = [
         if (!isOperational(error)) throw error;
         return false;
       }
+    },
+  },
+  {
+    name: "ACL",
+    kind: "acls",
+    entries: 10,
+    async add({ kafka }) {
+      const grant = { resourceType: 2, resourceName: newName(), host: "*", operation: 3, permissionType: 3 };
+      const creations = Array.from({ length: 10 }, () => ({ ...grant, principal: `User:${newName()}` }));
+      return (await kafka.send(apis.createAcls, 2, { creations })).results[0]?.errorCode === 0;
+    },
+  },
+  {
+    name: "watch",
+    kind: "watches",
+    entries: WATCHED.length,
+    async add({ zookeeper, openSession }) {
+      if (!(await zookeeper.getData(WATCHED.at(-1) ?? "")).ok)
+        await Promise.all(WATCHED.map((path) => zookeeper.create(path, null)));
+      const session = openSession();
+      return (await Promise.all(WATCHED.map((path) => session.getData(path, () => undefined)))).every(({ ok }) => ok);
     },
   },
   {

@@ -32,6 +32,7 @@ const LOOPBACK = "127.0.0.1";
 const { values: options } = parseArgs({
   options: { only: { type: "string", default: "" }, memory: { type: "string", default: "512m" } },
 });
+const isMembers = ({ kind }: Growth): boolean => kind === "znodes" || kind === "watches";
 const host = realHost({ logLevel: "silent" });
 
 /** Returns the number of entries that were accepted. */
@@ -58,7 +59,9 @@ async function inventory(kafka: BrokerConnection): Promise<string> {
   };
   await eventually("the coordinators serve the existing client", list, WAIT_MS_MAX);
   await kafka.send(apis.describeProducers, 0, { topics: [{ name: TOPIC, partitionIndexes: PARTITIONS }] });
-  return counts;
+  const anyAcl = { resourceTypeFilter: 1, resourceNameFilter: null, principalFilter: null, hostFilter: null };
+  const { resources } = await kafka.send(apis.describeAcls, 2, { ...anyAcl, operation: 1, permissionType: 1 });
+  return `${counts}, and ${resources.length} resources with ACLs`;
 }
 
 /** Prints a row, and returns the longest hold. */
@@ -69,6 +72,7 @@ async function measure(name: string, growths: readonly Growth[]): Promise<number
     dataDir: join(directory.path, "zookeeper"),
     clientPort,
     clientPortAddress: LOOPBACK,
+    maxClientCnxns: 0,
     "admin.enableServer": "false",
   });
   const broker = new ProbedServer("kafka", directory.path, options.memory, {
@@ -80,11 +84,19 @@ async function measure(name: string, growths: readonly Growth[]): Promise<number
     "transaction.state.log.replication.factor": 1,
     "transaction.state.log.min.isr": 1,
     "group.initial.rebalance.delay.ms": 0,
+    "authorizer.class.name": "kafka.security.authorizer.AclAuthorizer",
+    "super.users": "User:ANONYMOUS",
     "odradek.metrics.host": LOOPBACK,
     "odradek.metrics.port": metricsPort,
   });
-  const server = growths[0]?.kind === "znodes" ? member : broker;
-  const zookeeper = new ZooKeeperClient(host, { connect: `${LOOPBACK}:${clientPort}`, sessionTimeoutMs: 30_000 });
+  const server = growths.some(isMembers) ? member : broker;
+  const sessions: ZooKeeperClient[] = [];
+  const openSession = (): ZooKeeperClient => {
+    const session = new ZooKeeperClient(host, { connect: `${LOOPBACK}:${clientPort}`, sessionTimeoutMs: 30_000 });
+    sessions.push(session);
+    session.start();
+    return session;
+  };
   const opened: BrokerConnection[] = [];
   const connect = async (): Promise<BrokerConnection> => {
     const connection = await BrokerConnection.connect(host, {
@@ -100,7 +112,7 @@ async function measure(name: string, growths: readonly Growth[]): Promise<number
   try {
     await member.start();
     await broker.start();
-    zookeeper.start();
+    const zookeeper = openSession();
     let kafka = await connect();
     await eventually("the topic is created", () => createTopic(kafka, TOPIC, PARTITIONS.length));
     for (const keyType of [0, 1])
@@ -112,7 +124,7 @@ async function measure(name: string, growths: readonly Growth[]): Promise<number
 
     let entries = 0;
     for (const growth of growths) {
-      entries += await grow(growth, { kafka, zookeeper, connect });
+      entries += await grow(growth, { kafka, zookeeper, connect, openSession });
       await eventually(`the limit of ${growth.kind} is reached`, () =>
         new RegExp(`${growth.kind}.*Refusing new|Refusing new.*${growth.kind}`).test(server.output),
       );
@@ -164,14 +176,12 @@ async function measure(name: string, growths: readonly Growth[]): Promise<number
     throw new Error(`${name} failed. The end of the server's log:\n${server.output.slice(-3000)}`, { cause: error });
   } finally {
     for (const connection of opened) connection.close();
-    await Promise.all([broker.kill(), member.kill(), zookeeper.abandon()]);
+    await Promise.all([broker.kill(), member.kill(), ...sessions.map((session) => session.abandon())]);
     directory.remove();
   }
 }
 
-const oneOfEach = GROWTHS.filter(
-  (one) => one.kind !== "znodes" && one === GROWTHS.find(({ kind }) => kind === one.kind),
-);
+const oneOfEach = GROWTHS.filter((one) => !isMembers(one) && one === GROWTHS.find(({ kind }) => kind === one.kind));
 const rows = [...GROWTHS.map((one) => [one.name, [one]] as const), ["all at once", oneOfEach] as const].filter(
   ([name]) => new RegExp(options.only).test(name),
 );

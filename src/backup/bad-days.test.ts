@@ -72,6 +72,17 @@ test("keeps the earlier offsets while results wait behind an open transaction, a
   expect([await target.values("out"), await target.offsets("job")]).toEqual(["A B C", "in-0@3"]);
 });
 
+test("a large open transaction with nothing behind it is no problem", async () => {
+  const { source, target, world, step } = await withJob();
+  await step("B", 2);
+  const producer = await source.openTransaction("out", "open");
+  for (let count = 0; count < 100; count++)
+    await world.settle(producer.send({ topic: "out", partition: 0, key: null, value: Buffer.alloc(900) }));
+  await source.succeed("backup /b --timeout 1000 --throttle 10K");
+  await target.succeed("restore /b");
+  expect([await target.values("out"), await target.offsets("job")]).toEqual(["A B", "in-0@2"]);
+});
+
 test("an interrupted run keeps the earlier offsets, and what it has found lost", async () => {
   const { source, target, world, operator, step } = await withJob();
   await source.write("out", "lost");

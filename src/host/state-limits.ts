@@ -16,6 +16,8 @@ export const STATE_KINDS = {
   fetch_sessions: { share: 0.05, action: "Make the client close the consumers that it no longer uses" },
   // Most of their memory is outside the heap.
   connections: { share: 0.25, action: "Make the client close its connections, lower connections.max.idle.ms" },
+  acls: { share: 0.05, action: "Delete unused ACLs, use prefixed ones" },
+  watches: { share: 0.25, action: "Make the client watch fewer znodes, or use one recursive watch" },
   znodes: { share: 0.4, action: "Delete unused znodes" },
 } as const;
 

@@ -27,15 +27,43 @@ test("reports a broker's state near its limit, and its heap", async () => {
   ]);
 });
 
-test("a member at its limit refuses new znodes, is reported, and still serves Kafka", async () => {
-  const brokers = new SimulatedBrokers(1, { zookeeperMemory: { bytes: 2 ** 30, heapBytes: 100_000 } });
-  await brokers.start(1);
-  const client = new ZooKeeperClient(brokers.clientNode.host, { connect: "zookeeper:2181", sessionTimeoutMs: 6000 });
-  client.start();
+function smallMember(settings: string[] = []) {
+  const brokers = new SimulatedBrokers(1, { settings, zookeeperMemory: { bytes: 2 ** 30, heapBytes: 100_000 } });
+  const connect = () => {
+    const client = new ZooKeeperClient(brokers.clientNode.host, { connect: "zookeeper:2181", sessionTimeoutMs: 6000 });
+    client.start();
+    return client;
+  };
   const works = async (request) => (await brokers.world.settle(request)).ok;
-  let count = 0;
-  while (count < 100 && (await works(client.create(`/job-${count}`, Buffer.alloc(1000))))) count++;
-  expect(count).toBeLessThan(40);
+  const fill = async (client) => {
+    let count = 0;
+    while (count < 100 && (await works(client.create(`/job-${count}`, Buffer.alloc(1000))))) count++;
+    expect(count).toBeLessThan(40);
+  };
+  return { brokers, connect, works, fill };
+}
+
+test("a member at both its limits refuses watches and large configs, but a new broker starts", async () => {
+  const settings = ["authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS"];
+  const { brokers, connect, works, fill } = smallMember(settings);
+  await fill(connect());
+  const admitted: boolean[] = [];
+  for (const client of Array.from({ length: 10 }, connect))
+    for (let index = 0; index < 25; index++)
+      admitted.push(await works(client.getData(`/job-${index}`, () => undefined)));
+  expect([admitted[0], admitted.at(-1), await works(connect().getData("/job-0"))]).toEqual([true, false, true]);
+  await brokers.start(1);
+  await brokers.world.run({ forMs: 500 });
+  await new TransactionCluster(brokers).createTopic("t", [1]);
+  expect(await works(connect().setData("/config/topics/t", Buffer.alloc(60_000, " ")))).toBe(false);
+  expect((await findings(brokers)).join()).toMatch(/znodes, and refuses new ones.*watches, and refuses new ones/);
+});
+
+test("a member at its limit refuses new znodes, is reported, and still serves Kafka", async () => {
+  const { brokers, connect, works, fill } = smallMember();
+  await brokers.start(1);
+  const client = connect();
+  await fill(client);
   expect(await works(client.setData("/job-0", Buffer.alloc(5000)))).toBe(true);
   expect(await works(client.setData("/job-0", Buffer.alloc(50_000)))).toBe(false);
   await brokers.stop(1);

@@ -2,12 +2,25 @@ import type { MemoryPressure } from "../../host/memory-pressure.ts";
 import { stateAction } from "../../host/state-limits.ts";
 import { formatAddress } from "../../lib/address.ts";
 import { problem, warning, type Finding } from "../finding.ts";
+import { isDemoted } from "./check-broker-faults.ts";
 import type { Facts } from "./facts.ts";
 
 export function checkMemory({ cluster }: Facts): Finding[] {
   const { brokers = [], members = [] } = cluster ?? {};
   return [
     ...brokers.flatMap(({ id, memory = [] }) => memory.map((one) => findingOf(`Broker ${id}`, one))),
+    ...brokers
+      .filter(
+        ({ id, registered, advertised }) =>
+          registered && advertised?.error === "ERR_NOT_A_BROKER" && !isDemoted(cluster, id),
+      )
+      .map(({ id }) =>
+        warning(
+          "memory-unknown",
+          `Broker ${id} does not respond, so its memory was not checked. It may be at its limit of connections.`,
+          'Search its log for "memory limit", or run the doctor on another broker\'s server.',
+        ),
+      ),
     ...members.flatMap(({ address, state }) =>
       (state.kind === "serving" ? (state.memory ?? []) : []).map((one) =>
         findingOf(`The ZooKeeper member at ${formatAddress(address)}`, one),

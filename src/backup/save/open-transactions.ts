@@ -22,8 +22,6 @@ export interface Unstable extends TopicPartition {
 
 /** Most transactions end within this time. */
 const FIRST_WAIT_MS = 500;
-/** Bounds the search for a committed record behind an open transaction. */
-const FETCHES_MAX = 16;
 
 /**
  * Raises each partition's `end` until no committed record is left between it and `highWatermark`, for at most the
@@ -76,12 +74,13 @@ async function isAllOpen(
   isOpen: (producerId: number) => boolean,
   channel: string,
 ): Promise<boolean> {
-  const { client } = transfer.admin;
+  const { client, cluster } = transfer.admin;
   const query = { topic, partition, bytesMax: transfer.requestBytes, readCommitted: false, channel, retryTimeoutMs: 0 };
-  for (let offset = end, fetches = 0; fetches < FETCHES_MAX; fetches++) {
+  const [present] = await cluster.offsets([{ topic, partition }], "latest", { retryTimeoutMs: 0 });
+  if (present?.code !== ErrorCode.NONE) return false;
+  for (let offset = end; offset < Math.max(present.offset, highWatermark);) {
     const { bytes } = await fetchPartition(client, { ...query, offset });
-    if (bytes === undefined) return false;
-    if (bytes.length === 0) return offset >= highWatermark;
+    if (bytes === undefined || wholeBatchSize(bytes, 0, bytes.length) <= 0) return false;
     await transfer.pace(bytes.length);
     for (let at = 0, size = 0; (size = wholeBatchSize(bytes, at, bytes.length)) > 0; at += size) {
       if (!batchIsTransactional(bytes, at) || batchIsControl(bytes, at) || !isOpen(batchProducerId(bytes, at)))
@@ -90,5 +89,5 @@ async function isAllOpen(
     }
     client.host.buffers.release(bytes);
   }
-  return false;
+  return true;
 }

@@ -61,3 +61,58 @@ test("an address that leaks connections leaves room for others", async () => {
   expect(logOf(cluster)).toMatch(/Refusing new client state.*connections.*client: '10\./);
   expect(await connect(zookeeperNode, 3)).toBe(refusals);
 });
+
+test.each([
+  ["one listener", []],
+  [
+    "a listener of their own",
+    [
+      "listeners=PLAINTEXT://:9093,CLIENT://:9092",
+      "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CLIENT:PLAINTEXT",
+    ],
+  ],
+])("clients that fill the memory with connections do not lock out brokers with %s", async (_, settings) => {
+  const cluster = await smallCluster("connections", 300_000, 2, settings);
+  const { brokers } = cluster;
+  const isrAfter = async (forMs, asked) => {
+    await brokers.world.run({ forMs });
+    return (await brokers.send(asked, apis.metadata, 1, { topics: [{ name: "t" }] })).topics[0].partitions[0].isrNodes
+      .length;
+  };
+  brokers.kill(2);
+  expect(await isrAfter(10_000, 1)).toBe(1);
+  const address = { host: "kafka1", port: 9092, timeoutMs: 1000 };
+  await brokers.world.settle(
+    Promise.all(Array.from({ length: 70 }, () => brokers.clientNode.host.net.connect(address))),
+  );
+  await brokers.world.run({ forMs: 100 });
+  expect(stateMetric(cluster, "connections")).toBeGreaterThan(1.25 * 300_000);
+  await brokers.start(2);
+  expect(await isrAfter(10_000, 2)).toBe(2);
+  expect(logOf(cluster)).not.toContain("Rejected connection");
+});
+
+test("new ACLs are refused at the limit, until some are deleted", async () => {
+  const settings = ["authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS"];
+  const cluster = await smallCluster("acls", 100_000, 1, settings);
+  const acl = { resourceType: 2, resourceName: "t", host: "*", operation: 3, permissionType: 3 };
+  const grant = async (from, count) => {
+    const creations = Array.from({ length: count }, (_, index) => ({ ...acl, principal: `User:${from + index}` }));
+    const { results } = await cluster.brokers.send(1, apis.createAcls, 2, { creations });
+    return results.map(({ errorCode }) => errorName(errorCode));
+  };
+  const outcomes = await grant(0, 1000);
+  expect([outcomes[0], outcomes.at(-1)]).toEqual(["NONE", "POLICY_VIOLATION"]);
+  expect(logOf(cluster)).toMatch(/Refusing new client state.*acls.*ANONYMOUS at 10\./);
+  expect([await grant(0, 1), await grant(999, 1)]).toEqual([["NONE"], ["POLICY_VIOLATION"]]);
+  const all = {
+    resourceTypeFilter: 1,
+    resourceNameFilter: null,
+    principalFilter: null,
+    hostFilter: null,
+    operation: 1,
+    permissionType: 1,
+  };
+  await cluster.brokers.send(1, apis.deleteAcls, 2, { filters: [all] });
+  expect([stateMetric(cluster, "acls"), await grant(999, 1)]).toEqual([0, ["NONE"]]);
+});

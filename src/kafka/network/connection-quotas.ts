@@ -2,7 +2,7 @@ import type { Host } from "../../host/host.ts";
 import { Fill, StateLimit } from "../../host/state-limits.ts";
 
 const CONNECTION_BYTES = { plaintext: 8 * 1024, tls: 48 * 1024 } as const;
-/** An address with fewer connections, such as another broker's, may use the reserve. */
+/** An address with fewer connections may use the reserve. If it is a peer's, the memory does not limit it. */
 const FEW_CONNECTIONS = 50;
 
 /**
@@ -11,13 +11,15 @@ const FEW_CONNECTIONS = 50;
  */
 export class ConnectionQuotas {
   readonly #limitOf: (address: string) => number;
+  readonly #peers: ReadonlySet<string>;
   readonly #counts = new Map<string, number>();
 
   /** Undefined without a host. */
   readonly memory: StateLimit | undefined;
   #bytes = 0;
 
-  constructor(limitOf: (address: string) => number, host?: Host) {
+  constructor(limitOf: (address: string) => number, host?: Host, peers: ReadonlySet<string> = new Set()) {
+    this.#peers = peers;
     this.memory = host && new StateLimit(host, "connections", { bytes: () => this.#bytes });
     this.#limitOf = limitOf;
   }
@@ -26,11 +28,15 @@ export class ConnectionQuotas {
     return this.#counts.get(address) ?? 0;
   }
 
-  /** Counts a new connection. Returns false, without counting it, if the address or the memory is at its limit. */
-  take(address: string, isTls = false): boolean {
+  isAtLimit(address: string): boolean {
+    return this.countOf(address) >= this.#limitOf(address);
+  }
+
+  /** Counts a new connection. Returns false, without counting it, if the memory is at its limit. */
+  take(address: string, isTls: boolean, isProtected = false): boolean {
     const count = this.countOf(address);
-    if (count >= this.#limitOf(address)) return false;
-    const upTo = count < FEW_CONNECTIONS ? Fill.reserve : Fill.full;
+    const hasFew = count < FEW_CONNECTIONS;
+    const upTo = isProtected || (hasFew && this.#peers.has(address)) ? Infinity : hasFew ? Fill.reserve : Fill.full;
     if (this.memory?.admits({ clientHost: address, clientId: null }, upTo) === false) return false;
     this.#bytes += CONNECTION_BYTES[isTls ? "tls" : "plaintext"];
     this.#counts.set(address, count + 1);

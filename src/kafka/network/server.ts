@@ -46,6 +46,8 @@ export interface ServerOptions {
   readonly queueLimit?: RequestQueueLimit;
   /** max.connections */
   readonly connectionsMax: number;
+  /** Whether it is set apart for the brokers. Clients then cannot lock those out by filling the memory. */
+  readonly isProtected?: boolean;
   /** Without one, every request is allowed. */
   readonly authorizer?: Authorizer | undefined;
   /** Called with the first request of each connection. */
@@ -136,7 +138,7 @@ export class Server {
   #accept(connection: Connection): void {
     const { quotas, connectionsMax, rates, listenerName } = this.#options;
     const { remoteHost } = connection;
-    if (this.connectionCount >= connectionsMax || quotas?.take(remoteHost, this.#isTls) === false) {
+    if (this.connectionCount >= connectionsMax || quotas?.isAtLimit(remoteHost) === true) {
       this.#log.info("Rejected connection: too many connections", {
         from: remoteHost,
         open: this.connectionCount,
@@ -145,6 +147,7 @@ export class Server {
       connection.destroy();
       return;
     }
+    if (quotas?.take(remoteHost, this.#isTls, this.#options.isProtected) === false) return connection.destroy();
     const mayWait = this.#delayed.size < DELAYED_CONNECTIONS_MAX;
     const { isAdmitted = true, delayMs = 0 } = rates?.admit(listenerName, remoteHost, mayWait) ?? {};
     const proceed = (): void => {

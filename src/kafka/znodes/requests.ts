@@ -61,6 +61,7 @@ export interface ZkReply {
 export const ZkCode = {
   OK: 0,
   RUNTIME_INCONSISTENCY: -2,
+  BAD_ARGUMENTS: -8,
   NO_NODE: -101,
   NO_AUTH: -102,
   BAD_VERSION: -103,
@@ -113,10 +114,8 @@ export function unexpected(request: ZkRequest, reply: ZkReply): OperationalError
       ? request.ops.map((op) => `${op.op} ${op.path}`).join(", ")
       : `${request.op} ${request.path}`;
   const name = Object.entries(ZkCode).find(([, code]) => code === reply.code)?.[0] ?? String(reply.code);
-  return new OperationalError(
-    "ERR_ZOOKEEPER",
-    `ZooKeeper returned ${name} for ${where}; check its log and the znode's ACL`,
-  );
+  const suspect = reply.code === ZkCode.BAD_ARGUMENTS ? "whether it is at its memory limit" : "the znode's ACL";
+  return new OperationalError("ERR_ZOOKEEPER", `ZooKeeper returned ${name} for ${where}; check its log and ${suspect}`);
 }
 
 /** Throws ERR_ZOOKEEPER unless the code is OK or one of `also`. */

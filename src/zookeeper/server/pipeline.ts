@@ -71,6 +71,7 @@ interface SessionQueue {
 export interface PipelineOptions {
   readonly clock: Clock;
   readonly policy: AclPolicy;
+  readonly watchLimit: NonNullable<ReadContext["watchLimit"]>;
   readonly stats: ServerStats;
   readonly role: Role;
   /** A createSession has committed, so the connect response can be sent. */
@@ -232,7 +233,8 @@ export class RequestPipeline implements CommitListener {
   }
 
   #contextOf({ sessionId, ids, connection }: ClientRequest): ReadContext {
-    return { tree: this.#role.tree, policy: this.#options.policy, session: sessionId, ids, watcher: connection.id };
+    const { policy, watchLimit } = this.#options;
+    return { tree: this.#role.tree, policy, session: sessionId, ids, watcher: connection.id, watchLimit };
   }
 
   #writeBody(request: ClientRequest, writer: Writer): ErrorCode {

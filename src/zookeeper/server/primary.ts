@@ -18,7 +18,7 @@ import { THIS_MEMBER, type CommitListener, type Committer, type Role } from "./r
 import type { SessionIds } from "./session-ids.ts";
 import { SessionTracker } from "./session-tracker.ts";
 import { Ticker } from "./ticker.ts";
-import { ZnodeLimit } from "./znode-limit.ts";
+import { ZnodeLimit } from "./tree-limits.ts";
 
 const NO_BODY = Buffer.alloc(0);
 /** How often sessions are checked. Apache ZooKeeper checks once a tick, which would add up to 2 s to a failover. */

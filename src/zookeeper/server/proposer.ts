@@ -10,7 +10,7 @@ import type { PrepareEnvironment, SessionAuthority } from "../tree/prepare.ts";
 import { PreparedState } from "../tree/prepared.ts";
 import type { DataTree } from "../tree/tree.ts";
 import type { SessionTracker } from "./session-tracker.ts";
-import type { ZnodeLimit } from "./znode-limit.ts";
+import type { ZnodeLimit } from "./tree-limits.ts";
 
 /** Returns the text of the requested config, whose version will be `zxid`. Undefined if reconfig is disabled. */
 export type Reconfigure = (request: ReconfigRequest, zxid: Zxid) => Buffer | ErrorCode;

@@ -13,6 +13,8 @@ import { juteLimits } from "../jute/limits.ts";
 import { INVALID_SESSION, isPasswordOf, sessionPassword, type ConnectRequest } from "../protocol/connect.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { NO_SESSION, NO_ZXID, toHex, type SessionId } from "../protocol/ids.ts";
+import type { StateLimit } from "../../host/state-limits.ts";
+import { WatchLimit } from "./tree-limits.ts";
 import { LOOSE_WATCH_BYTES_MAX } from "../protocol/limits.ts";
 import { OpCode, Perms } from "../protocol/op-codes.ts";
 import { Handshakes } from "../security/handshakes.ts";
@@ -76,6 +78,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   readonly #security: MemberSecurity;
   readonly #authenticator: Authenticator;
   readonly #handshakes: Handshakes;
+  readonly #watchLimit: WatchLimit;
   #listener: Listener | undefined;
   #secureListener: Listener | undefined;
   /** Serializes moves of the client port with each other and with `close`. */
@@ -94,6 +97,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
     this.#log = host.log.child("zookeeper-server");
     this.#security = security;
     this.#authenticator = new Authenticator(host, config, security);
+    this.#watchLimit = new WatchLimit(host, () => this.role?.tree.watches);
     this.#handshakes = new Handshakes(host);
     this.policy = this.#authenticator.policy;
     this.#tasks = new TaskGroup((error) => host.fail(error));
@@ -115,6 +119,10 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
 
   get role(): Role | undefined {
     return this.#serving?.role;
+  }
+
+  get stateLimits(): readonly StateLimit[] {
+    return [...(this.role?.stateLimits ?? []), this.#watchLimit.limit];
   }
 
   get security(): MemberSecurity {
@@ -191,6 +199,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
     const pipeline = new RequestPipeline({
       clock: this.host.clock,
       policy: this.policy,
+      watchLimit: this.#watchLimit,
       stats: this.stats,
       role,
       sessionOpened: (connection) => this.#acceptSession(connection),
@@ -218,6 +227,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
       await this.#secureListener?.close();
     });
     this.#handshakes.close();
+    this.#watchLimit.limit.close();
     this.stopServing();
     for (const connection of Array.from(this.#connections.values())) connection.end();
     await this.#tasks.settled();

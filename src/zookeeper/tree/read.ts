@@ -19,7 +19,7 @@ import { hideDigests, permits, type AclPolicy } from "./acl.ts";
 import type { Znode } from "./nodes.ts";
 import { depthOf } from "./paths.ts";
 import type { DataTree } from "./tree.ts";
-import { WatchMode, type WatcherId } from "./watches.ts";
+import { WatchMode, type WatcherId, type WatchTable } from "./watches.ts";
 
 /** Reads, served from the member's local tree. Source: FinalRequestProcessor. */
 
@@ -31,6 +31,8 @@ export interface ReadContext {
   readonly ids: readonly Id[];
   /** The connection, for watches. */
   readonly watcher: WatcherId;
+  /** Not asked for the watches that a client restores, which another member has admitted. */
+  readonly watchLimit?: { admits(path: string, context: ReadContext): boolean };
 }
 
 /** A reply body or an error code. */
@@ -45,25 +47,31 @@ export function exists(context: ReadContext, { path, watch }: ReadRequest): Read
     return !watch || tree.watches.data.addLoose(path, watcher, WatchMode.once)
       ? ErrorCode.noNode
       : ErrorCode.badArguments;
-  if (watch) tree.watches.data.add(path, watcher, WatchMode.once);
+  if (watch && !watchOnce(context, tree.watches.data, path)) return ErrorCode.badArguments;
   return { stat: tree.statOf(node) };
 }
 
 export function getData(context: ReadContext, { path, watch }: ReadRequest): ReadResult<Input<typeof getDataResponse>> {
-  const { tree, watcher } = context;
+  const { tree } = context;
   const node = readable(context, path, Perms.read);
   if (typeof node === "number") return node;
-  if (watch) tree.watches.data.add(path, watcher, WatchMode.once);
+  if (watch && !watchOnce(context, tree.watches.data, path)) return ErrorCode.badArguments;
   return { data: tree.dataOf(node), stat: tree.statOf(node) };
 }
 
 /** Returns the znode to list, for both getChildren and getChildren2. */
 export function getChildren(context: ReadContext, { path, watch }: ReadRequest): ReadResult<Znode> {
-  const { tree, watcher } = context;
   const node = readable(context, path, Perms.read);
   if (typeof node === "number") return node;
-  if (watch) tree.watches.child.add(path, watcher, WatchMode.once);
-  return node;
+  return !watch || watchOnce(context, context.tree.watches.child, path) ? node : ErrorCode.badArguments;
+}
+
+function watchOnce(context: ReadContext, table: WatchTable, path: string): boolean {
+  const { watcher, watchLimit } = context;
+  if (table.has(path, watcher, WatchMode.once)) return true;
+  if (watchLimit?.admits(path, context) === false) return false;
+  table.add(path, watcher, WatchMode.once);
+  return true;
 }
 
 /** Digests are masked for clients that have read but not admin permission. */

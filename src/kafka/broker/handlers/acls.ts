@@ -49,11 +49,12 @@ export function aclRoutes(store?: AclStore): Route[] {
     route(
       createAcls,
       () => [onCluster("Alter")],
-      async ({ creations }, { pace }) => {
+      async ({ creations }, context) => {
+        const { pace } = context;
         if (store === undefined) return { throttleTimeMs: 0, results: await pace.map(creations, () => DISABLED) };
         const results = await pace.inBatches(creations, CREATIONS_AT_ONCE, async (batch) => {
           const acls = batch.map((one) => parsed(aclFromFields, { ...one, patternType: one.resourcePatternType }));
-          return (await forValid(acls, (valid) => store.add(valid))).map(outcomeOf);
+          return (await forValid(acls, (valid) => store.add(valid, context))).map(outcomeOf);
         });
         return { throttleTimeMs: 0, results };
       },
@@ -103,6 +104,8 @@ async function forValid<T, R>(
 
 function outcomeOf(error: Error | undefined): Outcome {
   if (error === undefined) return { errorCode: ErrorCode.NONE, errorMessage: null };
+  if (errorCode(error) === "POLICY_VIOLATION")
+    return { errorCode: ErrorCode.POLICY_VIOLATION, errorMessage: error.message };
   return {
     errorCode: errorCode(error) === "ERR_ACL" ? ErrorCode.INVALID_REQUEST : ErrorCode.UNKNOWN_SERVER_ERROR,
     errorMessage: error.message,

@@ -19,6 +19,8 @@ import type { TopicConfigs } from "../settings/topic-configs.ts";
 /** What every startup phase after the identity phase can use. */
 export interface StartupContext {
   readonly host: Host;
+  /** The addresses to which the broker has connected, which are other servers'. */
+  readonly peers: ReadonlySet<string>;
   readonly log: Logger;
   readonly brokerId: number;
   readonly clusterId: string;

@@ -37,6 +37,7 @@ export async function bindListeners(
     quotas: new ConnectionQuotas(
       (address) => settings.config.maxConnectionsPerIpOverrides.get(address) ?? settings.config.maxConnectionsPerIp,
       host,
+      context.peers,
     ),
     rates: quotas.connections,
     meters: quotas.clients,
@@ -75,6 +76,13 @@ function serverOptions(
     ...shared,
     authorizer,
     onClient: isLeftOpen ? plaintextClientLog(host) : undefined,
+    // Source: protectedListener in SocketServer.scala.
+    get isProtected() {
+      const { listeners, interBrokerListenerName, controlPlaneListenerName } = settings.config;
+      const ofData = listeners.filter(({ listenerName }) => listenerName !== controlPlaneListenerName);
+      const name = endpoint.listenerName;
+      return name === controlPlaneListenerName || (name === interBrokerListenerName && ofData.length > 1);
+    },
     get connectionsMax() {
       const { maxConnections, listenerConnectionsMax } = settings.config;
       return Math.min(maxConnections, listenerConnectionsMax.get(endpoint.listenerName) ?? Infinity);

@@ -36,6 +36,7 @@ import { createHealth } from "./health.ts";
 import { resolveIdentity } from "./identity.ts";
 import { bindListeners } from "./listeners.ts";
 import { createQuotas } from "./quotas.ts";
+import { notingPeers } from "./peers.ts";
 import { register } from "./registration.ts";
 import { createReplication } from "./replication.ts";
 import { createRoutes } from "./routes.ts";
@@ -99,7 +100,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   const membership: Membership = { brokerEpoch: -1, controller: undefined, demoted: new Set(), isIsolated: false };
   const configs = await loadConfigs(brokerId, options, zookeeper, log, host.random);
   const context: StartupContext = {
-    host,
+    ...notingPeers(host),
     log,
     brokerId,
     clusterId,
@@ -113,6 +114,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     membership,
     stateLimits: [],
   };
+  if (context.acls !== undefined) context.stateLimits.push(context.acls.limit);
   shutdown.add(() => context.stateLimits.forEach((limit) => limit.close()));
 
   shutdown.add(() => context.tls.close());

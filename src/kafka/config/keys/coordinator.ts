@@ -71,7 +71,7 @@ export const transactionKeys = {
   "transactional.id.expiration.ms": int(604_800_000, {
     importance: "high",
     min: 1,
-    doc: "How long the broker remembers an idle producer id or transactional id",
+    doc: "How long the broker remembers an idle transactional id",
   }),
   "transaction.max.timeout.ms": int(900_000, {
     importance: "high",

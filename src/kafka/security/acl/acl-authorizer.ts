@@ -51,6 +51,14 @@ export class AclAuthorizer implements Authorizer {
     return this.#index.patterns;
   }
 
+  get bytes(): number {
+    return this.#index.bytes;
+  }
+
+  has(acl: Acl): boolean {
+    return this.#index.has(acl);
+  }
+
   find(filter: AclFilter): Acl[] {
     return this.#index.find(filter);
   }

@@ -33,7 +33,12 @@ const IMPLIED: Readonly<Partial<Record<AclOperation, Operation>>> = {
   AlterConfigs: "DescribeConfigs",
 };
 
+/** Estimates of the memory, without the names. */
+const PATTERN_BYTES = 500;
+const ENTRY_BYTES = 350;
+
 interface Indexed {
+  readonly bytes: number;
   readonly pattern: AclPattern;
   /** Undefined if the pattern's ACLs could not be read. Since they may deny, it then denies everything. */
   readonly byPrincipal: ReadonlyMap<string, readonly AclEntry[]> | undefined;
@@ -45,6 +50,12 @@ export class AclIndex {
   /** How many prefixed patterns have a name of each length. */
   readonly #prefixLengths = new Map<number, number>();
 
+  #bytes = 0;
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   get patterns(): AclPattern[] {
     return Array.from(this.#patterns.values(), ({ pattern }) => pattern);
   }
@@ -52,14 +63,25 @@ export class AclIndex {
   set(pattern: AclPattern, entries: readonly AclEntry[] | "unreadable"): void {
     const key = patternKey(pattern);
     const before = this.#patterns.size;
-    if (entries === "unreadable") this.#patterns.set(key, { pattern, byPrincipal: undefined });
+    this.#bytes -= this.#patterns.get(key)?.bytes ?? 0;
+    const bytes = PATTERN_BYTES + 2 * key.length;
+    if (entries === "unreadable") this.#patterns.set(key, { pattern, bytes, byPrincipal: undefined });
     else if (entries.length === 0) this.#patterns.delete(key);
-    else this.#patterns.set(key, { pattern, byPrincipal: groupedByPrincipal(entries) });
+    else
+      this.#patterns.set(key, { pattern, bytes: bytes + bytesOf(entries), byPrincipal: groupedByPrincipal(entries) });
+    this.#bytes += this.#patterns.get(key)?.bytes ?? 0;
     if (pattern.patternType !== "Prefixed") return;
     const { length } = pattern.name;
     const count = (this.#prefixLengths.get(length) ?? 0) + this.#patterns.size - before;
     if (count === 0) this.#prefixLengths.delete(length);
     else this.#prefixLengths.set(length, count);
+  }
+
+  has(acl: Acl): boolean {
+    const entries = this.#patterns.get(patternKey(acl))?.byPrincipal?.get(acl.principal) ?? [];
+    return entries.some(
+      (one) => one.host === acl.host && one.operation === acl.operation && one.permission === acl.permission,
+    );
   }
 
   find(filter: AclFilter): Acl[] {
@@ -113,6 +135,10 @@ export class AclIndex {
         candidates.push({ resourceType, name: name.slice(0, length), patternType: "Prefixed" });
     return candidates.flatMap((pattern) => this.#patterns.get(patternKey(pattern)) ?? []);
   }
+}
+
+function bytesOf(entries: readonly AclEntry[]): number {
+  return entries.reduce((sum, { principal, host }) => sum + ENTRY_BYTES + principal.length + host.length, 0);
 }
 
 function groupedByPrincipal(entries: readonly AclEntry[]): Map<string, AclEntry[]> {

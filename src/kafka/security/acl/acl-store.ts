@@ -2,7 +2,8 @@ import type { Timer } from "../../../host/clock.ts";
 import { Condition } from "../../../host/condition.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
-import { isOperational, toError } from "../../../lib/error.ts";
+import { StateLimit, type StateClient } from "../../../host/state-limits.ts";
+import { isOperational, OperationalError, toError } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import type { Acl, AclFilter, AclPattern } from "../../protocol/acls.ts";
 import { AclChangeReader, type AclsRead } from "../../znodes/acl-changes.ts";
@@ -15,7 +16,7 @@ import type { AclAuthorizer } from "./acl-authorizer.ts";
 const RETRY_MS = 1000;
 
 export interface AclStoreOptions {
-  readonly host: Pick<Host, "clock" | "timers">;
+  readonly host: Pick<Host, "clock" | "timers" | "log" | "memory">;
   readonly log: Logger;
   readonly zookeeper: ZooKeeperSession;
   readonly tasks: TaskGroup;
@@ -27,6 +28,7 @@ export interface AclStoreOptions {
  * last known ACLs apply. A new session loads them all again, because notifications may have expired meanwhile.
  */
 export class AclStore {
+  readonly limit: StateLimit;
   readonly #options: AclStoreOptions;
   readonly #reader = new AclChangeReader();
   readonly #outdated: Condition;
@@ -41,6 +43,7 @@ export class AclStore {
 
   constructor(options: AclStoreOptions) {
     this.#options = options;
+    this.limit = new StateLimit(options.host, "acls", { bytes: () => options.authorizer.bytes });
     this.#outdated = new Condition(options.host, options.log);
   }
 
@@ -68,8 +71,12 @@ export class AclStore {
     return this.#options.authorizer.find(filter);
   }
 
-  add(acls: readonly Acl[]): Promise<(Error | undefined)[]> {
-    return this.#change(addAcls(acls));
+  /** At the memory limit, new ACLs fail with POLICY_VIOLATION. */
+  async add(acls: readonly Acl[], client?: StateClient): Promise<(Error | undefined)[]> {
+    const isNew = (acl: Acl): boolean => !this.#options.authorizer.has(acl);
+    if (!acls.some(isNew) || this.limit.admits(client)) return this.#change(addAcls(acls));
+    const refusal = new OperationalError("POLICY_VIOLATION", this.limit.refusal);
+    return acls.map((acl) => (isNew(acl) ? refusal : undefined));
   }
 
   remove(filters: readonly AclFilter[]): Promise<DeletedAcls[]> {
