@@ -45,30 +45,17 @@ export interface PodSite {
 export class Pod {
   readonly process: ServerProcess;
   readonly container;
-  readonly #env: Record<string, string> = {};
+  readonly #env: Record<string, string>;
 
   constructor({ network, directory, secrets }: PodSite, statefulSet, ordinal: number, server: number) {
-    const name = `${statefulSet.metadata.name}-${ordinal}`;
-    const { containers, volumes } = statefulSet.spec.template.spec;
-    [this.container] = containers;
-    const paths = this.container.volumeMounts.map((mount) => {
-      const path = join(directory, name, mount.name);
-      mkdirSync(path, { recursive: true });
-      const secret = volumes.find((volume) => volume.name === mount.name)?.secret?.secretName;
-      for (const [file, text] of Object.entries(secrets[secret] ?? {})) writeFileSync(join(path, file), text);
-      return [mount.mountPath, path];
-    });
-    const fields = { "metadata.name": name, "status.hostIP": network.addresses[server - 1] };
-    for (const { name: variable, value, valueFrom } of this.container.env) {
-      const { fieldRef, secretKeyRef } = valueFrom ?? {};
-      this.#env[variable] =
-        fields[fieldRef?.fieldPath] ??
-        secrets[secretKeyRef?.name]?.[secretKeyRef.key] ??
-        paths.reduce((text, [from, to]) => text.replace(from, to), this.#expand(value));
-    }
-    this.#env["HOSTNAME"] = name;
-    this.#env["PATH"] = `${install(join(directory, "installed"))}:${process.env["PATH"]}`;
-    const command = this.container.command.map((word: string) => this.#expand(word));
+    [this.container] = statefulSet.spec.template.spec.containers;
+    const { name, env, command } = preparePod(
+      { directory, secrets },
+      statefulSet,
+      ordinal,
+      network.addresses[server - 1],
+    );
+    this.#env = { ...env, PATH: `${install(join(directory, "installed"))}:${process.env["PATH"]}` };
     const [program = "", ...args] = onServer({ network, directory }, server, name, command);
     this.process = new ServerProcess(program, args, { env: this.#env });
   }
@@ -78,10 +65,32 @@ export class Pod {
     const args = [`--target=${this.process.child.pid}`, "--net", "--mount", "--uts", ...command];
     return run("nsenter", args, { env: this.#env });
   }
+}
 
-  #expand(text: string): string {
-    return text.replace(/\$\$|\$\((\w+)\)/g, (all, name) => (all === "$$" ? "$" : (this.#env[name] ?? all)));
+/** Creates a pod's volumes, and resolves its environment and command. */
+export function preparePod({ directory, secrets }: Omit<PodSite, "network">, statefulSet, ordinal: number, hostIP) {
+  const name = `${statefulSet.metadata.name}-${ordinal}`;
+  const { containers, volumes } = statefulSet.spec.template.spec;
+  const [container] = containers;
+  const paths = container.volumeMounts.map((mount) => {
+    const path = join(directory, name, mount.name);
+    mkdirSync(path, { recursive: true });
+    const secret = volumes.find((volume) => volume.name === mount.name)?.secret?.secretName;
+    for (const [file, text] of Object.entries(secrets[secret] ?? {})) writeFileSync(join(path, file), text);
+    return [mount.mountPath, path];
+  });
+  const env: Record<string, string> = {};
+  const expand = (text: string): string =>
+    text.replace(/\$\$|\$\((\w+)\)/g, (all, variable) => (all === "$$" ? "$" : (env[variable] ?? all)));
+  const fields = { "metadata.name": name, "status.hostIP": hostIP };
+  for (const { name: variable, value, valueFrom } of container.env) {
+    const { fieldRef, secretKeyRef } = valueFrom ?? {};
+    env[variable] =
+      fields[fieldRef?.fieldPath] ??
+      secrets[secretKeyRef?.name]?.[secretKeyRef.key] ??
+      paths.reduce((text, [from, to]) => text.replace(from, to), expand(value));
   }
+  return { name, env: { ...env, HOSTNAME: name }, command: container.command.map(expand) };
 }
 
 /** Lays the checkout out as the image does, and returns the directory of its commands. */
