@@ -1,7 +1,8 @@
 import { isWildcardAddress } from "../host/net.ts";
-import { formatHost } from "../lib/address.ts";
 import { UsageError } from "../lib/error.ts";
-import { brokerSettings, memberSettings, SECURE_LISTENER, type Setting } from "../node/security/settings.ts";
+import { nodeSettings, settingsText } from "../node/config/settings.ts";
+import type { NodeSpec } from "../node/config/spec.ts";
+import { securityIn } from "../node/security/settings.ts";
 
 /** A port that a node opens, and the flag that chose it. */
 export interface Listen {
@@ -119,102 +120,42 @@ export function isNodeCountWarning(warning: string): boolean {
 /** A node's configuration, which is the user's to edit once it is written. Throws as `planNodes`. */
 export function nodeFiles(plan: ClusterPlan, node: NodePlan): readonly PlannedFile[] {
   const { id, directory } = node;
+  const spec = specOf(plan, node);
   return [
-    { path: `${directory}/config/zookeeper.properties`, text: zookeeperProperties(plan, node) },
-    { path: `${directory}/config/server.properties`, text: serverProperties(plan, node) },
+    { path: `${directory}/config/zookeeper.properties`, text: settingsText("local", nodeSettings(spec, "member")) },
+    { path: `${directory}/config/server.properties`, text: settingsText("local", nodeSettings(spec, "broker")) },
     { path: `${directory}/zookeeper/myid`, text: `${id}\n` },
   ];
 }
 
-function zookeeperProperties(plan: ClusterPlan, { id, directory, zookeeperPort }: NodePlan): string {
-  const peers = planNodes(plan).map((peer) =>
-    setting(`server.${peer.id}`, `${formatHost(peerHost(plan))}:${peer.quorumPort}:${peer.electionPort}`),
-  );
-  const port = plan.secure === true ? "secureClientPort" : "clientPort";
-  return lines(
-    `# The ZooKeeper member of node ${id}. Its id is in the file myid in dataDir.`,
-    setting("dataDir", `${directory}/zookeeper`),
-    setting("dataLogDir", `${directory}/log/zookeeper`),
-    "# Hours between purges of old snapshots and logs; the last three snapshots are kept.",
-    setting("autopurge.purgeInterval", "24"),
-    "",
-    "# Where clients connect. maxClientCnxns=0 means no limit.",
-    setting(port, String(zookeeperPort)),
-    ...(isWildcardAddress(plan.host) ? [] : [setting(`${port}Address`, plan.host)]),
-    setting("maxClientCnxns", "0"),
-    setting("admin.enableServer", "false"),
-    setting("4lw.commands.whitelist", "*"),
-    "",
-    "# A tick in ms; the limits are in ticks.",
-    setting("tickTime", "2000"),
-    setting("initLimit", "10"),
-    setting("syncLimit", "2"),
-    // With only its own server line, a member warns that it runs standalone.
-    ...(plan.nodes === 1 ? [] : ["", "# The ensemble: host, quorum port, election port.", ...peers]),
-    ...secureSection(
-      plan,
-      "Clients and other members need a certificate.",
-      memberSettings(securityDirectory(directory)),
-    ),
-  );
-}
-
-function serverProperties(plan: ClusterPlan, { id, directory, kafkaPort, metricsPort }: NodePlan): string {
-  const replicas = Math.min(3, plan.nodes);
-  const inSync = replicas === 3 ? 2 : 1;
-  const ensemble = planNodes(plan).map((peer) => `${formatHost(peerHost(plan))}:${peer.zookeeperPort}`);
-  const protocol = plan.secure === true ? SECURE_LISTENER : "PLAINTEXT";
-  return lines(
-    `# The Kafka broker of node ${id}.`,
-    setting("broker.id", String(id)),
-    setting("log.dirs", `${directory}/logs`),
-    setting("zookeeper.connect", ensemble.join(",")),
-    setting("zookeeper.session.timeout.ms", "6000"),
-    "",
-    "# Where the broker listens, and what it tells clients and other brokers to connect to.",
-    setting("listeners", `${protocol}://${formatHost(plan.host)}:${kafkaPort}`),
-    setting("advertised.listeners", `${protocol}://${formatHost(plan.advertise ?? plan.host)}:${kafkaPort}`),
-    "",
-    `# How many brokers store a record, and how many must be in sync to accept a write with acks=all.`,
-    setting("default.replication.factor", String(replicas)),
-    setting("min.insync.replicas", String(inSync)),
-    setting("offsets.topic.replication.factor", String(replicas)),
-    setting("transaction.state.log.replication.factor", String(replicas)),
-    setting("transaction.state.log.min.isr", String(inSync)),
-    "",
-    "# A new group's first member need not wait for others.",
-    setting("group.initial.rebalance.delay.ms", "0"),
-    ...(metricsPort === undefined
-      ? []
-      : [
-          "",
-          "# Where the node serves /metrics and /ready.",
-          setting("odradek.metrics.port", String(metricsPort)),
-          ...(isWildcardAddress(plan.host) ? [] : [setting("odradek.metrics.host", plan.host)]),
-        ]),
-    ...secureSection(plan, "TLS, logins, and ACLs that deny by default.", brokerSettings(securityDirectory(directory))),
-  );
-}
-
-function secureSection({ secure }: ClusterPlan, comment: string, settings: readonly Setting[]): string[] {
-  return secure === true ? ["", `# ${comment}`, ...settings.map(([key, value]) => setting(key, value))] : [];
+function specOf(plan: ClusterPlan, { id, directory, kafkaPort, zookeeperPort, metricsPort }: NodePlan): NodeSpec {
+  const ensemble = planNodes(plan).map((peer) => ({ ...peer, host: peerHost(plan) }));
+  const bound = isWildcardAddress(plan.host) ? undefined : plan.host;
+  return {
+    kind: "local",
+    source: { origin: "the flags", line: undefined },
+    security: plan.secure === true ? securityIn(securityDirectory(directory)) : undefined,
+    broker: {
+      id,
+      listener: { host: plan.host, port: kafkaPort },
+      advertised: { host: plan.advertise ?? plan.host, port: kafkaPort },
+      logDirs: [`${directory}/logs`],
+      zookeeper: { servers: ensemble.map((peer) => ({ host: peer.host, port: peer.zookeeperPort })), chroot: "" },
+      replication: { brokers: plan.nodes },
+      metrics: metricsPort === undefined ? undefined : { host: bound, port: metricsPort },
+    },
+    member: {
+      dataDir: `${directory}/zookeeper`,
+      dataLogDir: `${directory}/log/zookeeper`,
+      client: { host: bound, port: zookeeperPort },
+      ensemble,
+    },
+  };
 }
 
 /** The host at which the nodes, all on one machine, reach each other. */
 function peerHost(plan: ClusterPlan): string {
   return isWildcardAddress(plan.host) ? "localhost" : plan.host;
-}
-
-/** Escapes a value for java.util.Properties, leaving colons and equals signs readable. */
-function setting(key: string, value: string): string {
-  const escaped = value
-    .replace(/[\\#$"]/g, "\\$&")
-    .replace(/[^\x20-\x7e]/g, (char) => `\\u${char.charCodeAt(0).toString(16).toUpperCase().padStart(4, "0")}`);
-  return `${key}=${escaped.replace(/^ /, "\\ ")}`;
-}
-
-function lines(...all: readonly string[]): string {
-  return `${all.join("\n")}\n`;
 }
 
 function checkPlan(plan: ClusterPlan): void {

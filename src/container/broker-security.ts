@@ -6,6 +6,7 @@ import { isMechanism } from "../kafka/security/sasl/mechanism.ts";
 import { JAAS_FILE_PROPERTY } from "../lib/jaas-file.ts";
 import { formatLoginModule } from "../lib/jaas.ts";
 import { systemProperty, type Environment } from "../lib/java-options.ts";
+import type { Given } from "./given.ts";
 import { interBrokerListenerOf, listenersOf } from "./listeners.ts";
 import { digestSection, takeLogin, takeUsers, type Login } from "./logins.ts";
 import type { Settings } from "./settings.ts";
@@ -26,7 +27,7 @@ const SECRETS = "/etc/kafka/secrets";
 const BITNAMI_CONFIG = ["/bitnami/kafka/config", "/opt/bitnami/kafka/config"];
 
 /** Applies the security variables that are not named after a key. */
-export function secureBroker(variables: Variables, broker: Settings, environment: Environment): BrokerSecurity {
+export function secureBroker({ variables, broker, security }: Given, environment: Environment): BrokerSecurity {
   const listeners = listenersOf(broker);
   const hasPlaintext = listeners.some(({ securityProtocol }) => securityProtocol === "PLAINTEXT");
   if (variables.flag("ALLOW_PLAINTEXT_LISTENER") === false && hasPlaintext)
@@ -42,7 +43,12 @@ export function secureBroker(variables: Variables, broker: Settings, environment
   const jaasText = readZooKeeperSecurity(variables, broker, hasFile);
   variables.take("KAFKA_CLIENT_LISTENER_NAME");
   if (listeners.some(({ securityProtocol }) => usesSasl(securityProtocol)))
-    return { hasJaasFile: hasFile, jaasPath, jaasText, scramUsers: readUsers(variables, broker, hasFile) };
+    return {
+      hasJaasFile: hasFile,
+      jaasPath,
+      jaasText,
+      scramUsers: readUsers(variables, broker, hasFile, security !== undefined),
+    };
   setAsideAll(variables, /^KAFKA_(CLIENT|INTER_BROKER)_(USER|PASSWORD)S?$/, "no listener uses SASL, so nobody logs in");
   return { hasJaasFile: hasFile, jaasPath, jaasText, scramUsers: [] };
 }
@@ -138,8 +144,11 @@ function readZooKeeperSecurity(variables: Variables, broker: Settings, hasJaasFi
   return login && digestSection("Client", login, []);
 }
 
-/** Bitnami's lists of users. Its built-in account, whose password is public, is never created. */
-function readUsers(variables: Variables, broker: Settings, hasJaasFile: boolean): Login[] {
+/**
+ * Bitnami's lists of users. Its built-in account, whose password is public, is never created. With `hasLogins`,
+ * ODRADEK_TLS_DIR defines the users of PLAIN.
+ */
+function readUsers(variables: Variables, broker: Settings, hasJaasFile: boolean, hasLogins: boolean): Login[] {
   const clients = takeUsers(variables, "KAFKA_CLIENT_USERS", "KAFKA_CLIENT_PASSWORDS");
   const peer = takeLogin(variables, "KAFKA_INTER_BROKER_USER", "KAFKA_INTER_BROKER_PASSWORD") ?? clients[0];
   if (peer === undefined) return [];
@@ -161,7 +170,8 @@ function readUsers(variables: Variables, broker: Settings, hasJaasFile: boolean)
       if (mechanism === "PLAIN")
         for (const { name, password } of isPeers ? [...clients, peer] : clients) options.set(`user_${name}`, password);
       const module = formatLoginModule({ className: MODULE_CLASSES[mechanism], options });
-      if (!hasJaasFile) broker.setDefault(`${prefix}.${mechanism.toLowerCase()}.sasl.jaas.config`, module, origin);
+      if (!hasJaasFile && !hasLogins)
+        broker.setDefault(`${prefix}.${mechanism.toLowerCase()}.sasl.jaas.config`, module, origin);
     }
   }
   if (hasJaasFile)

@@ -1,4 +1,5 @@
 import type { Member } from "../zookeeper/config/ensemble.ts";
+import type { ContainerSecurity } from "./node-security.ts";
 import type { Settings } from "./settings.ts";
 import type { Variables } from "./variables.ts";
 
@@ -16,6 +17,7 @@ export interface Given {
   readonly variables: Variables;
   readonly broker: Settings;
   readonly member: Settings;
+  readonly security: ContainerSecurity | undefined;
   /** Whether any variable or file is meant for that server. */
   readonly namesBroker: boolean;
   readonly namesMember: boolean;

@@ -1,4 +1,7 @@
 import { decodeProperties, placeOf, type Property } from "../lib/properties.ts";
+import type { Server } from "../node/config/kinds.ts";
+import { nodeSettings } from "../node/config/settings.ts";
+import type { NodeSpec } from "../node/config/spec.ts";
 import type { Variable, Variables } from "./variables.ts";
 
 const DEFAULT = "the image's default";
@@ -37,6 +40,16 @@ export class Settings {
 
   setDefault(key: string, value: string | number, origin = DEFAULT): void {
     if (!this.has(key)) this.set(key, value, origin);
+  }
+
+  /** Adds what follows from the spec, for the keys that are not set. */
+  complete(server: Server, spec: Omit<NodeSpec, "kind" | "source">): void {
+    const own = { [server]: { ...spec[server], settings: this.properties } };
+    const all = nodeSettings(
+      { ...spec, ...own, kind: "container", source: { origin: DEFAULT, line: undefined } },
+      server,
+    );
+    for (const [key, property] of all) this.properties.set(key, property);
   }
 
   /** Sets the key if the variable is set. */

@@ -54,6 +54,34 @@ const SASL = {
   KAFKA_CLIENT_PASSWORDS: 'a"b',
 };
 
+describe("ODRADEK_TLS_DIR", () => {
+  const files = { "/tls/tls.key": "KEY", "/tls/tls.crt": "CERTIFICATE" };
+  const secure = {
+    ODRADEK_TLS_DIR: "/tls",
+    ODRADEK_ADMIN_PASSWORD: "a".repeat(16),
+    ODRADEK_BROKER_PASSWORD: "b".repeat(16),
+    KAFKA_LISTENERS: "SASL_SSL://:9092",
+  };
+
+  test("secures the broker and its member", () => {
+    const { brokerKeys, memberKeys, broker, said } = plan(secure, { files });
+    expect(brokerKeys).toMatchObject({ "zookeeper.connect": "localhost:2181/odradek", "zookeeper.set.acl": "true" });
+    expect(brokerKeys?.["listener.name.sasl_ssl.plain.sasl.jaas.config"]).toContain(`user_admin="${"a".repeat(16)}"`);
+    expect([memberKeys?.["clientPort"], memberKeys?.["secureClientPort"]]).toEqual([undefined, "2181"]);
+    expect([broker?.console, said]).toEqual([undefined, ""]);
+  });
+
+  test.for<[Values, string]>([
+    [{ ODRADEK_ADMIN_PASSWORD: "" }, "ODRADEK_ADMIN_PASSWORD: expected 16 to 256"],
+    [{ ODRADEK_BROKER_PASSWORD: `${"b".repeat(16)}\n` }, "ODRADEK_BROKER_PASSWORD: expected 16 to 256"],
+    [{ ODRADEK_TLS_DIR: "/other" }, "ODRADEK_TLS_DIR: cannot read /other/tls.key"],
+    [{ ODRADEK_TLS_DIR: "" }, "ODRADEK_ADMIN_PASSWORD: unknown security setting"],
+    [{ KAFKA_LISTENERS: "" }, "ODRADEK_TLS_DIR: needs a SASL_SSL listener"],
+  ])("refuses %j", ([changed, message]) => {
+    expect(() => plan({ ...secure, ...changed }, { files })).toThrow(message);
+  });
+});
+
 describe("roles", () => {
   const connect = { KAFKA_ZOOKEEPER_CONNECT: "zookeeper:2181" };
   const servers = { ODRADEK_SERVERS: "k-0.svc,k-1.svc,k-2.svc", ODRADEK_NODE_ID: "ordinal" };

@@ -8,7 +8,7 @@ import type { Properties } from "../lib/properties.ts";
 import { readJavaOptions } from "../zookeeper/config/java-options.ts";
 import { secureBroker } from "./broker-security.ts";
 import { brokerVariableNear, readBrokerVariables } from "./broker-variables.ts";
-import { setMemberDefaults, setMemoryDefaults, setReplicationDefaults, setZooKeeperConnect } from "./defaults.ts";
+import { clientPortOf, replicationOf, setMemoryDefaults, zookeeperOf } from "./defaults.ts";
 import { placeData, refuseKraftData } from "./directories.ts";
 import { checkGrowth } from "./ensemble-growth.ts";
 import type { Given, Roles } from "./given.ts";
@@ -18,6 +18,7 @@ import type { Login } from "./logins.ts";
 import type { Machine } from "./machine.ts";
 import { acceptsLogins, bypassesBrokerSecurity, secureMember } from "./member-security.ts";
 import { memberVariableNear, readMemberVariables } from "./member-variables.ts";
+import { readSecurity, securedListeners, type ContainerSecurity } from "./node-security.ts";
 import { decideRoles } from "./roles.ts";
 import { Variables } from "./variables.ts";
 
@@ -28,6 +29,7 @@ export interface ContainerPlan {
   readonly dataDirectories: readonly string[];
   readonly broker: BrokerPlan | undefined;
   readonly member: MemberPlan | undefined;
+  readonly security: ContainerSecurity | undefined;
   /** Variables to set before the servers start. */
   readonly environment: Readonly<Record<string, string>>;
   readonly notices: readonly string[];
@@ -74,12 +76,14 @@ export function translate(machine: Machine): ContainerPlan {
     (pattern) => variables.unused(pattern).length > 0,
   );
   const [broker, member] = [readBrokerVariables(variables), readMemberVariables(variables)];
+  const security = readSecurity(variables, runDirectory);
   const given: Given = {
     variables,
     broker,
     member,
-    namesBroker: hasBrokerVariable === true || broker.properties.size > 0,
-    namesMember: hasMemberVariable === true || member.properties.size > 0,
+    security,
+    namesBroker: hasBrokerVariable === true || broker.properties.size > 0 || security !== undefined,
+    namesMember: hasMemberVariable === true || member.properties.size > 0 || security !== undefined,
   };
   const metadataDirectory = broker.get("metadata.log.dir");
   if (metadataDirectory !== undefined)
@@ -106,7 +110,16 @@ export function translate(machine: Machine): ContainerPlan {
     variables.setAside(["/docker-entrypoint-initdb.d"], "its scripts are not run; run them from another container");
   variables.throwIfRefused();
   const { notices, warnings } = variables;
-  return { runDirectory, dataDirectories, broker: brokerPlan, member: memberPlan, environment, notices, warnings };
+  return {
+    runDirectory,
+    dataDirectories,
+    broker: brokerPlan,
+    member: memberPlan,
+    security,
+    environment,
+    notices,
+    warnings,
+  };
 }
 
 function readProcessVariables(variables: Variables): Record<string, string> {
@@ -137,19 +150,20 @@ interface Context extends Given {
 }
 
 function planMember(context: Context): MemberPlan {
-  const { variables, broker, member, roles, kraft, namesBroker, environment, directory } = context;
+  const { variables, broker, member, security, roles, kraft, namesBroker, environment, directory } = context;
   // With an embedded member, the JVM options are the broker's.
   const options = roles.isEmbedded ? [] : readJavaOptions({ ...variables.machine.environment, ...environment });
   for (const [key, { value, origin }] of options) member.setDefault(key, value, origin);
   const jaasPath = `${directory}/member.jaas`;
   const text = secureMember(variables, member, jaasPath);
-  const isStandalone = roles.servers.length <= 1;
+  if (roles.servers.length <= 1 && /^(ODRADEK|KAFKA)_/.test(member.originOf("server.1"))) member.remove("server.1");
+  member.complete("member", { security, member: { client: clientPortOf(member, security !== undefined) } });
   // A container without settings may stand in for a ZooKeeper image, so only a broker's settings hide the member.
   // A member with settings of its own is hidden only to protect a secured broker.
   const shouldHide = roles.isEmbedded ? namesBroker && kraft?.isShared !== true : bypassesBrokerSecurity(context);
   const isPrivate = shouldHide && roles.hasBroker && roles.servers.length === 0 && !broker.has("zookeeper.connect");
-  if (isStandalone && /^(ODRADEK|KAFKA)_/.test(member.originOf("server.1"))) member.remove("server.1");
-  setMemberDefaults(member, { isPrivate });
+  for (const port of isPrivate ? ["clientPort", "secureClientPort"] : [])
+    if (member.has(port)) member.setDefault(`${port}Address`, "127.0.0.1");
   return {
     path: `${directory}/zookeeper.properties`,
     properties: member.properties,
@@ -169,7 +183,7 @@ function planBroker(context: Context): BrokerPlan {
   const ownServer = roles.hasMember ? roles.servers.find(({ id }) => id === roles.memberId) : undefined;
   const name = ownServer === undefined || ownServer.host === "0.0.0.0" ? machine.name : ownServer.host;
   const sharedListener = completeListeners(variables, broker, { name, isAlone });
-  const security = secureBroker(variables, broker, { ...machine.environment, ...environment });
+  const security = secureBroker(context, { ...machine.environment, ...environment });
   const jaas =
     security.jaasText === undefined ? undefined : { path: `${directory}/broker.jaas`, text: security.jaasText };
   const jaasPath = jaas?.path ?? security.jaasPath;
@@ -182,20 +196,22 @@ function planBroker(context: Context): BrokerPlan {
   if (security.hasJaasFile && hasOwnMembers && !broker.has("zookeeper.connect") && !acceptsLogins(member))
     addOption("zookeeper.sasl.client=false");
 
-  setZooKeeperConnect(context, roles);
   const isCpCluster = isConfluent || machine.mountPoints.has("/var/lib/kafka/data");
   const isSizeKnown = kraft === undefined ? hasOwnMembers : roles.hasMember;
   const brokers = isSizeKnown ? Math.max(roles.servers.length, 1) : isCpCluster ? 3 : undefined;
-  setReplicationDefaults(context, statedBrokers ?? brokers, hasOwnMembers && kraft === undefined);
+  broker.complete("broker", {
+    security: context.security && { ...context.security, listeners: securedListeners(variables, broker) },
+    broker: {
+      zookeeper: zookeeperOf(context, roles),
+      replication: replicationOf(context, statedBrokers ?? brokers, hasOwnMembers && kraft === undefined),
+      isAlone,
+    },
+  });
   const address = member.get("clientPortAddress") ?? member.get("secureClientPortAddress") ?? "";
   if (hasOwnMembers && bypassesBrokerSecurity(context) && !isLoopback(address))
     variables.warnings.push(
       "The brokers are secured, but their members accept anyone who reaches port 2181: secure them with ZOOKEEPER_* variables",
     );
-  // Engines kill after 10 s. With the usual 5 s, the last node of a cluster that stops all at once would take longer.
-  broker.setDefault("controlled.shutdown.retry.backoff.ms", 1000);
-  if (isAlone) broker.setDefault("group.initial.rebalance.delay.ms", 0);
-  if (hasOwnMembers) broker.setDefault("zookeeper.session.timeout.ms", 6000);
   if (machine.memoryBytes !== undefined) setMemoryDefaults(broker, machine.memoryBytes);
   return {
     path: `${directory}/server.properties`,

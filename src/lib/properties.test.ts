@@ -51,8 +51,9 @@ describe("formatProperties", () => {
     fc.assert(
       fc.property(
         fc.dictionary(fc.string({ unit: "binary", minLength: 1 }), fc.string({ unit: "binary" })),
-        (entries) => {
-          expect(pairs(formatProperties(Object.entries(entries), ["made by hand"]))).toEqual({ ...entries });
+        fc.constantFrom(undefined, ""),
+        (entries, escaped) => {
+          expect(pairs(formatProperties(Object.entries(entries), escaped))).toEqual({ ...entries });
         },
       ),
     );
@@ -60,14 +61,11 @@ describe("formatProperties", () => {
 
   test("writes plain values plainly", () => {
     expect(
-      formatProperties(
-        [
-          ["version", "0"],
-          ["cluster.id", "u-3_x"],
-        ],
-        [""],
-      ),
-    ).toBe("#\nversion=0\ncluster.id=u-3_x\n");
+      formatProperties([
+        ["version", "0"],
+        ["cluster.id", "u-3_x"],
+      ]),
+    ).toBe("version=0\ncluster.id=u-3_x\n");
   });
 });
 

@@ -108,15 +108,14 @@ export function mergeProperties(base: Properties, overrides: Properties): Proper
   return new Map([...base, ...overrides]);
 }
 
-/** ASCII text that java.util.Properties reads back as these entries; each comment becomes a line of its own. */
-export function formatProperties(
-  entries: Iterable<readonly [key: string, value: string]>,
-  comments: readonly string[] = [],
-): string {
-  let text = comments.map((comment) => `#${comment}\n`).join("");
-  for (const [key, value] of entries) {
-    text += `${escape(key).replaceAll(" ", "\\ ")}=${escape(value).replace(/^ /, "\\ ")}\n`;
-  }
+/**
+ * ASCII text that java.util.Properties reads back as these entries. Values need none of the characters in `escaped`
+ * to be escaped; the default is those that Java escapes.
+ */
+export function formatProperties(entries: Iterable<readonly [key: string, value: string]>, escaped = "=:#!"): string {
+  let text = "";
+  for (const [key, value] of entries)
+    text += `${escape(key, "=:#! ")}=${escape(value, escaped).replace(/^ /, "\\ ")}\n`;
   return text;
 }
 
@@ -140,8 +139,10 @@ function unescape(text: string, logicalLine: string, place: string): string {
 
 const named: Readonly<Record<string, string>> = { "\t": "\\t", "\n": "\\n", "\r": "\\r", "\f": "\\f" };
 
-function escape(text: string): string {
-  return escapeNonAscii(text.replace(/[\\=:#!]/g, "\\$&"));
+function escape(text: string, chars: string): string {
+  return escapeNonAscii(
+    text.replace(/[ -/:-@\\]/g, (char) => (char === "\\" || chars.includes(char) ? `\\${char}` : char)),
+  );
 }
 
 /** Writes all but printable ASCII characters as the escapes of a properties file. */

@@ -2,6 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { secureBrokerSettings, securityIn } from "../../src/node/security/settings.ts";
 import { containerFiles } from "../support/harness/container-files.ts";
 import { fileListing } from "../support/harness/file-listing.ts";
 import { run, temporaryDirectory } from "../support/harness/processes.ts";
@@ -49,5 +50,14 @@ describe.runIf(hasTools())("the chart's pods", () => {
     ])
       cases.push([`pod ${ordinal} of ${JSON.stringify(values)}`, await podFiles(values, ordinal)]);
     await expect(fileListing(cases)).toMatchFileSnapshot("../golden/node-files/chart.txt");
+  });
+
+  test("cannot lose a security setting to the value config", async () => {
+    const security = { ...securityIn(""), secrets: { brokerPassword: "", adminPassword: "", encoderSecret: "" } };
+    const settings = secureBrokerSettings({ ...security, listeners: ["INTERNAL", "EXTERNAL"] });
+    for (const key of settings.map(([each]) => each.toLowerCase()))
+      await expect(render({ ...SECURE, config: { [key]: "x" } })).rejects.toThrow(`the chart sets ${key} itself`);
+    await render({ ...SECURE, config: { "ssl.enabled.protocols": "TLSv1.3" } });
+    await render({ config: { "super.users": "User:x" } });
   });
 });

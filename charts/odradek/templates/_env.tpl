@@ -8,29 +8,15 @@ listener.security.protocol.map: INTERNAL:{{ $protocol }},EXTERNAL:{{ $protocol }
 inter.broker.listener.name: INTERNAL
 odradek.metrics.port: "9404"
 odradek.metrics.host: {{ ternary "0.0.0.0" "127.0.0.1" .Values.monitoring.enabled }}
-{{- if .Values.security.tlsSecret }}
-sasl.mechanism.inter.broker.protocol: PLAIN
-sasl.enabled.mechanisms: PLAIN,SCRAM-SHA-256,SCRAM-SHA-512
-{{- range ternary (list "internal" "external") (list "internal") $isExternal }}
-listener.name.{{ . }}.plain.sasl.jaas.config: >-
-  org.apache.kafka.common.security.plain.PlainLoginModule required username="broker" password="$(BROKER_PASSWORD)"
-  user_broker="$(BROKER_PASSWORD)" user_admin="$(ADMIN_PASSWORD)";
-listener.name.{{ . }}.scram-sha-256.sasl.jaas.config: org.apache.kafka.common.security.scram.ScramLoginModule required;
-listener.name.{{ . }}.scram-sha-512.sasl.jaas.config: org.apache.kafka.common.security.scram.ScramLoginModule required;
 {{- end }}
-password.encoder.secret: $(ENCODER_PASSWORD)
-authorizer.class.name: kafka.security.authorizer.AclAuthorizer
-allow.everyone.if.no.acl.found: "false"
-super.users: User:broker;User:admin
-zookeeper.set.acl: "true"
-zookeeper.ssl.client.enable: "true"
-zookeeper.clientCnxnSocket: org.apache.zookeeper.ClientCnxnSocketNetty
-{{- range list "ssl" "zookeeper.ssl" }}
-{{ . }}.keystore.type: PEM
-{{ . }}.keystore.location: /run/odradek/node.pem
-{{ . }}.truststore.type: PEM
-{{ . }}.truststore.location: /etc/odradek/tls/ca.crt
-{{- end }}
+
+{{/* The further configs that `config` may not set: the image derives them. */}}
+{{- define "odradek.derived" -}}
+broker\.id|log\.dirs?|zookeeper\.connect
+{{- if .Values.security.tlsSecret -}}
+|sasl\.(enabled\.mechanisms|mechanism\.inter\.broker\.protocol)|listener\.name\.(in|ex)ternal\.(plain|scram-sha-\d+)\.sasl\.jaas\.config
+{{- "" }}|password\.encoder\.secret|authorizer\.class\.name|allow\.everyone\.if\.no\.acl\.found|super\.users
+{{- "" }}|zookeeper\.(set\.acl|ssl\.client\.enable|clientcnxnsocket)|(zookeeper\.)?ssl\.(key|trust)store\.(type|location)
 {{- end }}
 {{- end }}
 
@@ -69,22 +55,16 @@ KAFKA_{{ . | replace "_" "__" | replace "-" "___" | replace "." "_" | upper }}
 {{- range list "admin" "broker" "encoder" }}
 - name: {{ upper . }}_PASSWORD
   valueFrom: { secretKeyRef: { name: {{ quote $.Values.security.passwordSecret }}, key: {{ . }} } }
+- { name: ODRADEK_{{ upper . }}_PASSWORD, value: "$({{ upper . }}_PASSWORD)" }
 {{- end }}
-- { name: TLS_DIRECTORY, value: /etc/odradek/tls }
-- { name: ZOOKEEPER_SECURE_CLIENT_PORT, value: "2181" }
-- { name: ZOOKEEPER_SERVER_CNXN_FACTORY, value: org.apache.zookeeper.server.NettyServerCnxnFactory }
-- { name: ZOOKEEPER_SSL_QUORUM, value: "true" }
-{{- range list "SSL" "SSL_QUORUM" }}
-- { name: ZOOKEEPER_{{ . }}_KEYSTORE_LOCATION, value: /run/odradek/node.pem }
-- { name: ZOOKEEPER_{{ . }}_TRUSTSTORE_LOCATION, value: /etc/odradek/tls/ca.crt }
-{{- end }}
+- { name: ODRADEK_TLS_DIR, value: /etc/odradek/tls }
 {{- end }}
 {{- $own := include "odradek.config" . | fromYaml }}
 {{- range $key, $value := $own }}
 - { name: {{ include "odradek.variable" $key }}, value: {{ quote $value }} }
 {{- end }}
 {{- range $key, $value := .Values.config }}
-{{- if or (hasKey $own $key) (has $key (list "broker.id" "log.dir" "log.dirs" "zookeeper.connect")) }}
+{{- if or (hasKey $own $key) (regexMatch (printf "^(%s)$" (include "odradek.derived" $)) $key) }}
 {{- fail (printf "config: the chart sets %s itself" $key) }}
 {{- end }}
 {{- /* toJson keeps a large number out of exponent notation. */}}

@@ -2,12 +2,11 @@ import fs from "node:fs";
 import { dirname } from "node:path";
 import process from "node:process";
 import { VOTERS_FILE } from "../../container/ensemble-growth.ts";
-import type { MemberPlan, ServerPlan } from "../../container/translate.ts";
+import type { ContainerPlan, MemberPlan, ServerPlan } from "../../container/translate.ts";
 import { ConfigError } from "../../lib/config/read.ts";
 import { isOperational, OperationalError, toError } from "../../lib/error.ts";
-import { formatProperties, placeOf } from "../../lib/properties.ts";
-
-const COMMENTS = [" Generated from the container's environment at each start."];
+import { placeOf } from "../../lib/properties.ts";
+import { settingsText } from "../../node/config/settings.ts";
 
 /** Creates a directory, or says why this user cannot write to it. */
 export function prepareDirectory(path: string, mode?: number): void {
@@ -28,10 +27,16 @@ export function prepareDirectory(path: string, mode?: number): void {
   }
 }
 
-export function writeConfig({ path, properties, jaas }: ServerPlan): void {
-  const entries = [...properties.values()].map(({ key, value }) => [key, value] as const);
-  fs.writeFileSync(path, formatProperties(entries, COMMENTS), { mode: 0o600 });
-  if (jaas !== undefined) fs.writeFileSync(jaas.path, jaas.text, { mode: 0o600 });
+export function writeConfig({ broker, member, security }: ContainerPlan): void {
+  const write = (path: string, text: string): void => {
+    prepareDirectory(dirname(path), 0o700);
+    fs.writeFileSync(path, text, { mode: 0o600 });
+  };
+  for (const { path, properties, jaas } of [broker, member].filter((server) => server !== undefined)) {
+    write(path, settingsText("container", properties));
+    if (jaas !== undefined) write(jaas.path, jaas.text);
+  }
+  if (security !== undefined) write(security.identityPath, security.identity);
 }
 
 export function writeMembership(plan: MemberPlan): void {
@@ -56,11 +61,10 @@ function writeMyId({ id, properties }: MemberPlan): void {
 
 /** Replaces the lines of the generated file, where a message names them, by the variables that they came from. */
 export function withVariableNames({ path, properties }: ServerPlan, message: string): string {
+  // The first line is a comment.
   const places = [...properties.values()].map(placeOf);
   const [first = "", ...rest] = message.split(`${path}:`);
-  const renamed = rest.map((part) =>
-    part.replace(/^\d*/, (line) => places[Number(line) - COMMENTS.length - 1] ?? `${path}:${line}`),
-  );
+  const renamed = rest.map((part) => part.replace(/^\d*/, (line) => places[Number(line) - 2] ?? `${path}:${line}`));
   return [first, ...renamed].join("");
 }
 

@@ -1,4 +1,3 @@
-import { dirname } from "node:path";
 import process from "node:process";
 import { getHeapStatistics } from "node:v8";
 import { MemberThread } from "../../cluster/member-thread.ts";
@@ -89,11 +88,7 @@ interface Parts {
 /** Writes and checks the files before any server starts. */
 async function prepare(host: RealHost, plan: ContainerPlan): Promise<LoadedBroker | undefined> {
   const { broker, member } = plan;
-  for (const server of [broker, member]) {
-    if (server === undefined) continue;
-    prepareDirectory(dirname(server.path), 0o700);
-    writeConfig(server);
-  }
+  writeConfig(plan);
   const loaded = broker && (await loadConfig(broker, (path) => loadBrokerConfig(host.disk, path, [], process.env)));
   for (const directory of plan.dataDirectories) prepareDirectory(directory);
   if (member !== undefined) {

@@ -1,11 +1,16 @@
 import { parseListenerKey } from "../../kafka/config/listener-keys.ts";
 import type { Properties, Property } from "../../lib/properties.ts";
-import { brokerSettings, memberSettings, SECURE_LISTENER } from "../../node/security/settings.ts";
+import {
+  SECURE_LISTENER,
+  secureBrokerSettings,
+  secureMemberSettings,
+  securityIn,
+} from "../../node/security/settings.ts";
 import { ADDITIVE_SETTINGS, listenersOf } from "../node-files/settings.ts";
 import type { ClusterSpec } from "./spec.ts";
 
 const FIXED = new Set([
-  ...[...brokerSettings(""), ...memberSettings("")].map(([key]) => key),
+  ...[...secureBrokerSettings(securityIn("")), ...secureMemberSettings(securityIn(""))].map(([key]) => key),
   // These would open a way around the generated ones, or shut the deployer out.
   "inter.broker.listener.name",
   "listener.security.protocol.map",

@@ -1,6 +1,8 @@
 import { brokerKeys } from "../../kafka/config/broker-keys.ts";
 import { formatAddress } from "../../lib/address.ts";
 import { mergeProperties, type Properties, type Property } from "../../lib/properties.ts";
+import type { Value } from "../../node/config/kinds.ts";
+import { derivedSettings } from "../../node/config/settings.ts";
 import { SECURE_LISTENER } from "../../node/security/settings.ts";
 import {
   CONTROLLER,
@@ -11,7 +13,7 @@ import {
   type NodeSpec,
 } from "../cluster-file/spec.ts";
 import { securityDirectory } from "../layout.ts";
-import { brokerSettings, derived } from "../node-files/settings.ts";
+import { brokerSettings } from "../node-files/settings.ts";
 import { BRIDGE } from "./versions.ts";
 
 /** The properties files of a KRaft cluster, which are derived from those that it would have with ZooKeeper. */
@@ -48,6 +50,10 @@ const FOR_ZOOKEEPER = /^(?:zookeeper|password\.encoder)\./;
 const FOR_ZOOKEEPER_BROKER =
   /^(?:broker\.id(?:\.generation\.enable)?|reserved\.broker\.max\.id|inter\.broker\.protocol\.version)$/;
 const FOR_BROKER = /^(?:broker\.rack|advertised\.listeners|early\.start\.listeners|cordoned\.log\.dirs)$/;
+
+function derived(spec: ClusterSpec, node: NodeSpec, values: Readonly<Record<string, Value>>): Properties {
+  return derivedSettings({ origin: spec.file, line: node.line }, values);
+}
 
 function without(properties: Properties, ...patterns: readonly RegExp[]): Properties {
   return new Map([...properties].filter(([key]) => !patterns.some((pattern) => pattern.test(key))));

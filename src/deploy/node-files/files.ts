@@ -1,4 +1,6 @@
 import { OperationalError } from "../../lib/error.ts";
+import type { Properties } from "../../lib/properties.ts";
+import { settingsText } from "../../node/config/settings.ts";
 import {
   CONTROLLER,
   membersOf,
@@ -10,7 +12,7 @@ import {
 import { controllerSettings, kraftBrokerSettings } from "../kraft/settings.ts";
 import { dataDirectories, FILE_BYTES_MAX, myIdPath, settingsPath } from "../layout.ts";
 import { hasReached, SECURED_LATER } from "./securing.ts";
-import { brokerSettings, memberSettings, propertiesText } from "./settings.ts";
+import { brokerSettings, memberSettings } from "./settings.ts";
 import { apacheLogDirectory, unitText, type UnitTemplates } from "./units.ts";
 
 export interface NodeFile {
@@ -30,11 +32,11 @@ export function nodeFiles(
   units: UnitTemplates,
   members: readonly MemberSpec[] = membersOf(spec),
 ): NodeFile[] {
-  const settings = (service: Service, content: string): NodeFile => ({
+  const settings = (service: Service, properties: Properties, mark = ""): NodeFile => ({
     role: "settings",
     service,
     path: settingsPath(spec, service),
-    content: readable(content, `settings of ${service}`),
+    content: readable(settingsText("deployed", properties) + mark, `settings of ${service}`),
     // Settings can hold passwords.
     mode: 0o640,
   });
@@ -48,15 +50,13 @@ export function nodeFiles(
   const mark = spec.securing !== undefined && hasReached(spec.securing, "listening") ? SECURED_LATER : "";
   const own = spec.kraft === undefined ? brokerSettings(spec, node, members) : kraftBrokerSettings(spec, node);
   const broker = [
-    ...(node.isController
-      ? [settings(CONTROLLER, propertiesText(controllerSettings(spec, node))), unit(CONTROLLER)]
-      : []),
-    settings("kafka", propertiesText(own) + mark),
+    ...(node.isController ? [settings(CONTROLLER, controllerSettings(spec, node)), unit(CONTROLLER)] : []),
+    settings("kafka", own, mark),
     unit("kafka"),
   ];
   if (!members.some((member) => member.id === node.id && member.address === node.address)) return broker;
   return [
-    settings("zookeeper", propertiesText(memberSettings(spec, node, members))),
+    settings("zookeeper", memberSettings(spec, node, members)),
     {
       role: "myid",
       service: "zookeeper",

@@ -1,27 +1,16 @@
 import { brokerKeys } from "../../kafka/config/broker-keys.ts";
 import { parseEndpoints, parseProtocolMap } from "../../kafka/config/listeners.ts";
-import { replicationDefaults } from "../../kafka/config/replication-defaults.ts";
 import type { Endpoint } from "../../kafka/protocol/endpoint.ts";
-import { formatAddress } from "../../lib/address.ts";
-import { escapeNonAscii, mergeProperties, type Properties } from "../../lib/properties.ts";
-import * as secure from "../../node/security/settings.ts";
-import { PROMETHEUS_PROVIDER } from "../../zookeeper/config/member-keys.ts";
+import type { Properties } from "../../lib/properties.ts";
+import { nodeSettings } from "../../node/config/settings.ts";
+import type { NodeSpec as Node } from "../../node/config/spec.ts";
+import { secureBrokerSettings, securityIn } from "../../node/security/settings.ts";
 import { separatorOf } from "../cluster-file/setting-lists.ts";
-import type { ClusterSpec, MemberSpec, NodeSpec } from "../cluster-file/spec.ts";
+import type { ClusterSpec, MemberSpec, NodeSpec, Service } from "../cluster-file/spec.ts";
 import { securityDirectory } from "../layout.ts";
 import { brokerAtStage, isDue, memberAtStage } from "./securing.ts";
 
 /** The content of a node's two properties files. */
-
-type Values = Readonly<Record<string, string | number | undefined>>;
-
-export function derived(spec: ClusterSpec, node: NodeSpec, values: Values): Properties {
-  return new Map(
-    Object.entries(values)
-      .filter(([, value]) => value !== undefined)
-      .map(([key, value]) => [key, { key, value: String(value), origin: spec.file, line: node.line }]),
-  );
-}
 
 /** The lists of `security: true` that the cluster file may add to. */
 export const ADDITIVE_SETTINGS: ReadonlySet<string> = new Set([
@@ -36,33 +25,38 @@ export function listenersOf(all: Properties, key = "listeners"): readonly Endpoi
   return parseEndpoints(all.get(key)?.value ?? "", protocols.value, { distinctPorts: false }).value;
 }
 
-export function zookeeperConnect(spec: ClusterSpec, members: readonly MemberSpec[]): string {
-  return (
-    members.map(({ address }) => formatAddress({ host: address, port: spec.ports.zookeeper })).join(",") +
-    spec.paths.chroot
-  );
-}
-
-function securitySettings(spec: ClusterSpec, all: readonly secure.Setting[]): ReadonlyMap<string, string> {
-  return new Map(all.filter(([key]) => spec.security && isDue(spec, key)));
+/** What the cluster file says of both servers of a host. Each has its own keys. */
+function commonSpec(spec: ClusterSpec, node: NodeSpec, service: Service): Node {
+  return {
+    kind: spec.engine === "apache" ? "apache" : "deployed",
+    source: { origin: spec.file, line: node.line },
+    security: spec.security
+      ? { ...securityIn(securityDirectory(spec, service)), logins: spec.logins, isDue: (key) => isDue(spec, key) }
+      : undefined,
+  };
 }
 
 export function brokerSettings(spec: ClusterSpec, node: NodeSpec, members: readonly MemberSpec[]): Properties {
-  const security = securitySettings(spec, secure.brokerSettings(securityDirectory(spec, "kafka"), spec.logins));
-  const values = {
-    "broker.id": node.id,
-    "broker.rack": node.rack,
-    listeners: `${spec.security ? secure.SECURE_LISTENER : "PLAINTEXT"}://${formatAddress({ host: node.address, port: spec.ports.kafka })}`,
-    "log.dirs": spec.paths.logDirs.join(","),
-    "zookeeper.connect": zookeeperConnect(spec, members),
-    // Written out, because Apache ignores odradek.replication.auto.
-    ...replicationDefaults(spec.nodes.length, node.settings),
-    ...(spec.engine === "apache"
-      ? // Keeps the way back open if the tarball is a later release.
-        { "inter.broker.protocol.version": "2.7" }
-      : { "odradek.metrics.port": spec.ports.metrics }),
-    ...Object.fromEntries(security),
+  const { paths, ports } = spec;
+  const common = commonSpec(spec, node, "kafka");
+  const broker = {
+    id: node.id,
+    rack: node.rack,
+    listener: { host: node.address, port: ports.kafka },
+    logDirs: paths.logDirs,
+    zookeeper: {
+      servers: members.map(({ address }) => ({ host: address, port: ports.zookeeper })),
+      chroot: paths.chroot,
+    },
+    replication: { brokers: spec.nodes.length },
+    metrics: spec.engine === "odradek" && ports.metrics !== undefined ? { port: ports.metrics } : undefined,
+    settings: ownSettings(spec, node, new Map(common.security && secureBrokerSettings(common.security))),
   };
+  return brokerAtStage(spec, node, nodeSettings({ ...common, broker }, "broker"));
+}
+
+/** The cluster file's broker settings, with its lists added to the generated ones. */
+function ownSettings(spec: ClusterSpec, node: NodeSpec, security: ReadonlyMap<string, string>): Properties {
   const own = new Map(node.settings);
   if (spec.logins?.hasOldEncoderSecret === true) own.delete("password.encoder.old.secret");
   for (const key of ADDITIVE_SETTINGS) {
@@ -72,40 +66,19 @@ export function brokerSettings(spec: ClusterSpec, node: NodeSpec, members: reado
     const items = [generated, property.value].flatMap((list) => list.split(separator)).map((item) => item.trim());
     own.set(key, { ...property, value: [...new Set(items.filter(Boolean))].join(separator) });
   }
-  return brokerAtStage(spec, node, mergeProperties(derived(spec, node, values), own));
+  return own;
 }
 
 export function memberSettings(spec: ClusterSpec, node: NodeSpec, members: readonly MemberSpec[]): Properties {
   const { paths, ports } = spec;
-  const servers = members.map(({ id, address }): [string, string] => [
-    `server.${id}`,
-    `${formatAddress({ host: address, port: ports.quorum })}:${ports.election}`,
-  ]);
-  const values = {
+  const peerPorts = { quorumPort: ports.quorum, electionPort: ports.election };
+  const member = {
     dataDir: paths.zookeeperData,
     dataLogDir: paths.zookeeperLog,
-    [spec.security ? "secureClientPort" : "clientPort"]: ports.zookeeper,
-    maxClientCnxns: 0,
-    "admin.enableServer": "false",
-    tickTime: 2000,
-    initLimit: 10,
-    syncLimit: spec.engine === "odradek" ? 2 : 5,
-    "autopurge.purgeInterval": 24,
-    ...(spec.engine === "odradek" &&
-      ports.zookeeperMetrics !== undefined && {
-        "metricsProvider.className": PROMETHEUS_PROVIDER,
-        "metricsProvider.httpPort": ports.zookeeperMetrics,
-      }),
-    ...Object.fromEntries(securitySettings(spec, secure.memberSettings(securityDirectory(spec, "zookeeper")))),
-    ...(members.length > 1 && Object.fromEntries(servers)),
+    client: { port: ports.zookeeper },
+    ensemble: members.map(({ id, address }) => ({ id, host: address, ...peerPorts })),
+    metricsPort: spec.engine === "odradek" ? ports.zookeeperMetrics : undefined,
+    settings: node.zookeeperSettings,
   };
-  return memberAtStage(spec, node, mergeProperties(derived(spec, node, values), node.zookeeperSettings));
-}
-
-/** Escapes only what must be, so that the file reads like one that a person wrote. */
-export function propertiesText(properties: Properties): string {
-  const lines = [...properties.values()].map(
-    ({ key, value }) => `${key}=${escapeNonAscii(value.replaceAll("\\", "\\\\")).replace(/^ /, "\\ ")}\n`,
-  );
-  return `# Written by odradek deploy. Its next run undoes any change that is not also made in the cluster file.\n${lines.join("")}`;
+  return memberAtStage(spec, node, nodeSettings({ ...commonSpec(spec, node, "zookeeper"), member }, "member"));
 }

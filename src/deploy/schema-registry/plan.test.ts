@@ -7,7 +7,7 @@ import { must } from "../../lib/assert.ts";
 import { parseClusterFile } from "../cluster-file/load.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { kraftBrokerSettings } from "../kraft/settings.ts";
-import { propertiesText } from "../node-files/settings.ts";
+import { settingsText } from "../../node/config/settings.ts";
 import { readUnitTemplates } from "../node-files/units.ts";
 import { restartOf, type Step } from "../plan/steps.ts";
 import { registryScript, removeRegistryScript, retireScript } from "../roll/scripts.ts";
@@ -84,7 +84,7 @@ test("beside Apache's broker it has programs of its own, which come before the b
 
 test("it finds its broker in a file that Odradek's broker would refuse", async () => {
   const kraft = specOf("registry: true\nengine: apache\ntarball: k.tgz\nkraft: true");
-  const text = propertiesText(kraftBrokerSettings(kraft, node));
+  const text = settingsText("deployed", kraftBrokerSettings(kraft, node));
   const disk = {
     readFile: (path: string) => (path === "s" ? Promise.resolve(Buffer.from(text)) : realDisk.readFile(path)),
   };

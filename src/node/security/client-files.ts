@@ -1,5 +1,5 @@
 import type { KeyAndCertificate } from "../../host/tls/certificates.ts";
-import { escapeNonAscii } from "../../lib/properties.ts";
+import { formatProperties } from "../../lib/properties.ts";
 import { usersOf, type ClusterSecrets } from "./credentials.ts";
 import {
   AUTHORITY_FILE,
@@ -47,12 +47,14 @@ export function clientFiles(setup: ClientSetup, identity: KeyAndCertificate): Se
   const java = [
     ...javaProperties(setup),
     ...zookeeperClientSettings(`${directory}/${ZOOKEEPER_IDENTITY_FILE}`, `${directory}/${AUTHORITY_FILE}`),
-  ].map(([key, value]): Setting => [key, escapeNonAscii(value.replaceAll("\\", "\\\\"))]);
+  ];
+  // librdkafka's format has no escapes.
+  const librdkafka = Object.entries(librdkafkaOptions(setup)).map(([key, value]) => `${key}=${value}\n`);
   return [
     authorityFile(secrets, setup.formerAuthorities),
     identityFile(ZOOKEEPER_IDENTITY_FILE, identity),
-    { name: NAMES.java, text: lines(java), mode: 0o600 },
-    { name: NAMES.librdkafka, text: lines(Object.entries(librdkafkaOptions(setup))), mode: 0o600 },
+    { name: NAMES.java, text: formatProperties(java, ""), mode: 0o600 },
+    { name: NAMES.librdkafka, text: librdkafka.join(""), mode: 0o600 },
     { name: NAMES.kafkajs, text: `${JSON.stringify(kafkajsOptions(setup), undefined, 2)}\n`, mode: 0o600 },
   ];
 }
@@ -93,8 +95,4 @@ export function kafkajsOptions({ secrets, brokers, formerAuthorities = [] }: Cli
     ssl: { ca: [secrets.authority.certificate, ...formerAuthorities] },
     sasl: { mechanism: "plain", username: usersOf(secrets).admin, password: secrets.adminPassword },
   };
-}
-
-function lines(settings: readonly Setting[]): string {
-  return settings.map(([key, value]) => `${key}=${value}\n`).join("");
 }

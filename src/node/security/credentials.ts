@@ -16,7 +16,9 @@ export interface ClusterSecrets {
   readonly userSuffix?: string | undefined;
 }
 
-export function usersOf({ userSuffix = "" }: ClusterSecrets): Readonly<Record<"broker" | "admin", string>> {
+export function usersOf({
+  userSuffix = "",
+}: Pick<ClusterSecrets, "userSuffix">): Readonly<Record<"broker" | "admin", string>> {
   return { broker: BROKER_USER + userSuffix, admin: ADMIN_USER + userSuffix };
 }
 

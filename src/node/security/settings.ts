@@ -4,11 +4,7 @@ import { formatLoginModule } from "../../lib/jaas.ts";
 import { formatProperties } from "../../lib/properties.ts";
 import { ADMIN_USER, BROKER_USER, usersOf, type ClusterSecrets } from "./credentials.ts";
 
-/*
- * A secure node's configuration, in settings that Apache Kafka 2.7.1 and ZooKeeper 3.5.9 read the same way. The
- * settings hold no secret: they point to the files of `nodeSecretFiles` in `directory`, which is absolute and has no
- * `:` or `}`, because those end the path in a config provider's variable.
- */
+/* A secure node's configuration. With `securityIn`, Apache Kafka 2.7.1 and ZooKeeper 3.5.9 read it the same way. */
 
 export type Setting = readonly [key: string, value: string];
 
@@ -44,34 +40,77 @@ export interface Overlap {
   readonly oldEncoderSecret: string;
 }
 
-/** What goes with `listeners` and `advertised.listeners` of the form `SASL_SSL://host:port`. */
-export function brokerSettings(directory: string, logins?: Logins): Setting[] {
+export interface NodeSecurity {
+  readonly identityPath: string;
+  readonly authorityPath: string;
+  /** The path of a SECRETS_FILE, or the passwords themselves for settings that never reach a disk. */
+  readonly secrets: string | Passwords;
+  /** The names of the broker's listeners, if the user has named them. */
+  readonly listeners?: readonly string[] | undefined;
+  readonly logins?: Logins | undefined;
+  /** Selects among the settings, while a running cluster is being secured. */
+  readonly isDue?: (key: string) => boolean;
+}
+
+interface Passwords extends Pick<ClusterSecrets, "brokerPassword" | "adminPassword"> {
+  readonly encoderSecret: string | undefined;
+}
+
+/**
+ * For the files of `nodeSecretFiles`. `directory` is absolute and has no `:` or `}`, because those end the path in a
+ * config provider's variable.
+ */
+export function securityIn(directory: string): NodeSecurity {
+  return {
+    identityPath: `${directory}/${NODE_IDENTITY_FILE}`,
+    authorityPath: `${directory}/${AUTHORITY_FILE}`,
+    secrets: `${directory}/${SECRETS_FILE}`,
+  };
+}
+
+/** What goes with listeners whose protocol is SASL_SSL. */
+export function secureBrokerSettings(security: NodeSecurity): Setting[] {
+  const { identityPath, authorityPath, secrets, listeners, logins } = security;
   const superUsers = new Set([BROKER_USER, ADMIN_USER, ...(logins?.superUsers.toSorted() ?? [])]);
-  const secret = (key: string): string => `\${file:${directory}/${SECRETS_FILE}:${key}}`;
+  const inFile = (key: string): string | undefined =>
+    typeof secrets === "string" ? `\${file:${secrets}:${key}}` : undefined;
+  const given = typeof secrets === "string" ? undefined : secrets;
   const scram = formatLoginModule({ className: MODULE_CLASSES["SCRAM-SHA-512"], options: new Map() });
-  return [
-    ["config.providers", "file"],
-    ["config.providers.file.class", "org.apache.kafka.common.config.provider.FileConfigProvider"],
-    ["security.inter.broker.protocol", SECURE_LISTENER],
+  const modules = {
+    plain: given ? brokerLogin(given) : inFile("jaas"),
+    "scram-sha-256": scram,
+    "scram-sha-512": scram,
+  };
+  return due(security, [
+    ["config.providers", given ? undefined : "file"],
+    ["config.providers.file.class", given ? undefined : "org.apache.kafka.common.config.provider.FileConfigProvider"],
+    ["security.inter.broker.protocol", listeners ? undefined : SECURE_LISTENER],
     ["sasl.mechanism.inter.broker.protocol", "PLAIN"],
     ["sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512"],
-    ["listener.name.sasl_ssl.plain.sasl.jaas.config", secret("jaas")],
-    ["listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config", scram],
-    ["listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config", scram],
-    // Kafka 2.7.1 reads a PEM key from a file only if it is encrypted.
+    ...(listeners ?? [SECURE_LISTENER]).flatMap((name) =>
+      Object.entries(modules).map(
+        ([mechanism, module]) => [`listener.name.${name.toLowerCase()}.${mechanism}.sasl.jaas.config`, module] as const,
+      ),
+    ),
     ["ssl.keystore.type", "PEM"],
-    ["ssl.keystore.key", secret("key")],
-    ["ssl.keystore.certificate.chain", secret("certificate")],
+    // Kafka 2.7.1 reads a PEM key from a file only if it is encrypted.
+    ["ssl.keystore.location", given && identityPath],
+    ["ssl.keystore.key", inFile("key")],
+    ["ssl.keystore.certificate.chain", inFile("certificate")],
     ["ssl.truststore.type", "PEM"],
-    ["ssl.truststore.location", `${directory}/${AUTHORITY_FILE}`],
-    ["password.encoder.secret", secret("encoder")],
-    ...(logins?.hasOldEncoderSecret === true ? [["password.encoder.old.secret", secret("oldEncoder")] as const] : []),
+    ["ssl.truststore.location", authorityPath],
+    ["password.encoder.secret", given?.encoderSecret ?? inFile("encoder")],
+    ["password.encoder.old.secret", logins?.hasOldEncoderSecret === true ? inFile("oldEncoder") : undefined],
     ["authorizer.class.name", "kafka.security.authorizer.AclAuthorizer"],
     ["allow.everyone.if.no.acl.found", "false"],
     ["super.users", [...superUsers].map((name) => `User:${name}`).join(";")],
     ["zookeeper.set.acl", "true"],
-    ...zookeeperClientSettings(`${directory}/${NODE_IDENTITY_FILE}`, `${directory}/${AUTHORITY_FILE}`),
-  ];
+    ...zookeeperClientSettings(identityPath, authorityPath),
+  ]);
+}
+
+function due({ isDue }: NodeSecurity, all: readonly (readonly [string, string | undefined])[]): Setting[] {
+  return all.filter((each): each is Setting => each[1] !== undefined && (isDue?.(each[0]) ?? true));
 }
 
 export function zookeeperClientSettings(identityPath: string, authorityPath: string): Setting[] {
@@ -86,19 +125,19 @@ export function zookeeperClientSettings(identityPath: string, authorityPath: str
 }
 
 /** What goes with `secureClientPort` and `secureClientPortAddress`, which replace the plain `clientPort` keys. */
-export function memberSettings(directory: string): Setting[] {
-  return [
+export function secureMemberSettings(security: NodeSecurity): Setting[] {
+  return due(security, [
     ["serverCnxnFactory", "org.apache.zookeeper.server.NettyServerCnxnFactory"],
     ["sslQuorum", "true"],
     ...["ssl", "ssl.quorum"].flatMap((prefix): Setting[] => [
-      [`${prefix}.keyStore.location`, `${directory}/${NODE_IDENTITY_FILE}`],
-      [`${prefix}.trustStore.location`, `${directory}/${AUTHORITY_FILE}`],
+      [`${prefix}.keyStore.location`, security.identityPath],
+      [`${prefix}.trustStore.location`, security.authorityPath],
     ]),
-  ];
+  ]);
 }
 
-/** The authority's key is not among them. */
-export function nodeSecretFiles(secrets: ClusterSecrets, identity: KeyAndCertificate, overlap?: Overlap): SecureFile[] {
+/** As whom a broker logs in with PLAIN, and whom it accepts. */
+function brokerLogin(secrets: Passwords & Pick<ClusterSecrets, "userSuffix">, overlap?: Overlap): string {
   const { broker, admin } = usersOf(secrets);
   const own = new Map([
     [broker, secrets.brokerPassword],
@@ -108,8 +147,13 @@ export function nodeSecretFiles(secrets: ClusterSecrets, identity: KeyAndCertifi
   const logins = new Map([...own, ...others.toSorted(([a], [b]) => (a < b ? -1 : 1))]);
   const user = overlap?.user ?? broker;
   const accepted = [...logins].map(([name, password]): Setting => [`user_${name}`, password]);
+  return plainLogin(user, logins.get(user) ?? "", accepted);
+}
+
+/** The authority's key is not among them. */
+export function nodeSecretFiles(secrets: ClusterSecrets, identity: KeyAndCertificate, overlap?: Overlap): SecureFile[] {
   const values = {
-    jaas: plainLogin(user, logins.get(user) ?? "", accepted),
+    jaas: brokerLogin(secrets, overlap),
     key: identity.key,
     certificate: identity.certificate,
     encoder: (overlap ?? secrets).encoderSecret,

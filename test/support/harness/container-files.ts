@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { prepareDirectory, writeConfig } from "../../../src/cli/container/files.ts";
+import { writeConfig } from "../../../src/cli/container/files.ts";
 import type { Machine } from "../../../src/container/machine.ts";
 import { translate } from "../../../src/container/translate.ts";
 import { settingLines, type Files } from "./file-listing.ts";
@@ -22,8 +22,7 @@ export function containerFiles(
     ...machine,
     environment: { ...machine.environment, ODRADEK_RUN_DIR: run },
   });
-  prepareDirectory(`${run}/config`);
-  for (const server of [plan.broker, plan.member]) if (server !== undefined) writeConfig(server);
+  writeConfig(plan);
   const files = readdirSync(run, { recursive: true, encoding: "utf8" })
     .filter((name) => statSync(join(run, name)).isFile())
     .toSorted()

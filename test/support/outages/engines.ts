@@ -1,7 +1,8 @@
 import { cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseClusterFile } from "../../../src/deploy/cluster-file/load.ts";
-import { brokerSettings, memberSettings, propertiesText } from "../../../src/deploy/node-files/settings.ts";
+import { brokerSettings, memberSettings } from "../../../src/deploy/node-files/settings.ts";
+import { settingsText } from "../../../src/node/config/settings.ts";
 import { must } from "../../../src/lib/assert.ts";
 import { SERVER_PROPERTIES, ZOOKEEPER_PROPERTIES } from "../../servers/guide-files.ts";
 import { succeed } from "../../servers/shell.ts";
@@ -39,8 +40,8 @@ function installOdradek(server: Server): Commands {
   const node = must(spec.nodes[server.id - 1], "the node");
   const [member, broker] = writeFiles(
     server,
-    propertiesText(memberSettings(spec, node, spec.nodes)),
-    propertiesText(brokerSettings(spec, node, spec.nodes)),
+    settingsText("deployed", memberSettings(spec, node, spec.nodes)),
+    settingsText("deployed", brokerSettings(spec, node, spec.nodes)),
   );
   return {
     member: [join(packageRoot, "bin/zookeeper-server-start.sh"), member],
