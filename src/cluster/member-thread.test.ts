@@ -24,7 +24,7 @@ test("logs an uncaught error of the member's thread", async () => {
   const error = vi.fn();
   const log = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error, child: () => log };
   const member = await MemberThread.start(log, { zookeeperProperties: "" });
-  await member.stop();
+  await member.close();
   expect(await member.ended).toBe(1);
   expect(error).toHaveBeenCalledExactlyOnceWith("ZooKeeper member thread failed", {
     error: expect.objectContaining({ message: "out of luck" }) as Error,

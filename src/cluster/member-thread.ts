@@ -52,6 +52,8 @@ export class MemberThread implements Observed {
   /** Pending `setFaults` calls, oldest first. */
   readonly #settingFaults: (() => void)[] = [];
   #over = false;
+  /** Whether its end has been asked for. */
+  isClosing = false;
 
   private constructor(worker: Worker) {
     this.#worker = worker;
@@ -110,7 +112,8 @@ export class MemberThread implements Observed {
   }
 
   /** Everything acknowledged is on disk when this resolves. */
-  async stop(): Promise<void> {
+  async close(): Promise<void> {
+    this.isClosing = true;
     this.#worker.postMessage("stop", []);
     await this.ended;
   }

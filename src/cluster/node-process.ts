@@ -5,11 +5,11 @@ import { must } from "../lib/assert.ts";
 import { errorText, toError } from "../lib/error.ts";
 import { printable } from "../lib/printable.ts";
 import { ObservedBroker } from "../node/observed-broker.ts";
+import { runNode, type RunningNode } from "../node/run-node.ts";
 import { NO_HOST_FAULTS, type FaultState } from "./faults/fault-state.ts";
 import type { NodeFaults } from "./faults/node-faults.ts";
 import { MemberThread } from "./member-thread.ts";
 import { WITH_FAULTS, type NodeCommand, type NodeReport } from "./node-messages.ts";
-import { Startup } from "../node/startup.ts";
 
 /**
  * A node's process: a broker in the main thread and a ZooKeeper member in a worker. It stops when the channel to its
@@ -20,11 +20,10 @@ const host = realHost({ logLevel: logLevelOf(process.env), foldsLogLines: true }
 const SAME_SIGNAL_MS = 100;
 /** How long a stopping node may still take after it loses its supervisor. */
 const ABANDONED_MS_MAX = 5000;
+let node: RunningNode<MemberThread, ObservedBroker> | undefined;
+/** Set once it runs. */
 let member: MemberThread | undefined;
-let startup: Startup<ObservedBroker> | undefined;
-/** Set by the first request to stop; later requests wait for the same promise. */
-let brokerStopped: Promise<void> | undefined;
-let memberStopped: Promise<void> | undefined;
+let isStopping = false;
 /** The supervisor is stopping the nodes one by one. */
 let commanded = false;
 /** Only in a node of `startCluster()` or `odradek up --faults`. */
@@ -37,36 +36,21 @@ function report(said: NodeReport, sent: () => void = () => undefined): void {
   else sent();
 }
 
-function stopBroker(handOver: boolean): Promise<void> {
-  return (brokerStopped ??= startup?.abort().then((broker) => broker?.stop({ handOver })) ?? Promise.resolve());
-}
-
-function stopMember(): Promise<void> {
-  return (memberStopped ??= member?.stop() ?? Promise.resolve());
-}
-
 /** Stops and exits, whatever command came before. */
 function stop(handOver: boolean): void {
-  if (startup === undefined) process.exit(0);
+  if (node === undefined || member === undefined) process.exit(0);
+  isStopping = true;
   faults?.clear();
-  if (faults !== undefined) void member?.setFaults(NO_HOST_FAULTS);
-  stopBroker(handOver)
-    .then(stopMember)
-    .then(() => process.exit(0), fail);
+  if (faults !== undefined) void member.setFaults(NO_HOST_FAULTS);
+  node.stop(handOver).then(() => process.exit(0), fail);
 }
 
 function fail(thrown: unknown): void {
   const error = toError(thrown);
   const message = printable(errorText(error));
   host.log.error("Node is exiting after an error", { error });
-  brokerStopped ??= Promise.resolve();
+  isStopping = true;
   report({ kind: "failed", message }, () => process.exit(1));
-}
-
-/** Exits when the member's thread ends; the log has the reason. */
-async function endWith(thread: MemberThread): Promise<void> {
-  const code = await thread.ended;
-  if (brokerStopped === undefined) process.exit(code === 0 ? 1 : code);
 }
 
 // systemd and pkill signal the supervisor too, so wait briefly for its command.
@@ -81,18 +65,16 @@ process.on("SIGINT", () => undefined);
 process.on("disconnect", () => {
   if (faults?.state.isDisposable === true) process.exit(0);
   // A controlled shutdown in progress would wait a long time for brokers that are now stopping.
-  if (brokerStopped !== undefined) setTimeout(() => process.exit(1), ABANDONED_MS_MAX);
+  if (isStopping) setTimeout(() => process.exit(1), ABANDONED_MS_MAX);
   stop(false);
 });
 process.on("message", (command: NodeCommand) => {
   if (command.kind === "set faults") return void (mode === WITH_FAULTS && setFaults(command.state));
   commanded = true;
   if (command.kind === "await commands") return;
-  if (command.kind === "stop broker") stopBroker(command.handOver).then(() => report({ kind: "broker stopped" }), fail);
-  else
-    stopBroker(false)
-      .then(stopMember)
-      .then(() => process.exit(0), fail);
+  if (command.kind === "stop member") return stop(false);
+  isStopping = true;
+  Promise.resolve(node?.stopBroker(command.handOver)).then(() => report({ kind: "broker stopped" }), fail);
 });
 
 /** The first call starts the node. Later ones wait until there is a member to pass the faults on to. */
@@ -112,22 +94,26 @@ function setFaults(state: FaultState): void {
 
 /** Resolves when the member runs and the broker has begun to start. */
 async function start(): Promise<void> {
-  member = await MemberThread.start(host.log, {
-    zookeeperProperties: must(zookeeperProperties, "the path of zookeeper.properties"),
-    faults: faults?.state.host,
+  if (isStopping) return;
+  const configPath = must(serverProperties, "the path of server.properties");
+  node = runNode({
+    member: () =>
+      MemberThread.start(host.log, {
+        zookeeperProperties: must(zookeeperProperties, "the path of zookeeper.properties"),
+        faults: faults?.state.host,
+      }),
+    broker: (thread, signal) =>
+      ObservedBroker.start(faults?.host ?? host, configPath, [], [thread], signal, faults?.wrapRoutes),
   });
-  void endWith(member);
-  if (brokerStopped !== undefined) return;
-  const [configPath, others] = [must(serverProperties, "the path of server.properties"), [member]];
-  startup = new Startup((signal) =>
-    ObservedBroker.start(faults?.host ?? host, configPath, [], others, signal, faults?.wrapRoutes),
-  );
-  startup.server.then(() => brokerStopped === undefined && report({ kind: "serving" }), failStart);
+  node.broker.then(() => isStopping || report({ kind: "serving" }), failStart);
+  member = await node.member;
+  // The log has the reason.
+  void member.ended.then((code) => isStopping || process.exit(code === 0 ? 1 : code));
 }
 
 function failStart(thrown: unknown): void {
   // A start may fail because the other nodes are already stopping.
-  if (brokerStopped === undefined) fail(thrown);
+  if (!isStopping) fail(thrown);
 }
 
 if (mode !== WITH_FAULTS) start().catch(failStart);

@@ -1,7 +1,7 @@
 import process from "node:process";
 import { getHeapStatistics } from "node:v8";
 import { MemberThread } from "../../cluster/member-thread.ts";
-import { hostClientTest, withHostAddresses, type Network } from "../../container/host-clients.ts";
+import { hostClientTest, withHostAddresses } from "../../container/host-clients.ts";
 import { HOST_LISTENER } from "../../container/listeners.ts";
 import { translate, type BrokerPlan, type ContainerPlan } from "../../container/translate.ts";
 import type { Logger } from "../../host/log.ts";
@@ -12,9 +12,9 @@ import { loadBrokerConfig, type LoadedBroker } from "../../kafka/config/load.ts"
 import { clientTlsOf } from "../../kafka/security/tls/client-properties.ts";
 import type { Address } from "../../lib/address.ts";
 import { toError } from "../../lib/error.ts";
-import type { Observed } from "../../node/metrics-endpoint.ts";
 import { ObservedBroker } from "../../node/observed-broker.ts";
 import { ObservedMember } from "../../node/observed-member.ts";
+import { runNode } from "../../node/run-node.ts";
 import { listenForRegistry, pemOf } from "../../registry/listener.ts";
 import { DEFAULT_TOPIC } from "../../registry/messages.ts";
 import { loadMemberConfig } from "../../zookeeper/config/load.ts";
@@ -57,18 +57,39 @@ export async function runContainer(signal: AbortSignal): Promise<Running> {
     return signal.aborted ? "it is stopping" : isStarted ? undefined : "it is starting";
   });
   const stops: Parts["stops"] = [];
+  const { broker } = plan;
+  const node = runNode({
+    member: () => startMember(host, plan, checks),
+    async broker(member) {
+      if (broker === undefined || loaded === undefined) return undefined;
+      if (broker.scramUsers.length > 0) await storeScramUsers(host, loaded, broker.scramUsers);
+      const { path, sharedListener: shared } = broker;
+      return ObservedBroker.start(
+        { ...host, log: brokerLog(host.log, broker) },
+        path,
+        [],
+        member instanceof MemberThread ? [member] : [],
+        signal,
+        (routes) => (shared === undefined ? routes : withHostAddresses(routes, shared, hostClientTest(network))),
+      );
+    },
+  });
   const stop = async (): Promise<void> => {
     for (const each of stops.splice(0).toReversed()) await each();
+    await node.stop(true);
     log.info("Stopped");
   };
   try {
-    const others = await startMember(host, plan, { checks, stops, signal });
-    if (plan.broker !== undefined && loaded !== undefined)
-      await startBroker(host, { ...plan.broker, loaded, others, network }, plan.runDirectory, {
-        checks,
-        stops,
-        signal,
-      });
+    const running = (await node.broker)?.broker;
+    if (running !== undefined && broker !== undefined && loaded !== undefined) {
+      checks.push(() => running.unready && `the broker: ${running.unready}`);
+      await serveBeside(
+        host,
+        running,
+        { ...broker, loaded, runDirectory: plan.runDirectory },
+        { checks, stops, signal },
+      );
+    }
   } catch (error) {
     await stop();
     throw error;
@@ -80,7 +101,7 @@ export async function runContainer(signal: AbortSignal): Promise<Running> {
 interface Parts {
   /** Each says why its part is not ready. */
   readonly checks: (() => Promise<string | undefined> | string | undefined)[];
-  /** They run last to first. */
+  /** Of what runs beside the broker. They run last to first. */
   readonly stops: (() => Promise<void>)[];
   readonly signal: AbortSignal;
 }
@@ -100,54 +121,38 @@ async function prepare(host: RealHost, plan: ContainerPlan): Promise<LoadedBroke
 }
 
 /** Beside a broker the member has a thread of its own, and the broker's endpoint serves its metrics. */
-async function startMember(host: RealHost, plan: ContainerPlan, { checks, stops }: Parts): Promise<Observed[]> {
-  if (plan.member === undefined) return [];
+async function startMember(
+  host: RealHost,
+  plan: ContainerPlan,
+  checks: Parts["checks"],
+): Promise<ObservedMember | MemberThread | undefined> {
+  if (plan.member === undefined) return undefined;
   const explain = (reason: string | undefined): string | undefined => reason && `the member: ${reason}`;
   if (plan.broker === undefined) {
     const observed = await ObservedMember.start(host, plan.member.path, undefined, () => true);
     checks.push(() => explain(observed.member.unready));
-    stops.push(() => observed.close());
-    return [];
+    return observed;
   }
   const thread = await MemberThread.start(host.log, {
     zookeeperProperties: plan.member.path,
     logStyle: logStyleOf(process.env, 1),
     areWarningsLogged: true,
   });
-  let isStopping = false;
-  void thread.ended.then((code) => isStopping || process.exit(code === 0 ? 1 : code));
+  void thread.ended.then((code) => thread.isClosing || process.exit(code === 0 ? 1 : code));
   checks.push(async () => explain((await thread.observe()).unready));
-  stops.push(() => {
-    isStopping = true;
-    return thread.stop();
-  });
-  return [thread];
+  return thread;
 }
 
-interface BrokerStart extends BrokerPlan {
-  readonly loaded: LoadedBroker;
-  readonly others: readonly Observed[];
-  readonly network: Network;
-}
-
-async function startBroker(host: RealHost, plan: BrokerStart, runDirectory: string, parts: Parts): Promise<void> {
-  const { loaded, sharedListener } = plan;
-  const { checks, stops, signal } = parts;
+/** Creates the declared topics, and serves the schema registry and the console. */
+async function serveBeside(
+  host: RealHost,
+  broker: Broker,
+  plan: BrokerPlan & { readonly loaded: LoadedBroker; readonly runDirectory: string },
+  { checks, stops, signal }: Parts,
+): Promise<void> {
+  const { loaded, runDirectory } = plan;
   const log = host.log.child("container");
-  if (plan.scramUsers.length > 0) await storeScramUsers(host, loaded, plan.scramUsers);
-  const observed = await ObservedBroker.start(
-    { ...host, log: brokerLog(host.log, plan) },
-    plan.path,
-    [],
-    plan.others,
-    signal,
-    (routes) =>
-      sharedListener === undefined ? routes : withHostAddresses(routes, sharedListener, hostClientTest(plan.network)),
-  );
-  checks.push(() => observed.broker.unready && `the broker: ${observed.broker.unready}`);
-  stops.push(() => observed.stop({ handOver: true }));
-
-  const { bootstrap, nodeProperties } = ownAccess(loaded, observed.broker);
+  const { bootstrap, nodeProperties } = ownAccess(loaded, broker);
   if (plan.topics.length > 0) {
     let unready: string | undefined = "the declared topics are being created";
     checks.push(() => unready);

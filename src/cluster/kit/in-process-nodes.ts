@@ -5,7 +5,9 @@ import { realLogger } from "../../host/real/log.ts";
 import type { Broker } from "../../kafka/broker/broker.ts";
 import { loadBrokerConfig } from "../../kafka/config/load.ts";
 import { must } from "../../lib/assert.ts";
+import { settled } from "../../lib/error.ts";
 import { startLoadedBroker } from "../../node/kafka-broker.ts";
+import { runNode, type RunningNode } from "../../node/run-node.ts";
 import { startZooKeeperMember, type ZooKeeperMember } from "../../node/zookeeper-member.ts";
 import type { FaultState } from "../faults/fault-state.ts";
 import { NodeFaults } from "../faults/node-faults.ts";
@@ -14,16 +16,12 @@ import { LOG_LINES_MAX, type Nodes } from "./nodes.ts";
 
 const LOG_LINE_CHARS_MAX = 8192;
 
-interface Servers {
-  readonly broker: Broker;
-  readonly member: ZooKeeperMember;
-}
-
 /** One run of a node. */
 interface Run {
   readonly faults: NodeFaults<RealHost>;
-  readonly abort: AbortController;
-  readonly started: Promise<Servers>;
+  readonly node: RunningNode<ZooKeeperMember, Broker>;
+  readonly started: Promise<unknown>;
+  isServing?: boolean;
   stopped?: Promise<void>;
 }
 
@@ -60,15 +58,7 @@ export class InProcessNodes implements Nodes {
   async stopNode(id: number, handOver: boolean): Promise<void> {
     const run = this.#runs.get(id);
     if (run === undefined) return;
-    const stop = async (): Promise<void> => {
-      const servers = await serversOf(run);
-      try {
-        await servers?.broker.stop({ handOver });
-      } finally {
-        await servers?.member.close();
-      }
-    };
-    await (run.stopped ??= stop().finally(() => this.#forget(id, run)));
+    await (run.stopped ??= run.node.stop(handOver).finally(() => this.#forget(id, run)));
   }
 
   updateFaults(): Promise<void> {
@@ -91,22 +81,37 @@ export class InProcessNodes implements Nodes {
   /** Brokers first: they need their members to leave the cluster. */
   async #stopAll(isClean: boolean): Promise<void> {
     const runs = [...this.#runs];
-    const settled = await Promise.all(runs.map(async ([, run]) => run.stopped ?? serversOf(run)));
-    const all = settled.filter((servers) => servers !== undefined);
-    const hasQuorum = all.length * 2 > this.#nodes.length;
-    for (const [at, { broker }] of all.entries())
-      await broker.stop({ handOver: isClean && hasQuorum && at < all.length - 1 });
-    await Promise.all(all.map(({ member }) => member.close()));
-    for (const [id, run] of runs) this.#forget(id, run);
+    const serving = runs.map(([, run]) => run).filter((run) => run.isServing === true && run.stopped === undefined);
+    const others = runs.map(([, run]) => run).filter((run) => !serving.includes(run));
+    await Promise.all(others.map((run) => run.stopped ?? run.node.stopBroker(false)));
+    const hasQuorum = serving.length * 2 > this.#nodes.length;
+    for (const [at, { node }] of serving.entries())
+      await node.stopBroker(isClean && hasQuorum && at < serving.length - 1);
+    await Promise.all(runs.map(([id]) => this.stopNode(id, false)));
   }
 
   #launch(id: number): Run {
     const faults = new NodeFaults(this.#hostOf(id), this.#faultsOf(id));
-    const abort = new AbortController();
-    const started = startServers(must(this.#nodes[id - 1], `node ${id}`), faults, abort.signal);
-    const run = { faults, abort, started };
+    const { host, wrapRoutes } = faults;
+    const { serverProperties, zookeeperProperties } = must(this.#nodes[id - 1], `node ${id}`);
+    const node = runNode(
+      {
+        member: () => startZooKeeperMember(host, zookeeperProperties),
+        broker: async (_, signal) =>
+          startLoadedBroker(host, await loadBrokerConfig(host.disk, serverProperties, []), signal, wrapRoutes),
+      },
+      Infinity,
+    );
+    const started = node.broker.then(
+      () => (run.isServing = true),
+      async (error: unknown) => {
+        // A stop meets the same error.
+        if (this.#runs.get(id) === run) await settled(this.stopNode(id, false));
+        throw error;
+      },
+    );
+    const run: Run = { faults, node, started };
     this.#runs.set(id, run);
-    started.catch(() => this.#forget(id, run));
     return run;
   }
 
@@ -124,26 +129,5 @@ export class InProcessNodes implements Nodes {
     // A fatal error ends the test's process, so the host's own logger prints it.
     const host = realHost({ logLevel: "error" });
     return { ...host, log: realLogger({ level: logLevelOf(process.env), destination: { write } }) };
-  }
-}
-
-/** Interrupts a start that is in progress. */
-function serversOf({ abort, started }: Run): Promise<Servers | undefined> {
-  abort.abort();
-  return started.catch(() => undefined);
-}
-
-async function startServers(
-  { serverProperties, zookeeperProperties }: NodePaths,
-  { host, wrapRoutes }: NodeFaults<RealHost>,
-  signal: AbortSignal,
-): Promise<Servers> {
-  const member = await startZooKeeperMember(host, zookeeperProperties);
-  try {
-    const loaded = await loadBrokerConfig(host.disk, serverProperties, []);
-    return { member, broker: await startLoadedBroker(host, loaded, signal, wrapRoutes) };
-  } catch (error) {
-    await member.close();
-    throw error;
   }
 }
