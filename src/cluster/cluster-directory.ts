@@ -11,7 +11,7 @@ import { realDisk } from "../host/real/disk.ts";
 import { loadBrokerConfig, type LoadedBroker } from "../kafka/config/load.ts";
 import { formatAddress, type Address } from "../lib/address.ts";
 import { must } from "../lib/assert.ts";
-import { errorCode, OperationalError, toError, UsageError } from "../lib/error.ts";
+import { errorCode, ignoreCodes, OperationalError, toError, UsageError } from "../lib/error.ts";
 import { decodeProperties, placeOf, quoteProperty, type Properties } from "../lib/properties.ts";
 import { decodeText } from "../lib/text-file.ts";
 import { loadMemberConfig } from "../zookeeper/config/load.ts";
@@ -385,7 +385,8 @@ function checkDistinct(nodes: readonly ReadNode[]): void {
 /** The files of a copied or moved cluster directory still name the old one, whose data it would use. */
 async function checkNotMoved(node: Omit<ReadNode, "broker">, broker?: LoadedBroker): Promise<void> {
   const { member } = node;
-  const real = (path: string): Promise<string> => realpath(path).catch(() => path);
+  const real = async (path: string): Promise<string> =>
+    (await realpath(path).catch(ignoreCodes("ENOENT", "ENOTDIR", "EACCES"))) ?? path;
   const home = await real(node.directory);
   const check = async (path: string, place: string): Promise<void> => {
     const name = nodeDirectories.find((each) => path.endsWith(`/node-${node.id}/${each}`));

@@ -4,7 +4,7 @@ import { USER_FILE_BYTES_MAX } from "../host/disk.ts";
 import type { FileLock } from "../host/disk.ts";
 import { realDisk } from "../host/real/disk.ts";
 import { resolveVariables } from "../lib/config/providers.ts";
-import { errorCode, OperationalError, toError } from "../lib/error.ts";
+import { errorCode, ignoreCodes, OperationalError, toError } from "../lib/error.ts";
 import { decodeProperties, placeOf, quoteProperty, type Properties, type Property } from "../lib/properties.ts";
 
 /**
@@ -86,7 +86,7 @@ async function insideOf(
   for (const name of names.map((each) => each.trim()).filter((each) => each !== "")) {
     const path = resolve(node[0] ?? "", name);
     // A path that does not exist is checked as written.
-    const real = await realpath(path).catch(() => undefined);
+    const real = await realpath(path).catch(ignoreCodes("ENOENT", "ENOTDIR"));
     if (!node.some((directory) => (real ?? path).startsWith(`${directory}/`))) {
       throw new OperationalError(
         "ERR_FRESH",

@@ -1,8 +1,8 @@
 import { existsSync } from "node:fs";
-import { readFile, stat } from "node:fs/promises";
+import { stat } from "node:fs/promises";
 import { basename } from "node:path";
 import process from "node:process";
-import { listedProcess, openFiles, processEntries, type ListedProcess } from "./processes.ts";
+import { ignoreHidden, listedProcess, openFiles, processEntries, procText, type ListedProcess } from "./processes.ts";
 
 export interface ClusterPids {
   /** The supervisor's process. */
@@ -45,13 +45,13 @@ async function holdsLock(entry: string, lockPath: string): Promise<boolean> {
     if (!(await isSameFile(`/proc/${entry}/fd/${descriptor}`, lockPath))) continue;
     // Some sandboxes list no locks, and there the open file has to suffice.
     if (!existsSync("/proc/locks")) return true;
-    const info = await readFile(`/proc/${entry}/fdinfo/${descriptor}`, "latin1").catch(() => "");
+    const info = await procText(`${entry}/fdinfo/${descriptor}`);
     if (/^lock:.* WRITE /m.test(info)) return true;
   }
   return false;
 }
 
 async function isSameFile(...paths: readonly [string, string]): Promise<boolean> {
-  const [one, other] = await Promise.all(paths.map((path) => stat(path, { bigint: true }).catch(() => undefined)));
+  const [one, other] = await Promise.all(paths.map((path) => stat(path, { bigint: true }).catch(ignoreHidden)));
   return one !== undefined && one.dev === other?.dev && one.ino === other.ino;
 }

@@ -1,11 +1,10 @@
-import { readFile } from "node:fs/promises";
 import { isIPv4, isIPv6 } from "node:net";
 import { isWildcardAddress } from "../host/net.ts";
 import { realNetwork } from "../host/real/net.ts";
 import { errorCode, OperationalError, toError } from "../lib/error.ts";
 import { hideSecrets } from "../lib/secrets.ts";
 import type { Listen } from "./layout.ts";
-import { listedProcess, openFiles, processEntries } from "./processes.ts";
+import { listedProcess, openFiles, processEntries, procText } from "./processes.ts";
 
 export interface TakenPort extends Listen {
   /** Undefined if the system does not show it to this user. */
@@ -76,9 +75,7 @@ export interface TcpSocket {
 
 async function readSockets(): Promise<TcpSocket[]> {
   if (process.platform !== "linux") return [];
-  const texts = await Promise.all(
-    ["/proc/net/tcp", "/proc/net/tcp6"].map((path) => readFile(path, "latin1").catch(() => "")),
-  );
+  const texts = await Promise.all(["net/tcp", "net/tcp6"].map(procText));
   return texts.flatMap(parseSockets);
 }
 
@@ -148,8 +145,8 @@ async function ownersOf(inodes: ReadonlySet<number>): Promise<ReadonlyMap<number
 const COMMAND_LENGTH_MAX = 80;
 
 async function commandOf(entry: string): Promise<string> {
-  const text = await readFile(`/proc/${entry}/cmdline`, "utf8").catch(() => "");
-  const name = text === "" ? await readFile(`/proc/${entry}/comm`, "utf8").catch(() => "") : text;
+  const text = await procText(`${entry}/cmdline`);
+  const name = text === "" ? await procText(`${entry}/comm`) : text;
   // NUL separates the arguments.
   const line = hideSecrets(name.replace(/[\p{Cc}\s]+/gu, " ").trim());
   if (line === "") return "unknown command";

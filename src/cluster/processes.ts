@@ -1,4 +1,5 @@
 import { readdir, readFile, readlink } from "node:fs/promises";
+import { ignoreCodes } from "../lib/error.ts";
 
 /** The processes that /proc lists. Those of other users hide their files. Source: proc(5), pid_namespaces(7). */
 
@@ -14,8 +15,16 @@ export interface ListedProcess {
   readonly sameNamespace: boolean;
 }
 
+/** There may be no /proc, and a process may have exited or be another user's. */
+export const ignoreHidden = ignoreCodes("ENOENT", "ESRCH", "EINVAL", "EACCES", "EPERM");
+
+/** A file below /proc; empty if it is hidden. */
+export async function procText(path: string): Promise<string> {
+  return (await readFile(`/proc/${path}`, "utf8").catch(ignoreHidden)) ?? "";
+}
+
 export async function processEntries(): Promise<string[]> {
-  return (await readdir("/proc").catch(() => [])).filter((name) => /^[0-9]+$/.test(name));
+  return ((await readdir("/proc").catch(ignoreHidden)) ?? []).filter((name) => /^[0-9]+$/.test(name));
 }
 
 /** Undefined if the process has exited. */
@@ -37,11 +46,11 @@ interface Identity {
 }
 
 async function identity(entry: string): Promise<Identity | undefined> {
-  const status = await readFile(`/proc/${entry}/status`, "latin1").catch(() => "");
+  const status = await procText(`${entry}/status`);
   const field = (name: string): string | undefined => new RegExp(`^${name}:\\s+(.+)$`, "m").exec(status)?.[1];
   const pids = (field("NSpid") ?? field("Pid"))?.split(/\s+/).map(Number);
   if (pids === undefined) return undefined;
-  const namespace = await readlink(`/proc/${entry}/ns/pid`).catch(() => "");
+  const namespace = (await readlink(`/proc/${entry}/ns/pid`).catch(ignoreHidden)) ?? "";
   return { pids, parentEntry: field("PPid") ?? "", namespace };
 }
 
@@ -54,9 +63,9 @@ export interface OpenFile {
 export async function openFiles(entry: string): Promise<OpenFile[]> {
   const directory = `/proc/${entry}/fd`;
   return Promise.all(
-    (await readdir(directory).catch(() => [])).map(async (descriptor) => ({
+    ((await readdir(directory).catch(ignoreHidden)) ?? []).map(async (descriptor) => ({
       descriptor,
-      target: await readlink(`${directory}/${descriptor}`).catch(() => ""),
+      target: (await readlink(`${directory}/${descriptor}`).catch(ignoreHidden)) ?? "",
     })),
   );
 }

@@ -11,7 +11,7 @@ import { peerCertificate } from "../host/tls/peer-certificate.ts";
 import { clientSecurityOf } from "../kafka/client/security-properties.ts";
 import type { ClientSecurity } from "../kafka/client/security.ts";
 import { formatAddress } from "../lib/address.ts";
-import { errorCode, OperationalError } from "../lib/error.ts";
+import { errorCode, ignoreOperational, OperationalError } from "../lib/error.ts";
 import { decodeProperties } from "../lib/properties.ts";
 import { clientFiles, clientPaths, ZOOKEEPER_IDENTITY_FILE, type ClientSetup } from "../node/security/client-files.ts";
 import { createSecrets, issueIdentity, RENEWAL_MS, type ClusterSecrets } from "../node/security/credentials.ts";
@@ -95,7 +95,9 @@ async function namesOf(hosts: readonly string[]): Promise<string[]> {
   const others = [...new Set(hosts)].filter(
     (host) => host !== "" && !isWildcardAddress(host) && !LOOPBACK.includes(host),
   );
-  const found = await Promise.all(others.map((host) => lookup(host, { all: true }).catch(() => [])));
+  const found = await Promise.all(
+    others.map(async (host) => (await lookup(host, { all: true }).catch(ignoreOperational)) ?? []),
+  );
   return [...LOOPBACK, ...others, ...found.flat().map(({ address }) => address)].map((name) => name.replace(/%.*/, ""));
 }
 

@@ -1,27 +1,29 @@
 import { realpath, stat, statfs } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { DirectoryFacts } from "../../admin/doctor/facts.ts";
+import { ignoreOperational } from "../../lib/error.ts";
 import { missingMountOf, type Unit } from "./systemd.ts";
 
 const TEMPORARY = /^(\/private)?(\/var)?\/tmp(\/|$)/;
 const TMPFS_MAGIC = 0x0102_1994;
 const WRITABLE_BY_OTHERS = 0o022;
 
-/** `path` is absolute. A directory that does not exist yet is judged by its nearest parent that does. */
+/** `path` is absolute. A directory that is missing, or that the system fails to show, is judged by its nearest parent. */
 export async function directoryFacts(key: string, path: string, user: Unit["user"]): Promise<DirectoryFacts> {
   let nearest = path;
-  let status = await stat(nearest).catch(() => undefined);
+  let status = await stat(nearest).catch(ignoreOperational);
   while (status === undefined && nearest !== dirname(nearest)) {
     nearest = dirname(nearest);
-    status = await stat(nearest).catch(() => undefined);
+    status = await stat(nearest).catch(ignoreOperational);
   }
-  const disk = await statfs(nearest).catch(() => undefined);
+  const disk = await statfs(nearest).catch(ignoreOperational);
   const isDenied = status !== undefined && status.uid !== user?.uid && (status.mode & WRITABLE_BY_OTHERS) === 0;
   return {
     key,
     path,
     exists: nearest === path,
-    isTemporary: TEMPORARY.test(await realpath(nearest).catch(() => nearest)) || disk?.type === TMPFS_MAGIC,
+    isTemporary:
+      TEMPORARY.test((await realpath(nearest).catch(ignoreOperational)) ?? nearest) || disk?.type === TMPFS_MAGIC,
     space:
       disk === undefined || status === undefined || disk.blocks === 0
         ? undefined

@@ -8,7 +8,7 @@ import { openFileLimit } from "../../host/real/descriptors.ts";
 import type { BrokerConfig } from "../../kafka/config/broker-config.ts";
 import { parseMetaProperties } from "../../kafka/config/meta-properties.ts";
 import { listEntries, needsOperator, type SetAsideEntry } from "../../kafka/log/set-aside/entry.ts";
-import { errorCode, OperationalError } from "../../lib/error.ts";
+import { errorCode, ignoreOperational, OperationalError } from "../../lib/error.ts";
 import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
 import { directoryFacts } from "./directories.ts";
 import { memberClientAddress, ownMemberState } from "../../node/installed/client.ts";
@@ -77,7 +77,7 @@ async function serviceFacts<Config, Settings>(
 
 /** A directory that this user cannot read shows nothing. */
 async function setAsideIn({ disk }: Host, logDirectory: string): Promise<SetAsideEntry[]> {
-  return (await listEntries(disk, logDirectory).catch(() => [])).filter(needsOperator);
+  return ((await listEntries(disk, logDirectory).catch(ignoreOperational)) ?? []).filter(needsOperator);
 }
 
 function memberDirectories({ dataDir, dataLogDir }: MemberConfig): Directory[] {
@@ -111,7 +111,7 @@ async function memberSettings(config: MemberConfig, { host, timeoutMs, absolute 
     listensOnAll: config.quorumListenOnAllIPs,
     client,
     // A store that can't be used is among the security facts.
-    state: client && (await ownMemberState(host, config, localAddress(client), timeoutMs).catch(() => undefined)),
+    state: client && (await ownMemberState(host, config, localAddress(client), timeoutMs).catch(ignoreOperational)),
   };
 }
 

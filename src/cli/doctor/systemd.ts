@@ -5,6 +5,7 @@ import { basename, resolve } from "node:path";
 import { promisify } from "node:util";
 import type { UnitFacts } from "../../admin/doctor/facts.ts";
 import { missingMount } from "../../admin/doctor/mounts.ts";
+import { ignoreCodes, ignoreOperational, isError } from "../../lib/error.ts";
 
 export interface Unit extends UnitFacts {
   /** The words of ExecStart. */
@@ -24,9 +25,18 @@ const START_SCRIPT = /(kafka|zookeeper)-server-start|zkServer\.sh/;
 const PROPERTIES = "Id,UnitFileState,ActiveState,NeedDaemonReload,LimitNOFILE,User,WorkingDirectory,ExecStart";
 const COMMAND_TIMEOUT_MS = 10_000;
 
+/** A unit may be a dangling link or a directory, or only for root to read. */
+const ignoreUnreadable = ignoreCodes("ENOENT", "ENOTDIR", "EISDIR", "ELOOP", "EACCES", "EPERM");
+const namesIn = async (path: string): Promise<string[]> => (await readdir(path).catch(ignoreUnreadable)) ?? [];
+const textOf = async (path: string): Promise<string> => (await readFile(path, "utf8").catch(ignoreUnreadable)) ?? "";
+
+/** Undefined if the command is missing, fails or takes too long. */
 async function output(command: string, ...args: string[]): Promise<string | undefined> {
-  const finished = await promisify(execFile)(command, args, { timeout: COMMAND_TIMEOUT_MS }).catch(() => undefined);
-  return finished?.stdout;
+  try {
+    return (await promisify(execFile)(command, args, { timeout: COMMAND_TIMEOUT_MS })).stdout;
+  } catch (error) {
+    return isError(error) && "cmd" in error ? undefined : ignoreOperational(error);
+  }
 }
 
 /** The units that start a broker or a member; undefined if systemd does not run this machine. */
@@ -35,9 +45,9 @@ export async function serverUnits(): Promise<Unit[] | undefined> {
   // systemd lists only loaded units, and one that is disabled and stopped is not loaded.
   const names = new Set<string>();
   for (const directory of UNIT_DIRECTORIES) {
-    for (const name of await readdir(directory).catch(() => [])) {
+    for (const name of await namesIn(directory)) {
       if (!/[^@]\.service$/.test(name)) continue;
-      if (START_SCRIPT.test(await readFile(`${directory}/${name}`, "utf8").catch(() => ""))) names.add(name);
+      if (START_SCRIPT.test(await textOf(`${directory}/${name}`))) names.add(name);
     }
   }
   const shown = await output("systemctl", "show", `--property=${PROPERTIES}`, "--", "*kafka*", "*zookeeper*", ...names);
@@ -47,13 +57,12 @@ export async function serverUnits(): Promise<Unit[] | undefined> {
 
 export async function missingMountOf(path: string): Promise<string | undefined> {
   const directory = "/etc/systemd/system";
-  const names = (await readdir(directory).catch(() => [])).filter((name) => name.endsWith(".mount"));
+  const names = (await namesIn(directory)).filter((name) => name.endsWith(".mount"));
   const files = ["/etc/fstab", "/proc/self/mounts", ...names.map((name) => `${directory}/${name}`)];
-  const [fstab = "", mounted = "", ...units] = await Promise.all(
-    files.map((file) => readFile(file, "utf8").catch(() => "")),
-  );
+  const [fstab = "", mounted = "", ...units] = await Promise.all(files.map(textOf));
   // A link into a disk that is not mounted leads nowhere, which only the command can follow.
-  const real = await realpath(path).catch(async () => (await output("realpath", "-m", "--", path))?.trimEnd() ?? path);
+  const real =
+    (await realpath(path).catch(ignoreOperational)) ?? (await output("realpath", "-m", "--", path))?.trimEnd() ?? path;
   return missingMount(real, { fstab, mounted, units: units.join("\n") });
 }
 
@@ -81,7 +90,7 @@ export async function parseUnits(text: string, uidOf: (user: string) => Promise<
 
 /** The units that start a server with this config file. */
 export async function unitsOf(units: readonly Unit[], file: string): Promise<Unit[]> {
-  const real = (path: string): Promise<string> => realpath(path).catch(() => path);
+  const real = async (path: string): Promise<string> => (await realpath(path).catch(ignoreOperational)) ?? path;
   const wanted = await real(file);
   const found: Unit[] = [];
   for (const unit of units) {

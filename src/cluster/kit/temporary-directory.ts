@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { tryLock } from "../../host/real/file-lock.ts";
-import { ignoreOperational } from "../../lib/error.ts";
+import { ignoreCodes, ignoreOperational } from "../../lib/error.ts";
 
 const PREFIX = "odradek-kit-";
 /** Locked for as long as the owner lives. Unlike a process id, a lock means the same in every container. */
@@ -32,7 +32,7 @@ export class TemporaryDirectory {
 
 /** Removes this user's directories whose owner has died. One that cannot be removed must not fail a test. */
 export async function removeAbandonedDirectories(): Promise<void> {
-  const names = await readdir(tmpdir()).catch(() => []);
+  const names = (await readdir(tmpdir()).catch(ignoreOperational)) ?? [];
   await Promise.all(
     names
       .filter((name) => name.startsWith(PREFIX))
@@ -51,7 +51,7 @@ async function removeIfAbandoned(path: string): Promise<void> {
 /** The owner file goes last, so that an interrupted removal is finished later. */
 async function removeLocked(path: string, fd: number): Promise<void> {
   try {
-    const names = (await readdir(path).catch(() => [])).filter((name) => name !== OWNER_FILE);
+    const names = ((await readdir(path).catch(ignoreCodes("ENOENT"))) ?? []).filter((name) => name !== OWNER_FILE);
     await Promise.all(names.map((name) => rm(join(path, name), REMOVAL)));
     await rm(path, REMOVAL);
   } finally {
