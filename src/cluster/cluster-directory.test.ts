@@ -189,19 +189,19 @@ describe("an existing cluster", () => {
     [{ nodes: 5 }, "odradek.json:1: the cluster has 3 nodes, which --nodes 5 contradicts"],
     [
       { kafkaPort: 9192 },
-      "node-1/config/server.properties:8: listeners=PLAINTEXT://localhost:9092 contradicts --kafka-port 9192",
+      "node-1/config/server.properties:5: listeners=PLAINTEXT://localhost:9092 contradicts --kafka-port 9192",
     ],
     [
       { zookeeperPort: 2281 },
-      "node-1/config/zookeeper.properties:8: clientPort=2181 contradicts --zookeeper-port 2281",
+      "node-1/config/zookeeper.properties:6: clientPort=2181 contradicts --zookeeper-port 2281",
     ],
     [
       { quorumPort: 2988 },
-      "node-1/config/zookeeper.properties:20: server.1=localhost:2888:3888 contradicts --quorum-port 2988",
+      "node-1/config/zookeeper.properties:23: server.1=localhost:2888:3888 contradicts --quorum-port 2988",
     ],
     [
       { electionPort: 3988 },
-      "node-1/config/zookeeper.properties:20: server.1=localhost:2888:3888 contradicts --election-port 3988",
+      "node-1/config/zookeeper.properties:23: server.1=localhost:2888:3888 contradicts --election-port 3988",
     ],
     [
       { metricsPort: 9404 },
@@ -209,11 +209,11 @@ describe("an existing cluster", () => {
     ],
     [
       { host: "127.0.0.1" },
-      "node-1/config/server.properties:8: listeners=PLAINTEXT://localhost:9092 contradicts --host 127.0.0.1",
+      "node-1/config/server.properties:5: listeners=PLAINTEXT://localhost:9092 contradicts --host 127.0.0.1",
     ],
     [
       { advertise: "example" },
-      "node-1/config/server.properties:9: advertised.listeners=PLAINTEXT://localhost:9092 contradicts --advertise example",
+      "node-1/config/server.properties:6: advertised.listeners=PLAINTEXT://localhost:9092 contradicts --advertise example",
     ],
   ])("refuses a flag that contradicts it, naming file, line and flag: %j", async (flags, message) => {
     const path = await newCluster();
@@ -224,7 +224,7 @@ describe("an existing cluster", () => {
     const path = await newCluster();
     edit(`${path}/node-3/config/server.properties`, /localhost:9094$/gm, "localhost:9999");
     expect(await refusal(path, { kafkaPort: 9092 }, "ERR_USAGE")).toMatch(
-      /node-3\/config\/server\.properties:8: .*9999 contradicts --kafka-port 9092, which gives this node 9094/,
+      /node-3\/config\/server\.properties:5: .*9999 contradicts --kafka-port 9092, which gives this node 9094/,
     );
   });
 
@@ -262,16 +262,16 @@ describe("an existing cluster", () => {
       `${two}:2: broker.id=1: ${one}:2: broker.id=1 has the same value, but two nodes cannot share broker.id 1`,
     );
     edit(two, "broker.id=1", "broker.id=2");
-    expect(await refusal(path, {}, "ERR_CLUSTER_DIRECTORY")).toContain(`${two}:3: log.dirs=`);
+    expect(await refusal(path, {}, "ERR_CLUSTER_DIRECTORY")).toContain(`${two}:9: log.dirs=`);
     edit(two, "node-1/logs", "node-2/logs");
-    expect(await refusal(path, {}, "ERR_CLUSTER_DIRECTORY")).toContain(`${two}:8: listeners=`);
+    expect(await refusal(path, {}, "ERR_CLUSTER_DIRECTORY")).toContain(`${two}:5: listeners=`);
   });
 
   test("is refused after a copy or move while its files name the old path, but works through a link", async () => {
     const path = await newCluster({ nodes: 1 });
     const [copy, moved, link] = [newPath(), newPath(), newPath()];
     cpSync(path, copy, { recursive: true });
-    const place = `${copy}/node-1/config/server.properties:3: log.dirs=${path}/node-1/logs`;
+    const place = `${copy}/node-1/config/server.properties:9: log.dirs=${path}/node-1/logs`;
     expect(await refusal(copy, {}, "ERR_CLUSTER_DIRECTORY")).toBe(
       `${place} points into the cluster directory that this one was copied or moved from: replace ${path}/node-1 with ${copy}/node-1 in the files in ${copy}/node-1/config`,
     );
@@ -292,7 +292,7 @@ describe("an existing cluster", () => {
     const path = await newCluster();
     edit(`${path}/node-1/config/server.properties`, /localhost:9092$/gm, "localhost:0");
     expect(await refusal(path, {}, "ERR_CLUSTER_DIRECTORY")).toMatch(
-      /server\.properties:8: listeners=.*choose a fixed port/,
+      /server\.properties:5: listeners=.*choose a fixed port/,
     );
   });
 });

@@ -122,11 +122,11 @@ describe("refused, and nothing removed", () => {
     cpSync(original, copy, { recursive: true });
     const before = filesBelow(original);
     expect(await refusal(copy)).toContain(
-      `${copy}/config/zookeeper.properties:2: dataDir=${original}/zookeeper: ${original}/zookeeper is outside ${copy}`,
+      `${copy}/config/zookeeper.properties:4: dataDir=${original}/zookeeper: ${original}/zookeeper is outside ${copy}`,
     );
     edit(`${copy}/config/zookeeper.properties`, original, copy);
     expect(await refusal(copy)).toContain(
-      `${copy}/config/server.properties:3: log.dirs=${original}/logs: ${original}/logs is outside ${copy}`,
+      `${copy}/config/server.properties:9: log.dirs=${original}/logs: ${original}/logs is outside ${copy}`,
     );
     expect(filesBelow(original)).toEqual(before);
     edit(`${copy}/config/server.properties`, original, copy);

@@ -40,11 +40,17 @@ export function runNode<M extends Member, B extends Broker>(
   let stopped: Promise<void> | undefined;
   const stopBroker = (handOver: boolean): Promise<void> =>
     (brokerStopped ??= startup.abort().then((broker) => broker?.stop({ handOver })));
-  const stopMember = async (): Promise<void> => (await member.catch(ignoreOperational))?.close();
+  const stop = async (handOver: boolean): Promise<void> => {
+    try {
+      await stopBroker(handOver);
+    } finally {
+      await (await member.catch(ignoreOperational))?.close();
+    }
+  };
   return {
     member,
     broker: startup.server,
     stopBroker,
-    stop: (handOver) => (stopped ??= stopBroker(handOver).finally(stopMember)),
+    stop: (handOver) => (stopped ??= stop(handOver)),
   };
 }

@@ -16,8 +16,9 @@ const secrets = {
 
 /** Runs a pod's command up to the image's entry point, and gives what that generates. */
 async function podFiles(values: object, ordinal = 0) {
-  const { path: directory, remove } = temporaryDirectory();
-  onTestFinished(remove);
+  const temporary = temporaryDirectory();
+  onTestFinished(() => temporary.remove());
+  const directory = temporary.path;
   const statefulSet = (await render(values)).find(({ kind }) => kind === "StatefulSet");
   const { name, env, command } = preparePod({ directory, secrets }, statefulSet, ordinal, "10.0.0.9");
   writeFileSync(join(directory, "odradek-container"), "#!/bin/sh\nexec env -0\n", { mode: 0o755 });
@@ -47,7 +48,7 @@ describe.runIf(hasTools())("the chart's pods", () => {
       [SECURE, 1],
       [{ ...SECURE, replicas: 4, external: { type: "NodePort" } }, 3],
       [{ ...SECURE, replicas: 1, members: 1, env }, 0],
-    ])
+    ] as const)
       cases.push([`pod ${ordinal} of ${JSON.stringify(values)}`, await podFiles(values, ordinal)]);
     await expect(fileListing(cases)).toMatchFileSnapshot("../golden/node-files/chart.txt");
   });
