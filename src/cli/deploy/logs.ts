@@ -1,6 +1,6 @@
 import process from "node:process";
 import { createInterface } from "node:readline";
-import type { NodeSpec } from "../../deploy/cluster-file/spec.ts";
+import type { HostSpec } from "../../deploy/cluster-file/spec.ts";
 import { REGISTRY_UNIT, SERVICES } from "../../deploy/layout.ts";
 import { placeText } from "../../deploy/remote/fleet.ts";
 import { bash } from "../../deploy/remote/script.ts";
@@ -28,9 +28,9 @@ export function logs(name: string | undefined, options: LogsOptions, io: AdminIo
     io,
     async ({ spec, fleet }) => {
       const nodes = chosenNodes(spec, name);
-      const print = ({ id }: NodeSpec, line: string): void =>
+      const print = ({ id }: HostSpec, line: string): void =>
         io.out(nodes.length > 1 && options.json !== true ? `${id} ${line}` : line);
-      const read = async (node: NodeSpec): Promise<string[]> => {
+      const read = async (node: HostSpec): Promise<string[]> => {
         const ssh = await fleet.login(node);
         if (!follows) return (await ssh.run(script)).match(/.+/g) ?? [];
         const child = ssh.start(script);

@@ -2,7 +2,7 @@ import process from "node:process";
 import { confirm } from "@clack/prompts";
 import type { CheckResult, Finding } from "../../admin/finding.ts";
 import { loadClusterFile } from "../../deploy/cluster-file/load.ts";
-import type { ClusterSpec, NodeSpec } from "../../deploy/cluster-file/spec.ts";
+import type { ClusterSpec, HostSpec } from "../../deploy/cluster-file/spec.ts";
 import { Fleet } from "../../deploy/remote/fleet.ts";
 import { tunnelledTls } from "../../deploy/remote/tunnel-connection.ts";
 import { accessOf, readVault } from "../../deploy/security/vault.ts";
@@ -58,7 +58,7 @@ export function humanOutput({ json }: SiteOptions, io: AdminIo): (line: Printabl
 }
 
 /** All nodes, or the one with this id or address. Throws ERR_USAGE. */
-export function chosenNodes({ nodes, file }: ClusterSpec, name: string | undefined): readonly NodeSpec[] {
+export function chosenNodes({ nodes, file }: ClusterSpec, name: string | undefined): readonly HostSpec[] {
   const chosen = nodes.filter(({ id, address }) => name === undefined || [String(id), address].includes(name));
   if (chosen.length > 0) return chosen;
   throw new UsageError(`there is no node ${name}: ${file} has ${nodes.map(({ id }) => id).join(", ")}`);

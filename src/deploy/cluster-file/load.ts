@@ -9,7 +9,7 @@ import { checkSettings } from "./check-settings.ts";
 import { clusterFileSchema, type ClusterFile } from "./schema.ts";
 import { isPassword, joinItems } from "./setting-lists.ts";
 import { YamlSource, type KeyPath } from "./source.ts";
-import { CONTROLLER, type ClusterSpec, type NodeSpec, type PathsSpec } from "./spec.ts";
+import { CONTROLLER, type ClusterSpec, type HostSpec, type PathsSpec } from "./spec.ts";
 
 /** Throws ERR_CONFIG_FILE if the file can't be read, and a ConfigError that lists its mistakes with line and key. */
 export async function loadClusterFile(disk: Pick<Disk, "readFile">, file: string): Promise<ClusterSpec> {
@@ -95,7 +95,7 @@ function readPaths({ paths }: ClusterFile): PathsSpec {
   };
 }
 
-function readNodes(content: ClusterFile, source: YamlSource, file: string): NodeSpec[] {
+function readNodes(content: ClusterFile, source: YamlSource, file: string): HostSpec[] {
   const properties = (path: KeyPath, values: ClusterFile["settings"] = {}): Properties =>
     new Map(
       Object.entries(values).map(([key, given]) => {

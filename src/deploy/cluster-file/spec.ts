@@ -26,7 +26,7 @@ export interface ClusterSpec {
   readonly paths: PathsSpec;
   readonly ports: PortsSpec;
   /** In the file's order. At least one is a member, or with KRaft a controller. */
-  readonly nodes: readonly NodeSpec[];
+  readonly nodes: readonly HostSpec[];
   /** Of the units, by service. */
   readonly environment: Readonly<Record<Service, ReadonlyMap<string, string>>>;
   /** About settings that are accepted but may not do what is meant. Each begins with its file and line. */
@@ -109,7 +109,7 @@ export interface PortsSpec {
   readonly registry?: number | undefined;
 }
 
-export interface NodeSpec {
+export interface HostSpec {
   /**
    * broker.id and myid. A host without an `id` has its position in the list, so removing an earlier host changes it:
    * the deployer must refuse a server whose data belongs to another id.
@@ -132,12 +132,12 @@ export interface NodeSpec {
 }
 
 /** A member of the ensemble, which need not be in the file: it may be about to leave. */
-export type MemberSpec = Pick<NodeSpec, "id" | "address">;
+export type MemberSpec = Pick<HostSpec, "id" | "address">;
 
 export function membersOf(spec: ClusterSpec): readonly MemberSpec[] {
   return spec.nodes.filter((node) => node.isMember);
 }
 
-export function controllersOf(spec: ClusterSpec): readonly NodeSpec[] {
+export function controllersOf(spec: ClusterSpec): readonly HostSpec[] {
   return spec.nodes.filter((node) => node.isController);
 }

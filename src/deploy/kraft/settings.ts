@@ -9,8 +9,8 @@ import {
   controllersOf,
   membersOf,
   type ClusterSpec,
+  type HostSpec,
   type MemberSpec,
-  type NodeSpec,
 } from "../cluster-file/spec.ts";
 import { securityDirectory } from "../layout.ts";
 import { brokerSettings } from "../node-files/settings.ts";
@@ -51,7 +51,7 @@ const FOR_ZOOKEEPER_BROKER =
   /^(?:broker\.id(?:\.generation\.enable)?|reserved\.broker\.max\.id|inter\.broker\.protocol\.version)$/;
 const FOR_BROKER = /^(?:broker\.rack|advertised\.listeners|early\.start\.listeners|cordoned\.log\.dirs)$/;
 
-function derived(spec: ClusterSpec, node: NodeSpec, values: Readonly<Record<string, Value>>): Properties {
+function derived(spec: ClusterSpec, node: HostSpec, values: Readonly<Record<string, Value>>): Properties {
   return derivedSettings({ origin: spec.file, line: node.line }, values);
 }
 
@@ -60,7 +60,7 @@ function without(properties: Properties, ...patterns: readonly RegExp[]): Proper
 }
 
 /** What brokers and controllers need to reach the controllers, with the login that brokers use among themselves. */
-function withQuorum(spec: ClusterSpec, node: NodeSpec, base: Properties): Properties {
+function withQuorum(spec: ClusterSpec, node: HostSpec, base: Properties): Properties {
   const protocols = base.get(PROTOCOL_MAP)?.value ?? brokerKeys[PROTOCOL_MAP].default?.text;
   const listener = `listener.name.${CONTROLLER_LISTENER.toLowerCase()}`;
   const values = {
@@ -97,7 +97,7 @@ export function kraftConflict(
     : undefined;
 }
 
-function inRole(spec: ClusterSpec, node: NodeSpec, base: Properties, role: "broker" | "controller"): Properties {
+function inRole(spec: ClusterSpec, node: HostSpec, base: Properties, role: "broker" | "controller"): Properties {
   const values = {
     "process.roles": role,
     "node.id": role === "broker" ? node.id : controllerId(node.id),
@@ -108,7 +108,7 @@ function inRole(spec: ClusterSpec, node: NodeSpec, base: Properties, role: "brok
   return mergeProperties(without(withQuorum(spec, node, base), FOR_ZOOKEEPER_BROKER), derived(spec, node, values));
 }
 
-export function kraftBrokerSettings(spec: ClusterSpec, node: NodeSpec): Properties {
+export function kraftBrokerSettings(spec: ClusterSpec, node: HostSpec): Properties {
   const base = brokerSettings(spec, node, membersOf(spec));
   const stage = spec.kraft?.migration;
   if (stage !== "controllers" && stage !== "copy") return without(inRole(spec, node, base, "broker"), FOR_ZOOKEEPER);
@@ -122,7 +122,7 @@ export function kraftBrokerSettings(spec: ClusterSpec, node: NodeSpec): Properti
 }
 
 /** A controller has its host's broker settings too, because it creates the topics and checks the ACLs. */
-export function controllerSettings(spec: ClusterSpec, node: NodeSpec): Properties {
+export function controllerSettings(spec: ClusterSpec, node: HostSpec): Properties {
   const [theirs, own] = [securityDirectory(spec, "kafka"), securityDirectory(spec, CONTROLLER)];
   const base = new Map(
     [...brokerSettings(spec, node, membersOf(spec))].map(([key, property]) => [

@@ -5,8 +5,8 @@ import {
   CONTROLLER,
   membersOf,
   type ClusterSpec,
+  type HostSpec,
   type MemberSpec,
-  type NodeSpec,
   type Service,
 } from "../cluster-file/spec.ts";
 import { controllerSettings, kraftBrokerSettings } from "../kraft/settings.ts";
@@ -28,7 +28,7 @@ export interface NodeFile {
 /** The files of one node, the member's first. `members` differs from the file's while the ensemble is changing. */
 export function nodeFiles(
   spec: ClusterSpec,
-  node: NodeSpec,
+  node: HostSpec,
   units: UnitTemplates,
   members: readonly MemberSpec[] = membersOf(spec),
 ): NodeFile[] {

@@ -4,7 +4,7 @@ import { SECURE_LISTENER } from "../../node/security/settings.ts";
 import {
   SECURING_STAGES,
   type ClusterSpec,
-  type NodeSpec,
+  type HostSpec,
   type Securing,
   type SecuringStage,
 } from "../cluster-file/spec.ts";
@@ -40,7 +40,7 @@ export function isDue({ securing }: ClusterSpec, key: string): boolean {
   return securing === undefined || hasReached(securing, first);
 }
 
-export function brokerAtStage({ securing, file }: ClusterSpec, node: NodeSpec, secure: Properties): Properties {
+export function brokerAtStage({ securing, file }: ClusterSpec, node: HostSpec, secure: Properties): Properties {
   if (securing === undefined) return secure;
   const { stage, plaintextPort, securePort } = securing;
   const settings = new Map(secure);
@@ -67,7 +67,7 @@ export function brokerAtStage({ securing, file }: ClusterSpec, node: NodeSpec, s
   return settings;
 }
 
-export function memberAtStage({ securing, file }: ClusterSpec, node: NodeSpec, secure: Properties): Properties {
+export function memberAtStage({ securing, file }: ClusterSpec, node: HostSpec, secure: Properties): Properties {
   if (securing === undefined || securing.stage === "closed") return secure;
   const settings = new Map(
     [...secure.values()].map((property) => {

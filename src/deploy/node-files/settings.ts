@@ -3,10 +3,10 @@ import { parseEndpoints, parseProtocolMap } from "../../kafka/config/listeners.t
 import type { Endpoint } from "../../kafka/protocol/endpoint.ts";
 import type { Properties } from "../../lib/properties.ts";
 import { nodeSettings } from "../../node/config/settings.ts";
-import type { NodeSpec as Node } from "../../node/config/spec.ts";
+import type { NodeSpec } from "../../node/config/spec.ts";
 import { secureBrokerSettings, securityIn } from "../../node/security/settings.ts";
 import { separatorOf } from "../cluster-file/setting-lists.ts";
-import type { ClusterSpec, MemberSpec, NodeSpec, Service } from "../cluster-file/spec.ts";
+import type { ClusterSpec, HostSpec, MemberSpec, Service } from "../cluster-file/spec.ts";
 import { securityDirectory } from "../layout.ts";
 import { brokerAtStage, isDue, memberAtStage } from "./securing.ts";
 
@@ -26,7 +26,7 @@ export function listenersOf(all: Properties, key = "listeners"): readonly Endpoi
 }
 
 /** What the cluster file says of both servers of a host. Each has its own keys. */
-function commonSpec(spec: ClusterSpec, node: NodeSpec, service: Service): Node {
+function commonSpec(spec: ClusterSpec, node: HostSpec, service: Service): NodeSpec {
   return {
     kind: spec.engine === "apache" ? "apache" : "deployed",
     source: { origin: spec.file, line: node.line },
@@ -36,7 +36,7 @@ function commonSpec(spec: ClusterSpec, node: NodeSpec, service: Service): Node {
   };
 }
 
-export function brokerSettings(spec: ClusterSpec, node: NodeSpec, members: readonly MemberSpec[]): Properties {
+export function brokerSettings(spec: ClusterSpec, node: HostSpec, members: readonly MemberSpec[]): Properties {
   const { paths, ports } = spec;
   const common = commonSpec(spec, node, "kafka");
   const broker = {
@@ -56,7 +56,7 @@ export function brokerSettings(spec: ClusterSpec, node: NodeSpec, members: reado
 }
 
 /** The cluster file's broker settings, with its lists added to the generated ones. */
-function ownSettings(spec: ClusterSpec, node: NodeSpec, security: ReadonlyMap<string, string>): Properties {
+function ownSettings(spec: ClusterSpec, node: HostSpec, security: ReadonlyMap<string, string>): Properties {
   const own = new Map(node.settings);
   if (spec.logins?.hasOldEncoderSecret === true) own.delete("password.encoder.old.secret");
   for (const key of ADDITIVE_SETTINGS) {
@@ -69,7 +69,7 @@ function ownSettings(spec: ClusterSpec, node: NodeSpec, security: ReadonlyMap<st
   return own;
 }
 
-export function memberSettings(spec: ClusterSpec, node: NodeSpec, members: readonly MemberSpec[]): Properties {
+export function memberSettings(spec: ClusterSpec, node: HostSpec, members: readonly MemberSpec[]): Properties {
   const { paths, ports } = spec;
   const peerPorts = { quorumPort: ports.quorum, electionPort: ports.election };
   const member = {

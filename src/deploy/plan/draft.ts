@@ -1,5 +1,5 @@
 import { must } from "../../lib/assert.ts";
-import { membersOf, type ClusterSpec, type MemberSpec, type NodeSpec, type Service } from "../cluster-file/spec.ts";
+import { membersOf, type ClusterSpec, type HostSpec, type MemberSpec, type Service } from "../cluster-file/spec.ts";
 import { Voters } from "../kraft/voters.ts";
 import { nodeFiles, type NodeFile } from "../node-files/files.ts";
 import type { UnitTemplates } from "../node-files/units.ts";
@@ -79,7 +79,7 @@ export class Draft {
   }
 
   /** The gate applies if a running service is stopped. The release changes only along with all that runs. */
-  update(server: PlannedServer, node: NodeSpec, services: readonly Service[], gate: Gate): Update | undefined {
+  update(server: PlannedServer, node: HostSpec, services: readonly Service[], gate: Gate): Update | undefined {
     const { spec, units, release, secretFiles } = this.target;
     const wanted = membersOf(spec);
     const known = wanted.some((member) => this.isMember(member)) ? wanted : [...this.members, ...wanted];
@@ -157,7 +157,7 @@ export class Draft {
   }
 
   /** A member that is about to leave gets the settings of one that stays, until it does. */
-  nodeAt({ place }: PlannedServer): NodeSpec {
+  nodeAt({ place }: PlannedServer): HostSpec {
     const { nodes } = this.spec;
     const model = nodes.find((node) => isSameNode(node, place)) ?? nodes.find((node) => node.isMember);
     return { ...must(model, "member"), ...place };

@@ -5,7 +5,7 @@ import { portErrorText } from "../../admin/health/wording.ts";
 import { formatAddress } from "../../lib/address.ts";
 import { shellWord } from "../../lib/shell-word.ts";
 import { someOf } from "../../lib/wording.ts";
-import { CONTROLLER, type ClusterSpec, type NodeSpec, type PortsSpec, type Service } from "../cluster-file/spec.ts";
+import { CONTROLLER, type ClusterSpec, type HostSpec, type PortsSpec, type Service } from "../cluster-file/spec.ts";
 import { dataDirectories, SERVICES } from "../layout.ts";
 import { placeText, type Place } from "../remote/fleet.ts";
 import { hasData, isStarted, type Failure, type ServerFacts, type Visit } from "../survey/facts.ts";
@@ -14,7 +14,7 @@ import { hasData, isStarted, type Failure, type ServerFacts, type Visit } from "
 
 /** A node of the cluster file whose server could be read. */
 export interface Server {
-  readonly node: NodeSpec;
+  readonly node: HostSpec;
   readonly facts: ServerFacts;
 }
 
@@ -22,7 +22,7 @@ export function on(place: Pick<Place, "id" | "address">, findings: readonly Find
   return findings.map((finding) => ({ ...finding, message: `${placeText(place)}: ${finding.message}` }));
 }
 
-export function servicesOf({ isMember, isController }: NodeSpec): readonly Service[] {
+export function servicesOf({ isMember, isController }: HostSpec): readonly Service[] {
   const runs = { kafka: true, zookeeper: isMember, [CONTROLLER]: isController };
   return SERVICES.filter((service) => runs[service]);
 }

@@ -4,14 +4,14 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import type { ConnectOptions, Connection, Network } from "../../host/net.ts";
 import { OperationalError } from "../../lib/error.ts";
-import type { NodeSpec, SshSpec } from "../cluster-file/spec.ts";
+import type { HostSpec, SshSpec } from "../cluster-file/spec.ts";
 import { bash } from "./script.ts";
 import { firstMatch, Ssh } from "./ssh.ts";
 import type { SudoPassword } from "./sudo.ts";
 import { TunnelConnection } from "./tunnel-connection.ts";
 
 /** A node's server, which need not be in the cluster file any more. */
-export type Place = Pick<NodeSpec, "id" | "address" | "sshHost">;
+export type Place = Pick<HostSpec, "id" | "address" | "sshHost">;
 
 export function placeText({ id, address }: Pick<Place, "id" | "address">): string {
   return `node ${id} (${address})`;

@@ -1,4 +1,4 @@
-import type { ClusterSpec, NodeSpec } from "../cluster-file/spec.ts";
+import type { ClusterSpec, HostSpec } from "../cluster-file/spec.ts";
 import { REGISTRY_UNIT, registryHome, settingsPath } from "../layout.ts";
 import { brokerSettings, listenersOf } from "../node-files/settings.ts";
 import { unitText, type UnitTemplates } from "../node-files/units.ts";
@@ -10,7 +10,7 @@ import { unitText, type UnitTemplates } from "../node-files/units.ts";
  */
 export function registryUnitText(
   spec: ClusterSpec,
-  node: NodeSpec,
+  node: HostSpec,
   port: number,
   templates: UnitTemplates,
   fingerprint?: string,

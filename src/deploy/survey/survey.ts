@@ -1,7 +1,7 @@
 import type { Address } from "../../lib/address.ts";
 import { errorCode, ignoreOperational, OperationalError } from "../../lib/error.ts";
 import { isHost } from "../cluster-file/schema.ts";
-import type { ClusterSpec, MemberSpec, NodeSpec } from "../cluster-file/spec.ts";
+import type { ClusterSpec, HostSpec, MemberSpec } from "../cluster-file/spec.ts";
 import { isCopied } from "../kraft/actions.ts";
 import { hasZooKeeper } from "../kraft/versions.ts";
 import { SERVICES, settingsPath } from "../layout.ts";
@@ -111,7 +111,7 @@ async function mayHaveOpenZnodes(site: Site, servers: readonly Visit[], cluster:
   return found ?? servers.some(({ facts }) => facts?.directories.some(({ entries }) => entries.includes("version-2")));
 }
 
-function portsOf({ ports, securing }: ClusterSpec, from: NodeSpec, to: NodeSpec): Address[] {
+function portsOf({ ports, securing }: ClusterSpec, from: HostSpec, to: HostSpec): Address[] {
   const numbers = [
     ...new Set([ports.kafka, securing?.securePort ?? ports.kafka]),
     ...(to.isController ? [ports.controller] : []),

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseClusterFile } from "../../../src/deploy/cluster-file/load.ts";
-import { CONTROLLER, type ClusterSpec, type NodeSpec, type Service } from "../../../src/deploy/cluster-file/spec.ts";
+import { CONTROLLER, type ClusterSpec, type HostSpec, type Service } from "../../../src/deploy/cluster-file/spec.ts";
 import { dataDirectories } from "../../../src/deploy/layout.ts";
 import { nodeFiles } from "../../../src/deploy/node-files/files.ts";
 import type { Release, ServerFacts, Survey, Visit } from "../../../src/deploy/survey/facts.ts";
@@ -22,7 +22,7 @@ export function specOf(hosts: string, more = ""): ClusterSpec {
 }
 
 /** A server on which `node` of `spec` runs, or a bare one. */
-export function serverFacts(spec: ClusterSpec, address: string, node?: NodeSpec): ServerFacts {
+export function serverFacts(spec: ClusterSpec, address: string, node?: HostSpec): ServerFacts {
   const written = node === undefined ? [] : nodeFiles(spec, node, UNITS);
   const files = new Map(written.map(({ path, content }) => [path, Buffer.from(content)]));
   const pathOf = (service: Service) => written.find((file) => file.service === service)?.path;
@@ -93,7 +93,7 @@ export function surveyOf(spec: ClusterSpec, { running, dead = [], facts = {}, re
     removing: [],
   };
   const topics = [{ name: "orders", minInsyncReplicas: undefined, partitions: [partition] }];
-  const mode = (node: NodeSpec) => (node === nodes[1] ? ("leader" as const) : ("follower" as const));
+  const mode = (node: HostSpec) => (node === nodes[1] ? ("leader" as const) : ("follower" as const));
   const cluster = {
     members: new Map(where("zookeeper").map((node) => [node.address, { kind: "serving" as const, mode: mode(node) }])),
     brokers: new Map(live.map(({ address }) => [address, { controllerId: live[0]?.id ?? -1, brokers: live, topics }])),
