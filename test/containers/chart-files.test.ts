@@ -34,7 +34,7 @@ async function podFiles(values: object, ordinal = 0) {
 }
 
 describe.runIf(hasTools())("the chart's pods", () => {
-  test("get the settings that released versions gave them", async () => {
+  test("get the same settings", async () => {
     const env = Object.entries({
       KAFKA_SUPER_USERS: "User:broker;User:x",
       KAFKA_CLIENT_USERS: "alice",

@@ -14,7 +14,7 @@ import { fileListing, settingLines } from "../support/harness/file-listing.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { temporaryDirectory } from "../support/harness/processes.ts";
 
-// The listings are what released versions generate. A difference changes existing clusters at their next upgrade.
+// A change to a listing reaches existing clusters at their next upgrade, so it belongs in the changelog.
 
 test("odradek up writes the same settings", async () => {
   const ports = { kafkaPort: 9092, zookeeperPort: 2181, quorumPort: 2888, electionPort: 3888 };
