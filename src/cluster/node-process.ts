@@ -102,8 +102,10 @@ async function start(): Promise<void> {
         zookeeperProperties: must(zookeeperProperties, "the path of zookeeper.properties"),
         faults: faults?.state.host,
       }),
-    broker: (thread, signal) =>
-      ObservedBroker.start(faults?.host ?? host, configPath, [], [thread], signal, faults?.wrapRoutes),
+    broker(thread, signal) {
+      signal.throwIfAborted();
+      return ObservedBroker.start(faults?.host ?? host, configPath, [], [thread], signal, faults?.wrapRoutes);
+    },
   });
   node.broker.then(() => isStopping || report({ kind: "serving" }), failStart);
   member = await node.member;

@@ -25,10 +25,10 @@ test("stops the broker before the member, and each once", async () => {
   expect(events.slice(2)).toEqual(["member stopped"]);
 });
 
-test("starts no broker after a stop", async () => {
-  const { node, events } = nodeWith();
+test("passes on a stop that comes while the member starts", async () => {
+  const { node, events } = nodeWith(async (signal) => signal.throwIfAborted());
   await node.stop(true);
-  expect(events).toEqual(["member stopped"]);
+  expect(events).toEqual(["broker starting", "member stopped"]);
 });
 
 test("interrupts a broker's start, and keeps the member for the other brokers", async () => {

@@ -10,6 +10,7 @@ type Broker = { stop(options: { readonly handOver: boolean }): Promise<void> } |
  */
 export interface NodeServers<M extends Member, B extends Broker> {
   member(): Promise<M>;
+  /** `signal` may have been aborted already. */
   broker(member: M, signal: AbortSignal): Promise<B>;
 }
 
@@ -31,11 +32,7 @@ export function runNode<M extends Member, B extends Broker>(
   abortMsMax?: number,
 ): RunningNode<M, B> {
   const member = servers.member();
-  const startup = new Startup(async (signal) => {
-    const started = await member;
-    signal.throwIfAborted();
-    return servers.broker(started, signal);
-  }, abortMsMax);
+  const startup = new Startup(async (signal) => servers.broker(await member, signal), abortMsMax);
   let brokerStopped: Promise<void> | undefined;
   let stopped: Promise<void> | undefined;
   const stopBroker = (handOver: boolean): Promise<void> =>
