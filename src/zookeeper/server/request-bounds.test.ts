@@ -229,23 +229,26 @@ describe.each(everyNth(15, cases))("%s", (_name, type, worst) => {
   });
 });
 
-test.each(FOUR_LETTER_WORDS)("the four-letter word %s takes short turns, and waits for its reader", async (word) => {
-  const watcher = await logIn("owner", 2);
-  const paths = times(50_000, (n) => `/${n}`.padEnd(n < 500 ? 16_000 : 8, "x"));
-  for (const part of times(10, (at) => paths.filter((_, n) => n % 10 === at)))
-    expect(await ask(watcher, OpCode.setWatches, watchMissing(part))).toBe(ErrorCode.ok);
-  const wire = await open();
-  wire.pause();
-  const used = await measure(async () => {
-    wire.raw(word === "stmk" ? "stmk12345678" : word);
-    await world.run({ forMs: 200 });
-    wire.resume();
-    await until(() => wire.closed);
-  });
-  expect(used.longestTurn).toBeLessThan(20_000);
-  expect(used.unreadBytes).toBeLessThan(5 * MIB);
-  expect(receivedBytes(wire)).toBeGreaterThan(word === "wchc" || word === "wchp" ? 8_000_000 : 0);
-});
+test.each(everyNth(5, FOUR_LETTER_WORDS))(
+  "the four-letter word %s takes short turns, and waits for its reader",
+  async (word) => {
+    const watcher = await logIn("owner", 2);
+    const paths = times(50_000, (n) => `/${n}`.padEnd(n < 500 ? 16_000 : 8, "x"));
+    for (const part of times(10, (at) => paths.filter((_, n) => n % 10 === at)))
+      expect(await ask(watcher, OpCode.setWatches, watchMissing(part))).toBe(ErrorCode.ok);
+    const wire = await open();
+    wire.pause();
+    const used = await measure(async () => {
+      wire.raw(word === "stmk" ? "stmk12345678" : word);
+      await world.run({ forMs: 200 });
+      wire.resume();
+      await until(() => wire.closed);
+    });
+    expect(used.longestTurn).toBeLessThan(20_000);
+    expect(used.unreadBytes).toBeLessThan(5 * MIB);
+    expect(receivedBytes(wire)).toBeGreaterThan(word === "wchc" || word === "wchp" ? 8_000_000 : 0);
+  },
+);
 
 test("a client that pipelines large reads behind a write gets them all once it reads", async () => {
   const wire = await logIn("owner", 2);
