@@ -1,0 +1,26 @@
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { RELEASES } from "../releases.ts";
+
+const source = (path: string): string => readFileSync(join(packageRoot, "test", path), "utf8");
+
+describe.each(RELEASES)("release $commit, of format $format", ({ commit, fixtures, upgrades }) => {
+  test("has a fixture, and a test that opens it", () => {
+    expect(Object.keys(fixtures)).not.toEqual([]);
+    for (const [name, opener] of Object.entries(fixtures)) {
+      expect(readdirSync(join(packageRoot, "test/fixtures"))).toContain(name);
+      // A test of several releases builds the name from its list of commits.
+      const code = source(opener).replaceAll("${commit}", source(opener).includes(`"${commit}"`) ? commit : "");
+      expect(code.includes(`test/fixtures/${name}`), `${opener} opens ${name}`).toBe(true);
+    }
+  });
+
+  test("has a test that builds it and upgrades it", () => {
+    expect(upgrades).not.toEqual([]);
+    for (const path of upgrades)
+      for (const text of [`"${commit}"`, "earlierRelease(commit)"])
+        expect(source(path).includes(text), `${path} has ${text}`).toBe(true);
+  });
+});

@@ -1,0 +1,27 @@
+/**
+ * The releases whose programs and data every later one must keep working. Each has fixtures that it wrote, with the test
+ * that opens each, and tests that upgrade it while it runs. test/house/releases.test.ts checks that.
+ */
+export const RELEASES = [
+  {
+    commit: "5b67834",
+    format: 1,
+    fixtures: { "format-1.tgz": "system/released-format.test.ts" },
+    upgrades: ["servers/deploy-upgrade.test.ts"],
+  },
+  {
+    commit: "75a75f0",
+    format: 2,
+    fixtures: { "secure-75a75f0.tgz": "system/released-secure.test.ts" },
+    upgrades: ["servers/deploy-upgrade.test.ts"],
+  },
+  {
+    commit: "bc76ada",
+    format: 3,
+    fixtures: {
+      "format-3.tgz": "system/released-repairs.test.ts",
+      "volumes-bc76ada.tgz": "system/released-volumes.test.ts",
+    },
+    upgrades: ["servers/deploy-upgrade.test.ts", "system/released-volumes.test.ts"],
+  },
+];

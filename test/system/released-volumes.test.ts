@@ -1,0 +1,168 @@
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import process from "node:process";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { installConfluentKafka } from "../support/client-matrix/drivers/python.ts";
+import { earlierRelease } from "../support/harness/earlier-release.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { run } from "../support/harness/processes.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
+import { NODES, VolumeCluster } from "./volume-cluster.ts";
+
+/**
+ * A release's containers write three volumes and a backup, with:
+ * - orders: read by the group "readers", whose member uses the consumer protocol (KIP-848) and never leaves
+ * - diverged: broker 2 has set two records aside after an unclean election
+ * - _schemas: two versions of a schema
+ *
+ * WRITE_FIXTURE=COMMIT stores them as fixtures/volumes-COMMIT.tgz. Never write an existing fixture again.
+ */
+const COMMITS = ["bc76ada"];
+const fixtureOf = (commit: string) => join(packageRoot, `test/fixtures/volumes-${commit}.tgz`);
+
+const ORDERS = ["o1", "o2", "o3"];
+const WAIT = { timeout: 60_000, interval: 300 };
+
+const hasNamespaces = (await run("sh", ["-c", "unshare -rn ip link set lo up"])).code === 0;
+if (!hasNamespaces) reportSkipped("the volumes of earlier releases: they need ip(8) and user namespaces");
+const confluentKafka = hasNamespaces ? await installConfluentKafka() : undefined;
+
+function clusterOf(release: string): VolumeCluster {
+  const cluster = new VolumeCluster(release);
+  onTestFinished(() => cluster.remove());
+  return cluster;
+}
+
+async function register(cluster: VolumeCluster, ...optional: string[]) {
+  const fields = [{ name: "id", type: "long" }, ...optional.map((name) => ({ name, type: "string", default: "" }))];
+  writeFileSync(join(cluster.path, "order.avsc"), JSON.stringify({ type: "record", name: "Order", fields }));
+  return cluster.json("schemas register order order.avsc");
+}
+
+async function recordsOf(cluster: VolumeCluster, topic: string, count: number) {
+  const printed = await cluster.odradek(
+    `consume ${topic} --from-beginning --max ${count} --timeout 30000 --raw --json`,
+  );
+  return printed
+    .trimEnd()
+    .split("\n")
+    .map((line) => JSON.parse(line));
+}
+
+async function groupOf(cluster: VolumeCluster) {
+  const [{ type, offsets }] = await cluster.json("groups describe readers");
+  return { type, committed: offsets.map(({ committed }) => committed) };
+}
+
+/** What a backup holds too. */
+async function contentOf(cluster: VolumeCluster) {
+  await expect.poll(() => cluster.json("schemas show order"), WAIT).toMatchObject({ version: 2 });
+  return {
+    orders: await recordsOf(cluster, "orders", ORDERS.length),
+    diverged: await recordsOf(cluster, "diverged", 2),
+    committed: (await groupOf(cluster)).committed,
+    schemas: [await cluster.json("schemas show order 1"), await cluster.json("schemas show order 2")],
+  };
+}
+
+/** Returns what the release prints about its data, and the values that the running consumer has read. */
+async function populate(cluster: VolumeCluster) {
+  await cluster.start(...NODES);
+  const unclean = "--config unclean.leader.election.enable=true --config min.insync.replicas=1";
+  await cluster.odradek(`topics create diverged --replica-assignment 2:3 ${unclean}`);
+  await cluster.odradek("produce diverged", "kept\n");
+  await cluster.stop(3);
+  await cluster.odradek("produce diverged", "aside1\naside2\n");
+  await cluster.stop(2);
+  await cluster.start(3);
+  await cluster.odradek("produce diverged", "later\n");
+  await cluster.start(2);
+  await cluster.inSync();
+
+  await cluster.odradek("topics create orders --partitions 1 --replication-factor 3");
+  const received = cluster.startConsumer(confluentKafka);
+  await cluster.odradek("produce orders", ORDERS.join("\n"));
+  await register(cluster);
+  await register(cluster, "note");
+  await expect.poll(() => groupOf(cluster), WAIT).toEqual({ type: "consumer", committed: [3] });
+  await cluster.odradek("backup backup");
+  return { content: await contentOf(cluster), received };
+}
+
+/** The old data is all there, and each kind of it can be used. */
+async function expectUsable(cluster: VolumeCluster, content: unknown, received: () => string[]): Promise<void> {
+  expect(await contentOf(cluster)).toEqual(content);
+  const before = received().length;
+  await cluster.odradek("produce orders", "new\n");
+  await expect.poll(() => groupOf(cluster), WAIT).toEqual({ type: "consumer", committed: [4] });
+  expect(received().slice(before)).toEqual(["new"]);
+  await register(cluster, "note", "more");
+  expect(await cluster.json("schemas show order")).toMatchObject({ id: 3, version: 3 });
+
+  const setAside = await cluster.json("set-aside list --log-dir volume-2/kafka");
+  expect(setAside).toMatchObject([{ topic: "diverged", reason: "truncated", startOffset: 1, endOffset: 3 }]);
+  await cluster.odradek("topics create rescued --partitions 1");
+  await cluster.odradek(`set-aside restore ${setAside[0].path} --topic rescued`);
+  expect(await recordsOf(cluster, "rescued", 2)).toMatchObject([{ value: "aside1" }, { value: "aside2" }]);
+
+  expect(await cluster.odradek("backup backup --topic orders")).toContain("Copied 1 new record");
+}
+
+/** Returns what the release printed about the data. */
+async function unpack(cluster: VolumeCluster, commit: string, ...names: string[]) {
+  expect(await run("tar", ["-xzf", fixtureOf(commit), "-C", cluster.path, ...names])).toMatchObject({ code: 0 });
+  return JSON.parse(readFileSync(join(cluster.path, "expected.json"), "utf8"));
+}
+
+describe.runIf(confluentKafka !== undefined).each(COMMITS)("containers of %s", { timeout: 600_000 }, (commit) => {
+  test("are replaced one at a time, under a consumer", async () => {
+    const cluster = clusterOf(await earlierRelease(commit));
+    const { content, received } = await populate(cluster);
+    const membersOf = async () =>
+      (await cluster.json("groups describe readers"))[0].members.map(({ consumerId }) => consumerId);
+    const members = await membersOf();
+    expect(members).toEqual([expect.any(String)]);
+    cluster.release = packageRoot;
+    for (const node of NODES) {
+      await cluster.stop(node);
+      await cluster.start(node);
+      await cluster.inSync();
+    }
+    await expectUsable(cluster, content, received);
+    expect(await membersOf()).toEqual(members);
+  });
+
+  test("wrote volumes that open", async () => {
+    const cluster = clusterOf(packageRoot);
+    const content = await unpack(cluster, commit);
+    await cluster.start(...NODES);
+    await cluster.inSync();
+    expect(await groupOf(cluster)).toEqual({ type: "consumer", committed: [3] });
+    await expectUsable(cluster, content, cluster.startConsumer(confluentKafka));
+  });
+
+  test("wrote a backup that is restored", async () => {
+    const cluster = clusterOf(packageRoot);
+    const content = await unpack(cluster, commit, "backup", "expected.json");
+    await cluster.start(...NODES);
+    await cluster.odradek("restore backup");
+    expect(await contentOf(cluster)).toEqual(content);
+  });
+});
+
+const written = process.env["WRITE_FIXTURE"];
+test.runIf(written)("writes a fixture", { timeout: 600_000 }, async () => {
+  const cluster = clusterOf(await earlierRelease(written));
+  const { content } = await populate(cluster);
+  writeFileSync(join(cluster.path, "expected.json"), JSON.stringify(content));
+  await cluster.stop("consumer", "SIGKILL");
+  await cluster.stop(3, "SIGKILL");
+  for (const node of [2, 1]) await cluster.stop(node);
+  for (const volume of NODES.map((node) => join(cluster.path, `volume-${node}`))) {
+    const session = join(volume, "kafka/.zookeeper-session");
+    writeFileSync(session, readFileSync(session, "utf8").replace(volume, "/var/lib/odradek"));
+  }
+  const names = [...NODES.map((node) => `volume-${node}`), "backup", "expected.json"];
+  const args = ["-czSf", fixtureOf(written), "--owner=0", "--group=0", "--numeric-owner", ...names];
+  expect(await run("tar", args, { cwd: cluster.path })).toMatchObject({ code: 0 });
+});
