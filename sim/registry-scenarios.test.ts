@@ -116,7 +116,7 @@ test.each([1, 2])("three instances under kills, pauses and partitions, seed %i",
   const { store } = await world.settle(openRegistry(brokers.clientNode.host, brokers.ids));
   expect(kept.length).toBeGreaterThan(100);
   for (const { subject, id } of kept)
-    expect(store.state.withId(id)).toMatchObject([{ subject, content: { text: given.get(id) } }]);
+    expect([...store.state.withId(id)]).toMatchObject([{ subject, content: { text: given.get(id) } }]);
   expect(store.state.maxId()).toBeGreaterThanOrEqual(Math.max(...given.keys()));
   // A registry that applies every record, as Confluent's does, must find none that lost a race.
   const records = await world.settle(committedRecords(observer, TOPIC));

@@ -183,7 +183,7 @@ export class Registry {
   async #examine(state: RegistryState, submission: Submission, isNew: boolean): Promise<Candidate> {
     const { subject, id, version } = submission;
     const { content, source, formName } = await this.#parse(state, submission, isNew);
-    const holder = state.withId(id ?? -1, contextOf(subject)).slice(0, 1);
+    const holder = [...state.withId(id ?? -1, contextOf(subject))].slice(0, 1);
     const others = [...state.versions(subject), ...holder].filter((one) => one.content.type === content.type);
     const forms = this.#forms[formName];
     for (const stored of others)

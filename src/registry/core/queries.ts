@@ -99,8 +99,9 @@ export function requireVersionInAnyContext(
 /** The id's version in a subject, or in any subject of a context. `scope` is empty for the default context. */
 export function findId(state: RegistryState, id: number, scope: string): Version | undefined {
   const wanted = state.dealiased(scope);
-  const isAny = withoutContext(wanted) === "";
-  return state.withId(id, contextOf(wanted)).find(({ subject }) => isAny || subject === wanted);
+  if (withoutContext(wanted) !== "") return state.versions(wanted).find((one) => one.id === id);
+  const [first] = state.withId(id, contextOf(wanted));
+  return first;
 }
 
 /**

@@ -17,8 +17,8 @@ export const DEFAULT_LEVEL: CompatibilityLevel = "BACKWARD";
 /** The registry's content: the result of applying the topic's records in order. */
 export class RegistryState {
   readonly #subjects = new Map<string, Map<number, Version>>();
-  /** Both have the versions of all contexts. */
-  readonly #byId = new Index<number>();
+  /** By `idKey`. */
+  readonly #byId = new Index<string>();
   readonly #byText = new Index<string>();
   /** Built by the first request for a GUID, so that a start does not hash every schema. */
   #byGuid: Index<string> | undefined;
@@ -78,8 +78,8 @@ export class RegistryState {
     return this.#subjects.get(subject)?.get(version);
   }
 
-  withId(id: number, context = DEFAULT_CONTEXT): Version[] {
-    return [...this.#byId.get(id)].filter(({ subject }) => contextOf(subject) === context);
+  withId(id: number, context = DEFAULT_CONTEXT): ReadonlySet<Version> {
+    return this.#byId.get(idKey(id, context));
   }
 
   withText(text: string, context: string): Version[] {
@@ -179,7 +179,7 @@ export class RegistryState {
   #add(version: Version): void {
     const versions = this.#subjects.get(version.subject) ?? new Map<number, Version>();
     this.#subjects.set(version.subject, versions.set(version.version, version));
-    this.#byId.add(version.id, version);
+    this.#byId.add(idKey(version.id, contextOf(version.subject)), version);
     this.#byText.add(version.content.text, version);
     for (const reference of version.content.references)
       this.#referrers.add(placeOf(qualified(version.subject, reference)), version);
@@ -192,12 +192,16 @@ export class RegistryState {
     const versions = this.#subjects.get(version.subject);
     versions?.delete(version.version);
     if (versions?.size === 0) this.#subjects.delete(version.subject);
-    this.#byId.delete(version.id, version);
+    this.#byId.delete(idKey(version.id, contextOf(version.subject)), version);
     this.#byText.delete(version.content.text, version);
     for (const reference of version.content.references)
       this.#referrers.delete(placeOf(qualified(version.subject, reference)), version);
     this.#byGuid?.delete(guidOf(version.content), version);
   }
+}
+
+function idKey(id: number, context: string): string {
+  return `${id} ${context}`;
 }
 
 function placeOf({ subject, version }: Pick<Version, "subject" | "version">): string {
