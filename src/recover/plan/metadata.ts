@@ -143,7 +143,7 @@ export function planMetadata(situation: Situation, clusterId: string): Plan {
   return {
     kind: hasMetadata ? "survivor" : "rebuild",
     summary:
-      `The data of cluster ${clusterId} is on ${keepers.length} of ${counted(voters.length, "ZooKeeper member")}, ` +
+      `The data of cluster ${clusterId} is ${hasMetadata && isStale ? "up to date " : ""}on ${keepers.length} of ${counted(voters.length, "ZooKeeper member")}, ` +
       `and on ${survivors.length} of ${counted(all.length, "broker")}.`,
     steps: [
       `Write ZooKeeper's data on member ${target.member.id}, from ${hasMetadata ? `its ${pathOf(target)} and ` : ""}${disks}. What it has now is kept as version-2.before-TIME.`,
