@@ -1,4 +1,5 @@
 import type { IncomingMessage } from "node:http";
+import { httpAttempts } from "./connect.ts";
 
 export interface HttpRequest {
   readonly url: string;
@@ -25,7 +26,7 @@ export async function sendHttp({
   const path = url.replace(/^\w+:\/\/[^/]*/, "");
   try {
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      request(url, { ...rest, path, signal, ...(ca !== undefined && { ca }) }, resolve)
+      request(url, { ...rest, path, signal, ...httpAttempts, ...(ca !== undefined && { ca }) }, resolve)
         .on("error", reject)
         .end(body);
     });

@@ -1,5 +1,5 @@
 import { lookup } from "node:dns/promises";
-import { connect, createServer, isIP, Socket, type Server, type SocketConstructorOpts } from "node:net";
+import { createServer, isIP, Socket, type Server, type SocketConstructorOpts } from "node:net";
 import { formatAddress, isConnectable } from "../../lib/address.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
@@ -13,8 +13,8 @@ import {
   type Listener,
   type Network,
 } from "../net.ts";
+import { connectToAny } from "./connect.ts";
 import { ConnectionLimit } from "./descriptors.ts";
-import { sharedLookup } from "./lookup.ts";
 import { SendFile } from "./send-file.ts";
 import { coalesce, writeDirectly, type PendingWrite } from "./socket-writes.ts";
 import { decryptInto } from "./tls-read.ts";
@@ -68,51 +68,12 @@ export function createNetwork(
       }
     },
 
-    connect(options: ConnectOptions) {
-      return new Promise<Connection>((resolve, reject) => {
-        // A peer can advertise anything, and Node would report it as a mistake of the caller.
-        if (!isConnectable(options))
-          throw new OperationalError(
-            "EINVAL",
-            `cannot connect to ${formatAddress(options)}: it is not a valid address`,
-          );
-        const socket = connect({
-          host: options.host,
-          port: options.port,
-          lookup: sharedLookup,
-          noDelay: true,
-          ...KEEP_ALIVE,
-          allowHalfOpen: true,
-        });
-        const timer = setTimeout(() => {
-          socket.destroy();
-          reject(
-            new OperationalError(
-              "ETIMEDOUT",
-              `connection to ${formatAddress(options)} timed out after ${options.timeoutMs} ms`,
-            ),
-          );
-        }, options.timeoutMs);
-        socket.once("error", (error) => {
-          clearTimeout(timer);
-          // For a name with several addresses Node reports an AggregateError without a message. Join its errors.
-          reject(
-            "errors" in error && Array.isArray(error.errors)
-              ? new OperationalError(
-                  errorCode(error) ?? "ECONNREFUSED",
-                  error.errors.map((one: Error) => one.message).join("; "),
-                  { cause: error },
-                )
-              : error,
-          );
-        });
-        socket.once("connect", () => {
-          clearTimeout(timer);
-          socket.removeAllListeners("error");
-          socket.pause();
-          resolve(new SocketConnection(socket, shared));
-        });
-      });
+    async connect(options: ConnectOptions) {
+      // A peer can advertise anything, and Node would report it as a mistake of the caller.
+      if (!isConnectable(options))
+        throw new OperationalError("EINVAL", `cannot connect to ${formatAddress(options)}: it is not a valid address`);
+      const socket = await connectToAny(options, { noDelay: true, ...KEEP_ALIVE, allowHalfOpen: true });
+      return new SocketConnection(socket, shared);
     },
   };
 }
