@@ -1,6 +1,7 @@
 import { realpath, stat, statfs } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { DirectoryFacts } from "../../admin/doctor/facts.ts";
+import { diskSpace } from "../../host/real/disk-space.ts";
 import { ignoreOperational } from "../../lib/error.ts";
 import { missingMountOf, type Unit } from "./systemd.ts";
 
@@ -17,6 +18,7 @@ export async function directoryFacts(key: string, path: string, user: Unit["user
     status = await stat(nearest).catch(ignoreOperational);
   }
   const disk = await statfs(nearest).catch(ignoreOperational);
+  const space = await diskSpace(nearest).catch(ignoreOperational);
   const isDenied = status !== undefined && status.uid !== user?.uid && (status.mode & WRITABLE_BY_OTHERS) === 0;
   return {
     key,
@@ -25,9 +27,9 @@ export async function directoryFacts(key: string, path: string, user: Unit["user
     isTemporary:
       TEMPORARY.test((await realpath(nearest).catch(ignoreOperational)) ?? nearest) || disk?.type === TMPFS_MAGIC,
     space:
-      disk === undefined || status === undefined || disk.blocks === 0
+      space === undefined || status === undefined || space.totalBytes === 0
         ? undefined
-        : { device: status.dev, freeBytes: disk.bavail * disk.bsize, totalBytes: disk.blocks * disk.bsize },
+        : { device: status.dev, freeBytes: space.usableBytes, totalBytes: space.totalBytes },
     missingMount: await missingMountOf(path),
     deniedUser: isDenied ? user?.name : undefined,
   };

@@ -14,6 +14,7 @@ import {
   type FileStat,
   type OpenMode,
 } from "../disk.ts";
+import { diskSpace } from "./disk-space.ts";
 import { tryLock } from "./file-lock.ts";
 import type { DataSync, Writev } from "./sync-thread.ts";
 import { readUncached } from "./uncached-read.ts";
@@ -80,10 +81,7 @@ const pathOperations: Omit<Disk, "open" | "openSync"> = {
       throw error;
     }
   },
-  async space(path) {
-    const { blocks, bavail, bsize } = await fs.promises.statfs(path);
-    return { totalBytes: blocks * bsize, usableBytes: bavail * bsize };
-  },
+  space: diskSpace,
   statSync(path) {
     try {
       return statOf(fs.statSync(path));
@@ -107,8 +105,9 @@ const pathOperations: Omit<Disk, "open" | "openSync"> = {
     }),
   removeSync: (path) => fs.rmSync(path, { force: true }),
   removeDirectory: (path) => fs.promises.rm(path, { force: true, recursive: true }),
+  // Not through fs.promises.open, whose handles cannot sync under Yarn's Plug'n'Play.
   async syncDirectory(path) {
-    const directory = await fs.promises.open(path, constants.O_RDONLY);
+    const directory = await realDisk.open(path, "read");
     try {
       await directory.sync();
     } finally {

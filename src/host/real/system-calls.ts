@@ -36,3 +36,18 @@ export function loadSystemCalls(enter: () => void): SystemCalls {
     close: (fd) => void close(fd),
   };
 }
+
+/** `struct statvfs` has 112 bytes, and begins with f_bsize and f_frsize. */
+const STATVFS_WORDS = 16;
+let statvfs: ReturnType<ReturnType<typeof Koffi.load>["func"]> | undefined;
+
+/** The unit of a file system's block counts, or undefined if the call fails. Rejects with ERR_NATIVE_MODULE. */
+export function fragmentSize(path: string): Promise<number | undefined> {
+  return new Promise((resolve) => {
+    statvfs ??= koffi().load(null).func("int statvfs(const char *path, void *result)");
+    const result = new BigUint64Array(STATVFS_WORDS);
+    statvfs.async(path, result, (_error: unknown, status: number) => {
+      resolve(status === 0 ? Number(result[1]) : undefined);
+    });
+  });
+}
