@@ -1,4 +1,14 @@
-import { className, double, int, long, password, short, string, type ConfigValues } from "../../../lib/config/key.ts";
+import {
+  boolean,
+  className,
+  double,
+  int,
+  long,
+  password,
+  short,
+  string,
+  type ConfigValues,
+} from "../../../lib/config/key.ts";
 import { isProviderUrl } from "./identity-provider.ts";
 
 const OAUTH = "org.apache.kafka.common.security.oauthbearer";
@@ -55,6 +65,11 @@ export const loginKeys = {
   "sasl.oauthbearer.token.endpoint.url": string(null, {
     doc: "Identity provider's URL that issues tokens for the login, or a file: URL of a token",
     check: providerUrl,
+  }),
+  "sasl.oauthbearer.header.urlencode": boolean(false, {
+    since: "3.9",
+    importance: "low",
+    doc: "Whether the client id and secret are URL-encoded in the token request, as RFC 6749 requires",
   }),
   "sasl.oauthbearer.client.credentials.client.id": string(null, {
     since: "4.1",

@@ -78,6 +78,7 @@ function providerSettings(jaas: Jaas, options: Options, url: string, values: Log
     endpoint,
     clientId,
     clientSecret: new Secret(clientSecret),
+    urlEncodes: values.saslOauthbearerHeaderUrlencode,
     scope: values.saslOauthbearerScope ?? options.get("scope"),
     refresh: {
       windowFactor: values.saslLoginRefreshWindowFactor,

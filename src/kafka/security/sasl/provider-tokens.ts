@@ -8,6 +8,8 @@ export interface ProviderTokens {
   readonly endpoint: ProviderEndpoint;
   readonly clientId: string;
   readonly clientSecret: Secret;
+  /** Whether the id and the secret are form-encoded before they are joined. */
+  readonly urlEncodes: boolean;
   readonly scope: string | undefined;
   readonly refresh: RefreshPolicy;
 }
@@ -50,8 +52,11 @@ export function providerTokens(
 
 async function fetchToken(host: ProviderHost & Pick<Host, "random">, settings: ProviderTokens): Promise<Token> {
   const { endpoint, clientId, clientSecret, scope } = settings;
+  const credentials = [clientId, clientSecret.reveal()].map((part) =>
+    settings.urlEncodes ? new URLSearchParams({ "": part }).toString().slice(1) : part,
+  );
   const document = await readEndpoint(host, endpoint, {
-    authorization: `Basic ${Buffer.from(`${clientId}:${clientSecret.reveal()}`).toString("base64")}`,
+    authorization: `Basic ${Buffer.from(credentials.join(":")).toString("base64")}`,
     form: { grant_type: "client_credentials", ...(scope !== undefined && { scope }) },
   });
   const text = isFile(endpoint) ? document.trim() : parseJsonObject(document)?.["access_token"];

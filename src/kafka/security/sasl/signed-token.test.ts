@@ -111,3 +111,19 @@ test("a login gets its token with the client's secret, and reuses it until the r
     "cannot use sasl.oauthbearer.token.endpoint.url: HTTP status 401",
   );
 });
+
+test.each([
+  ["false", "a b+é*"],
+  ["true", "a+b%2B%C3%A9*"],
+])("with sasl.oauthbearer.header.urlencode=%s the provider gets the client id %s", async (urlencode, id) => {
+  const properties = {
+    "sasl.mechanism": "OAUTHBEARER",
+    "sasl.oauthbearer.token.endpoint.url": `${provider.url}/token`,
+    "sasl.oauthbearer.header.urlencode": urlencode,
+    "sasl.jaas.config": `org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required clientId="a b+é*" clientSecret=secret;`,
+  };
+  const { login } = await clientLoginOf(host, new Map(Object.entries(properties)));
+  let sent = "";
+  await login(async (message) => ((sent = message.toString()), Buffer.alloc(0)));
+  expect(JSON.parse(Buffer.from(sent.split(".")[1], "base64url").toString()).sub).toBe(id);
+});
