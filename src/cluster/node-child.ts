@@ -121,9 +121,10 @@ function logOf({ logFile }: NodePaths): number | "ignore" {
   }
 }
 
-/** Drops extra certificates, which slow each start, and inspector options, whose port only one process can have. */
+const INSPECTOR_OPTION = /(?<!\S)--inspect(?:[-_]port\s+\S+|\S*)/g;
+
+/** Drops inspector options, whose port only one process can have. Others may be needed, as by Yarn's Plug'n'Play. */
 function environment(): NodeJS.ProcessEnv {
-  const { NODE_EXTRA_CA_CERTS: _certificates, NODE_OPTIONS: options, ...rest } = process.env;
-  const kept = options === undefined || options.includes("--inspect") ? {} : { NODE_OPTIONS: options };
-  return { ...rest, ...kept, UV_THREADPOOL_SIZE: rest["UV_THREADPOOL_SIZE"] ?? UV_THREADPOOL_SIZE };
+  const options = process.env["NODE_OPTIONS"]?.replace(INSPECTOR_OPTION, "");
+  return { UV_THREADPOOL_SIZE, ...process.env, NODE_OPTIONS: options };
 }
