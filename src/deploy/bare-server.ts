@@ -54,7 +54,8 @@ export function checkBinary(binary: Buffer, origin: string, remedy: string): Arc
   const { name, loader } = architecture;
   const lacking = needs.libraries.filter((library) => !LIBRARIES.includes(library) && library !== basename(loader));
   if (needs.interpreter !== undefined && needs.interpreter !== loader) lacking.push(needs.interpreter);
+  const newer = lacking.includes("libatomic.so.1") ? " (so do the official builds of Node.js after 24)" : "";
   if (lacking.length > 0)
-    throw tarballError(`${origin} needs ${lacking.join(", ")}, which a bare server lacks: ${remedy}`);
+    throw tarballError(`${origin} needs ${lacking.join(", ")}${newer}, which a bare server lacks: ${remedy}`);
   return name;
 }

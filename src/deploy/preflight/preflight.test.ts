@@ -104,3 +104,26 @@ test("destroy does not count a directory with other files as data", () => {
   const { removals } = planDestroy(THREE, survey);
   expect(removals.map(({ data }) => data.includes("/opt/kafka/logs"))).toEqual([true, false, true]);
 });
+
+test("firewalld's closed ports come with the commands that open them", () => {
+  const found = findings(THREE, {
+    facts: { b: peer("EHOSTUNREACH"), c: { firewalldPorts: ["2000-2999/tcp", "9092/udp"] } },
+  });
+  const commands = ["firewall-cmd --permanent --add-port=9092/tcp --add-port=3888/tcp", "firewall-cmd --reload"];
+  expect(found).toMatchObject([
+    { code: "port-unreachable", commands },
+    { code: "firewalld", severity: "warning", commands },
+  ]);
+  expect(codes(THREE, { facts: { c: { firewalldPorts: ["2000-9999/tcp"] } } })).toEqual([]);
+  expect(codes(THREE, { running: THREE, facts: { c: { firewalldPorts: [] } } })).toEqual([]);
+});
+
+test("under SELinux, an installation directory that systemd may not run comes with the commands that label it", () => {
+  expect(codes(THREE, { facts: { b: { selinux: { installType: "usr_t" } } } })).toEqual([]);
+  expect(findings(THREE, { facts: { b: { selinux: { installType: "default_t" } } } })).toMatchObject([
+    {
+      code: "selinux",
+      commands: ["mkdir -p /opt/kafka", "semanage fcontext -a -t usr_t '/opt/kafka(/.*)?'", "restorecon -R /opt/kafka"],
+    },
+  ]);
+});

@@ -3,6 +3,7 @@ import { engineProblems } from "../engine/problems.ts";
 import type { Target } from "../plan/draft.ts";
 import { skippedIds, type Survey } from "../survey/facts.ts";
 import { checkChanges } from "./changes.ts";
+import { checkFirewall, checkSelinux } from "./hardening.ts";
 import { checkClusterIds, checkInstallation } from "./installation.ts";
 import { checkRelease, engineFindings, type Offer } from "./release.ts";
 import {
@@ -53,7 +54,11 @@ export function preflight(
     result(
       "ports",
       "Ports",
-      each((one) => [...checkFreePorts(spec, one), ...checkRoutes(one, servers)]),
+      each((one) => [
+        ...checkFreePorts(spec, one),
+        ...checkRoutes(spec, one, servers),
+        ...checkFirewall(spec, one.node, one.facts),
+      ]),
       needsOne,
     ),
     result(
@@ -66,7 +71,10 @@ export function preflight(
     result(
       "installation",
       "Existing installation",
-      [...each((server) => checkInstallation(target, server)), ...checkClusterIds(servers)],
+      [
+        ...each((one) => [...checkInstallation(target, one), ...checkSelinux(spec, one.facts)]),
+        ...checkClusterIds(servers),
+      ],
       needsOne,
     ),
     ...(spec.security || security.length > 0 ? [result("security", "Security", security, needsOne)] : []),

@@ -9,6 +9,7 @@ import { CONTROLLER, type ClusterSpec, type HostSpec, type PortsSpec, type Servi
 import { dataDirectories, SERVICES } from "../layout.ts";
 import { placeText, type Place } from "../remote/fleet.ts";
 import { hasData, isStarted, type Failure, type ServerFacts, type Visit } from "../survey/facts.ts";
+import { firewallCommands } from "./hardening.ts";
 
 /** The checks of the machines, whatever is installed on them. */
 
@@ -105,7 +106,7 @@ export function checkFreePorts(spec: ClusterSpec, { node, facts }: Server): Find
 }
 
 /** A refused connection proves the route, and is normal before the service has started. */
-export function checkRoutes({ facts }: Server, readable: readonly Server[]): Finding[] {
+export function checkRoutes(spec: ClusterSpec, { facts }: Server, readable: readonly Server[]): Finding[] {
   const closed = facts.peers.filter(
     ({ address, error = "ECONNREFUSED" }) =>
       error !== "ECONNREFUSED" && readable.some(({ node }) => node.address === address.host),
@@ -116,7 +117,10 @@ export function checkRoutes({ facts }: Server, readable: readonly Server[]): Fin
       const ports = closed.filter((one) => one.address.host === address.host).map((one) => one.address.port);
       const others = ports.length > 1 ? ` The same goes for port ${someOf(ports.slice(1))}.` : "";
       const message = `it can't reach ${formatAddress(address)}: ${portErrorText(error)}.${others}`;
-      return problem("port-unreachable", message, portFix(address, error, ""));
+      const target = readable.find(({ node }) => node.address === address.host);
+      const commands = target === undefined ? [] : firewallCommands(spec, target.node, target.facts);
+      const firewalld = commands.length === 0 ? "" : ` It runs firewalld, so as root on ${address.host}:`;
+      return problem("port-unreachable", message, portFix(address, error, "") + firewalld, ...commands);
     });
 }
 

@@ -65,6 +65,10 @@ export interface ServerFacts {
   readonly clockOffsetMs: { readonly min: number; readonly max: number };
   /** What `java -version` prints; undefined without Java, or if the engine needs none. */
   readonly java: string | undefined;
+  /** As `firewall-cmd` lists them for the default zone, such as 9092/tcp. Undefined unless firewalld runs. */
+  readonly firewalldPorts?: readonly string[] | undefined;
+  /** Set if it is enforcing. The type is that of the installation directory, or of its nearest parent that exists. */
+  readonly selinux?: { readonly installType: string | undefined } | undefined;
   readonly listeningPorts: readonly number[];
   readonly release: Release | undefined;
   /** The fingerprint of a tarball that is unpacked and ready. */

@@ -101,6 +101,15 @@ export async function surveyServer(
           true
         }
         say listening listening
+        firewalld() { firewall-cmd --state >/dev/null && firewall-cmd --list-ports; }
+        say firewalld firewalld
+        say selinux getenforce
+        label() {
+          local near=$1
+          until [ -e "$near" ]; do near=$(dirname "$near"); done
+          stat -L -c %C -- "$near"
+        }
+        say label label ${install}
         say release read_file ${`${install}/${RELEASE_FILE}`} ${FILE_BYTES_MAX}
         say package read_file ${`${install}/package.json`} ${FILE_BYTES_MAX}
         say build read_file ${`${install}/${BUILD_FILE}`} ${FILE_BYTES_MAX}
@@ -149,6 +158,8 @@ export async function surveyServer(
     libraries: { glibc: text("glibc")?.split(" ")[1], glibcxx: text("glibcxx")?.replace("GLIBCXX_", "") },
     clockOffsetMs: { min: Number(text("end")) - answeredAtMs, max: Number(text("begin")) - askedAtMs },
     java,
+    firewalldPorts: text("firewalld")?.split(/\s+/),
+    selinux: text("selinux") === "Enforcing" ? { installType: text("label")?.split(":")[2] } : undefined,
     listeningPorts: (text("listening")?.match(/(?<=:)[\dA-F]{4}$/gm) ?? []).map((hex) => Number.parseInt(hex, 16)),
     release: releaseOf({
       marker: text("release"),
