@@ -11,6 +11,7 @@ const { dependencies } = JSON.parse(readFileSync(join(base, "package.json"), "ut
 export const separateLibraries = {
   "node-forge": "node-forge",
   jose: "jose",
+  "https-proxy-agent": "https-proxy-agent",
   re2js: "re2js",
   prompts: "@clack/prompts",
 };

@@ -15,6 +15,9 @@ export interface HttpResponse {
 
 /** For the few documents that a node needs from other services. */
 export interface HttpClient {
-  /** Follows no redirect. Rejects with ERR_HTTP, whose message quotes neither the request nor the response. */
+  /**
+   * Follows redirects, but none from https to http, and sends `authorization` to no other origin. Rejects with ERR_HTTP,
+   * whose message quotes neither the request nor the response.
+   */
   request(request: HttpRequest): Promise<HttpResponse>;
 }

@@ -1,6 +1,7 @@
 import process from "node:process";
 import { JAAS_FILE_PROPERTY } from "../../lib/jaas-file.ts";
 import { systemProperties, TRUST_STORE_PROPERTY } from "../../lib/java-options.ts";
+import { isProxyProperty } from "../../lib/java-proxy.ts";
 import { hideAssignedSecrets } from "../../lib/secrets.ts";
 import { ObservedBroker } from "../../node/observed-broker.ts";
 import { VERSION_LINE } from "../kafka/version.ts";
@@ -19,7 +20,11 @@ if (process.argv.includes("--version")) {
   process.exit(0);
 }
 const used = systemProperties(process.env).filter(
-  ({ name }) => name === JAAS_FILE_PROPERTY || name.startsWith(TRUST_STORE_PROPERTY) || name.startsWith("zookeeper."),
+  ({ name }) =>
+    name === JAAS_FILE_PROPERTY ||
+    name.startsWith(TRUST_STORE_PROPERTY) ||
+    name.startsWith("zookeeper.") ||
+    isProxyProperty(name),
 );
 warnOfJavaSettings(new Set(used.map(({ origin }) => origin)), "ssl.keystore.location");
 const host = serverHost();
