@@ -2,10 +2,11 @@ import { spawn, type ChildProcess } from "node:child_process";
 import fs from "node:fs";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
+import { disposableDirectoryOf } from "../host/real/disposable.ts";
 import { isOperational } from "../lib/error.ts";
 import type { FaultState } from "./faults/fault-state.ts";
 import { openNodeLog } from "./node-log.ts";
-import { WITH_FAULTS, type NodeCommand, type NodeReport } from "./node-messages.ts";
+import { DISPOSABLE_DIRECTORY, WITH_FAULTS, type NodeCommand, type NodeReport } from "./node-messages.ts";
 import type { ProcessExit } from "./process-exit.ts";
 
 /** What a supervisor needs to know about a node. */
@@ -43,7 +44,7 @@ export class NodeChild {
     const entry = fileURLToPath(new URL("./node-process.js", import.meta.url));
     const args = [node.serverProperties, node.zookeeperProperties, ...(faults === undefined ? [] : [WITH_FAULTS])];
     const child = spawn(process.execPath, [entry, ...args], {
-      env: environment(),
+      env: { ...nodeEnvironment(process.env), [DISPOSABLE_DIRECTORY]: disposableDirectoryOf(node.serverProperties) },
       stdio: ["ignore", log, log, "ipc"],
       // Its own process group, so that only the supervisor gets signals from a terminal or timeout(1).
       detached: true,
@@ -124,7 +125,7 @@ function logOf({ logFile }: NodePaths): number | "ignore" {
 const INSPECTOR_OPTION = /(?<!\S)--inspect(?:[-_]port\s+\S+|\S*)/g;
 
 /** Drops inspector options, whose port only one process can have. Others may be needed, as by Yarn's Plug'n'Play. */
-function environment(): NodeJS.ProcessEnv {
-  const options = process.env["NODE_OPTIONS"]?.replace(INSPECTOR_OPTION, "");
-  return { UV_THREADPOOL_SIZE, ...process.env, NODE_OPTIONS: options };
+export function nodeEnvironment(own: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  const options = own["NODE_OPTIONS"]?.replace(INSPECTOR_OPTION, "");
+  return { UV_THREADPOOL_SIZE, ...own, NODE_OPTIONS: options };
 }

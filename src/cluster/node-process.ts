@@ -1,4 +1,5 @@
 import process from "node:process";
+import { markDisposable } from "../host/real/disposable.ts";
 import { realHost, type RealHost } from "../host/real/host.ts";
 import { logLevelOf } from "../host/real/log-settings.ts";
 import { must } from "../lib/assert.ts";
@@ -9,13 +10,15 @@ import { runNode, type RunningNode } from "../node/run-node.ts";
 import { NO_HOST_FAULTS, type FaultState } from "./faults/fault-state.ts";
 import type { NodeFaults } from "./faults/node-faults.ts";
 import { MemberThread } from "./member-thread.ts";
-import { WITH_FAULTS, type NodeCommand, type NodeReport } from "./node-messages.ts";
+import { DISPOSABLE_DIRECTORY, WITH_FAULTS, type NodeCommand, type NodeReport } from "./node-messages.ts";
 
 /**
  * A node's process: a broker in the main thread and a ZooKeeper member in a worker. It stops when the channel to its
  * supervisor closes. Its arguments are the paths of server.properties and zookeeper.properties.
  */
 const [serverProperties, zookeeperProperties, mode] = process.argv.slice(2);
+const disposable = process.env[DISPOSABLE_DIRECTORY];
+if (disposable !== undefined) markDisposable(disposable);
 const host = realHost({ logLevel: logLevelOf(process.env), foldsLogLines: true });
 const SAME_SIGNAL_MS = 100;
 /** How long a stopping node may still take after it loses its supervisor. */

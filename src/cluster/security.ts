@@ -6,6 +6,7 @@ import { makeDirectoryDurably } from "../host/durable-directory.ts";
 import type { Host } from "../host/host.ts";
 import { isWildcardAddress } from "../host/net.ts";
 import { realDisk } from "../host/real/disk.ts";
+import { needsSync } from "../host/real/disposable.ts";
 import type { KeyAndCertificate } from "../host/tls/certificates.ts";
 import { peerCertificate } from "../host/tls/peer-certificate.ts";
 import { clientSecurityOf } from "../kafka/client/security-properties.ts";
@@ -151,7 +152,7 @@ async function writeFiles(directory: string, files: readonly SecureFile[]): Prom
     const path = `${directory}/${name}`;
     if ((await readText(path)) === text) continue;
     await fs.rm(`${path}.tmp`, { force: true });
-    await fs.writeFile(`${path}.tmp`, text, { mode, flag: "wx", flush: true });
+    await fs.writeFile(`${path}.tmp`, text, { mode, flag: "wx", flush: needsSync(path) });
     await fs.rename(`${path}.tmp`, path);
   }
   await realDisk.syncDirectory(directory);

@@ -3,6 +3,7 @@ import { readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
+import { markDisposable } from "../../host/real/disposable.ts";
 import { tryLock } from "../../host/real/file-lock.ts";
 import { ignoreCodes, ignoreOperational } from "../../lib/error.ts";
 
@@ -15,6 +16,7 @@ const REMOVAL = { recursive: true, force: true, maxRetries: 3 } as const;
 /** A directory that its owner removes, or else the next `removeAbandonedDirectories` after the owner has died. */
 export class TemporaryDirectory {
   readonly path = fs.mkdtempSync(join(tmpdir(), PREFIX));
+  readonly #unmark = markDisposable(this.path);
   readonly #fd: number;
 
   constructor() {
@@ -26,6 +28,7 @@ export class TemporaryDirectory {
   }
 
   remove(): Promise<void> {
+    this.#unmark();
     return removeLocked(this.path, this.#fd);
   }
 }

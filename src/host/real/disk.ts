@@ -15,6 +15,7 @@ import {
   type OpenMode,
 } from "../disk.ts";
 import { diskSpace } from "./disk-space.ts";
+import { needsSync } from "./disposable.ts";
 import { tryLock } from "./file-lock.ts";
 import type { DataSync, Writev } from "./sync-thread.ts";
 import { readUncached } from "./uncached-read.ts";
@@ -117,7 +118,7 @@ const pathOperations: Omit<Disk, "open" | "openSync"> = {
   syncDirectorySync(path) {
     const fd = fs.openSync(path, constants.O_RDONLY);
     try {
-      fs.fsyncSync(fd);
+      if (needsSync(path)) fs.fsyncSync(fd);
     } finally {
       fs.closeSync(fd);
     }
@@ -257,11 +258,15 @@ class DescriptorFile implements File {
   }
 
   sync(): Promise<void> {
-    return this.#inOrder((done) => fs.fsync(this.#fd, done));
+    return this.#syncWith(fs.fsync);
   }
 
   dataSync(): Promise<void> {
-    return this.#inOrder((done) => this.#hooks.dataSync(this.#fd, done));
+    return this.#syncWith(this.#hooks.dataSync);
+  }
+
+  #syncWith(sync: DataSync): Promise<void> {
+    return this.#inOrder((done) => (needsSync(this.path) ? sync(this.#fd, done) : setImmediate(done, null)));
   }
 
   close(): Promise<void> {
