@@ -1,6 +1,7 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { afterEach, describe, expect, test } from "vitest";
+import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
+import { HAS_PROC } from "../../test/support/harness/process-table.ts";
 import { realNetwork } from "../host/real/net.ts";
 import { must } from "../lib/assert.ts";
 import { toError } from "../lib/error.ts";
@@ -45,7 +46,7 @@ test.each(["127.0.0.1", "0.0.0.0"])(
     expect(taken).toHaveLength(1);
     const [only] = taken;
     expect(only).toMatchObject({ flag: "--kafka-port", host: "localhost", port });
-    if (process.platform !== "linux") return;
+    if (!HAS_PROC) return;
     expect(only?.holder?.pid).toBe(pid);
     expect(describeTaken(must(only, "taken port"))).toMatch(
       new RegExp(
@@ -54,6 +55,17 @@ test.each(["127.0.0.1", "0.0.0.0"])(
     );
   },
 );
+
+test.each([
+  ["0.0.0.0", "localhost"],
+  ["::", "127.0.0.1"],
+  ["127.0.0.1", "0.0.0.0"],
+])("a listener at %s takes the port for %s, even where both binds succeed, as on macOS", async (address, host) => {
+  const { port } = await hold(address);
+  const listen = vi.spyOn(realNetwork, "listen").mockResolvedValue({ close: async () => undefined });
+  onTestFinished(() => listen.mockRestore());
+  expect(await takenPorts([{ flag: "--kafka-port", host, port }])).toMatchObject([{ port }]);
+});
 
 test("an unknown holder is called another process", () => {
   expect(describeTaken({ flag: "--quorum-port", host: "localhost", port: 2888, holder: undefined })).toBe(

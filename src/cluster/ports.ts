@@ -1,5 +1,6 @@
 import { isIPv4, isIPv6 } from "node:net";
 import { isWildcardAddress } from "../host/net.ts";
+import { isServed } from "../host/real/connect.ts";
 import { realNetwork } from "../host/real/net.ts";
 import { errorCode, OperationalError, toError } from "../lib/error.ts";
 import { hideSecrets } from "../lib/secrets.ts";
@@ -51,7 +52,7 @@ async function tryListen(listen: Listen): Promise<Taken | undefined> {
   try {
     const listener = await realNetwork.listen({ host, port }, (connection) => connection.destroy());
     await listener.close();
-    return undefined;
+    return (await isServed(host, port)) ? { listen, address: host } : undefined;
   } catch (thrown) {
     const error = toError(thrown);
     const code = errorCode(error);

@@ -1,5 +1,6 @@
 import process from "node:process";
 import { nativeLocks } from "../host/real/file-lock.ts";
+import { checkRuntime } from "../host/real/runtime.ts";
 import { nativeCrc } from "../kafka/records/crc.ts";
 import { OperationalError } from "../lib/error.ts";
 
@@ -12,6 +13,7 @@ export function checkSystem(): void {
       "Odradek's servers do not run on Windows: run them in WSL, and connect from here with --bootstrap-server",
     );
   }
+  checkRuntime();
   nativeLocks();
   nativeCrc();
 }

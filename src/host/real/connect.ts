@@ -2,8 +2,8 @@ import { ADDRCONFIG, type LookupAddress } from "node:dns";
 import { connect, isIP, type LookupFunction, type Socket, type TcpNetConnectOpts } from "node:net";
 import process from "node:process";
 import { formatAddress } from "../../lib/address.ts";
-import { errorCode, OperationalError } from "../../lib/error.ts";
-import type { ConnectOptions } from "../net.ts";
+import { errorCode, ignoreOperational, OperationalError } from "../../lib/error.ts";
+import { isWildcardAddress, type ConnectOptions } from "../net.ts";
 import { sharedLookup } from "./lookup.ts";
 
 /** How long an attempt has before the next address is tried too. Source: RFC 8305. */
@@ -64,6 +64,22 @@ export function connectToAny(
       error === null ? begin(alternating(found as LookupAddress[])) : end(error),
     );
   });
+}
+
+/**
+ * Whether a listener on this machine accepts connections there. A successful bind does not rule that out: macOS and
+ * Windows let one socket have an address while another has the wildcard.
+ */
+export async function isServed(host: string, port: number): Promise<boolean> {
+  const addresses = host === "localhost" || isWildcardAddress(host) ? ["127.0.0.1", "::1"] : [host];
+  const accepts = async (address: string): Promise<boolean> => {
+    const socket = await connectToAny({ host: address, port, timeoutMs: 1000 }, {}).catch(ignoreOperational);
+    // A socket that was given this very port connects to itself.
+    const isOther = socket !== undefined && socket.localPort !== port;
+    socket?.destroy();
+    return isOther;
+  };
+  return port !== 0 && (await Promise.all(addresses.map(accepts))).includes(true);
 }
 
 /** IPv4 and IPv6 take turns, since one of them may not work at all. */

@@ -2,7 +2,8 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { createServer, type AddressInfo, type Server, type Socket } from "node:net";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
-import { errorCode, toError } from "../../lib/error.ts";
+import { errorCode, OperationalError, toError } from "../../lib/error.ts";
+import { isServed } from "./connect.ts";
 
 export interface ServedPortOptions {
   /** What is served, for messages. */
@@ -20,7 +21,11 @@ const PORTS_TRIED = 100;
 const CLOSE_MS_MAX = 1000;
 
 /** What Node.js and its libraries read. Any other variable may hold a secret. */
-const INHERITED = /^(NODE_(?!OPTIONS$|AUTH_)\w+|(DY)?LD_LIBRARY_PATH|SSL_CERT_(FILE|DIR)|OPENSSL_\w+|LANG|TMPDIR|TZ)$/;
+const INHERITED =
+  /^(NODE_(?!OPTIONS$|AUTH_)\w+|(DY)?LD_LIBRARY_PATH|SSL_CERT_(FILE|DIR)|OPENSSL_\w+|LANG|PATH|TMPDIR|TZ)$/;
+
+/** Under Yarn's Plug'n'Play, a process finds no package without this part of NODE_OPTIONS. */
+const PNP_OPTION = /--require (?:"(?:[^"\\]|\\.)*\.pnp\.cjs"|\S*\.pnp\.cjs)/;
 
 /** The given port alone, or else the default and those after it. */
 export function portsToTry(port: number | undefined, first: number): number[] {
@@ -53,6 +58,11 @@ export class ServedPort {
     for (const [at, port] of options.ports.entries()) {
       const server = createServer({ pauseOnConnect: true, noDelay: true });
       try {
+        if (await isServed(options.address, port))
+          throw new OperationalError(
+            "EADDRINUSE",
+            `listen EADDRINUSE: address already in use ${options.address}:${port}`,
+          );
         await new Promise<void>((done, reject) => server.once("error", reject).listen(port, options.address, done));
         return new ServedPort(server, options);
       } catch (error) {
@@ -116,7 +126,7 @@ export class ServedPort {
     const env = Object.fromEntries(Object.entries(process.env).filter(([key]) => INHERITED.test(key)));
     // Its own process group keeps Ctrl-C from it. Its log goes to standard error, which is never parsed as JSON.
     const child = spawn(process.execPath, [fileURLToPath(entry)], {
-      env,
+      env: { ...env, NODE_OPTIONS: PNP_OPTION.exec(process.env["NODE_OPTIONS"] ?? "")?.[0] },
       stdio: ["ignore", 2, 2, "ipc"],
       detached: true,
     });
