@@ -1,5 +1,6 @@
 import process from "node:process";
 import { expect, test } from "vitest";
+import { HAS_PROC } from "../test/support/harness/process-table.ts";
 import { memoryMegabytes, parseStat, processTree } from "./processes.ts";
 
 test("a process is read from its stat line, whatever its name", () => {
@@ -12,7 +13,7 @@ test("a process is read from its stat line, whatever its name", () => {
   });
 });
 
-test.skipIf(process.platform !== "linux")("this process is in its parent's tree, and has memory", () => {
+test.runIf(HAS_PROC)("this process is in its parent's tree, and has memory", () => {
   expect(processTree([process.ppid])).toContain(process.pid);
   expect(memoryMegabytes([process.pid])).toBeGreaterThan(10);
 });

@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { HAS_PROC } from "../../test/support/harness/process-table.ts";
 import { realDisk } from "../host/real/disk.ts";
 import { tryLock } from "../host/real/file-lock.ts";
 import { ClusterLock, runningCluster } from "./cluster-lock.ts";
@@ -16,6 +17,7 @@ beforeEach(() => {
 afterEach(() => fs.rmSync(directory, { recursive: true }));
 
 /** Left by a killed supervisor; another process may have its id by now. */
+const canIdentify = HAS_PROC || process.platform !== "linux";
 const STALE = '{"pid":1,"nodes":{"1":1}}';
 
 test("a missing or stale lock file means that no cluster runs", async () => {
@@ -24,7 +26,7 @@ test("a missing or stale lock file means that no cluster runs", async () => {
   expect(await runningCluster(directory)).toBeUndefined();
 });
 
-test("the lock file names its holder at once, and a second supervisor is refused", async () => {
+test.runIf(canIdentify)("the lock file names its holder at once, and a second supervisor is refused", async () => {
   fs.writeFileSync(path, STALE);
   const lock = await ClusterLock.take(realDisk, directory);
   expect(await runningCluster(directory)).toEqual({ pid: process.pid, nodes: {} });
@@ -44,7 +46,7 @@ test("the lock file names its holder at once, and a second supervisor is refused
   expect(await runningCluster(directory)).toBeUndefined();
 });
 
-test("a partly written lock file does not count as unlocked", async () => {
+test.runIf(canIdentify)("a partly written lock file does not count as unlocked", async () => {
   const lock = await ClusterLock.take(realDisk, directory);
   for (const half of ["", '{"pid":12', '{"pid":12,"nodes":{}}}']) {
     fs.writeFileSync(path, half);
@@ -71,4 +73,19 @@ test.runIf(process.platform === "linux")("a process id that does not hold the lo
   expect(await runningCluster(directory)).toEqual({ pid: undefined, nodes: {} });
   await expect(ClusterLock.take(realDisk, directory)).rejects.toThrow("is already running, and its supervisor is not");
   await lock.release();
+});
+
+test("on macOS, the process ids that a container has recorded are not reported", async () => {
+  const lock = await ClusterLock.take(realDisk, directory);
+  const { platform } = process;
+  Object.defineProperty(process, "platform", { value: "darwin" });
+  try {
+    lock.publish(new Map());
+    expect(await runningCluster(directory)).toEqual({ pid: process.pid, nodes: {} });
+    fs.writeFileSync(path, JSON.stringify({ pid: 7, nodes: { 1: 8 }, system: "linux" }));
+    expect(await runningCluster(directory)).toEqual({ pid: undefined, nodes: {} });
+  } finally {
+    Object.defineProperty(process, "platform", { value: platform });
+    await lock.release();
+  }
 });

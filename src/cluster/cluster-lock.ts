@@ -6,7 +6,7 @@ import { realTimers } from "../host/real/clock.ts";
 import { tryLock } from "../host/real/file-lock.ts";
 import { sleep } from "../host/wait.ts";
 import { errorCode, isOperational, OperationalError } from "../lib/error.ts";
-import { verifiedPids, type ClusterPids } from "./lock-holder.ts";
+import { verifiedPids, type ClusterPids, type LockContent } from "./lock-holder.ts";
 
 /** The supervisor keeps this file locked, and writes its own and its nodes' process ids to it. */
 const NAME = "odradek.lock";
@@ -17,7 +17,7 @@ const UNIDENTIFIED = { pid: undefined, nodes: {} as ClusterPids["nodes"] } as co
 
 /** Why a running cluster has no process ids. */
 export const UNIDENTIFIED_REASON =
-  "its supervisor is not visible from here (it runs in another container, on another machine or as another user)";
+  "its supervisor is not visible from here (it runs in another container, on another machine or as another user, or /proc is not mounted)";
 
 /** Held by a directory's one supervisor, and released when its process ends. */
 export class ClusterLock {
@@ -45,7 +45,7 @@ export class ClusterLock {
   }
 
   publish(nodes: ReadonlyMap<number, number>): void {
-    const running: ClusterPids = { pid: process.pid, nodes: Object.fromEntries(nodes) };
+    const running: LockContent = { pid: process.pid, nodes: Object.fromEntries(nodes), system: process.platform };
     this.#write(JSON.stringify(running));
   }
 
@@ -119,7 +119,7 @@ export function isHeld(path: string): boolean {
   }
 }
 
-function read(path: string): ClusterPids | undefined {
+function read(path: string): LockContent | undefined {
   try {
     const parsed: unknown = JSON.parse(fs.readFileSync(path, "utf8"));
     return isRunning(parsed) ? parsed : undefined;

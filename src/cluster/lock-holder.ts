@@ -11,13 +11,21 @@ export interface ClusterPids {
   readonly nodes: Readonly<Record<string, number>>;
 }
 
+export interface LockContent extends ClusterPids {
+  /** The supervisor's `process.platform`. Releases up to 0.6 do not record it. */
+  readonly system?: string;
+}
+
 /**
  * Translates the ids recorded in a lock file, which are those of the supervisor's pid namespace, into ours. Returns
  * undefined unless a process that we can see holds the lock and knows itself by the recorded id.
  */
-export async function verifiedPids(lockPath: string, recorded: ClusterPids): Promise<ClusterPids | undefined> {
-  // Other systems have no pid namespaces, so the id that the holder wrote is valid.
-  if (process.platform !== "linux") return recorded;
+export async function verifiedPids(lockPath: string, recorded: LockContent): Promise<ClusterPids | undefined> {
+  // Other systems have no pid namespaces, but share folders with Linux in a container or a virtual machine.
+  if (process.platform !== "linux") {
+    const { pid, nodes, system = process.platform } = recorded;
+    return system === process.platform ? { pid, nodes } : undefined;
+  }
   const supervisor = await findHolder(lockPath, recorded.pid);
   if (supervisor?.pid === undefined) return undefined;
   if (supervisor.sameNamespace) return { pid: supervisor.pid, nodes: recorded.nodes };

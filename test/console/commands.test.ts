@@ -1,13 +1,12 @@
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { createServer, type AddressInfo } from "node:net";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { commandLineOf } from "../../src/host/real/command-line.ts";
 import { expectConsoleServes } from "../support/clusters/console.ts";
 import { freePlace, isAlive, odradek, ODRADEK, up } from "../support/clusters/local-cluster.ts";
+import { childrenOf, HAS_PROC } from "../support/harness/process-table.ts";
 import { eventually, ServerProcess } from "../support/harness/processes.ts";
 import { expectAccessible, openPage, screenshot, useConsole } from "./harness.ts";
-
-const children = (pid: number): number[] =>
-  readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").split(" ").filter(Boolean).map(Number);
 
 async function takenPort(): Promise<string> {
   const server = createServer();
@@ -28,7 +27,7 @@ describe("odradek up", () => {
 
   test("starts the console's process at the first request, again after it dies, and ends it", async () => {
     const { ready, process: supervisor } = await up(await oneNode("--console-port", "0"));
-    const consoles = () => children(ready.pids.up).filter((pid) => pid !== ready.pids.nodes["1"]);
+    const consoles = () => childrenOf(ready.pids.up).filter((pid) => pid !== ready.pids.nodes["1"]);
     expect(consoles()).toEqual([]);
     await expectConsoleServes(ready.console);
     process.kill(consoles()[0]!, "SIGKILL");
@@ -47,9 +46,9 @@ describe("odradek up", () => {
     const post = async (path: string) => (await fetch(`${ready.console}/api/nodes/${path}`, { method: "POST" })).status;
     for (const action of ["stop", "kill"]) {
       expect(await post(`1/${action}`)).toBe(200);
-      expect(children(ready.pids.up)).toHaveLength(1);
+      expect(childrenOf(ready.pids.up)).toHaveLength(1);
       expect(await Promise.all([post("1/start"), post("1/start")])).toEqual([200, 200]);
-      expect(children(ready.pids.up)).toHaveLength(2);
+      expect(childrenOf(ready.pids.up)).toHaveLength(2);
       await eventually(
         "the broker is up",
         async () => (await odradek(["status", "--dir", place.directory])).code === 0,
@@ -94,9 +93,10 @@ describe("odradek console", () => {
     const second = await start([]);
     const [a = 0, b = 0] = [first, second].map(({ url }) => Number(new URL(url).port));
     expect([a >= 8080, b > a, b < 8180]).toEqual([true, true, true]);
-    expect(readFileSync("/proc/net/tcp", "utf8")).toContain(
-      `0100007F:${b.toString(16).toUpperCase()} 00000000:0000 0A`,
-    );
+    if (HAS_PROC)
+      expect(readFileSync("/proc/net/tcp", "utf8")).toContain(
+        `0100007F:${b.toString(16).toUpperCase()} 00000000:0000 0A`,
+      );
     await expectConsoleServes(second.console);
     expect(await second.server.stop()).toBe(0);
   });
@@ -129,8 +129,8 @@ describe("odradek console", () => {
     await page.getByRole("navigation", { name: "Pages" }).waitFor();
     expect(page.url()).toBe(`${url}/topics`);
 
-    const pids = [server.child.pid!, ...children(server.child.pid!)];
-    expect(pids.map((pid) => readFileSync(`/proc/${pid}/cmdline`, "utf8")).join() + server.output).not.toContain(token);
+    const pids = [server.child.pid!, ...childrenOf(server.child.pid)];
+    expect(pids.map(commandLineOf).join() + server.output).not.toContain(token);
     await server.stop();
     expect(existsSync(file)).toBe(false);
   });

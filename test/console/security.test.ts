@@ -10,7 +10,8 @@ import { clientSecurityOf } from "../../src/kafka/client/security-properties.ts"
 import { metadata } from "../../src/kafka/protocol/messages/metadata.ts";
 import { errorCode } from "../../src/lib/error.ts";
 import { ODRADEK } from "../support/clusters/local-cluster.ts";
-import { eventually, ServerProcess } from "../support/harness/processes.ts";
+import { childrenOf, HAS_PROC } from "../support/harness/process-table.ts";
+import { eventually, run, ServerProcess } from "../support/harness/processes.ts";
 import { expectAccessible, openPage, screenshot, useConsole } from "./harness.ts";
 
 const c = useConsole(["--secure", "--nodes", "1"]);
@@ -226,10 +227,12 @@ test("with --command-config it acts as that user, behind a token, and says what 
   await page.goto("/topics");
   await page.getByText("Only what the console's user may describe").waitFor();
 
-  const { pid } = server.child;
-  const child = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").trim();
-  for (const part of ["cmdline", "environ"])
-    expect(readFileSync(`/proc/${child}/${part}`, "utf8")).not.toContain("viewer-secret");
+  const [child] = childrenOf(server.child.pid);
+  const shown = HAS_PROC
+    ? ["cmdline", "environ"].map((part) => readFileSync(`/proc/${child}/${part}`, "utf8")).join()
+    : (await run("ps", ["-Eww", "-p", String(child)])).stdout;
+  expect(shown).toContain("console-process");
+  expect(shown).not.toContain("viewer-secret");
 });
 
 test("shows 10,000 ACLs in a few rows at a time, and searches them", async () => {

@@ -12,7 +12,7 @@ test("Tab completes commands, flags, choices and files in bash", async () => {
   // Ctrl-A goes to the start of the line, so that it is printed instead of run.
   const typed = Object.keys(completed).map((keys) => `bin/odradek ${keys}\u0001echo \n`);
   const { stdout } = await run("bash", ["--norc", "-i"], {
-    input: `source <(bin/odradek completion bash)\n${typed.join("")}`,
+    input: `eval "$(bin/odradek completion bash)"\n${typed.join("")}`,
     cwd: packageRoot,
     env: { HISTFILE: "", INPUTRC: "/dev/null" },
   });

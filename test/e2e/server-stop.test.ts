@@ -4,6 +4,7 @@ import { randomUUID } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { canListProcesses, HAS_PROC } from "../support/harness/process-table.ts";
 import { childEnvironment, eventually, run, temporaryDirectory, type Finished } from "../support/harness/processes.ts";
 
 /**
@@ -14,6 +15,7 @@ import { childEnvironment, eventually, run, temporaryDirectory, type Finished } 
 const BIN = resolve(import.meta.dirname, "../../bin");
 const STAND_IN = ["-e", "process.stdout.write('up'); setInterval(() => undefined, 1000)", "--"];
 
+const isListed = canListProcesses();
 let mark: string;
 let place: ReturnType<typeof temporaryDirectory>;
 const children: ChildProcess[] = [];
@@ -61,7 +63,7 @@ const ends = async (child: ChildProcess): Promise<NodeJS.Signals | null> => {
 };
 const runs = (child: ChildProcess): boolean => child.exitCode === null && child.signalCode === null;
 
-describe.each(["/proc", "ps"])("servers found by %s", (means) => {
+describe.runIf(isListed).each(HAS_PROC ? ["/proc", "ps"] : ["ps"])("servers found by %s", (means) => {
   const script = (): string | undefined => (means === "ps" ? withoutProc() : undefined);
 
   test("stops our servers and JVMs, but not processes that merely have the class name as an argument", async () => {
@@ -87,7 +89,7 @@ describe.each(["/proc", "ps"])("servers found by %s", (means) => {
   });
 });
 
-test("SIGNAL selects the signal, and 0 only checks for a server", async () => {
+test.runIf(isListed)("SIGNAL selects the signal, and 0 only checks for a server", async () => {
   const server = await start("node", "--no-java", mark);
   expect((await stop({ SIGNAL: "0" })).code).toBe(0);
   expect(runs(server)).toBe(true);
@@ -95,7 +97,7 @@ test("SIGNAL selects the signal, and 0 only checks for a server", async () => {
   expect(await ends(server)).toBe("SIGKILL");
 });
 
-test("a systemd unit stops only its own server, and succeeds if that has already exited", async () => {
+test.runIf(isListed)("a systemd unit stops only its own server, and succeeds if that has already exited", async () => {
   const [own, other] = [await start("node", "--no-java", mark), await start("node", "--no-java", mark)];
   const unit = { MAINPID: String(own.pid), SERVICE_RESULT: "success" };
   expect((await stop(unit)).code).toBe(0);
@@ -105,12 +107,15 @@ test("a systemd unit stops only its own server, and succeeds if that has already
   expect(runs(other)).toBe(true);
 });
 
-test("a unit whose main process is a wrapper shell stops the server; a unit without a main process stops nothing", async () => {
-  const shell = await start("sh", "-c", "x");
-  const server = await start("node", "--no-java", mark);
-  expect((await stop({ MAINPID: String(shell.pid) })).code).toBe(0);
-  expect([await ends(server), runs(shell)]).toEqual(["SIGTERM", true]);
-  const second = await start("node", "--no-java", mark);
-  expect((await stop({ SERVICE_RESULT: "success" })).code).toBe(0);
-  expect(runs(second)).toBe(true);
-});
+test.runIf(isListed)(
+  "a unit whose main process is a wrapper shell stops the server; a unit without a main process stops nothing",
+  async () => {
+    const shell = await start("sh", "-c", "x");
+    const server = await start("node", "--no-java", mark);
+    expect((await stop({ MAINPID: String(shell.pid) })).code).toBe(0);
+    expect([await ends(server), runs(shell)]).toEqual(["SIGTERM", true]);
+    const second = await start("node", "--no-java", mark);
+    expect((await stop({ SERVICE_RESULT: "success" })).code).toBe(0);
+    expect(runs(second)).toBe(true);
+  },
+);

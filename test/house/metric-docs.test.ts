@@ -12,6 +12,7 @@ import { StandaloneMember } from "../../src/zookeeper/server/standalone-member.t
 import { parseExposition } from "../support/monitoring/exposition.ts";
 import { appendRecords, commitOffsets } from "../support/simulated/group-lag.ts";
 import { SimulatedBrokers } from "../support/simulated/simulated-brokers.ts";
+import { HAS_PROC } from "../support/harness/process-table.ts";
 
 const page = new URL("../../docs/reference/metrics.md", import.meta.url);
 
@@ -48,7 +49,7 @@ async function endpointFamilies(): Promise<Family[]> {
 }
 
 // Some of the process's metrics exist only on Linux.
-test.runIf(process.platform === "linux")("docs/reference/metrics.md lists every metric (npm run docs)", async () => {
+test.runIf(HAS_PROC)("docs/reference/metrics.md lists every metric (npm run docs)", async () => {
   const cluster = await SimulatedBrokers.start(1, [
     "offsets.topic.num.partitions=1",
     "offsets.topic.replication.factor=1",

@@ -1,9 +1,10 @@
 import { once } from "node:events";
-import { readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { createServer, type AddressInfo } from "node:net";
 import { join, resolve } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { commandLineOf } from "../../src/host/real/command-line.ts";
 import { realHost } from "../../src/host/real/host.ts";
 import { BrokerConnection } from "../../src/kafka/client/broker-connection.ts";
 import { clientSecurityOf } from "../../src/kafka/client/security-properties.ts";
@@ -321,5 +322,5 @@ test("kafka-configs.sh takes a password out of the process list before it connec
   const [socket] = await once(server, "connection");
   socket.destroy();
   server.close();
-  expect(readFileSync(`/proc/${script.child.pid}/cmdline`, "utf8").replaceAll("\0", "")).toBe("odradek configs");
+  expect(commandLineOf(script.child.pid)).toBe("odradek configs");
 });

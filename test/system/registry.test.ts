@@ -2,6 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { freePlace, ODRADEK, odradek, up } from "../support/clusters/local-cluster.ts";
+import { childrenOf } from "../support/harness/process-table.ts";
 import { eventually, freePort, ServerProcess } from "../support/harness/processes.ts";
 import { startWithRegistry } from "../support/registry/cluster.ts";
 import { registryApi } from "../support/registry/http.ts";
@@ -34,7 +35,7 @@ test("two instances register concurrently while a broker and an instance are kil
       [0, 1].every((by) => given.slice(from).filter((one) => one.by === by).length > 9),
     );
   await progress();
-  const [child] = readFileSync(`/proc/${second.child.pid}/task/${second.child.pid}/children`, "utf8").split(" ");
+  const [child] = childrenOf(second.child.pid);
   process.kill(Number(child), "SIGKILL");
   await cluster.kill(await cluster.leaderOf("_schemas"));
   await progress();

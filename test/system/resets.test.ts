@@ -9,6 +9,7 @@ import { metadata } from "../../src/kafka/protocol/messages/metadata.ts";
 import { NO_SESSION, ZXID_ZERO } from "../../src/zookeeper/protocol/ids.ts";
 import { connectRequest } from "../../src/zookeeper/protocol/records.ts";
 import { startOdradekBroker, type OdradekBroker } from "../support/clusters/odradek-broker.ts";
+import { HAS_PROC } from "../support/harness/process-table.ts";
 import { eventually, freePort, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
 
 /** Checks that connections reset by clients leak no memory or file descriptors in either server. */
@@ -141,7 +142,7 @@ async function outlives(
   expect(lines.filter((line) => line !== "" && !said.some((text) => line.includes(text)))).toEqual([]);
 }
 
-test.skipIf(process.platform !== "linux")(
+test.runIf(HAS_PROC)(
   "a broker survives 50,000 connection resets: immediate, mid-request, and with an unread response",
   { timeout: TIMEOUT_MS },
   async () => {
@@ -166,7 +167,7 @@ test.skipIf(process.platform !== "linux")(
   },
 );
 
-test.skipIf(process.platform !== "linux")(
+test.runIf(HAS_PROC)(
   "a member survives 50,000 connection resets: immediate, mid-request, and after creating a session, whose expiry logs one line",
   { timeout: TIMEOUT_MS },
   async () => {

@@ -10,6 +10,7 @@ import type * as Library from "../../src/index.ts";
 import { TestAuthority } from "../support/security/certificates.ts";
 import { freePlace, ODRADEK, up, type Place, type Running } from "../support/clusters/local-cluster.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
+import { HAS_PROC } from "../support/harness/process-table.ts";
 import { run } from "../support/harness/processes.ts";
 
 const script = (name: string, args: string[]) => run(join(packageRoot, "bin", name), args);
@@ -82,7 +83,7 @@ describe.runIf(process.platform === "linux")("odradek up --secure", () => {
     place.remove();
   });
 
-  test("no port of Kafka or ZooKeeper responds to a client without credentials", async () => {
+  test.runIf(HAS_PROC)("no port of Kafka or ZooKeeper responds to a client without credentials", async () => {
     const ports = listening(Object.values(running.ready.pids.nodes));
     // Three each of Kafka's, ZooKeeper's client and election ports, and at least the leader's quorum port.
     expect(ports.length).toBeGreaterThanOrEqual(10);
@@ -118,7 +119,7 @@ describe.runIf(process.platform === "linux")("odradek up --secure", () => {
     session.destroy();
   });
 
-  test("the only other port is the console's, which needs its token", async () => {
+  test.runIf(HAS_PROC)("the only other port is the console's, which needs its token", async () => {
     const url = new URL(running.ready.console!);
     expect(listening([running.ready.pids.up]).map(({ port }) => port)).toEqual([Number(url.port)]);
     const token = fs.readFileSync(running.ready.consoleTokenFile!, "utf8").trim();

@@ -20,6 +20,7 @@ import { buildBatch } from "../../src/kafka/records/build.ts";
 import { must } from "../../src/lib/assert.ts";
 import { fourLetterWord } from "../../src/zookeeper/client/four-letter-word.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
+import { childrenOf, processTable } from "../support/harness/process-table.ts";
 import { childEnvironment, eventually, temporaryDirectory } from "../support/harness/processes.ts";
 
 const LIBRARY = join(packageRoot, "dist/bundle/index.mjs");
@@ -244,12 +245,8 @@ describe.concurrent.each([false, true])("the test kit, inProcess: %s", (inProces
   });
 });
 
-function isRunning(pid: string): boolean {
-  try {
-    return !/^State:\s+Z/m.test(fs.readFileSync(`/proc/${pid}/status`, "latin1"));
-  } catch {
-    return false;
-  }
+function isRunning(pid: number): boolean {
+  return processTable().some((one) => one.pid === pid);
 }
 
 test("the next start removes a killed test's directories, but not a live one's, and its paused node ends", async () => {
@@ -273,7 +270,7 @@ test("the next start removes a killed test's directories, but not a live one's, 
   try {
     await once(victim.stdout, "data");
     const own = fs.readdirSync(temporary.path);
-    const node = fs.readFileSync(`/proc/${victim.pid}/task/${victim.pid}/children`, "latin1").trim();
+    const [node] = childrenOf(victim.pid);
     expect([own.length, isRunning(node)]).toEqual([2, true]);
     expect([startAndClose().status, fs.readdirSync(temporary.path)]).toEqual([0, own]);
     victim.kill("SIGKILL");

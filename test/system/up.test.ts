@@ -341,7 +341,8 @@ test("a detached cluster outlives the command, until down", async () => {
 
 const NEW_PID_NAMESPACE = ["--map-root-user", "--pid", "--fork", "--mount-proc", "--kill-child"];
 const canUnshare = spawnSync("unshare", [...NEW_PID_NAMESPACE, "true"]).status === 0;
-if (!canUnshare) reportSkipped("odradek down across pid namespaces: unshare can't create one here");
+if (!canUnshare && process.platform === "linux")
+  reportSkipped("odradek down across pid namespaces: unshare can't create one here");
 
 test.runIf(canUnshare)("down stops a cluster in another pid namespace only if it can see the supervisor", async () => {
   const place = await newPlace();

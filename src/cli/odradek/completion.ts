@@ -4,8 +4,9 @@ import { Argument, type Command } from "commander";
 /** Each script asks `odradek __complete` at every Tab, so it fits any release. Without candidates, it completes files. */
 const SCRIPTS = {
   bash: `_odradek() {
+  local words=("\${COMP_WORDS[@]:1:COMP_CWORD-1}" "$2")
   local IFS=$'\\n'
-  COMPREPLY=($("\${1/#\\~/$HOME}" __complete -- "\${COMP_WORDS[@]:1:COMP_CWORD-1}" "$2" 2>/dev/null | cut -f1))
+  COMPREPLY=($("\${1/#\\~/$HOME}" __complete -- "\${words[@]}" 2>/dev/null | cut -f1))
 }
 complete -o default -F _odradek odradek
 `,
@@ -26,7 +27,7 @@ complete -c odradek -f -n '__odradek_complete | string length -q' -a '(__odradek
 
 const SETUP = `
 Add the line for your shell to its startup file:
-  source <(odradek completion bash)    # ~/.bashrc
+  eval "$(odradek completion bash)"    # ~/.bashrc
   source <(odradek completion zsh)     # ~/.zshrc, after compinit
   odradek completion fish | source     # ~/.config/fish/config.fish`;
 

@@ -2,6 +2,7 @@ import { spawn } from "node:child_process";
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import process from "node:process";
+import { commandLineOf } from "../../host/real/command-line.ts";
 import { isWildcardAddress } from "../../host/net.ts";
 import { realTimers } from "../../host/real/clock.ts";
 import { sleep } from "../../host/wait.ts";
@@ -183,10 +184,5 @@ function readPid(pidFile: string): number | undefined {
 
 /** After a reboot, the id in a pid file may belong to any process. */
 function isMember(pid: number): boolean {
-  try {
-    if (!existsSync("/proc/self/cmdline")) return process.kill(pid, 0);
-    return readFileSync(`/proc/${pid}/cmdline`, "latin1").includes("org.apache.zookeeper.server.");
-  } catch {
-    return false;
-  }
+  return commandLineOf(pid)?.includes("org.apache.zookeeper.server.") === true;
 }

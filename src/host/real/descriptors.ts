@@ -1,4 +1,5 @@
 import fs from "node:fs";
+import process from "node:process";
 import { getEnvironmentData, setEnvironmentData } from "node:worker_threads";
 import { FileCache } from "../file-cache.ts";
 import type { Logger } from "../log.ts";
@@ -12,14 +13,22 @@ const CONNECTIONS_PER_LISTENER_MIN = 8;
 const WARNING_INTERVAL_MS = 10_000;
 const CONNECTION_COUNT_KEY = "odradek.connectionCount";
 
-/** The process's limit on open files (Linux only). Node raises the soft limit to the hard one when it starts. */
+/** The process's limit on open files, except on Windows. Node raises the soft limit to the hard one when it starts. */
 export function openFileLimit(): number | undefined {
   try {
     const found = /^Max open files\s+(\d+)/m.exec(fs.readFileSync("/proc/self/limits", "latin1"))?.[1];
     return found === undefined ? undefined : Number(found);
   } catch {
-    return undefined;
+    return process.platform === "win32" ? undefined : limitOfChild();
   }
+}
+
+/** A shell inherits the limit. macOS has a second one, which may be lower. */
+function limitOfChild(): number | undefined {
+  const { spawnSync } = process.getBuiltinModule("node:child_process");
+  const { stdout } = spawnSync("/bin/sh", ["-c", "ulimit -n; /usr/sbin/sysctl -n kern.maxfilesperproc"]);
+  const limits = String(stdout).match(/^\d+$/gm);
+  return limits === null ? undefined : Math.min(...limits.map(Number));
 }
 
 /** How an open-file limit is divided. The remainder is reserved. */

@@ -5,6 +5,7 @@ import { Server } from "node:net";
 import { networkInterfaces, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test, vi } from "vitest";
+import { HAS_PROC } from "../../../test/support/harness/process-table.ts";
 import { reportSkipped } from "../../../test/support/harness/skipped.ts";
 import { errorCode } from "../../lib/error.ts";
 import { readFileEagerly, SMALL_FILE_BYTES_MAX } from "../disk.ts";
@@ -355,7 +356,7 @@ describe("sockets", () => {
       await listener.close();
     });
 
-    test.runIf(process.platform === "linux")("both ends send keepalive probes after one idle minute", async () => {
+    test.runIf(HAS_PROC)("both ends send keepalive probes after one idle minute", async () => {
       const accepted: Connection[] = [];
       const listener = await host.net.listen({ host: "127.0.0.1", port: 0 }, (connection) => accepted.push(connection));
       const client = await host.net.connect({ host: "127.0.0.1", port: listener.port, timeoutMs: 1000 });

@@ -21,7 +21,8 @@ afterAll(() => directory.remove());
 function answer(request, response) {
   const [, status, location] = /^\/(\d+)\?(.*)/.exec(request.url) ?? [];
   const { authorization = "-", host } = request.headers;
-  if (status !== undefined) response.writeHead(Number(status), { location: location === "again" ? request.url : location }).end();
+  if (status !== undefined)
+    response.writeHead(Number(status), { location: location === "again" ? request.url : location }).end();
   else
     void text(request).then((body) =>
       response.end(`${request.method} ${host} ${request.url} ${authorization} ${body}`),

@@ -41,7 +41,10 @@ export function loopFamilies(loop: string, callbacks: CallbackTimes, memory: Mem
   let before: EventLoopUtilization = performance.eventLoopUtilization();
   let idle = 1;
   const heap = (name: string, help: string, read: (usage: NodeJS.MemoryUsage) => number): Family =>
-    family("gauge", name, help, () => [[label, read(process.memoryUsage())]]);
+    family("gauge", name, help, () => {
+      const usage = memoryUsage();
+      return usage === undefined ? [] : [[label, read(usage)]];
+    });
   const gauge = (name: string, help: string, read: () => number): Family =>
     family("gauge", name, help, () => [[label, read()]]);
   const share = (): number => idle;
@@ -139,9 +142,7 @@ export function processFamilies(): readonly Family[] {
       "Start time of the process in seconds since the Unix epoch",
       () => startSeconds,
     ),
-    single("gauge", "process_resident_memory_bytes", "Resident memory size of the process", () =>
-      process.memoryUsage.rss(),
-    ),
+    single("gauge", "process_resident_memory_bytes", "Resident memory size of the process", () => memoryUsage()?.rss),
     single("gauge", "process_open_fds", "Open file descriptors (Linux only)", openDescriptors),
     single("gauge", "process_max_fds", "Limit on open file descriptors (Linux only)", openFileLimit),
     family("gauge", "odradek_build_info", "Version, commit and build of Odradek", () => [
@@ -149,6 +150,15 @@ export function processFamilies(): readonly Family[] {
     ]),
     family("gauge", "nodejs_version_info", "Node.js version", () => [[labels({ version: process.version }), 1]]),
   ];
+}
+
+/** On Linux it fails without /proc, or without a free descriptor. */
+function memoryUsage(): NodeJS.MemoryUsage | undefined {
+  try {
+    return process.memoryUsage();
+  } catch {
+    return undefined;
+  }
 }
 
 export function openDescriptors(): number | undefined {

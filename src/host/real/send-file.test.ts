@@ -3,9 +3,9 @@ import { once } from "node:events";
 import { readdirSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
-import process from "node:process";
 import { buffer } from "node:stream/consumers";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { HAS_PROC } from "../../../test/support/harness/process-table.ts";
 import { eventually, temporaryDirectory } from "../../../test/support/harness/processes.ts";
 import { must } from "../../lib/assert.ts";
 import type { Connection } from "../net.ts";
@@ -35,7 +35,7 @@ async function served() {
   return { client, connection, file, sender: must(connection.fileSender, "a file sender") };
 }
 
-describe.skipIf(process.platform !== "linux")("sendfile", () => {
+describe.runIf(HAS_PROC)("sendfile", () => {
   test("sends the bytes at a position, and none beyond the file's end", async () => {
     const { client, connection, file, sender } = await served();
     expect([1000, 100_000].map(sender.accepts)).toEqual([false, true]);

@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { HAS_PROC } from "../../../test/support/harness/process-table.ts";
 import { temporaryDirectory } from "../../../test/support/harness/processes.ts";
 import { reportSkipped } from "../../../test/support/harness/skipped.ts";
 import { realDisk } from "./disk.ts";
@@ -37,13 +38,13 @@ test("reads any range, also of bytes that are not on the disk yet", async () => 
   await expect(realDisk.readUncached(`${path}.gone`, Buffer.alloc(1), 0)).rejects.toMatchObject({ code: "ENOENT" });
 });
 
-test("falls back to an ordinary read where O_DIRECT is refused", async () => {
+test.runIf(HAS_PROC)("falls back to an ordinary read where O_DIRECT is refused", async () => {
   const into = Buffer.alloc(5);
   await realDisk.readUncached("/proc/self/status", into, 0);
   expect(into.toString()).toBe("Name:");
 });
 
-test("leaves the page cache alone", async ({ skip }) => {
+test.runIf(process.platform === "linux")("leaves the page cache alone", async ({ skip }) => {
   const path = written();
   const cached = () => execFileSync("fincore", ["-nbo", "RES", path], { encoding: "utf8" }).trim();
   spawnSync("dd", [`of=${path}`, "oflag=nocache", "conv=notrunc,fdatasync", "count=0"]);
