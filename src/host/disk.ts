@@ -39,6 +39,8 @@ export interface Disk {
   /** Makes creations, renames and removals in that directory durable. */
   syncDirectory(path: string): Promise<void>;
   syncDirectorySync(path: string): void;
+  /** False for a path whose syncs are skipped, because it is thrown away with its cluster. */
+  needsSync?(path: string): boolean;
   setModifiedTime(path: string, wallMs: number): Promise<void>;
   /**
    * Takes an exclusive lock on `path`, creating the file if needed. Returns undefined if another process holds the

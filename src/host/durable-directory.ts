@@ -20,6 +20,7 @@ export async function syncAncestor(disk: Disk, path: string): Promise<void> {
  */
 export async function makeDirectoryDurably(disk: Disk, path: string): Promise<void> {
   await disk.makeDirectory(path);
+  if (disk.needsSync?.(path) === false) return;
   for (let at = path; at.includes("/") && at !== "/";) {
     at = at.slice(0, at.lastIndexOf("/")) || "/";
     await syncAncestor(disk, at);

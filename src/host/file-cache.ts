@@ -35,6 +35,7 @@ export class FileCache {
       open: (path, mode) => new CachedFile(descriptors, disk, path, mode).open(),
       openSync: (path, mode) => new CachedFile(descriptors, disk, path, mode).openSync(),
       readFile: (path, bytesMax) => descriptors.borrow(() => disk.readFile(path, bytesMax)),
+      needsSync: (path) => disk.needsSync?.(path) ?? true,
       readSmallFileSync: (path) => descriptors.borrowSync(() => disk.readSmallFileSync(path)),
       readUncached: (path, into, position) => descriptors.borrow(() => disk.readUncached(path, into, position)),
       readDirectorySync: (path) => descriptors.borrowSync(() => disk.readDirectorySync(path)),

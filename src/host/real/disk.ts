@@ -83,6 +83,7 @@ const pathOperations: Omit<Disk, "open" | "openSync"> = {
     }
   },
   space: diskSpace,
+  needsSync,
   statSync(path) {
     try {
       return statOf(fs.statSync(path));

@@ -1,6 +1,7 @@
 import fs from "node:fs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { temporaryDirectory } from "../../../test/support/harness/processes.ts";
+import { makeDirectoryDurably } from "../durable-directory.ts";
 import { replaceTextFile } from "../durable-file.ts";
 import { realDisk } from "./disk.ts";
 import { markDisposable } from "./disposable.ts";
@@ -22,6 +23,9 @@ test.skipIf(process.platform === "win32")(
     expect([await syncsIn("a"), await syncsIn("a/b"), await syncsIn("ab"), await syncsIn("a/../c")]).toEqual([
       0, 0, 2, 2,
     ]);
+    fsync.mockClear();
+    await makeDirectoryDurably(realDisk, `${place.path}/a/d`);
+    expect(fsync).not.toHaveBeenCalled();
     unmark();
     expect(await syncsIn("a")).toBe(2);
   },
