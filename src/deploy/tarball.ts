@@ -80,7 +80,7 @@ function assemble(from: string, runtime: Runtime, to: string): void {
   for (const [name, text] of licenses) writeFile(join(to, "licenses", `${name}.txt`), text);
 }
 
-/** V8 checks a code cache's version but not its architecture, so none is shipped with another runtime. */
+/** Another runtime would not use the code cache, so it is left out. */
 function fitsRuntime(codeCache: string, runtime: Runtime): boolean {
   const tag = (cache: Buffer): Buffer => cache.subarray(0, CODE_CACHE_TAG_BYTES);
   return runtime.isRunning && tag(readFileSync(codeCache)).equals(tag(new Script("").createCachedData()));

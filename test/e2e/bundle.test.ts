@@ -37,6 +37,12 @@ test.each([
   expect(stdout).toContain("odradek [options] [command]");
 });
 
+test("code caches are named after the system and the processor, which V8 does not check", () => {
+  const caches = readdirSync(join(dist, "bundle")).filter((name) => name.endsWith(".compiled"));
+  expect(caches).not.toEqual([]);
+  for (const name of caches) expect(name).toContain(`.${process.platform}-${process.arch}.`);
+});
+
 test("a regular expression keeps its characters outside ASCII", () => {
   const args = [join(dist, "bundle/odradek.js"), "topics", "list", "--bootstrap-server", "127.0.0.1:1，127.0.0.1:x"];
   expect(spawnSync(process.execPath, args, { encoding: "utf8" }).stderr).toContain('got "127.0.0.1:x"');
