@@ -6,7 +6,7 @@ import type { Tally } from "./seed-runner.ts";
 import { sweep } from "./sweep.ts";
 import { WORLDS } from "./worlds.ts";
 
-const USAGE = `npm run sim -- [--world ${[...WORLDS.keys()].join("|")}] [--seed N[..M]] [--sweep K] [--jobs J] [--minutes M] [--without kind,kind] [--only n,n,…] [--twice] [--shrink] [--stop] [--log] [--verbose]
+const USAGE = `npm run sim -- [--world ${[...WORLDS.keys()].join("|")}] [--seed N[..M]] [--sweep K] [--jobs J] [--minutes M] [--without kind,kind] [--only n,n,…] [--windows] [--twice] [--shrink] [--stop] [--log] [--verbose]
 npm run sim -- --mutations [PART_OF_A_NAME…]   check that each deliberate fault is caught
 
   --world    nodes: members and brokers on the same machines, with clients of both kinds (default);
@@ -17,6 +17,7 @@ npm run sim -- --mutations [PART_OF_A_NAME…]   check that each deliberate faul
   --minutes  repeat rounds of faults and convergence for this much simulated time (nodes only)
   --without  skip faults of these kinds
   --only     inject only the planned faults with these numbers
+  --windows  give every disk the rules of Windows for open files and names
   --twice    run each seed twice and check that it is deterministic
   --shrink   reduce a failing plan to the faults that it needs, and print it as a test
   --stop     stop at the first seed that fails
@@ -33,6 +34,7 @@ async function main(): Promise<number> {
       minutes: { type: "string", default: "0" },
       without: { type: "string" },
       only: { type: "string" },
+      windows: { type: "boolean", default: false },
       twice: { type: "boolean", default: false },
       shrink: { type: "boolean", default: false },
       stop: { type: "boolean", default: false },
@@ -58,12 +60,13 @@ async function main(): Promise<number> {
     console.error(unknown === undefined ? USAGE : `unknown world or fault kind: ${unknown}\n\n${USAGE}`);
     return 2;
   }
-  const { twice, shrink, stop, log, verbose } = values;
+  const { windows, twice, shrink, stop, log, verbose } = values;
   const sweepOptions = {
     world: values.world,
     minutes,
     only: values.only?.split(",").filter(Boolean).map(Number),
     ...(without && { without }),
+    windows,
     twice,
     shrink,
     log,

@@ -1,5 +1,6 @@
 import process from "node:process";
 import { inspect, isDeepStrictEqual } from "node:util";
+import { useWindowsDisks } from "../src/host/sim/options.ts";
 import type { TraceEntry } from "../src/host/sim/schedule.ts";
 import { withoutRealWork } from "../src/host/sim/tripwires.ts";
 import { errorCode, toError } from "../src/lib/error.ts";
@@ -54,6 +55,7 @@ export interface SweepOptions<Kind extends string = string> extends PlanPart<Kin
   /** One of WORLDS. */
   readonly world: string;
   readonly minutes: number;
+  readonly windows?: boolean;
   /** Run each seed twice, and require the same events. */
   readonly twice: boolean;
   /** Minimize a failing plan. */
@@ -75,6 +77,7 @@ export class SeedRunner<Kind extends string> {
 
   constructor(definition: WorldDefinition<Kind>, sweepOptions: SweepOptions<Kind>) {
     const { minutes, only, without } = sweepOptions;
+    if (sweepOptions.windows === true) useWindowsDisks();
     this.#world = definition;
     this.#sweepOptions = sweepOptions;
     this.#options = { minutes, only, ...(without && { without }) };

@@ -1,5 +1,5 @@
 import { posix } from "node:path";
-import { assert, must } from "../lib/assert.ts";
+import { assert } from "../lib/assert.ts";
 import { OperationalError, toError } from "../lib/error.ts";
 import type { Disk, File, OpenMode } from "./disk.ts";
 
@@ -9,13 +9,16 @@ import type { Disk, File, OpenMode } from "./disk.ts";
  * go through a disk of the same cache.
  *
  * Closing does not sync: an fsync covers a file's data whichever descriptor wrote it.
+ *
+ * Windows cannot replace an open file, or rename or remove a directory above one, so there the cache closes those files
+ * first. That needs a disk whose calls on open files take effect before they return, as in real/windows-disk.ts.
  */
 export class FileCache {
   readonly #descriptors: Descriptors;
 
   /** `descriptorsMax` is at least 4. */
-  constructor(descriptorsMax: number) {
-    this.#descriptors = new Descriptors(descriptorsMax);
+  constructor(descriptorsMax: number, { windows = false } = {}) {
+    this.#descriptors = new Descriptors(descriptorsMax, windows);
   }
 
   /** Returns a disk that behaves like `disk`. Its locks and synchronous directory syncs are not counted. */
@@ -24,6 +27,7 @@ export class FileCache {
     const renameSync = (from: string, to: string): void => {
       const moved = descriptors.filesAt(from);
       for (const file of descriptors.filesAt(to)) file.pin();
+      if (descriptors.isWindows) for (const file of moved) file.evict();
       disk.renameSync(from, to);
       for (const file of moved) file.moveTo(normalize(to) + file.path.slice(normalize(from).length));
     };
@@ -75,6 +79,7 @@ class Descriptors {
   /** Files that keep their descriptor because their path no longer leads to them. */
   readonly pinned = new Set<CachedFile>();
   readonly pinnedMax: number;
+  readonly isWindows: boolean;
   readonly #max: number;
   #count = 0;
   #freeSlots: number;
@@ -84,11 +89,12 @@ class Descriptors {
   /** How many asynchronous renames and removals are in flight, by path. */
   readonly #changing = new Map<string, number>();
 
-  constructor(max: number) {
+  constructor(max: number, isWindows: boolean) {
     assert(max >= 4, `a file cache needs at least 4 descriptors, not ${max}`);
     this.#max = max;
     this.#freeSlots = Math.floor(max / 2);
-    this.pinnedMax = Math.floor(max / 4);
+    this.pinnedMax = isWindows ? 0 : Math.floor(max / 4);
+    this.isWindows = isWindows;
   }
 
   /** Counts a descriptor that is about to be opened, and makes room for it. */
@@ -223,6 +229,7 @@ class CachedFile implements File {
       await this.#descriptors.schedule(async () => {
         this.#checkNotGone();
         if (this.#file !== undefined) return;
+        if (this.#descriptors.isWindows) return void this.#use();
         this.#descriptors.take();
         this.#opening = true;
         try {
@@ -252,9 +259,10 @@ class CachedFile implements File {
     return this;
   }
 
-  /** Closes the descriptor of an idle file. */
+  /** Closes the descriptor, if there is one. No call may be using it. */
   evict(): void {
-    const file = must(this.#file, "the descriptor of an idle file");
+    const file = this.#file;
+    if (file === undefined) return;
     this.#file = undefined;
     this.#descriptors.idle.delete(this);
     this.#descriptors.release();
@@ -267,11 +275,15 @@ class CachedFile implements File {
 
   /**
    * Called before the file loses its path. It stays usable until it is closed, as on POSIX. Only if too many files are
-   * in that state already does it fail with ENOENT, once it has no descriptor.
+   * in that state already, or on Windows, does it fail with ENOENT, once it has no descriptor.
    */
   pin(): void {
-    const { pinned, pinnedMax, idle } = this.#descriptors;
+    const { pinned, pinnedMax, idle, isWindows } = this.#descriptors;
     this.#descriptors.unlist(this);
+    if (isWindows) {
+      pinned.delete(this);
+      this.evict();
+    }
     if (pinned.has(this) && this.#file !== undefined) return;
     try {
       if (pinned.size >= pinnedMax && !pinned.has(this))
@@ -348,7 +360,7 @@ class CachedFile implements File {
 
   closeSync(): void {
     this.#assertNoChanges();
-    if (this.#file !== undefined) this.evict();
+    this.evict();
     this.#forget();
     if (this.#closeError !== undefined) throw this.#closeError;
   }
@@ -427,7 +439,9 @@ class CachedFile implements File {
 const IRREGULAR = /^$|\/$|\/\/|(?:^|\/)\.\.?(?:\/|$)/;
 
 function normalize(path: string): string {
-  return IRREGULAR.test(path) ? posix.normalize(`${path}/.`) : path;
+  if (!IRREGULAR.test(path)) return path;
+  // On Windows, `//server/share` is a network path.
+  return (/^\/\/[^/]/.test(path) ? "/" : "") + posix.normalize(`${path}/.`);
 }
 
 /** Where the tree lists an entry: a file under its own path, and a path under its parent. Empty at the top. */

@@ -18,6 +18,7 @@ import { never, type Life } from "./life.ts";
 import type { DiskOptions } from "./options.ts";
 import { losePower } from "./power-loss.ts";
 import { eventKinds, type Schedule } from "./schedule.ts";
+import { WindowsRules } from "./windows-rules.ts";
 
 const errorClasses = {
   open: "read",
@@ -181,10 +182,12 @@ export class LifeDisk implements Disk {
   readonly #life: Life;
   /** Exposed for leak checks. */
   readonly openFiles = new Set<File>();
+  readonly windows: WindowsRules | undefined;
 
   constructor(options: { disk: SimDisk; life: Life }) {
     this.#disk = options.disk;
     this.#life = options.life;
+    this.windows = options.disk.options.windows ? new WindowsRules(options.disk.files) : undefined;
   }
 
   open(path: string, mode: OpenMode): Promise<File> {
@@ -196,18 +199,20 @@ export class LifeDisk implements Disk {
   }
 
   readFile(path: string, bytesMax?: number): Promise<Buffer> {
-    return this.later("read", path, () => withinLimit(contentOf(this.#disk.files.file(path)), path, bytesMax));
+    return this.later("read", path, () =>
+      withinLimit(contentOf(this.#disk.files.file(this.#stored(path))), path, bytesMax),
+    );
   }
 
   readSmallFileSync(path: string): Buffer | undefined {
     return this.now("read", path, () => {
-      const file = this.#disk.files.file(path);
+      const file = this.#disk.files.file(this.#stored(path));
       return file.content.size > SMALL_FILE_BYTES_MAX ? undefined : contentOf(file);
     });
   }
 
   readUncached(path: string, into: Buffer, position: number): Promise<number> {
-    return this.later("read", path, () => this.#disk.files.file(path).content.read(into, position));
+    return this.later("read", path, () => this.#disk.files.file(this.#stored(path)).content.read(into, position));
   }
 
   readDirectory(path: string): Promise<DirectoryEntry[]> {
@@ -235,51 +240,53 @@ export class LifeDisk implements Disk {
   }
 
   makeDirectory(path: string): Promise<void> {
-    return this.later("makeDirectory", path, () => this.#disk.files.makeDirectory(path));
+    return this.later("makeDirectory", path, () => this.#disk.files.makeDirectory(this.#stored(path)));
   }
 
   makeDirectorySync(path: string): void {
-    this.now("makeDirectory", path, () => this.#disk.files.makeDirectory(path));
+    this.now("makeDirectory", path, () => this.#disk.files.makeDirectory(this.#stored(path)));
   }
 
   rename(from: string, to: string): Promise<void> {
-    return this.later("rename", from, () => this.#disk.files.rename(from, to));
+    return this.later("rename", from, () => this.#rename(from, to));
   }
 
   renameSync(from: string, to: string): void {
-    this.now("rename", from, () => this.#disk.files.rename(from, to));
+    this.now("rename", from, () => this.#rename(from, to));
   }
 
   remove(path: string): Promise<void> {
-    return this.later("remove", path, () => this.#disk.files.remove(path));
+    return this.later("remove", path, () => this.#remove(path));
   }
 
   removeSync(path: string): void {
-    this.now("remove", path, () => this.#disk.files.remove(path));
+    this.now("remove", path, () => this.#remove(path));
   }
 
   removeDirectory(path: string): Promise<void> {
     const { files } = this.#disk;
     const remove = (part: (steps: number) => number): void => {
-      const steps = files.removalSteps(path);
+      const steps = files.removalSteps(this.#stored(path));
       for (const step of steps.slice(0, part(steps.length))) step();
     };
-    return this.later("remove", path, () => remove((steps) => steps), {
-      part: (prng) => remove((steps) => prng.below(steps + 1)),
-    });
+    const removeAll = (): void => {
+      this.windows?.checkRemoveDirectory(this.#stored(path));
+      remove((steps) => steps);
+    };
+    return this.later("remove", path, removeAll, { part: (prng) => remove((steps) => prng.below(steps + 1)) });
   }
 
   syncDirectory(path: string): Promise<void> {
-    return this.later("syncDirectory", path, () => this.#disk.files.syncDirectory(path));
+    return this.later("syncDirectory", path, () => this.#disk.files.syncDirectory(this.#stored(path)));
   }
 
   syncDirectorySync(path: string): void {
-    this.now("syncDirectory", path, () => this.#disk.files.syncDirectory(path));
+    this.now("syncDirectory", path, () => this.#disk.files.syncDirectory(this.#stored(path)));
   }
 
   setModifiedTime(path: string, wallMs: number): Promise<void> {
     return this.later("setModifiedTime", path, () => {
-      const node = this.#disk.files.find(path);
+      const node = this.#disk.files.find(this.#stored(path));
       if (node === undefined) throw diskError("ENOENT", path);
       node.modifiedMs = wallMs;
     });
@@ -337,10 +344,15 @@ export class LifeDisk implements Disk {
       };
       works.add(work);
       file?.queue.push(work);
+      // On Windows the call blocks, and only its result comes later.
+      if (this.windows !== undefined) {
+        if (operation === "rename") work.run();
+        file?.runQueued();
+      }
       const arrive = (): void => {
         works.delete(work);
         if (file !== undefined) file.runQueued(work);
-        else work.run();
+        else if (!work.done) work.run();
         settle();
       };
       const begin = (): void => {
@@ -363,11 +375,33 @@ export class LifeDisk implements Disk {
 
   #list(path: string): DirectoryEntry[] {
     const { files, names } = this.#disk;
-    return names.shuffle(Array.from(files.directory(path).entries, ([name, { kind }]) => ({ name, kind })));
+    const stored = this.#stored(path);
+    const entries: DirectoryEntry[] = Array.from(files.directory(stored).entries, ([name, { kind }]) => ({
+      name,
+      kind,
+    }));
+    for (const name of this.windows?.deletePendingIn(stored) ?? []) entries.push({ name, kind: "file" });
+    return names.shuffle(entries);
+  }
+
+  #stored(path: string): string {
+    return this.windows?.resolve(path) ?? path;
+  }
+
+  #rename(from: string, to: string): void {
+    const paths = [this.#stored(from), this.#stored(to)] as const;
+    this.windows?.checkRename(...paths);
+    this.#disk.files.rename(...paths);
+  }
+
+  #remove(path: string): void {
+    const stored = this.#stored(path);
+    this.windows?.removing(stored);
+    this.#disk.files.remove(stored);
   }
 
   #stat(path: string): FileStat | undefined {
-    const node = this.#disk.files.find(path);
+    const node = this.#disk.files.find(this.#stored(path));
     if (node === undefined) return undefined;
     return { kind: node.kind, size: node.kind === "file" ? node.content.size : 0, modifiedMs: node.modifiedMs };
   }
@@ -375,7 +409,9 @@ export class LifeDisk implements Disk {
   #open(path: string, mode: OpenMode): File {
     const { files } = this.#disk;
     if (mode !== "read") this.#mustBeWritable(path);
-    const node = mode === "read" || mode === "update" ? files.file(path) : files.create(path);
+    const stored = this.#stored(path);
+    const node = mode === "read" || mode === "update" ? files.file(stored) : files.create(stored);
+    this.windows?.opened(node);
     if (mode === "truncate" || mode === "private") files.truncate(node, 0);
     const file = new SimFile({ disk: this.#disk, owner: this, path, node, writable: mode !== "read" });
     this.openFiles.add(file);
@@ -479,6 +515,7 @@ class SimFile implements File {
 
   async sync(): Promise<void> {
     this.#mustBeOpen(false);
+    if (this.#owner.windows !== undefined && !this.#writable) throw diskError("EPERM", this.path);
     const lose = (prng: Prng, why: "failure" | "death"): void => {
       if (why === "failure")
         for (const change of this.#node.changes)
@@ -514,7 +551,7 @@ class SimFile implements File {
 
   /** Same assertion as on the real host, where the kernel would not order the operations. */
   #mustNotOvertake(): void {
-    if (this.#changes > 0)
+    if (this.#changes > 0 && this.#owner.windows === undefined)
       assert(false, `a synchronous operation on ${this.path} would overtake ${this.#changes} asynchronous ones`);
   }
 
@@ -522,6 +559,7 @@ class SimFile implements File {
     this.#mustBeOpen(false);
     this.#closed = true;
     this.#owner.openFiles.delete(this);
+    this.#owner.windows?.closed(this.#node);
   }
 
   #mustBeOpen(toWrite: boolean): void {

@@ -325,6 +325,7 @@ const errorTexts: Readonly<Record<string, string>> = {
   ENOSPC: "no space left on the disk",
   ENOTDIR: "is not a directory",
   ENOTEMPTY: "the directory is not empty",
+  EPERM: "operation not permitted",
   EROFS: "read-only file system",
 };
 

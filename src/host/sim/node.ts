@@ -2,6 +2,7 @@ import { assert, must } from "../../lib/assert.ts";
 import { BufferPool } from "../../lib/buffer-pool.ts";
 import type { Prng } from "../../lib/prng.ts";
 import { withLevels } from "../log-levels.ts";
+import { FileCache } from "../file-cache.ts";
 import type { Host } from "../host.ts";
 import { memoryOf } from "../memory.ts";
 import { lifeClock, MachineClock, SimTimers } from "./clock.ts";
@@ -33,6 +34,8 @@ export interface NodeOptions {
   readonly print: ((line: string) => void) | undefined;
   onFailure(failure: NodeFailure): void;
 }
+
+const WINDOWS_DESCRIPTORS_MAX = 4096;
 
 /**
  * A machine that runs one process at a time. Disk, address, name and clock persist; each process gets its own `host`.
@@ -93,6 +96,11 @@ export class SimNode {
     return must(this.#host, `host of ${this.name}: it is down`);
   }
 
+  /** The current process's disk, below the file cache that `host.disk` has on Windows. */
+  get systemDisk(): LifeDisk {
+    return must(this.#files, `disk of ${this.name}: it is down`);
+  }
+
   /** Resources held by the current process, for leak checks. */
   get resources(): { files: string[]; connections: number; listeners: number } {
     const { fabric, machine } = this.#options;
@@ -134,7 +142,7 @@ export class SimNode {
       timers,
       net: new SimNetwork({ fabric, machine, life }),
       tls: new SimTls(clock, timers),
-      disk: files,
+      disk: this.disk.options.windows ? new FileCache(WINDOWS_DESCRIPTORS_MAX, { windows: true }).over(files) : files,
       fileIdentity: this.#fileIdentity,
       http: simHttpClient,
       random: simRandom(random.fork("entropy")),

@@ -43,6 +43,8 @@ export interface DiskOptions {
   /** Whether a power loss may keep only part of a write, and whether it may replace a write with garbage. */
   tearing: boolean;
   garbling: boolean;
+  /** NTFS's rules for open files and names, and the blocking calls of real/windows-disk.ts. Applies from the next start. */
+  windows: boolean;
 }
 
 export interface WorldOptions {
@@ -106,7 +108,13 @@ export const diskDefaults: Readonly<DiskOptions> = {
   writebackMs: 30_000,
   tearing: true,
   garbling: true,
+  windows: false,
 };
+
+/** Sets `windows` for the disks of all later worlds in this process, so that any seed or scenario can run with it. */
+export function useWindowsDisks(): void {
+  Object.assign(diskDefaults, { windows: true });
+}
 
 export const worldDefaults = {
   eventsMax: 10_000_000,
