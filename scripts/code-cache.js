@@ -14,7 +14,7 @@ export async function writeCodeCaches(bundle) {
     try {
       if ((await runCluster(join(bundle, "odradek.js"), join(dir, "up"))) && runLibrary(bundle, dir)) return true;
     } finally {
-      rmSync(dir, { recursive: true, force: true });
+      rmSync(dir, { recursive: true, force: true, maxRetries: 10 });
     }
   }
   return false;
@@ -37,7 +37,9 @@ function runCluster(program, dir) {
     stdio: ["ignore", "pipe", "ignore"],
   });
   const timer = setTimeout(() => up.kill("SIGKILL"), 60_000).unref();
-  up.stdout.once("data", () => up.kill("SIGTERM"));
+  // On Windows a signal would kill it before it writes its cache.
+  const down = () => spawn(process.execPath, [program, "down", "--dir", dir], { env: inherited, stdio: "ignore" });
+  up.stdout.once("data", () => (process.platform === "win32" ? down() : up.kill("SIGTERM")));
   return new Promise((done) => {
     up.once("error", () => done(false));
     up.once("exit", (code) => {

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 
-const PACKAGE = /^.*node_modules\/((?:@[^/]+\/)?[^/]+)/;
+const PACKAGE = /^.*node_modules[/\\]((?:@[^/\\]+[/\\])?[^/\\]+)/;
 
 /** A package may ship a bundle of its own. Its source map, or the comments of its bundler, name what is in it. */
 function inlinedNames(path) {

@@ -1,6 +1,5 @@
-import { realpath } from "node:fs/promises";
 import { hostname } from "node:os";
-import { basename, dirname, resolve } from "node:path";
+import { basename, dirname } from "node:path";
 import { en } from "zod/locales";
 import * as z from "zod/mini";
 import type { Disk } from "../host/disk.ts";
@@ -8,6 +7,7 @@ import { makeDirectoryDurably } from "../host/durable-directory.ts";
 import { replaceTextFile } from "../host/durable-file.ts";
 import { isWildcardAddress } from "../host/net.ts";
 import { realDisk } from "../host/real/disk.ts";
+import { absolutePath, realPath } from "../host/real/system.ts";
 import { loadBrokerConfig, type LoadedBroker } from "../kafka/config/load.ts";
 import { formatAddress, type Address } from "../lib/address.ts";
 import { must } from "../lib/assert.ts";
@@ -61,7 +61,7 @@ const CLUSTER_FILE = "odradek.json";
  * something else or odradek.json is unreadable, and the errors of loadMemberConfig and loadBrokerConfig.
  */
 export async function openCluster(directory: string, flags: ClusterFlags): Promise<Cluster> {
-  const path = resolve(directory);
+  const path = absolutePath(directory);
   const nodes = (await readClusterFile(path)) ?? (await createCluster(planOf(path, flags)));
   const file = `${path}/${CLUSTER_FILE}`;
   if (flags.nodes !== undefined && flags.nodes !== nodes.count) {
@@ -102,21 +102,21 @@ function openPortWarnings(node: ReadNode): string[] {
  */
 export async function newListens(directory: string, flags: ClusterFlags): Promise<Listen[]> {
   if (await holdsCluster(directory)) return [];
-  await refuseForeignFiles(resolve(directory));
-  return planListens(planOf(resolve(directory), flags));
+  await refuseForeignFiles(absolutePath(directory));
+  return planListens(planOf(absolutePath(directory), flags));
 }
 
 export async function holdsCluster(directory: string): Promise<boolean> {
-  return (await readClusterFile(resolve(directory))) !== undefined;
+  return (await readClusterFile(absolutePath(directory))) !== undefined;
 }
 
 export async function holdsSecureCluster(directory: string): Promise<boolean> {
-  return (await readClusterFile(resolve(directory)))?.isSecure === true;
+  return (await readClusterFile(absolutePath(directory)))?.isSecure === true;
 }
 
 /** Like `openCluster`, but throws ERR_CLUSTER_DIRECTORY instead of creating one. */
 export async function existingCluster(directory: string): Promise<Cluster> {
-  const path = resolve(directory);
+  const path = absolutePath(directory);
   if (!(await holdsCluster(path)))
     throw new OperationalError(
       "ERR_CLUSTER_DIRECTORY",
@@ -386,7 +386,7 @@ function checkDistinct(nodes: readonly ReadNode[]): void {
 async function checkNotMoved(node: Omit<ReadNode, "broker">, broker?: LoadedBroker): Promise<void> {
   const { member } = node;
   const real = async (path: string): Promise<string> =>
-    (await realpath(path).catch(ignoreCodes("ENOENT", "ENOTDIR", "EACCES"))) ?? path;
+    (await realPath(path).catch(ignoreCodes("ENOENT", "ENOTDIR", "EACCES"))) ?? path;
   const home = await real(node.directory);
   const check = async (path: string, place: string): Promise<void> => {
     const name = nodeDirectories.find((each) => path.endsWith(`/node-${node.id}/${each}`));

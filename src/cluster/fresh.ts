@@ -1,8 +1,7 @@
-import { realpath } from "node:fs/promises";
-import { resolve } from "node:path";
 import { USER_FILE_BYTES_MAX } from "../host/disk.ts";
 import type { FileLock } from "../host/disk.ts";
 import { realDisk } from "../host/real/disk.ts";
+import { absolutePath, realPath } from "../host/real/system.ts";
 import { resolveVariables } from "../lib/config/providers.ts";
 import { errorCode, ignoreCodes, OperationalError, toError } from "../lib/error.ts";
 import { decodeProperties, placeOf, quoteProperty, type Properties, type Property } from "../lib/properties.ts";
@@ -14,7 +13,7 @@ import { decodeProperties, placeOf, quoteProperty, type Properties, type Propert
  * (a copy whose paths still lead to the original), or if a process is using it.
  */
 export async function freshen(nodeDirectory: string): Promise<string[]> {
-  const directory = await realpath(nodeDirectory).catch((error: unknown) => {
+  const directory = await realPath(nodeDirectory).catch((error: unknown) => {
     throw new OperationalError("ERR_FRESH", `${nodeDirectory} cannot be read: ${toError(error).message}`, {
       cause: error,
     });
@@ -28,7 +27,7 @@ export async function freshen(nodeDirectory: string): Promise<string[]> {
     );
   }
   const inside = (property: Property | undefined, names: readonly string[]): Promise<string[]> =>
-    insideOf([directory, resolve(nodeDirectory)], property, names);
+    insideOf([directory, absolutePath(nodeDirectory)], property, names);
   const logDirs = server?.get("log.dirs") ?? server?.get("log.dir");
   const dataDir = member?.get("dataDir");
   const dataLogDir = member?.get("dataLogDir");
@@ -84,9 +83,9 @@ async function insideOf(
 ): Promise<string[]> {
   const found: string[] = [];
   for (const name of names.map((each) => each.trim()).filter((each) => each !== "")) {
-    const path = resolve(node[0] ?? "", name);
+    const path = absolutePath(node[0] ?? "", name);
     // A path that does not exist is checked as written.
-    const real = await realpath(path).catch(ignoreCodes("ENOENT", "ENOTDIR"));
+    const real = await realPath(path).catch(ignoreCodes("ENOENT", "ENOTDIR"));
     if (!node.some((directory) => (real ?? path).startsWith(`${directory}/`))) {
       throw new OperationalError(
         "ERR_FRESH",

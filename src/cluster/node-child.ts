@@ -3,6 +3,7 @@ import fs from "node:fs";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { disposableDirectoryOf } from "../host/real/disposable.ts";
+import { signalChild } from "../host/real/terminate.ts";
 import { isOperational } from "../lib/error.ts";
 import type { FaultState } from "./faults/fault-state.ts";
 import { openNodeLog } from "./node-log.ts";
@@ -103,7 +104,7 @@ export class NodeChild {
   }
 
   kill(signal: NodeJS.Signals): void {
-    this.#child.kill(signal);
+    signalChild(this.#child, signal);
   }
 
   #send(command: NodeCommand): void {

@@ -2,6 +2,7 @@ import process from "node:process";
 import { markDisposable } from "../host/real/disposable.ts";
 import { realHost, type RealHost } from "../host/real/host.ts";
 import { logLevelOf } from "../host/real/log-settings.ts";
+import { acceptTermination } from "../host/real/terminate.ts";
 import { must } from "../lib/assert.ts";
 import { errorText, toError } from "../lib/error.ts";
 import { printable } from "../lib/printable.ts";
@@ -56,6 +57,7 @@ function fail(thrown: unknown): void {
   report({ kind: "failed", message }, () => process.exit(1));
 }
 
+acceptTermination();
 // systemd and pkill signal the supervisor too, so wait briefly for its command.
 process.on("SIGTERM", () => {
   setTimeout(() => {

@@ -1,5 +1,5 @@
-import { resolve } from "node:path";
 import type { Host } from "../host/host.ts";
+import { absolutePath } from "../host/real/system.ts";
 import { Broker, type BrokerOptions } from "../kafka/broker/broker.ts";
 import type { LoadedBroker } from "../kafka/config/load.ts";
 import { loadZooKeeperSecurity } from "../zookeeper/client/security.ts";
@@ -14,7 +14,7 @@ export async function startLoadedBroker(
   for (const warning of warnings) host.log.warn(warning);
   return Broker.start({
     host,
-    config: { ...config, logDirs: config.logDirs.map((directory) => resolve(directory)) },
+    config: { ...config, logDirs: config.logDirs.map((directory) => absolutePath(directory)) },
     layers: { static: properties, clusterDefault: new Map(), perBroker: new Map() },
     jaasFile,
     environment,

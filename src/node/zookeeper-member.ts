@@ -1,5 +1,5 @@
-import { resolve } from "node:path";
 import type { Host } from "../host/host.ts";
+import { absolutePath } from "../host/real/system.ts";
 import { loadMemberConfig } from "../zookeeper/config/load.ts";
 import type { MemberReading } from "../zookeeper/config/member-config.ts";
 import { QuorumMember } from "../zookeeper/server/quorum-member.ts";
@@ -20,9 +20,9 @@ export function startLoadedMember(host: Host, { config: read, warnings }: Member
   for (const warning of warnings) host.log.warn(warning);
   const config = {
     ...read,
-    dataDir: resolve(read.dataDir),
-    dataLogDir: resolve(read.dataLogDir),
-    configFile: resolve(read.configFile),
+    dataDir: absolutePath(read.dataDir),
+    dataLogDir: absolutePath(read.dataLogDir),
+    configFile: absolutePath(read.configFile),
   };
   return config.mode === "quorum" ? QuorumMember.start(host, config) : StandaloneMember.start(host, config);
 }

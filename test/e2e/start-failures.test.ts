@@ -38,11 +38,6 @@ test.each([[[]], [["--detach"]]])("up %j reports the signal that killed a node",
 
 test.each([
   [
-    "Windows",
-    'Object.defineProperty(process, "platform", { value: "win32" });',
-    /^Odradek's servers do not run on Windows: .*WSL.*\n$/,
-  ],
-  [
     "an old Node.js",
     'Object.defineProperty(process.versions, "node", { value: "20.9.0" });',
     /^Odradek needs Node\.js 20\.19\.4 or newer, and this is 20\.9\.0\n$/,

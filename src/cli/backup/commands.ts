@@ -1,10 +1,10 @@
-import { resolve } from "node:path";
 import type { Admin } from "../../admin/admin.ts";
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import { checkBackup, problemLine, type Contents } from "../../backup/check.ts";
 import { restore as restoreBackup } from "../../backup/restore/restore.ts";
 import { backUp } from "../../backup/save/backup.ts";
 import type { Progress, TransferOptions, ZooKeeperAccess } from "../../backup/transfer.ts";
+import { absolutePath } from "../../host/real/system.ts";
 import { ZooKeeperSession } from "../../kafka/znodes/zookeeper-session.ts";
 import { formatAddress } from "../../lib/address.ts";
 import { UsageError } from "../../lib/error.ts";
@@ -39,7 +39,7 @@ export async function backup(
   const { copied, contents } = result;
   return conclude(result, options, io, [
     `Copied ${counted(copied.records, "new record")} (${sizeText(copied.bytes)}).`,
-    `${resolve(path)} holds ${contentsText(contents)}.`,
+    `${absolutePath(path)} holds ${contentsText(contents)}.`,
     ...(result.problems.length > 0 ? ["The backup is incomplete. Run it again when the above is fixed."] : []),
   ]);
 }
@@ -124,7 +124,7 @@ async function withProgress<T>(
   const bar = new ProgressBar({ ...io, out: io.err, terminal: options.json === true ? undefined : io.terminal });
   try {
     return await work({
-      directory: resolve(path),
+      directory: absolutePath(path),
       topics: options.topic,
       bytesPerSecond: options.throttle,
       timeoutMs: options.timeout,

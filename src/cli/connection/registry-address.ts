@@ -1,9 +1,9 @@
 import { existsSync } from "node:fs";
-import { resolve } from "node:path";
 import process from "node:process";
 import { Option, type Command } from "commander";
 import { adminConfigOf } from "../../cluster/security.ts";
 import type { Disk } from "../../host/disk.ts";
+import { absolutePath } from "../../host/real/system.ts";
 import { UsageError } from "../../lib/error.ts";
 import type { RegistryAddress } from "../../schemas/client.ts";
 import { clientPaths } from "../../node/security/client-files.ts";
@@ -39,7 +39,7 @@ export async function registryOf(options: RegistryOptions, disk: Disk): Promise<
   const login = process.env["ODRADEK_REGISTRY_LOGIN"] || undefined;
   if (registry !== "") return { ...parseUrl(registry), ca, ...(login !== undefined && { login }) };
 
-  const directory = resolve(options.dir);
+  const directory = absolutePath(options.dir);
   const read = (path: string): Promise<string> => readUserText(disk, { option: "--dir", path });
   const file = registryUrlFile(directory);
   if ((options.bootstrap ?? options.bootstrapServer) !== undefined || !existsSync(file)) return undefined;
@@ -47,10 +47,10 @@ export async function registryOf(options: RegistryOptions, disk: Disk): Promise<
   const url = (await read(file)).trim();
   if (!url.startsWith("https:")) return { url, login };
   const adminConfig = adminConfigOf(directory);
-  const files = clientPaths(resolve(adminConfig, ".."));
+  const files = clientPaths(absolutePath(adminConfig, ".."));
   const address = { url, ca: ca ?? (await read(files.ca)), login };
   // Someone who gives other credentials for the brokers does not want to act as the administrator.
-  if (login !== undefined || (commandConfig !== "" && resolve(commandConfig) !== adminConfig)) return address;
+  if (login !== undefined || (commandConfig !== "" && absolutePath(commandConfig) !== adminConfig)) return address;
   const { sasl } = JSON.parse(await read(files.kafkajs)) as { sasl: { username: string; password: string } };
   return { ...address, login: `${sasl.username}:${sasl.password}` };
 }

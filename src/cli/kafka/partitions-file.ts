@@ -52,7 +52,7 @@ export async function readAssignmentFile(io: AdminIo, file: UserFile, executes: 
     if (executes && new Set(replicas).size < replicas.length)
       throw new UsageError(`${place}: "replicas" lists a broker twice`);
     const isLogDir = (value: unknown): value is string =>
-      typeof value === "string" && (!executes || value === "any" || value.startsWith("/"));
+      typeof value === "string" && (!executes || value === "any" || /^(\/|[a-z]:[/\\])/i.test(value));
     const logDirs: unknown = given ?? replicas.map(() => "any");
     if (!Array.isArray(logDirs) || logDirs.length !== replicas.length || !logDirs.every(isLogDir))
       throw new UsageError(`${place}: "log_dirs" must have "any" or an absolute path for each replica`);

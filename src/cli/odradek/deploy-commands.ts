@@ -1,6 +1,7 @@
 import { createRequire } from "node:module";
 import process from "node:process";
 import { Option, type Command } from "commander";
+import { IS_WINDOWS } from "../../host/real/system.ts";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
 import type { DestroyOptions } from "../deploy/destroy.ts";
 import type { PlanOptions } from "../deploy/run-plan.ts";
@@ -13,7 +14,12 @@ const CLUSTER_FILE = "cluster.yaml";
 export const WAIT_MS = 300_000;
 
 /** Loads the deployer's bundle, which is beside this one and has error classes of its own. */
-export function withDeployer(work: (deployer: typeof Deployer) => Promise<number>): Promise<number> {
+export async function withDeployer(work: (deployer: typeof Deployer) => Promise<number>): Promise<number> {
+  if (IS_WINDOWS)
+    throw new OperationalError(
+      "ERR_UNSUPPORTED_SYSTEM",
+      "the commands for a cluster file need a POSIX shell and OpenSSH's shared connections, which Windows lacks: run them in WSL",
+    );
   const deployer = createRequire(import.meta.url)("./odradek-deploy.js") as typeof Deployer;
   return work(deployer).catch((error: unknown) => {
     throw new OperationalError(errorCode(error) ?? "ERR_DEPLOY", deployer.errorText(toError(error)));

@@ -1,9 +1,9 @@
-import { resolve } from "node:path";
-import process from "node:process";
 import { runningCluster, UNIDENTIFIED_REASON } from "../../cluster/cluster-lock.ts";
 import { realTimers } from "../../host/real/clock.ts";
+import { absolutePath } from "../../host/real/system.ts";
+import { KILL_COMMAND, terminate } from "../../host/real/terminate.ts";
 import { sleep } from "../../host/wait.ts";
-import { errorCode, OperationalError } from "../../lib/error.ts";
+import { OperationalError } from "../../lib/error.ts";
 import { ExitCode, type CommandIo } from "../io/command-io.ts";
 
 const STOP_MS_MAX = 60_000;
@@ -11,7 +11,7 @@ const POLL_MS = 50;
 
 /** Stops the cluster of a directory cleanly. Succeeds if none is running. */
 export async function down(options: { readonly dir: string }, io: CommandIo): Promise<number> {
-  const directory = resolve(options.dir);
+  const directory = absolutePath(options.dir);
   const running = await runningCluster(directory);
   if (running === undefined) {
     io.out(`no cluster is running in ${directory}`);
@@ -22,26 +22,17 @@ export async function down(options: { readonly dir: string }, io: CommandIo): Pr
       "ERR_STOP",
       `cannot stop the cluster in ${directory}: ${UNIDENTIFIED_REASON}. Run odradek down where the cluster was started, as the same user`,
     );
-  requestStop(running.pid);
+  await terminate(running.pid);
   const untilMs = performance.now() + STOP_MS_MAX;
   // Compare process ids, because another supervisor may have started since.
   while ((await runningCluster(directory))?.pid === running.pid) {
     if (performance.now() > untilMs)
       throw new OperationalError(
         "ERR_STOP",
-        `process ${running.pid} did not stop within ${STOP_MS_MAX / 1000} s: see ${directory}/odradek.log, or end it with kill -9 ${running.pid}`,
+        `process ${running.pid} did not stop within ${STOP_MS_MAX / 1000} s: see ${directory}/odradek.log, or end it with ${KILL_COMMAND} ${running.pid}`,
       );
     await sleep(realTimers(), POLL_MS);
   }
   io.out(`stopped the cluster in ${directory}`);
   return ExitCode.ok;
-}
-
-function requestStop(pid: number): void {
-  try {
-    process.kill(pid, "SIGTERM");
-  } catch (error) {
-    // It has already exited.
-    if (errorCode(error) !== "ESRCH") throw error;
-  }
 }

@@ -1,7 +1,8 @@
 import fs from "node:fs";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import process from "node:process";
 import { runningCluster } from "../../cluster/cluster-lock.ts";
+import { absolutePath } from "../../host/real/system.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import { shellWord } from "../../lib/shell-word.ts";
 
@@ -23,7 +24,7 @@ export function removeFaultAddress(directory: string): void {
 
 /** Trusts the file only while its writer runs: another cluster's console may have taken the port since. */
 export async function faultAddressIn(dir: string): Promise<FaultAddress> {
-  const directory = resolve(dir);
+  const directory = absolutePath(dir);
   const running = await runningCluster(directory);
   if (running === undefined)
     throw new OperationalError(

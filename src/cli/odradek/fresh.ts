@@ -1,5 +1,5 @@
-import { resolve } from "node:path";
 import { freshen } from "../../cluster/fresh.ts";
+import { absolutePath } from "../../host/real/system.ts";
 import { UsageError } from "../../lib/error.ts";
 import { ExitCode, type CommandIo } from "../io/command-io.ts";
 
@@ -9,7 +9,7 @@ export async function fresh(
   options: { readonly yes?: boolean },
   io: CommandIo,
 ): Promise<number> {
-  const directory = resolve(nodeDirectory);
+  const directory = absolutePath(nodeDirectory);
   if (options.yes !== true)
     throw new UsageError(
       `this deletes the Kafka and ZooKeeper data in ${directory}, and keeps its config and myid: confirm with --yes`,

@@ -1,5 +1,5 @@
-import { resolve } from "node:path";
 import { InvalidArgumentError, type Command } from "commander";
+import { absolutePath } from "../../host/real/system.ts";
 import { partitionName } from "../../kafka/log/files/names.ts";
 import { SET_ASIDE_REASONS, listEntries, type SetAsideEntry } from "../../kafka/log/set-aside/entry.ts";
 import { UsageError } from "../../lib/error.ts";
@@ -49,14 +49,14 @@ async function list(options: ListOptions, io: AdminIo): Promise<number> {
 async function logDirectories(options: ListOptions, { host }: AdminIo): Promise<string[]> {
   if (options.logDir !== undefined) {
     for (const path of options.logDir)
-      if ((await host.disk.stat(resolve(path)))?.kind !== "directory")
+      if ((await host.disk.stat(absolutePath(path)))?.kind !== "directory")
         throw new UsageError(`--log-dir: ${path} is not a directory`);
-    return options.logDir.map((path) => resolve(path));
+    return options.logDir.map((path) => absolutePath(path));
   }
   const nodes = await filesOf(await subjectOf(options, host));
   const loaded = await Promise.all(nodes.map((files) => loadNode(host, files)));
   const directories = loaded.flatMap(({ broker }) => broker?.config?.logDirs ?? []);
-  if (directories.length > 0) return directories.map((path) => resolve(path));
+  if (directories.length > 0) return directories.map((path) => absolutePath(path));
   throw new UsageError("found no valid server.properties. Name a log directory with --log-dir");
 }
 
@@ -64,7 +64,7 @@ async function restore(path: string, options: RestoreOptions, io: AdminIo): Prom
   const { topic, inPlace = false } = options;
   if ((topic !== undefined) === inPlace)
     throw new UsageError("give either --topic, to write the records to a topic, or --in-place");
-  const entry = await entryAt(io.host.disk, resolve(path));
+  const entry = await entryAt(io.host.disk, absolutePath(path));
   if (topic === undefined) {
     const directory = await moveEntryBack(io.host.disk, entry);
     io.out(options.json === true ? JSON.stringify({ directory }) : `Moved the log back to ${directory}.`);
@@ -85,7 +85,7 @@ async function restore(path: string, options: RestoreOptions, io: AdminIo): Prom
 
 async function remove(paths: readonly string[], options: { yes?: boolean }, io: AdminIo): Promise<number> {
   const entries: SetAsideEntry[] = [];
-  for (const path of paths) entries.push(await entryAt(io.host.disk, resolve(path)));
+  for (const path of paths) entries.push(await entryAt(io.host.disk, absolutePath(path)));
   if (options.yes !== true)
     throw new UsageError("this may delete the last copy of these records. Add --yes to confirm");
   for (const { path, sizeBytes, topic, partition } of entries) {

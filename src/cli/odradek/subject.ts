@@ -1,10 +1,10 @@
 import { existsSync } from "node:fs";
-import { resolve } from "node:path";
 import { Option, type Command } from "commander";
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import { holdsCluster } from "../../cluster/cluster-directory.ts";
 import type { Host } from "../../host/host.ts";
 import { realHost } from "../../host/real/host.ts";
+import { absolutePath } from "../../host/real/system.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
 import { joined } from "../../lib/printable.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
@@ -105,12 +105,12 @@ export async function subjectOf(options: SubjectOptions, host: Host): Promise<Su
     };
   }
   if (hasFiles) {
-    const absolute = (path: string | undefined): string | undefined => (path === undefined ? path : resolve(path));
+    const absolute = (path: string | undefined): string | undefined => (path === undefined ? path : absolutePath(path));
     return { kind: "node", files: { server: absolute(serverConfig), zookeeper: absolute(zookeeperConfig) } };
   }
   const subject = await subjectInDirectory(options, host);
   if (subject !== undefined) return subject;
-  const directory = resolve(options.dir);
+  const directory = absolutePath(options.dir);
   throw new OperationalError(
     "ERR_CLUSTER_DIRECTORY",
     `there is no cluster in ${directory}: start one with odradek up --dir ${directory}, or name another with --dir, ` +
@@ -123,7 +123,7 @@ export async function subjectInDirectory(
   { dir, installation }: SubjectOptions,
   host: Host,
 ): Promise<Subject | undefined> {
-  const directory = resolve(dir);
+  const directory = absolutePath(dir);
   // The working directory may be one that this user cannot read, as after sudo -u.
   if (existsSync(directory) && (await holdsCluster(directory))) return { kind: "local", directory };
   const found = filesIn(installation ?? directory);

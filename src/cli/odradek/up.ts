@@ -1,6 +1,5 @@
 import { spawn } from "node:child_process";
 import fs from "node:fs";
-import { resolve } from "node:path";
 import process from "node:process";
 import { newListens, openCluster } from "../../cluster/cluster-directory.ts";
 import { alreadyRunning, ClusterLock, runningCluster } from "../../cluster/cluster-lock.ts";
@@ -14,6 +13,8 @@ import { adminAccess, adminConfigOf, refreshCredentials } from "../../cluster/se
 import { Supervisor, type SupervisorEvent, type SupervisorOptions } from "../../cluster/supervisor.ts";
 import { checkSystem } from "../../cluster/system.ts";
 import { realHost, type RealHost } from "../../host/real/host.ts";
+import { absolutePath } from "../../host/real/system.ts";
+import { acceptTermination, signalChild } from "../../host/real/terminate.ts";
 import type { NewTopic } from "../../kafka/client/cluster-admin.ts";
 import { formatAddress, type Address } from "../../lib/address.ts";
 import { BUILD } from "../../lib/build.ts";
@@ -79,8 +80,9 @@ export interface ReadyReport {
 export async function up(options: UpOptions, io: CommandIo): Promise<number> {
   const startedMs = performance.now();
   checkSystem();
+  acceptTermination();
   const host = realHost({ logLevel: "silent" });
-  const directory = resolve(options.dir);
+  const directory = absolutePath(options.dir);
   // Check before creating files, so that the user can still pass the flag that the error suggests.
   await expectFree(await newListens(directory, options));
   // Lock before writing, because another process may be creating the same cluster.
@@ -217,7 +219,7 @@ async function openConsole(
       port: options.consolePort,
       allowHost: options.consoleAllowHost,
       readOnly: options.consoleReadOnly,
-      tokenFile: () => resolve(directory, "console.token"),
+      tokenFile: () => absolutePath(directory, "console.token"),
       warn: io.err,
     });
   } catch (error) {
@@ -264,8 +266,8 @@ function stopRequests(stopping: AbortController, until: AbortSignal | undefined,
   });
 }
 
-/** SIGHUP comes from a closing terminal. */
-const STOP_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+/** SIGHUP comes from a closing terminal, and SIGBREAK from Ctrl-Break on Windows. */
+const STOP_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGBREAK"] as const;
 
 /** How long to look for the controller before stopping. */
 const CONTROLLER_LOOKUP_MS = 1000;
@@ -353,12 +355,12 @@ function describe(event: SupervisorEvent): Printable | undefined {
 /** Runs `up` in a background process. Resolves when the cluster is ready. */
 export async function upDetached(options: UpOptions, args: readonly string[], io: CommandIo): Promise<number> {
   checkSystem();
-  const directory = resolve(options.dir);
+  const directory = absolutePath(options.dir);
   const running = await runningCluster(directory);
   if (running !== undefined) throw alreadyRunning(directory, running);
   await expectFree(await newListens(directory, options));
   fs.mkdirSync(directory, { recursive: true });
-  const logFile = resolve(directory, "odradek.log");
+  const logFile = absolutePath(directory, "odradek.log");
   // Append: this start may still be refused, and the log shows how the last run ended.
   const log = openNodeLog(logFile);
   const logStart = fs.fstatSync(log).size;
@@ -368,7 +370,7 @@ export async function upDetached(options: UpOptions, args: readonly string[], io
   });
   fs.closeSync(log);
   // Interrupting the wait cancels the start.
-  for (const signal of STOP_SIGNALS) process.on(signal, () => child.kill("SIGTERM"));
+  for (const signal of STOP_SIGNALS) process.on(signal, () => signalChild(child, "SIGTERM"));
   const outcome = await new Promise<ReadyReport | ProcessExit>((done) => {
     child.on("message", (said) => (typeof said === "string" ? io.err(said) : done(said as ReadyReport)));
     child.once("exit", (code, signal) => done({ code, signal }));

@@ -1,6 +1,6 @@
-import { resolve } from "node:path";
 import { readCredentials, requireManifest } from "../../backup/format/manifest.ts";
 import type { Disk } from "../../host/disk.ts";
+import { absolutePath } from "../../host/real/system.ts";
 import type { Backup, Plan } from "../../recover/orders.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { ExitCode } from "../io/command-io.ts";
@@ -18,8 +18,8 @@ export interface RecoverOptions {
 
 export async function readBackup(disk: Disk, { backup }: RecoverOptions): Promise<Backup | undefined> {
   if (backup === undefined) return undefined;
-  const manifest = await requireManifest(disk, resolve(backup));
-  return { manifest, credentials: await readCredentials(disk, resolve(backup), manifest) };
+  const manifest = await requireManifest(disk, absolutePath(backup));
+  return { manifest, credentials: await readCredentials(disk, absolutePath(backup), manifest) };
 }
 
 /** Shows the plan, and calls `apply` unless there is nothing to do. `apply` asks first. */

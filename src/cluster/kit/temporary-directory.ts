@@ -45,7 +45,8 @@ export async function removeAbandonedDirectories(): Promise<void> {
 
 async function removeIfAbandoned(path: string): Promise<void> {
   const status = fs.lstatSync(path);
-  if (!status.isDirectory() || status.uid !== process.getuid?.()) return;
+  // Windows has no user ids, and a temporary folder for each user.
+  if (!status.isDirectory() || status.uid !== (process.getuid?.() ?? status.uid)) return;
   const fd = fs.openSync(join(path, OWNER_FILE), fs.constants.O_RDWR | fs.constants.O_NOFOLLOW);
   if (tryLock(fd)) await removeLocked(path, fd);
   else fs.closeSync(fd);
@@ -56,8 +57,9 @@ async function removeLocked(path: string, fd: number): Promise<void> {
   try {
     const names = ((await readdir(path).catch(ignoreCodes("ENOENT"))) ?? []).filter((name) => name !== OWNER_FILE);
     await Promise.all(names.map((name) => rm(join(path, name), REMOVAL)));
-    await rm(path, REMOVAL);
   } finally {
+    // Windows cannot remove the directory of an open file.
     fs.closeSync(fd);
   }
+  await rm(path, REMOVAL);
 }

@@ -3,9 +3,12 @@ import process from "node:process";
 import { getEnvironmentData, setEnvironmentData } from "node:worker_threads";
 import { FileCache } from "../file-cache.ts";
 import type { Logger } from "../log.ts";
+import { IS_WINDOWS } from "./system.ts";
 
 /** Assumed where the limit cannot be read. */
 const UNKNOWN_LIMIT = 2 ** 20;
+/** The C runtime of Windows has 8,192 descriptors for files, and sockets need none. */
+const WINDOWS_FILES_MAX = 4096;
 /** Enough for Node's own descriptors, locks, listeners, the metrics endpoint, and a member's files and peers. */
 const RESERVED_MIN = 192;
 /** Each listener may always have this many connections, so that one port's clients cannot shut out another's. */
@@ -47,7 +50,9 @@ export function descriptorShares(limit: number): DescriptorShares {
 const shares = descriptorShares(openFileLimit() ?? UNKNOWN_LIMIT);
 
 /** Shared by all hosts of this thread. A member in another thread has only a few files, which the reserve covers. */
-export const fileCache: FileCache = new FileCache(shares.files);
+export const fileCache: FileCache = new FileCache(IS_WINDOWS ? WINDOWS_FILES_MAX : shares.files, {
+  windows: IS_WINDOWS,
+});
 
 /** Worker threads inherit this memory, because descriptors belong to the process. */
 function processConnectionCount(): Int32Array {

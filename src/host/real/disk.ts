@@ -18,7 +18,9 @@ import { diskSpace } from "./disk-space.ts";
 import { needsSync } from "./disposable.ts";
 import { tryLock } from "./file-lock.ts";
 import type { DataSync, Writev } from "./sync-thread.ts";
+import { IS_WINDOWS } from "./system.ts";
 import { readUncached } from "./uncached-read.ts";
+import { windowsDisk } from "./windows-disk.ts";
 
 /** IOV_MAX: the maximum number of buffers in one writev. */
 const WRITEV_CHUNKS_MAX = 1024;
@@ -158,7 +160,7 @@ export function createDisk({
   writev = fs.writev,
 }: Partial<DiskHooks> = {}): Disk {
   const hooks: DiskHooks = { enter, dataSync, writev };
-  return {
+  const disk: Disk = {
     ...pathOperations,
     open: (path, mode) =>
       callbackToPromise<number>(enter, (done) => fs.open(path, OPEN_FLAGS[mode], permissionsFor(mode), done)).then(
@@ -167,6 +169,7 @@ export function createDisk({
     openSync: (path, mode) =>
       new DescriptorFile(path, fs.openSync(path, OPEN_FLAGS[mode], permissionsFor(mode)), hooks),
   };
+  return IS_WINDOWS ? windowsDisk(disk) : disk;
 }
 
 type Done = (error: Error | null | undefined) => void;

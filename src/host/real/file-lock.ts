@@ -3,6 +3,7 @@ import { dirname, join } from "node:path";
 import process from "node:process";
 import { errorCode } from "../../lib/error.ts";
 import { nativeModule } from "../../lib/native-module.ts";
+import { IS_WINDOWS } from "./system.ts";
 
 /** The native half of fs-native-extensions. `length` 0 means to the end of the file, however it grows. */
 interface NativeLocks {
@@ -12,6 +13,9 @@ interface NativeLocks {
 
 // Held at 1.5.1: 1.6.0 crashes Node 20 on load.
 const PACKAGE = "fs-native-extensions";
+
+/** Nobody else can read locked bytes on Windows, so there the lock is on one byte far beyond the content. */
+const RANGE: readonly [offset: number, length: number] = IS_WINDOWS ? [2 ** 30, 1] : [0, 0];
 
 /** Loads the binary by its path if possible, because the package's own search for it takes 17 ms. */
 export const nativeLocks = nativeModule<NativeLocks>(PACKAGE, (require) => {
@@ -26,7 +30,7 @@ export const nativeLocks = nativeModule<NativeLocks>(PACKAGE, (require) => {
  */
 export function tryLock(fd: number, { shared = false } = {}): boolean {
   try {
-    nativeLocks().tryLock(fd, 0, 0, !shared);
+    nativeLocks().tryLock(fd, ...RANGE, !shared);
     return true;
   } catch (error) {
     if (errorCode(error) === "EAGAIN") return false;

@@ -1,3 +1,4 @@
+import { sep } from "node:path";
 import { escapeNonAscii, placeOf, quoteProperty, type Property } from "../properties.ts";
 import { mentionsSecret } from "../secrets.ts";
 
@@ -37,7 +38,11 @@ export function likelyMistake(property: Property, { path = false } = {}): string
 }
 
 function pathMistake(text: string): string | undefined {
-  if (/(?:^|,)\s*(?:[a-z]:|\\\\)/i.test(text))
+  const isWindows = sep === "\\";
+  if (isWindows) {
+    if (text.replace(/\\(?:u[\da-f]{4}|[\\:=#$" ])/gi, "").includes("\\"))
+      return "a single backslash starts an escape, and is lost: write the path with /, as in C:/data";
+  } else if (/(?:^|,)\s*(?:[a-z]:|\\\\)/i.test(text))
     return "a Windows path is a relative path here, and loses its backslashes: use a path that starts with /";
   if (/(?:^|,)\s*~|\$[{a-z_]|%\w+%/i.test(text)) return "~ and variables are not expanded: write the full path";
   if (/;\s*(?:\/|$)|[^,\s]\s+\//.test(text)) return "this is read as one path: only a comma separates directories";

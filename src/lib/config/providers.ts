@@ -1,4 +1,4 @@
-import { normalize } from "node:path";
+import { normalize, sep } from "node:path";
 import { errorCode, toError } from "../error.ts";
 import { javaPattern } from "../java-pattern.ts";
 import { parseProperties, placeOf, quoteProperty, type Properties, type Property } from "../properties.ts";
@@ -19,7 +19,9 @@ export interface ProviderSources {
 type Provider = (path: string, key: string) => Promise<string | undefined>;
 
 const PACKAGE = "org.apache.kafka.common.config.provider.";
-const VARIABLE = /\$\{([^}:]*):(?:([^}:]*):)?([^}]*)\}/g;
+/** A colon ends the path, except that of a drive letter on Windows. */
+const DRIVE = sep === "\\" ? String.raw`(?:[A-Za-z]:(?=[/\\]))?` : "";
+const VARIABLE = new RegExp(String.raw`\$\{([^}:]*):(?:(${DRIVE}[^}:]*):)?([^}]*)\}`, "g");
 
 export function isProviderKey(key: string): boolean {
   return key === "config.providers" || key.startsWith("config.providers.");

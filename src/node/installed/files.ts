@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { readdir } from "node:fs/promises";
-import { dirname, join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import type { ServerLine } from "../../admin/health/facts.ts";
@@ -34,7 +34,7 @@ export interface NodeFiles {
 /** The directory that holds bin/ and config/. This module runs from dist/bundle, or from src/node/installed. */
 export function installationDirectory(): string {
   const here = dirname(fileURLToPath(import.meta.url));
-  return resolve(here, here.endsWith("/bundle") ? "../.." : "../../..");
+  return resolve(here, basename(here) === "bundle" ? "../.." : "../../..");
 }
 
 /** The config files of a directory that is laid out like Kafka's; undefined if it has none. */
