@@ -16,7 +16,7 @@ const EXHAUSTIVE = [
 ];
 const LONG_SIMULATIONS = [
   "sim/{nodes,cluster,groups,backups,ensemble}.test.ts",
-  "sim/{operator,recover,moves,registry,address,full-disk}-scenarios.test.ts",
+  "sim/{operator,recover,moves,registry,address,full-disk,windows}-scenarios.test.ts",
   "sim/{hostile-requests,missing-files-repair,zookeeper-outages}.test.ts",
 ];
 
@@ -24,6 +24,7 @@ const LONG_SIMULATIONS = [
 const PEERS = ["kcat", "zookeeper", "python3-confluent-kafka", "maven", "default-jdk-headless", "unzip", "procps"];
 const OTHER_CLIENTS = ["kazoo", "kafka", "snappy", "lz4", "zstandard", "xxhash", "pip"].map((one) => `python3-${one}`);
 const BARE_SERVERS = ["iproute2", "debootstrap", "debian-archive-keyring", "xz-utils"];
+const ARM64_EMULATOR = ["qemu-user", "libc6-arm64-cross", "libstdc++6-arm64-cross"];
 const ON_SERVERS = { testTimeout: 180_000, hookTimeout: 600_000 };
 const SWEEP = 'node dist/sim/main.js --stop --jobs "$(nproc)"';
 
@@ -83,6 +84,9 @@ export const SUITES = [
     full: [
       `${SWEEP} --seed 11..120`,
       `${SWEEP} --world operators --sweep 60`,
+      `${SWEEP} --windows --sweep 20`,
+      `${SWEEP} --windows --world operators --sweep 20`,
+      `${SWEEP} --windows --world backups --sweep 10`,
       `${SWEEP} --world outages --sweep 200`,
       "node dist/sim/main.js --mutations",
     ],
@@ -118,7 +122,7 @@ export const SUITES = [
     files: ["test/install/**/*.test.ts"],
     vitest: { testTimeout: 300_000, hookTimeout: 300_000 },
     minutes: 60,
-    packages: [...PEERS, "git", "xz-utils", "python3-venv", "qemu-user", "libc6-arm64-cross", "libstdc++6-arm64-cross"],
+    packages: [...PEERS, "git", "xz-utils", "python3-venv", ...ARM64_EMULATOR],
     // The example needs Go 1.21, which Debian 12 lacks.
     conda: ["go go-nocgo", "linters actionlint shellcheck"],
     gate: [
@@ -126,6 +130,15 @@ export const SUITES = [
       "on_node24 suite install test/install/install.test.ts --testNamePattern='^the packed file runs a cluster'",
     ],
     full: ["actionlint", "shellcheck .ci/{common,run,full}"],
+  },
+  {
+    name: "platforms",
+    about: "the packed package under Wine, with musl and on emulated arm64",
+    files: ["test/platforms/**/*.test.ts"],
+    vitest: { testTimeout: 1_800_000 },
+    minutes: 60,
+    root: true,
+    packages: [..."wine wine64 binutils python3-pip unzip debian-archive-keyring".split(" "), ...ARM64_EMULATOR],
   },
   {
     name: "nemesis",

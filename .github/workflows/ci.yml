@@ -56,3 +56,20 @@ jobs:
       - run: .ci/full "$STAGE"
         env:
           STAGE: ${{ matrix.name }}
+
+  laptop:
+    name: ${{ matrix.system }}
+    strategy:
+      fail-fast: false
+      matrix:
+        system: [macos-latest, windows-latest]
+    runs-on: ${{ matrix.system }}
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20.19.4
+      - name: Install and build
+        run: npm ci --no-audit --no-fund
+      - run: node test/platforms/smoke.mjs
