@@ -1,3 +1,4 @@
+import { parse } from "node:path";
 import { isWildcardAddress } from "../host/net.ts";
 import { UsageError } from "../lib/error.ts";
 import { nodeSettings, settingsText } from "../node/config/settings.ts";
@@ -173,7 +174,7 @@ function checkPlan(plan: ClusterPlan): void {
     `--dir ${directory}: the path cannot contain a comma, because log.dirs is a comma-separated list`,
   );
   expect(
-    plan.secure !== true || !/[:}]/.test(directory),
+    plan.secure !== true || !/[:}]/.test(directory.slice(parse(directory).root.length)),
     `--dir ${directory}: with --secure the path cannot contain : or }, because config providers cannot read it`,
   );
   expect(
