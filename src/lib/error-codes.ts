@@ -8,7 +8,7 @@ import type { Brand } from "./brand.ts";
 export const ERROR_CODES = {
   "Installation and configuration": {
     ERR_NATIVE_MODULE: "A native binary cannot be loaded. See [Installing and starting](../operate/troubleshooting.md#installing-and-starting).",
-    ERR_UNSUPPORTED_SYSTEM: "The command cannot run on this system. On Windows, run `odradek deploy` and the other commands for a cluster file in WSL.",
+    ERR_UNSUPPORTED_SYSTEM: "The command cannot run on this system. Nodes need Node.js. On Windows, run `odradek deploy` and the other commands for a cluster file in WSL.",
     ERR_USAGE: "An option or argument is invalid, or contradicts an existing cluster's files.",
     ERR_CONFIG: "A config is invalid. Fix the lines that the message lists.",
     ERR_CONFIG_FILE: "A config file is missing, unreadable or invalid.",

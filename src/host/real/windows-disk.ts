@@ -2,6 +2,7 @@ import fs from "node:fs";
 import { setImmediate } from "node:timers/promises";
 import { errorCode } from "../../lib/error.ts";
 import type { Disk, File } from "../disk.ts";
+import { needsSync } from "./disposable.ts";
 
 /** What Windows reports while another program, such as a virus scanner, has a file open. */
 const IN_USE: ReadonlySet<string | undefined> = new Set(["EPERM", "EACCES", "EBUSY"]);
@@ -44,7 +45,8 @@ export function windowsDisk(disk: Disk): Disk {
 }
 
 function blockingFile(file: File): File {
-  const sync = async (): Promise<void> => file.withDescriptor?.((fd) => later(() => fs.fsyncSync(fd)));
+  const sync = async (): Promise<void> =>
+    file.withDescriptor?.((fd) => later(() => (needsSync(file.path) ? fs.fsyncSync(fd) : undefined)));
   return {
     path: file.path,
     sizeSync: () => file.sizeSync(),
