@@ -53,6 +53,23 @@ export function secureBroker({ variables, broker, security }: Given, environment
   return { hasJaasFile: hasFile, jaasPath, jaasText, scramUsers: [] };
 }
 
+/** Other images ignore a stray variable such as KAFKA_SECURITY_PROTOCOL. It is harmless if it asks for nothing more. */
+export function setAsideProtocols(variables: Variables, broker: Settings): void {
+  const listeners = listenersOf(broker);
+  const isMet = (entry: string): boolean => {
+    const [, name, protocol] = /^(?:(.*):)?(.*)$/s.exec(entry.toUpperCase()) ?? [];
+    const named = listeners.filter(({ listenerName }) => listenerName === (name ?? listenerName));
+    return protocol === "PLAINTEXT" || named.some(({ securityProtocol }) => securityProtocol === protocol);
+  };
+  for (const { name, value } of variables.unused(/^KAFKA_.*SECURITY_PROTOCOL(_MAP)?$/)) {
+    // These name another connection than a client's to a listener.
+    const isOfListeners = !/INTER|ZOOKEEPER|CONTROLLER/.test(name);
+    if (!splitList(value).every((entry) => (isOfListeners ? isMet(entry) : /^plaintext$/i.test(entry)))) continue;
+    variables.take(name);
+    variables.setAside([name], "unknown variable, which asks for no more security than the listeners have");
+  }
+}
+
 function setAsideAll(variables: Variables, pattern: RegExp, reason: string): void {
   const names = variables.takeAll(pattern).map(({ name }) => name);
   variables.setAside(names, reason);

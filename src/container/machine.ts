@@ -10,6 +10,8 @@ export interface Machine {
   readonly address: string;
   /** Whether the host can connect to `address`, as under a Linux engine that runs as root. */
   readonly isRoutedFromHost: boolean;
+  /** Whether its ports are those of the host, as with `--network host`. */
+  readonly hasHostNetwork: boolean;
   /** Undefined without a limit. */
   readonly memoryBytes: number | undefined;
   readonly mountPoints: ReadonlySet<string>;

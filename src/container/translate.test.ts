@@ -20,6 +20,7 @@ function plan(environment: Values, { files = {}, mounts = [], ...machine }: Cont
     name: "shop-kafka-1.shop_default",
     address: "172.18.0.2",
     isRoutedFromHost: false,
+    hasHostNetwork: false,
     memoryBytes: undefined,
     mountPoints: new Set(mounts),
     exists: (path) => Object.hasOwn(files, path),
@@ -169,6 +170,26 @@ describe("listeners", () => {
     expect(brokerKeys?.["inter.broker.listener.name"]).toBe("ODRADEK_SELF");
   });
 
+  test.for<[Values, string]>([
+    [{ ALLOW_PLAINTEXT_LISTENER: "yes", KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://kafka:9092" }, "1"],
+    [{ KAFKA_ADVERTISED_HOST_NAME: "kafka" }, "1"],
+    [{}, "1"],
+    [{ KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://kafka:9092" }, "3"],
+  ])("with %o and cp-kafka's volume, offsets have %s replicas", ([environment, replicas]) => {
+    const common = { KAFKA_ZOOKEEPER_CONNECT: "zookeeper:2181", KAFKA_LISTENERS: "PLAINTEXT://:9092" };
+    const { brokerKeys } = plan({ ...common, ...environment }, { mounts: ["/var/lib/kafka/data"] });
+    expect(brokerKeys?.["offsets.topic.replication.factor"]).toBe(replicas);
+  });
+
+  test.for<[Values, number | undefined]>([
+    [KRAFT, undefined],
+    [{ ...KRAFT, ODRADEK_CONSOLE: "true" }, 8080],
+    [{ ...KRAFT, ODRADEK_CONSOLE_PORT: "8090" }, 8090],
+    [{}, 8080],
+  ])("on the host's network, %o has the console at %s", ([environment, port]) => {
+    expect(plan(environment, { hasHostNetwork: true }).broker?.console?.port).toBe(port);
+  });
+
   test("takes a host name from a command", () => {
     const { brokerKeys } = plan({ HOSTNAME_COMMAND: "echo $&", KAFKA_BROKER_RACK: "_{HOSTNAME_COMMAND}" });
     expect(brokerKeys?.["broker.rack"]).toBe("$&");
@@ -216,6 +237,13 @@ describe("variables", () => {
       expect(said).toContain(part);
   });
 
+  test.for<Values>([
+    { ...SASL, KAFKA_SECURITY_PROTOCOL: "SASL_PLAINTEXT" },
+    { ...KRAFT, KAFKA_LISTENERS_SECURITY_PROTOCOL_MAP: "CONTROLLER:PLAINTEXT, PLAINTEXT:PLAINTEXT" },
+  ])("sets aside the stray protocol in %o", (environment) => {
+    expect(plan(environment).said).toMatch(/SECURITY_PROTOCOL\w*: unknown variable/);
+  });
+
   test("a default does not replace a member's JVM option", () => {
     const { memberKeys } = plan({ ZOO_MY_ID: "1", JVMFLAGS: "-Dzookeeper.4lw.commands.whitelist=*" });
     expect(memberKeys?.["4lw.commands.whitelist"]).toBe("*");
@@ -232,6 +260,10 @@ describe("variables", () => {
 
   test.for<[Values, string]>([
     [{ KAFKA_SSL_CLIENT_AUHT: "required" }, "KAFKA_SSL_CLIENT_AUHT: unknown security setting"],
+    [{ KAFKA_SECURITY_PROTOCOL: "SSL" }, "KAFKA_SECURITY_PROTOCOL: unknown security setting"],
+    [{ ...SASL, KAFKA_SECURITY_PROTOCOL: "SASL_SSL" }, "unknown security setting"],
+    [{ ...SASL, KAFKA_INTER_BROKER_SECURITY_PROTOCOL: "SASL_PLAINTEXT" }, "unknown security setting"],
+    [{ KAFKA_LISTENERS_SECURITY_PROTOCOL_MAP: "A:PLAINTEXT,PLAINTEXT:SSL" }, "unknown security setting"],
     [{ ZOO_ENABLE_KERBEROS: "yes" }, "ZOO_ENABLE_KERBEROS: unknown security setting"],
     [{ KAFKA_SSL_KEY_PASSWORD_FILE: "/missing" }, "KAFKA_SSL_KEY_PASSWORD_FILE: cannot read /missing"],
     [{ KAFKA_SSL_KEY_PASSWORD_FILE: "/empty" }, "/empty is empty"],

@@ -6,7 +6,7 @@ import { OperationalError } from "../lib/error.ts";
 import { JAAS_FILE_PROPERTY } from "../lib/jaas-file.ts";
 import type { Properties } from "../lib/properties.ts";
 import { readJavaOptions } from "../zookeeper/config/java-options.ts";
-import { secureBroker } from "./broker-security.ts";
+import { secureBroker, setAsideProtocols } from "./broker-security.ts";
 import { brokerVariableNear, readBrokerVariables } from "./broker-variables.ts";
 import { clientPortOf, replicationOf, setMemoryDefaults, zookeeperOf } from "./defaults.ts";
 import { placeData, refuseKraftData } from "./directories.ts";
@@ -53,6 +53,10 @@ export interface BrokerPlan extends ServerPlan {
   readonly sharedListener: string | undefined;
   /** Whether it is the only broker, as far as the settings tell. */
   readonly isAlone: boolean;
+  /** Whether it is unhealthy until there are enough brokers for groups. */
+  readonly checksGroups: boolean;
+  /** How long a stop may wait until the cluster can spare this node. */
+  readonly stopWaitMs: number | undefined;
   readonly scramUsers: readonly Login[];
   readonly topics: readonly NewTopic[];
   /** Undefined without a schema registry. */
@@ -62,7 +66,8 @@ export interface BrokerPlan extends ServerPlan {
 
 const MEMBER_VARIABLE = /^(ZOO_|ZOOKEEPER_|ALLOW_ANONYMOUS_LOGIN$)/;
 const BROKER_VARIABLE =
-  /^(KAFKA_|ODRADEK_(HOST|CONSOLE|REGISTRY|BROKERS)|ALLOW_PLAINTEXT_LISTENER$|CLUSTER_ID$|\w+_COMMAND$)/;
+  /^(KAFKA_|ODRADEK_(HOST|CONSOLE|REGISTRY|BROKERS|STOP_WAIT)|ALLOW_PLAINTEXT_LISTENER$|CLUSTER_ID$|\w+_COMMAND$)/;
+const WURSTMEISTER = /^KAFKA_(CREATE_TOPICS|ADVERTISED_(HOST_NAME|PORT))$|_COMMAND$/;
 const ONLY_JAVA = /^(KAFKA|ZOO|ZOOKEEPER)_\w*(JMX|LOG4J|JVM|HEAP|GC_LOG)|^(JMX_PORT|ZOO_LOG_DIR)$/;
 /** The servers and commands read these themselves. */
 const PASSED_ON = /^(KAFKA_OPTS|JVMFLAGS|ODRADEK_(LOG_LEVEL|LOG_FORMAT|CONSOLE_TOKEN|COMMAND_CONFIG|JAVA_OPTIONS))$/;
@@ -90,6 +95,10 @@ export function translate(machine: Machine): ContainerPlan {
     refuseKraftData(variables, broker.originOf("metadata.log.dir"), metadataDirectory);
   const kraft = replaceKraft(given);
   const roles = decideRoles(given, kraft);
+  // A process cannot exit during a look-up, and an engine passes the names of stopped containers to the outside DNS.
+  // If that is silent, the usual 10 s would outlast the engine's grace period.
+  if (roles.servers.length > 1)
+    environment["RES_OPTIONS"] = machine.environment["RES_OPTIONS"] ?? "timeout:1 attempts:2";
   const dataDirectories = placeData(given, roles);
   const context = { ...given, roles, kraft, environment, directory: `${runDirectory}/config` };
   const memberPlan = roles.hasMember ? planMember(context) : undefined;
@@ -179,6 +188,7 @@ function planBroker(context: Context): BrokerPlan {
   const statedBrokers = variables.count("ODRADEK_BROKERS");
   const isAlone = roles.hasMember && roles.servers.length <= 1 && (statedBrokers ?? 1) === 1;
   // The users of cp-kafka count on three replicas.
+  const mayBeConfluent = broker.has("advertised.listeners") && !isForBitnami(variables) && !variables.has(WURSTMEISTER);
   const isConfluent = !broker.has("listeners") && broker.has("advertised.listeners") && !isForBitnami(variables);
   const ownServer = roles.hasMember ? roles.servers.find(({ id }) => id === roles.memberId) : undefined;
   const name = ownServer === undefined || ownServer.host === "0.0.0.0" ? machine.name : ownServer.host;
@@ -196,7 +206,8 @@ function planBroker(context: Context): BrokerPlan {
   if (security.hasJaasFile && hasOwnMembers && !broker.has("zookeeper.connect") && !acceptsLogins(member))
     addOption("zookeeper.sasl.client=false");
 
-  const isCpCluster = isConfluent || machine.mountPoints.has("/var/lib/kafka/data");
+  const hasCpVolume = machine.mountPoints.has("/var/lib/kafka/data") && mayBeConfluent;
+  const isCpCluster = isConfluent || hasCpVolume;
   const isSizeKnown = kraft === undefined ? hasOwnMembers : roles.hasMember;
   const brokers = isSizeKnown ? Math.max(roles.servers.length, 1) : isCpCluster ? 3 : undefined;
   broker.complete("broker", {
@@ -213,12 +224,17 @@ function planBroker(context: Context): BrokerPlan {
       "The brokers are secured, but their members accept anyone who reaches port 2181: secure them with ZOOKEEPER_* variables",
     );
   if (machine.memoryBytes !== undefined) setMemoryDefaults(broker, machine.memoryBytes);
+  setAsideProtocols(variables, broker);
+  const stopWaitSeconds = variables.count("ODRADEK_STOP_WAIT_SECONDS");
   return {
     path: `${directory}/server.properties`,
     properties: broker.properties,
     jaas,
     sharedListener,
     isAlone,
+    // The stated brokers may each be started only when the one before is healthy.
+    checksGroups: statedBrokers === undefined,
+    stopWaitMs: stopWaitSeconds === undefined ? undefined : stopWaitSeconds * 1000,
     scramUsers: security.scramUsers,
     topics: readTopics(variables),
     console: readConsole(context),
@@ -251,10 +267,14 @@ function readRegistryPort({ variables, broker }: Context): number | undefined {
 
 /** It acts with the broker's own rights, so a secured broker has one only on request. */
 function readConsole({ variables, broker }: Context): BrokerPlan["console"] {
+  // On the host's network, a file for another image must open only the ports that it names.
+  const isUnwanted = variables.machine.hasHostNetwork && variables.has(/^KAFKA_/) && !variables.has(/^ODRADEK_CONSOLE/);
+  if (isUnwanted && !isSecured(broker))
+    variables.notices.push("The console is off, because this is the host's network: set ODRADEK_CONSOLE=true for it");
   const settings = {
     port: variables.port("ODRADEK_CONSOLE_PORT") ?? 8080,
     readOnly: variables.flag("ODRADEK_CONSOLE_READ_ONLY") === true,
     allowHost: splitList(variables.take("ODRADEK_CONSOLE_ALLOW_HOSTS")?.value ?? ""),
   };
-  return (variables.flag("ODRADEK_CONSOLE") ?? !isSecured(broker)) ? settings : undefined;
+  return (variables.flag("ODRADEK_CONSOLE") ?? !(isSecured(broker) || isUnwanted)) ? settings : undefined;
 }

@@ -104,7 +104,9 @@ describe.skipIf(missing !== undefined)("the container image", () => {
     await start(
       ..."--user 54321:54321 --read-only --read-only-tmpfs=false --cap-drop all --memory 256m --cpus 1".split(" "),
       ..."-p 19092:9092 -e ODRADEK_HOST_PORT=19092 -e KAFKA_CREATE_TOPICS=orders:3".split(" "),
+      ..."--tmpfs /run/odradek:mode=777 -e ODRADEK_RUN_DIR=/run/odradek -e KAFKA_NUM.PARTITIONS=7".split(" "),
     );
+    await engine.podman("exec", "kafka", "odradek", "status");
     const client = onHost("localhost:19092");
     expect(await brokersSeenBy(client)).toEqual(["localhost:19092"]);
     expect(await engine.succeed([...client, "-L"])).toContain('"orders" with 3 partitions');
@@ -115,6 +117,7 @@ describe.skipIf(missing !== undefined)("the container image", () => {
     expect(Number(heapMiB)).toBeLessThan(300);
     const config = await engine.podman("exec", "kafka", "cat", "config/server.properties");
     expect(config).toContain(`queued.max.request.bytes=${64 * 2 ** 20}`);
+    expect(config).toContain("num.partitions=7");
     // More than the container's memory passes through it.
     const load = "--topic orders --num-records 30000 --record-size 10000 --throughput -1 --producer-props".split(" ");
     await engine.succeed([

@@ -2,10 +2,11 @@ import { cpSync, existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:
 import { join } from "node:path";
 import process from "node:process";
 import { parseAllDocuments } from "yaml";
-import type { ServerNetwork } from "../nemesis/server-network.ts";
+import { onTestFailed, onTestFinished } from "vitest";
+import { ServerNetwork } from "../nemesis/server-network.ts";
 import { CACHE } from "../support/harness/cache.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
-import { run, ServerProcess, type Finished } from "../support/harness/processes.ts";
+import { run, ServerProcess, temporaryDirectory, type Finished } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
 
 export const CHART = join(packageRoot, "charts/odradek");
@@ -24,8 +25,8 @@ export function helm(args: readonly string[], values: object, kubeconfig = "/dev
   return run(tool("helm"), [...args, CHART, "--values", "-"], { input, env: { KUBECONFIG: kubeconfig } });
 }
 
-export async function render(values: object) {
-  const { code, stdout, stderr } = await helm(["template", "kafka"], values);
+export async function render(values: object, ...flags: readonly string[]) {
+  const { code, stdout, stderr } = await helm(["template", "kafka", ...flags], values);
   if (code !== 0) throw new Error(stderr);
   return parseAllDocuments(stdout).map((document) => document.toJS());
 }
@@ -94,9 +95,10 @@ export function preparePod({ directory, secrets }: Omit<PodSite, "network">, sta
 }
 
 /** Lays the checkout out as the image does, and returns the directory of its commands. */
-function install(base: string): string {
+export function install(base: string): string {
   if (!existsSync(base)) {
     cpSync(join(packageRoot, "container/bin"), join(base, "bin"), { recursive: true });
+    cpSync(join(packageRoot, "bin/heap-option"), join(base, "bin/heap-option"));
     mkdirSync(join(base, "runtime/bin"), { recursive: true });
     symlinkSync(process.execPath, join(base, "runtime/bin/node"));
     symlinkSync(join(packageRoot, "dist"), join(base, "dist"));
@@ -114,4 +116,18 @@ export function onServer(
   writeFileSync(join(directory, "nsswitch.conf"), "hosts: files\n");
   const setUp = `for file in hosts nsswitch.conf; do mount --bind "$0/$file" /etc/$file; done; hostname "$1"; shift; exec "$@"`;
   return [...network.on(server), "unshare", "--mount", "--uts", "sh", "-ec", setUp, directory, hostName, ...command];
+}
+
+/** Servers and a directory that last as long as the test, as do the processes in `started`. */
+export async function site(servers: number) {
+  const directory = temporaryDirectory();
+  const network = await ServerNetwork.create(servers);
+  const started: ServerProcess[] = [];
+  onTestFailed(() => console.error(started.map(({ output }) => output.slice(-3000)).join("\n")));
+  onTestFinished(async () => {
+    await Promise.all(started.map((each) => each.stop("SIGKILL")));
+    await network.remove();
+    directory.remove();
+  });
+  return { network, directory: directory.path, started };
 }

@@ -1,5 +1,5 @@
 import fs from "node:fs";
-import { dirname } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import process from "node:process";
 import { VOTERS_FILE } from "../../container/ensemble-growth.ts";
 import type { ContainerPlan, MemberPlan, ServerPlan } from "../../container/translate.ts";
@@ -7,6 +7,7 @@ import { ConfigError } from "../../lib/config/read.ts";
 import { isOperational, OperationalError, toError } from "../../lib/error.ts";
 import { placeOf } from "../../lib/properties.ts";
 import { settingsText } from "../../node/config/settings.ts";
+import { installationDirectory } from "../../node/installed/files.ts";
 
 /** Creates a directory, or says why this user cannot write to it. */
 export function prepareDirectory(path: string, mode?: number): void {
@@ -37,6 +38,15 @@ export function writeConfig({ broker, member, security }: ContainerPlan): void {
     if (jaas !== undefined) write(jaas.path, jaas.text);
   }
   if (security !== undefined) write(security.identityPath, security.identity);
+}
+
+/** Commands such as odradek status find the node through the image's link `config`, which points into /dev/shm. */
+export function linkConfig(runDirectory: string): void {
+  const link = join(installationDirectory(), "config");
+  if (fs.existsSync(link) || fs.lstatSync(link, { throwIfNoEntry: false }) === undefined) return;
+  const usual = fs.readlinkSync(link);
+  fs.mkdirSync(dirname(usual), { recursive: true, mode: 0o700 });
+  fs.symlinkSync(resolve(runDirectory, "config"), usual);
 }
 
 export function writeMembership(plan: MemberPlan): void {

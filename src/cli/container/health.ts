@@ -1,7 +1,15 @@
 import { once } from "node:events";
 import { rmSync } from "node:fs";
 import { createServer } from "node:net";
+import { BrokerProbes } from "../../admin/health/survey-brokers.ts";
+import type { Brokers } from "../../cluster/readiness.ts";
+import type { Host } from "../../host/host.ts";
+import { GROUP_METADATA_TOPIC } from "../../kafka/protocol/internal-topics.ts";
+import { must } from "../../lib/assert.ts";
+import { ignoreOperational } from "../../lib/error.ts";
 import { printable } from "../../lib/printable.ts";
+
+const REQUEST_MS_MAX = 1500;
 
 /** Answers container/bin/odradek-health on a Unix socket, which needs no port, no login and no second Node.js. */
 export async function serveHealth(path: string, unready: () => Promise<string | undefined>): Promise<void> {
@@ -11,4 +19,29 @@ export async function serveHealth(path: string, unready: () => Promise<string | 
     void unready().then((reason) => socket.end(reason === undefined ? "ready\n" : `not ready: ${printable(reason)}\n`));
   });
   await once(server.listen(path).unref(), "listening");
+}
+
+/** Says why no group can work yet. A broker that this process cannot ask gets the benefit of the doubt. */
+export function groupCheck(
+  host: Host,
+  replicas: number,
+  access: () => Promise<Brokers>,
+): () => Promise<string | undefined> {
+  let isMet = replicas <= 1;
+  const check = async (): Promise<string | undefined> => {
+    const { bootstrap, security } = await access();
+    const [probes, own] = [
+      new BrokerProbes(host, REQUEST_MS_MAX, security),
+      must(bootstrap[0], "the broker's address"),
+    ];
+    const brokers = (await probes.ask(own)).metadata?.brokers.length ?? replicas;
+    const topics = brokers < replicas ? await probes.topics(own, { withConfigs: false }) : undefined;
+    if (topics === undefined || topics.some(({ name }) => name === GROUP_METADATA_TOPIC)) return undefined;
+    return `groups need ${replicas} brokers, and the cluster has ${brokers}: start the others, or set KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=${brokers}`;
+  };
+  return async () => {
+    const reason = isMet ? undefined : await check().catch(ignoreOperational);
+    isMet = reason === undefined;
+    return reason;
+  };
 }

@@ -42,6 +42,10 @@ export async function inspectContainer(): Promise<{ machine: Machine; network: N
     name: name ?? address,
     address,
     isRoutedFromHost: !isRootless && !isInDesktop && !DESKTOP_KERNEL.test(release()),
+    // A container's own network has neither a bridge nor a hardware device.
+    hasHostNetwork: table("/proc/net/dev").some(([label = ""]) =>
+      ["bridge", "device"].some((kind) => existsSync(`/sys/class/net/${label.split(":")[0]}/${kind}`)),
+    ),
     memoryBytes: memoryBytes > 0 && memoryBytes < totalmem() ? memoryBytes : undefined,
     mountPoints: new Set(table("/proc/self/mountinfo").flatMap(([, , , , path]) => path ?? [])),
     exists: existsSync,

@@ -1,6 +1,7 @@
 import process from "node:process";
 import { getHeapStatistics } from "node:v8";
 import { MemberThread } from "../../cluster/member-thread.ts";
+import type { Brokers } from "../../cluster/readiness.ts";
 import { hostClientTest, withHostAddresses } from "../../container/host-clients.ts";
 import { HOST_LISTENER } from "../../container/listeners.ts";
 import { translate, type BrokerPlan, type ContainerPlan } from "../../container/translate.ts";
@@ -11,21 +12,24 @@ import type { Broker } from "../../kafka/broker/broker.ts";
 import { loadBrokerConfig, type LoadedBroker } from "../../kafka/config/load.ts";
 import { clientTlsOf } from "../../kafka/security/tls/client-properties.ts";
 import type { Address } from "../../lib/address.ts";
-import { toError } from "../../lib/error.ts";
+import { isOperational, toError } from "../../lib/error.ts";
 import { ObservedBroker } from "../../node/observed-broker.ts";
 import { ObservedMember } from "../../node/observed-member.ts";
 import { runNode } from "../../node/run-node.ts";
 import { listenForRegistry, pemOf } from "../../registry/listener.ts";
 import { DEFAULT_TOPIC } from "../../registry/messages.ts";
+import { loadZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { loadMemberConfig } from "../../zookeeper/config/load.ts";
 import { securityOf } from "../connection/client-security.ts";
 import { ownListener } from "../../node/installed/client.ts";
 import { localAddress, nodePropertiesOf } from "../../node/installed/files.ts";
 import { serveConsole } from "../odradek/console-server.ts";
 import { fail, serverHost, type Running } from "../server/process.ts";
-import { loadConfig, prepareDirectory, withVariableNames, writeConfig, writeMembership } from "./files.ts";
-import { serveHealth } from "./health.ts";
+import { reachingItself, whenAddressIsFree } from "./addresses.ts";
+import { linkConfig, loadConfig, prepareDirectory, withVariableNames, writeConfig, writeMembership } from "./files.ts";
+import { groupCheck, serveHealth } from "./health.ts";
 import { coreLimit, inspectContainer } from "./machine.ts";
+import { waitUntilSpare } from "./safe-stop.ts";
 import { createTopics } from "./topics.ts";
 import { storeScramUsers } from "./users.ts";
 
@@ -58,19 +62,22 @@ export async function runContainer(signal: AbortSignal): Promise<Running> {
   });
   const stops: Parts["stops"] = [];
   const { broker } = plan;
+  const brokerHost = broker?.isAlone === true && loaded !== undefined ? reachingItself(host, loaded.config) : host;
   const node = runNode({
     member: () => startMember(host, plan, checks),
     async broker(member) {
       if (broker === undefined || loaded === undefined) return undefined;
       if (broker.scramUsers.length > 0) await storeScramUsers(host, loaded, broker.scramUsers);
       const { path, sharedListener: shared } = broker;
-      return ObservedBroker.start(
-        { ...host, log: brokerLog(host.log, broker) },
-        path,
-        [],
-        member instanceof MemberThread ? [member] : [],
-        signal,
-        (routes) => (shared === undefined ? routes : withHostAddresses(routes, shared, hostClientTest(network))),
+      return whenAddressIsFree(host, loaded.config, signal, () =>
+        ObservedBroker.start(
+          { ...brokerHost, log: brokerLog(host.log, broker) },
+          path,
+          [],
+          member instanceof MemberThread ? [member] : [],
+          signal,
+          (routes) => (shared === undefined ? routes : withHostAddresses(routes, shared, hostClientTest(network))),
+        ),
       );
     },
   });
@@ -84,11 +91,19 @@ export async function runContainer(signal: AbortSignal): Promise<Running> {
     if (running !== undefined && broker !== undefined && loaded !== undefined) {
       checks.push(() => running.unready && `the broker: ${running.unready}`);
       await serveBeside(
-        host,
+        brokerHost,
         running,
         { ...broker, loaded, runDirectory: plan.runDirectory },
         { checks, stops, signal },
       );
+      const access = (): Promise<Brokers> => ownBrokers(brokerHost, loaded, running);
+      if (broker.checksGroups) checks.push(groupCheck(brokerHost, loaded.config.offsetsTopicReplicationFactor, access));
+      const { stopWaitMs: waitMs } = broker;
+      if (waitMs !== undefined) {
+        const zookeeperSecurity = await loadZooKeeperSecurity(host, loaded.static, loaded.environment ?? {});
+        const own = { ...(await access()), zookeeperSecurity, id: running.brokerId, waitMs };
+        stops.push(() => waitUntilSpare(brokerHost, loaded.config, own));
+      }
     }
   } catch (error) {
     await stop();
@@ -110,6 +125,12 @@ interface Parts {
 async function prepare(host: RealHost, plan: ContainerPlan): Promise<LoadedBroker | undefined> {
   const { broker, member } = plan;
   writeConfig(plan);
+  try {
+    linkConfig(plan.runDirectory);
+  } catch (error) {
+    if (!isOperational(error)) throw error;
+    host.log.warn(`Commands in this container need --dir ${plan.runDirectory}`, { error: toError(error).message });
+  }
   const loaded = broker && (await loadConfig(broker, (path) => loadBrokerConfig(host.disk, path, [], process.env)));
   for (const directory of plan.dataDirectories) prepareDirectory(directory);
   if (member !== undefined) {
@@ -156,8 +177,9 @@ async function serveBeside(
   if (plan.topics.length > 0) {
     let unready: string | undefined = "the declared topics are being created";
     checks.push(() => unready);
-    const security = await securityOf({ nodeProperties }, { host, err: (line) => log.warn(line) });
-    createTopics(host, { bootstrap, security }, plan, signal, (reason) => (unready = reason)).catch(fail);
+    createTopics(host, await ownBrokers(host, loaded, broker), plan, signal, (reason) => (unready = reason)).catch(
+      fail,
+    );
   }
   const isSecure = nodeProperties.has("security.protocol");
   if (plan.registryPort !== undefined) {
@@ -217,6 +239,12 @@ function brokerLog(log: Logger, plan: BrokerPlan): Logger {
     error: (message, fields) => log.error(message, fields),
     child: (component) => brokerLog(log.child(component), plan),
   };
+}
+
+async function ownBrokers(host: RealHost, loaded: LoadedBroker, broker: Broker): Promise<Brokers> {
+  const { bootstrap, nodeProperties } = ownAccess(loaded, broker);
+  const err = (line: string): void => host.log.child("container").warn(line);
+  return { bootstrap, security: await securityOf({ nodeProperties }, { host, err }) };
 }
 
 /** Through the inter-broker listener, whose addresses work inside the container. */

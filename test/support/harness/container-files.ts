@@ -14,6 +14,7 @@ export function containerFiles(
     name: machine.hostName,
     address: "172.18.0.2",
     isRoutedFromHost: false,
+    hasHostNetwork: false,
     memoryBytes: undefined,
     mountPoints: new Set(),
     exists: () => false,
