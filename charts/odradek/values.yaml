@@ -9,6 +9,8 @@ image:
 
 # The number of pods. Each is a broker, whose id is its ordinal plus one.
 replicas: 3
+# To lower replicas: the ids of the brokers that go, once odradek rebalance --drain has emptied them.
+drained: []
 # How many of the first pods are also ZooKeeper members. It cannot change after the installation.
 members: 3
 clusterDomain: cluster.local
@@ -36,6 +38,7 @@ nodeSelector: {}
 tolerations: []
 topologySpreadConstraints: []
 podAnnotations: {}
+# On OpenShift, ids of 1000 are left out, so that it assigns its own.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 1000
@@ -44,8 +47,11 @@ podSecurityContext:
   seccompProfile:
     type: RuntimeDefault
 
-# How long an update waits after a pod is ready, so that its replicas can catch up.
+# How long an update waits after a pod is ready. Kubernetes ignores it before 1.34.
 minReadySeconds: 30
+# How long a pod may delay its stop while the quorum or an in-sync minimum depends on it. 0 for no delay.
+stopWaitSeconds: 43200
+# How long the shutdown itself may take.
 terminationGracePeriodSeconds: 120
 
 # A listener and a Service for each pod, for clients outside Kubernetes.

@@ -1,33 +1,20 @@
 import { generateKeyPairSync, randomUUID } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, onTestFailed, onTestFinished, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { createSecrets, issueIdentity } from "../../src/node/security/credentials.ts";
 import { zookeeperClientSettings } from "../../src/node/security/settings.ts";
 import { ServerNetwork } from "../nemesis/server-network.ts";
 import { ODRADEK } from "../support/clusters/local-cluster.ts";
-import { eventually, run, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
+import { eventually, run, ServerProcess } from "../support/harness/processes.ts";
 import { MONITORING, shippedRules } from "../support/monitoring/prometheus.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
-import { CHART, hasTools, helm, IMAGE, onServer, Pod, render, tool } from "./kubernetes.ts";
+import { CHART, hasTools, helm, IMAGE, onServer, Pod, render, site, tool } from "./kubernetes.ts";
 
 const SECURE = { security: { tlsSecret: "tls", passwordSecret: "passwords" } };
 const DOMAIN = "kafka-nodes.default.svc.cluster.local";
 const noNetwork = await ServerNetwork.unavailableReason();
 if (noNetwork !== undefined) reportSkipped(`the chart's pods: ${noNetwork}`);
-
-async function site(servers: number) {
-  const directory = temporaryDirectory();
-  const network = await ServerNetwork.create(servers);
-  const started: ServerProcess[] = [];
-  onTestFailed(() => console.error(started.map(({ output }) => output.slice(-3000)).join("\n")));
-  onTestFinished(async () => {
-    await Promise.all(started.map((each) => each.stop("SIGKILL")));
-    await network.remove();
-    directory.remove();
-  });
-  return { network, directory: directory.path, started };
-}
 
 describe.runIf(hasTools() && noNetwork === undefined)("the chart", () => {
   test("passes helm lint, and carries the shipped rules and dashboard", async () => {
@@ -46,7 +33,26 @@ describe.runIf(hasTools() && noNetwork === undefined)("the chart", () => {
     expect(container.env).toContainEqual({ name: "ODRADEK_BROKERS", value: "3" });
   });
 
+  test("leaves the default ids to OpenShift, and keeps stated ones", async () => {
+    const contextOf = async (values: object, ...flags: string[]) =>
+      (await render(values, ...flags)).find(({ kind }) => kind === "StatefulSet").spec.template.spec.securityContext;
+    const openShift = "--api-versions=security.openshift.io/v1";
+    const { runAsUser, fsGroup, ...rest } = await contextOf({});
+    expect([runAsUser, fsGroup]).toEqual([1000, 1000]);
+    expect(await contextOf({}, openShift)).toEqual(rest);
+    const stated = { runAsUser: 1_000_660_000 };
+    expect(await contextOf({ podSecurityContext: stated }, openShift)).toEqual({ ...rest, ...stated });
+  });
+
+  test("gives a pod time to wait and then to shut down, but no time to wait if it hangs", async () => {
+    const { spec } = (await render({})).find(({ kind }) => kind === "StatefulSet").spec.template;
+    expect(spec.containers[0].env).toContainEqual({ name: "ODRADEK_STOP_WAIT_SECONDS", value: "43200" });
+    expect(spec.terminationGracePeriodSeconds).toBe(43_320);
+    expect(spec.containers[0].livenessProbe.terminationGracePeriodSeconds).toBe(120);
+  });
+
   test.each([
+    [{ drained: [3] }, "drained lists broker 3, which would run"],
     [{ replica: 3 }, "replica"],
     [{ members: 2 }, "members"],
     [{ replicas: 1 }, "replicas must be at least members"],
@@ -107,13 +113,16 @@ describe.runIf(hasTools() && noNetwork === undefined)("the chart", () => {
     }
     for (const values of [{ replicas: 5, members: 5 }, SECURE])
       expect((await install("plain", values)).stderr).toContain("was installed with members=3 secure=false");
+    expect(await install("plain", { replicas: 5 })).toMatchObject({ code: 0 });
+    expect((await install("plain", { drained: [5] })).stderr).toContain("odradek rebalance --drain 4,5 --execute");
+    expect(await install("plain", { drained: [4, 5] })).toMatchObject({ code: 0 });
   }, 180_000);
 
   test.each([
     ["open", {}],
     ["secure", SECURE],
   ])(
-    "%s pods start before their names resolve, and one returns under a new address",
+    "%s pods start before their names resolve, and one stops only when another has returned under a new address",
     async (kind, values) => {
       const { network, directory, started } = await site(6);
       const own = await createSecrets(Date.now());
@@ -173,19 +182,33 @@ describe.runIf(hasTools() && noNetwork === undefined)("the chart", () => {
       expect(registration.stdout).toMatch(new RegExp(`EXTERNAL\\\\?://${network.addresses[1]}\\\\?:30095`));
       expect(registration.stdout).toContain("log.retention.bytes=10000000000");
 
+      const status = ["sh", "-c", `${ODRADEK} status --dir "$ODRADEK_RUN_DIR"`];
+      expect(await pods[1]!.exec(status)).toMatchObject({ code: 0 });
+
       await network.isolate(1);
       await pods[0]!.process.stop("SIGKILL");
+      // As an update does, although another pod is down.
+      const updated = pods[2]!.process;
+      const stopped = updated.stop();
+      await eventually("the pod waits", () => updated.output.includes("ZooKeeper would lose its quorum"));
+      expect(await client("produce orders", "during\n")).toMatchObject({ code: 0 });
+      expect(updated.output).not.toContain("Shutting down broker");
       const returned = (pods[0] = start(0, 5));
       await eventually("the pod is live", () => passes(returned, "livenessProbe"));
       publish([5, 2, 3, 4]);
       await eventually("the pod is ready again", () => passes(returned, "readinessProbe"), 90_000);
+      expect(await stopped).toBe(0);
+      expect(updated.output).not.toContain("without further waiting");
+      expect(await client("topics describe --under-min-isr")).toMatchObject({ code: 0, stdout: "" });
+      pods[2] = start(2, 3);
+      await eventually("the updated pod is ready", () => passes(pods[2]!, "readinessProbe"));
       await eventually("the cluster is healthy", async () => (await client("status")).code === 0, 90_000);
       expect(await client("produce orders", "after\n")).toMatchObject({ code: 0 });
-      const { stdout } = await client("consume orders --from-beginning --max 2");
-      expect(stdout.trim().split("\n").toSorted()).toEqual(["after", "before"]);
+      const { stdout } = await client("consume orders --from-beginning --max 3");
+      expect(stdout.trim().split("\n").toSorted()).toEqual(["after", "before", "during"]);
       const anonymous = await client("topics list --timeout 2000", "", "/dev/null");
       expect(anonymous.code).toBe(kind === "secure" ? 1 : 0);
-      expect(await returned.process.stop()).toBe(0);
+      expect(await Promise.all(pods.map((pod) => pod.process.stop()))).toEqual([0, 0, 0, 0]);
     },
     240_000,
   );

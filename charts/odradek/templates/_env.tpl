@@ -37,6 +37,9 @@ KAFKA_{{ . | replace "_" "__" | replace "-" "___" | replace "." "_" | upper }}
 - { name: ODRADEK_BROKERS, value: {{ min 3 (int .Values.replicas) | quote }} }
 - { name: ODRADEK_DATA_DIR, value: /var/lib/odradek }
 - { name: ODRADEK_RUN_DIR, value: /run/odradek }
+{{- if (include "odradek.stopWait" . | int) }}
+- { name: ODRADEK_STOP_WAIT_SECONDS, value: {{ include "odradek.stopWait" . | quote }} }
+{{- end }}
 - { name: ODRADEK_CONSOLE, value: "false" }
 {{- with .Values.external }}
 {{- if ne .type "None" }}

@@ -23,6 +23,22 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 members={{ .Values.members }} secure={{ not (empty .Values.security.tlsSecret) }}
 {{- end }}
 
+{{/* helm upgrade --reuse-values leaves out the defaults that are new. */}}
+{{- define "odradek.stopWait" -}}
+{{ ternary .Values.stopWaitSeconds 43200 (hasKey .Values "stopWaitSeconds") | int }}
+{{- end }}
+
+{{/* OpenShift assigns the ids from each namespace's own range, and refuses the default ones. */}}
+{{- define "odradek.podSecurityContext" -}}
+{{- $context := .Values.podSecurityContext | default dict }}
+{{- if .Capabilities.APIVersions.Has "security.openshift.io/v1" }}
+{{- range list "runAsUser" "fsGroup" }}
+{{- if eq (int (get $context .)) 1000 }}{{ $context = omit $context . }}{{ end }}
+{{- end }}
+{{- end }}
+{{- toYaml $context }}
+{{- end }}
+
 {{/* What the schema cannot check. */}}
 {{- define "odradek.check" -}}
 {{- $v := .Values }}
@@ -42,8 +58,23 @@ members={{ .Values.members }} secure={{ not (empty .Values.security.tlsSecret) }
 {{- fail "monitoring.podMonitor, rules and dashboard need monitoring.enabled" }}
 {{- end }}
 {{- $fixed := include "odradek.fixed" . }}
-{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name | dig "metadata" "annotations" "odradek/fixed" $fixed }}
+{{- $existing := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+{{- $installed := $existing | dig "metadata" "annotations" "odradek/fixed" $fixed }}
 {{- if ne $installed $fixed }}
 {{- fail (printf "this cluster was installed with %s, and cannot change to %s: install another, and copy the data with odradek backup and restore" $installed $fixed) }}
+{{- end }}
+{{- $drained := list }}
+{{- range $v.drained }}
+{{- if le (int .) (int $v.replicas) }}
+{{- fail (printf "drained lists broker %d, which would run: remove it from the list" (int .)) }}
+{{- end }}
+{{- $drained = append $drained (int .) }}
+{{- end }}
+{{- $removed := untilStep (add1 $v.replicas | int) (dig "spec" "replicas" 0 $existing | add1 | int) 1 }}
+{{- range $removed }}
+{{- if not (has . $drained) }}
+{{- $ids := join "," $removed }}
+{{- fail (printf "this would remove brokers with their replicas: run kubectl exec %s-0 -- odradek rebalance --drain %s --execute, and then add --set 'drained={%s}'" $.Release.Name $ids $ids) }}
+{{- end }}
 {{- end }}
 {{- end }}

@@ -9,7 +9,8 @@ metadata:
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ include "odradek.name" . }}-nodes
-  # No pod is ready before a majority of the members runs.
+  # No pod is ready before a majority of the members runs. With this policy, an update does not wait for unready pods,
+  # so each pod delays its own stop until the cluster can spare it.
   podManagementPolicy: Parallel
   minReadySeconds: {{ .Values.minReadySeconds }}
   selector:
@@ -22,8 +23,8 @@ spec:
       automountServiceAccountToken: false
       # A Service named kafka would set KAFKA_PORT.
       enableServiceLinks: false
-      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
-      securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
+      terminationGracePeriodSeconds: {{ add .Values.terminationGracePeriodSeconds (include "odradek.stopWait" .) }}
+      securityContext: {{- include "odradek.podSecurityContext" . | nindent 8 }}
       nodeSelector: {{- toYaml .Values.nodeSelector | nindent 8 }}
       tolerations: {{- toYaml .Values.tolerations | nindent 8 }}
       topologySpreadConstraints: {{- toYaml .Values.topologySpreadConstraints | nindent 8 }}
@@ -74,6 +75,7 @@ spec:
             periodSeconds: 20
             timeoutSeconds: 10
             failureThreshold: 6
+            terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           securityContext:
             allowPrivilegeEscalation: false
