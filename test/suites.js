@@ -111,7 +111,7 @@ export const SUITES = [
     vitest: { maxWorkers: 2 },
     minutes: 150,
     packages: [...PEERS, ...OTHER_CLIENTS, "git", "curl"],
-    setup: ["find_node24"],
+    setup: ["find_node24", "find_chromium"],
     gate: [
       "suite interop test/interop/{kafka-protocol,broker-kcat,zookeeper-differential,mixed-smoke,transactions-smoke}.test.ts",
     ],
@@ -147,7 +147,7 @@ export const SUITES = [
     vitest: { testTimeout: 600_000, maxConcurrency: 2 },
     minutes: 120,
     root: true,
-    packages: [...PEERS, "iproute2", "e2fsprogs", "nftables"],
+    packages: [...PEERS, "iproute2", "e2fsprogs", "nftables", "python3-pip"],
   },
   {
     name: "servers",

@@ -85,7 +85,15 @@ async function insideOf(
   for (const name of names.map((each) => each.trim()).filter((each) => each !== "")) {
     const path = absolutePath(node[0] ?? "", name);
     // A path that does not exist is checked as written.
-    const real = await realPath(path).catch(ignoreCodes("ENOENT", "ENOTDIR"));
+    const real = await realPath(path)
+      .catch(ignoreCodes("ENOENT", "ENOTDIR"))
+      .catch((error: unknown) => {
+        if (errorCode(error) === undefined) throw error;
+        throw new OperationalError(
+          "ERR_FRESH",
+          `${settingOf(property, path)}: ${toError(error).message}. Correct the path; nothing was removed`,
+        );
+      });
     if (!node.some((directory) => (real ?? path).startsWith(`${directory}/`))) {
       throw new OperationalError(
         "ERR_FRESH",

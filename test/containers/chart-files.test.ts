@@ -57,8 +57,11 @@ describe.runIf(hasTools())("the chart's pods", () => {
     const security = { ...securityIn(""), secrets: { brokerPassword: "", adminPassword: "", encoderSecret: "" } };
     const settings = secureBrokerSettings({ ...security, listeners: ["INTERNAL", "EXTERNAL"] });
     for (const key of settings.map(([each]) => each.toLowerCase()))
-      await expect(render({ ...SECURE, config: { [key]: "x" } })).rejects.toThrow(`the chart sets ${key} itself`);
+      await expect(render({ ...SECURE, external: { type: "NodePort" }, config: { [key]: "x" } })).rejects.toThrow(
+        `the chart sets ${key} itself`,
+      );
     await render({ ...SECURE, config: { "ssl.enabled.protocols": "TLSv1.3" } });
+    await render({ ...SECURE, config: { "listener.name.external.plain.sasl.jaas.config": "x" } });
     await render({ config: { "super.users": "User:x" } });
   });
 });

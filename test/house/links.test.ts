@@ -1,17 +1,21 @@
-import { execFileSync } from "node:child_process";
-import { existsSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { brokenLinks, linksOf, mentionsOf, isBroken } from "../support/harness/links.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 
-const files = execFileSync("git", ["ls-files", "-z", "--cached", "--others", "--exclude-standard"], {
-  cwd: packageRoot,
-  encoding: "utf8",
-})
-  .split("\0")
-  // Fixtures are what earlier releases wrote, with the paths of their manuals.
-  .filter((path) => path !== "" && !path.startsWith("test/fixtures/") && existsSync(join(packageRoot, path)));
+const NOT_SOURCE = /^(node_modules|dist|release|odradek-data|\.cache|\.git|.*\.log|.*\.tgz)$/;
+
+function filesIn(folder: string): string[] {
+  return readdirSync(join(packageRoot, folder), { withFileTypes: true })
+    .filter(({ name }) => !NOT_SOURCE.test(name))
+    .flatMap((entry) =>
+      entry.isDirectory() ? filesIn(`${folder}${entry.name}/`) : entry.isFile() ? folder + entry.name : [],
+    );
+}
+
+// Fixtures are what earlier releases wrote, with the paths of their manuals.
+const files = filesIn("").filter((path) => !path.startsWith("test/fixtures/"));
 const read = (path: string): string => readFileSync(join(packageRoot, path), "utf8");
 
 test("every link between pages leads to a file and a heading", () => {

@@ -14,7 +14,7 @@ odradek.metrics.host: {{ ternary "0.0.0.0" "127.0.0.1" .Values.monitoring.enable
 {{- define "odradek.derived" -}}
 broker\.id|log\.dirs?|zookeeper\.connect
 {{- if .Values.security.tlsSecret -}}
-|sasl\.(enabled\.mechanisms|mechanism\.inter\.broker\.protocol)|listener\.name\.(in|ex)ternal\.(plain|scram-sha-\d+)\.sasl\.jaas\.config
+|sasl\.(enabled\.mechanisms|mechanism\.inter\.broker\.protocol)|listener\.name\.(internal{{ if ne .Values.external.type "None" }}|external{{ end }})\.(plain|scram-sha-\d+)\.sasl\.jaas\.config
 {{- "" }}|password\.encoder\.secret|authorizer\.class\.name|allow\.everyone\.if\.no\.acl\.found|super\.users
 {{- "" }}|zookeeper\.(set\.acl|ssl\.client\.enable|clientcnxnsocket)|(zookeeper\.)?ssl\.(key|trust)store\.(type|location)
 {{- end }}
