@@ -64,16 +64,64 @@ describe("identity", () => {
   });
 
   test("a writer never gets a version with other message indexes than its own", async () => {
-    const { call, register } = await serve();
+    const { api, call, register } = await serve();
     const schema = `syntax = "proto3"; message A { repeated mEntry m = 1;
       message mEntry { option map_entry = true; string key = 1; string value = 2; } message N {} }`;
     const counted = (await call("POST /subjects/a/versions", { schema, ...PROTOBUF })) as { schema: string };
     const body = { schema: counted.schema, ...PROTOBUF };
     expect(await call("POST /subjects/a?normalize=true", body)).toBe("error 40403");
+    expect((await api("POST /subjects/a?normalize=true", body)).body.message).toContain(
+      "register the .proto file once",
+    );
     await register("a", 'syntax = "proto3"; message A { map<string, string> m = 1; message N {} }', PROTOBUF);
     expect(await call("POST /subjects/a?normalize=true", body)).toMatchObject({ id: 2 });
     await call("PUT /config", { normalize: true });
     expect(await call("POST /subjects/a?normalize=false", { schema, ...PROTOBUF })).toMatchObject({ id: 1 });
+  });
+
+  test("a normalized version keeps the index of a map's entry, with a message that every writer counts", async () => {
+    const { call, register } = await serve();
+    const schema = `syntax = "proto3"; message A { repeated .A.MEntry m = 1;
+      message MEntry { option map_entry = true; string key = 1; string value = 2; } message N {} }`;
+    await call("PUT /config", { normalize: true, compatibility: "FULL" });
+    await register("a", schema, PROTOBUF);
+    expect(await call("GET /subjects/a/versions/latest")).toMatchObject({
+      schema: expect.stringMatching(/map<string, string> m = 1;\s+message MEntry_IndexPlaceholder {}\s+message N {}/),
+    });
+    const body = { schema, ...PROTOBUF };
+    expect(await call("POST /subjects/a", body)).toMatchObject({ id: 1 });
+    expect(await call("POST /subjects/a?normalize=true", body)).toBe("error 40403");
+    await register("a", 'syntax = "proto3"; message A { map<string, string> m = 1; message N {} }', PROTOBUF);
+    expect(await call("POST /subjects/a?normalize=true", body)).toMatchObject({ id: 2 });
+    expect(await call("POST /subjects/a", body)).toMatchObject({ id: 1 });
+  });
+
+  test("an Avro type that is reached in two versions is the first one depth-first, and matches nothing inline", async () => {
+    const { call, register } = await serve();
+    const [first, second] = [avroRecord("B", ["x"]), avroRecord("B", ["x", "y"])];
+    const order = (user: string): string =>
+      `{"type":"record","name":"O","fields":[{"name":"u","type":${user}},{"name":"b","type":"B"}]}`;
+    for (const text of [first, second]) await register("b", text);
+    await register("u", using('"B"'), refer("B", "b"));
+    const references = [...refer("U", "u").references, { name: "B", subject: "b", version: 2 }];
+    expect(await register("o", order('"U"'), { references })).toEqual({ id: 4 });
+    expect(await call("GET /schemas/ids/4/schema?format=resolved")).toEqual(JSON.parse(order(using(first))));
+    for (const text of [first, second])
+      expect(await call("POST /subjects/o", { schema: order(using(text)) })).toBe("error 40403");
+    expect(await call("POST /subjects/o", { schema: ` ${order('"U"')}`, references })).toMatchObject({ id: 4 });
+  });
+
+  test.each([
+    ['{"type":"array","name":"lines","namespace":"x","items":"int"}', '{"type":"array","items":"int"}'],
+    ['{"type":"string","name":"s","size":10,"aliases":["x"]}', STRING],
+    ['{"type":"fixed","name":"F","size":1,"symbols":[]}', '{"type":"fixed","name":"F","size":1}'],
+  ])("%s is stored whole, and found without the keys that Java drops", async (text, java) => {
+    const { call, register } = await serve();
+    await register("a", text);
+    for (const query of ["", "?normalize=true"]) {
+      const found = (await call(`POST /subjects/a${query}`, { schema: java })) as { schema: string };
+      expect(JSON.parse(found.schema)).toEqual(JSON.parse(text));
+    }
   });
 });
 
@@ -189,6 +237,8 @@ describe("contexts and aliases", () => {
       maxId: 2,
     });
     expect(await call("GET /schemas/ids/2")).toBe("error 40403");
+    for (const path of ["/schemas/ids/2?subject=u", "/schemas/ids/2?subject=:.x:", "/contexts/.x/schemas/ids/2"])
+      expect(await call(`GET ${path}`)).toMatchObject({ subject: ":.x:u", version: 1, ...refer("B", "b") });
     expect(await call("GET /schemas/ids/2?subject=u&referenceFormat=qualified")).toMatchObject(refer("B", ":.x:b"));
     expect(await call("GET /subjects/u/versions/latest")).toMatchObject({ subject: ":.x:u", ...refer("B", "b") });
     expect(await call("DELETE /subjects/:.x:b")).toBe("error 42206");

@@ -8,8 +8,9 @@ export interface ReferencedSchema {
 
 /**
  * The direct and indirect references, each after those that it needs. In Avro and Protobuf a name stands for one schema:
- * of two references with the same name, the nearer one counts. In JSON Schema a name is relative to the schema that uses
- * it. `load` returns undefined for a version that does not exist.
+ * of two references with the same name, Avro takes the first depth-first, as Java does. Protobuf, whose fields have
+ * numbers, takes the nearer one. In JSON Schema a name is relative to the schema that uses it. `load` returns undefined
+ * for a version that does not exist.
  */
 export async function resolveReferences(
   type: SchemaType,
@@ -20,18 +21,26 @@ export async function resolveReferences(
     type === "JSON" ? JSON.stringify([name, subject, version]) : name;
   const chosen = new Map<string, SchemaReference>();
   const dependencies = new Map<string, SchemaDependency & { listedBy: number[] }>();
+  const ambiguous = new Set<string>();
   let bytes = 0;
 
-  async function visit(list: readonly SchemaReference[], path: readonly SchemaReference[]): Promise<void> {
-    for (const reference of list) if (!chosen.has(keyOf(reference))) chosen.set(keyOf(reference), reference);
-    if (chosen.size > SCHEMA_LIMITS.dependencies)
+  function choose(listed: SchemaReference): SchemaReference {
+    const key = keyOf(listed);
+    const reference = chosen.get(key) ?? listed;
+    if (chosen.set(key, reference).size > SCHEMA_LIMITS.dependencies)
       throw invalidSchema("references", `more than ${SCHEMA_LIMITS.dependencies} schemas are referred to`);
+    if (reference.subject !== listed.subject || reference.version !== listed.version) ambiguous.add(key);
+    return reference;
+  }
+
+  async function visit(list: readonly SchemaReference[], path: readonly SchemaReference[]): Promise<void> {
+    if (type === "PROTOBUF") for (const listed of list) choose(listed);
     for (const listed of list) {
       const key = keyOf(listed);
+      const reference = choose(listed);
       if (dependencies.has(key)) continue;
       if (path.some((outer) => keyOf(outer) === key))
         throw invalidSchema("references", `they form a cycle: ${[...path, listed].map(describe).join(" -> ")}`);
-      const reference = chosen.get(key) ?? listed;
       const schema = await load(reference);
       if (schema === undefined) throw invalidSchema(`reference ${describe(reference)}`, "no such version exists");
       bytes += Buffer.byteLength(schema.text);
@@ -46,7 +55,7 @@ export async function resolveReferences(
   }
 
   await visit(references, []);
-  return [...dependencies.values()];
+  return [...dependencies].map(([key, one]) => ({ ...one, isAmbiguous: ambiguous.has(key) }));
 }
 
 function describe({ name, subject, version }: SchemaReference): string {

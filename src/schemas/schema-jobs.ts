@@ -48,7 +48,7 @@ function attempt<T>(work: () => T): Converted<T> {
 
 const JOBS: SchemaJobs = {
   parse({ source, strictness }) {
-    const schema = parseSchema(source, strictness);
+    const schema = strictness === "stored" ? cached(source) : parseSchema(source, strictness);
     return { canonical: schema.canonical(), normalized: schema.normalized() };
   },
   identify({ source, isNormalized }) {

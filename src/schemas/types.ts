@@ -45,6 +45,8 @@ export interface SchemaDependency {
   readonly text: string;
   /** The schemas that list this one as a reference, by their index among the dependencies. -1 is the schema itself. */
   readonly listedBy?: readonly number[];
+  /** Its name is also reached in another version, and clients differ in which one they take. */
+  readonly isAmbiguous?: boolean;
 }
 
 /** Everything that is needed to parse a schema. */

@@ -45,6 +45,10 @@ export function idScope(request: HonoRequest): string {
   return plainSubject(inContext(context(request), request.query("subject") ?? ""));
 }
 
+export function namesScope(request: HonoRequest): boolean {
+  return (request.query("subject") ?? request.param("context")) !== undefined;
+}
+
 /** `:*:` stands for all contexts. */
 export function prefix(request: HonoRequest, fallback: string): string {
   const given = request.query("subjectPrefix") ?? (request.param("context") === undefined ? fallback : "");

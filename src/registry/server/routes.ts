@@ -29,6 +29,7 @@ import {
   flag,
   format,
   idScope,
+  namesScope,
   page,
   param,
   prefix,
@@ -127,6 +128,8 @@ export function routesOf(registry: Registry, clusterId: string | null): Route[] 
 
   const routes = [
     byId("/schemas/ids/:id", (request, version, text) => ({
+      // Java resolves the references in this subject's context.
+      ...(namesScope(request) && { subject: version.subject, version: version.version }),
       ...schemaJson(request, version, text),
       maxId: flag(request, "fetchMaxId") ? store.state.maxId(contextOf(version.subject)) : undefined,
     })),

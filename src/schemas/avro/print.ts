@@ -11,6 +11,8 @@ const STANDARD_KEYS: Readonly<Record<string, readonly string[]>> = {
   array: ["type", "doc", "items"],
   map: ["type", "doc", "values"],
 };
+/** Java drops these from any type that has no use for them. Stored texts may have them, so only an identity does the same. */
+const RESERVED_KEYS = [...NAMED_KEYS, "fields", "symbols", "size", "items", "values"];
 
 /**
  * The schema as Java's Avro library prints it, which is what Confluent's registry stores. Types that are `isKnown`, such
@@ -27,7 +29,8 @@ export function printAvro(
   function custom(json: JsonObject, kind: string): JsonObject {
     const standard = STANDARD_KEYS[kind] ?? ["type", "doc"];
     const entries = isNormalized ? sortedEntries(json) : Object.entries(json);
-    return Object.fromEntries(entries.filter(([key]) => !standard.includes(key)));
+    const dropped = form.endsWith("identity") && kind !== "field" ? RESERVED_KEYS : [];
+    return Object.fromEntries(entries.filter(([key]) => !standard.includes(key) && !dropped.includes(key)));
   }
 
   function aliases(names: readonly string[], namespace?: string): JsonObject {

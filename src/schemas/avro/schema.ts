@@ -22,12 +22,14 @@ import { validateAvro } from "./validate.ts";
 export class AvroSchema implements ParsedSchema {
   readonly #root: AvroType;
   readonly #referenced: ReadonlySet<NamedType>;
+  readonly #isAmbiguous: boolean;
 
   constructor({ text, dependencies }: SchemaSource, strictness: Strictness) {
     const names = new Map<string, NamedType>();
     for (const dependency of dependencies)
       inDependency(dependency, () => linkSchema(readSchema(dependency.text), names));
     this.#referenced = new Set(names.values());
+    this.#isAmbiguous = dependencies.some(({ isAmbiguous }) => isAmbiguous === true);
     this.#root = linkSchema(readSchema(text), names);
     if (strictness !== "stored") validateAvro(this.#root, this.#referenced, strictness);
   }
@@ -40,9 +42,10 @@ export class AvroSchema implements ParsedSchema {
     return printAvro(this.#root, (type) => this.#referenced.has(type), "normalized");
   }
 
-  /** With the referenced types written out, which is all that a Java class has. */
+  /** With the referenced types written out, which is all that a Java class has, unless readers might resolve them otherwise. */
   identity({ isNormalized }: IdentityOptions): string {
-    return printAvro(this.#root, () => false, isNormalized ? "normalized identity" : "identity");
+    const isKnown = (type: NamedType): boolean => this.#isAmbiguous && this.#referenced.has(type);
+    return printAvro(this.#root, isKnown, isNormalized ? "normalized identity" : "identity");
   }
 
   formatted(format: SchemaFormat): string {

@@ -43,7 +43,8 @@ function narrow(written: Written, nodes: readonly Node[]): Written {
 
 /** As in Confluent's registry, a oneOf may get a branch although a written value might then match two. */
 function mayOverlap(written: Written, at: Place): boolean {
-  return at.allowsExceptions && written.all.every(({ anyOf = [] }) => anyOf.length < 2);
+  const hasOneOf = written.all.some(({ oneOf }) => oneOf !== undefined);
+  return at.allowsExceptions && (hasOneOf || written.all.every(({ anyOf = [] }) => anyOf.length < 2));
 }
 
 /** Like `accepts`, with each `oneOf` for the value itself taken as an `anyOf`. */
@@ -179,7 +180,10 @@ export function jsonSchemaReasons(rootReader: Node, rootWriter: Node, policy?: C
   ): Incompatibility[] {
     if (branches === undefined) return [];
     const failures: Incompatibility[][] = [];
-    for (const [index, branch] of branches.entries()) {
+    // An unchanged branch is enough, and ruling out each of the others takes many steps.
+    const all = [...branches.entries()];
+    const unchanged = all.find(([, branch]) => written.all.some((part) => isSame(branch, part)));
+    for (const [index, branch] of unchanged === undefined ? all : [unchanged]) {
       const reasons = compare(branch, written, at);
       if (reasons.length > 0) {
         if (!excludes(written, branch, at.path)) failures.push(reasons);

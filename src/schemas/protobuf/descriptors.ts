@@ -23,6 +23,9 @@ import {
 
 export const FIELD_NUMBER_MAX = 2 ** 29 - 1;
 
+/** A registry does not know a schema's file name. This is what Confluent's Java library puts into descriptors. */
+export const FILE_NAME = "default";
+
 const NAMED_TYPES = [FieldType.MESSAGE, FieldType.ENUM, FieldType.GROUP];
 export const SCALARS = new Map(
   Object.values(FieldType)

@@ -58,7 +58,7 @@ function textOf(file: readonly Declared[], spellsMaps: boolean): string {
 }
 
 /** What protoc makes of the file. */
-function descriptorOf(file: readonly Declared[]): string {
+function descriptorOf(file: readonly Declared[], fileName = "a.proto"): string {
   const scalar = (name: string, number: number, type: FieldType) => ({ name, number, type, label: Label.OPTIONAL });
   const describe = ({ kind, name, members }: Declared, scope: string): DescriptorProto => {
     if (kind === "map")
@@ -81,7 +81,7 @@ function descriptorOf(file: readonly Declared[]): string {
     });
   };
   const proto = create(FileDescriptorProtoSchema, {
-    name: "a.proto",
+    name: fileName,
     messageType: file.map((one) => describe(one, "")),
   });
   return Buffer.from(toBinary(FileDescriptorProtoSchema, proto)).toString("base64");
@@ -102,10 +102,16 @@ test.each<[string, (file: Declared[]) => string, boolean, boolean]>([
   ["Java's text with normalization", (file) => textOf(file, true), true, false],
   ["a descriptor", descriptorOf, false, true],
   ["a descriptor with normalization", descriptorOf, true, true],
+  ["Java's descriptor", (file) => descriptorOf(file, "default"), false, true],
+  ["Java's descriptor with normalization", (file) => descriptorOf(file, "default"), true, false],
 ])("every served form of %s gives each index the writer's message", (_, send, skipsMapEntries, countsMaps) => {
   fc.assert(
     fc.property(fc.oneof(files("message", "map"), files("message", "map", "group")), (file) => {
       const sent = parseSchema({ type: "PROTOBUF", text: send(file), dependencies: [], skipsMapEntries });
+      // Java with normalize.schemas=true would skip such a message in the latest version, and readers count it.
+      expect(sent.normalized()).not.toContain("map_entry");
+      const again = parseSchema({ type: "PROTOBUF", text: sent.normalized(), dependencies: [], skipsMapEntries: true });
+      expect(again.normalized()).toBe(sent.normalized());
       for (const text of [sent.canonical(), sent.normalized()]) {
         const stored = schemaOf("PROTOBUF", text);
         const serialized = stored.formatted("serialized");

@@ -9,8 +9,9 @@ import {
 import { OperationalError, toError } from "../../lib/error.ts";
 import { inDependency, invalidSchema, type SchemaDependency, type Strictness } from "../types.ts";
 import { BUILT_IN, WELL_KNOWN } from "./built-in.ts";
-import { camelCase, candidates, join, optionHolders, scopes } from "./descriptors.ts";
-import { interpretOptions, isCustom, isMapEntry, writeOptions, writtenOptions } from "./options.ts";
+import { camelCase, candidates, FILE_NAME, join, optionHolders, scopes } from "./descriptors.ts";
+import { moveEntriesLast, replacePlaceholders } from "./map-entries.ts";
+import { interpretOptions, isCustom, writeOptions, writtenOptions } from "./options.ts";
 import { printProto } from "./print.ts";
 import { readText } from "./read-text.ts";
 import { requireDeclarations, validateProto } from "./validate.ts";
@@ -48,12 +49,12 @@ export class Linker {
   read(name: string, text: string, strictness: Strictness, skipsMapEntries = false): ProtoFile {
     const isNew = strictness !== "stored";
     const isDescriptor = /^[\w+/\n]+={0,2}$/.test(text.trim());
-    const written = readText(isDescriptor ? this.#textOfDescriptor(text) : text);
+    const descriptor = isDescriptor ? this.#readDescriptor(text) : undefined;
+    const written = readText(descriptor?.text ?? text);
     written.dependency = written.dependency.map((path) => this.#referenceName(path));
-    // The clients that send a descriptor take their indexes from it, with or without normalization.
-    if (skipsMapEntries && !isDescriptor)
-      for (const message of scopes(written).flatMap(({ messages }) => messages))
-        message.nestedType.sort((a, b) => Number(isMapEntry(a)) - Number(isMapEntry(b)));
+    // Other clients than Java's take their indexes from the descriptor that they send, with or without normalization.
+    if (skipsMapEntries && (descriptor === undefined || descriptor.name === FILE_NAME)) moveEntriesLast(written);
+    replacePlaceholders(written);
     if (isNew) requireDeclarations(written, text);
     if (isNew) validateProto(written);
     const qualified = clone(FileDescriptorProtoSchema, written);
@@ -78,14 +79,21 @@ export class Linker {
     }
   }
 
-  #textOfDescriptor(base64: string): string {
+  #readDescriptor(base64: string): { name: string; text: string } {
     try {
       const file = fromBinary(FileDescriptorProtoSchema, Buffer.from(base64, "base64"));
       if (file.name + file.package + file.syntax === "" && file.messageType.length === 0)
         throw new Error("it is empty");
       for (const imported of file.dependency) this.#load(imported);
-      writeOptions(file, this.registry(this.#withKnownImports(file)));
-      return printProto(file, false);
+      // Java leaves type names as the .proto file has them.
+      const linked = this.#withKnownImports(file);
+      this.#qualify(
+        linked,
+        false,
+        file.dependency.find((imported) => !this.#loaded.has(imported)),
+      );
+      writeOptions(file, this.registry(linked));
+      return { name: file.name, text: printProto(file, false) };
     } catch (error) {
       if (error instanceof OperationalError) throw error;
       throw invalidSchema("", `neither a .proto file nor a file descriptor in base64: ${toError(error).message}`);

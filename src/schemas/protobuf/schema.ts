@@ -10,14 +10,13 @@ import type {
   Strictness,
 } from "../types.ts";
 import { protobufReasons } from "./compatibility.ts";
+import { FILE_NAME } from "./descriptors.ts";
 import { respelled, withoutCustomOptions, withoutExtensions } from "./identity.ts";
 import { keepImports, Linker, type ProtoFile } from "./link.ts";
+import { withPlaceholders } from "./map-entries.ts";
 import { interpretOptions } from "./options.ts";
 import { printProto } from "./print.ts";
 import { decodeProtobuf, encodeProtobuf } from "./records.ts";
-
-/** A registry does not know a schema's file name. This is what Confluent's puts into descriptors. */
-const FILE_NAME = "default";
 
 export class ProtobufSchema implements ParsedSchema {
   readonly #proto: ProtoFile;
@@ -38,7 +37,7 @@ export class ProtobufSchema implements ParsedSchema {
   }
 
   normalized(): string {
-    return printProto(this.#proto.qualified, true);
+    return printProto(withPlaceholders(this.#proto.qualified), true);
   }
 
   /** Messages keep their indexes in it. Confluent's registry drops the custom options of a file descriptor. */
