@@ -93,6 +93,7 @@ describe("identity", () => {
     expect(await call("POST /subjects/a?normalize=true", body)).toBe("error 40403");
     await register("a", 'syntax = "proto3"; message A { map<string, string> m = 1; message N {} }', PROTOBUF);
     expect(await call("POST /subjects/a?normalize=true", body)).toMatchObject({ id: 2 });
+    await call("PUT /config", { normalize: false });
     expect(await call("POST /subjects/a", body)).toMatchObject({ id: 1 });
   });
 
@@ -205,10 +206,28 @@ describe("settings", () => {
     expect(await call("GET /subjects/a/versions?deletedAsNegative=true")).toEqual([1, -2, 3, 4, 5]);
   });
 
+  test.each<[object, string, string, string]>([
+    [{}, INT, '{"type":"int","confluent:tags":["PII"]}', LONG],
+    [
+      PROTOBUF,
+      "message A { repeated string tags = 1; }",
+      'import "confluent/meta.proto"; message A { repeated string tags = 1 [(confluent.field_meta).tags = "PII"]; }',
+      "message A {}",
+    ],
+  ])("requests about inline tags are refused only where there are some: %j", async (type, plain, tagged, next) => {
+    const { call, register } = await serve();
+    const more = { ...type, propagateSchemaTags: true };
+    expect(await register("a", plain, more)).toEqual({ id: 1 });
+    expect(await call("GET /subjects/a/versions/1?findTags=*&format=pretty")).toEqual(
+      await call("GET /subjects/a/versions/1"),
+    );
+    expect(await register("a", tagged, more)).toEqual({ id: 2 });
+    expect(await call("GET /schemas/ids/2?findTags=*")).toBe("error 400");
+    expect(await register("a", next, more)).toBe("error 42201");
+  });
+
   test.each<[string, string, object?]>([
-    ["findTags", "GET /schemas/ids/1?findTags=PII"],
     ["lifecycle", "GET /schemas?lifecycle=STRONG"],
-    ["format", "POST /subjects/a/versions?format=pretty", { schema: INT }],
     ["schemaTagsToAdd", "POST /subjects/a/versions", { schema: INT, schemaTagsToAdd: [{}] }],
     ["aliasForDeks", "PUT /config/a", { aliasForDeks: "b" }],
     ["alias", "PUT /config", { alias: "b" }],
@@ -295,6 +314,8 @@ test("records are decoded by a GUID or id in a header, and by the context of the
     record(hex("0262"), "0000000001"),
     record(framed(1, hex("0263"))),
     record(hex("00"), `01${unknown}`),
+    record(framed(1, hex("0264")), ""),
+    record(framed(1, hex("0265")), "616263"),
   ];
   await decoder.decode(records);
   expect(records.map(({ value }) => decoder.get(value))).toMatchObject([
@@ -303,5 +324,33 @@ test("records are decoded by a GUID or id in a header, and by the context of the
     { json: '"b"' },
     { json: '"c"' },
     { schemaId: unknown, problem: `Schema ${unknown} not found.` },
+    { json: '"d"' },
+    { json: '"e"' },
   ]);
+});
+
+test("of two contexts that share a GUID, records are decoded in that of the URL, or else of their topic's subject", async () => {
+  const { url, call, register } = await serve();
+  for (const [scope, field] of [
+    ["", "euros"],
+    [":.a:", "cents"],
+    [":.b:", "pence"],
+  ] as const) {
+    await register(`${scope}b`, avroRecord("B", [field]));
+    await register(`${scope}${field}-value`, using('"B"'), refer("B", "b"));
+  }
+  const { guid } = (await call("GET /schemas/ids/2")) as { guid: string };
+  const headers = [{ key: "__value_schema_id", value: Buffer.from(`01${guid.replaceAll("-", "")}`, "hex") }];
+  const { clock } = realHost({ logLevel: "error" });
+  for (const [path, topic, field] of [
+    ["", "pence", "pence"],
+    ["", "euros", "euros"],
+    ["/contexts/.a", "pence", "cents"],
+    ["/contexts/.empty", "euros", "euros"],
+  ] as const) {
+    const decoder = new RecordDecoder(new RegistryClient({ url: url + path }, sendHttp), inlineSchemaWork(), clock);
+    const value = Buffer.from([14]);
+    await decoder.decode([{ topic, key: null, value, headers }]);
+    expect(decoder.get(value)).toMatchObject({ json: `{"b":{"${field}":7}}` });
+  }
 });

@@ -3,7 +3,7 @@ import type { Forms, Identity } from "../schemas/jobs.ts";
 import { resolveReferences } from "../schemas/references.ts";
 import type { SchemaFormat, SchemaSource, Strictness } from "../schemas/types.ts";
 import type { SchemaWorker } from "../schemas/worker.ts";
-import { hasDefaultsOrOverrides, propertyOf, reservedReasons, unlessEmpty } from "./core/annotations.ts";
+import { hasDefaultsOrOverrides, hasInlineTags, propertyOf, reservedReasons, unlessEmpty } from "./core/annotations.ts";
 import { contextOf, qualified } from "./core/contexts.ts";
 import { ApiCode, ApiError } from "./core/errors.ts";
 import type { Content, Version } from "./core/model.ts";
@@ -30,6 +30,8 @@ export interface Submission {
   readonly version?: number | undefined;
   /** By default as the subject's config says. */
   readonly normalize?: boolean | undefined;
+  /** Asks for the inline tags of the latest version. */
+  readonly propagatesTags?: boolean | undefined;
 }
 
 export type SchemaWork = Pick<SchemaWorker, "parse" | "identify" | "check" | "formatted" | "fieldNames">;
@@ -68,6 +70,12 @@ export class Registry {
       const candidate = await this.#examine(state, submission, !isImport && given.content.text !== "");
       const found = findVersion(state, candidate, "live");
       if (found !== undefined) return { changes: [], result: found };
+      const latest = latestOf(state, subject);
+      if (given.propagatesTags === true && latest !== undefined && hasInlineTags(latest.content))
+        throw new ApiError(
+          "invalidSchema",
+          `propagateSchemaTags: not supported, and version ${latest.version} has tags. Write them into the schema, and leave it out.`,
+        );
       const decision = addVersion(state, candidate);
       if (isImport) return decision;
       const config = state.config(subject);

@@ -115,14 +115,29 @@ export class RegistryClient {
     return (await expected?.catch(ignoreNotFound)) ?? this.#call(path, SCHEMA);
   }
 
-  async byGuid(guid: string): Promise<Schema & { readonly id: number }> {
-    const [use] = await this.#call(`/schemas/guids/${guid}/ids`, (json) =>
-      Array.isArray(json) ? json.map(fields) : undefined,
+  /**
+   * Contexts may share a GUID although their references differ. The URL's context comes first, and then the one where
+   * `subject` has the schema.
+   */
+  async byGuid(guid: string, subject?: string): Promise<{ readonly id: number; readonly source: SchemaSource }> {
+    const [, url = this.#address.url, own] = /^(.*)\/contexts\/:?\.?([^/:]*):?\/?$/.exec(this.#address.url) ?? [];
+    const root = new RegistryClient({ ...this.#address, url }, this.#send, this.#timeoutMs);
+    const uses = await root.#call(`/schemas/guids/${guid}/ids`, (json) =>
+      Array.isArray(json)
+        ? json.map(fields).map(({ id, context }) => ({ id: Number(id), scope: `:${String(context)}:` }))
+        : undefined,
     );
+    let use = uses.find(({ scope }) => own !== undefined && scope === `:.${own}:`);
+    for (const one of uses.length > 1 && subject !== undefined ? uses : []) {
+      if (use !== undefined) break;
+      const path = `/schemas/ids/${one.id}/subjects?deleted=true&subject=${encodeURIComponent(one.scope)}`;
+      const subjects = await root.#call(path, listOf<string>("string"));
+      if (subjects.some((name) => name === subject || name === `${one.scope}${subject}`)) use = one;
+    }
+    use ??= uses[0];
     if (use === undefined) throw new RegistryError(404, `Schema ${guid} not found.`);
-    const [id, context] = [Number(use["id"]), String(use["context"])];
-    const path = `/schemas/ids/${id}?${QUALIFIED}&subject=${encodeURIComponent(`:${context}:`)}`;
-    return { id, ...(await this.#call(path, SCHEMA)) };
+    const path = `/schemas/ids/${use.id}?${QUALIFIED}&subject=${encodeURIComponent(use.scope)}`;
+    return { id: use.id, source: await root.sourceOf(await root.#call(path, SCHEMA)) };
   }
 
   /** The subject's own level, or else its context's or the registry's. */
@@ -208,7 +223,7 @@ function jsonOf(text: string): unknown {
   }
 }
 
-function ignoreNotFound(error: unknown): undefined {
+export function ignoreNotFound(error: unknown): undefined {
   if (error instanceof RegistryError && error.status === 404) return undefined;
   throw error;
 }

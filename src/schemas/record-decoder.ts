@@ -97,9 +97,10 @@ export class RecordDecoder {
   }
 
   async #fetch({ id, subject }: Group): Promise<{ schemaId: number; source: SchemaSource }> {
-    const schema =
-      typeof id === "string" ? await this.#client.byGuid(id) : { id, ...(await this.#client.byId(id, subject)) };
-    return { schemaId: schema.id, source: await this.#client.sourceOf(schema) };
+    if (typeof id === "number")
+      return { schemaId: id, source: await this.#client.sourceOf(await this.#client.byId(id, subject)) };
+    const found = await this.#client.byGuid(id, subject);
+    return { schemaId: found.id, source: found.source };
   }
 
   /** Returns why the schema cannot be used, if it cannot. */
@@ -150,7 +151,8 @@ function schemaNamed(
     return { id, payload: after(GUID_BYTES) };
   }
   const id = prefix.length >= HEADER_BYTES && prefix[0] === 0 ? prefix.readInt32BE(1) : 0;
-  return id > 0 ? { id, payload: after(HEADER_BYTES) } : undefined;
+  if (id > 0) return { id, payload: after(HEADER_BYTES) };
+  return header === null ? undefined : schemaNamed(bytes);
 }
 
 function remember<T>(map: Map<string, T>, key: string, value: T): void {

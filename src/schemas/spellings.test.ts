@@ -1,3 +1,5 @@
+import { create, toBinary } from "@bufbuild/protobuf";
+import { FileDescriptorProtoSchema } from "@bufbuild/protobuf/wkt";
 import { describe, expect, test } from "vitest";
 import { parseSchema } from "./parse.ts";
 import { resolveReferences } from "./references.ts";
@@ -153,6 +155,37 @@ describe("files", () => {
     ['syntax = "proto3"; option java_package = "a"; // An order. message Order { int32 id = 1; }', "inside a comment"],
   ])("%s is not an empty schema", (text, message) => {
     expect(() => schemaOf("PROTOBUF", text)).toThrow(message);
+  });
+
+  test.each([
+    'option java_package = "a"; /* message Old { } */',
+    'import "google/protobuf/any.proto"; // message Old {}\n',
+  ])("%j may have its messages commented out", (text) =>
+    expect(schemaOf("PROTOBUF", text).canonical()).not.toContain("Old"),
+  );
+});
+
+test("a descriptor may have relative type names, as Java's has", () => {
+  const field = [{ name: "b", number: 1, typeName: "B" }];
+  const file = create(FileDescriptorProtoSchema, {
+    package: "p",
+    syntax: "proto3",
+    messageType: [{ name: "A", field }, { name: "B" }],
+  });
+  const base64 = Buffer.from(toBinary(FileDescriptorProtoSchema, file)).toString("base64");
+  const text = 'syntax = "proto3"; package p; message A { B b = 1; } message B {}';
+  expect(schemaOf("PROTOBUF", base64).canonical()).toBe(schemaOf("PROTOBUF", text).canonical());
+});
+
+test.each(["optional", "repeated"])("an unknown Any in an %s extension hides only itself", (label) => {
+  const schema = schemaOf(
+    "PROTOBUF",
+    `import "google/protobuf/any.proto"; message A { optional int32 a = 1; extensions 5; } extend A { ${label} google.protobuf.Any x = 5; }`,
+  );
+  const any = { "@type": "t/U", base64: "CAE=" };
+  expect(JSON.parse(schema.decode(Buffer.from("0008072a090a03742f5512020801", "hex")))).toEqual({
+    a: 7,
+    "[x]": label === "repeated" ? [any] : any,
   });
 });
 

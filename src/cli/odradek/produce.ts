@@ -38,7 +38,7 @@ export async function produceCommand(topic: string, options: ProduceOptions, io:
       clientId: "odradek-produce",
       topic,
       rules,
-      encode: await encoderOf(options, io),
+      encode: await encoderOf(topic, options, io),
       sync,
       transaction,
       producer: {
@@ -62,14 +62,14 @@ export async function produceCommand(topic: string, options: ProduceOptions, io:
   return ended === "failure" || failed > 0 ? ExitCode.failed : ExitCode.ok;
 }
 
-async function encoderOf(options: ProduceOptions, { host }: ToolIo): Promise<ProduceRequest["encode"]> {
+async function encoderOf(topic: string, options: ProduceOptions, { host }: ToolIo): Promise<ProduceRequest["encode"]> {
   const { subject, keySubject, schemaVersion, message, keySeparator } = options;
   if (subject === undefined && (schemaVersion ?? message) !== undefined)
     throw new UsageError("--schema-version and --message require --subject");
   if (keySubject !== undefined && keySeparator === undefined)
     throw new UsageError("--key-subject requires --key-separator");
   if ((subject ?? keySubject) === undefined) return undefined;
-  return lineEncoder(await requireRegistry(options, host.disk), options);
+  return lineEncoder(await requireRegistry(options, host.disk), topic, options);
 }
 
 function transactionOf({ transactionalId, transactionTimeout, acks }: ProduceOptions): ProduceRequest["transaction"] {

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
-import type { Annotations, Config, Opaque, Version } from "./model.ts";
+import type { Annotations, Config, Content, Opaque, Version } from "./model.ts";
 
 /** A schema's metadata and rules. They are stored and returned as they were given, and clients act on them. */
 
@@ -137,4 +137,10 @@ export function reservedReasons(schema: Annotations, fields: readonly string[], 
       .filter((name) => fields.includes(name))
       .map((name) => `FIELD_CONFLICTS_WITH_RESERVED_FIELD: the field ${name} is in confluent:reserved`),
   ];
+}
+
+/** Whether the schema's text may have Confluent's tags, which this registry does not interpret. */
+export function hasInlineTags({ type, text: schema }: Content): boolean {
+  if (type !== "PROTOBUF") return schema.includes('"confluent:tags"');
+  return /confluent\.\w+_meta\b/.test(schema) && /\btags\s*[:=]\s*["'[]/.test(schema);
 }

@@ -212,7 +212,7 @@ const submissionSchema = z.object({
   version: number.nullish(),
   schemaTagsToAdd: unsupported,
   schemaTagsToRemove: unsupported,
-  propagateSchemaTags: unsupported,
+  propagateSchemaTags: boolean.nullish(),
 });
 const submittedRulesSchema = z.object({ ruleSet: ruleSetSchema.nullish() });
 
@@ -227,7 +227,11 @@ function isLarger(value: unknown, bytesMax: number): boolean {
 
 /** With metadata or rules, a schema that is left out stands for the subject's latest, and becomes an empty text. */
 export function submissionOf(subject: string, body: unknown, normalize: boolean | undefined): Submission {
-  const { schema, schemaType, references, metadata, id, version } = validated(submissionSchema, body, "invalidSchema");
+  const { schema, schemaType, references, metadata, id, version, propagateSchemaTags } = validated(
+    submissionSchema,
+    body,
+    "invalidSchema",
+  );
   const { ruleSet } = validated(submittedRulesSchema, body, "invalidRuleSet");
   if (Buffer.byteLength(schema ?? "") > SCHEMA_LIMITS.bytes)
     throw new ApiError(
@@ -248,7 +252,14 @@ export function submissionOf(subject: string, body: unknown, normalize: boolean 
     ruleSet: ruleSet ?? undefined,
   } as const;
   // Clients send 0 for none, and as an id also -1.
-  return { subject, content, id: id && id > 0 ? id : undefined, version: version || undefined, normalize };
+  return {
+    subject,
+    content,
+    id: id && id > 0 ? id : undefined,
+    version: version || undefined,
+    normalize,
+    propagatesTags: propagateSchemaTags === true,
+  };
 }
 
 const levelsSchema = z.looseObject({

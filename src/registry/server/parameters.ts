@@ -8,8 +8,8 @@ import { countOf, flagOf, subjectOf } from "./input.ts";
 
 /** What a request's path and query say. Every path may begin with `/contexts/CONTEXT`. */
 
-/** Of Confluent's inline tags and associations. */
-const UNSUPPORTED = ["findTags", "resourceType", "associationType", "lifecycle"];
+/** Of Confluent's associations. */
+const UNSUPPORTED = ["resourceType", "associationType", "lifecycle"];
 
 export const param = (request: HonoRequest, name: string): string => request.param(name) ?? "";
 export const flag = (request: HonoRequest, name: string): boolean => flagOf(name, request.query(name)) ?? false;
@@ -19,8 +19,6 @@ export function checkParameters(request: HonoRequest): void {
   if (!request.url.includes("?")) return;
   const name = UNSUPPORTED.find((one) => request.query(one));
   if (name !== undefined) throw new ApiError("badRequest", `The parameter ${name} is not supported: leave it out.`);
-  format(request);
-  qualifiesReferences(request);
 }
 
 export function context(request: HonoRequest): string {
@@ -72,9 +70,7 @@ export function qualifiesReferences(request: HonoRequest): boolean {
   return choice(request, "referenceFormat", ["qualified"]) !== undefined;
 }
 
+/** As in Confluent's registry, an unknown value is the default, so that later clients work. */
 function choice<T extends string>(request: HonoRequest, name: string, values: readonly T[]): T | undefined {
-  const given = request.query(name)?.trim().toLowerCase() || "default";
-  const value = values.find((one) => one === given);
-  if (value !== undefined || given === "default") return value;
-  throw new ApiError("badRequest", `The parameter ${name} must be ${values.join(", ")} or default.`);
+  return values.find((one) => one === request.query(name)?.trim().toLowerCase());
 }

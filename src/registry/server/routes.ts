@@ -1,8 +1,10 @@
 import type { HonoRequest } from "hono";
 import { BUILD } from "../../lib/build.ts";
 import { SCHEMA_TYPES } from "../../schemas/types.ts";
+import { hasInlineTags } from "../core/annotations.ts";
 import { contextOf, qualified } from "../core/contexts.ts";
 import { deleteContext, deleteSubject, deleteVersion } from "../core/deletion.ts";
+import { ApiError } from "../core/errors.ts";
 import { guidOf } from "../core/guid.ts";
 import type { Version } from "../core/model.ts";
 import {
@@ -71,6 +73,11 @@ function withId(state: RegistryState, request: HonoRequest): Version {
 
 /** `text` is the schema in the format that the request names. */
 function schemaJson(request: HonoRequest, { subject: owner, content }: Version, text: string): object {
+  if (request.method === "GET" && request.query("findTags") && hasInlineTags(content))
+    throw new ApiError(
+      "badRequest",
+      "The parameter findTags is not supported, and this schema has tags: leave it out.",
+    );
   const references = qualifiesReferences(request)
     ? content.references.map((one) => qualified(owner, one))
     : content.references;

@@ -192,3 +192,15 @@ describe("compatibility", () => {
     ]);
   });
 });
+
+test("a oneOf may get an event type, also among many and where it may be null", () => {
+  const events = (count: number): object => ({
+    oneOf: Array.from({ length: count }, (_, at) =>
+      object({ id: string, [`f${at}`]: string }, { required: ["id", `f${at}`] }),
+    ),
+  });
+  expect(rulesOf(json(events(151)), json(events(150)))).toBe("");
+  const nullable = (count: number): ParsedSchema => json(object({ e: { anyOf: [{ type: "null" }, events(count)] } }));
+  expect(rulesOf(nullable(3), nullable(2))).toBe("");
+  expect(rulesOf(nullable(2), nullable(3))).toBe("SUM_TYPE_NARROWED");
+});

@@ -1,4 +1,15 @@
-import { create, createRegistry, toBinary, type DescMessage, type Message, type Registry } from "@bufbuild/protobuf";
+import {
+  create,
+  createRegistry,
+  getExtension,
+  hasExtension,
+  isMessage,
+  setExtension,
+  toBinary,
+  type DescMessage,
+  type Message,
+  type Registry,
+} from "@bufbuild/protobuf";
 import { isReflectMessage, reflect, type ReflectMessage } from "@bufbuild/protobuf/reflect";
 import { anyUnpack, BytesValueSchema, type Any } from "@bufbuild/protobuf/wkt";
 import { SCHEMA_LIMITS } from "../types.ts";
@@ -27,6 +38,14 @@ export function repackUnknown(type: DescMessage, message: Message, registry: Reg
             ? outer.get(field)
             : [outer.get(field)];
       for (const inner of values) if (isReflectMessage(inner)) visit(inner, depth + 1);
+    }
+    for (const number of new Set(outer.getUnknown()?.map(({ no }) => no))) {
+      const extension = registry.getExtensionFor(outer.desc, number);
+      if (extension?.message === undefined || !hasExtension(outer.message, extension)) continue;
+      const value = getExtension(outer.message, extension);
+      for (const inner of [value].flat())
+        if (isMessage(inner, extension.message)) visit(reflect(extension.message, inner), depth + 1);
+      if (isRepacked) setExtension(outer.message, extension, value);
     }
   }
 

@@ -5,7 +5,7 @@ import {
   type DescriptorProto,
   type FileDescriptorProto,
 } from "@bufbuild/protobuf/wkt";
-import { mapEntryName, scopes } from "./descriptors.ts";
+import { join, mapEntryName, scopes } from "./descriptors.ts";
 import { isMapEntry } from "./options.ts";
 
 /**
@@ -41,11 +41,18 @@ export function withPlaceholders(source: FileDescriptorProto): FileDescriptorPro
   return file;
 }
 
-/** Puts each entry back at the index of its placeholder. */
+/** Puts each entry back at the index of its placeholder, with the full name that it had when it was normalized. */
 export function replacePlaceholders(file: FileDescriptorProto): void {
-  for (const message of messagesOf(file)) {
-    const entries = new Map(message.nestedType.filter(isMapEntry).map((one) => [one.name + SUFFIX, one]));
-    const replaced = message.nestedType.map((one) => (one.field.length === 0 ? entries.get(one.name) : one) ?? one);
-    message.nestedType = [...new Set(replaced)];
-  }
+  for (const { name: scope, messages } of scopes(file))
+    for (const message of messages) {
+      const entries = new Map(message.nestedType.filter(isMapEntry).map((one) => [one.name + SUFFIX, one]));
+      for (const [index, { name, field }] of message.nestedType.entries()) {
+        const entry = field.length === 0 ? entries.get(name) : undefined;
+        if (entry === undefined) continue;
+        message.nestedType[index] = entry;
+        for (const map of message.field)
+          if (map.typeName === entry.name) map.typeName = `.${join(scope, message.name)}.${entry.name}`;
+      }
+      message.nestedType = [...new Set(message.nestedType)];
+    }
 }

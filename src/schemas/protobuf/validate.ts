@@ -40,7 +40,8 @@ export function validateProto(file: FileDescriptorProto): void {
 export function requireDeclarations(file: FileDescriptorProto, text: string): void {
   const { messageType, enumType, service, extension, dependency, options } = file;
   if (messageType.length + enumType.length + service.length + extension.length > 0) return;
-  if (/\b(?:message|enum)\s+\w+\s*\{/.test(text))
+  const comment = text.includes("\n") ? -1 : text.indexOf("//");
+  if (comment >= 0 && /\b(?:message|enum)\s+\w+\s*\{/.test(text.slice(comment)))
     throw invalidSchema("", "all of the schema's types are inside a comment. Check that its line breaks were kept");
   if (dependency.length === 0 && options === undefined)
     throw invalidSchema("", "the schema is empty: it has no message, enum, service, import or option");
