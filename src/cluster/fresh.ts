@@ -3,7 +3,7 @@ import type { FileLock } from "../host/disk.ts";
 import { realDisk } from "../host/real/disk.ts";
 import { absolutePath, realPath } from "../host/real/system.ts";
 import { resolveVariables } from "../lib/config/providers.ts";
-import { errorCode, ignoreCodes, OperationalError, toError } from "../lib/error.ts";
+import { errorCode, ignoreCodes, isOperational, OperationalError, toError } from "../lib/error.ts";
 import { decodeProperties, placeOf, quoteProperty, type Properties, type Property } from "../lib/properties.ts";
 
 /**
@@ -88,7 +88,7 @@ async function insideOf(
     const real = await realPath(path)
       .catch(ignoreCodes("ENOENT", "ENOTDIR"))
       .catch((error: unknown) => {
-        if (errorCode(error) === undefined) throw error;
+        if (!isOperational(error)) throw error;
         throw new OperationalError(
           "ERR_FRESH",
           `${settingOf(property, path)}: ${toError(error).message}. Correct the path; nothing was removed`,
