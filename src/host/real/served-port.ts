@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { createServer, type AddressInfo, type Server, type Socket } from "node:net";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
-import { errorCode, OperationalError, toError } from "../../lib/error.ts";
+import { errorCode, toError } from "../../lib/error.ts";
 import { isServed } from "./connect.ts";
 
 export interface ServedPortOptions {
@@ -58,11 +58,11 @@ export class ServedPort {
     for (const [at, port] of options.ports.entries()) {
       const server = createServer({ pauseOnConnect: true, noDelay: true });
       try {
+        // The same error as from listen, to which callers add their advice.
         if (await isServed(options.address, port))
-          throw new OperationalError(
-            "EADDRINUSE",
-            `listen EADDRINUSE: address already in use ${options.address}:${port}`,
-          );
+          throw Object.assign(new Error(`listen EADDRINUSE: address already in use ${options.address}:${port}`), {
+            code: "EADDRINUSE",
+          });
         await new Promise<void>((done, reject) => server.once("error", reject).listen(port, options.address, done));
         return new ServedPort(server, options);
       } catch (error) {
