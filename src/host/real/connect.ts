@@ -1,5 +1,5 @@
 import { ADDRCONFIG, type LookupAddress } from "node:dns";
-import { connect, isIP, type LookupFunction, type Socket, type TcpNetConnectOpts } from "node:net";
+import { connect, isIP, Socket, type LookupFunction, type TcpNetConnectOpts } from "node:net";
 import process from "node:process";
 import { formatAddress } from "../../lib/address.ts";
 import { errorCode, ignoreOperational, OperationalError } from "../../lib/error.ts";
@@ -32,7 +32,8 @@ export function connectToAny(
       clearTimeout(deadline);
       clearTimeout(next);
       for (const socket of attempts) if (socket !== result) socket.destroy();
-      if (result instanceof Error) reject(result);
+      // Under Jest, Node's errors are not instances of Error.
+      if (!(result instanceof Socket)) reject(result);
       else resolve(result.removeAllListeners("error").pause());
     };
     const deadline = setTimeout(() => {
