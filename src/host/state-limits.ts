@@ -12,11 +12,11 @@ export const STATE_KINDS = {
     action: "Make the client reuse its transactional.id, lower transactional.id.expiration.ms",
   },
   open_transactions: { share: 0.02, action: "Make the client end its transactions, lower its transaction.timeout.ms" },
-  partitions: { share: 0.25, action: "Delete unused topics, add brokers" },
+  partitions: { share: 0.2, action: "Delete unused topics, add brokers" },
   fetch_sessions: { share: 0.05, action: "Make the client close the consumers that it no longer uses" },
   // Most of their memory is outside the heap.
-  connections: { share: 0.25, action: "Make the client close its connections, lower connections.max.idle.ms" },
-  acls: { share: 0.05, action: "Delete unused ACLs, use prefixed ones" },
+  connections: { share: 0.2, action: "Make the client close its connections, lower connections.max.idle.ms" },
+  acls: { share: 0.03, action: "Delete unused ACLs, use prefixed ones" },
   watches: { share: 0.25, action: "Make the client watch fewer znodes, or use one recursive watch" },
   znodes: { share: 0.4, action: "Delete unused znodes" },
 } as const;

@@ -18,7 +18,6 @@ afterAll(() => project.remove());
 const USE_EVERYTHING = `
 const { spawn } = require("node:child_process");
 const { once } = require("node:events");
-const { readFileSync } = require("node:fs");
 const { startCluster } = require("odradek");
 (async () => {
   for (const options of [{ registry: true, directory: "kept" }, { inProcess: true, secure: true }]) {
@@ -33,8 +32,7 @@ const { startCluster } = require("odradek");
   }
   const up = spawn("odradek", ["up", "--ephemeral", "--nodes", "1", "--json", "--topic", "t"], { stdio: ["pipe", "pipe", 2] });
   const ready = JSON.parse(await once(up.stdout, "data"));
-  const headers = { authorization: "Bearer " + readFileSync(ready.consoleTokenFile, "utf8").trim() };
-  console.log((await fetch(new URL("/api/topics", ready.console), { headers })).status);
+  console.log((await fetch(new URL("/api/topics", ready.console))).status);
   up.stdin.end();
 })();`;
 
