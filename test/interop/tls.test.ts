@@ -10,6 +10,7 @@ import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import { TestAuthority } from "../support/security/certificates.ts";
 import { jvm } from "../support/apache/jvm.ts";
 import { ClusterBroker, type BrokerKind } from "../support/clusters/kafka-cluster.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
 import { eventually, freePort, run, temporaryDirectory, type Finished } from "../support/harness/processes.ts";
 import { startOurZooKeeper, type OurZooKeeper } from "../support/zookeeper/zookeeper-member.ts";
 
@@ -98,7 +99,7 @@ describe.runIf(classPath !== "")("TLS, beside Apache's broker", { timeout: 120_0
       "zookeeper.session.timeout.ms": 18_000,
     };
     return new ClusterBroker(
-      { id, kind, port, directory: directory.path, classPath, settings },
+      { id, kind, port, directory: directory.path, installation: packageRoot, classPath, settings },
       `127.0.0.1:${zookeeper.port}`,
     );
   }
