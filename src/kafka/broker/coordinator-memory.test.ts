@@ -41,7 +41,7 @@ async function fill(add, error) {
 }
 
 test("at the limit, new groups are refused, and stored ones commit, load, and can be listed and deleted", async () => {
-  const cluster = await smallCluster("groups", 50_000);
+  const cluster = await smallCluster("groups", 62_500);
   await cluster.createTopic("u", [1]);
   const names = await fill((name) => commit(cluster, name), "POLICY_VIOLATION");
   expect(logOf(cluster)).toMatch(/near its memory limit.*groups.*clientId: 'test'/);

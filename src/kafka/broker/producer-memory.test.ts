@@ -6,7 +6,7 @@ import { apis } from "../protocol/apis.ts";
 import { errorName } from "../protocol/error-codes.ts";
 import { buildBatch } from "../records/build.ts";
 
-const LIMIT = 80;
+const LIMIT = 100;
 const IDLE_MS = 20_000;
 
 async function start(count = 1, settings = []) {
