@@ -56,16 +56,13 @@ describe.runIf(missing === undefined)("the way to Kafka 4, under load", { timeou
     const site = deployment();
     site.edit((file) => (file.settings = { "inter.broker.protocol.version": "3.9" }));
     const { code, stdout, stderr } = await site.odradek("deploy", "--yes");
-    expect([code, stdout + stderr]).toEqual([
-      2,
-      expect.stringMatching(/never again run Odradek.*--accept-irreversible/s),
-    ]);
+    expect([code, stdout + stderr]).toEqual([2, expect.stringMatching(/never again lower it.*--accept-irreversible/s)]);
     await site.succeed(...CONSENT);
     await site.expectClientProgress();
     const revert = site.edit((file) =>
       Object.assign(file, { engine: "odradek", tarball: undefined, settings: undefined }),
     );
-    await expectRefusal("can't be lowered");
+    await expectRefusal("takes a full stop");
     revert();
   });
 

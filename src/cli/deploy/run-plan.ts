@@ -141,7 +141,10 @@ export function runPlan(
 
 /** Turns the problems that a flag accepts into warnings. */
 function accepting({ acceptDataLoss, allowDowntime }: PlanOptions, checks: readonly CheckResult[]): CheckResult[] {
-  const codes = [acceptDataLoss === true && "only-replica", allowDowntime === true && "skip-downtime"];
+  const codes = [
+    acceptDataLoss === true && "only-replica",
+    ...(allowDowntime === true ? ["skip-downtime", "full-stop"] : []),
+  ];
   return checks.map((check) => ({
     ...check,
     findings: check.findings.map((one) => (codes.includes(one.code) ? warning(one.code, one.message, "") : one)),

@@ -11,7 +11,7 @@ import type { ConfigTable } from "../../lib/config/key.ts";
 import { mergeProperties, placeOf, quoteProperty, type Properties, type Property } from "../../lib/properties.ts";
 import { commandLineKeys, memberKeys } from "../../zookeeper/config/member-keys.ts";
 import { membersOf, type ClusterSpec, type Engine, type Service } from "../cluster-file/spec.ts";
-import { BRIDGE, hasZooKeeper, isOlder, lineOf, SHARED_PROTOCOL, TESTED_LINES } from "../kraft/versions.ts";
+import { hasZooKeeper, isOlder, lineOf, SHARED_PROTOCOL, TESTED_LINES } from "../kraft/versions.ts";
 import { brokerSettings, memberSettings } from "../node-files/settings.ts";
 import { consumerProtocolProblems, type ConsumerProtocolGroups } from "./consumer-protocol.ts";
 import type { TarballFacts } from "./inspect-tarball.ts";
@@ -85,7 +85,6 @@ export function logDirectoryProblems(paths: readonly string[]): EngineProblem[] 
 
 /** `stored` is given when a running cluster changes its engine; only then do mere differences matter. */
 export function engineProblems(spec: ClusterSpec, stored?: StoredSettings, version = SHARED_PROTOCOL): EngineProblem[] {
-  const isRecent = !isOlder(version, BRIDGE);
   const found = new Map<string, EngineProblem>();
   const add = (property: Property, problem: EngineProblem | undefined): void => {
     if (problem === undefined) return;
@@ -95,12 +94,12 @@ export function engineProblems(spec: ClusterSpec, stored?: StoredSettings, versi
   const { engine } = spec;
   const changing = stored !== undefined;
   const judgeBroker = (properties: Properties, file: Properties): void => {
-    const context = { all: mergeProperties(file, properties), jvmOptions: jvmOptions(spec, "kafka"), isRecent };
+    const context = { all: mergeProperties(file, properties), jvmOptions: jvmOptions(spec, "kafka"), version };
     for (const property of properties.values()) {
       const always =
         engine === "apache"
           ? (apacheBrokerSecurity(property, context) ??
-            unusableByApache(property, isRecent) ??
+            unusableByApache(property, version) ??
             newerThanApache(brokerKeys, property, version))
           : odradekSecurity(property, context);
       const difference = changing
@@ -137,7 +136,7 @@ export function engineProblems(spec: ClusterSpec, stored?: StoredSettings, versi
     found.set("ports", warning(`${spec.file}: ports: Apache's engine serves no metrics port: use JMX instead`));
   if (stored === undefined) return problems();
 
-  if (engine === "apache" && !isRecent && stored.hasAddressQuotas === true)
+  if (engine === "apache" && isOlder(version, "2.8") && stored.hasAddressQuotas === true)
     found.set(
       "quotas",
       warning("Apache Kafka 2.7 ignores the quotas of IP addresses (odradek quotas list): use a firewall instead"),
@@ -183,10 +182,10 @@ function storedProperties(origin: string, config: Readonly<Record<string, string
   return new Map(Object.entries(config).map(([key, value]) => [key, { key, value, origin, line: undefined }]));
 }
 
-function unusableByApache({ key, value }: Property, isRecent: boolean): EngineProblem | undefined {
+function unusableByApache({ key, value }: Property, version: string): EngineProblem | undefined {
   if (key.startsWith("odradek.")) return warning("Apache ignores this setting");
-  if (!isRecent && key.startsWith("config.providers.") && value.trim().endsWith(".EnvVarConfigProvider"))
-    return error("Apache Kafka 2.7 lacks this provider and would not start: use FileConfigProvider");
+  if (isOlder(version, "3.5") && key.startsWith("config.providers.") && value.trim().endsWith(".EnvVarConfigProvider"))
+    return error(`Apache Kafka ${lineOf(version)} lacks this provider and would not start: use FileConfigProvider`);
   const namesClass = /^(?:kafka\.metrics|metric)\.reporters$|\.class(?:\.name)?$/.test(key);
   const own = [LEADER_SELECTOR, RACK_AWARE_SELECTOR];
   if (namesClass && splitList(value).some((name) => !own.includes(name) && !/^(?:org\.apache\.)?kafka\./.test(name)))

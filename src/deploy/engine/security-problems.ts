@@ -7,6 +7,7 @@ import { unsupportedSslValue } from "../../kafka/security/tls/supported-values.t
 import { OperationalError } from "../../lib/error.ts";
 import { parseLoginModule } from "../../lib/jaas.ts";
 import type { Properties, Property } from "../../lib/properties.ts";
+import { isOlder, lineOf, SHARED_PROTOCOL } from "../kraft/versions.ts";
 import { listenersOf } from "../node-files/settings.ts";
 import { error, warning, type EngineProblem } from "./problem.ts";
 
@@ -17,8 +18,8 @@ export interface Context {
   readonly all: Properties;
   /** Its KAFKA_OPTS. */
   readonly jvmOptions: string;
-  /** Whether Apache's release is 3.9 or later. */
-  readonly isRecent?: boolean;
+  /** Of Apache's release. */
+  readonly version?: string;
 }
 
 const NETTY_CLIENT = "org.apache.zookeeper.ClientCnxnSocketNetty";
@@ -43,7 +44,7 @@ function scopeOf({ key: written }: Property, all: Properties) {
 
 /** Source: DefaultSslEngineFactory.java, JaasContext.java and ChannelBuilders.java of Kafka 2.7.1. */
 export function apacheBrokerSecurity(property: Property, context: Context): EngineProblem | undefined {
-  const { all, jvmOptions, isRecent = false } = context;
+  const { all, jvmOptions, version = SHARED_PROTOCOL } = context;
   const { key, listeners, isPrefixed, hasTls, hasSasl, beside } = scopeOf(property, all);
   const value = property.value.trim();
   const hasHandler = (name: string): boolean => [...all.keys()].some((other) => other.endsWith(name));
@@ -52,13 +53,13 @@ export function apacheBrokerSecurity(property: Property, context: Context): Engi
       ? undefined
       : error(`Apache needs zookeeper.clientCnxnSocket: ${NETTY_CLIENT} for this: add that line`);
   if (/^zookeeper\.ssl\.\w+store\.location$/.test(key)) return zookeeperStore(property, all);
-  if (!isRecent && hasTls && key === "ssl.client.auth" && isPrefixed && value !== "none" && hasSasl)
+  if (isOlder(version, "2.8") && hasTls && key === "ssl.client.auth" && isPrefixed && value !== "none" && hasSasl)
     return error("Apache Kafka 2.7 asks for no certificate on a SASL_SSL listener: remove the line, or use SSL");
   if (hasTls && /^ssl\.(?:keystore\.(?:location|key)|truststore\.(?:location|certificates))$/.test(key))
-    return kafkaStore(key, value, beside);
+    return kafkaStore(key, value, beside, version);
   if (!hasSasl) return undefined;
-  if (!isRecent && LATER_HANDLERS.includes(value))
-    return error("Apache Kafka 2.7 lacks this class and would not start");
+  if (LATER_HANDLERS.includes(value) && isOlder(version, value.includes(".secured.") ? "3.1" : "3.4"))
+    return error(`Apache Kafka ${lineOf(version)} lacks this class and would not start`);
   if (key === "sasl.oauthbearer.jwks.endpoint.url" && !hasHandler("sasl.server.callback.handler.class"))
     return error(
       "Apache Kafka 2.7 ignores this and would accept unsigned tokens, so that anyone could be any user: " +
@@ -66,7 +67,8 @@ export function apacheBrokerSecurity(property: Property, context: Context): Engi
     );
   if (key === "sasl.oauthbearer.token.endpoint.url" && !hasHandler("sasl.login.callback.handler.class"))
     return error("Apache Kafka 2.7 ignores this and would log in with an unsigned token: use another mechanism");
-  if (!isRecent && key === "sasl.server.max.receive.size") return warning("Apache Kafka 2.7 ignores this setting");
+  if (isOlder(version, "2.8") && key === "sasl.server.max.receive.size")
+    return warning("Apache Kafka 2.7 ignores this setting");
   if (key !== "sasl.enabled.mechanisms" || jvmOptions.includes("-Djava.security.auth.login.config=")) return undefined;
   const missing = listeners
     .filter(({ securityProtocol }) => usesSasl(securityProtocol))
@@ -77,7 +79,7 @@ export function apacheBrokerSecurity(property: Property, context: Context): Engi
   return missing === undefined ? undefined : error(`Apache needs a login module for each mechanism: add ${missing}`);
 }
 
-function kafkaStore(key: string, value: string, beside: (key: string) => string | undefined) {
+function kafkaStore(key: string, value: string, beside: (key: string) => string | undefined, version: string) {
   const store = key.replace(/\.\w+$/, "");
   const isFile = key.endsWith(".location");
   if (beside(`${store}.type`) !== "PEM")
@@ -87,8 +89,10 @@ function kafkaStore(key: string, value: string, beside: (key: string) => string 
         ? error(`Apache needs ${store}.password, or ${store}.type if this is a PEM file`)
         : undefined;
   if (beside(`${store}.password`) !== undefined) return error(`Apache refuses ${store}.password with PEM: remove it`);
-  return store === "ssl.keystore" && isFile && beside("ssl.key.password") === undefined
-    ? error("Apache Kafka 2.7 reads only an encrypted key from a PEM file: encrypt it, and set ssl.key.password")
+  return store === "ssl.keystore" && isFile && beside("ssl.key.password") === undefined && isOlder(version, "3.3")
+    ? error(
+        `Apache Kafka ${lineOf(version)} reads only an encrypted key from a PEM file: encrypt it, and set ssl.key.password`,
+      )
     : undefined;
 }
 

@@ -121,7 +121,7 @@ describe("the way to Kafka 4", () => {
     expect(asked).toEqual([
       undefined,
       undefined,
-      "never again run Odradek",
+      "never again lower it",
       "never again use ZooKeeper",
       undefined,
       "never again run an",
@@ -129,14 +129,16 @@ describe("the way to Kafka 4", () => {
   });
 
   test.each<[StageName, StageName | Wish, RegExp]>([
-    ["odradek", "raised", /^stage-skipped.*"engine: apache" and "tarball: kafka_2.13-3.9.2.tgz"/],
+    ["odradek", "raised", /^full-stop.*first deploy with inter.broker.protocol.version 2.7/],
+    ["odradek", "migrated", /^stage-skipped.*"engine: apache" and "tarball: kafka_2.13-3.9.2.tgz"/],
     ["odradek", "final", /^stage-skipped.*"engine: apache"/],
     ["swapped", "migrated", /^stage-skipped.*protocol.version: "3.9"/],
     ["raised", "upgraded", /^stage-skipped.*"kraft: true"/],
     ["raised", apache("4.4.0"), /^stage-skipped.*has no ZooKeeper.*"kraft: true"/],
     ["raised", apache("3.9.2", "kraft: true", `${THREE} 4=d`), /^migration-and-change.*hosts/],
     ["migrated", "final", /^stage-skipped.*tarball of 4.4/],
-    ["raised", "odradek", /^no-way-back/],
+    ["raised", "odradek", /^full-stop/],
+    ["migrated", "odradek", /^no-way-back/],
     ["raised", "swapped", /^no-way-back/],
     ["migrated", "raised", /^no-way-back/],
     ["final", "migrated", /^no-way-back.*4\.4/],

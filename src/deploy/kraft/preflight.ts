@@ -1,6 +1,7 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
 import { counted, someOf } from "../../lib/wording.ts";
 import { CONTROLLER, controllersOf, type ClusterSpec } from "../cluster-file/spec.ts";
+import { checkFullStop, needsFullStop } from "../engine/full-stop.ts";
 import { unitPath } from "../layout.ts";
 import { differingIds, ensembleOf } from "../plan/ensemble.ts";
 import { isSameRelease } from "../plan/planned-server.ts";
@@ -8,7 +9,7 @@ import { engineFindings } from "../preflight/release.ts";
 import { on } from "../preflight/servers.ts";
 import { quorumIn, type Release, type Survey } from "../survey/facts.ts";
 import { firstDirectoryId } from "./format.ts";
-import { controllerOwner, progressOf, settingOf, type Progress } from "./progress.ts";
+import { controllerOwner, progressOf, protocolIn, settingOf, type Progress } from "./progress.ts";
 import { removedSettings } from "./removed-settings.ts";
 import { BOOTSTRAP, controllerId, PROTOCOL, withMembers } from "./settings.ts";
 import { raisedVersion } from "./stages.ts";
@@ -38,7 +39,8 @@ interface Subject {
 /** `hasOtherStages`: whether the cluster's secrets are being replaced. */
 export function checkUpgrade(spec: ClusterSpec, survey: Survey, release: Release, hasOtherStages: boolean): Finding[] {
   const subject = { spec, survey, release, progress: progressOf(spec, survey) };
-  const order = spec.kraft === undefined ? checkZooKeeperMode(subject) : checkKraftMode(subject, hasOtherStages);
+  const order =
+    spec.kraft === undefined ? checkZooKeeperMode(subject, hasOtherStages) : checkKraftMode(subject, hasOtherStages);
   if (order.length > 0 || release.engine !== "apache") return order;
   const entersFour = !hasZooKeeper(release.version) && runsOlder(subject.progress, "4.0");
   const stored = entersFour ? survey.kraft?.stored : undefined;
@@ -65,10 +67,10 @@ const FOUR_WARNINGS = [
 /** What the plan will do that can never be undone. Preflight must have found no problem. */
 export function pointOfNoReturn(spec: ClusterSpec, survey: Survey): string | undefined {
   const progress = progressOf(spec, survey);
-  if (progress.brokers.length === 0) return undefined;
+  if (progress.brokers.length === 0 || needsFullStop(spec, survey)) return undefined;
   if (spec.kraft === undefined)
     return isOlder(progress.protocol, protocolIn(spec))
-      ? `This raises ${PROTOCOL} to ${protocolIn(spec)}. The brokers then store what older ones can't read, so the cluster can never again run Odradek, or an Apache Kafka before ${protocolIn(spec)}.`
+      ? `This raises ${PROTOCOL} to ${protocolIn(spec)}. Apache Kafka can never again lower it, or go back to a release before ${protocolIn(spec)}. The way back to Odradek then takes a full stop.`
       : undefined;
   if (progress.migration !== undefined)
     return "This moves the cluster's metadata to KRaft and removes ZooKeeper. Once the brokers have begun to restart, deploy only goes forward. The cluster can never again use ZooKeeper, whose data stays on the servers but is out of date.";
@@ -77,10 +79,6 @@ export function pointOfNoReturn(spec: ClusterSpec, survey: Survey): string | und
     version &&
     `This raises metadata.version to ${version}. The cluster can never again run an Apache Kafka before ${version}.`
   );
-}
-
-function protocolIn({ nodes }: ClusterSpec): string {
-  return lineOf(nodes[0]?.settings.get(PROTOCOL)?.value ?? SHARED_PROTOCOL);
 }
 
 /** A cluster whose programs `destroy` has removed gets the new ones all at once. */
@@ -110,25 +108,27 @@ const skipped = (subject: Subject, message: string): Finding[] => [
 ];
 const noWayBack = (message: string, fix: string): Finding[] => [problem("no-way-back", message, fix)];
 
-function checkZooKeeperMode(subject: Subject): Finding[] {
+function checkZooKeeperMode(subject: Subject, hasOtherStages: boolean): Finding[] {
   const { spec, survey, release, progress } = subject;
   const wanted = protocolIn(spec);
   const version = release.engine === "apache" ? release.version : SHARED_PROTOCOL;
   if (progress.usesQuorum)
     return noWayBack(
       `The cluster ${progress.migration === undefined ? "uses" : "is moving to"} KRaft, and can't go back to ZooKeeper or to Odradek.`,
-      `Keep "engine: apache", its tarball and "kraft: true" in ${spec.file}.`,
+      `Keep "engine: apache", its tarball and "kraft: true" in ${spec.file}.` +
+        (progress.migration === undefined ? "" : " Or first revert the migration, as Apache's manual describes."),
     );
   if (!hasZooKeeper(version))
     return progress.brokers.length === 0
       ? [problem("stage-skipped", `Apache Kafka ${version} has no ZooKeeper.`, `Add "kraft: true" to ${spec.file}.`)]
       : skipped(subject, `Apache Kafka ${version} has no ZooKeeper, which this cluster uses.`);
   if (
+    release.engine === "apache" &&
     isOlder(SHARED_PROTOCOL, progress.protocol) &&
     (isOlder(wanted, progress.protocol) || isOlder(version, progress.protocol))
   )
     return noWayBack(
-      `The brokers use ${PROTOCOL} ${progress.protocol}, which can't be lowered. Odradek and Apache Kafka before ${progress.protocol} can't read their data.`,
+      `The brokers use ${PROTOCOL} ${progress.protocol}, which can't be lowered under Apache Kafka.`,
       `Keep "engine: apache", a tarball of ${progress.protocol} or later, and '${PROTOCOL}: "${progress.protocol}"' under settings in ${spec.file}.`,
     );
   if (isOlder(version, wanted))
@@ -139,13 +139,16 @@ function checkZooKeeperMode(subject: Subject): Finding[] {
         `First deploy "tarball: ${BRIDGE_TARBALL}" without that line.`,
       ),
     ];
-  if (isOlder(SHARED_PROTOCOL, wanted) && runsOlder(progress, wanted))
+  const isFullStop = needsFullStop(spec, survey);
+  if (!isFullStop && isOlder(SHARED_PROTOCOL, wanted) && runsOlder(progress, wanted))
     return skipped(subject, `Not every broker runs Apache Kafka ${wanted} yet, so ${PROTOCOL} can't be raised to it.`);
-  return survey.servers
+  const abandoned = survey.servers
     .filter(({ facts }) => facts?.units[CONTROLLER].isLoaded)
     .flatMap(({ place }) =>
       on(place, [abandonedController(spec, `it has a KRaft controller, but ${spec.file} lacks "kraft: true".`)]),
     );
+  if (!isFullStop) return abandoned;
+  return [...abandoned, ...checkFullStop(spec, survey, release, hasOtherStages || isBeingSecured(spec))];
 }
 
 function abandonedController({ paths }: ClusterSpec, message: string): Finding {

@@ -34,6 +34,11 @@ export function settingOf(spec: ClusterSpec, facts: ServerFacts, service: Servic
   return valuesIn(facts, settingsPath(spec, service))(key);
 }
 
+/** The protocol that the cluster file asks for. */
+export function protocolIn({ nodes }: ClusterSpec): string {
+  return lineOf(nodes[0]?.settings.get(PROTOCOL)?.value ?? SHARED_PROTOCOL);
+}
+
 export function controllerOwner({ paths }: ClusterSpec, facts: ServerFacts | undefined): ServerDirectory["owner"] {
   return facts?.directories.find(({ path }) => path === paths.controllerData)?.owner;
 }

@@ -6,7 +6,7 @@ export const SHARED_PROTOCOL = "2.7";
 export const BRIDGE = "3.9";
 export const BRIDGE_TARBALL = "kafka_2.13-3.9.2.tgz";
 export const NEWEST_TARBALL = "kafka_2.13-4.4.0.tgz";
-export const TESTED_LINES: readonly string[] = [SHARED_PROTOCOL, BRIDGE, "4.4"];
+export const TESTED_LINES: readonly string[] = [SHARED_PROTOCOL, "2.8", BRIDGE, "4.4"];
 
 /** The highest level of metadata.version in each line. Source: MetadataVersion.java of Kafka 4.4.0. */
 const LEVELS = { "3.9": 21, "4.0": 25, "4.1": 27, "4.2": 29, "4.3": 30, "4.4": 33 } as const;

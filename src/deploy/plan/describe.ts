@@ -61,6 +61,10 @@ export function stepTitle(step: Step): string | undefined {
   switch (step.kind) {
     case "stage":
       return `Upload the tarball to ${step.places.map(placeText).join(", ")}`;
+    case "stop":
+      return `Stop ${step.service} on ${step.places.map(placeText).join(", ")}`;
+    case "store-topic-ids":
+      return "Store the ids of the topics that were created under Odradek";
     case "start":
       return step.updates.every(({ start }) => start.length === 0) ? "Enable units" : "Start";
     case "roll":
@@ -161,7 +165,8 @@ export function planJson(steps: readonly Step[]): object[] {
     const { kind } = step;
     if (kind === "record") return [];
     if (kind === "begin") return step.stage.title === undefined ? [] : [{ kind, title: step.stage.title }];
-    if (kind === "check" || kind === "protect") return [{ kind }];
+    if (kind === "check" || kind === "protect" || kind === "store-topic-ids") return [{ kind }];
+    if (kind === "stop") return [{ kind, service: step.service, nodes: step.places.map(placeJson) }];
     if (kind === "quorum") return [{ kind, action: step.action.name, title: stepTitle(step) }];
     if (kind === "replicate" || kind === "abandon") return [step];
     if (kind === "drain") return [{ kind, brokers: step.brokers }];

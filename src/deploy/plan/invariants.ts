@@ -43,6 +43,7 @@ export class Invariants {
     for (const member of ("gate" in step ? step.gate?.members : undefined) ?? [])
       this.#serverAt(member).running.add("zookeeper");
     if (step.kind === "drain") for (const id of step.brokers) this.#drained.add(id);
+    if (step.kind === "stop") for (const place of step.places) this.#serverAt(place).running.delete(step.service);
     if (step.kind === "retire") this.#retire(step, members, voters);
     if (step.kind === "start" || step.kind === "roll")
       for (const update of step.updates) this.#update(update, step.kind === "roll");

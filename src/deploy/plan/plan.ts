@@ -1,4 +1,5 @@
 import { CONTROLLER, membersOf, type MemberSpec, type Service } from "../cluster-file/spec.ts";
+import { stopForProtocol } from "../engine/full-stop.ts";
 import { SERVICES } from "../layout.ts";
 import { commonView, hasData, isSameNode, type Survey } from "../survey/facts.ts";
 import { redirectBrokers, SeatChange } from "./change-seat.ts";
@@ -17,6 +18,7 @@ import { updatesOf, type Step } from "./steps.ts";
  */
 export function planDeploy(target: Target, survey: Survey): Step[] {
   const draft = new Draft({ ...target, ...target.stages?.[0] }, survey);
+  stopForProtocol(draft);
   retireStrays(draft);
   regainQuorum(draft);
   startMembersWithData(draft);

@@ -96,6 +96,10 @@ export type Step =
         readonly access: Access | undefined;
       };
     }
+  /** Begins an outage: the service stops on all of these at once, until a later step starts it. */
+  | { readonly kind: "stop"; readonly service: Service; readonly places: readonly Place[] }
+  /** Writes the topic ids that Odradek derives into the topics' znodes, where Apache Kafka looks for them. */
+  | { readonly kind: "store-topic-ids" }
   /** In parallel, because nothing that serves is stopped. */
   | { readonly kind: "start"; readonly updates: readonly Update[] }
   /** One at a time. Which node is last is decided again before each. */

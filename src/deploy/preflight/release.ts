@@ -2,6 +2,7 @@ import { problem, warning, type Finding } from "../../admin/finding.ts";
 import { sizeText } from "../../lib/wording.ts";
 import { architectureOfMachine, isOlder, type Architecture } from "../bare-server.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
+import { leftBehind } from "../engine/left-behind.ts";
 import type { EngineProblem } from "../engine/problem.ts";
 import { javaProblems, logDirectoryProblems } from "../engine/problems.ts";
 import { releaseText } from "../plan/describe.ts";
@@ -24,7 +25,7 @@ export function engineFindings(problems: readonly EngineProblem[]): Finding[] {
 }
 
 /** Whether the release can be installed and run on this server. */
-export function checkRelease(spec: ClusterSpec, offer: Offer, { facts }: Server): Finding[] {
+export function checkRelease(spec: ClusterSpec, offer: Offer, { node, facts }: Server): Finding[] {
   const { release, architecture, unpackedBytes } = offer;
   const { release: installed, machine, directories } = facts;
   const findings = spec.engine === "apache" ? engineFindings(javaProblems(facts.java, release.version)) : [];
@@ -78,6 +79,8 @@ export function checkRelease(spec: ClusterSpec, offer: Offer, { facts }: Server)
     );
   if (spec.engine === "apache" && installed?.engine === "odradek")
     findings.push(...engineFindings(logDirectoryProblems(directories.flatMap(({ unsettled }) => unsettled))));
+  if (spec.engine === "odradek" && installed?.engine === "apache")
+    findings.push(...engineFindings(leftBehind(spec, node, facts)));
   return findings;
 }
 

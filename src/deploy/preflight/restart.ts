@@ -1,5 +1,6 @@
 import { problem, type Finding } from "../../admin/finding.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
+import { checkHalfSwapped } from "../engine/full-stop.ts";
 import { hasZnodes, isServing, type Survey } from "../survey/facts.ts";
 import { checkOnlyCopies } from "./replicas.ts";
 import { on } from "./servers.ts";
@@ -17,5 +18,9 @@ export function checkRestart(spec: ClusterSpec, survey: Survey, ids: readonly nu
     "its ZooKeeper member has no data, and there is no quorum, so it could outvote a member that has the data.",
     "Run odradek deploy, which starts the members in a safe order.",
   );
-  return [...empty.flatMap(({ place }) => on(place, [finding])), ...checkOnlyCopies(spec, survey, ids)];
+  return [
+    ...empty.flatMap(({ place }) => on(place, [finding])),
+    ...checkOnlyCopies(spec, survey, ids),
+    ...checkHalfSwapped(spec, survey),
+  ];
 }

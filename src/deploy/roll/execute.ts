@@ -3,6 +3,7 @@ import { sleep } from "../../host/wait.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, ignoreOperational, OperationalError, toError } from "../../lib/error.ts";
 import { joined, multiline, type Printable } from "../../lib/printable.ts";
+import { keepTopicIds } from "../engine/topic-ids.ts";
 import { attemptAction } from "../kraft/actions.ts";
 import { SERVICES, STEP_SECONDS_MAX } from "../layout.ts";
 import { actionText, stageHeading, stepTitle } from "../plan/describe.ts";
@@ -20,6 +21,7 @@ import { journalSince, serverTime } from "./journal.ts";
 import {
   confirmScript,
   dismissScript,
+  haltScript,
   recordScript,
   registryScript,
   registryUnitScript,
@@ -46,6 +48,10 @@ const UPLOAD_MS_MAX = 3_600_000;
 /** Apache's broker exits once or twice while it waits for ZooKeeper, or for its old session to expire. */
 const RESTARTS_MAX = 3;
 
+const AFTER_FULL_STOP =
+  "Servers that were stopped and still have the former engine stay stopped. Run the command again to go on, or with " +
+  "the former engine in the cluster file to go back. If no server has changed, odradek restart starts them as they were.";
+
 /** Carries out a plan. Throws ERR_DEPLOY at the first step that fails. */
 export class Executor {
   #site: Site;
@@ -61,7 +67,10 @@ export class Executor {
     for (const step of steps) {
       for (const line of stageHeading(step)) this.#options.say(line);
       if (titled.includes(step)) this.#options.say(`[${titled.indexOf(step) + 1}/${titled.length}] ${stepTitle(step)}`);
-      await this.#step(step);
+      await this.#step(step).catch((error: unknown) => {
+        const isOutage = steps.slice(0, steps.indexOf(step) + 1).some(({ kind }) => kind === "stop");
+        throw isOutage && error instanceof OperationalError ? deployError([error.text, AFTER_FULL_STOP]) : error;
+      });
     }
   }
 
@@ -79,6 +88,10 @@ export class Executor {
       case "begin":
         this.#site = { ...this.#site, spec: step.stage.spec, access: step.stage.access };
         return undefined;
+      case "stop":
+        return all(step.places.map((place) => this.#change(place, "stopping", haltScript(spec, step.service))));
+      case "store-topic-ids":
+        return this.#options.say(`      ${await keepTopicIds(this.#site)}`);
       case "start":
         return all(step.updates.map((update) => this.#update(update)));
       case "roll":

@@ -78,6 +78,8 @@ export interface ServerFacts {
   readonly roster: readonly Place[];
   /** Whether its member has started, but has never been in a quorum. */
   readonly isUnsynced?: boolean;
+  /** The name of its member's last snapshot. */
+  readonly newestSnapshot?: string | undefined;
   /** By path. */
   readonly files: ReadonlyMap<string, Buffer>;
   /** What root can't use without trusting the services' user: a sentence on each path, and one on what to do. */

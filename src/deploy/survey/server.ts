@@ -118,6 +118,7 @@ export async function surveyServer(
         say staged read_file ${`${staged}/${RELEASE_FILE}`} ${FILE_BYTES_MAX}
         say undo inside ${undo} ls
         say epoch read_file ${`${spec.paths.zookeeperData}/version-2/currentEpoch`} ${FILE_BYTES_MAX}
+        say snapshot inside ${`${spec.paths.zookeeperData}/version-2`} sh -c 'ls -t | grep -m 1 ^snapshot'
         say transactions inside ${`${spec.paths.zookeeperLog}/version-2`} find . -name 'log.*' -print -quit
         say registry read_file ${REGISTRY_UNIT_PATH} ${FILE_BYTES_MAX}
         registry_up() { systemctl is-enabled ${REGISTRY_UNIT} && systemctl is-active ${REGISTRY_UNIT}; }
@@ -172,6 +173,7 @@ export async function surveyServer(
     staged: text("staged")?.split(" ")[2],
     unfinished: undone && { toRestart: SERVICES.filter((service) => undone.includes(`restart-${service}`)) },
     isUnsynced: text("epoch") === "0" && text("transactions") === "",
+    newestSnapshot: text("snapshot"),
     roster: rosterOf(text("roster") ?? ""),
     files,
     unsafePaths: text("unsafe")?.match(/.+/g) ?? [],

@@ -1,5 +1,9 @@
 import { createHash } from "node:crypto";
-import type { TopicZnode } from "./topic.ts";
+import { must } from "../../lib/assert.ts";
+import { decodeClusterId } from "./cluster.ts";
+import { paths } from "./paths.ts";
+import { expectCode, getData, listChildren, sendAfterSync, sendAll, setData, ZkCode, type Step } from "./requests.ts";
+import { decodeTopic, encodeTopic, type TopicZnode } from "./topic.ts";
 
 const reserved: readonly string[] = ["AAAAAAAAAAAAAAAAAAAAAA", "AAAAAAAAAAAAAAAAAAAAAQ"];
 
@@ -22,4 +26,27 @@ export function topicId(clusterId: string, topic: string, topicCzxid: number, re
     const id = bytes.toString("base64url");
     if (!id.startsWith("-")) return id;
   }
+}
+
+/**
+ * Writes each derived id into its topic's znode, and returns how many that were. A controller of 2.8 or later would give
+ * such a topic a random id. Source: KafkaController.processTopicIds at 2.8.2.
+ */
+export function* storeTopicIds(): Step<number> {
+  const read = getData(paths.clusterId);
+  const clusterId = decodeClusterId(expectCode(read, must((yield* sendAfterSync([read]))[0], "reply")).data);
+  const topics = yield* listChildren(paths.topics);
+  const found = yield* sendAll(topics.map((topic) => getData(paths.topic(topic))));
+  const writes = topics.flatMap((topic, index) => {
+    const path = paths.topic(topic);
+    const { data, stat } = expectCode(getData(path), must(found[index], "reply"), ZkCode.NO_NODE);
+    if (stat === undefined) return [];
+    const { partitions, rest } = decodeTopic(topic, data);
+    if (rest["topic_id"] !== undefined) return [];
+    const id = topicId(clusterId, topic, stat.czxid, rest);
+    return setData(path, encodeTopic({ partitions, rest: { ...rest, version: 3, topic_id: id } }), stat.version);
+  });
+  const replies = yield* sendAll(writes);
+  for (const [index, write] of writes.entries()) expectCode(write, must(replies[index], "reply"));
+  return writes.length;
 }

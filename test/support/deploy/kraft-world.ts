@@ -23,7 +23,7 @@ interface Server {
   readonly data: Map<Service, string>;
 }
 
-/** Servers that carry plans out, and fail where Apache Kafka would: in a migration, and in a change of voters. */
+/** Servers that carry plans out, and fail where Apache Kafka would: in a swap, a migration, and a change of voters. */
 export class KraftWorld {
   readonly servers = new Map<string, Server>();
   readonly dead = new Set<string>();
@@ -70,6 +70,12 @@ export class KraftWorld {
     if (step.kind === "record") for (const node of this.#spec.nodes) this.#server(node).roster = step.roster;
     if ("gate" in step) this.#pass(step.gate);
     if (step.kind === "quorum") this.#act(step.action);
+    if (step.kind === "stop")
+      for (const place of step.places) {
+        this.#server(place).running.delete(step.service);
+        this.done.push(`${place.address}: stop ${step.service}`);
+      }
+    if (step.kind === "store-topic-ids") this.done.push(step.kind);
     if (step.kind !== "retire") return;
     const server = this.#server(step.place);
     for (const service of step.services) {
@@ -92,6 +98,8 @@ export class KraftWorld {
       server.data.set(service, server.data.get(service) ?? "");
     }
     const brokers = this.#where("kafka", "");
+    const hasLater = ["2.8", "3."].some((line) => this.#where("kafka", `protocol.version=${line}`).length > 0);
+    assert(!hasLater || brokers.every((one) => one.release?.engine === "apache"), "Odradek meets a later protocol");
     if (this.has(place.address, "kafka", "process.roles")) {
       assert(this.isCopied || this.#where("zookeeper", "").length === 0, "a KRaft broker before the copy");
       this.registered.add(place.id);

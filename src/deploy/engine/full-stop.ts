@@ -1,0 +1,114 @@
+import { problem, warning, type Finding } from "../../admin/finding.ts";
+import { someOf } from "../../lib/wording.ts";
+import { membersOf, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
+import { progressOf, protocolIn } from "../kraft/progress.ts";
+import { PROTOCOL } from "../kraft/settings.ts";
+import { isLaterProtocol, SHARED_PROTOCOL } from "../kraft/versions.ts";
+import type { Draft } from "../plan/draft.ts";
+import { differingIds, ensembleOf, leavers } from "../plan/ensemble.ts";
+import { isSameRelease, serverOf } from "../plan/planned-server.ts";
+import { placeText, type Place } from "../remote/fleet.ts";
+import { isServing, isStarted, skippedIds, type Release, type Survey } from "../survey/facts.ts";
+
+/**
+ * Odradek can't share a cluster with Apache's brokers that speak a protocol above 2.7, but each reads the other's data.
+ * So a swap between the two, either way, stops all servers first. They then start as after a power failure.
+ */
+
+export function needsFullStop(spec: ClusterSpec, survey: Survey): boolean {
+  const { brokers, protocol, usesQuorum } = progressOf(spec, survey);
+  if (spec.kraft !== undefined || usesQuorum) return false;
+  if (spec.engine === "odradek") return isLaterProtocol(protocol);
+  return isLaterProtocol(protocolIn(spec)) && brokers.some(({ facts }) => facts.release?.engine === "odradek");
+}
+
+/** Where the service must stop. A server that an earlier run has swapped goes on. */
+function toStop(spec: ClusterSpec, survey: Survey, release: Release, service: Service): Place[] {
+  const unswapped = progressOf(spec, survey)
+    .brokers.filter(({ protocol }) => isLaterProtocol(protocol) !== isLaterProtocol(protocolIn(spec)))
+    .map(({ place }) => place.id);
+  return survey.servers
+    .filter(({ facts }) => facts !== undefined && isStarted(facts.units[service]))
+    .filter(({ place, facts }) => unswapped.includes(place.id) || !isSameRelease(facts?.release, release))
+    .map(({ place: { id, address, sshHost } }) => ({ id, address, sshHost }));
+}
+
+/** The first phase of a plan. The members stop last, because a broker needs them to shut down cleanly. */
+export function stopForProtocol(draft: Draft): void {
+  const { spec, survey, listed } = draft;
+  if (!needsFullStop(spec, survey)) return;
+  const stop = (service: Service): void => {
+    const places = toStop(spec, survey, draft.target.release, service);
+    if (places.length > 0) draft.push({ kind: "stop", service, places });
+    for (const { id } of places) serverOf(listed, id).running.delete(service);
+  };
+  // The way back has no such gate, since it may be the cure.
+  const isUntouched = listed.every(({ release, running }) => release?.engine === "apache" && running.has("kafka"));
+  if (isUntouched) draft.push({ kind: "check", gate: draft.whole() });
+  stop("kafka");
+  if (spec.engine === "apache" && hasQuorum(survey)) draft.push({ kind: "store-topic-ids" });
+  stop("zookeeper");
+}
+
+function hasQuorum({ servers, cluster }: Survey): boolean {
+  return servers.some(({ place }) => isServing(cluster, place));
+}
+
+/** For a deploy that `needsFullStop`. */
+export function checkFullStop(
+  spec: ClusterSpec,
+  survey: Survey,
+  release: Release,
+  changesSecurity: boolean,
+): Finding[] {
+  const isAdoption = spec.engine === "odradek";
+  const protocol = isAdoption ? progressOf(spec, survey).protocol : protocolIn(spec);
+  const cause = `Odradek can't share a cluster with Apache's brokers at ${PROTOCOL} ${protocol}`;
+  const skipped = skippedIds(survey);
+  if (skipped.length > 0)
+    return [
+      problem("skip-stages", `${cause}, so the swap needs every node.`, `Bring node ${someOf(skipped)} back first.`),
+    ];
+  const others = Object.entries({
+    hosts: leavers(survey).length > 0 || differingIds(ensembleOf(spec, survey).members, membersOf(spec)).length > 0,
+    "security or secrets": changesSecurity,
+  }).flatMap(([what, differs]) => (differs ? what : []));
+  if (others.length > 0)
+    return [
+      problem(
+        "full-stop-and-change",
+        `${cause}. That swap is a deploy of its own, and this one would also change the ${others.join(" and the ")}.`,
+        `Undo that in ${spec.file} until the swap is done. Close an open plaintext port, and finish a rotation of secrets.`,
+      ),
+    ];
+  const stopped = (["kafka", "zookeeper"] as const).flatMap((service) => toStop(spec, survey, release, service));
+  const rolling = ` For a swap without an outage, first deploy with ${PROTOCOL} ${SHARED_PROTOCOL}, and then raise it.`;
+  const outage = problem(
+    "full-stop",
+    `${cause}, so the swap takes a full stop. Clients get no service until it ends.`,
+    `Add --allow-downtime to stop the brokers and the ZooKeeper members, and start ${isAdoption ? "Odradek" : "Apache Kafka"} ` +
+      `on the same data. With --plan, that only shows the steps.${isAdoption ? "" : rolling}`,
+  );
+  const newIds = warning(
+    "new-topic-ids",
+    "ZooKeeper has no quorum, so the topics that were created under Odradek will get new ids.",
+    'To keep their ids, first run "systemctl start zookeeper" on the servers.',
+  );
+  return [...(stopped.length > 0 ? [outage] : []), ...(isAdoption || hasQuorum(survey) ? [] : [newIds])];
+}
+
+/** For a restart, which would start both kinds of broker. */
+export function checkHalfSwapped(spec: ClusterSpec, survey: Survey): Finding[] {
+  const { brokers } = progressOf(spec, survey);
+  const later = brokers.filter(
+    ({ facts, protocol }) => facts.release?.engine === "apache" && isLaterProtocol(protocol),
+  );
+  if (later.length === 0 || !brokers.some(({ facts }) => facts.release?.engine === "odradek")) return [];
+  return [
+    problem(
+      "half-swapped",
+      `Apache Kafka with ${PROTOCOL} ${later[0]?.protocol} is on ${someOf(later.map(({ place }) => placeText(place)))}, and Odradek on the others. They can't share a cluster.`,
+      "Run odradek deploy --allow-downtime, which gives all servers the engine in the cluster file.",
+    ),
+  ];
+}
