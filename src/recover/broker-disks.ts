@@ -13,6 +13,7 @@ import {
   LEADER_EPOCH_FILE,
   LOG_START_FILE,
   META_PROPERTIES_FILE,
+  isLaterKafkaDirectory,
   parsePartitionDirectory,
   parseSegmentFile,
   RECOVERY_POINT_FILE,
@@ -20,6 +21,7 @@ import {
 } from "../kafka/log/files/names.ts";
 import { decodeSideFile, STATE_FILE, type StoredState } from "../kafka/log/files/side-format.ts";
 import { scanBatches } from "../kafka/log/segments/scan.ts";
+import { readTopicId } from "../kafka/log/files/topic-id-file.ts";
 import { createEntry, isSetAsideDirectory, isWholeLog, listEntries } from "../kafka/log/set-aside/entry.ts";
 import { batchLastOffset, batchLeaderEpoch, isBatchChecksumValid } from "../kafka/records/batch.ts";
 import type { LogEnd } from "../kafka/replication/repair/peer.ts";
@@ -76,7 +78,8 @@ async function readLogs(disk: Disk, path: string): Promise<StoredLog[]> {
   const logs: StoredLog[] = [];
   for (const { name } of (await unlessMissing(disk.readDirectory(path))) ?? []) {
     const directory = `${path}/${name}`;
-    if (isSetAsideDirectory(name) || (await disk.stat(directory))?.kind !== "directory") continue;
+    if (isSetAsideDirectory(name) || isLaterKafkaDirectory(name)) continue;
+    if ((await disk.stat(directory))?.kind !== "directory") continue;
     const { topic, partition, kind } = parsePartitionDirectory(name, path);
     if (kind !== "current") continue;
     const state = decodeSideFile(await readTextFile(disk, `${directory}/${STATE_FILE}`)) as StoredState | undefined;
@@ -86,7 +89,7 @@ async function readLogs(disk: Disk, path: string): Promise<StoredLog[]> {
       ...(await readLogEnd(disk, directory)),
       highWatermark: highWatermarks?.get(name) ?? 0,
       identity: state?.identity,
-      topicId: /^topic_id: ([\w-]{22})$/m.exec(await readTextFile(disk, `${directory}/partition.metadata`))?.[1],
+      topicId: await readTopicId(disk, directory),
       isDamaged: state?.damage !== undefined,
       wasCompacted: cleaned?.has(name) === true,
     });

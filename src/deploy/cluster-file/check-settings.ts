@@ -1,3 +1,4 @@
+import { isLaterApiVersion } from "../../kafka/config/api-version.ts";
 import { isAuthorizerKey } from "../../kafka/config/authorizer-config.ts";
 import { readBrokerConfig } from "../../kafka/config/broker-config.ts";
 import { brokerKeys } from "../../kafka/config/broker-keys.ts";
@@ -13,7 +14,7 @@ import { readMemberConfig } from "../../zookeeper/config/member-config.ts";
 import { memberKeys } from "../../zookeeper/config/member-keys.ts";
 import { isAuthProviderKey } from "../../zookeeper/config/security-keys.ts";
 import { kraftConflict, PROTOCOL, withMembers } from "../kraft/settings.ts";
-import { isLaterProtocol, lineOf, SHARED_PROTOCOL } from "../kraft/versions.ts";
+import { lineOf, SHARED_PROTOCOL } from "../kraft/versions.ts";
 import { brokerSettings, listenersOf, memberSettings } from "../node-files/settings.ts";
 import { acceptsUnsignedTokens, conflictWithSecurity, hidesTopics, listenerProblem } from "./check-security.ts";
 import { membersOf, type ClusterSpec } from "./spec.ts";
@@ -113,7 +114,7 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
       } else if (/\$\{[^}]*:/.test(value) && known !== undefined && known.parse(value) === undefined) {
         // A config provider has the value, on the server.
         kept.delete(key);
-      } else if (spec.engine === "apache" && key.endsWith(".version") && isLaterProtocol(value)) {
+      } else if (spec.engine === "apache" && key.endsWith(".version") && isLaterApiVersion(value)) {
         kept.delete(key);
       } else if (spec.engine === "apache" && known?.effect !== "honoured" && known?.parse(value) !== undefined) {
         kept.delete(key);
@@ -134,7 +135,7 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
 
   const members = membersOf(withMembers(spec));
   const protocols = spec.nodes.map(({ settings }) => settings.get(PROTOCOL));
-  const later = protocols.find((one) => one !== undefined && isLaterProtocol(one.value));
+  const later = protocols.find((one) => one !== undefined && isLaterApiVersion(one.value));
   if (later !== undefined && protocols.some((one) => lineOf(one?.value ?? SHARED_PROTOCOL) !== lineOf(later.value)))
     problems.add(about(later, "all hosts need the same value: set it once, under settings"));
   const advertisers = new Map<string, number>();

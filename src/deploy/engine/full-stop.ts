@@ -1,9 +1,10 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
+import { isLaterApiVersion } from "../../kafka/config/api-version.ts";
 import { someOf } from "../../lib/wording.ts";
 import { membersOf, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
 import { progressOf, protocolIn } from "../kraft/progress.ts";
 import { PROTOCOL } from "../kraft/settings.ts";
-import { isLaterProtocol, SHARED_PROTOCOL } from "../kraft/versions.ts";
+import { SHARED_PROTOCOL } from "../kraft/versions.ts";
 import type { Draft } from "../plan/draft.ts";
 import { differingIds, ensembleOf, leavers } from "../plan/ensemble.ts";
 import { isSameRelease, serverOf } from "../plan/planned-server.ts";
@@ -18,14 +19,14 @@ import { isServing, isStarted, skippedIds, type Release, type Survey } from "../
 export function needsFullStop(spec: ClusterSpec, survey: Survey): boolean {
   const { brokers, protocol, usesQuorum } = progressOf(spec, survey);
   if (spec.kraft !== undefined || usesQuorum) return false;
-  if (spec.engine === "odradek") return isLaterProtocol(protocol);
-  return isLaterProtocol(protocolIn(spec)) && brokers.some(({ facts }) => facts.release?.engine === "odradek");
+  if (spec.engine === "odradek") return isLaterApiVersion(protocol);
+  return isLaterApiVersion(protocolIn(spec)) && brokers.some(({ facts }) => facts.release?.engine === "odradek");
 }
 
 /** Where the service must stop. A server that an earlier run has swapped goes on. */
 function toStop(spec: ClusterSpec, survey: Survey, release: Release, service: Service): Place[] {
   const unswapped = progressOf(spec, survey)
-    .brokers.filter(({ protocol }) => isLaterProtocol(protocol) !== isLaterProtocol(protocolIn(spec)))
+    .brokers.filter(({ protocol }) => isLaterApiVersion(protocol) !== isLaterApiVersion(protocolIn(spec)))
     .map(({ place }) => place.id);
   return survey.servers
     .filter(({ facts }) => facts !== undefined && isStarted(facts.units[service]))
@@ -101,7 +102,7 @@ export function checkFullStop(
 export function checkHalfSwapped(spec: ClusterSpec, survey: Survey): Finding[] {
   const { brokers } = progressOf(spec, survey);
   const later = brokers.filter(
-    ({ facts, protocol }) => facts.release?.engine === "apache" && isLaterProtocol(protocol),
+    ({ facts, protocol }) => facts.release?.engine === "apache" && isLaterApiVersion(protocol),
   );
   if (later.length === 0 || !brokers.some(({ facts }) => facts.release?.engine === "odradek")) return [];
   return [

@@ -1,3 +1,4 @@
+import { isLaterApiVersion } from "../../kafka/config/api-version.ts";
 import { isTopicKey, topicKeys } from "../../kafka/config/topic-config.ts";
 import { refusalOf, type ConfigTable } from "../../lib/config/key.ts";
 import type { Property } from "../../lib/properties.ts";
@@ -31,6 +32,8 @@ export function laterTopicConfig(
     const refusal = isTopicKey(key) && value !== "" ? refusalOf(topicKeys[key], value) : undefined;
     return refusal === undefined ? undefined : error(`Odradek refuses this: ${refusal}`);
   }
+  if (key === "message.format.version" && isLaterApiVersion(value) && isOlder(version, value))
+    return error(`Apache Kafka ${version} would not start with this: odradek topics alter ${topic} --unset ${key}`);
   const ignored = newerThanApache(topicKeys, property, version);
   return (
     ignored &&

@@ -57,6 +57,23 @@ test("names the configs that Apache's release does not have yet", () => {
   expect(messages("3.9.2")).toEqual([]);
 });
 
+test("a topic's message.format.version must be known to Apache's release", () => {
+  const topics = [{ name: "t", replicationFactor: 3, config: { "message.format.version": "3.0-IV1" } }];
+  const spec = parseClusterFile("hosts: [a, b, c]\nengine: apache\ntarball: k.tgz", "c.yaml");
+  expect(engineProblems(spec, { ...NOTHING, topics }, "2.8.2")).toMatchObject([
+    { severity: "error", message: expect.stringContaining("--unset message.format.version") },
+  ]);
+  expect(engineProblems(spec, { ...NOTHING, topics }, "3.0.2")).toEqual([]);
+  expect(problems("odradek", "", { ...NOTHING, topics })).toEqual([]);
+});
+
+test("a release between 2.7 and 3.9 is judged by what it has", () => {
+  const provider = "settings: {config.providers.e.class: org.apache.kafka.common.config.provider.EnvVarConfigProvider}";
+  const spec = parseClusterFile(`${provider}\nhosts: [a, b, c]\nengine: apache\ntarball: k.tgz`, "c.yaml");
+  const stored = { ...NOTHING, hasAddressQuotas: true };
+  expect(["2.7.1", "3.4.1", "3.5.2"].map((version) => engineProblems(spec, stored, version).length)).toEqual([2, 1, 0]);
+});
+
 test("a topic with tiered storage can't move to Odradek", () => {
   const topics = ["true", "false", ""].map((value) => ({
     name: `t${value}`,

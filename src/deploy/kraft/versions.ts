@@ -38,8 +38,3 @@ export function isOlder(a: string, b: string): boolean {
 export function hasZooKeeper(version: string): boolean {
   return isOlder(version, "4.0");
 }
-
-/** A value of inter.broker.protocol.version that only Apache's later releases know. */
-export function isLaterProtocol(value: string): boolean {
-  return /^(?:2\.8|3\.\d)(?:\.\d+|-IV\d)?$/.test(value.trim());
-}

@@ -3,6 +3,7 @@ import { refusalOf, type ConfigKey } from "../../lib/config/key.ts";
 import { repeated } from "../../lib/repeated.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { BrokerConfig } from "./broker-config.ts";
+import { isLaterApiVersion } from "./api-version.ts";
 import { brokerKeys } from "./broker-keys.ts";
 import { groupConfigProblem, groupKeysOf } from "./group-config.ts";
 import { validateDynamic, type BrokerLayers, type DynamicScope } from "./dynamic.ts";
@@ -42,7 +43,9 @@ export function changeTopicConfigs(
   current: ReadonlyMap<string, string>,
   changes: readonly ConfigChange[],
 ): AlterOutcome {
-  return withChanges(current, changes, topicKeys, (settings) => checkTopic(settings, ErrorCode.INVALID_REQUEST));
+  return withChanges(current, changes, topicKeys, (settings) =>
+    checkTopic(settings, ErrorCode.INVALID_REQUEST, current),
+  );
 }
 
 export interface BrokerTarget {
@@ -145,11 +148,17 @@ function without(list: readonly string[], taken: readonly string[]): string[] {
 }
 
 /** `badValue` is the error code for an invalid value, which differs between APIs. */
-function checkTopic(settings: ReadonlyMap<string, string>, badValue: ErrorCode): AlterOutcome {
+function checkTopic(
+  settings: ReadonlyMap<string, string>,
+  badValue: ErrorCode,
+  current?: ReadonlyMap<string, string>,
+): AlterOutcome {
   const unknown = [...settings.keys()].find((name) => !isTopicKey(name));
   if (unknown !== undefined) return refused(ErrorCode.INVALID_CONFIG, `unknown topic config ${unknown}`);
   for (const [name, text] of settings) {
     if (!isTopicKey(name)) continue;
+    // It may stay, but not be set: Apache Kafka 2.7.1 would not start with it.
+    if (name === "message.format.version" && text === current?.get(name) && isLaterApiVersion(text)) continue;
     const key = topicKeys[name];
     if (key.parse(text) === undefined) return refused(badValue, `${name}=${text}: expected ${key.allowed}`);
     const refusal = refusalOf(key, text);

@@ -53,6 +53,11 @@ export function parseApiVersion(text: string): ApiVersion | undefined {
   return versions.findLast((version) => version === key || version.startsWith(`${key}-`));
 }
 
+/** A version that only Apache's releases from 2.8 to 3.9 know. As a message format, each means format 2. */
+export function isLaterApiVersion(text: string): boolean {
+  return /^(?:2\.8|3\.\d)(?:\.\d+|-IV\d)?$/.test(text.trim());
+}
+
 export function compareApiVersions(a: ApiVersion, b: ApiVersion): number {
   return versions.indexOf(a) - versions.indexOf(b);
 }

@@ -13,7 +13,13 @@ import {
   string,
 } from "../../lib/config/key.ts";
 import type { ApiVersion } from "./api-version.ts";
-import { apiVersionCheck, compareApiVersions, latestApiVersion, parseApiVersion } from "./api-version.ts";
+import {
+  apiVersionCheck,
+  compareApiVersions,
+  isLaterApiVersion,
+  latestApiVersion,
+  parseApiVersion,
+} from "./api-version.ts";
 import type { BrokerKey } from "./broker-keys.ts";
 import { NO_SHARE_GROUPS, NO_TIERED_STORAGE, sharedLaterKeys, timestampBound } from "./keys/later.ts";
 import { oneFormat } from "./keys/log.ts";
@@ -264,6 +270,7 @@ export function withOverrides(
   const config = { ...defaults };
   const ignored: string[] = [];
   for (const [name, text] of overrides) {
+    if (name === "message.format.version" && isLaterApiVersion(text)) continue;
     const setting = isTopicKey(name) ? topicKeys[name].parse(text) : undefined;
     if (!isTopicKey(name)) {
       ignored.push(`${name} is not a topic config`);

@@ -25,7 +25,8 @@ export class NewerProtocol {
     this.#condition.holds(() => ({
       message: "This broker can't take part in the cluster",
       reason: "the controller's inter.broker.protocol.version is above 2.7, which is the newest that Odradek speaks",
-      action: "run the other brokers' release of Apache Kafka here; a protocol that was raised can't be lowered again",
+      action:
+        "run the other brokers' release of Apache Kafka here, or stop them all and replace them too (docs/operate/migration.md)",
       fields: { controller: from, request },
     }));
     return true;

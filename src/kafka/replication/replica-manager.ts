@@ -62,6 +62,8 @@ export interface ReplicaManagerOptions {
   isKnown(topic: string, partition: number): boolean;
   /** Called before logs of these topics are opened or created, to load their configs. */
   beforeCreate(topics: readonly string[]): Promise<void>;
+  /** The id that clients see, if `beforeCreate` has found it. */
+  readonly topicIdOf?: (topic: string) => string | undefined;
   /** For those of the topics that ZooKeeper has. */
   identitiesOf(topics: readonly string[]): Promise<ReadonlyMap<string, TopicIdentity>>;
   /**
@@ -285,7 +287,7 @@ export class ReplicaManager {
     if (this.#isClosed) return;
     try {
       const log = await logs.getOrCreate(topic, state.partitionIndex, state.isNew);
-      await logs.assignments.confirm(log, identity);
+      await logs.assignments.confirm(log, identity, this.#options.topicIdOf?.(topic));
       if (vanished) await markOutdated(log, logs.mayBeUnflushed(name));
       // The log directory may have failed since the log was created.
       if (logs.get(topic, state.partitionIndex) === log) {

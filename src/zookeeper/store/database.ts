@@ -481,7 +481,7 @@ export class Database {
     for (const zxid of missing)
       throw new OperationalError(
         "ZK_LOG",
-        `${this.#snapshotDirectory}/snapshot.${toHex(zxid)} is corrupt and cannot be rebuilt from the transaction ` +
+        `${this.#snapshotDirectory}/snapshot.${toHex(zxid)} is corrupt or compressed, and cannot be rebuilt from the transaction ` +
           "log: resync this member from the ensemble",
       );
     this.#host.log.info("Loaded database", {

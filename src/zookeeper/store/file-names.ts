@@ -23,11 +23,24 @@ export function fileName(kind: FileKind, id: Zxid): string {
   return `${kind}.${toHex(id)}`;
 }
 
-/** Lists files by ascending zxid. Ignores other names, such as 3.8's compressed snapshots and temporary files. */
+/** Lists files by ascending zxid. Ignores other names, such as compressed snapshots and temporary files. */
 export async function listFiles(disk: Disk, directory: string, kind: FileKind): Promise<NumberedFile[]> {
+  return numbered(await entriesOf(disk, directory), kind, NAME);
+}
+
+/** ZooKeeper 3.6 and later compress them if snapshot.compression.method is set. Source: SnapStream. */
+export async function listSnapshots(
+  disk: Disk,
+  directory: string,
+): Promise<Record<"plain" | "compressed", NumberedFile[]>> {
+  const entries = await entriesOf(disk, directory);
+  return { plain: numbered(entries, "snapshot", NAME), compressed: numbered(entries, "snapshot", COMPRESSED_NAME) };
+}
+
+function numbered(entries: readonly DirectoryEntry[], kind: FileKind, pattern: RegExp): NumberedFile[] {
   const files: NumberedFile[] = [];
-  for (const { name } of await entriesOf(disk, directory)) {
-    const match = NAME.exec(name);
+  for (const { name } of entries) {
+    const match = pattern.exec(name);
     if (match?.[1] === kind && match[2] !== undefined) files.push({ name, zxid: zxid(Number.parseInt(match[2], 16)) });
   }
   return files.toSorted((a, b) => a.zxid - b.zxid);
@@ -49,6 +62,7 @@ async function entriesOf(disk: Disk, directory: string): Promise<DirectoryEntry[
 
 /** At most 13 hex digits (52 bits), so that the zxid is a safe integer. Longer names are ignored. */
 const NAME = /^(log|snapshot)\.([0-9a-fA-F]{1,13})$/;
+const COMPRESSED_NAME = /^(snapshot)\.([0-9a-fA-F]{1,13})\.(?:gz|snappy)$/;
 
 /** The files that may contain `from` or later transactions, starting with the last one that begins before `from`. */
 export function filesFrom(files: readonly NumberedFile[], from: Zxid): readonly NumberedFile[] {

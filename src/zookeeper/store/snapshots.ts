@@ -8,7 +8,7 @@ import { fileHeader } from "../protocol/transactions.ts";
 import { pathRecord } from "../protocol/records.ts";
 import type { DataTree } from "../tree/tree.ts";
 import { Adler32 } from "./adler32.ts";
-import { fileName, listFiles, type NumberedFile } from "./file-names.ts";
+import { fileName, listSnapshots, type NumberedFile } from "./file-names.ts";
 import { TreeReader, TreeWriter } from "./snapshot-format.ts";
 
 /** Snapshot files: a header, the tree, its checksum and an end marker. Source: FileSnap. */
@@ -34,7 +34,7 @@ const CANDIDATES_MAX = 100;
 export interface LoadedSnapshot {
   readonly tree: DataTree;
   readonly zxid: Zxid;
-  /** Newer snapshots that look complete but could not be read. */
+  /** Newer snapshots that are compressed, or look complete but could not be read. */
   readonly corrupt: readonly Zxid[];
 }
 
@@ -48,7 +48,8 @@ export async function loadNewestSnapshot(
   options: { readonly fieldBytesMax: number; newTree(): DataTree },
 ): Promise<LoadedSnapshot | undefined> {
   const candidates: NumberedFile[] = [];
-  for (const file of (await listFiles(host.disk, directory, "snapshot")).toReversed()) {
+  const { plain, compressed } = await listSnapshots(host.disk, directory);
+  for (const file of plain.toReversed()) {
     if (candidates.length === CANDIDATES_MAX) break;
     if (await isComplete(host.disk, `${directory}/${file.name}`)) candidates.push(file);
     else
@@ -60,13 +61,14 @@ export async function loadNewestSnapshot(
     const path = `${directory}/${name}`;
     const tree = options.newTree();
     const problem = await load(host, path, tree, zxid, options.fieldBytesMax);
-    if (problem === undefined) return { tree, zxid, corrupt: candidates.slice(0, index).map((file) => file.zxid) };
+    const newer = [...candidates.slice(0, index), ...compressed.filter((file) => file.zxid > zxid)];
+    if (problem === undefined) return { tree, zxid, corrupt: newer.map((file) => file.zxid) };
     host.log.error("Snapshot is corrupt; trying an older one", { path, problem });
   }
-  if (candidates.length === 0) return undefined;
+  if (candidates.length === 0 && compressed.length === 0) return undefined;
   throw new OperationalError(
     "ZK_SNAPSHOT",
-    `no readable snapshot in ${directory}: restore the snapshots, ` +
+    `no readable snapshot in ${directory}: ${compressed.length > 0 ? "decompress the newest" : "restore the snapshots"}, ` +
       "or empty this member's data directories so that it resyncs from the ensemble. If no other member has the data, run odradek recover",
   );
 }

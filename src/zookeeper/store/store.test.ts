@@ -277,6 +277,18 @@ describe("a database", () => {
     await expect(settle(open())).rejects.toMatchObject({ code: "ZK_SNAPSHOT" });
   });
 
+  test("takes a compressed snapshot for an unreadable one, which only an unbroken log can replace", async () => {
+    const database = await settle(open());
+    await write(database, 10);
+    await settle(database.close());
+    await settle(put("/data/zk/version-2/snapshot.a.gz", Buffer.of(1)));
+    expect(dump((await settle(open())).tree)).toEqual(dump(workload.tree));
+    await settle(put("/data/zk/version-2/snapshot.100000000.snappy", Buffer.of(1)));
+    await expect(settle(open())).rejects.toThrow("snapshot.100000000 is corrupt or compressed");
+    await settle(node.host.disk.remove("/data/zk/version-2/snapshot.0"));
+    await expect(settle(open())).rejects.toThrow("decompress the newest");
+  });
+
   test("does not fall back past a snapshot that came from a leader", async () => {
     const database = await settle(open());
     await write(database, 10);

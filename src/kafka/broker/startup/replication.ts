@@ -85,6 +85,7 @@ export function createReplication(context: StartupContext, storage: Storage): Re
       // A replica must know its topic's id, because clients may fetch with an id that they got from another broker.
       await Promise.all([topicConfigs.load(zookeeper, created), topicIds.prefetch(created)]);
     },
+    topicIdOf: (topic) => topicIds.cachedIdOf(topic),
     identitiesOf: (topics) => zookeeper.run(readTopicIdentities(topics)),
     onRole: (topic, partition, leaderEpoch) => listeners.get(topic)?.(partition, leaderEpoch),
   });

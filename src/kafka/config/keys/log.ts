@@ -292,7 +292,10 @@ export const replicationKeys = {
   }),
   "inter.broker.protocol.version": string(latestApiVersion, {
     doc: "Protocol version between brokers; 2.7 is always used, and a lower value only limits message.format.version",
-    check: apiVersionCheck,
+    check: {
+      ...apiVersionCheck,
+      allowed: `${apiVersionCheck.allowed}; Odradek replaces Kafka 2.8 to 3.9 in a full stop, without this line (docs/operate/migration.md)`,
+    },
   }),
   "inter.broker.listener.name": string(null, { doc: "Name of the listener that brokers use to reach each other" }),
   "replica.selector.class": string(null, {

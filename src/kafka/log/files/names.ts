@@ -26,6 +26,11 @@ const NAME_SLOTS = 256;
 const CACHED_TOPIC_LENGTH_MAX = 249;
 const recentNames = Array.from<{ topic: string; partition: number; name: string } | undefined>({ length: NAME_SLOTS });
 
+/** Kafka 3 keeps these beside the logs: tiered storage's cache, and replicas that a KRaft controller did not know. */
+export function isLaterKafkaDirectory(name: string): boolean {
+  return name === "remote-log-index-cache" || /^\S+-\d+\.\S+-stray$/.test(name);
+}
+
 /** Throws ERR_LOG_DIRECTORY_NAME if the name is not a partition directory's. No other subdirectories are allowed. */
 export function parsePartitionDirectory(name: string, parent: string): PartitionDirectory {
   // Apache Kafka refuses it too, so accepting it would leave a directory that Apache Kafka cannot take over.
@@ -103,6 +108,8 @@ export function parseSegmentFile(name: string): SegmentFile | undefined {
 }
 
 export const LEADER_EPOCH_FILE = "leader-epoch-checkpoint";
+/** Kafka 2.8 and later keep the topic's id in it. */
+export const TOPIC_ID_FILE = "partition.metadata";
 /** An operator creates it in the partition's directory, to end the wait for replicas that will not come back. */
 export const ACCEPT_LOSS_FILE = "accept-data-loss";
 export const CLEAN_SHUTDOWN_FILE = ".kafka_cleanshutdown";

@@ -5,6 +5,7 @@ import type { Segment } from "../segments/segment.ts";
 import { readTextFile } from "./checkpoint.ts";
 import type { OffsetRange, Suspect } from "./damage.ts";
 import { convertEarlierFiles, EARLIER_FILES } from "./earlier-side-files.ts";
+import { TOPIC_ID_FILE } from "./names.ts";
 import {
   decodeSideFile,
   encodeSideFile,
@@ -14,6 +15,7 @@ import {
   type Manifest,
   type StoredState,
 } from "./side-format.ts";
+import { readTopicId } from "./topic-id-file.ts";
 import type { TopicIdentity } from "./topic-identity.ts";
 
 const NONE: readonly never[] = [];
@@ -27,6 +29,8 @@ export class SideFiles {
   absentStart: OffsetRange | undefined;
   /** The files that loading has ignored because of their version or checksum. */
   readonly unreadable: string[] = [];
+  /** From Apache's TOPIC_ID_FILE. */
+  #topicId: string | undefined;
   readonly #disk: Disk;
   readonly #directory: { readonly path: string };
   readonly #writes = new Slots(1);
@@ -54,6 +58,7 @@ export class SideFiles {
     files.state = ((await decode(STATE_FILE)) as StoredState | undefined) ?? {};
     files.manifest = ((await decode(MANIFEST_FILE)) as Manifest | undefined) ?? NO_MANIFEST;
     files.absentStart = files.state.absentStart;
+    if (has(TOPIC_ID_FILE)) files.#topicId = await readTopicId(disk, directory.path);
     if (!EARLIER_FILES.some(has)) return files;
     const earlier = await convertEarlierFiles(read);
     const { identity, ...rest } = earlier.state;
@@ -86,6 +91,16 @@ export class SideFiles {
     if (Object.keys(this.state).length > 0) return this.update({ identity });
     this.state = { identity };
     this.#write(STATE_FILE, this.state);
+  }
+
+  /** Apache Kafka refuses to serve such a log. One without an id gets its topic's. */
+  hasOtherTopicId(topicId: string): boolean {
+    return this.#topicId !== undefined && this.#topicId !== topicId;
+  }
+
+  async removeTopicId(): Promise<void> {
+    this.#topicId = undefined;
+    await this.#disk.remove(`${this.#directory.path}/${TOPIC_ID_FILE}`);
   }
 
   saveManifest(all: readonly Segment[], isFinal = false): void {

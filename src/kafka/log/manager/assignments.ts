@@ -22,8 +22,10 @@ export class Assignments {
   }
 
   /** Records that the log belongs to this topic. Retention and compaction may then change it. */
-  async confirm(log: PartitionLog, identity: TopicIdentity | undefined): Promise<void> {
+  async confirm(log: PartitionLog, identity: TopicIdentity | undefined, topicId?: string): Promise<void> {
     this.#store.unconfirmed.delete(log.name);
+    if (topicId !== undefined && log.sideFiles.hasOtherTopicId(topicId))
+      await log.guarded(() => log.sideFiles.removeTopicId());
     if (identity === undefined || isSameTopic(log.sideFiles.state.identity, identity)) return;
     await log.guarded(() => log.sideFiles.setIdentity(identity));
   }

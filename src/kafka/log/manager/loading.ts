@@ -2,7 +2,7 @@ import { nextTurn } from "../../../host/wait.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { Slots } from "../../../lib/slots.ts";
 import type { LogDirectory } from "../files/log-directory.ts";
-import { HIGH_WATERMARK_FILE, parsePartitionDirectory, partitionName } from "../files/names.ts";
+import { HIGH_WATERMARK_FILE, isLaterKafkaDirectory, parsePartitionDirectory, partitionName } from "../files/names.ts";
 import type { PartitionLog } from "../log.ts";
 import { isSetAsideDirectory } from "../set-aside/entry.ts";
 import type { FutureLogs } from "./future-logs.ts";
@@ -51,7 +51,7 @@ class DirectoryLoader {
     const checkpoints = await directory.readCheckpoints(host.log);
     const entries = await host.disk.readDirectory(directory.path);
     const all = entries.filter((entry) => entry.kind === "directory").map((entry) => entry.name);
-    const names = all.filter((name) => !isSetAsideDirectory(name));
+    const names = all.filter((name) => !isSetAsideDirectory(name) && !isLaterKafkaDirectory(name));
     for (const name of all.filter(isSetAsideDirectory)) await this.#store.setAside.load(`${directory.path}/${name}`);
     if (!clean && (names.length > 0 || entries.some(({ name }) => name === HIGH_WATERMARK_FILE)))
       directory.beforeCrash = checkpoints.highWatermarks;
