@@ -161,7 +161,7 @@ export const SUITES = [
   },
   {
     name: "containers",
-    about: "the image under Podman, compose files, and the Helm chart",
+    about: "the image under Docker and Podman, compose files, Testcontainers, and the Helm chart",
     files: ["test/containers/**/*.test.ts"],
     vitest: ON_SERVERS,
     minutes: 90,
@@ -169,11 +169,15 @@ export const SUITES = [
     packages: [
       ...PEERS,
       ...BARE_SERVERS,
-      ..."buildah podman podman-compose runc iptables dnsmasq-base netcat-openbsd curl".split(" "),
-      "containernetworking-plugins",
-      "golang-github-containernetworking-plugin-dnsname",
+      ..."runc iptables libdevmapper1.02.1 dnsmasq-base slirp4netns podman containernetworking-plugins".split(" "),
+      ..."git python3-pip netcat-openbsd curl".split(" "),
     ],
-    conda: ["kubernetes kubernetes-helm kubernetes-server=1.34 kubernetes-client etcd"],
+    conda: [
+      "compose docker-compose",
+      "go go-nocgo",
+      "kubernetes kubernetes-helm kubernetes-server=1.34 kubernetes-client etcd",
+    ],
+    setup: ["unpack_docker", "find_node24"],
   },
   {
     name: "node24",

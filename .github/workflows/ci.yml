@@ -40,8 +40,11 @@ jobs:
     # The tests are written for Debian 12's peers. Ubuntu has other versions, and restricts user namespaces.
     container:
       image: node:20.19.4-bookworm
-      # /tmp is a volume because Podman's storage and direct I/O need a file system that is not an overlay.
-      options: --init --shm-size 1g --volume /tmp ${{ matrix.root && '--privileged --volume /dev:/dev' || '' }}
+      # /tmp is a volume because the engines' storage and direct I/O need a file system that is not an overlay. Memory
+      # limits need the runner's control groups, since one that holds the job's processes cannot delegate a controller.
+      options: >-
+        --init --shm-size 1g --volume /tmp ${{ matrix.root && '--privileged --volume /dev:/dev' || '' }}
+        ${{ matrix.name == 'containers' && '--cgroupns host' || '' }}
     steps:
       - uses: actions/checkout@v4
         with:

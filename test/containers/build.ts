@@ -1,0 +1,87 @@
+import { createHash } from "node:crypto";
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import process from "node:process";
+import { rootFilesystem } from "../servers/root-filesystem.ts";
+import { succeed } from "../servers/shell.ts";
+import { cachedRuntime } from "../support/deploy/pinned-runtime.ts";
+import { CACHE } from "../support/harness/cache.ts";
+import { checkoutFiles } from "../support/harness/checkout.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { Engine, IMAGE } from "./engine.ts";
+
+export const BUILD_MS_MAX = 1_800_000;
+export const BASE_PATH = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+
+/** The Containerfile's defaults. Stand-ins take their names, so that no image registry is needed. */
+const [BASE, BUILDER] = ["debian:bookworm-slim", "node:24-bookworm-slim"];
+/** What debian:bookworm-slim leaves out too. */
+const NOT_IN_BASE = [
+  "usr/share/doc/*",
+  "usr/share/info/*",
+  "usr/share/locale/*",
+  "usr/share/man/*",
+  "var/lib/apt/lists/*",
+  "var/cache/apt/*",
+];
+
+/** Writes the files of the stand-in for Debian's image, which come from debootstrap. */
+export async function writeBase(archive: string): Promise<void> {
+  const excluded = NOT_IN_BASE.map((pattern) => `--exclude=./${pattern}`);
+  await succeed(["tar", "-C", await rootFilesystem([]), ...excluded, "-cf", archive, "."], { timeoutMs: BUILD_MS_MAX });
+}
+
+/** The path of this checkout's image, as `docker save` writes it. The last one is cached, since each test file needs it. */
+export async function imageArchive(): Promise<string> {
+  const given = process.env["ODRADEK_TEST_IMAGE"];
+  if (given !== undefined) return resolve(given);
+  const folder = resolve(CACHE, "image");
+  const archive = join(folder, `${await sourceHash()}.tar`);
+  if (existsSync(archive)) return archive;
+  // Another engine than the tests', whose containers must never have a route out.
+  const engine = new Engine();
+  try {
+    await engine.open();
+    await addStandIns(engine);
+    const build = ["docker", "build", "-f", "Containerfile", "-t", IMAGE, "."];
+    await engine.online(() => engine.succeed(build, { cwd: packageRoot, timeoutMs: BUILD_MS_MAX }));
+    mkdirSync(folder, { recursive: true });
+    for (const name of readdirSync(folder)) rmSync(join(folder, name));
+    await engine.succeed(["docker", "save", "--output", `${archive}.partial`, IMAGE], { timeoutMs: BUILD_MS_MAX });
+    renameSync(`${archive}.partial`, archive);
+  } finally {
+    await engine.close();
+  }
+  return archive;
+}
+
+async function sourceHash(): Promise<string> {
+  const hash = createHash("sha256").update(readFileSync(import.meta.filename));
+  for (const path of await checkoutFiles())
+    if (!path.startsWith("test/")) hash.update(`${path}\0`).update(readFileSync(join(packageRoot, path)));
+  return hash.digest("hex").slice(0, 16);
+}
+
+/** The builder is the base with the pinned Node.js, and with this machine's npm, its registry and its certificates. */
+async function addStandIns(engine: Engine): Promise<void> {
+  const slow = { timeoutMs: BUILD_MS_MAX };
+  await writeBase(engine.path("base.tar"));
+  await engine.succeed(["docker", "import", "--change", `ENV ${BASE_PATH}`, engine.path("base.tar"), BASE], slow);
+
+  const context = engine.path("builder");
+  mkdirSync(join(context, "local/bin"), { recursive: true });
+  writeFileSync(join(context, "local/bin/node"), (await cachedRuntime()).binary, { mode: 0o755 });
+  const npm = await succeed(["sh", "-c", 'dirname "$(readlink -f "$(command -v npm)")"']);
+  cpSync(join(npm.trim(), ".."), join(context, "local/lib/npm"), { recursive: true, dereference: true });
+  const certificates = process.env["NODE_EXTRA_CA_CERTS"];
+  if (certificates !== undefined) cpSync(certificates, join(context, "local/ca.pem"), { dereference: true });
+  const lines = [
+    `FROM ${BASE}`,
+    "COPY local /usr/local",
+    "RUN ln -s ../lib/npm/bin/npm-cli.js /usr/local/bin/npm",
+    `ENV npm_config_registry=${(await succeed(["npm", "config", "get", "registry"])).trim()}`,
+    certificates === undefined ? "" : "ENV NODE_EXTRA_CA_CERTS=/usr/local/ca.pem",
+  ];
+  writeFileSync(join(context, "Dockerfile"), lines.join("\n"));
+  await engine.succeed(["docker", "build", "-t", BUILDER, context], slow);
+}
