@@ -19,24 +19,24 @@ RUN if [ -z "$TARBALL" ]; then npm ci --no-audit --no-fund && npm run dist -- --
   && install -m 755 /src/container/bin/* bin/
 
 FROM ${BASE} AS root
-# Most compose files check Kafka's and ZooKeeper's health with nc. The purged packages are a third of the base, and
-# dpkg's list stays true for vulnerability scanners.
-RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends netcat-openbsd \
+# Compose files check Kafka's and ZooKeeper's health with nc, ps, pgrep and netstat. The purged packages are a third of
+# the base, and dpkg's list stays true for vulnerability scanners.
+RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends netcat-openbsd net-tools procps \
   && dpkg --purge --force-depends --force-remove-essential --force-remove-protected \
     apt libapt-pkg6.0 gpgv libgnutls30 libp11-kit0 libunistring2 libidn2-0 libnettle8 libhogweed6 e2fsprogs 2>/dev/null \
   && dpkg --purge --force-depends --force-remove-essential perl-base 2>/dev/null \
   && rm -rf /usr/lib/*/gconv /var/lib/apt /var/cache/* /var/lib/dpkg/*-old /var/log/*
 COPY --from=build /odradek /opt/odradek
-RUN sh /opt/odradek/bin/link-paths && rm /opt/odradek/bin/link-paths \
-  && echo 'odradek:x:1000:0::/var/lib/odradek:/bin/bash' >>/etc/passwd
+RUN sh /opt/odradek/bin/link-paths && rm /opt/odradek/bin/link-paths
 
 # A copy, because what a later layer deletes still counts.
 FROM scratch
 COPY --from=root / /
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+ENV KAFKA_HOME=/opt/kafka ODRADEK_REDIRECTS=/opt/odradek/config/redirects
 LABEL org.opencontainers.image.title="Odradek" org.opencontainers.image.licenses="Apache-2.0" \
   org.opencontainers.image.description="A Kafka broker and a ZooKeeper member, with no JVM"
-USER 1000:0
+# No USER: root makes a host's folders usable, and the servers leave it before they start (container/bin/claim-data).
 WORKDIR /opt/odradek
 VOLUME /var/lib/odradek
 EXPOSE 9092 8080 2181

@@ -32,7 +32,7 @@ const findKey = keyFinder(KEYS);
 
 /** The keys that a mounted file and the variables named after keys set: KAFKA_X, and KAFKA_CFG_X, which wins. */
 export function readBrokerVariables(variables: Variables): Settings {
-  const files = FILES.map((directory) => `${directory}/server.properties`);
+  const files = [...FILES.map((directory) => `${directory}/server.properties`), "/etc/kafka/kafka.properties"];
   const settings = Settings.fromFile(variables, "ODRADEK_SERVER_PROPERTIES", files);
   runCommands(variables, settings);
   for (const prefix of [/^KAFKA_(?!CFG_)/, /^KAFKA_CFG_/]) {

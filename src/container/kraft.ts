@@ -1,14 +1,20 @@
 import { splitList } from "../kafka/config/listeners.ts";
-import { isLoopback, parseAddress } from "../lib/address.ts";
+import { formatHost, isLoopback, parseAddress, type Address } from "../lib/address.ts";
 import type { Given, Roles } from "./given.ts";
 import { isSecured, protocolsOf } from "./listeners.ts";
+import type { Login } from "./logins.ts";
 import { setServers } from "./roles.ts";
+import type { Variables } from "./variables.ts";
 
 export interface Kraft extends Pick<Roles, "hasBroker" | "hasMember" | "memberId"> {
   /** Whether other containers may need this one's member. */
   readonly isShared: boolean;
+  readonly controllerAddresses: readonly Address[];
 }
 
+/** Written by container/bin/kafka-storage.sh. */
+const SCRAM_USERS_FILE = "/etc/kafka/odradek-scram-users";
+const MEMBER_PORTS = new Set([2181, 2888, 3888]);
 const STANDARD_AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 const ONLY_KRAFT =
   /^(CLUSTER_ID|KAFKA_(CFG_)?(ENABLE_KRAFT|(KRAFT_)?CLUSTER_ID|SKIP_KRAFT_STORAGE_INIT|INITIAL_CONTROLLERS|CONTROLLER_(USER|PASSWORD|QUORUM_\w+)))$/;
@@ -36,10 +42,16 @@ export function replaceKraft({ variables, broker, member }: Given): Kraft | unde
     unused.flatMap((each) => each?.name ?? []),
     "these configure KRaft, and Odradek runs a ZooKeeper member in the place of each controller",
   );
+  const isForControllers = (listener: string): boolean =>
+    controllerListeners.includes(listener.split(":")[0]?.toUpperCase() ?? "");
+  const controllerAddresses = splitList(broker.get("listeners") ?? "")
+    .filter(isForControllers)
+    .flatMap((listener) => {
+      const { host = "", port } = parseAddress(listener.replace(/^.*\/\//, "").replace(/^:(?=\d+$)/, "0.0.0.0:")) ?? {};
+      return port === undefined || MEMBER_PORTS.has(port) ? [] : [{ host, port }];
+    });
   for (const key of ["listeners", "advertised.listeners"]) {
-    const rest = splitList(broker.get(key) ?? "").filter(
-      (listener) => !controllerListeners.includes(listener.split(":")[0]?.toUpperCase() ?? ""),
-    );
+    const rest = splitList(broker.get(key) ?? "").filter((listener) => !isForControllers(listener));
     if (rest.length > 0) broker.set(key, rest.join(","));
     else broker.remove(key);
   }
@@ -62,26 +74,41 @@ export function replaceKraft({ variables, broker, member }: Given): Kraft | unde
       return { id: Number(id), host: parseAddress(address)?.host ?? address };
     })
     .toSorted((a, b) => a.id - b.id || a.host.localeCompare(b.host, "en"));
-  const isProtected =
-    isSecured(broker) || controllerListeners.some((name) => (protocols.get(name) ?? "PLAINTEXT") !== "PLAINTEXT");
+  const areControllersSecured = controllerListeners.some(
+    (name) => (protocols.get(name) ?? "PLAINTEXT") !== "PLAINTEXT",
+  );
+  const isProtected = isSecured(broker) || areControllersSecured;
   if (hasBroker && hasMember && controllers.length <= 1) {
     const isShared = !isProtected && controllers.some(({ host }) => !isLoopback(host));
-    return { hasBroker, hasMember, memberId: undefined, isShared };
+    return { hasBroker, hasMember, memberId: undefined, isShared, controllerAddresses };
   }
-  if (isProtected)
+  // Plaintext controllers accept anyone too. On the host's network, the members would do so on more addresses.
+  const { hasHostNetwork } = variables.machine;
+  if (areControllersSecured || (isProtected && hasHostNetwork))
     variables.refuse(
       roles.name,
       "a secured KRaft cluster of several containers can't be translated, because its members would accept anyone: " +
         "replace the KRaft settings by ODRADEK_SERVERS, and secure the members with ZOOKEEPER_* variables",
     );
+  const hosts = controllers.map(({ host }) => host);
   if (voters === undefined) variables.refuse(roles.name, "requires KAFKA_CONTROLLER_QUORUM_VOTERS");
-  else
-    setServers(
-      variables,
-      member,
-      voters.name,
-      controllers.map(({ host }) => host),
-    );
+  else if (hasHostNetwork && new Set(hosts).size < hosts.length)
+    for (const [at, host] of hosts.map(formatHost).entries())
+      member.set(`server.${at + 1}`, `${host}:${2888 + at}:${3888 + at};${host}:${2181 + at}`, voters.name);
+  else setServers(variables, member, voters.name, hosts);
   const place = controllers.findIndex(({ id }) => id === Number(broker.get("broker.id")));
-  return { hasBroker, hasMember, memberId: place === -1 ? undefined : place + 1, isShared: true };
+  return { hasBroker, hasMember, memberId: place === -1 ? undefined : place + 1, isShared: true, controllerAddresses };
+}
+
+/** The users of `kafka-storage.sh format --add-scram 'SCRAM-SHA-256=[name=alice,password=secret]'`. */
+export function formattedUsers(variables: Variables): Login[] {
+  const origin = "kafka-storage.sh --add-scram";
+  const text = variables.machine.exists(SCRAM_USERS_FILE) ? variables.readText(origin, SCRAM_USERS_FILE) : undefined;
+  return (text?.split("\n") ?? []).flatMap((line) => {
+    const [name, password] = ["name", "password"].map(
+      (key) => new RegExp(String.raw`^SCRAM-SHA-\d+=\[(?:.*,)?${key}=("?)([^,]+?)\1(?:,.*)?\]$`).exec(line)?.[2],
+    );
+    if (name !== undefined && password !== undefined) return [{ name, password }];
+    return variables.refuse(origin, "expected SCRAM-SHA-256=[name=NAME,password=PASSWORD]") ?? [];
+  });
 }

@@ -3,6 +3,7 @@ import { readBrokerConfig } from "../kafka/config/broker-config.ts";
 import { parseJaasFile } from "../lib/jaas.ts";
 import { readMemberConfig } from "../zookeeper/config/member-config.ts";
 import type { Machine } from "./machine.ts";
+import { withFilePaths } from "./named-files.ts";
 import { translate, type ContainerPlan, type ServerPlan } from "./translate.ts";
 
 interface Container extends Partial<Machine> {
@@ -88,6 +89,12 @@ describe("roles", () => {
   const servers = { ODRADEK_SERVERS: "k-0.svc,k-1.svc,k-2.svc", ODRADEK_NODE_ID: "ordinal" };
   test.for<[string, Values, Container, string]>([
     ["no settings", {}, {}, "broker member"],
+    [
+      "the image's own variables",
+      { KAFKA_HOME: "/opt/kafka", ODRADEK_REDIRECTS: "/r" },
+      { mounts: ["/data"] },
+      "member",
+    ],
     ["zookeeper.connect", connect, {}, "broker"],
     ["a member's variable", { ZOOKEEPER_CLIENT_PORT: "2181", KAFKA_JMX_PORT: "1" }, {}, "member"],
     ["a service named zookeeper", {}, { name: "shop-zookeeper-1.shop_default" }, "member"],
@@ -174,7 +181,8 @@ describe("listeners", () => {
     [{ ALLOW_PLAINTEXT_LISTENER: "yes", KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://kafka:9092" }, "1"],
     [{ KAFKA_ADVERTISED_HOST_NAME: "kafka" }, "1"],
     [{}, "1"],
-    [{ KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://kafka:9092" }, "3"],
+    [{ KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://kafka:9092" }, "1"],
+    [{ KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://kafka:9092", KAFKA_LISTENERS: "" }, "3"],
   ])("with %o and cp-kafka's volume, offsets have %s replicas", ([environment, replicas]) => {
     const common = { KAFKA_ZOOKEEPER_CONNECT: "zookeeper:2181", KAFKA_LISTENERS: "PLAINTEXT://:9092" };
     const { brokerKeys } = plan({ ...common, ...environment }, { mounts: ["/var/lib/kafka/data"] });
@@ -188,6 +196,18 @@ describe("listeners", () => {
     [{}, 8080],
   ])("on the host's network, %o has the console at %s", ([environment, port]) => {
     expect(plan(environment, { hasHostNetwork: true }).broker?.console?.port).toBe(port);
+  });
+
+  test("keeps the controller's port, unless the member needs it", () => {
+    expect(plan(KRAFT).controllerAddresses).toEqual([{ host: "0.0.0.0", port: 9093 }]);
+    expect(plan({ ...KRAFT, KAFKA_LISTENERS: "PLAINTEXT://:9092,CONTROLLER://:2181" }).controllerAddresses).toEqual([]);
+  });
+
+  test("KRaft's nodes on one host's network get ports of their own", () => {
+    const voters = { KAFKA_NODE_ID: "2", KAFKA_CONTROLLER_QUORUM_VOTERS: "1@localhost:9093,2@localhost:9095" };
+    const { member, memberKeys, brokerKeys } = plan({ ...KRAFT, ...voters }, { hasHostNetwork: true });
+    expect([member?.id, memberKeys?.["server.2"]]).toEqual([2, "localhost:2889:3889;localhost:2182"]);
+    expect(brokerKeys?.["zookeeper.connect"]).toBe("localhost:2181,localhost:2182/odradek");
   });
 
   test("takes a host name from a command", () => {
@@ -274,7 +294,6 @@ describe("variables", () => {
     [{ ZOO_ENABLE_AUTH: "yes" }, "requires ZOO_SERVER_USERS"],
     [{ KAFKA_ZOOKEEPER_PROTOCOL: "SASL" }, "requires KAFKA_ZOOKEEPER_USER"],
     [{ ...SASL, KAFKA_CLIENT_PASSWORDS: "" }, "expected one password for each"],
-    [{ ...KRAFT, ...SASL, KAFKA_CONTROLLER_QUORUM_VOTERS: "1@a:1,2@b:1,3@c:1" }, "a secured KRaft cluster"],
     [{ ...SASL, ODRADEK_REGISTRY: "true" }, "make that SASL_SSL"],
     [{ ODRADEK_SERVERS: "a,b,c" }, "is not listed: set ODRADEK_NODE_ID"],
     [{ ODRADEK_SERVERS: "a:9092" }, "expected host names without ports"],
@@ -306,6 +325,39 @@ describe("security", () => {
     expect(memberKeys?.["clientPortAddress"]).toBe("127.0.0.1");
     expect(said).not.toContain("accept anyone");
     expect(plan({ ...SASL, ...extra, ODRADEK_SERVERS: "kafka" }).said).toContain("accept anyone");
+  });
+
+  test("a secured KRaft cluster runs only if its controllers were as open as the members are", () => {
+    const cluster = { ...KRAFT, ...SASL, KAFKA_CONTROLLER_QUORUM_VOTERS: "1@a:1,2@b:1,3@c:1" };
+    expect(plan(cluster).said).toContain("accept anyone");
+    expect(() => plan(cluster, { hasHostNetwork: true })).toThrow("a secured KRaft cluster");
+    for (const protocol of ["SSL", "SASL_PLAINTEXT"])
+      expect(() => plan({ ...cluster, KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: `CONTROLLER:${protocol}` })).toThrow(
+        "a secured KRaft cluster",
+      );
+  });
+
+  test("takes the users that kafka-storage.sh was given", () => {
+    const usersOf = (text: string) =>
+      plan(KRAFT, { files: { "/etc/kafka/odradek-scram-users": text } }).broker?.scramUsers;
+    expect(
+      usersOf('SCRAM-SHA-256=[name=a,password=x=]\nSCRAM-SHA-512=[password="y",iterations=8192,name="b"]\n'),
+    ).toEqual([
+      { name: "a", password: "x=" },
+      { name: "b", password: "y" },
+    ]);
+    expect(() => usersOf("SCRAM-SHA-256=[name=a,salt=s,saltedpassword=x]")).toThrow("--add-scram: expected");
+  });
+
+  test("finds the files that the servers will read", () => {
+    const given = plan({
+      KAFKA_SSL_KEYSTORE_LOCATION: "/secrets/my store.jks",
+      KAFKA_SSL_KEY_PASSWORD: "/no/file",
+      KAFKA_OPTS: "-Djava.security.auth.login.config=/jaas -Da=/b",
+    });
+    const { broker, environment } = withFilePaths(given, (path) => `/copy${path}`);
+    expect(valuesOf(broker)).toEqual({ ...given.brokerKeys, "ssl.keystore.location": "/copy/secrets/my store.jks" });
+    expect(environment["KAFKA_OPTS"]).toBe("-Djava.security.auth.login.config=/copy/jaas -Da=/b");
   });
 
   test("warns of a member that is opened on request, and not of one that asks for a login", () => {

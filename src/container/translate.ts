@@ -1,7 +1,7 @@
 import { parseDeclaredTopic } from "../admin/declared-topics.ts";
 import type { NewTopic } from "../kafka/client/cluster-admin.ts";
 import { splitList } from "../kafka/config/listeners.ts";
-import { isLoopback } from "../lib/address.ts";
+import { isLoopback, type Address } from "../lib/address.ts";
 import { OperationalError } from "../lib/error.ts";
 import { JAAS_FILE_PROPERTY } from "../lib/jaas-file.ts";
 import type { Properties } from "../lib/properties.ts";
@@ -12,7 +12,7 @@ import { clientPortOf, replicationOf, setMemoryDefaults, zookeeperOf } from "./d
 import { placeData, refuseKraftData } from "./directories.ts";
 import { checkGrowth } from "./ensemble-growth.ts";
 import type { Given, Roles } from "./given.ts";
-import { replaceKraft, type Kraft } from "./kraft.ts";
+import { formattedUsers, replaceKraft, type Kraft } from "./kraft.ts";
 import { completeListeners, interBrokerListenerOf, isForBitnami, isSecured, protocolsOf } from "./listeners.ts";
 import type { Login } from "./logins.ts";
 import type { Machine } from "./machine.ts";
@@ -32,6 +32,10 @@ export interface ContainerPlan {
   readonly security: ContainerSecurity | undefined;
   /** Variables to set before the servers start. */
   readonly environment: Readonly<Record<string, string>>;
+  /** Whether the settings were for KRaft mode. */
+  readonly isKraft: boolean;
+  /** Where KRaft's controller would listen. */
+  readonly controllerAddresses: readonly Address[];
   readonly notices: readonly string[];
   readonly warnings: readonly string[];
 }
@@ -53,6 +57,8 @@ export interface BrokerPlan extends ServerPlan {
   readonly sharedListener: string | undefined;
   /** Whether it is the only broker, as far as the settings tell. */
   readonly isAlone: boolean;
+  /** Whether the settings name no other node. */
+  readonly mayBeAlone: boolean;
   /** Whether it is unhealthy until there are enough brokers for groups. */
   readonly checksGroups: boolean;
   /** How long a stop may wait until the cluster can spare this node. */
@@ -67,10 +73,10 @@ export interface BrokerPlan extends ServerPlan {
 const MEMBER_VARIABLE = /^(ZOO_|ZOOKEEPER_|ALLOW_ANONYMOUS_LOGIN$)/;
 const BROKER_VARIABLE =
   /^(KAFKA_|ODRADEK_(HOST|CONSOLE|REGISTRY|BROKERS|STOP_WAIT)|ALLOW_PLAINTEXT_LISTENER$|CLUSTER_ID$|\w+_COMMAND$)/;
-const WURSTMEISTER = /^KAFKA_(CREATE_TOPICS|ADVERTISED_(HOST_NAME|PORT))$|_COMMAND$/;
 const ONLY_JAVA = /^(KAFKA|ZOO|ZOOKEEPER)_\w*(JMX|LOG4J|JVM|HEAP|GC_LOG)|^(JMX_PORT|ZOO_LOG_DIR)$/;
 /** The servers and commands read these themselves. */
-const PASSED_ON = /^(KAFKA_OPTS|JVMFLAGS|ODRADEK_(LOG_LEVEL|LOG_FORMAT|CONSOLE_TOKEN|COMMAND_CONFIG|JAVA_OPTIONS))$/;
+const PASSED_ON =
+  /^(KAFKA_OPTS|JVMFLAGS|ODRADEK_(LOG_LEVEL|LOG_FORMAT|CONSOLE_TOKEN|COMMAND_CONFIG|JAVA_OPTIONS|REDIRECTS))$/;
 
 /** Translates a container's environment into configuration. Throws ERR_CONFIG, which lists every variable at fault. */
 export function translate(machine: Machine): ContainerPlan {
@@ -126,6 +132,8 @@ export function translate(machine: Machine): ContainerPlan {
     member: memberPlan,
     security,
     environment,
+    isKraft: kraft !== undefined,
+    controllerAddresses: kraft?.controllerAddresses ?? [],
     notices,
     warnings,
   };
@@ -187,8 +195,7 @@ function planBroker(context: Context): BrokerPlan {
   const { machine } = variables;
   const statedBrokers = variables.count("ODRADEK_BROKERS");
   const isAlone = roles.hasMember && roles.servers.length <= 1 && (statedBrokers ?? 1) === 1;
-  // The users of cp-kafka count on three replicas.
-  const mayBeConfluent = broker.has("advertised.listeners") && !isForBitnami(variables) && !variables.has(WURSTMEISTER);
+  // Only cp-kafka derives the listeners from the advertised ones, and its users count on three replicas.
   const isConfluent = !broker.has("listeners") && broker.has("advertised.listeners") && !isForBitnami(variables);
   const ownServer = roles.hasMember ? roles.servers.find(({ id }) => id === roles.memberId) : undefined;
   const name = ownServer === undefined || ownServer.host === "0.0.0.0" ? machine.name : ownServer.host;
@@ -206,10 +213,8 @@ function planBroker(context: Context): BrokerPlan {
   if (security.hasJaasFile && hasOwnMembers && !broker.has("zookeeper.connect") && !acceptsLogins(member))
     addOption("zookeeper.sasl.client=false");
 
-  const hasCpVolume = machine.mountPoints.has("/var/lib/kafka/data") && mayBeConfluent;
-  const isCpCluster = isConfluent || hasCpVolume;
   const isSizeKnown = kraft === undefined ? hasOwnMembers : roles.hasMember;
-  const brokers = isSizeKnown ? Math.max(roles.servers.length, 1) : isCpCluster ? 3 : undefined;
+  const brokers = isSizeKnown ? Math.max(roles.servers.length, 1) : isConfluent ? 3 : undefined;
   broker.complete("broker", {
     security: context.security && { ...context.security, listeners: securedListeners(variables, broker) },
     broker: {
@@ -232,10 +237,11 @@ function planBroker(context: Context): BrokerPlan {
     jaas,
     sharedListener,
     isAlone,
+    mayBeAlone: roles.servers.length <= 1 && (statedBrokers ?? 1) === 1,
     // The stated brokers may each be started only when the one before is healthy.
     checksGroups: statedBrokers === undefined,
     stopWaitMs: stopWaitSeconds === undefined ? undefined : stopWaitSeconds * 1000,
-    scramUsers: security.scramUsers,
+    scramUsers: [...formattedUsers(variables), ...security.scramUsers],
     topics: readTopics(variables),
     console: readConsole(context),
     registryPort: readRegistryPort(context),
@@ -268,7 +274,10 @@ function readRegistryPort({ variables, broker }: Context): number | undefined {
 /** It acts with the broker's own rights, so a secured broker has one only on request. */
 function readConsole({ variables, broker }: Context): BrokerPlan["console"] {
   // On the host's network, a file for another image must open only the ports that it names.
-  const isUnwanted = variables.machine.hasHostNetwork && variables.has(/^KAFKA_/) && !variables.has(/^ODRADEK_CONSOLE/);
+  const isUnwanted =
+    variables.machine.hasHostNetwork &&
+    variables.has(/^KAFKA_|^ALLOW_PLAINTEXT_LISTENER$/) &&
+    !variables.has(/^ODRADEK_CONSOLE/);
   if (isUnwanted && !isSecured(broker))
     variables.notices.push("The console is off, because this is the host's network: set ODRADEK_CONSOLE=true for it");
   const settings = {

@@ -1,9 +1,10 @@
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { chmodSync, chownSync, lstatSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import process from "node:process";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { ServerNetwork } from "../nemesis/server-network.ts";
-import { eventually, run, ServerProcess } from "../support/harness/processes.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { eventually, run, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
 import { install, onServer, site } from "./kubernetes.ts";
 
@@ -50,7 +51,12 @@ async function containers() {
         // After a kill, old ZooKeeper sessions must expire first.
         60_000,
       );
-    return { node, reports, config: () => readFileSync(join(runDirectory, "config/server.properties"), "utf8") };
+    /** As `docker exec` does, with the image's variable. */
+    const exec = (...words: readonly string[]) => {
+      const [first = "", ...rest] = onServer({ network, directory }, server, name, words);
+      return run(first, rest, { env: { ODRADEK_REDIRECTS: join(runDirectory, "config/redirects") } });
+    };
+    return { node, reports, exec, config: () => readFileSync(join(runDirectory, "config/server.properties"), "utf8") };
   };
   return { publish, start };
 }
@@ -81,7 +87,8 @@ describe.runIf(noNetwork === undefined)("the image's entry point", () => {
 
   test("a single node needs nothing from its advertised address, and keeps variables with hyphens and dots", async () => {
     const { start } = await containers();
-    const { reports, config } = start("kafka", 1, {
+    const { reports, config, exec } = start("kafka", 1, {
+      ODRADEK_REGISTRY: "true",
       KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://only-outside.test:19092",
       KAFKA_LISTENERS: "PLAINTEXT://:9092",
       KAFKA_CREATE_TOPICS: "orders",
@@ -91,6 +98,35 @@ describe.runIf(noNetwork === undefined)("the image's entry point", () => {
     await reports("ready");
     expect(config()).toContain("num.partitions=7");
     expect(config()).toContain("broker.rack=r1");
+    const offsets = await exec(join(packageRoot, "bin/kafka-get-offsets.sh"), "--bootstrap-server", "localhost:9092");
+    expect(offsets.stdout).toContain("orders:6:0");
+    const post = `fetch("http://localhost:8081/subjects/a/versions", {
+      method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify({ schema: '"string"' }),
+    }).then((response) => response.text()).then(console.log)`;
+    expect(JSON.parse((await exec(process.execPath, "-e", post)).stdout)).toMatchObject({ id: 1 });
+  });
+
+  test("a node for KRaft mode has its start lines at any log level, and passes its health checks", async () => {
+    const { start } = await containers();
+    const { node, reports, exec } = start("kafka", 1, {
+      KAFKA_NODE_ID: "4",
+      KAFKA_PROCESS_ROLES: "broker,controller",
+      KAFKA_CONTROLLER_LISTENER_NAMES: "CONTROLLER",
+      KAFKA_LISTENERS: "PLAINTEXT://:9092,CONTROLLER://:9093",
+      KAFKA_LOG4J_ROOT_LOGLEVEL: "WARN",
+    });
+    await reports("ready");
+    expect(node.output).toMatch(/Transitioning from RECOVERY to RUNNING.*Kafka Server started/);
+    expect((await exec("nc", "-z", "localhost", "9093")).code).toBe(0);
+    const tool = (name: string, words: string) =>
+      exec(join(packageRoot, "bin/kafka-run-class.sh"), `org.apache.kafka.tools.${name}`, ...words.split(" "));
+    const quorum = async (option: string) => tool("MetadataQuorumCommand", `${option} describe --status`);
+    expect((await tool("ClusterTool", "cluster-id -b :9092")).stdout).toMatch(/^Cluster ID: [\w-]{22}\n$/);
+    expect((await tool("ClusterTool", "unregister -b :9092")).stderr).toContain("need KRaft mode");
+    expect((await quorum("--bootstrap-server :9092")).stdout).toMatch(/^LeaderId: +4$/m);
+    expect((await quorum("--bootstrap-controller localhost:9093")).stdout).toMatch(/^Mode: +standalone$/m);
+    await node.stop();
+    expect((await quorum("--bootstrap-controller localhost:9093")).code).toBe(1);
   });
 
   test("a broker is healthy only once there are enough brokers for groups", async () => {
@@ -101,5 +137,41 @@ describe.runIf(noNetwork === undefined)("the image's entry point", () => {
     await reports("not ready: groups need 2 brokers, and the cluster has 1");
     start("b", 2, { ...variables, ODRADEK_NODE_ID: "2" });
     await reports("ready");
+  });
+});
+
+describe.runIf(process.getuid?.() === 0 && process.platform === "linux")("claim-data", () => {
+  /** Creates the files, of these owners, and claims the directories. */
+  async function claim(files: Readonly<Record<string, number>>, ...directories: readonly string[]) {
+    const root = temporaryDirectory();
+    onTestFinished(() => root.remove());
+    const path = (name: string) => join(root.path, name);
+    chmodSync(root.path, 0o755);
+    for (const [name, owner] of Object.entries(files)) {
+      mkdirSync(name.endsWith("/") ? path(name) : dirname(path(name)), { recursive: true });
+      if (name.endsWith("link")) symlinkSync(path("outside"), path(name));
+      else if (!name.endsWith("/")) writeFileSync(path(name), "");
+      chownSync(path(name), owner, 0);
+    }
+    const { stdout } = await run(join(packageRoot, "container/bin/claim-data"), directories.map(path));
+    return {
+      user: Number(stdout),
+      owners: (...names: readonly string[]) => names.map((name) => lstatSync(path(name)).uid),
+    };
+  }
+
+  test("gives root's data to user 1000, and nothing else in its folders", async () => {
+    const own = ["broker/meta.properties", "broker/t-0/0.log", "member/version-2/log.1", "member/myid"];
+    const other = ["outside", "member/notes", "unused/notes"];
+    const files = Object.fromEntries([...own, ...other, "broker/link"].map((name) => [name, 0]));
+    const { user, owners } = await claim(files, "broker", "member", "unused", "new/below");
+    expect(new Set([user, ...owners(...own, "broker", "member", "unused", "new/below")])).toEqual(new Set([1000]));
+    expect(owners(...other)).toEqual([0, 0, 0]);
+  });
+
+  test("keeps the owner of a folder, and gives it what root has left there", async () => {
+    const { user, owners } = await claim({ "data/meta.properties": 1001, "data/t-0/0.log": 0 }, "data");
+    expect([user, ...owners("data/t-0/0.log")]).toEqual([1001, 1001]);
+    expect((await claim({ "empty/": 501 }, "empty/kafka")).user).toBe(501);
   });
 });

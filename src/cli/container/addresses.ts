@@ -1,8 +1,11 @@
+import { writeFileSync } from "node:fs";
+import process from "node:process";
 import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
+import { redirecting, redirectsText, REDIRECTS_VARIABLE, type Redirect } from "../../host/real/redirects.ts";
 import { sleep } from "../../host/wait.ts";
 import type { BrokerConfig } from "../../kafka/config/broker-config.ts";
-import { sameAddress } from "../../lib/address.ts";
+import { isLoopback } from "../../lib/address.ts";
 import { errorCode, toError } from "../../lib/error.ts";
 import { localAddress } from "../../node/installed/files.ts";
 
@@ -43,14 +46,26 @@ export async function whenAddressIsFree<Started>(
   }
 }
 
-/** Connects to the broker's own port in place of its advertised address, which may work only outside the container. */
+/** From the broker's advertised addresses, which may work only outside the container, to its own ports. */
+export function ownRedirects({ listeners, advertisedListeners }: BrokerConfig, onlyListener?: string): Redirect[] {
+  return advertisedListeners.flatMap((from) => {
+    const bound = listeners.find(({ listenerName }) => listenerName === from.listenerName);
+    if (bound === undefined || bound.port === 0 || from.listenerName !== (onlyListener ?? from.listenerName)) return [];
+    // Inside the container, that address means the other listener.
+    const isTaken = isLoopback(from.host) && listeners.some((other) => other !== bound && other.port === from.port);
+    return isTaken ? [] : [{ from, to: localAddress(bound) }];
+  });
+}
+
+/** The other listeners are left alone, so that the broker still warns of advertised addresses that it cannot reach. */
 export function reachingItself<Given extends Host>(host: Given, config: BrokerConfig): Given {
-  const [advertised, bound] = [config.advertisedListeners, config.listeners].map((endpoints) =>
-    endpoints.find(({ listenerName }) => listenerName === config.interBrokerListenerName),
-  );
-  if (advertised === undefined || bound === undefined || bound.port === 0) return host;
-  const own = localAddress(bound);
-  const connect: Host["net"]["connect"] = (options) =>
-    host.net.connect(sameAddress(options, advertised) ? { ...options, ...own } : options);
-  return { ...host, net: { ...host.net, connect } };
+  const text = redirectsText(ownRedirects(config, config.interBrokerListenerName));
+  return { ...host, net: redirecting(host.net, () => text) };
+}
+
+/** For the console, the registry and the commands that run in the container. */
+export function publishRedirects(runDirectory: string, config: BrokerConfig): void {
+  const path = `${runDirectory}/config/redirects`;
+  writeFileSync(path, redirectsText(ownRedirects(config)));
+  process.env[REDIRECTS_VARIABLE] = path;
 }

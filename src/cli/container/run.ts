@@ -8,6 +8,7 @@ import { translate, type BrokerPlan, type ContainerPlan } from "../../container/
 import type { Logger } from "../../host/log.ts";
 import type { RealHost } from "../../host/real/host.ts";
 import { logStyleOf } from "../../host/real/log-settings.ts";
+import { REDIRECTS_VARIABLE } from "../../host/real/redirects.ts";
 import type { Broker } from "../../kafka/broker/broker.ts";
 import { loadBrokerConfig, type LoadedBroker } from "../../kafka/config/load.ts";
 import { clientTlsOf } from "../../kafka/security/tls/client-properties.ts";
@@ -25,31 +26,37 @@ import { ownListener } from "../../node/installed/client.ts";
 import { localAddress, nodePropertiesOf } from "../../node/installed/files.ts";
 import { serveConsole } from "../odradek/console-server.ts";
 import { fail, serverHost, type Running } from "../server/process.ts";
-import { reachingItself, whenAddressIsFree } from "./addresses.ts";
+import { publishRedirects, reachingItself, whenAddressIsFree } from "./addresses.ts";
 import { linkConfig, loadConfig, prepareDirectory, withVariableNames, writeConfig, writeMembership } from "./files.ts";
 import { groupCheck, serveHealth } from "./health.ts";
 import { coreLimit, inspectContainer } from "./machine.ts";
 import { waitUntilSpare } from "./safe-stop.ts";
+import { leaveRoot } from "./server-user.ts";
+import { announceStart, holdControllerPorts, nameProcess } from "./stand-ins.ts";
 import { createTopics } from "./topics.ts";
 import { storeScramUsers } from "./users.ts";
 
 /** Starts what the container's environment asks for. `signal` aborts when the container is asked to stop. */
 export async function runContainer(signal: AbortSignal): Promise<Running> {
   const { machine, network } = await inspectContainer();
-  const plan = translate(machine);
-  Object.assign(process.env, plan.environment);
+  const plan = leaveRoot(translate(machine));
+  // The servers take no redirects from the file.
+  Object.assign(process.env, plan.environment, { [REDIRECTS_VARIABLE]: "" });
+  nameProcess(plan);
   const real = serverHost();
   const host = { ...real, threads: { ...real.threads, cores: Math.min(real.threads.cores, coreLimit()) } };
   const log = host.log.child("container");
   log.info("Starting", {
     roles: [plan.broker && "broker", plan.member && "member"].filter(Boolean).join(","),
     data: plan.dataDirectories.join(","),
+    user: process.getuid?.(),
     cores: host.threads.cores,
     heapMiB: Math.round(getHeapStatistics().heap_size_limit / 2 ** 20),
   });
   for (const notice of plan.notices) log.info(notice);
   for (const warning of plan.warnings) log.warn(warning);
   const loaded = await prepare(host, plan);
+  await holdControllerPorts(host, plan);
 
   const checks: Parts["checks"] = [];
   let isStarted = false;
@@ -62,7 +69,7 @@ export async function runContainer(signal: AbortSignal): Promise<Running> {
   });
   const stops: Parts["stops"] = [];
   const { broker } = plan;
-  const brokerHost = broker?.isAlone === true && loaded !== undefined ? reachingItself(host, loaded.config) : host;
+  const brokerHost = broker?.mayBeAlone === true && loaded !== undefined ? reachingItself(host, loaded.config) : host;
   const node = runNode({
     member: () => startMember(host, plan, checks),
     async broker(member) {
@@ -90,6 +97,7 @@ export async function runContainer(signal: AbortSignal): Promise<Running> {
     const running = (await node.broker)?.broker;
     if (running !== undefined && broker !== undefined && loaded !== undefined) {
       checks.push(() => running.unready && `the broker: ${running.unready}`);
+      publishRedirects(plan.runDirectory, loaded.config);
       await serveBeside(
         brokerHost,
         running,
@@ -104,6 +112,7 @@ export async function runContainer(signal: AbortSignal): Promise<Running> {
         const own = { ...(await access()), zookeeperSecurity, id: running.brokerId, waitMs };
         stops.push(() => waitUntilSpare(brokerHost, loaded.config, own));
       }
+      announceStart(plan, running.brokerId);
     }
   } catch (error) {
     await stop();

@@ -116,6 +116,16 @@ export const TOOLS: readonly Tool[] = [
     classes: ["org.apache.kafka.tools.TransactionsCommand"],
     run: admin(async () => (await import("./transactions.ts")).kafkaTransactions),
   },
+  {
+    name: undefined,
+    classes: ["org.apache.kafka.tools.ClusterTool"],
+    run: admin(async () => (await import("../container/kraft-tools.ts")).kafkaCluster),
+  },
+  {
+    name: undefined,
+    classes: ["org.apache.kafka.tools.MetadataQuorumCommand"],
+    run: admin(async () => (await import("../container/kraft-tools.ts")).kafkaMetadataQuorum),
+  },
 ];
 
 /** The classes that kafka-run-class.sh passes to other programs. */

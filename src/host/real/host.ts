@@ -14,6 +14,7 @@ import { folding, realLogger, type LogLevel } from "./log.ts";
 import { realMemory } from "./memory.ts";
 import { createNetwork } from "./net.ts";
 import { realRandom } from "./random.ts";
+import { withRedirectsOf } from "./redirects.ts";
 import { SendFile } from "./send-file.ts";
 import { threadedWrites } from "./sync-thread.ts";
 import { realThreads } from "./threads.ts";
@@ -54,12 +55,13 @@ export function realHost(options: RealHostOptions): RealHost {
   );
   const memory = realMemory();
   const netLog = log.child("network");
+  const net = createNetwork(callbacks.enter, new ConnectionLimit(netLog), new SendFile(callbacks.enter, netLog));
   return {
     callbacks,
     environment: process.env,
     clock: realClock,
     timers,
-    net: createNetwork(callbacks.enter, new ConnectionLimit(netLog), new SendFile(callbacks.enter, netLog)),
+    net: withRedirectsOf(process.env, net),
     tls: realTls,
     disk,
     fileIdentity: realFileIdentity,

@@ -20,9 +20,9 @@ export interface ServedPortOptions {
 const PORTS_TRIED = 100;
 const CLOSE_MS_MAX = 1000;
 
-/** What Node.js and its libraries read. Any other variable may hold a secret. */
+/** What Node.js, its libraries and the host read. Any other variable may hold a secret. */
 const INHERITED =
-  /^(NODE_(?!OPTIONS$|AUTH_)\w+|(DY)?LD_LIBRARY_PATH|SSL_CERT_(FILE|DIR)|OPENSSL_\w+|LANG|PATH|TMPDIR|TZ)$/;
+  /^(NODE_(?!OPTIONS$|AUTH_)\w+|(DY)?LD_LIBRARY_PATH|SSL_CERT_(FILE|DIR)|OPENSSL_\w+|ODRADEK_REDIRECTS|LANG|PATH|TMPDIR|TZ)$/;
 
 /** Under Yarn's Plug'n'Play, a process finds no package without this part of NODE_OPTIONS. */
 const PNP_OPTION = /--require (?:"(?:[^"\\]|\\.)*\.pnp\.cjs"|\S*\.pnp\.cjs)/;

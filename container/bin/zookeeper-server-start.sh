@@ -1,0 +1,10 @@
+#!/bin/bash
+# Starts a ZooKeeper member: zookeeper-server-start.sh [-daemon] zookeeper.properties
+# The other images' own files are missing, so the variables take their place.
+bin=$(dirname "$(readlink -f "$0")")
+file=${1:-}
+stock='^(/etc/kafka|(/opt/(kafka|bitnami/kafka|odradek)/|\./)?config)/(zookeeper\.properties|zoo\.cfg)$'
+if [[ ! -e $file && $file =~ $stock ]]; then ODRADEK_ROLES=member exec "$bin/odradek-container"; fi
+[ "$file" != -daemon ] || file=${2:-}
+exec "$bin/as-server-user" "$file" "$bin/run-class" -mark org.apache.zookeeper.server.quorum.QuorumPeerMain \
+  zookeeper-server-start zookeeper "$@"
