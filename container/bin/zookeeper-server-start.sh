@@ -4,7 +4,7 @@
 bin=$(dirname "$(readlink -f "$0")")
 file=${1:-}
 stock='^(/etc/kafka|(/opt/(kafka|bitnami/kafka|odradek)/|\./)?config)/(zookeeper\.properties|zoo\.cfg)$'
-if [[ ! -e $file && $file =~ $stock ]]; then ODRADEK_ROLES=member exec "$bin/odradek-container"; fi
+if [[ ! -e $file && $file =~ $stock ]]; then exec env -u ZOO_LOG_DIR ODRADEK_ROLES=member "$bin/odradek-container"; fi
 [ "$file" != -daemon ] || file=${2:-}
 exec "$bin/as-server-user" "$file" "$bin/run-class" -mark org.apache.zookeeper.server.quorum.QuorumPeerMain \
   zookeeper-server-start zookeeper "$@"
