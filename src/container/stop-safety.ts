@@ -2,6 +2,13 @@ import { isUp, type ClusterFacts } from "../admin/health/facts.ts";
 import { partitionsWhere, replicationFactor } from "../admin/health/predicates.ts";
 
 const NAMED_MAX = 3;
+/** Requests to stop that are further apart do not mean the whole cluster: an update and its rollback make two. */
+export const TOGETHER_MS = 10_000;
+
+export interface StopRequest {
+  readonly id: number;
+  readonly atMs: number;
+}
 
 /**
  * What the cluster would lose if node `id` stopped now; undefined if nothing. `stopping` lists the nodes that have been
@@ -10,18 +17,20 @@ const NAMED_MAX = 3;
 export function costOfStopping(
   { members, brokers, topics = [] }: Pick<ClusterFacts, "members" | "brokers" | "topics">,
   id: number,
-  stopping: readonly number[],
+  stopping: readonly StopRequest[],
 ): string | undefined {
   const serving = members.filter(({ state }) => state.kind === "serving").flatMap((member) => member.id ?? []);
   const up = brokers.filter(isUp).map((broker) => broker.id);
-  // The whole cluster is stopping, so nothing will come back.
-  if ([...serving, ...up].every((each) => stopping.includes(each))) return undefined;
+  // A broker that this node cannot reach may still serve the others.
+  const registered = brokers.filter((broker) => broker.registered).map((broker) => broker.id);
+  if (areStoppingTogether([...serving, ...registered], stopping)) return undefined;
 
-  const gone = stopping.slice(0, stopping.indexOf(id) + 1);
+  const order = stopping.map((each) => each.id);
+  const gone = [...order.slice(0, order.includes(id) ? order.indexOf(id) : undefined), id];
   const remaining = (ids: readonly number[]): number => ids.filter((each) => !gone.includes(each)).length;
   // What can never spare a node is not waited for.
   const neededMembers = Math.min(Math.floor(members.length / 2) + 1, members.length - 1);
-  if (serving.includes(id) && remaining(serving) < neededMembers)
+  if (members.some((member) => member.id === id) && remaining(serving) < neededMembers)
     return `ZooKeeper would lose its quorum, with ${remaining(serving)} of ${members.length} members`;
   const short = partitionsWhere(topics, (partition, { minInsyncReplicas = Infinity }) => {
     const needed = Math.min(minInsyncReplicas, replicationFactor(partition) - 1);
@@ -30,4 +39,10 @@ export function costOfStopping(
   if (short.length === 0) return undefined;
   const more = short.length > NAMED_MAX ? ` and ${short.length - NAMED_MAX} more` : "";
   return `${short.slice(0, NAMED_MAX).join(", ")}${more} would have fewer in-sync replicas than min.insync.replicas`;
+}
+
+/** Then the whole cluster is stopping, and nothing will come back. */
+function areStoppingTogether(running: readonly number[], stopping: readonly StopRequest[]): boolean {
+  const times = running.flatMap((id) => stopping.find((each) => each.id === id)?.atMs ?? []);
+  return times.length === running.length && Math.max(...times) - Math.min(...times) <= TOGETHER_MS;
 }

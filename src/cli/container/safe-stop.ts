@@ -1,18 +1,21 @@
 import { BrokerProbes } from "../../admin/health/survey-brokers.ts";
 import { surveyCluster } from "../../admin/health/survey.ts";
 import type { Brokers } from "../../cluster/readiness.ts";
-import { costOfStopping } from "../../container/stop-safety.ts";
+import { costOfStopping, type StopRequest } from "../../container/stop-safety.ts";
 import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
 import { sleep, within } from "../../host/wait.ts";
 import { connectToZooKeeper, openSession } from "../../kafka/broker/startup/zookeeper.ts";
 import type { BrokerConfig } from "../../kafka/config/broker-config.ts";
-import { create, exists, expectCode, listChildren, sendAll, sendOne, ZkCode } from "../../kafka/znodes/requests.ts";
+import { paths } from "../../kafka/znodes/paths.ts";
+import { create, exists, expectCode, listChildren, remove, sendAll, sendOne } from "../../kafka/znodes/requests.ts";
 import type { Step } from "../../kafka/znodes/requests.ts";
 import type { ZooKeeperSession } from "../../kafka/znodes/zookeeper-session.ts";
+import type { Address } from "../../lib/address.ts";
 import { must } from "../../lib/assert.ts";
 import { ignoreOperational } from "../../lib/error.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
+import { memberState } from "../../zookeeper/client/four-letter-word.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 
 const REQUEST_MS_MAX = 3000;
@@ -21,6 +24,7 @@ const RETRY_MS = 1000;
 const SILENCE_MS_MAX = 30_000;
 const PARENT = "/admin";
 const PREFIX = "odradek_stopping_";
+const pathOf = (id: number): string => `${PARENT}/${PREFIX}${id}`;
 
 interface StopOptions extends Brokers {
   readonly id: number;
@@ -56,6 +60,11 @@ export async function waitUntilSpare(
     return { cost: costOfStopping({ ...facts, topics }, id, stopping) };
   };
 
+  const ended = new AbortController();
+  const removed = untilMembersAreRemoved(host, target.zookeeper.servers, zookeeperSecurity, ended.signal).then(() => {
+    if (!ended.signal.aborted) log.info("Stopping at once: too few members' names exist for a quorum");
+    return { cost: undefined };
+  });
   const waiting = new Condition(host, log, { lasting: true });
   const now = (): number => host.clock.monotonicMs();
   const limit = now() + waitMs;
@@ -63,7 +72,7 @@ export async function waitUntilSpare(
   let reason = "";
   try {
     while (now() < until) {
-      const seen = await within(host.timers, until - now(), look().catch(ignoreOperational));
+      const seen = await within(host.timers, until - now(), Promise.race([removed, look().catch(ignoreOperational)]));
       if (seen !== undefined && seen.cost === undefined) return;
       if (seen !== undefined) until = Math.min(limit, now() + SILENCE_MS_MAX);
       reason = seen?.cost ?? "the cluster does not respond";
@@ -76,18 +85,44 @@ export async function waitUntilSpare(
     }
     log.warn("Stopping without further waiting", { reason });
   } finally {
+    ended.abort();
     waiting.close();
   }
 }
 
+/** A name goes with its pod, and all go with an uninstalled chart. A DNS that fails gives another error. */
+async function untilMembersAreRemoved(
+  host: Host,
+  members: readonly Address[],
+  security: ZooKeeperSecurity,
+  signal: AbortSignal,
+): Promise<void> {
+  while (!signal.aborted) {
+    const states = await Promise.all(members.map((at) => memberState(host, at, REQUEST_MS_MAX, security)));
+    const removed = states.filter((state) => state.kind === "unreachable" && state.code === "ENOTFOUND");
+    if (removed.length * 2 > members.length) return;
+    await sleep(host.timers, RETRY_MS, signal);
+  }
+}
+
 /** Returns the nodes that are stopping, in the order of their arrival. */
-function* joinStopping(id: number): Step<number[]> {
-  const join = create(`${PARENT}/${PREFIX}${id}`, null, "ephemeral");
-  expectCode(join, yield* sendOne(join), ZkCode.NODE_EXISTS);
+function* joinStopping(id: number): Step<StopRequest[]> {
+  const stopping = yield* readStopping();
+  if (stopping.some((each) => each.id === id)) return stopping;
+  const join = create(pathOf(id), null, "ephemeral");
+  yield* sendOne(remove(pathOf(id)));
+  expectCode(join, yield* sendOne(join));
+  return yield* readStopping();
+}
+
+/** Leaves out the nodes that have started again, whose brokers registered after the request. */
+function* readStopping(): Step<StopRequest[]> {
   const names = (yield* listChildren(PARENT)).filter((name) => name.startsWith(PREFIX));
-  const replies = yield* sendAll(names.map((name) => exists(`${PARENT}/${name}`)));
-  return names
-    .map((name, at) => ({ id: Number(name.slice(PREFIX.length)), zxid: replies[at]?.stat?.czxid ?? 0 }))
-    .toSorted((a, b) => a.zxid - b.zxid)
-    .map((each) => each.id);
+  const ids = names.map((name) => Number(name.slice(PREFIX.length)));
+  const requests = yield* sendAll(ids.map((id) => exists(pathOf(id))));
+  const registrations = yield* sendAll(ids.map((id) => exists(paths.broker(id))));
+  return ids
+    .map((id, at) => ({ id, zxid: requests[at]?.stat?.czxid ?? 0, atMs: requests[at]?.stat?.ctime ?? 0 }))
+    .filter(({ zxid }, at) => zxid > (registrations[at]?.stat?.czxid ?? 0))
+    .toSorted((a, b) => a.zxid - b.zxid);
 }
