@@ -6,9 +6,8 @@ import { secureBrokerSettings, securityIn } from "../../src/node/security/settin
 import { containerFiles } from "../support/harness/container-files.ts";
 import { fileListing } from "../support/harness/file-listing.ts";
 import { run, temporaryDirectory } from "../support/harness/processes.ts";
-import { hasTools, preparePod, render } from "./kubernetes.ts";
+import { hasTools, preparePod, render, SECURE } from "./kubernetes.ts";
 
-const SECURE = { security: { tlsSecret: "tls", passwordSecret: "passwords" } };
 const secrets = {
   tls: { "tls.key": "KEY\n", "tls.crt": "CERTIFICATE", "ca.crt": "CA\n" },
   passwords: { admin: "admin+password/0=", broker: "broker_password.1", encoder: "encoder $ecret\n" },
@@ -20,7 +19,8 @@ async function podFiles(values: object, ordinal = 0) {
   onTestFinished(() => temporary.remove());
   const directory = temporary.path;
   const statefulSet = (await render(values)).find(({ kind }) => kind === "StatefulSet");
-  const { name, env, command } = preparePod({ directory, secrets }, statefulSet, ordinal, "10.0.0.9");
+  const name = `kafka-${ordinal}`;
+  const { env, command } = preparePod({ directory, secrets }, name, statefulSet.spec.template.spec, "10.0.0.9");
   writeFileSync(join(directory, "odradek-container"), "#!/bin/sh\nexec env -0\n", { mode: 0o755 });
   const { stdout } = await run(command[0], command.slice(1), {
     env: { ...env, PATH: `${directory}:${process.env["PATH"]}` },

@@ -6,23 +6,26 @@ import { onTestFailed, onTestFinished } from "vitest";
 import { ServerNetwork } from "../nemesis/server-network.ts";
 import { CACHE } from "../support/harness/cache.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
-import { run, ServerProcess, temporaryDirectory, type Finished } from "../support/harness/processes.ts";
+import { run, type ServerProcess, temporaryDirectory, type Finished } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
 
 export const CHART = join(packageRoot, "charts/odradek");
 export const IMAGE = { image: { repository: "registry.example.com/odradek", tag: "test" } };
 
+export const SECURE = { security: { tlsSecret: "tls", passwordSecret: "passwords" } };
+const TOOLS = ["helm", "kubectl", "etcd", "kube-apiserver", "kube-controller-manager"];
+
 export const tool = (name: string): string => join(CACHE, "kubernetes/bin", name);
 
 export function hasTools(): boolean {
-  const has = ["helm", "kube-apiserver", "kubectl", "etcd"].every((name) => existsSync(tool(name)));
+  const has = TOOLS.every((name) => existsSync(tool(name)));
   if (!has) reportSkipped("the chart's tests, which need helm and kube-apiserver: run .ci/full containers");
   return has;
 }
 
-export function helm(args: readonly string[], values: object, kubeconfig = "/dev/null"): Promise<Finished> {
+export function helm(args: readonly string[], values: object): Promise<Finished> {
   const input = JSON.stringify({ ...IMAGE, ...values });
-  return run(tool("helm"), [...args, CHART, "--values", "-"], { input, env: { KUBECONFIG: kubeconfig } });
+  return run(tool("helm"), [...args, CHART, "--values", "-"], { input, env: { KUBECONFIG: "/dev/null" } });
 }
 
 export async function render(values: object, ...flags: readonly string[]) {
@@ -38,40 +41,9 @@ export interface PodSite {
   readonly secrets: Readonly<Record<string, Readonly<Record<string, string>>>>;
 }
 
-/**
- * Does a kubelet's work for one pod of a StatefulSet: runs its command with its environment and host name, in the
- * network namespace of a server. Volumes are directories, whose paths replace the mount paths. The file `hosts` in the
- * site's directory stands for the DNS.
- */
-export class Pod {
-  readonly process: ServerProcess;
-  readonly container;
-  readonly #env: Record<string, string>;
-
-  constructor({ network, directory, secrets }: PodSite, statefulSet, ordinal: number, server: number) {
-    [this.container] = statefulSet.spec.template.spec.containers;
-    const { name, env, command } = preparePod(
-      { directory, secrets },
-      statefulSet,
-      ordinal,
-      network.addresses[server - 1],
-    );
-    this.#env = { ...env, PATH: `${install(join(directory, "installed"))}:${process.env["PATH"]}` };
-    const [program = "", ...args] = onServer({ network, directory }, server, name, command);
-    this.process = new ServerProcess(program, args, { env: this.#env });
-  }
-
-  /** As kubectl exec. */
-  exec(command: readonly string[]): Promise<Finished> {
-    const args = [`--target=${this.process.child.pid}`, "--net", "--mount", "--uts", ...command];
-    return run("nsenter", args, { env: this.#env });
-  }
-}
-
-/** Creates a pod's volumes, and resolves its environment and command. */
-export function preparePod({ directory, secrets }: Omit<PodSite, "network">, statefulSet, ordinal: number, hostIP) {
-  const name = `${statefulSet.metadata.name}-${ordinal}`;
-  const { containers, volumes } = statefulSet.spec.template.spec;
+/** Creates a pod's volumes, as directories whose paths replace the mount paths, and resolves its environment and command. */
+export function preparePod({ directory, secrets }: Omit<PodSite, "network">, name: string, spec, hostIP) {
+  const { containers, volumes } = spec;
   const [container] = containers;
   const paths = container.volumeMounts.map((mount) => {
     const path = join(directory, name, mount.name);
@@ -91,7 +63,7 @@ export function preparePod({ directory, secrets }: Omit<PodSite, "network">, sta
       secrets[secretKeyRef?.name]?.[secretKeyRef.key] ??
       paths.reduce((text, [from, to]) => text.replace(from, to), expand(value));
   }
-  return { name, env: { ...env, HOSTNAME: name }, command: container.command.map(expand) };
+  return { env: { ...env, HOSTNAME: name }, command: container.command.map(expand) };
 }
 
 /** Lays the checkout out as the image does, and returns the directory of its commands. */
@@ -131,3 +103,5 @@ export async function site(servers: number) {
   });
   return { network, directory: directory.path, started };
 }
+
+export type Site = Awaited<ReturnType<typeof site>>;

@@ -1,0 +1,117 @@
+import { join } from "node:path";
+import process from "node:process";
+import { expect } from "vitest";
+import { createSecrets, issueIdentity } from "../../src/node/security/credentials.ts";
+import { ODRADEK } from "../support/clusters/local-cluster.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { eventually, run, ServerProcess } from "../support/harness/processes.ts";
+import { startControlPlane } from "./control-plane.ts";
+import { Kubelet } from "./kubelet.ts";
+import { onServer, site } from "./kubernetes.ts";
+
+const DOMAIN = "kafka-nodes.default.svc.cluster.local";
+const CLIENTS_SERVER = 2;
+const PARTITIONS = 4;
+/** Covers a session's expiry, or the restart of every pod. */
+const SLOW_MS = 120_000;
+
+/** The release `kafka`, not yet installed, under Kubernetes' own controllers. */
+export async function chartCluster(values: Record<string, unknown>) {
+  const where = await site(16);
+  const plane = await startControlPlane(where, ["statefulset", "endpointslice", "garbagecollector"]);
+  const own = await createSecrets(Date.now());
+  const identity = await issueIdentity(own, [`*.${DOMAIN}`], Date.now());
+  const ca = own.authority.certificate;
+  const secrets = {
+    tls: { "tls.key": identity.key, "tls.crt": identity.certificate, "ca.crt": ca },
+    passwords: { admin: own.adminPassword, broker: own.brokerPassword, encoder: own.encoderSecret },
+  };
+  const kubelet = new Kubelet({ ...where, secrets }, plane, CLIENTS_SERVER + 1);
+  const brokers = [0, 1, 2].map((ordinal) => `kafka-${ordinal}.${DOMAIN}:9092`).join(",");
+  const asClient = (...command: string[]): [string, string[]] => {
+    const [program = "", ...args] = onServer(where, CLIENTS_SERVER, "client", command);
+    return [program, args];
+  };
+  const pod = (name: string) => kubelet.containers.get(name)!;
+  const inPod = (words: string) => pod("kafka-1").exec(["sh", "-c", `${ODRADEK} ${words} --dir "$ODRADEK_RUN_DIR"`]);
+  const settled = (what: string, holds: (statefulSet) => boolean) =>
+    eventually(what, async () => holds(await plane.api("GET", "apps/v1", "statefulsets/kafka")), SLOW_MS);
+
+  return {
+    ...plane,
+    kubelet,
+    pod,
+    /** Runs an odradek command in kafka-1. */
+    inPod,
+    anonymous: (words: string) => run(...asClient(ODRADEK, ...words.split(" "), `--bootstrap=${brokers}`)),
+
+    /** Without a pause between pods, as Kubernetes updates them before 1.34. */
+    async deploy(tag: number): Promise<void> {
+      const image = { repository: "odradek", tag };
+      expect(await plane.install("kafka", { ...values, image, minReadySeconds: 0 })).toMatchObject({ code: 0 });
+    },
+
+    async rolledOut(): Promise<void> {
+      await settled(
+        "all pods are updated and ready",
+        ({ metadata, spec, status }) =>
+          status.observedGeneration === metadata.generation &&
+          status.currentRevision === status.updateRevision &&
+          status.readyReplicas === spec.replicas,
+      );
+      await eventually("odradek status passes", async () => (await inPod("status")).code === 0, SLOW_MS);
+    },
+
+    async waits(name: string, reason: string): Promise<void> {
+      const { process: asked } = pod(name);
+      await eventually(`${name} waits`, () => asked.output.includes(reason) || kubelet.stops.length > 0, SLOW_MS);
+      expect(kubelet.stops).toEqual([]);
+    },
+
+    /** Waits for the pods to go, and returns what they logged. */
+    async emptied(): Promise<string> {
+      const processes = [...kubelet.containers.values()].map((each) => each.process);
+      await eventually("no pod is left", async () => (await plane.api("GET", "v1", "pods")).items.length === 0);
+      return processes.map(({ output }) => output).join("");
+    },
+
+    /** Creates a topic, and writes to each of its partitions with acks=all. */
+    async startProducer() {
+      expect(await inPod(`topics create orders --partitions ${PARTITIONS}`)).toMatchObject({ code: 0 });
+      const login = { ssl: { ca }, sasl: { mechanism: "plain", username: "admin", password: own.adminPassword } };
+      const options = JSON.stringify("security" in values ? login : {});
+      const script = join(packageRoot, "test/servers/producer.js");
+      const acks: string[] = [];
+      const producer = new ServerProcess(
+        ...asClient(process.execPath, script, brokers, "orders", `${PARTITIONS}`, options),
+        {
+          onLine: (line) => line.startsWith("ack ") && acks.push(line),
+        },
+      );
+      where.started.push(producer);
+      const progresses = async (): Promise<void> => {
+        const from = acks.length;
+        const written = () => new Set(acks.slice(from).map((ack) => ack.split(" ")[1])).size;
+        await eventually("every partition takes a record", () => written() === PARTITIONS, SLOW_MS);
+      };
+      await progresses();
+      return {
+        progresses,
+        /** Checks that no write lacked in-sync replicas, and that each acknowledged record is at its offset. */
+        async finish(): Promise<void> {
+          await progresses();
+          await producer.stop();
+          expect(producer.output.match(/.*fewer in-sync replicas.*/g)).toBeNull();
+          const read = await inPod("consume orders --from-beginning --timeout 3000 --json");
+          expect(read.code, read.stderr).toBe(0);
+          const records = read.stdout
+            .trim()
+            .split("\n")
+            .map((line) => JSON.parse(line));
+          const stored = new Set(records.map(({ partition, offset, value }) => `ack ${partition} ${offset} ${value}`));
+          expect(acks.filter((ack) => !stored.has(ack))).toEqual([]);
+        },
+      };
+    },
+  };
+}
