@@ -103,7 +103,7 @@ export async function chartCluster(values: Record<string, unknown>) {
           await producer.stop();
           expect(producer.output.match(/.*fewer in-sync replicas.*/g)).toBeNull();
           const read = await inPod("consume orders --from-beginning --timeout 3000 --json");
-          expect(read.code, read.stderr).toBe(0);
+          expect(read).toMatchObject({ code: 0 });
           const records = read.stdout
             .trim()
             .split("\n")
