@@ -10,6 +10,7 @@ import { succeed } from "./shell.ts";
 /** The releases that are tested, each with the logging libraries of its download. */
 const RELEASES = {
   "2.7.1": ["org.slf4j:slf4j-log4j12:1.7.30"],
+  "2.8.2": ["org.slf4j:slf4j-log4j12:1.7.30"],
   "3.9.2": ["org.slf4j:slf4j-reload4j:1.7.36"],
   "4.4.0": ["org.apache.logging.log4j:log4j-slf4j-impl:2.25.3", "org.apache.logging.log4j:log4j-core:2.25.3"],
 } as const;
@@ -45,7 +46,7 @@ exec "\${JAVA_HOME:+$JAVA_HOME/bin/}java" \${KAFKA_HEAP_OPTS:--Xmx1G} $KAFKA_JVM
   return {
     "bin/kafka-server-start.sh": script("kafkaServer", "kafka.Kafka"),
     "config/server.properties": "broker.id=0\nlog.dirs=/tmp/kafka-logs\n",
-    ...(version !== "2.7.1" && { "bin/kafka-storage.sh": script("storage", "kafka.tools.StorageTool") }),
+    ...(!version.startsWith("2.") && { "bin/kafka-storage.sh": script("storage", "kafka.tools.StorageTool") }),
     ...(hasZooKeeper
       ? {
           "bin/zookeeper-server-start.sh": script("zookeeper", "org.apache.zookeeper.server.quorum.QuorumPeerMain"),

@@ -77,12 +77,16 @@ export class Deployment {
   }
 
   /** Starts a cluster with the guide's files. `install` puts the programs in /opt/kafka. */
-  async setUpByHand(install: (server: BareServer) => Promise<unknown>): Promise<void> {
+  async setUpByHand(
+    install: (server: BareServer) => Promise<unknown>,
+    settingsOf: (address: string) => Readonly<Record<string, unknown>> = () => ({}),
+  ): Promise<void> {
     await Promise.all(
       this.network.servers.map(async (server, index) => {
         await install(server);
         const own = SERVER_PROPERTIES.replace("id=1", `id=${index + 1}`).replace(ADDRESSES[0], server.address);
-        await server.write("/opt/kafka/config/server.properties", own);
+        const more = Object.entries(settingsOf(server.address)).map(([key, value]) => `${key}=${String(value)}\n`);
+        await server.write("/opt/kafka/config/server.properties", own + more.join(""));
         await server.write("/opt/kafka/config/zookeeper.properties", ZOOKEEPER_PROPERTIES);
         await server.write("/etc/systemd/system/zookeeper.service", ZOOKEEPER_UNIT);
         await server.write("/etc/systemd/system/kafka.service", KAFKA_UNIT);

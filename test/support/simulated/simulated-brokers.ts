@@ -21,6 +21,10 @@ export interface SimulatedBrokersOptions {
   readonly settings?: readonly string[];
   readonly seed?: number;
   readonly zookeeperMemory?: Memory;
+  /** The wall clock's start. */
+  readonly epochMs?: number;
+  /** Runs on ZooKeeper's machine before its server starts. */
+  readonly beforeZooKeeper?: (host: Host) => Promise<void>;
   /** How many log lines each node keeps. */
   readonly logLinesMax?: number;
   /** Replaces the normal startup, to pass options that server.properties cannot express. */
@@ -38,23 +42,28 @@ export class SimulatedBrokers {
 
   /** Starts ZooKeeper but no broker. */
   constructor(count: number, options: SimulatedBrokersOptions = {}) {
-    const { seed = 11, logLinesMax } = options;
+    const { seed = 11, logLinesMax, epochMs } = options;
     this.world = new World({
       seed,
       eventsMax: 5_000_000,
       expected: () => false,
       ...(logLinesMax !== undefined && { logLinesMax }),
+      ...(epochMs !== undefined && { epochMs }),
     });
     this.#options = options;
     this.zookeeperNode = this.world.addNode("zookeeper");
     this.clientNode = this.world.addNode("client");
-    spawn({ ...this.zookeeperNode.host, memory: options.zookeeperMemory ?? this.zookeeperNode.memory }, (host) => {
-      const main = parseProperties("dataDir=/zookeeper\nclientPort=2181\ntickTime=500\n", "zoo.cfg");
-      return StandaloneMember.start(
-        host,
-        readMemberConfig({ main, origin: "zoo.cfg", myId: undefined, dynamic: undefined }).config,
-      );
-    });
+    spawn(
+      { ...this.zookeeperNode.host, memory: options.zookeeperMemory ?? this.zookeeperNode.memory },
+      async (host) => {
+        if (options.beforeZooKeeper !== undefined) await options.beforeZooKeeper(host);
+        const main = parseProperties("dataDir=/zookeeper\nclientPort=2181\ntickTime=500\n", "zoo.cfg");
+        return StandaloneMember.start(
+          host,
+          readMemberConfig({ main, origin: "zoo.cfg", myId: undefined, dynamic: undefined }).config,
+        );
+      },
+    );
     for (let id = 1; id <= count; id++) this.#nodes.set(id, this.world.addNode(`kafka${id}`));
   }
 
