@@ -54,6 +54,7 @@ interface Derived {
   readonly metricsAddress: { readonly host: string | undefined; readonly port: number } | undefined;
   readonly metricsGroupOffsetsMax: number;
   readonly fastFailoverEnable: boolean;
+  readonly oneReplicaPerRack: boolean;
   /** False if replica.lag.time.max.ms is set, and gives a follower longer than its demotion takes. */
   readonly evictsDemoted: boolean;
   /** Undefined if it is disabled. */
@@ -172,6 +173,7 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
         ? undefined
         : { host: own.values.odradekMetricsHost, port: own.values.odradekMetricsPort },
     metricsGroupOffsetsMax: own.values.odradekMetricsGroupOffsetsMax,
+    oneReplicaPerRack: own.values.odradekOneReplicaPerRack,
     fastFailoverEnable: own.values.odradekFastFailoverEnable,
     evictsDemoted:
       !reading.has("replica.lag.time.max.ms") || values.replicaLagTimeMaxMs <= values.zookeeperSessionTimeoutMs,

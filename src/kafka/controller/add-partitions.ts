@@ -3,7 +3,7 @@ import { paths } from "../znodes/paths.ts";
 import { sendOne, expectCode, getData, setData, ZkCode, type Step } from "../znodes/requests.ts";
 import { must } from "../../lib/assert.ts";
 import { assign, decodeTopic, encodeTopic, isBeingReassigned, type TopicZnode } from "../znodes/topic.ts";
-import { addedPartitionsStart, placeReplicas, type Candidate } from "./assignment.ts";
+import { addedPartitionsStart, placeReplicas, type Candidate, type RackRule } from "./assignment.ts";
 import { partitionsMax, placementErrors, tooLarge, topicBytesMax } from "./create-topics.ts";
 
 /** One entry of CreatePartitions. */
@@ -21,7 +21,7 @@ export type AddPartitionsResult =
 
 export const OVER_QUOTA = "the client's controller_mutation_rate is exceeded; retry after the throttle time";
 
-interface AddOptions {
+interface AddOptions extends RackRule {
   readonly brokers: readonly Candidate[];
   readonly validateOnly: boolean;
   /** Whether the client's quota allows this many new partitions. Called at most once. */
@@ -34,7 +34,7 @@ interface AddOptions {
  */
 export function* addPartitions(
   requested: PartitionsToAdd,
-  { brokers, validateOnly, admits }: AddOptions,
+  { brokers, validateOnly, admits, onePerRack }: AddOptions,
 ): Step<AddPartitionsResult> {
   for (let written: Buffer | undefined; ;) {
     const read = getData(paths.topic(requested.name));
@@ -44,7 +44,7 @@ export function* addPartitions(
     const znode = decodeTopic(requested.name, found.data);
     // Our previous write succeeded, but its reply was lost.
     if (written !== undefined && found.data?.equals(written) === true) return { kind: "grown", znode };
-    const growth = grow(znode, requested, brokers);
+    const growth = grow(znode, requested, brokers, { onePerRack });
     if (growth.kind === "refused" || validateOnly) return growth;
     if (written === undefined && admits?.(requested.count - znode.partitions.size) === false)
       return reject(ErrorCode.THROTTLING_QUOTA_EXCEEDED, OVER_QUOTA);
@@ -58,6 +58,7 @@ function grow(
   znode: TopicZnode,
   { name, count, assignments }: PartitionsToAdd,
   brokers: readonly Candidate[],
+  rule: RackRule,
 ): AddPartitionsResult {
   const { partitions } = znode;
   if ([...partitions.values()].some(isBeingReassigned))
@@ -78,10 +79,16 @@ function grow(
   if (problem !== undefined) return reject(ErrorCode.INVALID_REPLICA_ASSIGNMENT, problem);
   const placed =
     assignments === null
-      ? placeReplicas(brokers, added, first.length, {
-          start: addedPartitionsStart(brokers, first[0]),
-          firstPartition: partitions.size,
-        })
+      ? placeReplicas(
+          brokers,
+          added,
+          first.length,
+          {
+            start: addedPartitionsStart(brokers, first[0]),
+            firstPartition: partitions.size,
+          },
+          rule,
+        )
       : { replicas: assignments.map(({ brokerIds }) => brokerIds) };
   if ("failure" in placed) return reject(placementErrors[placed.failure.reason], placed.failure.message);
   const grown = {

@@ -15,6 +15,11 @@ export type Placement =
   | { readonly random: Pick<Random, "below"> }
   | { readonly start: number; readonly firstPartition: number };
 
+export interface RackRule {
+  /** odradek.one.replica.per.rack */
+  readonly onePerRack?: boolean | undefined;
+}
+
 /**
  * Why replicas can't be placed: `partitions` is INVALID_PARTITIONS, `replication`
  * INVALID_REPLICATION_FACTOR, `racks` UNKNOWN_SERVER_ERROR.
@@ -33,6 +38,7 @@ export function placeReplicas(
   partitions: number,
   replicationFactor: number,
   placement: Placement,
+  { onePerRack }: RackRule = {},
 ): { readonly replicas: number[][] } | { readonly failure: PlacementFailure } {
   if (partitions <= 0)
     return { failure: { reason: "partitions", message: `a topic can't have ${partitions} partitions` } };
@@ -57,6 +63,10 @@ export function placeReplicas(
   }
   const order = racks.size === 0 ? brokers.map((broker) => broker.id) : alternateRacks(brokers);
   const rackCount = new Set(racks.values()).size;
+  if (onePerRack === true && racks.size > 0 && replicationFactor > rackCount) {
+    const message = `${replicationFactor} replicas need as many racks or hosts, since odradek.one.replica.per.rack is set; ${rackCount} are available`;
+    return { failure: { reason: "replication", message } };
+  }
   const start = "random" in placement ? placement.random.below(order.length) : placement.start;
   const firstPartition = "random" in placement ? 0 : placement.firstPartition;
   let shift = "random" in placement ? placement.random.below(order.length) : placement.start;

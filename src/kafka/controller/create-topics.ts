@@ -8,11 +8,11 @@ import { encodeConfig, type EntityConfig } from "../znodes/config.ts";
 import { paths } from "../znodes/paths.ts";
 import { sendOne, create, setData, unexpected, ZkCode, type Step, type ZkRequest } from "../znodes/requests.ts";
 import { assign, encodeTopic, type TopicZnode } from "../znodes/topic.ts";
-import { placeReplicas, type Candidate } from "./assignment.ts";
+import { placeReplicas, type Candidate, type RackRule } from "./assignment.ts";
 
 export type CreatableTopic = Decoded<typeof createTopicsRequest>["topics"][number];
 
-export interface TopicRules {
+export interface TopicRules extends RackRule {
   /** Live brokers, by ascending id. */
   readonly brokers: readonly Candidate[];
   /** All topics in the cluster, including those being deleted. */
@@ -150,6 +150,7 @@ function planTopic(
       partitions,
       topic.replicationFactor === unset ? rules.replicationFactor : topic.replicationFactor,
       { random: rules.random },
+      rules,
     );
     if ("failure" in placed) return reject(topic, placementErrors[placed.failure.reason], placed.failure.message);
     replicas = placed.replicas;

@@ -8,6 +8,7 @@ export function createTopicAdmin({ host, zookeeper, metadata, config, membership
     metadata,
     numPartitions: config.numPartitions,
     replicationFactor: config.defaultReplicationFactor,
+    onePerRack: config.oneReplicaPerRack,
     controllerTopics: () => membership.controller?.topics ?? [],
     explainDeletion: (topic) => membership.controller?.explainDeletion(topic),
     whenDeleted: (topic, msMax) => membership.controller?.whenDeleted(topic, msMax),

@@ -9,7 +9,7 @@ import {
   type AddPartitionsResult,
   type PartitionsToAdd,
 } from "../../controller/add-partitions.ts";
-import type { Candidate } from "../../controller/assignment.ts";
+import type { Candidate, RackRule } from "../../controller/assignment.ts";
 import {
   createTopic,
   partitionsMax,
@@ -28,7 +28,7 @@ import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import { waitForMetadata } from "../metadata/wait.ts";
 import { PartitionLimit } from "./partition-limit.ts";
 
-export interface TopicAdminOptions {
+export interface TopicAdminOptions extends RackRule {
   readonly host: Host;
   readonly zookeeper: ZooKeeperSession;
   readonly metadata: MetadataCache;
@@ -128,13 +128,14 @@ export class TopicAdmin {
     requested: readonly CreatableTopic[],
     options: WriteOptions & { readonly brokers: readonly Candidate[] },
   ): Promise<TopicOutcome[]> {
-    const { host, metadata, numPartitions, replicationFactor } = this.#options;
+    const { host, metadata, numPartitions, replicationFactor, onePerRack } = this.#options;
     const { pace = new Pace(), repeated } = options;
     const rules: TopicRules = {
       brokers: options.brokers,
       topics: [...metadata.topics, ...this.#options.controllerTopics()],
       numPartitions,
       replicationFactor,
+      onePerRack,
       validateOnly: options.validateOnly,
       random: host.random,
       mayCreate: () => true,
@@ -178,13 +179,15 @@ export class TopicAdmin {
     meter?: RequestMeter,
     client?: StateClient,
   ): Promise<AddPartitionsResult> {
-    const { metadata, zookeeper } = this.#options;
+    const { metadata, zookeeper, onePerRack } = this.#options;
     const { name, count } = requested;
     const replicas = metadata.partition(name, 0)?.replicas.length;
     if (replicas !== undefined && count <= partitionsMax && !this.#partitions.admits(name, count, replicas, client))
       return { kind: "refused", errorCode: ErrorCode.POLICY_VIOLATION, message: this.limit.refusal };
     const admits = (added: number): boolean => meter?.admitMutations(added) ?? true;
-    const result = await zookeeper.run(addPartitions(requested, { brokers: this.#candidates(), validateOnly, admits }));
+    const result = await zookeeper.run(
+      addPartitions(requested, { brokers: this.#candidates(), validateOnly, admits, onePerRack }),
+    );
     if (validateOnly || result.kind === "refused") this.#partitions.forget(name);
     return result;
   }

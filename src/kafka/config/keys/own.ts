@@ -25,6 +25,9 @@ export const ownKeys = {
   "odradek.replication.auto": boolean(false, {
     doc: "Whether unset replication factors and minimum ISR sizes follow the number of servers in zookeeper.connect, up to 3 and 2",
   }),
+  "odradek.one.replica.per.rack": boolean(false, {
+    doc: "Whether topics and partitions are refused if they have more replicas than there are racks with a live broker; if false, racks then get several replicas, as in Kafka. Explicit assignments are not checked",
+  }),
   ...weakCertificateKeys,
   "odradek.ssl.threads": int(0, {
     min: 0,
