@@ -11,6 +11,8 @@ export interface PlacedPartition extends TopicPartition {
 export interface RackedBroker {
   readonly id: number;
   readonly rack: string | null;
+  /** The same for brokers on one machine, which are also in one rack. Undefined for one that has its own. */
+  readonly machine?: string;
 }
 
 /** What a plan starts from. `brokers` are the live ones. */
@@ -32,12 +34,14 @@ export interface Slot {
 export class Holder {
   readonly id: number;
   readonly rack: string | null;
+  readonly machine: string | number;
   /** By ascending rank. */
   readonly slots: Slot[] = [];
   readonly #perTopic = new Map<string, number>();
   bytes = 0;
 
-  constructor({ id, rack }: RackedBroker) {
+  constructor({ id, rack, machine }: RackedBroker) {
+    this.machine = machine ?? id;
     this.id = id;
     this.rack = rack;
   }
@@ -83,9 +87,17 @@ export function replicasInRack({ holders }: Slot, rack: string | null): number {
   return count;
 }
 
-/** Whether `to` can take over the replica on `from` without the partition spanning fewer racks. */
+export function replicasOnMachine({ holders }: Slot, { machine }: Holder): number {
+  let count = 0;
+  for (const holder of holders) if (holder.machine === machine) count++;
+  return count;
+}
+
+/** Whether `to` can take over the replica on `from` without the partition spanning fewer racks or machines. */
 export function canMove(slot: Slot, from: Holder, to: Holder): boolean {
   if (slot.holders.includes(to)) return false;
+  if (from.machine !== to.machine && replicasOnMachine(slot, to) > 0 && replicasOnMachine(slot, from) === 1)
+    return false;
   return from.rack === to.rack || replicasInRack(slot, to.rack) === 0 || replicasInRack(slot, from.rack) > 1;
 }
 

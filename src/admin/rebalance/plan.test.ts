@@ -213,3 +213,55 @@ test("explains a goal that can't be reached", () => {
     Array(3).fill("1,2"),
   );
 });
+
+/** Broker N is on the Nth of `machines`, and its rack follows from that. */
+function onMachines(machines: readonly number[], rackOf: (machine: number) => string | null, partitions) {
+  const layout = layoutOf(machines.map(rackOf), partitions, 3);
+  return { ...layout, brokers: layout.brokers.map((one, index) => ({ ...one, machine: `m${machines[index]}` })) };
+}
+
+test("a rebalance puts a partition's replicas on different machines, and a drain or a new factor keeps them there", () => {
+  const machines = [0, 0, 0, 1, 1, 2, 3, 3];
+  const ids = machines.map((_, index) => index + 1);
+  const partition = fc.tuple(fc.shuffledSubarray(ids, { minLength: 1, maxLength: 3 }), fc.nat(2000));
+  const racks = fc.constantFrom(
+    () => null,
+    (machine) => `host-${machine}`,
+    (machine) => `zone-${machine % 2}`,
+  );
+  const property = fc.property(racks, fc.array(partition, { maxLength: 40, size: "max" }), (rackOf, partitions) => {
+    const layout = onMachines(machines, rackOf, partitions);
+    const balanced = afterMoves(layout, planMoves(layout, BALANCE).moves);
+    expect(planMoves(balanced, BALANCE).moves).toEqual([]);
+    const goals: Goal[] = [
+      BALANCE,
+      { kind: "drain", brokers: [4, 5] },
+      { kind: "drain", brokers: [1, 6] },
+      { kind: "replication-factor", topic: "t0", factor: 4 },
+    ];
+    for (const goal of goals)
+      for (const { replicas } of afterMoves(balanced, planMoves(balanced, goal).moves).partitions)
+        expect(new Set(replicas.map((id) => machines[id - 1])).size).toBe(replicas.length);
+  });
+  fc.assert(property, RUNS);
+});
+
+test("more replicas than machines are refused, unless racks are ignored", () => {
+  const layout = (rackOf) => onMachines([0, 0, 1, 1, 2, 2], rackOf, [[[1, 3, 5]]]);
+  const goals: Goal[] = [
+    { kind: "drain", brokers: [5, 6] },
+    { kind: "replication-factor", topic: "t0", factor: 4 },
+  ];
+  for (const goal of goals) {
+    expect(() => planMoves(layout(String), goal)).toThrow(/machines, so two replicas of t0-0 would share one/);
+    expect(
+      planMoves(
+        layout(() => null),
+        goal,
+      ).moves,
+    ).toHaveLength(1);
+  }
+  expect(planMoves(layout(String), { kind: "drain", brokers: [5, 6], factorMax: 2 }).moves).toMatchObject([
+    { to: { length: 2 } },
+  ]);
+});

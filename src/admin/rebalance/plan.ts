@@ -8,6 +8,7 @@ import {
   Holder,
   move,
   replicasInRack,
+  replicasOnMachine,
   sameReplicas,
   type ClusterLayout,
   type PlacedPartition,
@@ -59,10 +60,11 @@ export function planMoves(layout: ClusterLayout, goal: Goal): Plan {
     goal.kind === "replication-factor" ? goal.factor : Math.min(origin.replicas.length, factorMax);
   checkRacks(holders);
   checkBrokers(layout, goal, affected, factorOf);
+  checkMachines(holders, affected, factorOf);
 
   // The largest first, so that the small ones can fill the gaps.
   for (const slot of affected.toReversed()) resize(slot, factorOf(slot), holders);
-  if (goal.kind === "balance") for (const slot of slots.toReversed()) spreadOverRacks(slot, holders);
+  if (goal.kind === "balance") for (const slot of slots.toReversed()) spread(slot, holders);
   // A replica that is copied anyway can go elsewhere at no cost.
   balanceReplicas(holders, ({ origin }, { id }) => !origin.replicas.includes(id));
   if (goal.kind === "balance") {
@@ -173,6 +175,17 @@ function checkBrokers(
   );
 }
 
+/** Without racks, nobody has asked that replicas be kept apart, and Kafka itself does not. */
+function checkMachines(holders: readonly Holder[], affected: readonly Slot[], factorOf: (slot: Slot) => number): void {
+  const machines = new Set(holders.map(({ machine }) => machine)).size;
+  const crowded = affected.filter((slot) => factorOf(slot) > Math.max(machines, slot.holders.length));
+  if (crowded.length === 0 || holders.some(({ rack }) => rack === null)) return;
+  throw impossible(
+    `the brokers that can take replicas are on ${counted(machines, "machine")}, so two replicas of ${namesOf(crowded)} ` +
+      "would share one: add a machine, or choose a lower replication factor. To accept that, use --ignore-racks",
+  );
+}
+
 function namesOf(slots: readonly Slot[]): string {
   const partitions = slots.map(({ origin }) => origin).toSorted(comparePartitions);
   return someOf(partitions.map(partitionName));
@@ -182,7 +195,7 @@ export function impossible(message: string): OperationalError {
   return new OperationalError("ERR_PLAN", message);
 }
 
-/** Adds or removes replicas, keeping the partition on as many racks as possible. */
+/** Adds or removes replicas, keeping the partition on as many racks and machines as possible. */
 function resize(slot: Slot, factor: number, holders: readonly Holder[]): void {
   while (slot.holders.length > factor) {
     const holder = mostDispensable(slot);
@@ -196,11 +209,10 @@ function resize(slot: Slot, factor: number, holders: readonly Holder[]): void {
   }
 }
 
-function spreadOverRacks(slot: Slot, holders: readonly Holder[]): void {
-  while (
-    slot.holders.some(({ rack }) => replicasInRack(slot, rack) > 1) &&
-    holders.some(({ rack }) => replicasInRack(slot, rack) === 0)
-  )
+function spread(slot: Slot, holders: readonly Holder[]): void {
+  const isCrowded = (replicasAt: (holder: Holder) => number): boolean =>
+    slot.holders.some((holder) => replicasAt(holder) > 1) && holders.some((holder) => replicasAt(holder) === 0);
+  while (isCrowded(({ rack }) => replicasInRack(slot, rack)) || isCrowded((one) => replicasOnMachine(slot, one)))
     move(slot, mostDispensable(slot), bestAddition(slot, holders));
 }
 
@@ -208,6 +220,7 @@ function mostDispensable(slot: Slot): Holder {
   return least(
     slot.holders,
     (a, b) =>
+      replicasOnMachine(slot, b) - replicasOnMachine(slot, a) ||
       replicasInRack(slot, b.rack) - replicasInRack(slot, a.rack) ||
       b.slots.length - a.slots.length ||
       slot.holders.indexOf(b) - slot.holders.indexOf(a),
@@ -220,6 +233,7 @@ function bestAddition(slot: Slot, holders: readonly Holder[]): Holder {
     holders.filter((holder) => !slot.holders.includes(holder)),
     (a, b) =>
       isUsed(a) - isUsed(b) ||
+      replicasOnMachine(slot, a) - replicasOnMachine(slot, b) ||
       a.slots.length - b.slots.length ||
       a.bytes - b.bytes ||
       a.replicasOf(slot.origin.topic) - b.replicasOf(slot.origin.topic),

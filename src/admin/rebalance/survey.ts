@@ -2,6 +2,7 @@ import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { replicasOn } from "../../kafka/client/log-dirs.ts";
 import { listReassignments, type Reassignment } from "../../kafka/client/reassignments.ts";
 import { someOf } from "../../lib/wording.ts";
+import { sharedMachines } from "../health/machines.ts";
 import { comparePartitions, partitionName } from "../partitions.ts";
 import type { ClusterLayout, PlacedPartition } from "./layout.ts";
 import { afterMoves, impossible, planMoves, type Goal, type Move, type Plan } from "./plan.ts";
@@ -27,8 +28,12 @@ const METADATA_DELAY_MS = 250;
 /** The brokers and partitions, with all sizes 0. */
 export async function readLayout(client: KafkaClient): Promise<LiveLayout> {
   const { brokers, topics } = await client.metadata(null);
+  const machines = sharedMachines(brokers.map(({ nodeId: id, host, rack }) => ({ id, host, rack })));
   return {
-    brokers: brokers.map(({ nodeId: id, rack }) => ({ id, rack })),
+    brokers: brokers.map(({ nodeId: id, rack }) => {
+      const machine = machines.get(id);
+      return { id, rack, ...(machine !== undefined && { machine }) };
+    }),
     partitions: topics.flatMap(({ name, partitions }) =>
       partitions.map(({ partitionIndex: partition, replicaNodes: replicas, leaderId: leader, isrNodes: isr }) => ({
         topic: name ?? "",
@@ -65,7 +70,7 @@ export function moveOf({ topic, partition, replicas, adding, removing }: Reassig
 
 /** Plans what remains to be done after the moves in progress. Throws ERR_PLAN. */
 export function planFor(survey: Survey, goal: Goal, { ignoreRacks }: { readonly ignoreRacks: boolean }): Plan {
-  const brokers = ignoreRacks ? survey.brokers.map(({ id }) => ({ id, rack: null })) : survey.brokers;
+  const brokers = ignoreRacks ? survey.brokers.map((broker) => ({ ...broker, rack: null })) : survey.brokers;
   const plan = planMoves(afterMoves({ brokers, partitions: survey.partitions }, survey.moving), goal);
   const offline = new Set(survey.partitions.filter(({ leader }) => leader < 0).map(partitionName));
   const stranded = plan.moves.filter((move) => offline.has(partitionName(move)));
