@@ -7,6 +7,7 @@ import type { Logger } from "./log.ts";
 import type { Memory } from "./memory.ts";
 import type { Network } from "./net.ts";
 import type { Random } from "./random.ts";
+import type { CpuTimes } from "./saturation.ts";
 import type { Threads } from "./threads.ts";
 import type { Tls } from "./tls.ts";
 
@@ -29,6 +30,7 @@ export interface Host {
   /** Pool for large, short-lived buffers. */
   readonly buffers: BufferPool;
   readonly memory: Memory;
+  readonly cpuTimes?: (() => CpuTimes) | undefined;
   /** The machine's name, as printed by `hostname`. */
   readonly hostName: string;
   /** Stops the node immediately, after an invariant violation or a fatal disk error. Never returns on a real host. */

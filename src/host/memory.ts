@@ -1,7 +1,11 @@
+import { OperationalError } from "../lib/error.ts";
+import type { Environment } from "../lib/java-options.ts";
+
 const MIB = 2 ** 20;
 /** What a server takes before it has clients: code, stacks and young generations. */
 const BASE_BYTES = 128 * MIB;
 const HEAP_BYTES_MIN = 32 * MIB;
+const SETTING_MIB_MIN = 256;
 
 /** How much memory a server may use (docs/operate/sizing.md). */
 export interface Memory {
@@ -11,6 +15,20 @@ export interface Memory {
   readonly heapBytes: number;
   /** What this thread's heap held after the last full garbage collection. */
   liveHeapBytes?(): number;
+}
+
+/** ODRADEK_MEMORY in bytes. bin/heap-option reads it too, because a running process cannot change its heap. */
+export function memorySetting(environment: Environment): number | undefined {
+  const text = environment["ODRADEK_MEMORY"] ?? "";
+  if (text === "") return undefined;
+  const [, count, unit] = /^([1-9]\d{0,5})([mg])$/.exec(text.toLowerCase()) ?? [];
+  const mib = Number(count) * (unit === "g" ? 1024 : 1);
+  if (mib >= SETTING_MIB_MIN) return mib * MIB;
+  throw new OperationalError(
+    "ERR_CONFIG",
+    `ODRADEK_MEMORY is ${JSON.stringify(text)}: set it to a whole number of MiB or GiB, such as 512m or 4g, ` +
+      `and to at least ${SETTING_MIB_MIN}m`,
+  );
 }
 
 export function memoryOf(bytes: number, heapBytesMax = Infinity): Memory {

@@ -3,7 +3,9 @@ import { counted, someOf } from "../../lib/wording.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import { problem, warning, type Finding } from "../finding.ts";
 import type { ReplicationKey, ReplicationSettings, TopicFacts } from "../health/facts.ts";
+import { machineCount } from "../health/machines.ts";
 import { replicationFactor } from "../health/predicates.ts";
+import { machinesIn } from "./check-shared-machines.ts";
 import type { Facts } from "./facts.ts";
 
 const OFFSETS_TOPIC = "__consumer_offsets";
@@ -29,7 +31,9 @@ export function checkReplication(facts: Facts): Finding[] {
   const members = nodes.map(({ broker }) =>
     broker?.settings === undefined ? 0 : parseConnectString(broker.settings.zookeeperConnect).servers.length,
   );
-  const size = { known, planned: known !== undefined && known > 1 ? known : Math.max(1, ...members) };
+  // More replicas than machines protect against nothing.
+  const machines = machineCount(ids, machinesIn(facts));
+  const size = { known, planned: known !== undefined && known > 1 ? machines : Math.max(1, ...members) };
   // Brokers with the same mistake share one finding.
   const merged = new Map<string, { finding: Finding; places: string[] }>();
   for (const [place, settings] of settingsByPlace(facts)) {
@@ -44,7 +48,7 @@ export function checkReplication(facts: Facts): Finding[] {
       ...finding,
       message: `${finding.message} Found in: ${someOf(places)}.`,
     })),
-    ...checkTopics(topics, known ?? 0),
+    ...checkTopics(topics, machines),
   ];
 }
 
@@ -128,10 +132,10 @@ function factorOf({ partitions }: TopicFacts): number {
   return partitions.reduce((least, partition) => Math.min(least, replicationFactor(partition)), Infinity);
 }
 
-function checkTopics(topics: readonly TopicFacts[], brokers: number): Finding[] {
+function checkTopics(topics: readonly TopicFacts[], machines: number): Finding[] {
   const findings: Finding[] = [];
-  const advised = Math.min(3, brokers);
-  const single = brokers > 1 ? topics.filter((topic) => factorOf(topic) === 1).map(({ name }) => name) : [];
+  const advised = Math.min(3, machines);
+  const single = machines > 1 ? topics.filter((topic) => factorOf(topic) === 1).map(({ name }) => name) : [];
   const ordinary = single.filter((name) => name !== OFFSETS_TOPIC && name !== TRANSACTIONS_TOPIC);
   const raise = (topic: string): string => `odradek topics alter ${shellWord(topic)} --replication-factor ${advised}`;
   if (ordinary[0] !== undefined)

@@ -7,6 +7,7 @@ import { checkDisks, checkFiles, checkLimits, checkUnits } from "./check-machine
 import { checkMemory } from "./check-memory.ts";
 import { checkReplication } from "./check-replication.ts";
 import { checkSecurity } from "./check-security.ts";
+import { checkSaturation, checkSharedMachines } from "./check-shared-machines.ts";
 import { servicesOf, type Facts } from "./facts.ts";
 
 interface Check {
@@ -47,7 +48,7 @@ const CHECKS: readonly Check[] = [
     name: "cluster",
     title: "Members, brokers and ports",
     skip: ({ cluster }) => (cluster === undefined ? "needs valid files" : undefined),
-    run: checkCluster,
+    run: (facts) => [...checkCluster(facts), ...checkSaturation(facts)],
   },
   {
     name: "replication",
@@ -56,7 +57,12 @@ const CHECKS: readonly Check[] = [
       facts.nodes.some(({ broker }) => broker?.settings !== undefined) ? undefined : needsBroker(facts),
     run: checkReplication,
   },
-  { name: "partitions", title: "Partitions", skip: needsBroker, run: checkPartitions },
+  {
+    name: "partitions",
+    title: "Partitions",
+    skip: needsBroker,
+    run: (facts) => [...checkPartitions(facts), ...checkSharedMachines(facts)],
+  },
   {
     name: "memory",
     title: "Memory",

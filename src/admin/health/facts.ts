@@ -1,4 +1,5 @@
 import type { MemoryPressure } from "../../host/memory-pressure.ts";
+import type { Saturation } from "../../host/saturation.ts";
 import type { PartitionDescription } from "../../kafka/client/cluster-admin.ts";
 import type { HealthReport } from "../../kafka/znodes/health.ts";
 import type { Address } from "../../lib/address.ts";
@@ -112,6 +113,8 @@ export interface BrokerFacts {
   readonly fullDirectories?: readonly string[];
   /** Set if something is near its limit. */
   readonly memory?: readonly MemoryPressure[] | undefined;
+  readonly saturation?: Saturation | undefined;
+  readonly rack?: string | undefined;
   /** The values in effect, and those of them that were set with kafka-configs.sh. */
   readonly settings: ReplicationSettings;
   readonly dynamicSettings: ReplicationSettings;

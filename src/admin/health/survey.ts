@@ -1,5 +1,6 @@
 import type { Host } from "../../host/host.ts";
 import { parsePressure, PRESSURE_CONFIG } from "../../host/memory-pressure.ts";
+import { parseSaturation, SATURATION_CONFIG } from "../../host/saturation.ts";
 import type { ClusterMetadata } from "../../kafka/client/kafka-client.ts";
 import { protocolOf } from "../../kafka/client/security.ts";
 import type { BrokerRegistration } from "../../kafka/znodes/broker.ts";
@@ -200,6 +201,8 @@ async function surveyBroker(id: number, { probes, probe, metadata, znodes }: Bro
     fullDirectories:
       usable !== undefined && advertised?.error === undefined ? await probes.fullDirectories(usable, id) : [],
     memory: parsePressure(configs.find(({ name }) => name === PRESSURE_CONFIG)?.value),
+    saturation: parseSaturation(configs.find(({ name }) => name === SATURATION_CONFIG)?.value),
+    rack: listed?.rack ?? undefined,
     settings: replicationSettings(configs),
     dynamicSettings: replicationSettings(configs.filter(({ source }) => source.startsWith("DYNAMIC_"))),
   };

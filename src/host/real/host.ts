@@ -5,6 +5,7 @@ import type { Host } from "../host.ts";
 import { scaledTo } from "../memory.ts";
 import { CallbackTimes } from "./callbacks.ts";
 import { realClock, realTimers } from "./clock.ts";
+import { realCpuTimes } from "./cpu-times.ts";
 import { ConnectionLimit, fileCache } from "./descriptors.ts";
 import { createDisk } from "./disk.ts";
 import { realFileIdentity } from "./file-identity.ts";
@@ -74,6 +75,7 @@ export function realHost(options: RealHostOptions): RealHost {
       later: (callback, ms) => setTimeout(callback, ms).unref(),
     }),
     memory,
+    cpuTimes: realCpuTimes,
     hostName: hostname(),
     fail(reason) {
       const operational = isOperational(reason);

@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { resolve } from "node:path";
 import { expect, test } from "vitest";
 import { heapOptionAdvice } from "../../lib/java-options.ts";
-import { memorySetting } from "./memory.ts";
+import { memorySetting } from "../memory.ts";
 
 function heapOption(ODRADEK_MEMORY) {
   const script = resolve(import.meta.dirname, "../../../bin/heap-option");

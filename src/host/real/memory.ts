@@ -1,26 +1,9 @@
 import { totalmem } from "node:os";
 import process from "node:process";
 import { getHeapStatistics } from "node:v8";
-import { OperationalError } from "../../lib/error.ts";
-import type { Environment } from "../../lib/java-options.ts";
-import { memoryOf, type Memory } from "../memory.ts";
+import { memoryOf, memorySetting, type Memory } from "../memory.ts";
 
 const MIB = 2 ** 20;
-const SETTING_MIB_MIN = 256;
-
-/** ODRADEK_MEMORY in bytes. bin/heap-option reads it too, because a running process cannot change its heap. */
-export function memorySetting(environment: Environment): number | undefined {
-  const text = environment["ODRADEK_MEMORY"] ?? "";
-  if (text === "") return undefined;
-  const [, count, unit] = /^([1-9]\d{0,5})([mg])$/.exec(text.toLowerCase()) ?? [];
-  const mib = Number(count) * (unit === "g" ? 1024 : 1);
-  if (mib >= SETTING_MIB_MIN) return mib * MIB;
-  throw new OperationalError(
-    "ERR_CONFIG",
-    `ODRADEK_MEMORY is ${JSON.stringify(text)}: set it to a whole number of MiB or GiB, such as 512m or 4g, ` +
-      `and to at least ${SETTING_MIB_MIN}m`,
-  );
-}
 
 /** The size at which Node.js ends the process. V8's own figure includes the young generation, so a flag is preferred. */
 function heapLimitBytes(): number {

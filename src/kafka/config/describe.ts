@@ -1,4 +1,5 @@
 import { PRESSURE_CONFIG } from "../../host/memory-pressure.ts";
+import { SATURATION_CONFIG } from "../../host/saturation.ts";
 import { BUILD, BUILD_CONFIG } from "../../lib/build.ts";
 import { brokerKeys } from "./broker-keys.ts";
 import { brokerSynonyms, effectiveProperties, isDynamic, isDynamicOnly, type BrokerLayers } from "./dynamic.ts";
@@ -60,15 +61,22 @@ export interface DescribeOptions {
 
 /** Not a setting: it is described so that tools can tell which build a broker runs. */
 const BUILD_KEY = { type: "string", doc: "The version and commit of Odradek that the broker runs" } as const;
-const PRESSURE_KEY = { type: "string", doc: "What is near its memory limit on the broker" } as const;
+const STRAIN_KEYS = {
+  [PRESSURE_CONFIG]: { type: "string", doc: "What is near its memory limit on the broker" },
+  [SATURATION_CONFIG]: { type: "string", doc: "How busy the broker's event loop is, while cores beside it are idle" },
+} as const;
+
+/** What a broker is short of. Each is described only while it has a value. */
+export type Strain = Readonly<Partial<Record<keyof typeof STRAIN_KEYS, string | undefined>>>;
 
 /** Every config of this broker, including unknown keys (kafka/server/AdminManager.scala, describeConfigs). */
-export function describeBroker(layers: BrokerLayers, options: DescribeOptions, pressure?: string): ConfigEntry[] {
+export function describeBroker(layers: BrokerLayers, options: DescribeOptions, strain: Strain = {}): ConfigEntry[] {
   const properties = effectiveProperties(layers);
   const names = new Set([...Object.keys(brokerKeys), ...properties.keys(), BUILD_CONFIG]);
-  if (pressure !== undefined) names.add(PRESSURE_CONFIG);
+  for (const [name, value] of Object.entries(strain)) if (value !== undefined) names.add(name);
   return wanted(names, options).map((name) => {
-    if (name === PRESSURE_CONFIG) return entry(name, pressure ?? null, PRESSURE_KEY, [], { readOnly: true, options });
+    if (name === PRESSURE_CONFIG || name === SATURATION_CONFIG)
+      return entry(name, strain[name] ?? null, STRAIN_KEYS[name], [], { readOnly: true, options });
     if (name === BUILD_CONFIG) return entry(name, BUILD.build, BUILD_KEY, [], { readOnly: true, options });
     const spec = specOf(name);
     const text = properties.get(name)?.value;

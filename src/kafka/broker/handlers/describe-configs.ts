@@ -9,6 +9,7 @@ import {
   describeGroup,
   describeTopic,
   type ConfigEntry,
+  type Strain,
 } from "../../config/describe.ts";
 import { groupKeysOf } from "../../config/group-config.ts";
 import { topicNameProblem } from "../../controller/create-topics.ts";
@@ -38,7 +39,7 @@ export interface DescribeConfigsServices {
   readonly settings: Pick<BrokerSettings, "layers" | "config">;
   readonly zookeeper: ZooKeeperSession;
   readonly log: Logger;
-  memoryPressure?(): string | undefined;
+  strain?(): Strain;
 }
 
 type Result = Input<typeof describeConfigsResponse>["results"][number];
@@ -150,6 +151,6 @@ async function entriesOf(
   const problem = notThisBroker(resourceName, brokerId);
   if (problem !== undefined) return problem;
   return resourceType === ResourceType.broker
-    ? describeBroker(settings.layers, options, services.memoryPressure?.())
+    ? describeBroker(settings.layers, options, services.strain?.())
     : describeLoggers(services.log, options.keys);
 }

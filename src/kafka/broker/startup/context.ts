@@ -1,5 +1,6 @@
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
+import type { SaturationWatch } from "../../../host/saturation.ts";
 import type { StateLimit } from "../../../host/state-limits.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import type { ClientSecurity } from "../../client/security.ts";
@@ -46,6 +47,7 @@ export interface StartupContext {
   readonly acls: AclStore | undefined;
   /** Each phase adds the limits of the state that it keeps for clients. */
   readonly stateLimits: StateLimit[];
+  readonly saturation: SaturationWatch;
   readonly membership: Readonly<Membership>;
 }
 

@@ -85,6 +85,7 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
     if (config.fastFailoverEnable) replacement.tick(elapsedMs, disk);
     if (fullBroker.tick(elapsedMs, isFull ? view() : undefined)) registerAgain();
     evict();
+    context.saturation.tick(nowMs);
     membership.isIsolated = replacement.isIsolated;
     ticks.set(nowMs + timing.tickMs);
   };

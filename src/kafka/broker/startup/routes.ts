@@ -1,5 +1,6 @@
-import { formatPressure } from "../../../host/memory-pressure.ts";
+import { formatPressure, PRESSURE_CONFIG } from "../../../host/memory-pressure.ts";
 import { scaledTo } from "../../../host/memory.ts";
+import { SATURATION_CONFIG } from "../../../host/saturation.ts";
 import { SpaceProbe } from "../../../host/space-probe.ts";
 import { StateLimit } from "../../../host/state-limits.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
@@ -255,7 +256,10 @@ function adminRoutes(context: StartupContext, services: RouteServices, topicIds:
       settings,
       zookeeper,
       log: context.log,
-      memoryPressure: () => formatPressure(host.memory, context.stateLimits),
+      strain: () => ({
+        [PRESSURE_CONFIG]: formatPressure(host.memory, context.stateLimits),
+        [SATURATION_CONFIG]: context.saturation.text,
+      }),
     }),
     listConfigResourcesRoute({
       metadata,

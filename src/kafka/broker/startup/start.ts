@@ -1,6 +1,7 @@
 import { Ballast } from "../../../host/ballast.ts";
 import { DiskWatch } from "../../../host/disk-watch.ts";
 import type { Host } from "../../../host/host.ts";
+import { SaturationWatch } from "../../../host/saturation.ts";
 import { stateFamilies } from "../../../host/state-limits.ts";
 import { certificateExpiryFamily } from "../../../host/tls/expiry-metric.ts";
 import { formatAddress } from "../../../lib/address.ts";
@@ -113,6 +114,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     ...(await startAuthorizer(options, { zookeeper, tasks: connection.tasks }, shutdown)),
     membership,
     stateLimits: [],
+    saturation: new SaturationWatch(options.host.cpuTimes),
   };
   if (context.acls !== undefined) context.stateLimits.push(context.acls.limit);
   shutdown.add(() => context.stateLimits.forEach((limit) => limit.close()));

@@ -1,0 +1,75 @@
+import { expect, test } from "vitest";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
+import { startLoadedBroker } from "../../node/kafka-broker.ts";
+import { surveyCluster } from "../health/survey.ts";
+import { checkReplication } from "./check-replication.ts";
+import { checkSharedMachines } from "./check-shared-machines.ts";
+import { diagnose } from "./diagnose.ts";
+
+test("a broker whose event loop stays saturated beside idle cores is reported", async () => {
+  const startBroker = (host, loaded) => {
+    const cpuTimes = () => {
+      const [ms, share] = [host.clock.monotonicMs(), loaded.config.brokerId === 2 ? 0.995 : 0.3];
+      return { loopMs: share * ms, processMs: 2 * share * ms, idleMs: 5.5 * ms, cores: 8 };
+    };
+    return startLoadedBroker({ ...host, cpuTimes }, loaded);
+  };
+  const brokers = new SimulatedBrokers(2, { startBroker });
+  for (const id of brokers.ids) await brokers.start(id);
+  const findings = async () => {
+    const target = { bootstrap: [{ host: "kafka1", port: 9092 }], zookeeper: undefined };
+    const surveyed = surveyCluster(brokers.clientNode.host, target, { timeoutMs: 2000, thorough: false });
+    return diagnose({ nodes: [], cluster: await brokers.world.settle(surveyed) })
+      .flatMap((check) => check.findings)
+      .filter(({ code }) => code === "event-loop-saturated");
+  };
+  await brokers.world.run({ forMs: 30_000 });
+  expect(await findings()).toEqual([]);
+  await brokers.world.run({ forMs: 40_000 });
+  expect(await findings()).toMatchObject([
+    {
+      severity: "warning",
+      message: "The event loop of broker 2 has been 99 % busy for a minute, beside 5 idle cores.",
+      fix: expect.stringContaining('raise "brokers"'),
+    },
+  ]);
+});
+
+/** `hosts` is like "a/rack a/rack b", for brokers 1 to 3. */
+function factsOf(hosts: string, replicas: number[], adding: number[] = []) {
+  const brokers = hosts.split(" ").map((entry, index) => {
+    const [host, rack] = entry.split("/");
+    const advertised = { address: { host, port: 9092 + index }, error: undefined };
+    return { id: index + 1, registered: true, advertised, rack, settings: {} };
+  });
+  const partitions = [{ index: 0, leader: 1, replicas, isr: replicas, adding }];
+  return { nodes: [], cluster: { brokers, topics: [{ name: "t", partitions }] } };
+}
+
+test.each([
+  ["a a b", [1, 2], "odradek rebalance --execute"],
+  ["a/1 a/1 b/2 b/2", [1, 3, 4], "odradek topics alter TOPIC --replication-factor 2"],
+  ["a/host-1 a/host-1", [1, 2], "odradek topics alter TOPIC --replication-factor 1"],
+])("brokers on %s with the replicas %j are reported", (hosts, replicas, command) => {
+  expect(checkSharedMachines(factsOf(hosts, replicas))).toMatchObject([
+    { code: "replicas-share-machine", message: expect.stringContaining("t-0"), commands: [command] },
+  ]);
+});
+
+test.each([
+  ["replicas on different machines", factsOf("a a b b", [1, 4])],
+  ["a replica that moves within its machine", factsOf("a a b", [1, 2, 3], [2])],
+  ["a local cluster", factsOf("localhost/1 localhost/1 localhost/1", [1, 2, 3])],
+  ["a cluster behind one proxy", factsOf("proxy proxy proxy", [1, 2, 3])],
+  ["one rack behind one proxy", factsOf("proxy/1 proxy/1 proxy/1", [1, 2, 3])],
+  ["racks behind one proxy", factsOf("proxy/1 proxy/2 proxy/3", [1, 2, 3])],
+])("%s: nothing is reported", (_, facts) => {
+  expect(checkSharedMachines(facts)).toEqual([]);
+});
+
+test("the brokers of a single machine are not told to add replicas", () => {
+  expect(checkReplication(factsOf("a/host-1 a/host-1 a/host-1", [1]))).toEqual([]);
+  expect(checkReplication(factsOf("a/1 a/1 b/2", [1]))).toMatchObject([
+    { commands: ["odradek topics alter t --replication-factor 2"] },
+  ]);
+});
