@@ -1,10 +1,18 @@
 import { AUTHORITY_FILE, NODE_IDENTITY_FILE, SECRETS_FILE } from "../node/security/settings.ts";
-import { CONTROLLER, type ClusterSpec, type Service } from "./cluster-file/spec.ts";
+import { brokerServices, FURTHER_BROKERS, isFurther, numberOf } from "./cluster-file/brokers.ts";
+import { CONTROLLER, type BaseService, type ClusterSpec, type Service } from "./cluster-file/spec.ts";
 
 /** What the deployer keeps on a server besides the guide's files. */
 
 /** In the order in which they start. */
-export const SERVICES: readonly Service[] = ["zookeeper", CONTROLLER, "kafka"];
+export const SERVICES: readonly BaseService[] = ["zookeeper", CONTROLLER, "kafka"];
+export const ALL_SERVICES: readonly Service[] = [...SERVICES, ...FURTHER_BROKERS];
+
+/** The services that any server may have, and the further brokers among these. */
+export function servicesWith(services: Iterable<Service>): Service[] {
+  const given = new Set(services);
+  return [...SERVICES, ...FURTHER_BROKERS.filter((service) => given.has(service))];
+}
 
 /** Holds `ENGINE VERSION FINGERPRINT` of the installed programs. */
 export const RELEASE_FILE = ".release";
@@ -65,9 +73,14 @@ export function workplace({ paths }: ClusterSpec): Workplace {
   return { root, staged: `${root}/staged`, undo: `${root}/undo`, roster: `${root}/nodes` };
 }
 
+/** Relative to the installation directory. */
+export function settingsFile(service: Service): string {
+  if (isFurther(service)) return `config/server-${numberOf(service)}.properties`;
+  return `config/${{ kafka: "server", zookeeper: "zookeeper", [CONTROLLER]: "controller" }[service]}.properties`;
+}
+
 export function settingsPath({ paths }: ClusterSpec, service: Service): string {
-  const name = { kafka: "server", zookeeper: "zookeeper", [CONTROLLER]: "controller" }[service];
-  return `${paths.install}/config/${name}.properties`;
+  return `${paths.install}/${settingsFile(service)}`;
 }
 
 /** Each service has its own, because they are restarted separately and a member needs no passwords. */
@@ -78,7 +91,8 @@ export function securityDirectory({ paths }: ClusterSpec, service: Service): str
 /** The directories in which root writes by plain paths, outermost first. The services' user must not own them. */
 export function rootDirectories(spec: ClusterSpec): string[] {
   const { install } = spec.paths;
-  const keys = SERVICES.map((service) => securityDirectory(spec, service));
+  const services = servicesWith(spec.nodes.flatMap(brokerServices));
+  const keys = services.map((service) => securityDirectory(spec, service));
   return [install, `${install}/config`, `${install}/config/security`, ...keys];
 }
 
@@ -91,15 +105,18 @@ export function privatePaths(spec: ClusterSpec, service: Service): string[] {
   return [NODE_IDENTITY_FILE, SECRETS_FILE].map((name) => `${securityDirectory(spec, service)}/${name}`);
 }
 
-/** Every file that a deployment may write for a node. */
-export function managedPaths(spec: ClusterSpec): string[] {
-  const paths = SERVICES.flatMap((service) => [
+export function servicePaths(spec: ClusterSpec, service: Service): string[] {
+  return [
     settingsPath(spec, service),
     unitPath(service),
     `${securityDirectory(spec, service)}/${AUTHORITY_FILE}`,
     ...privatePaths(spec, service),
-  ]);
-  return [...paths, myIdPath(spec)];
+  ];
+}
+
+/** Every file that a deployment may write for a node with these services. */
+export function managedPaths(spec: ClusterSpec, services: readonly Service[]): string[] {
+  return [...services.flatMap((service) => servicePaths(spec, service)), myIdPath(spec)];
 }
 
 export function unitPath(service: Service): string {
@@ -108,5 +125,7 @@ export function unitPath(service: Service): string {
 
 export function dataDirectories({ paths }: ClusterSpec, service: Service): string[] {
   if (service === CONTROLLER) return [paths.controllerData];
+  // Beside the first broker's, which can hold nothing else.
+  if (isFurther(service)) return paths.logDirs.map((path) => `${path}-${numberOf(service)}`);
   return [...new Set(service === "kafka" ? paths.logDirs : [paths.zookeeperData, paths.zookeeperLog])];
 }

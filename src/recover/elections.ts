@@ -4,7 +4,7 @@ import type { LogEnd } from "../kafka/replication/repair/peer.ts";
 import { compareEnds } from "../kafka/replication/repair/plan.ts";
 import { assign, decodeTopic, encodePartitionState, encodeTopic } from "../kafka/znodes/topic.ts";
 import { counted } from "../lib/wording.ts";
-import type { Election } from "./orders.ts";
+import type { Election, HostOf } from "./orders.ts";
 
 /** Choosing a partition's leader, for a stopped cluster and for a running one. */
 
@@ -17,9 +17,17 @@ export function rotated<T>(items: readonly T[], by: number): T[] {
   return [...items.slice(by % items.length), ...items.slice(0, by % items.length)];
 }
 
-/** Adds spare brokers until there are `count` replicas. */
-export function filled(replicas: readonly number[], spare: readonly number[], count: number): number[] {
-  return [...new Set([...replicas, ...spare])].slice(0, Math.max(count, replicas.length));
+/** Adds spare brokers until there are `count` replicas, but none on a host that has one. */
+export function filled(
+  replicas: readonly number[],
+  spare: readonly number[],
+  count: number,
+  hostOf: HostOf = (id) => id,
+): number[] {
+  const chosen = [...new Set(replicas)];
+  for (const id of spare)
+    if (chosen.length < count && !chosen.some((other) => hostOf(other) === hostOf(id))) chosen.push(id);
+  return chosen;
 }
 
 export function ascending(ids: Iterable<number>): number[] {

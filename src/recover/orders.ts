@@ -4,12 +4,17 @@ import type { BrokerSettings, Report } from "./report.ts";
 
 /** The planner's input and output, which are plain data. */
 
+/** The id of the host that a broker runs on. */
+export type HostOf = (brokerId: number) => number;
+
 export interface Situation {
   readonly reports: readonly Report[];
   /** The brokers and members that the operator has given up. */
   readonly lost: readonly number[];
-  /** From a cluster file: the nodes that the cluster is to have. */
+  /** From a cluster file: the brokers that the cluster is to have. */
   readonly roster?: readonly number[] | undefined;
+  /** From a cluster file whose hosts have several brokers. A host that is lost stands for those that have no data. */
+  readonly hostOf?: HostOf | undefined;
   /** Which cluster to keep, if the disks have records of several. */
   readonly clusterId?: string | undefined;
   readonly backup?: Backup | undefined;

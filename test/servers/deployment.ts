@@ -41,7 +41,7 @@ export class Deployment {
       onTestFailed(async () => {
         hasFailed = true;
         const read = (server: BareServer) =>
-          server.run("journalctl --no-pager -n 40 -u zookeeper -u kafka -u odradek-registry");
+          server.run("journalctl --no-pager -n 40 -u zookeeper -u kafka -u kafka-2 -u odradek-registry");
         for (const { stdout, stderr } of await Promise.all(deployment.network.servers.map(read)))
           console.error(stdout, stderr);
       });

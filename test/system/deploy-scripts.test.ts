@@ -3,6 +3,7 @@ import { chmodSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { furtherBrokers } from "../../src/deploy/cluster-file/brokers.ts";
 import { parseClusterFile } from "../../src/deploy/cluster-file/load.ts";
 import { nodeFiles } from "../../src/deploy/node-files/files.ts";
 import { confirmScript, undoScript, uninstallScript, updateScript } from "../../src/deploy/roll/scripts.ts";
@@ -61,17 +62,24 @@ function server() {
     const spec = parseClusterFile("hosts: [a]", "c.yaml");
     return { ...spec, user, paths: { ...spec.paths, ...paths } };
   };
-  const updateOf = (user: string, id = 1) => {
+  const updateOf = (user: string, id = 1, brokers = 1) => {
     const spec = specOf(user);
-    const node = { ...spec.nodes[0]!, id };
+    const node = { ...spec.nodes[0]!, id, brokers };
+    const services = [...SERVICES, ...furtherBrokers(brokers)];
     const key = { role: "secret", service: "kafka", content: "key", mode: 0o600 };
     const files = [
       ...nodeFiles(spec, node, UNITS, [node]),
       { ...key, path: `${install}/config/security/kafka/node.pem` },
     ];
-    return { files: files.map((file) => ({ file })), enable: [], stop: SERVICES, start: SERVICES } as never;
+    return {
+      place: node,
+      files: files.map((file) => ({ file })),
+      enable: [],
+      stop: services,
+      start: services,
+    } as never;
   };
-  const update = (user = "daemon", id = 1) => run(updateScript(specOf(user), updateOf(user, id)));
+  const update = (user = "daemon", id = 1, brokers = 1) => run(updateScript(specOf(user), updateOf(user, id, brokers)));
   return {
     root,
     run,
@@ -80,7 +88,7 @@ function server() {
       update(user, id);
       run(confirmScript(specOf(user)));
     },
-    undo: (user = "daemon") => run(undoScript(specOf(user), updateOf(user))),
+    undo: (user = "daemon", brokers = 1) => run(undoScript(specOf(user), updateOf(user, 1, brokers))),
     destroy: () =>
       run(
         uninstallScript(
@@ -134,6 +142,22 @@ describe.runIf(isRoot)("the scripts of deploy", () => {
     undo("bin");
     expect(owners(all)).toBe("daemon:daemon:700 daemon:daemon:644 daemon:daemon:755 root:daemon:640 daemon:daemon:600");
     expect(run("cat opt/zookeeper/myid")).toBe("1");
+  });
+
+  test("find and undo the further brokers that they set up, and leave one that was set up by hand", async () => {
+    const { deploy, update, undo, run, survey } = server();
+    deploy();
+    run(
+      "sed s/broker.id=1/broker.id=11/ opt/config/server.properties >opt/config/server-3.properties; touch stub/kafka-3",
+    );
+    update("daemon", 1, 2);
+    const { units, setup } = await survey();
+    expect(Object.keys(units).toSorted()).toEqual(["kafka", "kafka-2", "kafka-controller", "zookeeper"]);
+    expect(setup.directories["kafka-2"]).toEqual([expect.stringMatching(/\/opt\/logs-2$/)]);
+    undo("daemon", 2);
+    expect(run("echo opt/config/server* units/* stub/kafka*")).toBe(
+      "opt/config/server-3.properties opt/config/server.properties units/kafka.service units/zookeeper.service stub/kafka stub/kafka-3",
+    );
   });
 
   test("do not change the owner of a file with a hard link outside the directory", () => {

@@ -4,6 +4,7 @@ import { withKraft } from "../../deploy/kraft/stages.ts";
 import { readUnitTemplates } from "../../deploy/node-files/units.ts";
 import { planDeploy } from "../../deploy/plan/plan.ts";
 import { withSafeMinIsr } from "../../deploy/plan/replicas.ts";
+import { withMemoryShares } from "../../deploy/plan/shared-hosts.ts";
 import { preflight } from "../../deploy/preflight/preflight.ts";
 import type { FetchOptions } from "../../deploy/downloads/fetch.ts";
 import { sourceOf } from "../../deploy/roll/source.ts";
@@ -39,7 +40,7 @@ export async function prepareDeploy(
     surveyed ?? surveySite(given, { locks }),
     readUnitTemplates(host.disk, packageRoot),
   ]);
-  const spec = withSafeMinIsr(given.spec, survey);
+  const spec = withMemoryShares(withSafeMinIsr(given.spec, survey), survey);
   const source = await sourceOf(spec, packageRoot, survey, downloads);
   const { site, findings, security } = await prepareSecurity({ ...given, spec }, survey, goal);
   const plain = [{ title: undefined, spec, secretFiles: undefined, access: undefined }];

@@ -1,5 +1,5 @@
 import { CONTROLLER } from "../../deploy/cluster-file/spec.ts";
-import { planDestroy } from "../../deploy/plan/destroy.ts";
+import { planDestroy, type Removal } from "../../deploy/plan/destroy.ts";
 import { placeText } from "../../deploy/remote/fleet.ts";
 import type { Script } from "../../deploy/remote/script.ts";
 import { all, changeServer } from "../../deploy/roll/execute.ts";
@@ -50,13 +50,13 @@ export function destroy(options: DestroyOptions, io: AdminIo): Promise<number> {
     if (options.plan === true) return result(true);
     const what = `the cluster on ${counted(removals.length, "server")}`;
     await requireConsent(deletesData ? `Destroy ${what}, and delete all of its data?` : `Destroy ${what}?`, options);
-    const onAll = (action: string, script: (data: readonly string[]) => Script): Promise<void> =>
-      all(removals.map(({ place, data }) => changeServer(site, place, action, script(data))));
+    const onAll = (action: string, script: (removal: Removal) => Script): Promise<void> =>
+      all(removals.map((removal) => changeServer(site, removal.place, action, script(removal))));
     // A broker needs ZooKeeper or the controllers to stop cleanly.
-    await onAll("stopping the broker", () => retireScript(spec, "kafka"));
+    await onAll("stopping the broker", ({ further }) => retireScript(spec, ...further, "kafka"));
     await onAll("stopping the controller", () => retireScript(spec, CONTROLLER));
     await onAll("stopping ZooKeeper", () => retireScript(spec, "zookeeper"));
-    await onAll("removing files", (data) => uninstallScript(spec, deletesData ? data : undefined));
+    await onAll("removing files", ({ data }) => uninstallScript(spec, deletesData ? data : undefined));
     say(deletesData ? "Destroyed, with its data." : "Destroyed. odradek deploy starts it again with the same data.");
     if (deletesData && site.vault !== undefined)
       say(

@@ -2,6 +2,7 @@ import { diagnose } from "../../admin/doctor/diagnose.ts";
 import type { Finding } from "../../admin/finding.ts";
 import { surveyCluster } from "../../admin/health/survey.ts";
 import type { ClusterTarget } from "../../admin/health/target.ts";
+import { brokerAddresses, brokersOf } from "../../deploy/cluster-file/brokers.ts";
 import { membersOf } from "../../deploy/cluster-file/spec.ts";
 import { placeText } from "../../deploy/remote/fleet.ts";
 import { checkRegistries, probeRegistries } from "../../deploy/schema-registry/health.ts";
@@ -105,13 +106,13 @@ function lacksVault({ spec, vault }: Site): boolean {
 }
 
 function targetOf({ spec, access }: Site): ClusterTarget {
-  const { nodes, ports, paths } = spec;
+  const { ports, paths } = spec;
   const servers = membersOf(spec).map(({ address }) => ({ host: address, port: ports.zookeeper }));
   return {
-    bootstrap: nodes.map(({ address }) => ({ host: address, port: ports.kafka })),
+    bootstrap: brokerAddresses(spec),
     zookeeper: servers.length === 0 ? undefined : { servers, chroot: paths.chroot },
     ...(access && { security: access.kafka, zookeeperSecurity: access.zookeeper }),
-    brokerIds: nodes.map(({ id }) => id),
+    brokerIds: brokersOf(spec).map(({ id }) => id),
   };
 }
 

@@ -1,9 +1,10 @@
 import process from "node:process";
 import { createInterface } from "node:readline";
+import { brokerServices } from "../../deploy/cluster-file/brokers.ts";
 import type { HostSpec } from "../../deploy/cluster-file/spec.ts";
-import { REGISTRY_UNIT, SERVICES } from "../../deploy/layout.ts";
+import { REGISTRY_UNIT, servicesWith } from "../../deploy/layout.ts";
 import { placeText } from "../../deploy/remote/fleet.ts";
-import { bash } from "../../deploy/remote/script.ts";
+import { bash, type Script } from "../../deploy/remote/script.ts";
 import { toError } from "../../lib/error.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { ExitCode } from "../io/command-io.ts";
@@ -19,10 +20,12 @@ export interface LogsOptions extends SiteOptions {
 export function logs(name: string | undefined, options: LogsOptions, io: AdminIo): Promise<number> {
   const follows = options.follow === true;
   const format = options.json === true ? "json" : "short-iso";
-  const units = [...SERVICES, REGISTRY_UNIT].flatMap((service) => ["-u", `${service}.service`]);
-  const journal = bash`journalctl -q --no-pager -o ${format} -n ${LINES} ${units}`;
-  // Without a terminal, nothing but the end of its input tells the remote side that the reader has gone.
-  const script = follows ? bash`${journal} -f & read -r _ || kill $!` : journal;
+  const scriptFor = (node: HostSpec): Script => {
+    const units = [...servicesWith(brokerServices(node)), REGISTRY_UNIT].flatMap((unit) => ["-u", `${unit}.service`]);
+    const journal = bash`journalctl -q --no-pager -o ${format} -n ${LINES} ${units}`;
+    // Without a terminal, nothing but the end of its input tells the remote side that the reader has gone.
+    return follows ? bash`${journal} -f & read -r _ || kill $!` : journal;
+  };
   return withSite(
     options,
     io,
@@ -31,7 +34,7 @@ export function logs(name: string | undefined, options: LogsOptions, io: AdminIo
       const print = ({ id }: HostSpec, line: string): void =>
         io.out(nodes.length > 1 && options.json !== true ? `${id} ${line}` : line);
       const read = async (node: HostSpec): Promise<string[]> => {
-        const ssh = await fleet.login(node);
+        const [ssh, script] = [await fleet.login(node), scriptFor(node)];
         if (!follows) return (await ssh.run(script)).match(/.+/g) ?? [];
         const child = ssh.start(script);
         createInterface(child.stderr).on("line", (line) => io.err(`${placeText(node)}: ${line}`));

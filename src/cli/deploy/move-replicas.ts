@@ -2,6 +2,7 @@ import type { Admin } from "../../admin/admin.ts";
 import { alterConfigs } from "../../admin/configs.ts";
 import { electPartitionLeaders, partitionName } from "../../admin/partitions.ts";
 import { readLayout } from "../../admin/rebalance/survey.ts";
+import { brokerAddresses, brokersOf, hostOfBroker } from "../../deploy/cluster-file/brokers.ts";
 import { holdersOf } from "../../deploy/plan/only-copies.ts";
 import { MIN_ISR } from "../../deploy/plan/replicas.ts";
 import type { ReplicaStep } from "../../deploy/plan/steps.ts";
@@ -26,7 +27,7 @@ export function moveReplicas(
   const tunnelled = { ...io, host };
   const moveOptions = { ...options, dir: "", timeout: REQUEST_TIMEOUT_MS };
   const session = {
-    bootstrap: spec.nodes.map(({ address }) => ({ host: address, port: spec.ports.kafka })),
+    bootstrap: brokerAddresses(spec),
     security: access?.kafka,
     clientId: "odradek-deploy",
     requestTimeoutMs: REQUEST_TIMEOUT_MS,
@@ -35,7 +36,7 @@ export function moveReplicas(
   return withAdmin(tunnelled, session, async (admin) => {
     if (step.kind === "abandon") {
       const deadlineMs = host.clock.monotonicMs() + options.timeout;
-      const staying = spec.nodes.map(({ id }) => id);
+      const staying = brokersOf(spec).map(({ id }) => id);
       for (let left; (left = await revive(admin, step.partitions, step.brokers, staying)).length > 0;) {
         if (host.clock.monotonicMs() > deadlineMs)
           throw new OperationalError(
@@ -90,7 +91,9 @@ async function revive(
   const stranded = left.filter((one) => !electable.includes(one) && !holdersOf(one).some((id) => staying.includes(id)));
   const targets = stranded.map(({ topic, partition, replicas }, index) => {
     const kept = replicas.filter((id) => staying.includes(id));
-    return { topic, partition, replicas: [live[index % live.length] ?? -1, ...kept] };
+    const free = live.filter((id) => !kept.some((other) => hostOfBroker(other) === hostOfBroker(id)));
+    const spare = free.length > 0 ? free : live;
+    return { topic, partition, replicas: [spare[index % spare.length] ?? -1, ...kept] };
   });
   if (targets.length > 0) await alterReassignments(client, targets, REQUEST_TIMEOUT_MS);
   if (electable.length > 0) await electPartitionLeaders(client, "UNCLEAN", electable, REQUEST_TIMEOUT_MS);

@@ -1,11 +1,12 @@
 import { Readable } from "node:stream";
 import { isDeepStrictEqual } from "node:util";
 import type { CheckResult } from "../../admin/finding.ts";
-import { SERVICES, settingsPath, STEP_SECONDS_MAX } from "../../deploy/layout.ts";
+import { brokersOf, FURTHER_BROKERS, hostOfBroker, numberOf } from "../../deploy/cluster-file/brokers.ts";
+import { ALL_SERVICES, SERVICES, settingsPath, STEP_SECONDS_MAX } from "../../deploy/layout.ts";
 import { placeText } from "../../deploy/remote/fleet.ts";
 import { all, changeServer, Executor } from "../../deploy/roll/execute.ts";
 import { haltScript, recoverScript } from "../../deploy/roll/scripts.ts";
-import { hasData, type Survey, type Visit } from "../../deploy/survey/facts.ts";
+import { hasData, servicesOn, unitOf, type Survey, type Visit } from "../../deploy/survey/facts.ts";
 import { surveySite, type Site } from "../../deploy/survey/survey.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, toError } from "../../lib/error.ts";
@@ -38,15 +39,17 @@ export function recover(options: Options, io: AdminIo): Promise<number> {
     const backup = await readBackup(host.disk, options);
     const survey = await surveySite(site, { locks: options.plan !== true });
     const servers = reportingServers(site, survey, lost);
+    const reporters = servers.flatMap((visit) => reportersOn(site, visit));
+    const roster = brokersOf(spec).map(({ id }) => id);
+    const hostOf = spec.sharesHosts === true ? hostOfBroker : undefined;
     const makePlan = async (): Promise<Plan> => {
-      const reports = await Promise.all(servers.map((visit) => reportOf(site, visit)));
-      const roster = spec.nodes.map(({ id }) => id);
-      return planRecovery({ reports, lost, clusterId, backup, roster, wallMs: host.clock.wallMs() });
+      const reports = await Promise.all(reporters.map((reporter) => reportOf(site, reporter)));
+      return planRecovery({ reports, lost, clusterId, backup, roster, hostOf, wallMs: host.clock.wallMs() });
     };
     const carryOut = async ({ orders }: Plan): Promise<void> => {
       for (const order of orders) {
-        const visit = must(servers[order.server], "server");
-        const script = recoverScript(spec, [...nodeArguments(site, visit), "--carry-out"], changesMember(order));
+        const { visit, words } = must(reporters[order.server], "server");
+        const script = recoverScript(spec, [...words, "--carry-out"], changesMember(order));
         const input = Readable.from([JSON.stringify(order)]);
         await changeServer(site, visit.place, "the recovery", script, { input, timeoutMs: TIMEOUT_MS });
       }
@@ -54,7 +57,7 @@ export function recover(options: Options, io: AdminIo): Promise<number> {
     const ask = (): Promise<void> => requireConsent("Carry out this plan?", options);
     const plan = await makePlan();
     if (!needsStop(plan)) {
-      const isWhole = survey.cluster.brokers.size >= spec.nodes.length;
+      const isWhole = survey.cluster.brokers.size >= roster.length;
       const advice = isWhole ? plan.advice : [...plan.advice, "Run odradek deploy to start or replace what is down."];
       return present({ ...plan, advice }, options, io, () => ask().then(() => carryOut(plan)));
     }
@@ -75,8 +78,10 @@ export function recover(options: Options, io: AdminIo): Promise<number> {
     return present({ ...plan, steps }, options, io, async () => {
       await ask();
       say("Stopping all brokers and members");
-      for (const service of SERVICES.toReversed())
-        await all(servers.map(({ place }) => changeServer(site, place, "stopping", haltScript(spec, service))));
+      for (const service of ALL_SERVICES.toReversed()) {
+        const having = servers.filter(({ facts }) => servicesOn(facts).includes(service));
+        await all(having.map(({ place }) => changeServer(site, place, "stopping", haltScript(spec, service))));
+      }
       // Brokers go on taking records without ZooKeeper, so only now are the ends of their logs final.
       const final = await makePlan();
       if (final.kind !== plan.kind || (!isDeepStrictEqual(final.losses, plan.losses) && options.yes !== true))
@@ -142,7 +147,7 @@ function requireAllServers({ spec }: Site, { servers, departed }: Survey, lost: 
       `${spec.file} still lists ${names(dead)}. Put a new server's address in its place, or remove it, and run the command again`,
     );
   const alive = departed.filter(
-    ({ facts }) => facts !== undefined && SERVICES.some((service) => hasData(facts, service)),
+    ({ facts }) => facts !== undefined && ALL_SERVICES.some((service) => hasData(facts, service)),
   );
   if (alive.length > 0)
     throw refusal(`${names(alive)} still has data. Put it back in ${spec.file} until the cluster has recovered`);
@@ -151,6 +156,28 @@ function requireAllServers({ spec }: Site, { servers, departed }: Survey, lost: 
     throw refusal(
       `${names(silent)} can't be reached, and may have the newest data. If it is lost for good, add its id to --lost`,
     );
+}
+
+/** A server's own `odradek recover`, with the arguments that name the files of one broker and any member. */
+interface Reporter {
+  readonly visit: Visit;
+  readonly words: readonly string[];
+}
+
+function reportersOn(site: Site, visit: Visit): Reporter[] {
+  const { spec } = site;
+  const { place, facts } = visit;
+  const { brokers = 1 } = spec.nodes.find(({ id }) => id === place.id) ?? {};
+  const found = FURTHER_BROKERS.filter((service) => facts?.files.has(settingsPath(spec, service)));
+  const surplus = found.findLast((service) => numberOf(service) > brokers && unitOf(facts, service).isLoaded);
+  if (surplus !== undefined)
+    throw refusal(
+      `${placeText(place)} has more brokers than ${spec.file} says. Give it "brokers: ${numberOf(surplus)}" until the cluster has recovered`,
+    );
+  const further = found
+    .filter((service) => numberOf(service) <= brokers)
+    .map((service) => ["--server-config", settingsPath(spec, service)]);
+  return [nodeArguments(site, visit), ...further].map((words) => ({ visit, words }));
 }
 
 function nodeArguments({ spec }: Site, { place, facts }: Visit): string[] {
@@ -168,9 +195,9 @@ function nodeArguments({ spec }: Site, { place, facts }: Visit): string[] {
   ];
 }
 
-async function reportOf(site: Site, visit: Visit): Promise<Report> {
+async function reportOf(site: Site, { visit, words }: Reporter): Promise<Report> {
   const name = placeText(visit.place);
-  const script = recoverScript(site.spec, [...nodeArguments(site, visit), "--report"], false);
+  const script = recoverScript(site.spec, [...words, "--report"], false);
   const ssh = await site.fleet.login(visit.place);
   const output = await ssh.run(script, { timeoutMs: TIMEOUT_MS }).catch((error: unknown) => {
     if (errorCode(error) !== "ERR_REMOTE") throw error;

@@ -6,6 +6,7 @@ import { checkSecurity } from "../../deploy/preflight/security.ts";
 import { checkAccess, on, servicesOf } from "../../deploy/preflight/servers.ts";
 import { checkSkipped } from "../../deploy/preflight/skip.ts";
 import { asFound } from "../../deploy/security/stages.ts";
+import { unitOf } from "../../deploy/survey/facts.ts";
 import { surveySite } from "../../deploy/survey/survey.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { runPlan, type PlanOptions } from "./run-plan.ts";
@@ -23,7 +24,7 @@ export function restart(name: string | undefined, options: PlanOptions, io: Admi
       if (facts === undefined) return [];
       const isMigrating = spec.kraft !== undefined && facts.units.zookeeper.isLoaded;
       const isDeployed =
-        !isMigrating && facts.unfinished === undefined && servicesOf(node).every((one) => facts.units[one].isLoaded);
+        !isMigrating && facts.unfinished === undefined && servicesOf(node).every((one) => unitOf(facts, one).isLoaded);
       return isDeployed ? [] : on(node, [problem("not-deployed", "it is not fully deployed.", "Run odradek deploy.")]);
     });
     const security = checkSecurity(spec, survey, site.vault, site.host.clock.wallMs());

@@ -1,14 +1,17 @@
 import { warning, type CheckResult } from "../../admin/finding.ts";
+import { brokerAddresses, brokersOf, hostOfBroker } from "../../deploy/cluster-file/brokers.ts";
+import type { ClusterSpec } from "../../deploy/cluster-file/spec.ts";
 import { clientPort } from "../../deploy/node-files/securing.ts";
 import { installedJson, installedLines, planJson, planLines } from "../../deploy/plan/describe.ts";
 import type { ReplicaStep, Step } from "../../deploy/plan/steps.ts";
 import { checkAvailability } from "../../deploy/preflight/replicas.ts";
+import { checkSharedReplicas } from "../../deploy/preflight/shared-hosts.ts";
 import { checkDowntime } from "../../deploy/preflight/skip.ts";
 import { Executor } from "../../deploy/roll/execute.ts";
 import type { Source } from "../../deploy/roll/source.ts";
 import { registryUrls } from "../../deploy/schema-registry/plan.ts";
 import { vaultDirectory } from "../../deploy/security/vault.ts";
-import { commonView, hasData, type Survey } from "../../deploy/survey/facts.ts";
+import { commonView, hasData, knownBrokerIds, type Survey } from "../../deploy/survey/facts.ts";
 import type { Site } from "../../deploy/survey/survey.ts";
 import { formatAddress } from "../../lib/address.ts";
 import { isOperational, toError } from "../../lib/error.ts";
@@ -66,14 +69,13 @@ export function runPlan(
     const findings = [
       ...checkDowntime(spec, survey, steps, irreversible !== undefined),
       ...checkAvailability(spec, survey, steps),
+      ...checkSharedReplicas(survey, steps),
     ];
     const checks = accepting(options, [
       ...found,
       ...(findings.length > 0 ? [{ name: "availability", title: "Availability", skipped: undefined, findings }] : []),
     ]);
-    const bootstrap = spec.nodes
-      .map(({ address }) => formatAddress({ host: address, port: clientPort(spec) }))
-      .join(",");
+    const bootstrap = brokerAddresses(spec, clientPort(spec)).map(formatAddress).join(",");
     const registry = registryUrls(spec)?.join(",");
     const result = (ok: boolean, error: string | null = null): number => {
       const outcome = { ok, changed: hasBegun, bootstrap, findings: findingsOf(checks), steps: planJson(steps), error };
@@ -127,16 +129,22 @@ export function runPlan(
     }
     say(`Done in ${Math.round((host.clock.monotonicMs() - beganAtMs) / 1000)} s. Clients connect to ${bootstrap}`);
     if (registry !== undefined) say(`The schema registry is at ${registry}`);
-    const known = [...(commonView(survey.cluster)?.brokers ?? []), ...survey.departed.map(({ place }) => place)];
-    const added = survey.servers.filter(
-      ({ place, facts }) => facts !== undefined && !hasData(facts, "kafka") && !known.some(({ id }) => id === place.id),
-    );
-    if (added.length > 0 && survey.cluster.brokers.size > 0 && !steps.some(({ kind }) => kind === "drain"))
+    if (addsBrokers(spec, survey) && survey.cluster.brokers.size > 0 && !steps.some(({ kind }) => kind === "drain"))
       say("To give the new nodes a share of the partitions, run odradek rebalance --execute on a server.");
     for (const line of report?.lines ?? []) say(line);
     return result(true);
   };
   return withSite(options, io, work, onInterrupt);
+}
+
+function addsBrokers(spec: ClusterSpec, { servers, departed, cluster }: Survey): boolean {
+  const known = [...(commonView(cluster)?.brokers ?? []), ...departed.map(({ place }) => place)].map(({ id }) => id);
+  const holders = knownBrokerIds(cluster);
+  return brokersOf(spec).some(({ id, service }) => {
+    const facts = servers.find(({ place }) => place.id === hostOfBroker(id))?.facts;
+    if (facts === undefined) return false;
+    return service === undefined ? !hasData(facts, "kafka") && !known.includes(id) : !holders.includes(id);
+  });
 }
 
 /** Turns the problems that a flag accepts into warnings. */

@@ -1,4 +1,6 @@
 import { BRIDGE_TARBALL } from "../kraft/versions.ts";
+import { dataDirectories } from "../layout.ts";
+import { brokerServices, isFurther } from "./brokers.ts";
 import type { KeyPath, YamlSource } from "./source.ts";
 import type { ClusterSpec } from "./spec.ts";
 
@@ -35,6 +37,11 @@ export function checkLayout(spec: ClusterSpec, source: YamlSource): void {
   for (const [index, node] of nodes.entries()) {
     if (nodes.length > 1 && /^(?:localhost|127\.[\d.]+|::1)$/i.test(node.address))
       source.addProblem(["hosts", index, "address"], "the other servers can't reach this one at a loopback address");
+    if (node.brokers > 1 && spec.kraft !== undefined)
+      source.addProblem(
+        ["hosts", index, "brokers"],
+        "with KRaft, a host runs one broker: remove this line and deploy without kraft: true, which drains the further brokers, and then go on to KRaft",
+      );
     if (node.rack === undefined && nodes.some((other) => other.rack !== undefined))
       source.addProblem(
         ["hosts", index, "rack"],
@@ -55,18 +62,18 @@ export function checkLayout(spec: ClusterSpec, source: YamlSource): void {
   checkDirectories(spec, source);
 }
 
-function checkDirectories({ paths, kraft }: ClusterSpec, source: YamlSource): void {
+function checkDirectories(spec: ClusterSpec, source: YamlSource): void {
+  const { paths, kraft } = spec;
+  const brokers = brokerServices({ brokers: Math.max(...spec.nodes.map((node) => node.brokers)) });
+  const logDirs = brokers.flatMap((service) => (isFurther(service) ? dataDirectories(spec, service) : paths.logDirs));
   const contains = (outer: string, inner: string): boolean => `${inner}/`.startsWith(`${outer}/`);
   const directories: [KeyPath, string][] = [
-    ...paths.logDirs.map((path, index): [KeyPath, string] => [["paths", "logDirs", index], path]),
+    ...logDirs.map((path, index): [KeyPath, string] => [["paths", "logDirs", index % paths.logDirs.length], path]),
     [["paths", "zookeeperData"], paths.zookeeperData],
     [["paths", "zookeeperLog"], paths.zookeeperLog],
   ];
   if (kraft !== undefined) directories.push([["paths", "controllerData"], paths.controllerData]);
-  const exclusive = [
-    ...paths.logDirs.entries(),
-    ...(kraft ? [[directories.length - 1, paths.controllerData] as const] : []),
-  ];
+  const exclusive = [...logDirs.entries(), ...(kraft ? [[directories.length - 1, paths.controllerData] as const] : [])];
   for (const [index, [key, path]] of directories.entries()) {
     // A broker takes every directory in a log directory for a partition.
     const logDir = exclusive.find(([at, other]) => at !== index && contains(other, path))?.[1];

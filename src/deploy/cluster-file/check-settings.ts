@@ -15,7 +15,9 @@ import { memberKeys } from "../../zookeeper/config/member-keys.ts";
 import { isAuthProviderKey } from "../../zookeeper/config/security-keys.ts";
 import { kraftConflict, PROTOCOL, withMembers } from "../kraft/settings.ts";
 import { lineOf, SHARED_PROTOCOL } from "../kraft/versions.ts";
+import { furtherSettings } from "../node-files/further-brokers.ts";
 import { brokerSettings, listenersOf, memberSettings } from "../node-files/settings.ts";
+import { brokerServices } from "./brokers.ts";
 import { acceptsUnsignedTokens, conflictWithSecurity, hidesTopics, listenerProblem } from "./check-security.ts";
 import { membersOf, type ClusterSpec } from "./spec.ts";
 
@@ -147,7 +149,8 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
     const [listeners, authorizer] = [broker.get("listeners"), broker.get("authorizer.class.name")];
     const unfit = listenerProblem(spec, broker);
     if (listeners !== undefined && unfit !== undefined) problems.add(about(listeners, unfit));
-    for (const { property, address } of advertised(broker)) {
+    const files = brokerServices(node).map((service) => furtherSettings(spec, node, service, broker));
+    for (const { property, address } of files.flatMap(advertised)) {
       if ((advertisers.get(address) ?? node.id) !== node.id)
         problems.add(
           about(property, `several hosts would advertise ${address}: give each its own, under that host's settings`),

@@ -6,6 +6,7 @@ import { mergeProperties, type Properties } from "../../lib/properties.ts";
 import { decodeText } from "../../lib/text-file.ts";
 import { checkLayout } from "./check-layout.ts";
 import { checkSettings } from "./check-settings.ts";
+import { checkSharedHosts } from "./check-shared-hosts.ts";
 import { clusterFileSchema, type ClusterFile } from "./schema.ts";
 import { isPassword, joinItems } from "./setting-lists.ts";
 import { YamlSource, type KeyPath } from "./source.ts";
@@ -51,6 +52,7 @@ export function parseClusterFile(text: string, file: string): ClusterSpec {
       registry: content.registry === true ? (ports?.registry ?? 8081) : undefined,
     },
     nodes: readNodes(content, source, file),
+    ...(content.hosts.some(({ brokers = 1 }) => brokers > 1) && { sharesHosts: true }),
     environment: {
       kafka: new Map(Object.entries(environment?.kafka ?? {})),
       zookeeper: new Map(Object.entries(environment?.zookeeper ?? {})),
@@ -75,6 +77,8 @@ export function parseClusterFile(text: string, file: string): ClusterSpec {
   source.throwIfInvalid();
   const { problems, warnings } = checkSettings(spec);
   source.problems.push(...problems);
+  source.throwIfInvalid();
+  checkSharedHosts(spec, source);
   source.throwIfInvalid();
   return { ...spec, warnings };
 }
@@ -123,6 +127,7 @@ function readNodes(content: ClusterFile, source: YamlSource, file: string): Host
       address: host.address,
       sshHost: host.ssh ?? host.address,
       rack: host.rack,
+      brokers: host.brokers ?? 1,
       isMember: votes && !kraft,
       isController: votes && kraft,
       settings: merged("settings"),

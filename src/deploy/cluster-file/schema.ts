@@ -2,6 +2,7 @@ import { isIP } from "node:net";
 import { posix } from "node:path";
 import { z } from "zod";
 import { METADATA_VERSIONS } from "../kraft/versions.ts";
+import { BROKERS_MAX } from "./brokers.ts";
 import { ENGINES } from "./spec.ts";
 
 /** The shape of cluster.yaml. Every scalar arrives as the text that was written, and an empty value as undefined. */
@@ -125,6 +126,7 @@ const hostEntry = z.preprocess(
     address: host,
     ssh: text("a host name, an IP address or a Host of your ssh configuration", isHost).optional(),
     rack: oneLine("a name").optional(),
+    brokers: integer("a number of brokers", BROKERS_MAX).optional(),
     zookeeper: flag.optional(),
     controller: flag.optional(),
     settings: settings.optional(),

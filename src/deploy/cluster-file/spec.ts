@@ -27,8 +27,10 @@ export interface ClusterSpec {
   readonly ports: PortsSpec;
   /** In the file's order. At least one is a member, or with KRaft a controller. */
   readonly nodes: readonly HostSpec[];
-  /** Of the units, by service. */
-  readonly environment: Readonly<Record<Service, ReadonlyMap<string, string>>>;
+  /** Whether any host runs several brokers. All brokers then have a rack. */
+  readonly sharesHosts?: boolean;
+  /** Of the units, by service. All brokers have that of `kafka`. */
+  readonly environment: Readonly<Record<BaseService, ReadonlyMap<string, string>>>;
   /** About settings that are accepted but may not do what is meant. Each begins with its file and line. */
   readonly warnings: readonly string[];
 }
@@ -71,7 +73,11 @@ export interface KraftSpec {
 export const CONTROLLER = "kafka-controller";
 
 /** The names of the units. */
-export type Service = "kafka" | "zookeeper" | typeof CONTROLLER;
+export type Service = BaseService | FurtherBroker;
+export type BaseService = "kafka" | "zookeeper" | typeof CONTROLLER;
+/** A host's second broker is `kafka-2`. */
+export type FurtherBroker = `kafka-${number}`;
+export type BrokerService = "kafka" | FurtherBroker;
 
 /** What is undefined is left to OpenSSH's own configuration. */
 export interface SshSpec {
@@ -120,6 +126,10 @@ export interface HostSpec {
   /** Where ssh reaches it. */
   readonly sshHost: string;
   readonly rack: string | undefined;
+  /** How many brokers it runs. */
+  readonly brokers: number;
+  /** From its server: the ODRADEK_MEMORY of each of several brokers, unless the file sets one. */
+  readonly brokerMemory?: string;
   /** Whether it runs a ZooKeeper member beside its broker. */
   readonly isMember: boolean;
   /** Whether it runs a KRaft controller beside its broker. */

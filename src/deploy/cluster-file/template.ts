@@ -27,6 +27,7 @@ export function clusterFileText({ hosts, sshUser, sshKey, sshOptions, security }
 hosts:
 ${hosts.map((address, index) => `  - id: ${index + 1}\n    address: ${scalar(address)}`).join("\n")}
     #rack: zone-a                 # give every host a rack, or none
+    #brokers: 2                   # on a large server: about one for every four cores
     #ssh: kafka.example.com       # if ssh reaches it at another address than clients do
     #settings:                    # for this host alone
     #  num.replica.fetchers: 2

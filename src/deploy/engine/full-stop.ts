@@ -1,15 +1,17 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
 import { isLaterApiVersion } from "../../kafka/config/api-version.ts";
 import { someOf } from "../../lib/wording.ts";
+import { isBroker } from "../cluster-file/brokers.ts";
 import { membersOf, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
 import { progressOf, protocolIn } from "../kraft/progress.ts";
 import { PROTOCOL } from "../kraft/settings.ts";
 import { SHARED_PROTOCOL } from "../kraft/versions.ts";
+import { ALL_SERVICES } from "../layout.ts";
 import type { Draft } from "../plan/draft.ts";
 import { differingIds, ensembleOf, leavers } from "../plan/ensemble.ts";
 import { isSameRelease, serverOf } from "../plan/planned-server.ts";
 import { placeText, type Place } from "../remote/fleet.ts";
-import { isServing, isStarted, skippedIds, type Release, type Survey } from "../survey/facts.ts";
+import { isServing, isStarted, skippedIds, unitOf, type Release, type Survey } from "../survey/facts.ts";
 
 /**
  * Odradek can't share a cluster with Apache's brokers that speak a protocol above 2.7, but each reads the other's data.
@@ -29,7 +31,7 @@ function toStop(spec: ClusterSpec, survey: Survey, release: Release, service: Se
     .brokers.filter(({ protocol }) => isLaterApiVersion(protocol) !== isLaterApiVersion(protocolIn(spec)))
     .map(({ place }) => place.id);
   return survey.servers
-    .filter(({ facts }) => facts !== undefined && isStarted(facts.units[service]))
+    .filter(({ facts }) => isStarted(unitOf(facts, service)))
     .filter(({ place, facts }) => unswapped.includes(place.id) || !isSameRelease(facts?.release, release))
     .map(({ place: { id, address, sshHost } }) => ({ id, address, sshHost }));
 }
@@ -46,7 +48,7 @@ export function stopForProtocol(draft: Draft): void {
   // The way back has no such gate, since it may be the cure.
   const isUntouched = listed.every(({ release, running }) => release?.engine === "apache" && running.has("kafka"));
   if (isUntouched) draft.push({ kind: "check", gate: draft.whole() });
-  stop("kafka");
+  for (const service of ALL_SERVICES.filter(isBroker).toReversed()) stop(service);
   if (spec.engine === "apache" && hasQuorum(survey)) draft.push({ kind: "store-topic-ids" });
   stop("zookeeper");
 }
@@ -82,7 +84,7 @@ export function checkFullStop(
         `Undo that in ${spec.file} until the swap is done. Close an open plaintext port, and finish a rotation of secrets.`,
       ),
     ];
-  const stopped = (["kafka", "zookeeper"] as const).flatMap((service) => toStop(spec, survey, release, service));
+  const stopped = ALL_SERVICES.flatMap((service) => toStop(spec, survey, release, service));
   const rolling = ` For a swap without an outage, first deploy with ${PROTOCOL} ${SHARED_PROTOCOL}, and then raise it.`;
   const outage = problem(
     "full-stop",

@@ -10,7 +10,8 @@ import { splitList } from "../../kafka/config/listeners.ts";
 import type { ConfigTable } from "../../lib/config/key.ts";
 import { mergeProperties, placeOf, quoteProperty, type Properties, type Property } from "../../lib/properties.ts";
 import { commandLineKeys, memberKeys } from "../../zookeeper/config/member-keys.ts";
-import { membersOf, type ClusterSpec, type Engine, type Service } from "../cluster-file/spec.ts";
+import { hostOfBroker } from "../cluster-file/brokers.ts";
+import { membersOf, type BaseService, type ClusterSpec, type Engine } from "../cluster-file/spec.ts";
 import { hasZooKeeper, isOlder, lineOf, SHARED_PROTOCOL, TESTED_LINES } from "../kraft/versions.ts";
 import { brokerSettings, memberSettings } from "../node-files/settings.ts";
 import { consumerProtocolProblems, type ConsumerProtocolGroups } from "./consumer-protocol.ts";
@@ -114,7 +115,7 @@ export function engineProblems(spec: ClusterSpec, stored?: StoredSettings, versi
     const file = brokerSettings(spec, node, members);
     judgeBroker(node.settings, file);
     for (const [broker, config] of stored?.brokers ?? [])
-      if (broker === "<default>" || broker === String(node.id))
+      if (broker === "<default>" || hostOfBroker(Number(broker)) === node.id)
         judgeBroker(storedProperties(`dynamic config of broker ${broker}`, config), file);
     const listeners = node.settings.get("listeners");
     if (changing && listeners?.value.includes("://:") === true && !node.settings.has("advertised.listeners"))
@@ -162,7 +163,7 @@ export function engineProblems(spec: ClusterSpec, stored?: StoredSettings, versi
   return problems();
 }
 
-function jvmOptions({ environment }: ClusterSpec, service: Service): string {
+function jvmOptions({ environment }: ClusterSpec, service: BaseService): string {
   return environment[service].get("KAFKA_OPTS") ?? "";
 }
 

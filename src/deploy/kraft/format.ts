@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { baseOf } from "../cluster-file/brokers.ts";
 import { CONTROLLER, controllersOf, type ClusterSpec, type MemberSpec, type Service } from "../cluster-file/spec.ts";
 import { dataDirectories, settingsPath } from "../layout.ts";
 import { serviceDirectories } from "../node-files/files.ts";
@@ -40,7 +41,7 @@ export function formatScript(spec: ClusterSpec, service: Service): Script | fals
       : []),
   ];
   // The others may open a port that the service needs, or ask for all of its memory.
-  const inherited = [...spec.environment[service]].filter(([name]) =>
+  const inherited = [...spec.environment[baseOf(service)]].filter(([name]) =>
     /^(?:JAVA_HOME|PATH|CLASSPATH|KAFKA_JVM_PERFORMANCE_OPTS)$/.test(name),
   );
   const environment = [...inherited, ["LOG_DIR", apacheLogDirectory(spec, service)]].map((pair) => pair.join("="));

@@ -1,6 +1,7 @@
 import { OperationalError } from "../../lib/error.ts";
 import type { Properties } from "../../lib/properties.ts";
 import { settingsText } from "../../node/config/settings.ts";
+import { brokerServices } from "../cluster-file/brokers.ts";
 import {
   CONTROLLER,
   membersOf,
@@ -11,6 +12,7 @@ import {
 } from "../cluster-file/spec.ts";
 import { controllerSettings, kraftBrokerSettings } from "../kraft/settings.ts";
 import { dataDirectories, FILE_BYTES_MAX, myIdPath, settingsPath } from "../layout.ts";
+import { brokerEnvironment, furtherSettings } from "./further-brokers.ts";
 import { hasReached, SECURED_LATER } from "./securing.ts";
 import { brokerSettings, memberSettings } from "./settings.ts";
 import { apacheLogDirectory, unitText, type UnitTemplates } from "./units.ts";
@@ -40,19 +42,21 @@ export function nodeFiles(
     // Settings can hold passwords.
     mode: 0o640,
   });
-  const unit = (service: Service): NodeFile => ({
+  const unit = (service: Service, variables?: ReadonlyMap<string, string>): NodeFile => ({
     role: "unit",
     service,
     path: `/etc/systemd/system/${service}.service`,
-    content: readable(unitText(spec, service, units), `environment of ${service}`),
+    content: readable(unitText(spec, service, units, variables), `environment of ${service}`),
     mode: 0o644,
   });
   const mark = spec.securing !== undefined && hasReached(spec.securing, "listening") ? SECURED_LATER : "";
   const own = spec.kraft === undefined ? brokerSettings(spec, node, members) : kraftBrokerSettings(spec, node);
   const broker = [
     ...(node.isController ? [settings(CONTROLLER, controllerSettings(spec, node)), unit(CONTROLLER)] : []),
-    settings("kafka", own, mark),
-    unit("kafka"),
+    ...brokerServices(node).flatMap((service) => [
+      settings(service, furtherSettings(spec, node, service, own), mark),
+      unit(service, brokerEnvironment(spec, node, service)),
+    ]),
   ];
   if (!members.some((member) => member.id === node.id && member.address === node.address)) return broker;
   return [

@@ -5,6 +5,7 @@ import type { Properties } from "../../lib/properties.ts";
 import { nodeSettings } from "../../node/config/settings.ts";
 import type { NodeSpec } from "../../node/config/spec.ts";
 import { secureBrokerSettings, securityIn } from "../../node/security/settings.ts";
+import { rackOf } from "../cluster-file/brokers.ts";
 import { separatorOf } from "../cluster-file/setting-lists.ts";
 import type { ClusterSpec, HostSpec, MemberSpec, Service } from "../cluster-file/spec.ts";
 import { securityDirectory } from "../layout.ts";
@@ -41,7 +42,8 @@ export function brokerSettings(spec: ClusterSpec, node: HostSpec, members: reado
   const common = commonSpec(spec, node, "kafka");
   const broker = {
     id: node.id,
-    rack: node.rack,
+    rack: rackOf(spec, node),
+    oneReplicaPerRack: spec.sharesHosts === true && spec.engine === "odradek",
     listener: { host: node.address, port: ports.kafka },
     logDirs: paths.logDirs,
     zookeeper: {

@@ -1,6 +1,7 @@
 import type { Disk } from "../../host/disk.ts";
+import { baseOf } from "../cluster-file/brokers.ts";
 import { CONTROLLER, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
-import { dataDirectories } from "../layout.ts";
+import { dataDirectories, settingsFile } from "../layout.ts";
 
 /** The units that the package ships, which are written for the guide's layout and Odradek's engine. */
 export type UnitTemplates = Readonly<Record<"kafka" | "zookeeper", string>>;
@@ -17,12 +18,17 @@ export function apacheLogDirectory({ paths }: ClusterSpec, service: Service): st
 }
 
 /** With the defaults, this is the shipped unit unchanged. */
-export function unitText(spec: ClusterSpec, service: Service, templates: UnitTemplates): string {
+export function unitText(
+  spec: ClusterSpec,
+  service: Service,
+  templates: UnitTemplates,
+  variables: ReadonlyMap<string, string> = spec.environment[baseOf(service)],
+): string {
   const { paths, user } = spec;
   const data = dataDirectories(spec, service);
   const mounts = new Set([paths.install, ...data]);
-  const environment = [...spec.environment[service]].map(([name, value]) => environmentLine(name, value));
-  const shipped = service === CONTROLLER ? forController(templates.kafka) : templates[service];
+  const environment = [...variables].map(([name, value]) => environmentLine(name, value));
+  const shipped = service === "zookeeper" ? templates.zookeeper : renamed(templates.kafka, service);
   const template = spec.engine === "apache" ? forApache(shipped, spec, service) : shipped;
   return template
     .replace(/(?<=[ =:])\/opt\/kafka(?=\/(?:bin|config|docs)\/)/g, paths.install)
@@ -31,10 +37,10 @@ export function unitText(spec: ClusterSpec, service: Service, templates: UnitTem
     .replace(/^SyslogIdentifier=.*/m, (line) => [line, ...environment].join("\n"));
 }
 
-function forController(broker: string): string {
+function renamed(broker: string, service: Service): string {
   return broker
-    .replace("config/server.properties", "config/controller.properties")
-    .replace(/^SyslogIdentifier=.*/m, `SyslogIdentifier=${CONTROLLER}`);
+    .replace("config/server.properties", settingsFile(service))
+    .replace(/^SyslogIdentifier=.*/m, `SyslogIdentifier=${service}`);
 }
 
 function forApache(template: string, spec: ClusterSpec, service: Service): string {
@@ -42,7 +48,7 @@ function forApache(template: string, spec: ClusterSpec, service: Service): strin
     kafka: "Apache Kafka broker",
     zookeeper: "Apache ZooKeeper member",
     [CONTROLLER]: "Apache Kafka controller",
-  }[service];
+  }[baseOf(service)];
   const usesController = service === "kafka" && spec.kraft !== undefined && spec.kraft.migration !== "controllers";
   return (
     template

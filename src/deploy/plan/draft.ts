@@ -1,15 +1,24 @@
 import { must } from "../../lib/assert.ts";
-import { membersOf, type ClusterSpec, type HostSpec, type MemberSpec, type Service } from "../cluster-file/spec.ts";
+import { brokerAt, brokersAmong, brokerServices, brokersOf, hostOfBroker, isBroker } from "../cluster-file/brokers.ts";
+import {
+  membersOf,
+  type BrokerService,
+  type ClusterSpec,
+  type HostSpec,
+  type MemberSpec,
+  type Service,
+} from "../cluster-file/spec.ts";
 import { Voters } from "../kraft/voters.ts";
 import { nodeFiles, type NodeFile } from "../node-files/files.ts";
 import type { UnitTemplates } from "../node-files/units.ts";
 import type { SecretFiles } from "../security/secret-files.ts";
-import { isSameNode, type Release, type Survey } from "../survey/facts.ts";
+import { isSameNode, knownBrokerIds, type Release, type Survey } from "../survey/facts.ts";
 import { ensembleOf, leavers, type Ensemble } from "./ensemble.ts";
 import { inRollOrder } from "./gate.ts";
 import { Invariants } from "./invariants.ts";
 import { isAmong } from "./member-change.ts";
-import { PlannedServer } from "./planned-server.ts";
+import { PlannedServer, serverOf } from "./planned-server.ts";
+import { furtherIdsOn, hasFurtherBrokers } from "./shared-hosts.ts";
 import type { Stage } from "./stages.ts";
 import type { Gate, Step, Update } from "./steps.ts";
 
@@ -36,6 +45,10 @@ export class Draft {
   readonly voters: Voters;
   readonly steps: Step[] = [];
   #members: readonly MemberSpec[];
+  /** While set, the brokers' files have racks for their hosts, or lack them, as the running cluster does. */
+  #sharesHosts: boolean | undefined;
+  /** The ids of the new brokers that wait until the others have their racks and their shares of the memory. */
+  readonly #waiting = new Set<number>();
   readonly #invariants: Invariants;
 
   constructor(target: Target, survey: Survey) {
@@ -48,7 +61,36 @@ export class Draft {
     this.ensemble = ensembleOf(target.spec, survey);
     this.#members = this.ensemble.members;
     this.voters = new Voters(target.spec, survey);
-    this.#invariants = new Invariants(survey, leaving, this.ensemble.changing);
+    this.#invariants = new Invariants(survey, leaving, this.ensemble.changing, brokersOf(target.spec));
+    if (survey.isRecovered === true || survey.cluster.brokers.size === 0) return;
+    this.#sharesHosts = hasFurtherBrokers(survey);
+    const known = knownBrokerIds(survey.cluster);
+    for (const { id, service } of brokersOf(target.spec)) {
+      if (service === undefined || known.includes(id)) continue;
+      const { installed, running } = serverOf(this.listed, hostOfBroker(id));
+      if (!installed.has(service) && (running.has("kafka") || !this.#sharesHosts)) this.#waiting.add(id);
+    }
+  }
+
+  /** Kafka places no replicas while only some brokers have a rack, so racks come and go in one roll. */
+  settleRacks(): void {
+    this.#sharesHosts = undefined;
+  }
+
+  /** Returns whether any were waiting. */
+  admitNewBrokers(): boolean {
+    const { size } = this.#waiting;
+    this.#waiting.clear();
+    return size > 0;
+  }
+
+  /** The brokers that a listed host is to run at this point of the plan. */
+  brokerServices({ id }: MemberSpec): BrokerService[] {
+    const node = must(
+      this.spec.nodes.find((one) => one.id === id),
+      "node",
+    );
+    return brokerServices(node).filter((service) => !this.#waiting.has(brokerAt(node, service).id));
   }
 
   get spec(): ClusterSpec {
@@ -80,12 +122,13 @@ export class Draft {
 
   /** The gate applies if a running service is stopped. The release changes only along with all that runs. */
   update(server: PlannedServer, node: HostSpec, services: readonly Service[], gate: Gate): Update | undefined {
-    const { spec, units, release, secretFiles } = this.target;
+    const { units, release, secretFiles } = this.target;
+    const spec = this.#sharesHosts === undefined ? this.spec : { ...this.spec, sharesHosts: this.#sharesHosts };
     const wanted = membersOf(spec);
     const known = wanted.some((member) => this.isMember(member)) ? wanted : [...this.members, ...wanted];
     const files = services.flatMap((service) => {
       const isOwn = (file: NodeFile): boolean => file.service === service;
-      const own = nodeFiles(spec, node, units, service === "kafka" ? known : this.members).filter(isOwn);
+      const own = nodeFiles(spec, node, units, isBroker(service) ? known : this.members).filter(isOwn);
       return own.length === 0 ? [] : [...own, ...(secretFiles?.get(node.address) ?? []).filter(isOwn)];
     });
     const running = [...server.running];
@@ -110,14 +153,15 @@ export class Draft {
 
   rollBrokers(servers: readonly PlannedServer[]): void {
     const gate = this.asItRuns(false);
-    const running = servers.filter((server) => server.running.has("kafka"));
-    this.add(running.map((server) => this.update(server, this.nodeAt(server), ["kafka"], gate)));
+    const running = servers.filter(({ runningBrokers }) => runningBrokers.length > 0);
+    this.add(running.map((server) => this.update(server, this.nodeAt(server), server.runningBrokers, gate)));
   }
 
   /** Every listed node is up, and every replica in sync. */
   whole(): Gate {
-    const brokers = this.listed.map(({ place }) => place);
-    const members = brokers.filter((place) => this.isMember(place));
+    const places = this.listed.map(({ place }) => place);
+    const brokers = places.flatMap((place) => brokersAmong(place, this.brokerServices(place)));
+    const members = places.filter((place) => this.isMember(place));
     return { members, controllers: this.voters.current, brokers, excused: [] };
   }
 
@@ -125,13 +169,15 @@ export class Draft {
   asItRuns(excusesDown: boolean): Gate {
     const all = this.servers;
     const running = (service: Service) => all.filter((one) => one.running.has(service)).map(({ place }) => place);
-    const brokers = running("kafka");
-    const down = all.map(({ place }) => place.id).filter((id) => !brokers.some((broker) => broker.id === id));
+    const brokers = all.flatMap(({ place, runningBrokers }) => brokersAmong(place, runningBrokers));
+    const hostIds = all.map(({ place }) => place.id);
+    const ids = excusesDown ? [...hostIds, ...furtherIdsOn(hostIds, this.spec, this.survey)] : [];
+    const down = ids.filter((id) => !brokers.some((broker) => broker.id === id));
     return {
       members: running("zookeeper").filter((place) => this.isMember(place)),
       controllers: this.voters.current,
       brokers,
-      excused: excusesDown ? [...new Set(down)] : [],
+      excused: [...new Set(down)],
     };
   }
 

@@ -9,9 +9,18 @@ import { memberText } from "../../admin/health/wording.ts";
 import { isInternalTopic } from "../../kafka/protocol/internal-topics.ts";
 import { must } from "../../lib/assert.ts";
 import { counted, someOf } from "../../lib/wording.ts";
+import { brokersAmong, hostOfBroker, type Broker } from "../cluster-file/brokers.ts";
 import { CONTROLLER, type MemberSpec } from "../cluster-file/spec.ts";
 import { controllerId as controllerIdOf } from "../kraft/settings.ts";
-import { commonView, isSameNode, isServing, quorumIn, type BrokerView, type ClusterView } from "../survey/facts.ts";
+import {
+  brokerKey,
+  commonView,
+  isSameNode,
+  isServing,
+  quorumIn,
+  type BrokerView,
+  type ClusterView,
+} from "../survey/facts.ts";
 import { isAmong, mustServe, type MemberChange } from "./member-change.ts";
 import type { Gate, Update } from "./steps.ts";
 
@@ -24,19 +33,20 @@ export function obstacle(cluster: ClusterView, gate: Gate): string | undefined {
   const lagging = gate.controllers?.map((controller) => controllerObstacle(cluster, controller)).find(Boolean);
   if (lagging !== undefined) return lagging;
   const views: BrokerView[] = [];
-  for (const { id, address } of brokers) {
-    const view = cluster.brokers.get(address);
-    if (view === undefined) return `broker ${id} does not respond`;
+  for (const broker of brokers) {
+    const view = cluster.brokers.get(brokerKey(broker));
+    if (view === undefined) return `broker ${broker.id} does not respond`;
     views.push(view);
   }
-  const full = brokers.filter(({ address }) => cluster.brokers.get(address)?.isFull === true).map(({ id }) => id);
+  const full = brokers.filter((broker) => isFull(cluster, broker)).map(({ id }) => id);
   const cause = full.length === 0 ? "" : `; the disk of broker ${someOf(full)} is full`;
   for (const { controllerId, brokers: live, topics } of views) {
     const isLive = (id: number | undefined): boolean => live.some((broker) => broker.id === id);
     const missing = brokers.find(({ id }) => !isLive(id));
     if (missing !== undefined) return `broker ${missing.id} has not joined the cluster`;
     if (!isLive(controllerId) || controllerId !== views[0]?.controllerId) return "the cluster has no controller";
-    if (isLive(vacant)) return `the former broker ${vacant} is still registered`;
+    const former = live.find(({ id }) => hostOfBroker(id) === vacant && !brokers.some((broker) => broker.id === id));
+    if (former !== undefined) return `the former broker ${former.id} is still registered`;
     if (coldStart !== undefined) {
       // A new controller announces itself before it announces the partitions.
       const count = partitionCount(topics);
@@ -48,7 +58,9 @@ export function obstacle(cluster: ClusterView, gate: Gate): string | undefined {
     // Commits still work, so the restart must not take a second replica from an internal topic.
     const mustFollow = (id: number, topic: string, isr: readonly number[]): boolean =>
       isAwaited(id) &&
-      (relieves === undefined || !full.includes(id) || (isInternalTopic(topic) && isr.includes(relieves)));
+      (relieves === undefined ||
+        !full.includes(id) ||
+        (isInternalTopic(topic) && isr.some((one) => hostOfBroker(one) === relieves)));
     const behind = partitionsWhere(topics, (partition, { name }) =>
       isOffline(partition)
         ? partition.isr.length === 0 || neededBrokers(partition).some(isAwaited)
@@ -99,16 +111,26 @@ export function absence(cluster: ClusterView, { place, start, change, gate }: Up
   const controller = start.includes(CONTROLLER)
     ? controllerObstacle(cluster, place, isAmong(gate?.controllers ?? [], place))
     : undefined;
-  if (controller !== undefined || !start.includes("kafka")) return controller;
-  const view = cluster.brokers.get(place.address);
-  if (view === undefined) return `broker ${place.id} does not respond`;
-  return view.brokers.some(({ id }) => id === place.id) ? undefined : `broker ${place.id} has not joined the cluster`;
+  if (controller !== undefined) return controller;
+  for (const broker of brokersAmong(place, start)) {
+    const view = cluster.brokers.get(brokerKey(broker));
+    if (view === undefined) return `broker ${broker.id} does not respond`;
+    if (!view.brokers.some(({ id }) => id === broker.id)) return `broker ${broker.id} has not joined the cluster`;
+  }
+  return undefined;
+}
+
+function isFull({ brokers }: ClusterView, broker: Broker): boolean {
+  return brokers.get(brokerKey(broker))?.isFull === true;
 }
 
 /** Such an update goes first, and cannot wait for the replicas that only it will let catch up. */
-function relievesFullDisk({ brokers }: ClusterView, { place, files }: Update): boolean {
+function relievesFullDisk(cluster: ClusterView, { place, files, stop }: Update): boolean {
   const changes = files.flatMap((file) => file.changes ?? []);
-  return brokers.get(place.address)?.isFull === true && changes.some(({ key }) => FREES_SPACE.test(key));
+  return (
+    brokersAmong(place, stop).some((broker) => isFull(cluster, broker)) &&
+    changes.some(({ key }) => FREES_SPACE.test(key))
+  );
 }
 
 /** The controller goes last and ZooKeeper's leader before it, so that each role moves only once. */
@@ -117,7 +139,7 @@ export function inRollOrder(cluster: ClusterView, updates: readonly Update[]): U
   const rank = ({ place, stop }: Update): number => {
     const member = cluster.members.get(place.address);
     if (stop.includes(CONTROLLER) && cluster.controllers?.get(place.address)?.quorum !== undefined) return 3;
-    if (stop.includes("kafka") && place.id === controllerId) return 2;
+    if (brokersAmong(place, stop).some(({ id }) => id === controllerId)) return 2;
     if (!stop.includes("zookeeper")) return 0;
     return member?.kind === "waiting" ? -1 : Number(member?.kind === "serving" && member.mode === "leader");
   };

@@ -1,7 +1,8 @@
 import { assert } from "../../lib/assert.ts";
+import { brokerAt, brokersAmong, isBroker, type Broker } from "../cluster-file/brokers.ts";
 import { CONTROLLER, type MemberSpec, type Service } from "../cluster-file/spec.ts";
-import { SERVICES, unitPath } from "../layout.ts";
-import { isRunning, isSameNode, type Survey, type Visit } from "../survey/facts.ts";
+import { ALL_SERVICES, unitPath } from "../layout.ts";
+import { isRunning, isSameNode, unitOf, type Survey, type Visit } from "../survey/facts.ts";
 import { differingIds, isEstablished } from "./ensemble.ts";
 import { isAmong, isMajority } from "./member-change.ts";
 import type { Gate, Step, Update } from "./steps.ts";
@@ -14,20 +15,24 @@ type Retirement = Extract<Step, { kind: "retire" }>;
  */
 export class Invariants {
   readonly #listed: readonly MemberSpec[];
+  readonly #wanted: readonly Broker[];
   readonly #isEstablished: boolean;
   readonly #servers: readonly { place: MemberSpec; running: Set<Service>; installed: Set<Service> }[];
   /** The ids whose change an interrupted run has begun. */
   readonly #changing: readonly number[];
   readonly #drained = new Set<number>();
 
-  constructor(survey: Survey, leaving: readonly Visit[], changing: readonly number[]) {
+  constructor(survey: Survey, leaving: readonly Visit[], changing: readonly number[], wanted: readonly Broker[]) {
+    this.#wanted = wanted;
     this.#changing = changing;
     this.#listed = survey.servers.map(({ place }) => place);
     this.#isEstablished = isEstablished(survey);
     this.#servers = [...survey.servers, ...leaving].map((visit) => {
       const { place, facts } = visit;
-      const running = SERVICES.filter((service) => isRunning(survey.cluster, visit, service));
-      const units = SERVICES.filter((one) => facts && (facts.units[one].isLoaded || facts.files.has(unitPath(one))));
+      const running = ALL_SERVICES.filter((service) => isRunning(survey.cluster, visit, service));
+      const units = ALL_SERVICES.filter(
+        (one) => facts && (unitOf(facts, one).isLoaded || facts.files.has(unitPath(one))),
+      );
       return { place, running: new Set(running), installed: new Set(units) };
     });
   }
@@ -53,11 +58,11 @@ export class Invariants {
     const { running, installed } = this.#serverAt(place);
     if (stop.some((service) => running.has(service)))
       assert(isAlone && gate !== undefined, "running nodes restart one at a time, each behind a gate");
-    if (stop.includes("kafka")) this.#stopBroker(place, gate);
+    this.#stopBrokers(place, stop, gate);
     for (const { file } of files) if (file.role === "unit") installed.add(file.service);
     for (const service of start) {
       assert(running.has(service) || installed.has(service), "a service is installed before it starts");
-      if (service === "kafka" && !running.has(service))
+      if (isBroker(service) && !running.has(service))
         assert(!this.#running(service).some(({ id }) => id === place.id), "a broker starts only when its id is free");
       running.add(service);
     }
@@ -70,11 +75,14 @@ export class Invariants {
     const isReplaced = successor !== undefined && !isSameNode(successor, place);
     const mustGo = this.#changing.includes(place.id) || (isReplaced && serving().length < members.length);
     const needsQuorum = !mustGo && isMajority(serving(), members);
-    if (this.#isEstablished && services.includes("kafka")) {
-      this.#stopBroker(place, gate);
-      assert(successor !== undefined || this.#drained.has(place.id), "a broker is drained before it is removed");
-    }
     const { running, installed } = this.#serverAt(place);
+    if (this.#isEstablished) this.#stopBrokers(place, services, gate);
+    for (const service of this.#isEstablished ? services.filter(isBroker) : []) {
+      const { id } = brokerAt(place, service);
+      // What a replaced server's brokers had is copied from the others, if they were down anyway.
+      const goesOn = this.#wanted.some((one) => one.id === id) || (isReplaced && !running.has(service));
+      assert(goesOn || this.#drained.has(id), "a broker is drained before it is removed");
+    }
     for (const service of services) for (const set of [running, installed]) set.delete(service);
     if (!this.#isEstablished) return;
     assert(!needsQuorum || isMajority(serving(), members), "the ensemble keeps its quorum when a member is removed");
@@ -84,10 +92,13 @@ export class Invariants {
     );
   }
 
-  #stopBroker(place: MemberSpec, gate: Gate | undefined): void {
-    const brokers = this.#running("kafka");
-    if (!isAmong(brokers, place)) return;
-    const others = brokers.filter((one) => !isSameNode(one, place) && isAmong(this.#listed, one));
+  #stopBrokers(place: MemberSpec, services: readonly Service[], gate: Gate | undefined): void {
+    const stopped = this.#serverAt(place);
+    if (!services.some((service) => isBroker(service) && stopped.running.has(service))) return;
+    const others = this.#servers
+      .filter((server) => server !== stopped)
+      .flatMap((server) => brokersAmong(server.place, server.running))
+      .filter((one) => isAmong(this.#wanted, one));
     assert(
       others.every((one) => isAmong(gate?.brokers ?? [], one)),
       "a broker stops only while the others are healthy",

@@ -1,16 +1,19 @@
-import { CONTROLLER, membersOf, type MemberSpec, type Service } from "../cluster-file/spec.ts";
+import { brokerAt, brokersAmong, brokersOf, hostOfBroker, isBroker } from "../cluster-file/brokers.ts";
+import { CONTROLLER, membersOf, type BrokerService, type MemberSpec, type Service } from "../cluster-file/spec.ts";
 import { stopForProtocol } from "../engine/full-stop.ts";
-import { SERVICES } from "../layout.ts";
-import { commonView, hasData, isSameNode, type Survey } from "../survey/facts.ts";
+import { ALL_SERVICES, servicesWith } from "../layout.ts";
+import { commonView, hasData, hasPartitions, isSameNode, type Survey } from "../survey/facts.ts";
 import { redirectBrokers, SeatChange } from "./change-seat.ts";
 import { Draft, type Target } from "./draft.ts";
 import { differingIds, isEstablished } from "./ensemble.ts";
 import { isAmong, isMajority } from "./member-change.ts";
 import { onlyCopies, possibleHolders } from "./only-copies.ts";
-import { isSameRelease, serverOf } from "./planned-server.ts";
+import { isSameRelease, serverOf, type PlannedServer } from "./planned-server.ts";
 import { canMoveReplicas, narrowings, tooWide, widenings } from "./replicas.ts";
 import { withoutSkipped } from "./skip.ts";
 import { updatesOf, type Step } from "./steps.ts";
+
+const BROKERS = ALL_SERVICES.filter(isBroker);
 
 /**
  * The steps from what is surveyed to the target, without I/O. Preflight must have found no problem.
@@ -31,14 +34,15 @@ export function planDeploy(target: Target, survey: Survey): Step[] {
   removeBrokers(draft);
   for (const id of serving) move(draft, id);
   rollAndWiden(draft);
+  addBrokers(draft);
   rollStages(draft);
   if (survey.hasOpenZnodes === true) draft.push({ kind: "protect" });
-  return withoutSkipped(framed(draft), survey);
+  return withoutSkipped(framed(draft), draft.spec, survey);
 }
 
 /** Stops the services that have no part in the cluster, either as it is or as it is to be. */
 function retireStrays(draft: Draft): void {
-  if (!isEstablished(draft.survey)) for (const server of draft.leaving) draft.retire(server, SERVICES, undefined);
+  if (!isEstablished(draft.survey)) for (const server of draft.leaving) draft.retire(server, ALL_SERVICES, undefined);
   const members = [...draft.members, ...membersOf(draft.spec)];
   for (const server of draft.servers)
     if (!isAmong(members, server.place)) draft.retire(server, ["zookeeper"], undefined);
@@ -103,17 +107,15 @@ function abandonLostPartitions(draft: Draft, moving: readonly number[]): void {
 
 /** The brokers that have their data start first, even those that have yet to become members, and tell the partitions. */
 function abandonUnknown(draft: Draft, brokers: readonly number[]): void {
-  const survivors = draft.survey.servers.flatMap(({ place, facts }) =>
-    facts === undefined || brokers.includes(place.id) || !hasData(facts, "kafka") ? [] : { id: place.id, facts },
-  );
+  const wanted = brokersOf(draft.spec);
+  const survivors = wanted.flatMap(({ id, service = "kafka" as const }) => {
+    const facts = draft.survey.servers.find(({ place }) => place.id === hostOfBroker(id))?.facts;
+    return facts === undefined || brokers.includes(id) || !hasData(facts, service) ? [] : { id, service, facts };
+  });
   if (survivors.length === 0) return;
-  const held = draft.spec.nodes.map(({ id }) => id).filter((id) => !survivors.some((one) => one.id === id));
+  const held = wanted.map(({ id }) => id).filter((id) => !survivors.some((one) => one.id === id));
   repair(draft, [], held);
-  const hasTopics = survivors.some(({ facts: { directories, setup } }) =>
-    directories.some(
-      ({ path, entries }) => setup.directories.kafka.includes(path) && entries.some((name) => /-\d+$/.test(name)),
-    ),
-  );
+  const hasTopics = survivors.some(({ facts, service }) => hasPartitions(facts, service));
   const gate = { ...draft.asItRuns(true), members: [], controllers: [], coldStart: { hasTopics } };
   draft.push({ kind: "check", gate }, { kind: "abandon", brokers, partitions: undefined });
 }
@@ -125,25 +127,25 @@ function repair(draft: Draft, moving: readonly number[], heldBrokers: readonly n
     const server = serverOf(draft.listed, node.id);
     const isMember = node.isMember && draft.isMember(node);
     const isArriving =
-      !server.running.has("kafka") &&
+      server.runningBrokers.length === 0 &&
       (draft.formerServers(node.id).length > 0 || (moving.includes(node.id) && !draft.isMember(node)));
-    const isDue = {
-      kafka: !isArriving && !heldBrokers.includes(node.id),
-      zookeeper: isMember,
-      [CONTROLLER]: draft.voters.has(node),
+    const isDue = (service: Service): boolean => {
+      if (isBroker(service)) return !isArriving && !heldBrokers.includes(brokerAt(node, service).id);
+      return service === CONTROLLER ? draft.voters.has(node) : isMember;
     };
-    const services = SERVICES.filter((service) => isDue[service]);
+    const services = servicesWith(draft.brokerServices(node)).filter(isDue);
     const down = services.filter((service) => !server.running.has(service));
     if (down.length === 0) return undefined;
     if (isSameRelease(server.release, draft.target.release)) return draft.update(server, node, down, gate);
     // The new release may be the cure, and the service that still runs has to change with it.
     const others = (service: Service, all: readonly MemberSpec[]): readonly MemberSpec[] =>
       all.filter(({ id }) => id !== node.id || !down.includes(service));
+    const excused = brokersAmong(node, down).map(({ id }) => id);
     return draft.update(server, node, services, {
       members: others("zookeeper", gate.members),
       controllers: others(CONTROLLER, draft.voters.current),
-      brokers: others("kafka", gate.brokers),
-      excused: down.includes("kafka") ? [node.id] : [],
+      brokers: gate.brokers.filter(({ id }) => !excused.includes(id)),
+      excused,
     });
   });
   draft.add(updates);
@@ -181,15 +183,15 @@ function move(draft: Draft, id: number): void {
     // The other of two members has no quorum by itself, until it is the only one.
     const isNeeded = votes && draft.members.length <= 2;
     const leaves = votes && !membersOf(draft.spec).some((member) => member.id === id);
-    draft.retire(old, isNeeded || leaves ? ["kafka"] : SERVICES, draft.asItRuns(false));
+    draft.retire(old, isNeeded || leaves ? BROKERS : ALL_SERVICES, draft.asItRuns(false));
     if (isNeeded) new SeatChange(draft, id, undefined).plan();
   }
   seatChange(draft, id)?.plan();
   if (node === undefined) return;
   const server = serverOf(draft.listed, id);
-  if (server.running.has("kafka")) return;
+  if (server.runningBrokers.length > 0) return;
   const gate = { ...draft.asItRuns(true), vacant: id };
-  const update = draft.update(server, node, ["kafka"], gate);
+  const update = draft.update(server, node, draft.brokerServices(node), gate);
   if (draft.formerServers(id).length > 0) draft.push({ kind: "check", gate });
   draft.add([update]);
 }
@@ -202,21 +204,28 @@ function seatChange(draft: Draft, id: number): SeatChange | undefined {
 }
 
 function removeBrokers(draft: Draft): void {
-  const isListed = (id: number): boolean => draft.spec.nodes.some((node) => node.id === id);
+  const wanted = new Set(brokersOf(draft.spec).map(({ id }) => id));
+  const isListed = (id: number): boolean => wanted.has(id);
   const removed = draft.leaving.filter(({ place }) => !isListed(place.id));
+  const unwanted = ({ place }: PlannedServer): BrokerService[] =>
+    BROKERS.filter((service) => !isListed(brokerAt(place, service).id));
+  const installedIds = (server: PlannedServer): number[] =>
+    unwanted(server)
+      .filter((service) => server.installed.has(service))
+      .map((service) => brokerAt(server.place, service).id);
   const topics = commonView(draft.survey.cluster)?.topics ?? [];
   const holders = topics.flatMap(({ partitions }) => partitions.flatMap(({ replicas }) => replicas));
-  const ids = [...holders, ...removed.filter(({ installed }) => installed.has("kafka")).map(({ place }) => place.id)];
+  const ids = [...holders, ...draft.servers.flatMap(installedIds)];
   const brokers = [...new Set(ids)].filter((id) => !isListed(id)).toSorted((a, b) => a - b);
   if (tooWide(draft.spec, draft.survey).length > 0) {
     const lowered = narrowings(draft.spec, draft.survey);
     if (lowered.length > 0) draft.push({ kind: "replicate", topics: lowered });
     // The brokers get the smaller cluster's settings while there are still replicas to spare.
-    if (brokers.every((id) => draft.formerServers(id).some(({ running }) => running.has("kafka"))))
-      draft.rollBrokers(draft.listed);
+    const running = draft.asItRuns(false).brokers;
+    if (brokers.every((id) => running.some((broker) => broker.id === id))) draft.rollBrokers(draft.listed);
   }
   if (brokers.length > 0) draft.push({ kind: "drain", brokers });
-  for (const server of removed) draft.retire(server, ["kafka"], draft.asItRuns(false));
+  for (const server of draft.servers) draft.retire(server, unwanted(server), draft.asItRuns(false));
   // KRaft would go on placing replicas on them, and keep metadata.version from being raised.
   for (const id of draft.spec.kraft ? new Set([...brokers, ...removed.map(({ place }) => place.id)]) : [])
     draft.push({ kind: "quorum", action: { name: "unregister", id } });
@@ -231,9 +240,20 @@ function rollAndWiden(draft: Draft): void {
   if (canWidenFirst) roll(draft);
 }
 
+/** A host's brokers restart together, since they share no partition. */
 function roll(draft: Draft): void {
+  draft.settleRacks();
   const gate = draft.whole();
-  draft.add(draft.spec.nodes.map((node) => draft.update(serverOf(draft.listed, node.id), node, SERVICES, gate)));
+  draft.add(
+    draft.spec.nodes.map((node) =>
+      draft.update(serverOf(draft.listed, node.id), node, servicesWith(draft.brokerServices(node)), gate),
+    ),
+  );
+}
+
+/** After the roll, the new brokers are all that differs from the cluster file. */
+function addBrokers(draft: Draft): void {
+  if (draft.admitNewBrokers()) roll(draft);
 }
 
 /** The steps so far are those of the first stage. */

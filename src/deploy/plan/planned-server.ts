@@ -1,11 +1,12 @@
 import { must } from "../../lib/assert.ts";
 import { decodeProperties } from "../../lib/properties.ts";
-import type { Service } from "../cluster-file/spec.ts";
-import { SERVICES } from "../layout.ts";
+import { isBroker } from "../cluster-file/brokers.ts";
+import type { BrokerService, Service } from "../cluster-file/spec.ts";
+import { ALL_SERVICES, servicesWith } from "../layout.ts";
 import { fileChanges } from "../node-files/changes.ts";
 import type { NodeFile } from "../node-files/files.ts";
 import type { Place } from "../remote/fleet.ts";
-import { hasZnodes, isRunning, type ClusterView, type Release, type Visit } from "../survey/facts.ts";
+import { hasZnodes, isRunning, unitOf, type ClusterView, type Release, type Visit } from "../survey/facts.ts";
 import type { FileUpdate, Update } from "./steps.ts";
 
 /** An installation by hand is judged by its build and its Node.js. Many builds of Odradek are 0.1.0, so that number proves nothing. */
@@ -34,17 +35,21 @@ export class PlannedServer {
 
   constructor(visit: Visit, cluster: ClusterView) {
     const { place, facts } = visit;
-    const where = (holds: (service: Service) => boolean | undefined): Set<Service> => new Set(SERVICES.filter(holds));
+    const where = (holds: (service: Service) => boolean): Set<Service> => new Set(ALL_SERVICES.filter(holds));
     this.place = { id: place.id, address: place.address, sshHost: place.sshHost };
     this.isReachable = facts !== undefined;
     this.running = where((service) => isRunning(cluster, visit, service));
-    this.installed = where((service) => facts?.units[service].isLoaded);
+    this.installed = where((service) => unitOf(facts, service).isLoaded);
     this.hasZnodes = hasZnodes(facts);
     this.release = facts?.release;
     this.#files = new Map(facts?.files);
-    this.#enabled = where((service) => facts?.units[service].isEnabled);
+    this.#enabled = where((service) => unitOf(facts, service).isEnabled);
     this.#toRestart = new Set(facts?.unfinished?.toRestart);
     this.#isUnfinished = facts?.unfinished !== undefined;
+  }
+
+  get runningBrokers(): BrokerService[] {
+    return ALL_SERVICES.filter(isBroker).filter((service) => this.running.has(service));
   }
 
   /** The value of a setting in one of its properties files. */
@@ -55,7 +60,7 @@ export class PlannedServer {
 
   /** Brings the services that `files` belong to up, with these files. Undefined if they already are. */
   update(files: readonly NodeFile[], wanted: Release | undefined): Omit<Update, "gate" | "joins"> | undefined {
-    const services = SERVICES.filter((service) => files.some((file) => file.service === service));
+    const services = ALL_SERVICES.filter((service) => files.some((file) => file.service === service));
     const release = wanted === undefined || isSameRelease(this.release, wanted) ? undefined : wanted;
     const changed = files.flatMap((file): FileUpdate[] => {
       const existing = this.#files.get(file.path);
@@ -64,7 +69,7 @@ export class PlannedServer {
     });
     const isStale = (service: Service): boolean =>
       this.#toRestart.has(service) || changed.some(({ file }) => file.service === service);
-    const stop = release === undefined ? services.filter(isStale) : SERVICES;
+    const stop = release === undefined ? services.filter(isStale) : servicesWith([...services, ...this.installed]);
     const enable = services.filter((service) => !this.#enabled.has(service));
     const resumes = this.#isUnfinished;
     const start = services.filter((service) => resumes || stop.includes(service) || !this.running.has(service));

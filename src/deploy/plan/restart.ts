@@ -1,6 +1,7 @@
+import { brokersOf } from "../cluster-file/brokers.ts";
 import { controllersOf, membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
-import { SERVICES } from "../layout.ts";
-import { isRunning, type Survey } from "../survey/facts.ts";
+import { ALL_SERVICES } from "../layout.ts";
+import { isRunning, unitOf, type Survey } from "../survey/facts.ts";
 import { inRollOrder } from "./gate.ts";
 import { withoutSkipped } from "./skip.ts";
 import { restartOf, type Step, type Update } from "./steps.ts";
@@ -8,13 +9,13 @@ import { restartOf, type Step, type Update } from "./steps.ts";
 /** Restarts the nodes with these ids as they are. What is down goes first, and needs no gate. */
 export function planRestart(spec: ClusterSpec, survey: Survey, ids: readonly number[]): Step[] {
   const { servers, cluster } = survey;
-  const gate = { members: membersOf(spec), controllers: controllersOf(spec), brokers: spec.nodes, excused: [] };
+  const gate = { members: membersOf(spec), controllers: controllersOf(spec), brokers: brokersOf(spec), excused: [] };
   const updates = (running: boolean): Update[] =>
     servers
       .filter(({ place }) => ids.includes(place.id))
       .map((visit) => {
-        const services = SERVICES.filter(
-          (service) => visit.facts?.units[service].isLoaded === true && isRunning(cluster, visit, service) === running,
+        const services = ALL_SERVICES.filter(
+          (service) => unitOf(visit.facts, service).isLoaded && isRunning(cluster, visit, service) === running,
         );
         return { ...restartOf(visit.place, services), gate: running ? gate : undefined };
       })
@@ -23,5 +24,5 @@ export function planRestart(spec: ClusterSpec, survey: Survey, ids: readonly num
     { kind: "start", updates: updates(false) },
     { kind: "roll", updates: inRollOrder(cluster, updates(true)) },
   ] as const;
-  return withoutSkipped([...steps.filter((step) => step.updates.length > 0), { kind: "check", gate }], survey);
+  return withoutSkipped([...steps.filter((step) => step.updates.length > 0), { kind: "check", gate }], spec, survey);
 }

@@ -1,18 +1,21 @@
-import type { MemberSpec } from "../cluster-file/spec.ts";
-import { commonView, skippedIds, type Survey } from "../survey/facts.ts";
+import { brokersAmong, hostOfBroker } from "../cluster-file/brokers.ts";
+import type { ClusterSpec, MemberSpec } from "../cluster-file/spec.ts";
+import { ALL_SERVICES } from "../layout.ts";
+import { brokerKey, commonView, skippedIds, type Survey } from "../survey/facts.ts";
+import { furtherIdsOn } from "./shared-hosts.ts";
 import type { Gate, Step } from "./steps.ts";
 
 /** The same steps, which neither touch the skipped nodes nor wait for them. */
-export function withoutSkipped(steps: readonly Step[], survey: Survey): Step[] {
+export function withoutSkipped(steps: readonly Step[], spec: ClusterSpec, survey: Survey): Step[] {
   const ids = skippedIds(survey);
   if (ids.length === 0) return [...steps];
-  const isKept = ({ id }: MemberSpec): boolean => !ids.includes(id);
+  const isKept = ({ id }: MemberSpec): boolean => !ids.includes(hostOfBroker(id));
   const relaxed = (gate: Gate): Gate => ({
     ...gate,
     members: gate.members.filter(isKept),
     controllers: gate.controllers?.filter(isKept) ?? [],
     brokers: gate.brokers.filter(isKept),
-    excused: [...gate.excused, ...ids],
+    excused: [...gate.excused, ...ids, ...furtherIdsOn(ids, spec, survey)],
   });
   const kept = steps.flatMap((step): Step | [] => {
     if (step.kind === "record") return { ...step, skipped: ids };
@@ -27,13 +30,16 @@ export function withoutSkipped(steps: readonly Step[], survey: Survey): Step[] {
   if (kept.every(({ kind }) => ["record", "check", "begin"].includes(kind))) return [];
   // A broker that has only just died could be left as the last in-sync replica of one that restarts.
   const { cluster, servers } = survey;
-  const brokers = servers.map(({ place }) => place).filter(({ address }) => cluster.brokers.has(address));
-  const waits = (commonView(cluster)?.brokers ?? [])
-    .filter(({ id }) => ids.includes(id) && !brokers.some((broker) => broker.id === id))
-    .map(({ id }): Step => ({
-      kind: "check",
-      gate: { ...relaxed({ members: [], brokers, excused: [] }), vacant: id },
-    }));
+  const brokers = servers
+    .flatMap(({ place }) => brokersAmong(place, ALL_SERVICES))
+    .filter((broker) => cluster.brokers.has(brokerKey(broker)));
+  const silent = (commonView(cluster)?.brokers ?? [])
+    .map(({ id }) => hostOfBroker(id))
+    .filter((id) => ids.includes(id) && !brokers.some((broker) => hostOfBroker(broker.id) === id));
+  const waits = [...new Set(silent)].map((id): Step => ({
+    kind: "check",
+    gate: { ...relaxed({ members: [], brokers, excused: [] }), vacant: id },
+  }));
   const first = kept.findIndex(({ kind }) => kind === "roll");
   return first < 0 ? kept : kept.toSpliced(first, 0, ...waits);
 }

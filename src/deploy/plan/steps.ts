@@ -1,4 +1,5 @@
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
+import type { Broker } from "../cluster-file/brokers.ts";
 import type { ClusterSpec, MemberSpec, Service } from "../cluster-file/spec.ts";
 import type { MetadataVersion } from "../kraft/versions.ts";
 import type { Change } from "../node-files/changes.ts";
@@ -15,12 +16,12 @@ export interface Gate {
   /** KRaft controllers, which have a vote and have caught up with the leader. */
   readonly controllers?: readonly MemberSpec[];
   /** They respond, know each other and one controller, and see no replica out of sync. */
-  readonly brokers: readonly MemberSpec[];
+  readonly brokers: readonly Broker[];
   /** Brokers that are known to be down, and whose replicas do not count. */
   readonly excused: readonly number[];
-  /** The full broker that the next restart is to relieve. Followers with full disks are then excused. */
+  /** The host whose full brokers the next restart is to relieve. Followers with full disks are then excused. */
   readonly relieves?: number;
-  /** A broker id whose registration must be gone. */
+  /** The id of a host whose brokers' registrations must be gone, except those in `brokers`. */
   readonly vacant?: number;
   /** After a start of all brokers, they need only agree on the partitions, of which there are some if `hasTopics`. */
   readonly coldStart?: { readonly hasTopics: boolean };

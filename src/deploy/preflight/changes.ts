@@ -1,12 +1,13 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
 import { counted, someOf } from "../../lib/wording.ts";
 import { membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
-import { SERVICES } from "../layout.ts";
+import { ALL_SERVICES } from "../layout.ts";
 import { differingIds, ensembleOf, isEstablished, leavers } from "../plan/ensemble.ts";
 import { isAmong } from "../plan/member-change.ts";
 import { changesEngine, hasZnodes, isRunning, isServing, quorumIn, type Survey, type Visit } from "../survey/facts.ts";
 import { checkOnlyCopies, checkRoom } from "./replicas.ts";
 import { on } from "./servers.ts";
+import { checkBrokerCounts } from "./shared-hosts.ts";
 import { checkSkipped } from "./skip.ts";
 
 /** The checks of whether the cluster can get from what it is to what the file says. They need every listed server. */
@@ -17,6 +18,7 @@ export function checkChanges(spec: ClusterSpec, survey: Survey): Finding[] {
     ...checkEnsemble(spec, survey),
     ...leavers(survey).flatMap((visit) => on(visit.place, checkLeaver(spec, survey, visit))),
     ...checkSkipped(spec, survey),
+    ...checkBrokerCounts(spec, survey),
     ...checkOnlyCopies(spec, survey),
     ...checkRoom(spec, survey),
   ];
@@ -88,7 +90,7 @@ function checkEnsemble(spec: ClusterSpec, survey: Survey): Finding[] {
 
 function checkLeaver(spec: ClusterSpec, { cluster }: Survey, visit: Visit): Finding[] {
   const { failure } = visit;
-  const isAlive = SERVICES.some((service) => isRunning(cluster, visit, service));
+  const isAlive = ALL_SERVICES.some((service) => isRunning(cluster, visit, service));
   if (failure !== undefined && isAlive)
     return [
       problem(
@@ -102,7 +104,7 @@ function checkLeaver(spec: ClusterSpec, { cluster }: Survey, visit: Visit): Find
     warning(
       "former-node-lost",
       `it is taken for lost: ${failure.kind === "reused" ? "that address now has another broker's data" : failure.detail}`,
-      "If the server ever comes back, disable kafka.service and zookeeper.service on it.",
+      `If the server ever comes back, disable kafka.service${spec.sharesHosts === true ? ", any kafka-N.service" : ""} and zookeeper.service on it.`,
     ),
   ];
 }

@@ -1,7 +1,8 @@
 import { warning, type Finding } from "../../admin/finding.ts";
 import { shellWord } from "../../lib/shell-word.ts";
+import { brokerServices, portOf } from "../cluster-file/brokers.ts";
 import type { ClusterSpec, HostSpec } from "../cluster-file/spec.ts";
-import { isStarted, type ServerFacts } from "../survey/facts.ts";
+import { isStarted, unitOf, type ServerFacts } from "../survey/facts.ts";
 
 /** What RHEL and its relatives turn on by default: firewalld and SELinux. */
 
@@ -10,7 +11,9 @@ const RUNNABLE_TYPES = ["usr_t", "bin_t"];
 
 /** Rules other than ports may admit the cluster too, so this only warns, and only until the node runs. */
 export function checkFirewall(spec: ClusterSpec, node: HostSpec, facts: ServerFacts): Finding[] {
-  const commands = isStarted(facts.units.kafka) ? [] : firewallCommands(spec, node, facts);
+  const commands = brokerServices(node).every((service) => isStarted(unitOf(facts, service)))
+    ? []
+    : firewallCommands(spec, node, facts);
   if (commands.length === 0) return [];
   const fix = "Unless other rules admit the other servers and the clients, run as root on it:";
   return [warning("firewalld", "firewalld runs, and does not list all of the node's ports.", fix, ...commands)];
@@ -21,8 +24,10 @@ export function firewallCommands(spec: ClusterSpec, node: HostSpec, { firewalldP
   if (firewalldPorts === undefined) return [];
   const { ports, securing } = spec;
   const needed = [
-    ports.kafka,
-    securing?.securePort,
+    ...brokerServices(node).flatMap((service) => [
+      portOf(ports.kafka, service),
+      securing && portOf(securing.securePort, service),
+    ]),
     ports.registry,
     ...(node.isMember ? [ports.zookeeper] : []),
     ...(node.isMember && spec.nodes.length > 1 ? [ports.quorum, ports.election] : []),

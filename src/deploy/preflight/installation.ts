@@ -1,12 +1,13 @@
 import { problem, type Finding } from "../../admin/finding.ts";
 import { someOf } from "../../lib/wording.ts";
+import { brokerAt, furtherBrokers } from "../cluster-file/brokers.ts";
 import { CONTROLLER, type ClusterSpec } from "../cluster-file/spec.ts";
-import { dataDirectories, PROGRAM_ENTRIES, SERVICES, settingsPath } from "../layout.ts";
+import { dataDirectories, PROGRAM_ENTRIES, settingsPath } from "../layout.ts";
 import { fileChanges } from "../node-files/changes.ts";
 import { nodeFiles } from "../node-files/files.ts";
 import type { Target } from "../plan/draft.ts";
 import { placeText, type Place } from "../remote/fleet.ts";
-import { hasData, isStarted, type ServerDirectory, type ServerFacts } from "../survey/facts.ts";
+import { hasData, isStarted, servicesOn, unitOf, type ServerDirectory, type ServerFacts } from "../survey/facts.ts";
 import { servicesOf, type Server } from "./servers.ts";
 
 /** The checks of what a server already has: nothing that is deployed may separate a service from its data. */
@@ -47,8 +48,8 @@ export function checkOwnership(spec: ClusterSpec, facts: ServerFacts): Finding[]
 }
 
 function checkUnits(spec: ClusterSpec, facts: ServerFacts): Finding[] {
-  return SERVICES.flatMap((service) => {
-    const { isLoaded, command } = facts.units[service];
+  return servicesOn(facts).flatMap((service) => {
+    const { isLoaded, command } = unitOf(facts, service);
     const words = command.split(" ");
     const path = settingsPath(spec, service);
     if (!isLoaded || (words.some((word) => word.includes(path)) && !command.includes("--override"))) return [];
@@ -121,12 +122,15 @@ function checkDirectories(spec: ClusterSpec, { node, facts }: Server): Finding[]
           `Choose an empty directory under paths in ${spec.file}.`,
         ),
       );
-    if (owner !== undefined && owner.brokerId !== node.id)
+    const further = furtherBrokers(node.brokers).find((service) => dataDirectories(spec, service).includes(path));
+    if (owner !== undefined && owner.brokerId !== brokerAt(node, further ?? "kafka").id)
       findings.push(
         problem(
           "id-mismatch",
           `${path} holds the data of broker ${owner.brokerId}.`,
-          `Give this host "id: ${owner.brokerId}" in ${spec.file}. If that broker has left the cluster, delete its data.`,
+          further === undefined
+            ? `Give this host "id: ${owner.brokerId}" in ${spec.file}. If that broker has left the cluster, delete its data.`
+            : `It is needed for broker ${brokerAt(node, further).id}. Move it away, or delete it if that broker has left the cluster.`,
         ),
       );
   }

@@ -16,6 +16,7 @@ import {
   on,
   type Server,
 } from "./servers.ts";
+import { checkFurtherDisks, checkMemory } from "./shared-hosts.ts";
 
 /** Judges the survey, without I/O. There is no offer if the tarball is unusable. */
 export function preflight(
@@ -64,7 +65,7 @@ export function preflight(
     result(
       "disks",
       "Disks",
-      each((server) => checkDisks(spec, server)),
+      each((server) => [...checkDisks(spec, server), ...checkFurtherDisks(spec, server)]),
       needsOne,
     ),
     result("clocks", "Clocks", checkClocks(servers), needsOne),
@@ -72,7 +73,11 @@ export function preflight(
       "installation",
       "Existing installation",
       [
-        ...each((one) => [...checkInstallation(target, one), ...checkSelinux(spec, one.facts)]),
+        ...each((one) => [
+          ...checkInstallation(target, one),
+          ...checkSelinux(spec, one.facts),
+          ...checkMemory(spec, one),
+        ]),
         ...checkClusterIds(servers),
       ],
       needsOne,

@@ -1,6 +1,7 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
 import { partitionName } from "../../admin/partitions.ts";
 import { counted, someOf } from "../../lib/wording.ts";
+import { brokersAmong, hostOfBroker } from "../cluster-file/brokers.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { leavers } from "../plan/ensemble.ts";
 import { onlyCopies, possibleHolders } from "../plan/only-copies.ts";
@@ -14,10 +15,11 @@ import { commonView, type Survey } from "../survey/facts.ts";
 /** `restarted` are the only nodes that a restart touches. It can't give up copies, and leaves that to a deploy. */
 export function checkOnlyCopies(spec: ClusterSpec, survey: Survey, restarted?: readonly number[]): Finding[] {
   const accept = `To give them up, ${restarted === undefined ? "add" : "run odradek deploy with"} --accept-data-loss.`;
-  const isTouched = (id: number): boolean => restarted?.includes(id) ?? true;
+  const isTouched = (id: number): boolean => restarted?.includes(hostOfBroker(id)) ?? true;
   const nameOf = (id: number): string => {
-    const visit = [...leavers(survey), ...survey.servers].find(({ place }) => place.id === id);
-    return visit === undefined ? `broker ${id}` : placeText(visit.place);
+    const visit = [...leavers(survey), ...survey.servers].find(({ place }) => place.id === hostOfBroker(id));
+    if (visit === undefined) return `broker ${id}`;
+    return visit.place.id === id ? placeText(visit.place) : `broker ${id} on ${placeText(visit.place)}`;
   };
   if (survey.cluster.brokers.size === 0) {
     return possibleHolders(spec, survey)
@@ -26,7 +28,7 @@ export function checkOnlyCopies(spec: ClusterSpec, survey: Survey, restarted?: r
         problem(
           "only-replica",
           `${nameOf(id)}: its data is missing or leaves the cluster. No broker responds, so it is unknown whether that includes the only in-sync copy of any partitions.`,
-          `Run "systemctl start zookeeper kafka" on the other servers to find out, and not on this one. ${accept}`,
+          `Run "systemctl start zookeeper kafka${spec.sharesHosts === true ? " kafka-N" : ""}" on the other servers to find out, and not on this one. ${accept}`,
         ),
       );
   }
@@ -61,7 +63,7 @@ export function checkRoom(spec: ClusterSpec, survey: Survey): Finding[] {
   return [
     warning(
       "too-few-brokers",
-      `${counted(length, "broker")} will remain, so these topics will have only ${counted(length, "replica")}: ${topics.join(", ")}.`,
+      `${counted(length, spec.sharesHosts === true ? "host" : "broker")} will remain, so these topics will have only ${counted(length, "replica")}: ${topics.join(", ")}.`,
       `To keep their replicas, add a host to ${spec.file}.`,
     ),
   ];
@@ -70,8 +72,8 @@ export function checkRoom(spec: ClusterSpec, survey: Survey): Finding[] {
 /** What clients will notice of these steps. */
 export function checkAvailability(spec: ClusterSpec, survey: Survey, steps: readonly Step[]): Finding[] {
   const restarted = updatesOf(steps)
-    .filter(({ gate, stop }) => gate !== undefined && stop.includes("kafka"))
-    .map(({ place }) => place.id);
+    .flatMap(({ gate, place, stop }) => (gate === undefined ? [] : brokersAmong(place, stop)))
+    .map(({ id }) => id);
   const single = (commonView(survey.cluster)?.topics ?? [])
     .filter(({ partitions }) =>
       partitions.some(({ replicas }) => replicas.length === 1 && replicas.some((id) => restarted.includes(id))),

@@ -1,6 +1,7 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
 import { formatAddress } from "../../lib/address.ts";
 import { counted, someOf } from "../../lib/wording.ts";
+import { brokerServices, portOf } from "../cluster-file/brokers.ts";
 import type { ClusterSpec, Securing } from "../cluster-file/spec.ts";
 import { hasReached } from "../node-files/securing.ts";
 import { brokerSettings, listenersOf } from "../node-files/settings.ts";
@@ -50,8 +51,10 @@ function checkSecuring(spec: ClusterSpec, securing: Securing, { servers }: Surve
           'Remove them in a deploy without "security: true" first. Or stop the services on all servers and deploy, which secures the cluster at once.',
         ),
       );
-    else if (facts.setup.ports.secure !== securePort && facts.listeningPorts.includes(securePort))
-      findings.push(problem("port-in-use", `port ${securePort}, for the secure listener, is in use.`, elsewhere));
+    else if (facts.setup.ports.secure !== securePort)
+      for (const port of brokerServices(node).map((service) => portOf(securePort, service)))
+        if (facts.listeningPorts.includes(port))
+          findings.push(problem("port-in-use", `port ${port}, for the secure listener, is in use.`, elsewhere));
     const [plain, secure] = listenersOf(brokerSettings(listening, node, []), "advertised.listeners").map(formatAddress);
     if (plain !== undefined && plain === secure)
       findings.push(

@@ -1,6 +1,7 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
 import { someOf } from "../../lib/wording.ts";
 import { NODE_IDENTITY_FILE } from "../../node/security/settings.ts";
+import { furtherBrokers, portOf } from "../cluster-file/brokers.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { securityDirectory, SERVICES } from "../layout.ts";
 import { placeText } from "../remote/fleet.ts";
@@ -74,8 +75,12 @@ export function checkSecurity(spec: ClusterSpec, survey: Survey, vault: Vault | 
 }
 
 function metricsPorts({ engine, ports, nodes }: ClusterSpec): string[] {
-  const own = nodes.flatMap(({ settings, zookeeperSettings }) => [
+  const own = nodes.flatMap(({ settings, zookeeperSettings, brokers }) => [
     settings.get("odradek.metrics.port")?.value,
+    ...furtherBrokers(brokers).map((service) => {
+      const first = settings.get("odradek.metrics.port")?.value ?? ports.metrics;
+      return first === undefined ? undefined : portOf(Number(first), service);
+    }),
     zookeeperSettings.get("metricsProvider.httpPort")?.value,
   ]);
   const all = [ports.metrics, ports.zookeeperMetrics, ...own];
@@ -83,12 +88,12 @@ function metricsPorts({ engine, ports, nodes }: ClusterSpec): string[] {
 }
 
 /** A node with only TLS and one with only plaintext can't reach each other, so no roll can do it. */
-function changeProblem({ security, file }: ClusterSpec, nodes: readonly string[]): Finding {
+function changeProblem({ security, file, sharesHosts }: ClusterSpec, nodes: readonly string[]): Finding {
   return security
     ? problem(
         "security-change",
         `${file} has "security: true", and some nodes have it, but others run without it: ${someOf(nodes)}.`,
-        'Run "systemctl stop kafka zookeeper" on those servers, and deploy again.',
+        `Run "systemctl stop ${sharesHosts === true ? "'kafka*'" : "kafka"} zookeeper" on those servers, and deploy again.`,
       )
     : problem(
         "security-change",

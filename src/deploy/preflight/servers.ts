@@ -5,10 +5,11 @@ import { portErrorText } from "../../admin/health/wording.ts";
 import { formatAddress } from "../../lib/address.ts";
 import { shellWord } from "../../lib/shell-word.ts";
 import { someOf } from "../../lib/wording.ts";
-import { CONTROLLER, type ClusterSpec, type HostSpec, type PortsSpec, type Service } from "../cluster-file/spec.ts";
+import { furtherBrokers, isBroker, isFurther, portOf } from "../cluster-file/brokers.ts";
+import { CONTROLLER, type ClusterSpec, type HostSpec, type Service } from "../cluster-file/spec.ts";
 import { dataDirectories, SERVICES } from "../layout.ts";
 import { placeText, type Place } from "../remote/fleet.ts";
-import { hasData, isStarted, type Failure, type ServerFacts, type Visit } from "../survey/facts.ts";
+import { hasData, isStarted, unitOf, type Failure, type ServerFacts, type Visit } from "../survey/facts.ts";
 import { firewallCommands } from "./hardening.ts";
 
 /** The checks of the machines, whatever is installed on them. */
@@ -23,9 +24,9 @@ export function on(place: Pick<Place, "id" | "address">, findings: readonly Find
   return findings.map((finding) => ({ ...finding, message: `${placeText(place)}: ${finding.message}` }));
 }
 
-export function servicesOf({ isMember, isController }: HostSpec): readonly Service[] {
+export function servicesOf({ isMember, isController, brokers }: HostSpec): readonly Service[] {
   const runs = { kafka: true, zookeeper: isMember, [CONTROLLER]: isController };
-  return SERVICES.filter((service) => runs[service]);
+  return [...SERVICES.filter((service) => runs[service]), ...furtherBrokers(brokers)];
 }
 
 export function checkAccess(spec: ClusterSpec, visits: readonly Visit[]): Finding[] {
@@ -84,17 +85,18 @@ export function checkDistinct(servers: readonly Server[]): Finding[] {
 }
 
 export function checkFreePorts(spec: ClusterSpec, { node, facts }: Server): Finding[] {
-  const names = { kafka: ["kafka"], zookeeper: ["zookeeper", "quorum", "election"] } as const;
-  const metrics = { kafka: "metrics", zookeeper: "zookeeperMetrics" } as const;
+  const { ports } = spec;
   return servicesOf(node)
-    .flatMap((service): readonly (keyof PortsSpec)[] => {
-      if (service === CONTROLLER) return isStarted(facts.units[service]) ? [] : (["controller"] as const);
-      const [isOwn, name] = [isStarted(facts.units[service]), metrics[service]];
-      const opensMetrics = spec.engine === "odradek" && !(isOwn && facts.setup.ports[name] === spec.ports[name]);
-      return [...(isOwn ? [] : names[service]), ...(opensMetrics ? [name] : [])];
+    .flatMap((service): (number | undefined)[] => {
+      const isOwn = isStarted(unitOf(facts, service));
+      if (service === CONTROLLER) return isOwn ? [] : [ports.controller];
+      const name = service === "zookeeper" ? "zookeeperMetrics" : "metrics";
+      const opensMetrics = spec.engine === "odradek" && !(isOwn && facts.setup.ports[name] === ports[name]);
+      const own = service === "zookeeper" ? [ports.zookeeper, ports.quorum, ports.election] : [ports.kafka];
+      const opened = [...(isOwn ? [] : own), ...(opensMetrics ? [ports[name]] : [])];
+      return isFurther(service) ? opened.map((port) => port && portOf(port, service)) : opened;
     })
-    .concat(facts.registry?.unit.includes(` --port ${spec.ports.registry} `) === true ? [] : ["registry"])
-    .map((name) => spec.ports[name])
+    .concat(facts.registry?.unit.includes(` --port ${ports.registry} `) === true ? [] : [ports.registry])
     .filter((port) => port !== undefined && facts.listeningPorts.includes(port))
     .map((port) =>
       problem(
@@ -127,7 +129,7 @@ export function checkRoutes(spec: ClusterSpec, { facts }: Server, readable: read
 export function checkDisks(spec: ClusterSpec, { node, facts }: Server): Finding[] {
   const temporary = servicesOf(node).flatMap((service) =>
     checkTemporary({
-      role: service === "kafka" ? "broker" : "member",
+      role: isBroker(service) ? "broker" : "member",
       file: spec.file,
       directories: facts.directories
         .filter(({ path }) => dataDirectories(spec, service).includes(path))

@@ -1,6 +1,7 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
 import { isUnderMinIsr, partitionsWhere, replicationFactor } from "../../admin/health/predicates.ts";
 import { counted, someOf } from "../../lib/wording.ts";
+import { brokersOf, hostOfBroker, isBroker } from "../cluster-file/brokers.ts";
 import {
   CONTROLLER,
   controllersOf,
@@ -48,8 +49,8 @@ export function checkSkipped(spec: ClusterSpec, survey: Survey): Finding[] {
   const holders = commonView(survey.cluster)?.topics.flatMap(({ partitions }) =>
     partitions.flatMap(({ replicas }) => replicas),
   );
-  const leaves =
-    survey.departed.length > 0 || holders?.some((id) => !spec.nodes.some((node) => node.id === id)) === true;
+  const wanted = new Set(brokersOf(spec).map(({ id }) => id));
+  const leaves = survey.departed.length > 0 || holders?.some((id) => !wanted.has(id)) === true;
   if (leaves || differingIds(ensembleOf(spec, survey).members, members).length > 0)
     findings.push(
       problem(
@@ -92,14 +93,15 @@ export function checkDowntime(
   const brokerMinimum = presentMinIsr(spec, survey)?.highest ?? 1;
   return spec.nodes.flatMap((node) => {
     const stopped = restarts.filter(({ place }) => place.id === node.id).flatMap(({ stop }) => stop);
-    const isUp = (id: number): boolean => id !== node.id && !skipped.includes(id);
+    const isUp = (id: number): boolean => ![node.id, ...skipped].includes(hostOfBroker(id));
     const losesQuorum = (service: Service, voters: readonly MemberSpec[]): boolean =>
       stopped.includes(service) && survives(voters, [node.id]) && !survives(voters, [node.id, ...skipped]);
     const harmed = (minimumOf: (topic: string) => number): string[] =>
-      partitionsWhere(stopped.includes("kafka") ? topics : [], (partition, { name }) => {
+      partitionsWhere(stopped.some(isBroker) ? topics : [], (partition, { name }) => {
         const { replicas } = partition;
         const minimum = Math.min(minimumOf(name), replicationFactor(partition));
-        const isAffected = replicas.includes(node.id) && replicas.some((id) => skipped.includes(id));
+        const hosts = replicas.map(hostOfBroker);
+        const isAffected = hosts.includes(node.id) && hosts.some((id) => skipped.includes(id));
         // Each restart waits until the replicas that are not skipped are in sync.
         return isAffected && isUnderMinIsr({ ...partition, leader: node.id, isr: replicas.filter(isUp) }, minimum);
       });

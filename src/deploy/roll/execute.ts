@@ -3,9 +3,10 @@ import { sleep } from "../../host/wait.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, ignoreOperational, OperationalError, toError } from "../../lib/error.ts";
 import { joined, multiline, type Printable } from "../../lib/printable.ts";
+import { brokersAmong, type Broker } from "../cluster-file/brokers.ts";
 import { keepTopicIds } from "../engine/topic-ids.ts";
 import { attemptAction } from "../kraft/actions.ts";
-import { SERVICES, STEP_SECONDS_MAX } from "../layout.ts";
+import { ALL_SERVICES, servicesWith, STEP_SECONDS_MAX } from "../layout.ts";
 import { actionText, stageHeading, stepTitle } from "../plan/describe.ts";
 import { absence, nextInRoll, obstacle } from "../plan/gate.ts";
 import { isReversible, type Gate, type ReplicaStep, type Step, type Update } from "../plan/steps.ts";
@@ -14,7 +15,7 @@ import type { Script } from "../remote/script.ts";
 import type { RunOptions } from "../remote/ssh.ts";
 import { closeZnodes } from "../security/znodes.ts";
 import { viewCluster } from "../survey/cluster-view.ts";
-import { isStarted, type ClusterView } from "../survey/facts.ts";
+import { isStarted, unitOf, type ClusterView } from "../survey/facts.ts";
 import { unitStates } from "../survey/server.ts";
 import type { Site } from "../survey/survey.ts";
 import { journalSince, serverTime } from "./journal.ts";
@@ -153,7 +154,7 @@ export class Executor {
 
   async #roll(updates: readonly Update[]): Promise<void> {
     for (let left = updates; left[0] !== undefined;) {
-      const cluster = await this.#view(left.map(({ place }) => place));
+      const cluster = await this.#view(left.flatMap(({ place, stop }) => [place, ...brokersAmong(place, stop)]));
       const { next, rest } = nextInRoll(cluster, left);
       if (next.gate !== undefined) await this.#pass(next.gate);
       await this.#update(next);
@@ -198,7 +199,7 @@ export class Executor {
     try {
       const ssh = await fleet.login(update.place);
       const output = await ssh.run(undoScript(spec, update), { timeoutMs: STEP_SECONDS_MAX * 1000 });
-      const start = SERVICES.filter((service) => output.includes(`@${service}\n`));
+      const start = ALL_SERVICES.filter((service) => output.includes(`@${service}\n`));
       // A service that was down before has no reason to come up now.
       if (start.length === 0 || update.gate === undefined) return "It was rolled back.";
       const reason = await this.#awaitReturn({ ...update, start });
@@ -215,12 +216,13 @@ export class Executor {
     const ssh = await this.#site.fleet.login(update.place);
     let restartsBefore: number[] | undefined;
     return this.#wait(`${placeText(update.place)}: waiting`, async () => {
-      const asked = [update.place, ...(update.change?.running ?? [])];
-      const [units, cluster] = await Promise.all([unitStates(ssh), this.#view(asked)]);
-      const before = (restartsBefore ??= update.start.map((service) => units[service].restarts));
+      const asked = [update.place, ...brokersAmong(update.place, update.start), ...(update.change?.running ?? [])];
+      const [units, cluster] = await Promise.all([unitStates(ssh, servicesWith(update.start)), this.#view(asked)]);
+      const before = (restartsBefore ??= update.start.map((service) => unitOf({ units }, service).restarts));
       for (const [index, service] of update.start.entries()) {
-        if (!isStarted(units[service])) return { reason: `${service}.service has stopped`, isFinal: true };
-        if (units[service].restarts - (before[index] ?? 0) >= RESTARTS_MAX)
+        const unit = unitOf({ units }, service);
+        if (!isStarted(unit)) return { reason: `${service}.service has stopped`, isFinal: true };
+        if (unit.restarts - (before[index] ?? 0) >= RESTARTS_MAX)
           return { reason: `${service}.service keeps exiting`, isFinal: true };
       }
       return { reason: absence(cluster, update), isFinal: false };
@@ -273,10 +275,11 @@ export class Executor {
     }
   }
 
-  #view(nodes: readonly Pick<Place, "address">[]): Promise<ClusterView> {
+  #view(nodes: readonly Broker[]): Promise<ClusterView> {
     return viewCluster(
       this.#site,
       nodes.map(({ address }) => address),
+      nodes,
     );
   }
 

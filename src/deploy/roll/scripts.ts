@@ -1,7 +1,9 @@
 import { posix } from "node:path";
 import { must } from "../../lib/assert.ts";
+import { brokerServices, isFurther } from "../cluster-file/brokers.ts";
 import type { ClusterSpec, Service } from "../cluster-file/spec.ts";
 import {
+  ALL_SERVICES,
   COMMAND_LINK,
   dataDirectories,
   FILE_BYTES_MAX,
@@ -13,7 +15,7 @@ import {
   RELEASE_FILE,
   rootDirectories,
   securityDirectory,
-  SERVICES,
+  servicesWith,
   settingsPath,
   STEP_LOCK,
   unitPath,
@@ -22,12 +24,13 @@ import {
 import { formatScript } from "../kraft/format.ts";
 import { hideSetAside } from "../kraft/set-aside.ts";
 import { serviceDirectories, type NodeFile } from "../node-files/files.ts";
+import { apacheLogDirectory } from "../node-files/units.ts";
 import { isReversible, type Update } from "../plan/steps.ts";
 import type { Place } from "../remote/fleet.ts";
 import { bash, lines, type Script } from "../remote/script.ts";
 import { userPaths } from "../remote/user-paths.ts";
 import { keepRegistryRelease, REMOVE_REGISTRY, startRegistry, writeRegistryUnit } from "../schema-registry/scripts.ts";
-import type { Release } from "../survey/facts.ts";
+import { isSameNode, type Release } from "../survey/facts.ts";
 import { rosterText } from "../survey/server.ts";
 
 /**
@@ -174,6 +177,11 @@ function setMemberDataAside(spec: ClusterSpec): Script {
     done`;
 }
 
+/** The services of its server, as far as an update has to know them. */
+function servicesIn({ nodes }: ClusterSpec, { place, stop, start }: Update): Service[] {
+  return servicesWith([...nodes.filter((node) => isSameNode(node, place)).flatMap(brokerServices), ...stop, ...start]);
+}
+
 export function updateScript(spec: ClusterSpec, update: Update): Script {
   const { release, files, enable, stop, start } = update;
   const { user } = spec;
@@ -194,7 +202,7 @@ export function updateScript(spec: ClusterSpec, update: Update): Script {
           find_users
           if [ ! -d "$undo" ]; then
             rm -rf "$work/new"; mkdir "$work/new"
-            for unit in ${SERVICES}; do if started $unit; then touch "$work/new/started-$unit"; fi; done
+            for unit in ${servicesIn(spec, update)}; do if started $unit; then touch "$work/new/started-$unit"; fi; done
             mv "$work/new" "$undo"
           fi
           for unit in ${reowned}; do touch "$undo/restart-$unit"; done
@@ -235,15 +243,17 @@ export function confirmScript(spec: ClusterSpec): Script {
 }
 
 /** Puts back the programs and files of the last confirmed state, and prints the services that it starts again. */
-export function undoScript(spec: ClusterSpec, { stop, start }: Update): Script {
-  const touched = SERVICES.filter((service) => stop.includes(service) || start.includes(service));
+export function undoScript(spec: ClusterSpec, update: Update): Script {
+  const { stop, start } = update;
+  const services = servicesIn(spec, update);
+  const touched = services.filter((service) => stop.includes(service) || start.includes(service));
   const myId = myIdPath(spec);
   return step(spec, [
     claimInstallation(spec),
     bash`
       [ -d "$undo" ] || exit 0
       units=${touched.toReversed().join(" ")}
-      if [ -d "$undo/programs" ]; then units=${SERVICES.toReversed().join(" ")}; fi
+      if [ -d "$undo/programs" ]; then units=${services.toReversed().join(" ")}; fi
       for unit in $units; do touch "$undo/restart-$unit"; halt $unit; done
       if [ -e "$undo/programs-saved" ]; then
         for entry in ${TAKEN_AWAY}; do rm -rf "$install/$entry"; done
@@ -253,10 +263,10 @@ export function undoScript(spec: ClusterSpec, { stop, start }: Update): Script {
         if [ -e "$undo/programs/$entry" ] || [ -L "$undo/programs/$entry" ]; then mv "$undo/programs/$entry" "$install/"; fi
       done
       link_command
-      for unit in ${SERVICES}; do
+      for unit in ${services}; do
         if [ -e "$undo/created/etc/systemd/system/$unit.service" ]; then systemctl disable --quiet $unit || true; fi
       done
-      for path in ${managedPaths(spec).filter((path) => path !== myId)}; do
+      for path in ${managedPaths(spec, services).filter((path) => path !== myId)}; do
         if [ -L "$undo/files$path" ] || [ -f "$undo/files$path" ]; then
           cp -aT --remove-destination "$undo/files$path" "$path"
         fi
@@ -269,7 +279,7 @@ export function undoScript(spec: ClusterSpec, { stop, start }: Update): Script {
       if [ -e "$undo/created$path" ] && inside "$folder" true 2>/dev/null; then inside "$folder" rm -f myid; fi
       systemctl daemon-reload
       find_users`,
-    ...SERVICES.map(
+    ...services.map(
       (service) => bash`
         if [ -e "$undo"/started-${service} ] && ! started ${service}; then
           owner=$(systemctl show -p User ${service} | cut -d= -f2)
@@ -339,8 +349,8 @@ export function recoverScript(spec: ClusterSpec, words: readonly string[], write
   ]);
 }
 
-export function retireScript(spec: ClusterSpec, service: Service): Script {
-  return step(spec, [retire(service), bash`systemctl daemon-reload`]);
+export function retireScript(spec: ClusterSpec, ...services: readonly Service[]): Script {
+  return step(spec, [...services.map(retire), bash`systemctl daemon-reload`]);
 }
 
 /** For services that have left the cluster, whose keys and passwords would still open it. */
@@ -349,6 +359,7 @@ export function dismissScript(spec: ClusterSpec, services: readonly Service[]): 
   return step(spec, [
     ...services.toReversed().map(retire),
     claimInstallation(spec),
+    bash`for unit in ${services.filter(isFurther)}; do rm -f "$undo/restart-$unit" "$undo/started-$unit"; done`,
     bash`rm -rf ${directories}; systemctl daemon-reload`,
   ]);
 }
@@ -364,7 +375,7 @@ export function uninstallScript(spec: ClusterSpec, doomed: readonly string[] | u
     doomed !== undefined &&
       bash`
         empty() { inside "$1" find . -mindepth 1 -maxdepth 1 ! -name lost+found -exec rm -rf --one-file-system {} +; }
-        for path in ${doomed.toSorted().toReversed()} "$install"/log/apache-{kafka,kafka-controller,zookeeper}; do
+        for path in ${doomed.toSorted().toReversed()} ${ALL_SERVICES.map((service) => apacheLogDirectory(spec, service))}; do
           inside "$path" true 2>/dev/null || continue
           empty "$path" 2>/dev/null || (take_back "$path" && empty "$path")
           inside "$(dirname "$path")" rmdir "./$(basename "$path")" 2>/dev/null || true

@@ -1,10 +1,11 @@
 import { isIPv4, SocketAddress } from "node:net";
 import { OperationalError } from "../../lib/error.ts";
 import { PLAINTEXT_CLIENT_MESSAGE } from "../../kafka/security/plaintext-clients.ts";
+import { brokerServices, isBroker, portOf } from "../cluster-file/brokers.ts";
 import type { ClusterSpec, Service } from "../cluster-file/spec.ts";
 import type { Fleet, Place } from "../remote/fleet.ts";
 import { bash } from "../remote/script.ts";
-import type { Visit } from "../survey/facts.ts";
+import { servicesOn, type Visit } from "../survey/facts.ts";
 
 /** Finds who still needs the plaintext ports, in the servers' socket tables, which works under both engines. */
 
@@ -33,21 +34,25 @@ export async function plaintextUse(
 ): Promise<PlaintextUse | undefined> {
   const { securing } = spec;
   if (securing === undefined || securing.stage === "closed") return undefined;
-  const read = async (place: Place): Promise<string | undefined> => {
+  const read = async (place: Place, brokers: readonly Service[]): Promise<string | undefined> => {
     try {
       return await (
         await fleet.login(place)
       ).run(bash`
         cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | grep -F ' 01 ' || true
-        run=$(systemctl show -p InvocationID kafka.service | cut -d= -f2)
-        [ -z "$run" ] || journalctl -q --no-pager -o cat "_SYSTEMD_INVOCATION_ID=$run" |
-          grep -F ${PLAINTEXT_CLIENT_MESSAGE} | tail -n ${LOG_LINES_MAX} || true`);
+        for unit in ${brokers}; do
+          run=$(systemctl show -p InvocationID "$unit.service" | cut -d= -f2)
+          [ -z "$run" ] || journalctl -q --no-pager -o cat "_SYSTEMD_INVOCATION_ID=$run" |
+            grep -F ${PLAINTEXT_CLIENT_MESSAGE} | tail -n ${LOG_LINES_MAX} || true
+        done`);
     } catch (error) {
       if (!(error instanceof OperationalError)) throw error;
       return undefined;
     }
   };
-  const outputs = await Promise.all(servers.map(async ({ place, facts }) => facts && read(place)));
+  const outputs = await Promise.all(
+    servers.map(async ({ place, facts }) => facts && read(place, servicesOn(facts).filter(isBroker))),
+  );
   const nodes = servers.flatMap(({ place, facts }) => [place.address, ...(facts?.resolved.values() ?? [])].flat());
   return {
     port: securing.plaintextPort,
@@ -55,6 +60,7 @@ export async function plaintextUse(
       outputs.flatMap((one) => one ?? []),
       { kafka: securing.plaintextPort, zookeeper: spec.ports.zookeeper },
       nodes,
+      Math.max(...spec.nodes.map(({ brokers }) => brokers)),
     ),
     unread: servers.filter((_, index) => outputs[index] === undefined).map(({ place }) => place.id),
   };
@@ -65,7 +71,9 @@ export function clientsIn(
   outputs: readonly string[],
   ports: Readonly<Record<"kafka" | "zookeeper", number>>,
   nodes: readonly string[],
+  brokers = 1,
 ): PlaintextClient[] {
+  const brokerPorts = brokerServices({ brokers }).map((service) => portOf(ports.kafka, service));
   const socket = /^ *\d+: ([\dA-F]+):([\dA-F]{4}) ([\dA-F]+):([\dA-F]{4}) 01 /gm;
   const sockets = outputs.flatMap((output) => {
     const ids = new Map(output.split("\n").flatMap(loggedClient));
@@ -78,8 +86,8 @@ export function clientsIn(
   const own = new Set([...nodes, ...sockets.map(({ local }) => local)]);
   return (["kafka", "zookeeper"] as const).flatMap((service) => {
     // The brokers and the health checks reach ZooKeeper over TLS, on the same port.
-    const used = sockets.filter(
-      ({ port, address }) => port === ports[service] && (service === "kafka" || !own.has(address)),
+    const used = sockets.filter(({ port, address }) =>
+      service === "kafka" ? brokerPorts.includes(port) : port === ports.zookeeper && !own.has(address),
     );
     return [...new Set(used.map(({ address }) => address))].toSorted().map((address) => {
       const from = used.filter((one) => one.address === address);

@@ -4,8 +4,8 @@ import { parseLoginModule } from "../../lib/jaas.ts";
 import { usersOf, type ClusterSecrets } from "../../node/security/credentials.ts";
 import { AUTHORITY_FILE, NODE_IDENTITY_FILE, SECRETS_FILE, type Overlap } from "../../node/security/settings.ts";
 import type { ClusterSpec, Service } from "../cluster-file/spec.ts";
-import { securityDirectory, SERVICES } from "../layout.ts";
-import type { ServerFacts, Visit } from "../survey/facts.ts";
+import { securityDirectory } from "../layout.ts";
+import { servicesOn, unitOf, type ServerFacts, type Visit } from "../survey/facts.ts";
 import { certificatesIn, identityIn } from "./certificates.ts";
 import { belongs, valuesIn } from "./securing.ts";
 import type { Vault } from "./vault.ts";
@@ -45,8 +45,8 @@ export interface BrokerSecrets {
 }
 
 export function authoritiesOn(spec: ClusterSpec, facts: ServerFacts, service: Service): string[] {
-  // No deploy touches the files of a former member or controller.
-  if (service !== "kafka" && !facts.units[service].isLoaded) return [];
+  // No deploy touches the files of a former member, controller or further broker.
+  if (service !== "kafka" && !unitOf(facts, service).isLoaded) return [];
   return certificatesIn(facts.files.get(`${securityDirectory(spec, service)}/${AUTHORITY_FILE}`));
 }
 
@@ -86,7 +86,7 @@ export function rotationOf(spec: ClusterSpec, servers: readonly Visit[], vault: 
   if (previous === undefined || brokers.size === 0) return undefined;
   const [own] = certificatesIn(secrets.authority.certificate);
   const stores = known
-    .flatMap(({ facts }) => SERVICES.map((service) => authoritiesOn(spec, facts, service)))
+    .flatMap(({ facts }) => servicesOn(facts).map((service) => authoritiesOn(spec, facts, service)))
     .filter((store) => store.length > 0);
   const { broker } = usersOf(secrets);
   const all = [...brokers.values()];

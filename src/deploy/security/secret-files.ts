@@ -1,6 +1,8 @@
+import { posix } from "node:path";
 import type { KeyAndCertificate } from "../../host/tls/certificates.ts";
 import type { ClusterSecrets } from "../../node/security/credentials.ts";
 import { authorityFile, identityFile, NODE_IDENTITY_FILE, nodeSecretFiles } from "../../node/security/settings.ts";
+import { furtherBrokers } from "../cluster-file/brokers.ts";
 import { CONTROLLER, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
 import { securityDirectory, SERVICES } from "../layout.ts";
 import type { NodeFile } from "../node-files/files.ts";
@@ -67,7 +69,19 @@ export async function secretFiles(
         filesOf(visit, service),
       ),
     );
-    return [visit.place.address, files.flat()] as const;
+    // They share the first broker's key, but each has its own files, since it may restart without the others.
+    const { brokers = 1 } = spec.nodes.find(({ address }) => address === visit.place.address) ?? {};
+    const copies = furtherBrokers(brokers).flatMap((service) =>
+      files
+        .flat()
+        .filter((file) => file.service === "kafka")
+        .map((file) => ({
+          ...file,
+          service,
+          path: `${securityDirectory(spec, service)}/${posix.basename(file.path)}`,
+        })),
+    );
+    return [visit.place.address, [...files.flat(), ...copies]] as const;
   });
   return new Map(await Promise.all(entries));
 }

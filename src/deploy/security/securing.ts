@@ -12,17 +12,17 @@ import {
 } from "../cluster-file/spec.ts";
 import { securityDirectory, SERVICES, settingsPath } from "../layout.ts";
 import { hasReached } from "../node-files/securing.ts";
-import { hasData, isStarted, type ServerFacts, type Visit } from "../survey/facts.ts";
+import { hasData, isStarted, servicesOn, unitOf, type ServerFacts, type Visit } from "../survey/facts.ts";
 
 /** Works out from the servers' files how far a cluster has got that is secured while it runs. */
 
-export function runs({ units }: ServerFacts): boolean {
-  return SERVICES.some((service) => isStarted(units[service]));
+export function runs(facts: ServerFacts): boolean {
+  return servicesOn(facts).some((service) => isStarted(unitOf(facts, service)));
 }
 
 /** A server that neither runs nor has data may be a clone, whose files say nothing about this cluster. */
 export function belongs(facts: ServerFacts | undefined): facts is ServerFacts {
-  return facts !== undefined && (runs(facts) || SERVICES.some((service) => hasData(facts, service)));
+  return facts !== undefined && (runs(facts) || servicesOn(facts).some((service) => hasData(facts, service)));
 }
 
 /** A damaged file has no values. Preflight reports it. */

@@ -6,31 +6,38 @@ import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { fullDirectoriesOf } from "../../kafka/client/log-dirs.ts";
 import type { Address } from "../../lib/address.ts";
 import { ignoreOperational } from "../../lib/error.ts";
-import { memberState } from "../../zookeeper/client/four-letter-word.ts";
+import { memberState, type MemberState } from "../../zookeeper/client/four-letter-word.ts";
+import { brokerAt, brokersOf, portOf, type Broker } from "../cluster-file/brokers.ts";
+import { isHost } from "../cluster-file/schema.ts";
 import type { StoredSettings } from "../engine/problems.ts";
 import { viewControllers } from "../kraft/controllers.ts";
-import { commonView, type BrokerView, type ClusterView } from "./facts.ts";
+import { brokerKey, commonView, type BrokerView, type ClusterView } from "./facts.ts";
 import type { Reach } from "./reach.ts";
 
 const RESPONSE_MS_MAX = 5000;
 
-/** Asks the member and the broker at each address once, in ways that both engines understand. Never rejects. */
-export async function viewCluster(reach: Reach, addresses: readonly string[]): Promise<ClusterView> {
+/**
+ * Asks the member and the first broker at each address once, and the further ones among `brokers`, in ways that both
+ * engines understand. Never rejects.
+ */
+export async function viewCluster(
+  reach: Reach,
+  addresses: readonly string[],
+  brokers: readonly Broker[] = [],
+): Promise<ClusterView> {
   const { ports, kraft } = reach.spec;
   const controllers = kraft && viewControllers(reach, addresses);
-  const responses = await Promise.all(
-    [...new Set(addresses)].map(async (address) => {
-      const [member, broker] = await Promise.all([
-        memberState(reach.host, { host: address, port: ports.zookeeper }, RESPONSE_MS_MAX, reach.access?.zookeeper),
-        brokerView(reach, { host: address, port: ports.kafka }),
-      ]);
-      return { address, member, broker };
-    }),
-  );
+  const askMember = (host: string): Promise<MemberState> =>
+    memberState(reach.host, { host, port: ports.zookeeper }, RESPONSE_MS_MAX, reach.access?.zookeeper);
+  const asked = new Map([...addresses.map((address) => ({ address })), ...brokers].map((one) => [brokerKey(one), one]));
+  const [members, views] = await Promise.all([
+    Promise.all([...new Set(addresses)].map(async (address) => [address, await askMember(address)] as const)),
+    Promise.all([...asked].map(async ([key, broker]) => ({ key, view: await brokerView(reach, broker) }))),
+  ]);
   return {
     ...(controllers && { controllers: await controllers }),
-    members: new Map(responses.map(({ address, member }) => [address, member])),
-    brokers: new Map(responses.flatMap(({ address, broker }) => (broker === undefined ? [] : [[address, broker]]))),
+    members: new Map(members),
+    brokers: new Map(views.flatMap(({ key, view }) => (view === undefined ? [] : [[key, view]]))),
   };
 }
 
@@ -39,19 +46,30 @@ function clientOf({ host, access }: Reach, bootstrap: readonly Address[], retryT
   return new KafkaClient({ host, bootstrap, retryTimeoutMs, security: access?.kafka, ...options });
 }
 
-async function brokerView(reach: Reach, at: Address): Promise<BrokerView | undefined> {
+/** The addresses of the brokers that have responded. A further broker counts if the cluster file has it. */
+function responding({ spec }: Reach, { brokers }: ClusterView): Address[] {
+  const further = new Map(brokersOf(spec).map((broker) => [brokerKey(broker), broker]));
+  return [...brokers.keys()].flatMap((key) => {
+    const { address: host = key, service } = further.get(key) ?? {};
+    return isHost(host) ? { host, port: portOf(spec.ports.kafka, service) } : [];
+  });
+}
+
+async function brokerView(reach: Reach, { address, service }: Omit<Broker, "id">): Promise<BrokerView | undefined> {
+  const at = { host: address, port: portOf(reach.spec.ports.kafka, service) };
   const client = clientOf(reach, [at], 0);
   try {
     const { controllerId, brokers, topics } = await takeSnapshot(client);
     if (brokers.length === 0) return undefined;
     const lowestId = Math.min(...brokers.map(({ nodeId }) => nodeId));
-    const own = reach.spec.nodes.find(({ address }) => address === at.host);
+    const node = reach.spec.nodes.find((one) => one.address === address);
+    const own = node && brokerAt(node, service ?? "kafka");
     const isListed = own !== undefined && brokers.some(({ nodeId }) => nodeId === own.id);
     return {
       isFull: isListed && (await fullDirectoriesOf(client, own.id)).length > 0,
       // Under KRaft a broker names one at random. The gates ask the real controllers.
       controllerId: reach.spec.kraft !== undefined && controllerId >= 0 ? lowestId : controllerId,
-      brokers: brokers.map(({ nodeId: id, host: address }) => ({ id, address })).toSorted((a, b) => a.id - b.id),
+      brokers: brokers.map(({ nodeId: id, host }) => ({ id, address: host })).toSorted((a, b) => a.id - b.id),
       topics: topics.map(({ name, partitions }) => ({ name, minInsyncReplicas: undefined, partitions })),
     };
   } catch (error) {
@@ -65,8 +83,8 @@ async function brokerView(reach: Reach, at: Address): Promise<BrokerView | undef
 export async function topicMinIsr(reach: Reach, cluster: ClusterView): Promise<Map<string, number>> {
   const topics = commonView(cluster)?.topics.map(({ name }) => ({ type: "topic" as const, name })) ?? [];
   // A request can go to a broker that has just died and is still in the metadata.
-  for (const address of topics.length === 0 ? [] : cluster.brokers.keys()) {
-    const client = clientOf(reach, [{ host: address, port: reach.spec.ports.kafka }], 0);
+  for (const at of topics.length === 0 ? [] : responding(reach, cluster)) {
+    const client = clientOf(reach, [at], 0);
     try {
       const described = await new ClusterAdmin(client)
         .describeConfigs(topics, { synonyms: false })
@@ -90,8 +108,7 @@ export async function topicMinIsr(reach: Reach, cluster: ClusterView): Promise<M
 export async function storedSettings(reach: Reach, cluster: ClusterView): Promise<StoredSettings> {
   const view = commonView(cluster);
   if (view === undefined) return { topics: [], brokers: new Map() };
-  const bootstrap = [...cluster.brokers.keys()].map((address) => ({ host: address, port: reach.spec.ports.kafka }));
-  const client = clientOf(reach, bootstrap, 4 * RESPONSE_MS_MAX);
+  const client = clientOf(reach, responding(reach, cluster), 4 * RESPONSE_MS_MAX);
   const describe = (type: "topic" | "broker", names: readonly string[]): Promise<ConfigResult[]> =>
     new ClusterAdmin(client).describeConfigs(
       names.map((name) => ({ type, name })),

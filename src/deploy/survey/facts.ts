@@ -2,8 +2,18 @@ import type { DirectoryFacts } from "../../admin/doctor/facts.ts";
 import type { PortFacts, TopicFacts } from "../../admin/health/facts.ts";
 import type { Quorum } from "../../admin/health/quorum.ts";
 import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
-import { CONTROLLER, type Engine, type MemberSpec, type PortsSpec, type Service } from "../cluster-file/spec.ts";
+import { brokerAt, brokersAmong, isFurther, type Broker } from "../cluster-file/brokers.ts";
+import {
+  CONTROLLER,
+  type BaseService,
+  type Engine,
+  type FurtherBroker,
+  type MemberSpec,
+  type PortsSpec,
+  type Service,
+} from "../cluster-file/spec.ts";
 import type { StoredSettings } from "../engine/problems.ts";
+import { ALL_SERVICES } from "../layout.ts";
 import type { Place } from "../remote/fleet.ts";
 
 /** What preflight and planning judge. It is all read from the servers and the cluster, and is plain data. */
@@ -59,6 +69,7 @@ export interface ServerFacts {
   /** As `uname -m` prints it. */
   readonly machine: string;
   readonly hasGlibc: boolean;
+  readonly memoryBytes?: number | undefined;
   /** The newest versions that they provide. Undefined if unknown; `glibcxx` is empty without libstdc++. */
   readonly libraries?: { readonly glibc: string | undefined; readonly glibcxx: string | undefined };
   /** Bounds of the server's clock minus the operator's. */
@@ -84,7 +95,7 @@ export interface ServerFacts {
   readonly files: ReadonlyMap<string, Buffer>;
   /** What root can't use without trusting the services' user: a sentence on each path, and one on what to do. */
   readonly unsafePaths?: readonly string[];
-  readonly units: Readonly<Record<Service, UnitState>>;
+  readonly units: ByService<UnitState>;
   /** The schema registry's unit file, if there is one, and whether it is enabled and runs. */
   readonly registry?: { readonly unit: string; readonly isUp: boolean } | undefined;
   /** The fingerprints of the releases in `registryHome`. */
@@ -97,6 +108,9 @@ export interface ServerFacts {
   /** For a secured cluster, what each node's address resolves to here: a name's IP addresses, or an address's name. */
   readonly resolved: ReadonlyMap<string, readonly string[]>;
 }
+
+/** Of the further brokers, it has those that the cluster file asks for, and those that a deploy has set up. */
+export type ByService<Value> = Readonly<Record<BaseService, Value> & Record<FurtherBroker, Value>>;
 
 export interface UnitState {
   readonly isLoaded: boolean;
@@ -113,7 +127,7 @@ export interface Setup {
   readonly errors: readonly string[];
   /** Whether they are those of `security: true`. */
   readonly isSecured: boolean;
-  readonly directories: Readonly<Record<Service, readonly string[]>>;
+  readonly directories: ByService<readonly string[]>;
   /** Empty for a standalone member, and undefined without a file. */
   readonly members: readonly MemberSpec[] | undefined;
   readonly ports: Readonly<Partial<Record<keyof PortsSpec, number>>>;
@@ -133,7 +147,7 @@ export interface ServerDirectory extends Omit<DirectoryFacts, "key" | "deniedUse
 export interface ClusterView {
   /** By address. */
   readonly members: ReadonlyMap<string, MemberState>;
-  /** By address, for the brokers that respond and have heard from a controller. */
+  /** By `brokerKey`, for the brokers that respond and have heard from a controller. */
   readonly brokers: ReadonlyMap<string, BrokerView>;
   /** By address, for the KRaft controllers that respond. */
   readonly controllers?: ReadonlyMap<string, ControllerView>;
@@ -158,6 +172,36 @@ export interface BrokerView {
   readonly topics: readonly TopicFacts[];
 }
 
+export function brokerKey({ address, service }: Pick<Broker, "address" | "service">): string {
+  return service === undefined ? address : `${address} ${service}`;
+}
+
+const NO_UNIT: UnitState = { isLoaded: false, isEnabled: false, state: "inactive", restarts: 0, command: "" };
+
+export function unitOf(facts: Pick<ServerFacts, "units"> | undefined, service: Service): UnitState {
+  return facts?.units[service] ?? NO_UNIT;
+}
+
+/** The services that the survey of a server has read, whether or not it has them. */
+export function servicesOn(facts: ServerFacts | undefined): Service[] {
+  return ALL_SERVICES.filter((service) => !isFurther(service) || facts?.units[service] !== undefined);
+}
+
+/** The brokers that have a unit on the server. */
+export function installedBrokers({ place, facts }: Visit): Broker[] {
+  return brokersAmong(
+    place,
+    ALL_SERVICES.filter((service) => unitOf(facts, service).isLoaded),
+  );
+}
+
+/** The ids of the brokers that are registered or have a replica. */
+export function knownBrokerIds(cluster: ClusterView): number[] {
+  const { brokers = [], topics = [] } = commonView(cluster) ?? {};
+  const holders = topics.flatMap(({ partitions }) => partitions.flatMap(({ replicas }) => replicas));
+  return [...new Set([...brokers.map(({ id }) => id), ...holders])];
+}
+
 export function isStarted({ state }: UnitState): boolean {
   return state !== "inactive" && state !== "failed";
 }
@@ -165,7 +209,17 @@ export function isStarted({ state }: UnitState): boolean {
 /** Whether the service has stored anything, where its existing settings point. */
 export function hasData({ setup, directories }: ServerFacts, service: Service): boolean {
   const mark = service === "zookeeper" ? "version-2" : "meta.properties";
-  return directories.some(({ path, entries }) => setup.directories[service].includes(path) && entries.includes(mark));
+  return directories.some(
+    ({ path, entries }) => setup.directories[service]?.includes(path) === true && entries.includes(mark),
+  );
+}
+
+/** Whether a broker's directories show a partition. */
+export function hasPartitions({ setup, directories }: ServerFacts, service: Service): boolean {
+  return directories.some(
+    ({ path, entries }) =>
+      setup.directories[service]?.includes(path) === true && entries.some((name) => /-\d+$/.test(name)),
+  );
 }
 
 /** Whether its member has the ensemble's data, or had it when it last ran. */
@@ -177,8 +231,11 @@ export function hasZnodes(facts: ServerFacts | undefined): boolean {
 export function commonView({ brokers }: ClusterView): BrokerView | undefined {
   const views = [...brokers.values()];
   const summary = (view: BrokerView): string => `${view.controllerId} ${view.brokers.map(({ id }) => id).join()}`;
-  const votes = (view: BrokerView): number => views.filter((other) => summary(other) === summary(view)).length;
-  return views.toSorted((a, b) => votes(b) - votes(a))[0];
+  const summaries = views.map(summary);
+  const votes = new Map<string, number>();
+  for (const one of summaries) votes.set(one, (votes.get(one) ?? 0) + 1);
+  const most = Math.max(...votes.values());
+  return views[summaries.findIndex((one) => votes.get(one) === most)];
 }
 
 export function isServing({ members }: ClusterView, { address }: MemberSpec): boolean {
@@ -192,11 +249,14 @@ export function isServing({ members }: ClusterView, { address }: MemberSpec): bo
 export function isRunning(cluster: ClusterView, { place, facts }: Visit, service: Service): boolean {
   if (service === CONTROLLER)
     return cluster.controllers?.has(place.address) === true && (facts === undefined || isStarted(facts.units[service]));
-  if (facts === undefined) return service === "kafka" ? cluster.brokers.has(place.address) : isServing(cluster, place);
-  if (!isStarted(facts.units[service])) return false;
+  if (facts === undefined)
+    return service === "zookeeper"
+      ? isServing(cluster, place)
+      : cluster.brokers.has(brokerKey(brokerAt(place, service)));
+  if (!isStarted(unitOf(facts, service))) return false;
   if (service === "zookeeper")
     return isServing(cluster, place) || cluster.members.get(place.address)?.kind === "silent";
-  return commonView(cluster)?.brokers.some(({ id }) => id === place.id) === true;
+  return commonView(cluster)?.brokers.some(({ id }) => id === brokerAt(place, service).id) === true;
 }
 
 export function skippedIds({ servers }: Survey): number[] {

@@ -4,9 +4,11 @@ import type { PortFacts } from "../../admin/health/facts.ts";
 import type { Clock } from "../../host/clock.ts";
 import { isLoopback, type Address } from "../../lib/address.ts";
 import { BUILD_FILE, buildIn } from "../../lib/build.ts";
+import { FILE_STYLES } from "../../node/config/kinds.ts";
 import { nodeVersionIn } from "../bare-server.ts";
+import { FURTHER_BROKERS, furtherBrokers, isFurther, serviceOfBroker } from "../cluster-file/brokers.ts";
 import { isHost } from "../cluster-file/schema.ts";
-import { CONTROLLER, ENGINES, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
+import { CONTROLLER, ENGINES, type ClusterSpec, type FurtherBroker, type Service } from "../cluster-file/spec.ts";
 import { javaProgram } from "../engine/problems.ts";
 import { hostIdOf } from "../kraft/settings.ts";
 import {
@@ -18,7 +20,8 @@ import {
   REGISTRY_UNIT_PATH,
   registryHome,
   RELEASE_FILE,
-  SERVICES,
+  servicesWith,
+  settingsPath,
   STEP_LOCK,
   STEP_SECONDS_MAX,
   workplace,
@@ -27,7 +30,7 @@ import type { Place } from "../remote/fleet.ts";
 import { bash, lines, type Script } from "../remote/script.ts";
 import type { Ssh } from "../remote/ssh.ts";
 import { userPaths } from "../remote/user-paths.ts";
-import type { Release, ServerDirectory, ServerFacts, UnitState } from "./facts.ts";
+import type { ByService, Release, ServerDirectory, ServerFacts, UnitState } from "./facts.ts";
 import { setupOf } from "./setup.ts";
 
 /** Reads a server with nothing but the base system, and changes nothing. */
@@ -71,11 +74,16 @@ export async function awaitLastStep(ssh: Ssh): Promise<void> {
 export async function surveyServer(
   ssh: Ssh,
   spec: ClusterSpec,
-  { clock, peers }: { readonly clock: Clock; readonly peers: readonly Address[] },
+  {
+    clock,
+    peers,
+    brokers = 1,
+  }: { readonly clock: Clock; readonly peers: readonly Address[]; readonly brokers?: number },
 ): Promise<ServerFacts> {
   const { install } = spec.paths;
   const { staged, undo, roster } = workplace(spec);
-  const paths = managedPaths(spec);
+  const services = servicesWith([...furtherBrokers(brokers), ...(await deployedBrokers(ssh, spec))]);
+  const paths = managedPaths(spec, services);
   const hosts = spec.security ? spec.nodes.map(({ address }) => address) : [];
   const askedAtMs = clock.wallMs();
   const answers = await ask(
@@ -86,6 +94,7 @@ export async function surveyServer(
       bash`
         say boot cat /proc/sys/kernel/random/boot_id
         say machine uname -m
+        say memory grep MemTotal /proc/meminfo
         say glibc getconf GNU_LIBC_VERSION
         glibcxx() {
           known=$(ldconfig -p) && [[ $known == *libc.so.6* ]] || return
@@ -126,8 +135,8 @@ export async function surveyServer(
         say registryReleases inside ${registryHome(spec)} ls
         say roster read_file ${roster} ${FILE_BYTES_MAX}`,
       ...paths.map((path, index) => bash`say ${`file${index}`} read_file ${path} ${FILE_BYTES_MAX}`),
-      unsafePaths(spec),
-      UNITS,
+      unsafePaths(spec, paths),
+      showUnits(services),
       bash`say end date +%s%3N`,
     ]),
   );
@@ -142,7 +151,7 @@ export async function surveyServer(
   const setup = setupOf(spec, files);
   const directories = new Set([
     install,
-    ...SERVICES.flatMap((service) => [...dataDirectories(spec, service), ...setup.directories[service]]),
+    ...services.flatMap((service) => [...dataDirectories(spec, service), ...(setup.directories[service] ?? [])]),
   ]);
   const registryUnit = answers.get("registry")?.toString();
   const undone = text("undo")?.split("\n");
@@ -156,6 +165,7 @@ export async function surveyServer(
     bootId: text("boot") ?? ssh.host,
     machine: text("machine") ?? "",
     hasGlibc: answers.has("glibc"),
+    memoryBytes: Number(/\d+/.exec(text("memory") ?? "")?.[0]) * 1024 || undefined,
     libraries: { glibc: text("glibc")?.split(" ")[1], glibcxx: text("glibcxx")?.replace("GLIBCXX_", "") },
     clockOffsetMs: { min: Number(text("end")) - answeredAtMs, max: Number(text("begin")) - askedAtMs },
     java,
@@ -171,13 +181,13 @@ export async function surveyServer(
       undone,
     }),
     staged: text("staged")?.split(" ")[2],
-    unfinished: undone && { toRestart: SERVICES.filter((service) => undone.includes(`restart-${service}`)) },
+    unfinished: undone && { toRestart: services.filter((service) => undone.includes(`restart-${service}`)) },
     isUnsynced: text("epoch") === "0" && text("transactions") === "",
     newestSnapshot: text("snapshot"),
     roster: rosterOf(text("roster") ?? ""),
     files,
     unsafePaths: text("unsafe")?.match(/.+/g) ?? [],
-    units: unitsOf(answers),
+    units: unitsOf(answers, services),
     registry: registryUnit === undefined ? undefined : { unit: registryUnit, isUp: answers.has("registryUp") },
     registryReleases: text("registryReleases")?.match(/.+/g) ?? [],
     setup,
@@ -187,12 +197,28 @@ export async function surveyServer(
   };
 }
 
+/** A second broker that was set up by hand may have the same file and unit. It has another id, and is left alone. */
+async function deployedBrokers(ssh: Ssh, spec: ClusterSpec): Promise<FurtherBroker[]> {
+  const reads = FURTHER_BROKERS.map((service) => {
+    const path = settingsPath(spec, service);
+    return bash`[ ! -e ${path} ] || say ${service} read_file ${path} ${FILE_BYTES_MAX}`;
+  });
+  const answers = await ask(ssh, lines([userPaths(spec), ...reads]));
+  return FURTHER_BROKERS.filter((service) => {
+    const text = textOf(answers, service) ?? "";
+    return (
+      text.startsWith(`# ${FILE_STYLES.deployed.header}`) &&
+      serviceOfBroker(Number(/^broker\.id=(\d+)$/m.exec(text)?.[1])) === service
+    );
+  });
+}
+
 /** A file that can't be read must not pass for a missing one. */
-function unsafePaths(spec: ClusterSpec): Script {
+function unsafePaths(spec: ClusterSpec, paths: readonly string[]): Script {
   return bash`
     unsafe() {
       check_parents ${spec.paths.install} 2>&1
-      for path in ${managedPaths(spec)}; do
+      for path in ${paths}; do
         case $(read_file "$path" 1 2>&1 >/dev/null) in *"Permission denied")
           echo "$path can't be read by the services' user, who could have put it there." \
             "If it is as you made it, let that user read it. Otherwise delete it."
@@ -202,16 +228,18 @@ function unsafePaths(spec: ClusterSpec): Script {
     say unsafe unsafe`;
 }
 
-const UNITS = bash`
-  for unit in ${SERVICES}; do
-    say "$unit" systemctl show -p LoadState,UnitFileState,ActiveState,NRestarts,ExecStart "$unit.service"
-  done`;
-
-export async function unitStates(ssh: Ssh): Promise<Record<Service, UnitState>> {
-  return unitsOf(await ask(ssh, UNITS));
+function showUnits(services: readonly Service[]): Script {
+  return bash`
+    for unit in ${services}; do
+      say "$unit" systemctl show -p LoadState,UnitFileState,ActiveState,NRestarts,ExecStart "$unit.service"
+    done`;
 }
 
-function unitsOf(answers: Answers): Record<Service, UnitState> {
+export async function unitStates(ssh: Ssh, services: readonly Service[]): Promise<ByService<UnitState>> {
+  return unitsOf(await ask(ssh, showUnits(services)), services);
+}
+
+function unitsOf(answers: Answers, services: readonly Service[]): ByService<UnitState> {
   const unit = (service: Service): UnitState => {
     const value = (key: string): string =>
       new RegExp(`^${key}=(.*)$`, "m").exec(textOf(answers, service) ?? "")?.[1] ?? "";
@@ -223,7 +251,8 @@ function unitsOf(answers: Answers): Record<Service, UnitState> {
       command: /argv\[\]=(.*?) ; ignore_errors=/.exec(value("ExecStart"))?.[1] ?? "",
     };
   };
-  return { kafka: unit("kafka"), zookeeper: unit("zookeeper"), [CONTROLLER]: unit(CONTROLLER) };
+  const further = Object.fromEntries(services.filter(isFurther).map((service) => [service, unit(service)]));
+  return { ...further, kafka: unit("kafka"), zookeeper: unit("zookeeper"), [CONTROLLER]: unit(CONTROLLER) };
 }
 
 interface ReleaseTraces {

@@ -1,6 +1,7 @@
 import { posix } from "node:path";
 import { OperationalError } from "../../lib/error.ts";
 import { decodeProperties, type Properties } from "../../lib/properties.ts";
+import { FURTHER_BROKERS } from "../cluster-file/brokers.ts";
 import { CONTROLLER, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
 import { securityDirectory, settingsPath } from "../layout.ts";
 import { SECURED_LATER } from "../node-files/securing.ts";
@@ -29,7 +30,11 @@ export function setupOf(spec: ClusterSpec, files: ReadonlyMap<string, Buffer>): 
     ) ?? [undefined];
     return address === undefined ? [] : { id: Number(id), address, quorum, election };
   });
-  const logDirs = broker && (value(broker, "log.dirs") ?? value(broker, "log.dir") ?? "/tmp/kafka-logs");
+  const logDirsOf = (file: Properties | undefined): string[] =>
+    file === undefined
+      ? []
+      : absolute((value(file, "log.dirs") ?? value(file, "log.dir") ?? "/tmp/kafka-logs").split(","));
+  const further = FURTHER_BROKERS.filter((service) => files.has(settingsPath(spec, service)));
   const isSecured =
     value(broker, "ssl.truststore.location")?.startsWith(securityDirectory(spec, "kafka")) === true ||
     value(member, "ssl.trustStore.location")?.startsWith(securityDirectory(spec, "zookeeper")) === true;
@@ -54,7 +59,8 @@ export function setupOf(spec: ClusterSpec, files: ReadonlyMap<string, Buffer>): 
     errors,
     isSecured,
     directories: {
-      kafka: absolute(logDirs?.split(",") ?? []),
+      kafka: logDirsOf(broker),
+      ...Object.fromEntries(further.map((service) => [service, logDirsOf(read(service))])),
       zookeeper: absolute([value(member, "dataDir"), value(member, "dataLogDir")]),
       [CONTROLLER]: absolute([value(controller, "log.dirs")]),
     },

@@ -1,5 +1,13 @@
 import type { Address } from "../../lib/address.ts";
 import { errorCode, ignoreOperational, OperationalError } from "../../lib/error.ts";
+import {
+  brokerAt,
+  brokerServices,
+  hostOfBroker,
+  portOf,
+  serviceOfBroker,
+  type Broker,
+} from "../cluster-file/brokers.ts";
 import { isHost } from "../cluster-file/schema.ts";
 import type { ClusterSpec, HostSpec, MemberSpec } from "../cluster-file/spec.ts";
 import { isCopied } from "../kraft/actions.ts";
@@ -13,9 +21,11 @@ import {
   changesEngine,
   commonView,
   hasData,
+  installedBrokers,
   isSameNode,
   isServing,
   isStarted,
+  servicesOn,
   type ClusterView,
   type Failure,
   type Survey,
@@ -40,6 +50,7 @@ export async function surveySite(given: Site, { locks }: { readonly locks: boole
     viewCluster(
       site,
       visits.flatMap(({ place, facts }) => (facts === undefined ? [] : place.address)),
+      visits.flatMap(installedBrokers),
     );
   const listedView = await view(visited);
   const servers = await Promise.all(
@@ -56,9 +67,18 @@ export async function surveySite(given: Site, { locks }: { readonly locks: boole
   const former = departed.filter(({ failure }) => failure?.kind !== "reused");
   const registered = commonView(listedView)?.brokers ?? [];
   const isUnsure = ({ place, failure }: Visit): boolean =>
-    failure?.kind === "skipped" && registered.some(({ id }) => id === place.id);
+    failure?.kind === "skipped" && registered.some(({ id }) => hostOfBroker(id) === place.id);
   const addresses = [...servers, ...former].map(({ place }) => place.address);
-  const cluster = former.length === 0 && !servers.some(isUnsure) ? listedView : await viewCluster(site, addresses);
+  const brokersAt = (one: Visit): Broker[] =>
+    one.facts === undefined
+      ? registered
+          .filter(({ id }) => hostOfBroker(id) === one.place.id)
+          .map(({ id }) => brokerAt(one.place, serviceOfBroker(id)))
+      : installedBrokers(one);
+  const cluster =
+    former.length === 0 && !servers.some(isUnsure)
+      ? listedView
+      : await viewCluster(site, addresses, [...servers, ...former].flatMap(brokersAt));
   const stored = changesEngine(spec.engine, servers) ? await storedSettings(site, cluster) : undefined;
   return {
     servers,
@@ -113,7 +133,9 @@ async function mayHaveOpenZnodes(site: Site, servers: readonly Visit[], cluster:
 
 function portsOf({ ports, securing }: ClusterSpec, from: HostSpec, to: HostSpec): Address[] {
   const numbers = [
-    ...new Set([ports.kafka, securing?.securePort ?? ports.kafka]),
+    ...brokerServices(to).flatMap((service) =>
+      [...new Set([ports.kafka, securing?.securePort ?? ports.kafka])].map((port) => portOf(port, service)),
+    ),
     ...(to.isController ? [ports.controller] : []),
     ...(to.isMember ? [ports.zookeeper] : []),
     ...(to.isMember && from.isMember ? [ports.quorum, ports.election] : []),
@@ -141,7 +163,8 @@ async function visit(
       if (!(await fleet.lock(place))) return failed(place, "locked");
       await awaitLastStep(ssh);
     }
-    return { place, facts: await surveyServer(ssh, spec, { clock: host.clock, peers }), failure: undefined };
+    const brokers = spec.nodes.find((node) => isSameNode(node, place))?.brokers ?? 1;
+    return { place, facts: await surveyServer(ssh, spec, { clock: host.clock, peers, brokers }), failure: undefined };
   } catch (error) {
     if (!(error instanceof OperationalError)) throw error;
     return failed(place, errorCode(error) === "ERR_SSH" ? "ssh" : stage, error.message.replaceAll(/\n */g, " "));
@@ -151,15 +174,21 @@ async function visit(
 /** The nodes that the servers or the cluster know of, and the file does not have. */
 export function departedPlaces(spec: ClusterSpec, servers: readonly Visit[], cluster: ClusterView): Place[] {
   // A server without data may be a clone, whose files name the nodes of another cluster.
-  const facts = servers.flatMap((one) => one.facts ?? []).filter((one) => SERVICES.some((name) => hasData(one, name)));
+  const facts = servers
+    .flatMap((one) => one.facts ?? [])
+    .filter((one) => servicesOn(one).some((name) => hasData(one, name)));
   // A running broker may advertise another address than its node's.
   const isListed = ({ id }: MemberSpec): boolean =>
     servers.some((one) => one.place.id === id && (one.facts === undefined || isStarted(one.facts.units.kafka)));
+  const roster = facts.flatMap((one) => one.roster);
+  // Only a deploy sets up further brokers, and it has first written their hosts in the roster.
+  const isFurther = ({ id }: MemberSpec): boolean =>
+    hostOfBroker(id) !== id && roster.some((one) => one.id === hostOfBroker(id));
   const known = [
-    ...facts.flatMap(({ roster }) => roster),
+    ...roster,
     ...[
       ...facts.flatMap(({ setup, units }) => (units.zookeeper.isLoaded ? (setup.members ?? []) : [])),
-      ...(commonView(cluster)?.brokers.filter((broker) => !isListed(broker)) ?? []),
+      ...(commonView(cluster)?.brokers.filter((broker) => !isListed(broker) && !isFurther(broker)) ?? []),
     ].map(({ id, address }) => ({ id, address, sshHost: address })),
   ];
   return known
@@ -180,7 +209,8 @@ function unlessReused(spec: ClusterSpec, departed: Visit, servers: readonly Visi
   const clusterIds = servers.flatMap(ownersOf).flatMap(({ clusterId }) => clusterId ?? []);
   const isForeign = ownersOf(departed).some(
     ({ brokerId, clusterId }) =>
-      brokerId !== place.id || (clusterId !== undefined && clusterIds.length > 0 && !clusterIds.includes(clusterId)),
+      (brokerId !== place.id && hostOfBroker(brokerId) !== place.id) ||
+      (clusterId !== undefined && clusterIds.length > 0 && !clusterIds.includes(clusterId)),
   );
   return isForeign ? failed(place, "reused") : departed;
 }

@@ -40,6 +40,7 @@ function brokerValues(spec: NodeSpec): Values {
   return {
     "broker.id": broker.id,
     "broker.rack": broker.rack,
+    "odradek.one.replica.per.rack": broker.oneReplicaPerRack === true ? "true" : undefined,
     listeners: listener && `${protocol}://${formatAddress(listener)}`,
     "advertised.listeners": advertised && `${protocol}://${formatAddress(advertised)}`,
     "log.dirs": broker.logDirs?.join(","),

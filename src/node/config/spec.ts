@@ -21,6 +21,7 @@ export interface NodeSpec {
 export interface BrokerSpec {
   readonly id?: number;
   readonly rack?: string | undefined;
+  readonly oneReplicaPerRack?: boolean;
   readonly listener?: Address;
   readonly advertised?: Address;
   readonly logDirs?: readonly string[];

@@ -102,6 +102,7 @@ export function planMetadata(situation: Situation, clusterId: string): Plan {
     present,
     future: roster ?? all,
     lost,
+    hostOf: situation.hostOf,
     leaderEpoch,
   });
   const access = !hasMetadata

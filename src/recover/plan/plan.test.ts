@@ -273,3 +273,42 @@ test.each<[string, Report[], Partial<Situation>?]>([
 test.each(["", "{}", JSON.stringify([node(1, [{ topic: "a/b" }])])])("rejects the bad report %#", (text) => {
   expect(() => parseReports(text, "n.json")).toThrow("n.json is not a server's report");
 });
+
+const hostOf = (id: number): number => id % 1000;
+
+test("a rebuilt partition gets no two replicas on one host", () => {
+  const logs = (...partitions: number[]) => partitions.map((partition) => ({ partition }));
+  const reports = [node(1, logs(0, 2, 4), { replicationFactor: 3 }), node(2001, logs(1, 3, 5))];
+  const { elections } = plan(reports, { roster: [1, 2001, 2, 2002, 3, 2003], hostOf });
+  expect(
+    elections.map(({ replicas }) =>
+      replicas
+        .map(hostOf)
+        .toSorted((a, b) => a - b)
+        .join(),
+    ),
+  ).toEqual(Array(6).fill("1,2,3"));
+  expect(elections.map(({ leader }) => leader)).toEqual([1, 2001, 1, 2001, 1, 2001]);
+});
+
+test("a lost host stands for all its brokers, whose replicas are dropped if no other host is free", () => {
+  const partitions = [{ topic: "t", partition: 0, replicas: [2002, 1], isr: [1], leaderEpoch: 5 }];
+  const reports = [keeper([{}], { partitions }), node(2001, [])];
+  expect(() => plan(reports, { roster: [1, 2001], hostOf })).toThrow("nothing is known of node 2002");
+  expect(plan(reports, { roster: [1, 2001], lost: [2], hostOf }).elections).toMatchObject([{ replicas: [1] }]);
+});
+
+test("a log that has moved within its host takes the place of its former replica", () => {
+  const reports = [keeper([]), node(2001, [{ epoch: 6 }]), node(2, [])];
+  expect(plan(reports, { roster: [1, 2001, 2], hostOf }).elections).toMatchObject([
+    { replicas: [2, 2001], leader: 2001 },
+  ]);
+});
+
+test("a broker that has its data is not given up with the first broker of its host", () => {
+  const stuck = [{ topic: "t", partition: 0, replicas: [2002], isr: [2002], leader: -1, leaderEpoch: 5, ends: [] }];
+  const running = { ...node(1, []), live: { clusterId: "c", brokers: [1], stuck } };
+  const situation = { lost: [2], roster: [1, 2, 2002], hostOf, wallMs: 0 };
+  expect(() => planRecovery({ ...situation, reports: [running, node(2002, [{}])] })).toThrow("Start broker 2002");
+  expect(planRecovery({ ...situation, reports: [running] }).kind).toBe("partitions");
+});

@@ -1,5 +1,5 @@
 import { counted } from "../../lib/wording.ts";
-import { grouped, listing } from "../elections.ts";
+import { ascending, grouped, listing } from "../elections.ts";
 import type { Plan, Situation } from "../orders.ts";
 import { refusal } from "../report.ts";
 import { planMetadata } from "./metadata.ts";
@@ -7,7 +7,8 @@ import { isOutvoted } from "./source.ts";
 import { planWaiting } from "./waiting.ts";
 
 /** Decides what to do, without I/O. Throws ERR_RECOVER if the operator has to decide or supply something first. */
-export function planRecovery(situation: Situation): Plan {
+export function planRecovery(given: Situation): Plan {
+  const situation = withLostHosts(given);
   const { reports } = situation;
   for (const role of ["broker", "member"] as const)
     for (const [id, same] of grouped(
@@ -29,6 +30,26 @@ export function planRecovery(situation: Situation): Plan {
     reports.flatMap(({ broker }) => broker?.setAside.map((name) => `${name} on broker ${broker.id}`) ?? []),
   );
   return { ...plan, advice: [...plan.advice, ...setAside] };
+}
+
+function withLostHosts(situation: Situation): Situation {
+  const { reports, lost, roster = [], hostOf } = situation;
+  if (hostOf === undefined) return situation;
+  const partitions = reports.flatMap(({ member, live }) => [
+    ...(live?.stuck ?? []),
+    ...(member?.histories.flatMap(({ clusters }) => clusters.flatMap((one) => one.partitions)) ?? []),
+  ]);
+  // Only the disk of the host's first broker may be lost.
+  const isLeft = (id: number): boolean =>
+    reports.some(
+      ({ live, broker }) =>
+        live?.brokers.includes(id) === true || (broker?.id === id && broker.clusterId !== undefined),
+    );
+  const known = [...roster, ...partitions.flatMap(({ replicas }) => replicas)];
+  return {
+    ...situation,
+    lost: ascending([...lost, ...known.filter((id) => lost.includes(hostOf(id)) && !isLeft(id))]),
+  };
 }
 
 /** Empty brokers that start with an empty ZooKeeper found a second cluster. */

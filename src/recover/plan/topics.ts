@@ -8,7 +8,7 @@ import { must } from "../../lib/assert.ts";
 import { counted } from "../../lib/wording.ts";
 import { SCHEMAS_TOPIC } from "../../schemas/topic.ts";
 import { ascending, filled, grouped, listing, mostComplete, rotated } from "../elections.ts";
-import type { Backup, Election, NewZnode, Plan } from "../orders.ts";
+import type { Backup, Election, HostOf, NewZnode, Plan } from "../orders.ts";
 import { refusal, type BrokerReport, type BrokerSettings, type Metadata, type StoredLog } from "../report.ts";
 import { describeCuts } from "./cuts.ts";
 
@@ -33,6 +33,7 @@ export interface TopicInputs {
   /** Those, and the lost ones that may be replaced later. */
   readonly future: readonly number[];
   readonly lost: readonly number[];
+  readonly hostOf: HostOf | undefined;
   readonly leaderEpoch: number;
 }
 
@@ -155,7 +156,13 @@ export function planTopics(inputs: TopicInputs): TopicPlan {
       ...listing(
         "Check the replication factors, which may have been higher with the lost disks",
         "topic",
-        hasLostDisks(inputs) ? names(unknown.filter((one) => one.replicationFactor < inputs.future.length)) : [],
+        hasLostDisks(inputs)
+          ? names(
+              unknown.filter(
+                (one) => one.replicationFactor < new Set(inputs.future.map((id) => inputs.hostOf?.(id) ?? id)).size,
+              ),
+            )
+          : [],
       ),
       ...listing("Raise the replication factor again once there are more brokers", "topic", [
         ...new Set(outcomes.filter(({ isNarrowed }) => isNarrowed).map(({ election }) => election.topic)),
@@ -290,10 +297,11 @@ function isIntact(
 
 /** `turn` spreads leaders and new replicas over the brokers. */
 function outcomeOf(inputs: TopicInputs, topic: Topic, partition: number, turn: number): Outcome {
-  const { present, future, lost, leaderEpoch } = inputs;
+  const { present, future, lost, leaderEpoch, hostOf = (id) => id } = inputs;
   const { logs, known } = must(topic.partitions[partition], "partition");
   const holders = ascending(logs.map(({ broker }) => broker));
-  const former = known?.replicas ?? rotated(filled(holders, rotated(lost, turn), topic.replicationFactor), turn);
+  const former =
+    known?.replicas ?? rotated(filled(holders, rotated(lost, turn), topic.replicationFactor, hostOf), turn);
   const preferred = [...new Set([...former, ...holders])].flatMap((id) => logs.filter(({ broker }) => broker === id));
   const inSync = logs.filter((log) => known?.isr.includes(log.broker) === true && isIntact(inputs, log));
   // The ISR says nothing against a log that continues an in-sync one, or that may have joined it since.
@@ -307,8 +315,14 @@ function outcomeOf(inputs: TopicInputs, topic: Topic, partition: number, turn: n
   const best = mostComplete(eligible.toSorted((a, b) => rank(a) - rank(b)));
   // An empty leader would wait for any replica that does not start.
   const allowed = best === undefined ? present : future;
-  const kept = new Set([...former.filter((id) => allowed.includes(id)), ...(best === undefined ? [] : [best.broker])]);
-  const replicas = filled([...kept], rotated(allowed, turn), former.length || topic.replicationFactor);
+  // The best log may have moved to another broker of its host since the metadata was written.
+  const isDisplaced = (id: number): boolean =>
+    best !== undefined && id !== best.broker && hostOf(id) === hostOf(best.broker);
+  const kept = new Set([
+    ...former.filter((id) => allowed.includes(id) && !isDisplaced(id)),
+    ...(best === undefined ? [] : [best.broker]),
+  ]);
+  const replicas = filled([...kept], rotated(allowed, turn), former.length || topic.replicationFactor, hostOf);
   return {
     election: {
       topic: topic.name,

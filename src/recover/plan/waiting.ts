@@ -6,7 +6,7 @@ import { refusal, type LiveReport, type Report, type StuckPartition } from "../r
 import { describeCuts, type Cut } from "./cuts.ts";
 
 /** Plans for a running cluster, whose partitions may wait for replicas that will not return. */
-export function planWaiting({ reports, lost }: Situation, live: LiveReport): Plan {
+export function planWaiting({ reports, lost, hostOf }: Situation, live: LiveReport): Plan {
   const isUp = (id: number): boolean => live.brokers.includes(id);
   if (lost.some(isUp))
     throw refusal(
@@ -35,7 +35,7 @@ export function planWaiting({ reports, lost }: Situation, live: LiveReport): Pla
       const { topic, partition } = one;
       const best = mostComplete(one.ends);
       const replicas =
-        best === undefined ? filled([], rotated(live.brokers, index), one.replicas.length) : one.replicas;
+        best === undefined ? filled([], rotated(live.brokers, index), one.replicas.length, hostOf) : one.replicas;
       cuts.push({ topic, partition, offset: best?.offset, transactions: best?.transactions });
       return {
         topic,

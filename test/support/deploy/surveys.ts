@@ -1,10 +1,23 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import {
+  brokerAt,
+  brokersAmong,
+  brokerServices,
+  furtherBrokers,
+  isBroker,
+} from "../../../src/deploy/cluster-file/brokers.ts";
 import { parseClusterFile } from "../../../src/deploy/cluster-file/load.ts";
 import { CONTROLLER, type ClusterSpec, type HostSpec, type Service } from "../../../src/deploy/cluster-file/spec.ts";
 import { dataDirectories } from "../../../src/deploy/layout.ts";
 import { nodeFiles } from "../../../src/deploy/node-files/files.ts";
-import type { Release, ServerFacts, Survey, Visit } from "../../../src/deploy/survey/facts.ts";
+import {
+  brokerKey,
+  type Release,
+  type ServerFacts,
+  type Survey,
+  type Visit,
+} from "../../../src/deploy/survey/facts.ts";
 import { setupOf } from "../../../src/deploy/survey/setup.ts";
 import { departedPlaces } from "../../../src/deploy/survey/survey.ts";
 import { packageRoot } from "../harness/package-root.ts";
@@ -15,9 +28,11 @@ const shipped = (service: Service): string => readFileSync(join(packageRoot, `sy
 export const UNITS = { kafka: shipped("kafka"), zookeeper: shipped("zookeeper") };
 export const RELEASE: Release = { engine: "odradek", version: "1.2.0", build: "1.2.0-1a2b3c4", fingerprint: "abc" };
 
-/** `hosts` is like "1=a 2=b 3=c". */
+/** `hosts` is like "1=a 2=b 3=c", and "1=a*2" has two brokers. */
 export function specOf(hosts: string, more = ""): ClusterSpec {
-  const entries = hosts.split(" ").map((host) => host.replace(/(\d+)=(.*)/, "{ id: $1, address: $2 }"));
+  const entries = hosts
+    .split(" ")
+    .map((host) => host.replace(/(\d+)=(.*)/, "{ id: $1, address: $2 }").replace("*", ", brokers: "));
   return parseClusterFile(`hosts: [${entries.join()}]\n${more}`, "cluster.yaml");
 }
 
@@ -31,6 +46,7 @@ export function serverFacts(spec: ClusterSpec, address: string, node?: HostSpec)
     const state = isLoaded ? "active" : "inactive";
     return { isLoaded, isEnabled: isLoaded, state, restarts: 0, command: `start.sh ${pathOf(service)}` };
   };
+  const further = furtherBrokers(node?.brokers ?? 1);
   const directories = (service: Service, mark: string) =>
     dataDirectories(spec, service).map((path) => ({
       path,
@@ -39,7 +55,10 @@ export function serverFacts(spec: ClusterSpec, address: string, node?: HostSpec)
       space: { device: 1, freeBytes: 2 ** 36, totalBytes: 2 ** 37 },
       entries: pathOf(service) === undefined ? [] : [mark],
       unsettled: [],
-      owner: node !== undefined && service === "kafka" ? { brokerId: node.id, clusterId: "one" } : undefined,
+      owner:
+        node !== undefined && isBroker(service)
+          ? { brokerId: brokerAt(node, service).id, clusterId: "one" }
+          : undefined,
     }));
   return {
     bootId: address,
@@ -53,9 +72,18 @@ export function serverFacts(spec: ClusterSpec, address: string, node?: HostSpec)
     unfinished: undefined,
     roster: node === undefined ? [] : spec.nodes,
     files,
-    units: { kafka: unit("kafka"), zookeeper: unit("zookeeper"), [CONTROLLER]: unit(CONTROLLER) },
+    units: {
+      kafka: unit("kafka"),
+      zookeeper: unit("zookeeper"),
+      [CONTROLLER]: unit(CONTROLLER),
+      ...Object.fromEntries(further.map((service) => [service, unit(service)])),
+    },
     setup: setupOf(spec, files),
-    directories: [...directories("kafka", "meta.properties"), ...directories("zookeeper", "version-2")],
+    directories: [
+      ...directories("kafka", "meta.properties"),
+      ...directories("zookeeper", "version-2"),
+      ...further.flatMap((service) => directories(service, "meta.properties")),
+    ],
     peers: [],
     resolved: new Map(),
   };
@@ -80,8 +108,13 @@ export function surveyOf(spec: ClusterSpec, { running, dead = [], facts = {}, re
     const node = nodes.find((one) => one.address === address);
     return { place, facts: { ...serverFacts(running ?? spec, address, node), ...facts[address] }, failure: undefined };
   };
-  const where = (service: Service) => nodes.filter((node) => visit(node).facts?.units[service].state === "active");
-  const live = where("kafka");
+  const where = (service: Service) => nodes.filter((node) => visit(node).facts?.units[service]?.state === "active");
+  const live = nodes.flatMap((node) =>
+    brokersAmong(
+      node,
+      brokerServices(node).filter((service) => where(service).includes(node)),
+    ),
+  );
   const holders = replicas ?? nodes.slice(0, 3).map(({ id }) => id);
   const isr = holders.filter((id) => live.some((node) => node.id === id));
   const partition = {
@@ -96,11 +129,13 @@ export function surveyOf(spec: ClusterSpec, { running, dead = [], facts = {}, re
   const mode = (node: HostSpec) => (node === nodes[1] ? ("leader" as const) : ("follower" as const));
   const cluster = {
     members: new Map(where("zookeeper").map((node) => [node.address, { kind: "serving" as const, mode: mode(node) }])),
-    brokers: new Map(live.map(({ address }) => [address, { controllerId: live[0]?.id ?? -1, brokers: live, topics }])),
+    brokers: new Map(
+      live.map((broker) => [brokerKey(broker), { controllerId: live[0]?.id ?? -1, brokers: live, topics }]),
+    ),
   };
   const servers = spec.nodes.map(visit);
   const seenFrom = (visits: readonly Visit[]) => {
-    const isAsked = ([address]: [string, unknown]) => visits.some(({ place }) => place.address === address);
+    const isAsked = ([key]: [string, unknown]) => visits.some(({ place }) => place.address === key.split(" ")[0]);
     return {
       members: new Map([...cluster.members].filter(isAsked)),
       brokers: new Map([...cluster.brokers].filter(isAsked)),
