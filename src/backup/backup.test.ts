@@ -57,7 +57,9 @@ test("restores committed records, configs and groups, from two runs and a read-o
   });
 
   operator.disk.options.readOnly = true;
-  expect((await target.succeed("restore /b")).stderr).toContain("Topic t gets a replication factor of 1 instead of 2");
+  expect((await target.succeed("restore /b")).stderr).toMatch(
+    /Topic t gets a replication factor of 1 instead of 2.*3 of 3 partitions.*3 of 3 groups/s,
+  );
   for (const [topic, partition] of [
     ["t", 0],
     ["t", 1],

@@ -27,6 +27,8 @@ export interface TransferOptions {
   readonly timeoutMs: number;
   readonly zookeeper?: ZooKeeperAccess | undefined;
   readonly onProgress?: (progress: Progress) => void;
+  /** A restore has dealt with `done` of its groups. */
+  readonly onGroups?: (done: number, groups: number) => void;
   readonly onNotice?: (line: string) => void;
 }
 

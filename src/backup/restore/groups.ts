@@ -19,7 +19,7 @@ export async function restoreGroups(transfer: Transfer, topics: readonly TopicPl
       offsets.push({ topic: copy.name, partition, offset, metadata });
     }
   }
-  let restored = 0;
+  let [restored, done] = [0, 0];
   await forEach([...byGroup], REQUESTS_AT_ONCE, async ([group, offsets]) => {
     try {
       if (await restoreGroup(transfer, group, offsets)) restored++;
@@ -27,6 +27,7 @@ export async function restoreGroups(transfer: Transfer, topics: readonly TopicPl
       if (!isOperational(error)) throw error;
       transfer.problems.push(`Group ${group} was not restored: ${toError(error).message}.`);
     }
+    transfer.options.onGroups?.(++done, byGroup.size);
   });
   return restored;
 }

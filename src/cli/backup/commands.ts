@@ -133,6 +133,7 @@ async function withProgress<T>(
         bar.show(fraction, `${done} of ${partitions} partitions, ${sizeText(bytes)} ${verb}`, done === partitions);
         if (done === partitions) bar.stop();
       },
+      onGroups: (done, groups) => bar.show(done / groups, `${done} of ${groups} groups`, done === groups),
       onNotice: (line) => {
         bar.stop();
         io.err(line);

@@ -3,7 +3,6 @@ import { errorCode, toError } from "../../../lib/error.ts";
 import { onCluster } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { aclFromFields, aclToFields, filterFromFields } from "../../protocol/acl-fields.ts";
-import { byPattern } from "../../protocol/acls.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { createAcls } from "../../protocol/messages/create-acls.ts";
 import { deleteAcls } from "../../protocol/messages/delete-acls.ts";
@@ -38,7 +37,7 @@ export function aclRoutes(store?: AclStore): Route[] {
         if (store === undefined) return { throttleTimeMs: 0, ...DISABLED, resources: [] };
         const filter = parsed(filterFromFields, request);
         if (filter instanceof Error) return { throttleTimeMs: 0, ...outcomeOf(filter), resources: [] };
-        const resources = await pace.map(byPattern(store.find(filter)), ({ entries }) => {
+        const resources = await pace.map(await pace.run(store.find(filter)), (entries) => {
           pace.spend(entries.length);
           const acls = entries.map(aclToFields);
           return { ...must(acls[0], "a pattern's first ACL"), acls };

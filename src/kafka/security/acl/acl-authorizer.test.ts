@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { runSteps } from "../../../lib/steps.ts";
 import { ANY_TOPIC, isAuthorized, type Principal, type Resource } from "../../network/authorizer.ts";
 import { aclHost, byPattern, SUPPORTED_OPERATIONS, type Acl, type AclFilter } from "../../protocol/acls.ts";
 import { AclAuthorizer } from "./acl-authorizer.ts";
@@ -120,8 +121,8 @@ test.each<[AclFilter, string]>([
     { name: "other", principal: "User:bob" },
   ]);
   expect(
-    authorizer
-      .find(filter)
+    runSteps(authorizer.find(filter))
+      .flat()
       .map(({ patternType, name }) => `${patternType}:${name}`)
       .join(" "),
   ).toBe(expected);

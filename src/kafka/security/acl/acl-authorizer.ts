@@ -1,3 +1,4 @@
+import type { Steps } from "../../../lib/steps.ts";
 import {
   ANY_TOPIC,
   principalText,
@@ -59,7 +60,7 @@ export class AclAuthorizer implements Authorizer {
     return this.#index.has(acl);
   }
 
-  find(filter: AclFilter): Acl[] {
+  find(filter: AclFilter): Steps<Acl[][]> {
     return this.#index.find(filter);
   }
 

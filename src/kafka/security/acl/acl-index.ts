@@ -1,3 +1,4 @@
+import type { Steps } from "../../../lib/steps.ts";
 import {
   aclOf,
   ANY_PRINCIPAL,
@@ -84,15 +85,16 @@ export class AclIndex {
     );
   }
 
-  find(filter: AclFilter): Acl[] {
-    return [...this.#patterns.values()]
-      .filter(({ pattern }) => matchesPattern(filter, pattern))
-      .flatMap(({ pattern, byPrincipal }) =>
-        [...(byPrincipal?.values() ?? [])]
-          .flat()
-          .filter((entry) => matchesEntry(filter, entry))
-          .map((entry) => aclOf(pattern, entry)),
-      );
+  /** The matching ACLs of each pattern that has some, as they were at the first step. */
+  *find(filter: AclFilter): Steps<Acl[][]> {
+    const found: Acl[][] = [];
+    for (const { pattern, byPrincipal } of Array.from(this.#patterns.values())) {
+      const entries = matchesPattern(filter, pattern) ? [...(byPrincipal?.values() ?? [])].flat() : [];
+      const acls = entries.filter((entry) => matchesEntry(filter, entry)).map((entry) => aclOf(pattern, entry));
+      if (acls.length > 0) found.push(acls);
+      yield 1 + entries.length;
+    }
+    return found;
   }
 
   /** What the principal may do to the resource from the host. Undefined if no ACL of anyone applies to the resource. */

@@ -4,6 +4,7 @@ import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import { StateLimit, type StateClient } from "../../../host/state-limits.ts";
 import { isOperational, OperationalError, toError } from "../../../lib/error.ts";
+import type { Steps } from "../../../lib/steps.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import type { Acl, AclFilter, AclPattern } from "../../protocol/acls.ts";
 import { AclChangeReader, type AclsRead } from "../../znodes/acl-changes.ts";
@@ -67,7 +68,7 @@ export class AclStore {
     this.#outdated.close();
   }
 
-  find(filter: AclFilter): Acl[] {
+  find(filter: AclFilter): Steps<Acl[][]> {
     return this.#options.authorizer.find(filter);
   }
 
