@@ -163,7 +163,8 @@ function memoryUsage(): NodeJS.MemoryUsage | undefined {
 
 export function openDescriptors(): number | undefined {
   try {
-    return fs.readdirSync("/proc/self/fd").length;
+    // Listing 6,000 entries takes 30 ms. Linux 6.2 and later report their number as the size.
+    return fs.statSync("/proc/self/fd").size || fs.readdirSync("/proc/self/fd").length;
   } catch {
     return undefined;
   }
