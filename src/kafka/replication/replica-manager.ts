@@ -2,6 +2,7 @@ import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
+import { nextTurn } from "../../host/wait.ts";
 import { errorCode, isOperational, settled, toError } from "../../lib/error.ts";
 import { forEach } from "../../lib/for-each.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
@@ -262,7 +263,11 @@ export class ReplicaManager {
         partitions: vanished.size,
         first: [...vanished][0]?.name,
       });
-    await forEach(missing, LOGS_AT_ONCE, (item) => this.#create(item, vanished.has(item), identities.get(item.topic)));
+    await forEach(missing, LOGS_AT_ONCE, async (item) => {
+      await this.#create(item, vanished.has(item), identities.get(item.topic));
+      // A log that was loaded at the start waits for no disk.
+      if (missing.length > LOGS_AT_ONCE) await nextTurn(this.#options.host.timers);
+    });
   }
 
   /** Sets aside the partition's log if it is left from an earlier topic of that name. */

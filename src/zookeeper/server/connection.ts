@@ -13,7 +13,7 @@ import type { Expiring } from "./expiry-queue.ts";
 import { isFourLetterWord } from "./four-letter-words.ts";
 import type { OutputBudget, Recipient } from "./output-budget.ts";
 import { ReadBatcher, PAUSE_MS } from "./read-batcher.ts";
-import { requestCost, TURN_COST } from "./request-cost.ts";
+import { requestCost, READ_COST } from "./request-cost.ts";
 import { ConnectionStats } from "./stats.ts";
 
 /** Events that a connection reports to its server. */
@@ -357,7 +357,7 @@ export class ClientConnection implements Expiring, Recipient {
       else this.#request(request.frame);
       if (this.outstanding > before && this.open) this.#unanswered.push(request);
       else this.#reader.release(request.lane, request.frame.length);
-      if (this.#cost >= TURN_COST) this.#yieldTurn();
+      if (this.#cost >= READ_COST) this.#yieldTurn();
     }
     this.#isReading = false;
     const { refusedLength, isBlocked } = this.#reader;
