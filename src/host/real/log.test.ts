@@ -1,6 +1,10 @@
-import { closeSync, fstatSync, openSync } from "node:fs";
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { closeSync, constants, fstatSync, openSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import process from "node:process";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
+import { temporaryDirectory } from "../../../test/support/harness/processes.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { Logger } from "../log.ts";
 import { logLevelOf, logStyleOf, type LogStyle } from "./log-settings.ts";
@@ -12,6 +16,21 @@ test.runIf(process.platform === "linux")("logging to a full disk does not throw"
   for (let count = 0; count < 3; count++) expect(() => log.info("a line", { count })).not.toThrow();
   await new Promise((resolve) => setImmediate(resolve));
   closeSync(descriptor);
+});
+
+test.runIf(process.platform === "linux")("a full pipe loses no line", async () => {
+  const directory = temporaryDirectory();
+  onTestFinished(() => directory.remove());
+  const [pipe, copy] = [join(directory.path, "pipe"), join(directory.path, "copy")];
+  execFileSync("mkfifo", [pipe]);
+  const descriptor = openSync(pipe, constants.O_RDWR | constants.O_NONBLOCK);
+  const reader = spawn("dd", [`if=${pipe}`, `of=${copy}`, "bs=100"], { stdio: "ignore" });
+  const lines = Array.from({ length: 300 }, (_, index) => `${index} ${"é".repeat(5000)}\n`);
+  const destination = errorTolerantDestination(descriptor);
+  for (const line of lines) destination.write(line);
+  closeSync(descriptor);
+  await once(reader, "exit");
+  expect(readFileSync(copy, "utf8") === lines.join("")).toBe(true);
 });
 
 function written(style: LogStyle, write: (log: Logger) => void): string[] {

@@ -7,12 +7,14 @@ import { LogFolder } from "../log-folder.ts";
 import { withLevels } from "../log-levels.ts";
 import { parseLogLine, PRIORITY, recordLines } from "../log-text.ts";
 import type { LevelName, LogFields, Logger } from "../log.ts";
+import { blockFor } from "./block.ts";
 import type { LogStyle } from "./log-settings.ts";
 
 /** The default is `warn` in tests and `info` on a server. */
 export type LogLevel = "debug" | "info" | "warn" | "error" | "silent";
 
 const UNWRITTEN_CHARS_MAX = 1024 * 1024;
+const FULL_PIPE_WAIT_MS = 1;
 
 export interface RealLoggerOptions {
   readonly level: LogLevel;
@@ -68,12 +70,34 @@ function withoutStack(error: unknown): unknown {
   );
 }
 
-/** A destination that survives write errors such as a full disk: it buffers output up to a limit and retries later. */
+/**
+ * A destination that survives write errors such as a full disk: it buffers output up to a limit and retries later.
+ * It waits for the reader of a full pipe.
+ */
 export function errorTolerantDestination(descriptor: number): DestinationStream {
-  const destination = pino.destination({ dest: descriptor, sync: true, maxLength: UNWRITTEN_CHARS_MAX });
+  const pipe = { isFull: false };
+  const destination = pino.destination({
+    dest: descriptor,
+    sync: true,
+    maxLength: UNWRITTEN_CHARS_MAX,
+    // The library's own retry sleeps for 100 ms, however soon the reader makes room.
+    retryEAGAIN: () => {
+      pipe.isFull = true;
+      return false;
+    },
+  });
   // Without an error listener, a failed write would throw in the caller of the log method.
   destination.on("error", () => undefined);
-  return destination;
+  return {
+    write(line) {
+      destination.write(line);
+      while (pipe.isFull) {
+        pipe.isFull = false;
+        blockFor(FULL_PIPE_WAIT_MS);
+        destination.write("");
+      }
+    },
+  };
 }
 
 function wrap(logger: Pino): Logger {

@@ -2,6 +2,7 @@ import fs from "node:fs";
 import { setImmediate } from "node:timers/promises";
 import { errorCode } from "../../lib/error.ts";
 import type { Disk, File } from "../disk.ts";
+import { blockFor } from "./block.ts";
 import { needsSync } from "./disposable.ts";
 
 /** What Windows reports while another program, such as a virus scanner, has a file open. */
@@ -78,7 +79,7 @@ function retried<T>(call: () => T): T {
       return call();
     } catch (error) {
       if (!IN_USE.has(errorCode(error))) throw error;
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+      blockFor(ms);
     }
   }
   return call();
