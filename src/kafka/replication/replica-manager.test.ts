@@ -634,3 +634,15 @@ test("close fails waiters, closes the fetchers, leaks no timer and stops a reque
   ]);
   expect([partition.isLeader, bench.takeCalls()]).toEqual([false, ["closeIdle"]]);
 });
+
+test("gives thousands of partitions their roles over several turns", async () => {
+  const counts = { roles: 0, inFirstTurn: 0 };
+  const bench = await Bench.open({
+    onRole: () => {
+      if (counts.roles++ === 0) bench.node.host.timers.soon(() => (counts.inFirstTurn = counts.roles));
+    },
+  });
+  await bench.become(Object.fromEntries(Array.from({ length: 1200 }, (_, index) => [`t-${index}`, {}])));
+  expect(counts).toEqual({ roles: 1200, inFirstTurn: 1000 });
+  expect(bench.partition("t-1199").isLeader).toBe(true);
+});

@@ -38,6 +38,7 @@ const NO_EPOCH = -1;
  * Logs are created and deleted concurrently so that they share disk waits; the limit keeps the event loop responsive.
  */
 const LOGS_AT_ONCE = 100;
+const ROLES_PER_TURN = 1000;
 
 export interface ReplicaManagerOptions {
   readonly host: Host;
@@ -230,7 +231,10 @@ export class ReplicaManager {
       for (const item of items) item.error = this.#mayBecome(item);
       const changing = items.filter((item) => item.error === ErrorCode.NONE);
       await this.#options.followers.unfollow(changing.map((item) => item.name));
-      this.#becomeAll(changing);
+      for (let at = 0; at < changing.length; at += ROLES_PER_TURN) {
+        if (at > 0) await nextTurn(this.#options.host.timers);
+        this.#becomeAll(changing.slice(at, at + ROLES_PER_TURN));
+      }
       this.#options.followers.closeIdle();
       return items.map(({ topic, state, error }) => ({
         topicName: topic,

@@ -19,6 +19,7 @@ function request(xid: number): Buffer {
 test("pipelined requests are read in batches without losing any", () => {
   let now = 0;
   const timers: (() => void)[] = [];
+  const nextTurn: (() => void)[] = [];
   let handlers: ConnectionHandlers | undefined;
   let paused = false;
   const asked: number[] = [];
@@ -46,7 +47,7 @@ test("pipelined requests are read in batches without losing any", () => {
         timers.push(callback);
         return { cancel: nothing };
       },
-      soon: nothing,
+      soon: (callback: () => void) => void nextTurn.push(callback),
     },
   };
   const listener = {
@@ -82,6 +83,7 @@ test("pipelined requests are read in batches without losing any", () => {
   while (timers.length === 0) {
     expect(now).toBeLessThan(100);
     data(Buffer.concat([request(xid++), request(xid++), request(xid++)]));
+    nextTurn.pop()?.();
     now += 0.5;
   }
   expect(paused).toBe(true);

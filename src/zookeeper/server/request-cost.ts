@@ -8,7 +8,7 @@ import type { DataTree } from "../tree/tree.ts";
 /** What one connection may have waiting for a commit, all of which is served in one turn of the event loop. */
 export const TURN_COST = 4 * 1024 * 1024;
 /** What is read from one connection in a turn. It is less, because many connections may be busy in the same turn. */
-export const READ_COST = TURN_COST / 8;
+export const READ_COST = TURN_COST / 32;
 
 const REQUEST_COST = 1024;
 /** For each byte of a request that is a list of small items. */
