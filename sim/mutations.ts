@@ -91,8 +91,7 @@ export const MUTATIONS: readonly Mutation[] = [
     file: "zookeeper/quorum/election/electorate.ts",
     find: "isQuorum(current, ids) && (newer === undefined || isQuorum(newer, ids))",
     replace: "isQuorum(newer ?? current, ids)",
-    by: "ensemble",
-    firstSeed: 2,
+    by: { file: "reconfig-scenarios", title: "a pending reconfig commits only with a quorum of the old config" },
   },
   {
     name: "a reconfig is not written to the config files",

@@ -222,6 +222,22 @@ test("a pending reconfig commits only with a quorum of the new config", () =>
     await s.until(() => request.isDone);
   }));
 
+test("a pending reconfig commits only with a quorum of the old config", () =>
+  play(async (s) => {
+    const client = await s.client(3);
+    s.world.net.partition(
+      [1, 2].map((id) => s.node(id)),
+      [3, 4, 5, 6].map((id) => s.node(id)),
+    );
+    const request = { isDone: false };
+    void reconfig(client, { newMembers: lines(3, 4, 5) }).then(({ ok }) => (request.isDone = ok));
+    await s.until(() => s.file(3, NEXT_FILE) !== undefined);
+    await s.world.run({ forMs: 500 });
+    expect(request.isDone).toBe(false);
+    s.world.net.heal();
+    await s.until(() => request.isDone);
+  }));
+
 test("after a power failure, a pending reconfig needs both quorums, and the next leader completes it", () =>
   play(async (s) => {
     await proposeToOldMembersOnly(s);
