@@ -82,6 +82,7 @@ export class LogFolder {
 }
 
 function jsonOf(value: unknown): string | undefined {
+  if (typeof value === "string" || typeof value === "number") return JSON.stringify(value);
   return JSON.stringify(value, (_name, part: unknown) => {
     if (isError(part)) return part.message;
     return typeof part === "bigint" ? String(part) : part;

@@ -1,6 +1,7 @@
 import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
+import { nextTurn } from "../../host/wait.ts";
 import { assertNever, must } from "../../lib/assert.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
@@ -27,6 +28,8 @@ import type {
 import type { BrokerLinks, ZooKeeperPort } from "./ports.ts";
 import { ControllerState, SessionLostError, type ControllerConfig } from "./state.ts";
 import { eventOfWatch } from "./watches.ts";
+
+const LONG_STEP_MS = 10;
 
 export interface ControllerOptions {
   readonly host: Pick<Host, "clock" | "timers" | "log" | "fail">;
@@ -284,11 +287,16 @@ export class Controller {
   }
 
   async #run(step: Step<void>): Promise<void> {
+    const { clock, timers } = this.#options.host;
     const session = this.#session;
+    let sinceMs = clock.monotonicMs();
     let result = step.next();
     this.#applyEffects();
     while (result.done !== true) {
+      // With thousands of partitions, encoding the requests takes as long again.
+      if (clock.monotonicMs() - sinceMs > LONG_STEP_MS) await nextTurn(timers);
       const replies = session === this.#session ? await this.#request(result.value) : new SessionLostError();
+      sinceMs = clock.monotonicMs();
       if (replies instanceof SessionLostError) result = step.throw(replies);
       else result = session === this.#session ? step.next(replies) : step.throw(new SessionLostError());
       this.#applyEffects();
