@@ -2,7 +2,7 @@ import { isUp, type ClusterFacts } from "../admin/health/facts.ts";
 import { partitionsWhere, replicationFactor } from "../admin/health/predicates.ts";
 
 const NAMED_MAX = 3;
-/** Requests to stop that are further apart do not mean the whole cluster: an update and its rollback make two. */
+/** Requests to stop that are further apart need not mean the whole cluster: an update and its rollback make two. */
 export const TOGETHER_MS = 10_000;
 
 export interface StopRequest {
@@ -19,12 +19,10 @@ export function costOfStopping(
   id: number,
   stopping: readonly StopRequest[],
 ): string | undefined {
-  const serving = members.filter(({ state }) => state.kind === "serving").flatMap((member) => member.id ?? []);
-  const up = brokers.filter(isUp).map((broker) => broker.id);
-  // A broker that this node cannot reach may still serve the others.
-  const registered = brokers.filter((broker) => broker.registered).map((broker) => broker.id);
-  if (areStoppingTogether([...serving, ...registered], stopping)) return undefined;
+  if (allAskedWithinMs({ members, brokers }, stopping) <= TOGETHER_MS) return undefined;
 
+  const serving = servingMembers(members);
+  const up = brokers.filter(isUp).map((broker) => broker.id);
   const order = stopping.map((each) => each.id);
   const gone = [...order.slice(0, order.includes(id) ? order.indexOf(id) : undefined), id];
   const remaining = (ids: readonly number[]): number => ids.filter((each) => !gone.includes(each)).length;
@@ -41,8 +39,17 @@ export function costOfStopping(
   return `${short.slice(0, NAMED_MAX).join(", ")}${more} would have fewer in-sync replicas than min.insync.replicas`;
 }
 
-/** Then the whole cluster is stopping, and nothing will come back. */
-function areStoppingTogether(running: readonly number[], stopping: readonly StopRequest[]): boolean {
+/** The time from the first running node's request to the last one's; Infinity if one has not been asked. */
+export function allAskedWithinMs(
+  { members, brokers }: Pick<ClusterFacts, "members" | "brokers">,
+  stopping: readonly StopRequest[],
+): number {
+  // A broker that this node cannot reach may still serve the others.
+  const running = [...servingMembers(members), ...brokers.filter(({ registered }) => registered).map(({ id }) => id)];
   const times = running.flatMap((id) => stopping.find((each) => each.id === id)?.atMs ?? []);
-  return times.length === running.length && Math.max(...times) - Math.min(...times) <= TOGETHER_MS;
+  return times.length === running.length ? Math.max(...times) - Math.min(...times) : Infinity;
+}
+
+function servingMembers(members: ClusterFacts["members"]): number[] {
+  return members.filter(({ state }) => state.kind === "serving").flatMap(({ id }) => id ?? []);
 }

@@ -93,6 +93,22 @@ describe.runIf(hasTools() && noNetwork === undefined)("under Kubernetes' control
     expect(await cluster.emptied()).not.toContain(GAVE_UP);
   });
 
+  test("pods that hold an update stop when they are scaled to zero", async () => {
+    const cluster = await chartCluster({});
+    const { kubelet } = cluster;
+    await cluster.deploy(1);
+    await cluster.rolledOut();
+    await kubelet.fail("kafka-0");
+    await cluster.deploy(2);
+    await cluster.waits("kafka-2", NO_QUORUM);
+    await sleep(TOGETHER_MS);
+    expect(await cluster.kubectl("scale statefulset kafka --replicas=0")).toMatchObject({ code: 0 });
+    await cluster.waits("kafka-1", NO_QUORUM);
+    expect(cluster.pod("kafka-2").process.output.split("Waiting to stop")[1]).not.toContain("Connected to ZooKeeper");
+    await eventually("the waiting pods stop", () => kubelet.stops.length === 2, 120_000);
+    expect(kubelet.stops.map(({ code }) => code)).toEqual([0, 0]);
+  });
+
   test("secure pods, one of them no member, hold an update while one is down, and scale to zero", async () => {
     const config = { "log.retention.bytes": 10_000_000_000 };
     const cluster = await chartCluster({ ...SECURE, replicas: 4, config, external: { type: "NodePort" } });

@@ -1,9 +1,10 @@
 import { BrokerProbes } from "../../admin/health/survey-brokers.ts";
 import { surveyCluster } from "../../admin/health/survey.ts";
 import type { Brokers } from "../../cluster/readiness.ts";
-import { costOfStopping, type StopRequest } from "../../container/stop-safety.ts";
+import { allAskedWithinMs, costOfStopping, type StopRequest } from "../../container/stop-safety.ts";
 import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
+import { withLevels } from "../../host/log-levels.ts";
 import { sleep, within } from "../../host/wait.ts";
 import { connectToZooKeeper, openSession } from "../../kafka/broker/startup/zookeeper.ts";
 import type { BrokerConfig } from "../../kafka/config/broker-config.ts";
@@ -22,6 +23,8 @@ const REQUEST_MS_MAX = 3000;
 const RETRY_MS = 1000;
 /** Longer than an election. A cluster that is silent for this long has no quorum left to protect. */
 const SILENCE_MS_MAX = 30_000;
+/** Once every running node has been asked to stop, a node that is down gets this long to come back. */
+const ALL_ASKED_MS_MAX = 60_000;
 const PARENT = "/admin";
 const PREFIX = "odradek_stopping_";
 const pathOf = (id: number): string => `${PARENT}/${PREFIX}${id}`;
@@ -50,31 +53,40 @@ export async function waitUntilSpare(
   };
   const { client } = connectToZooKeeper(host, config, zookeeperSecurity);
   let session: ZooKeeperSession | undefined;
-  const look = async (): Promise<{ cost: string | undefined } | undefined> => {
+  // Each survey opens a session, and would log that.
+  const quietHost = { ...host, log: withLevels(host.log, "WARN") };
+  const look = async (): Promise<{ cost: string | undefined; areAllAsked: boolean } | undefined> => {
     session ??= await openSession(config, client);
     const stopping = await session.run(joinStopping(id));
-    const facts = await surveyCluster(host, target, { timeoutMs: REQUEST_MS_MAX, thorough: false });
+    const facts = await surveyCluster(quietHost, target, { timeoutMs: REQUEST_MS_MAX, thorough: false });
     const probes = new BrokerProbes(host, REQUEST_MS_MAX, security);
     const topics = await probes.topics(must(bootstrap[0], "the broker's address"), { withConfigs: true });
     if (topics === undefined || facts.registry === undefined) return undefined;
-    return { cost: costOfStopping({ ...facts, topics }, id, stopping) };
+    return {
+      cost: costOfStopping({ ...facts, topics }, id, stopping),
+      areAllAsked: allAskedWithinMs(facts, stopping) < Infinity,
+    };
   };
 
   const ended = new AbortController();
   const removed = untilMembersAreRemoved(host, target.zookeeper.servers, zookeeperSecurity, ended.signal).then(() => {
     if (!ended.signal.aborted) log.info("Stopping at once: too few members' names exist for a quorum");
-    return { cost: undefined };
+    return { cost: undefined, areAllAsked: true };
   });
   const waiting = new Condition(host, log, { lasting: true });
   const now = (): number => host.clock.monotonicMs();
   const limit = now() + waitMs;
   let until = Math.min(limit, now() + SILENCE_MS_MAX);
+  let allAskedLimit = Infinity;
   let reason = "";
   try {
     while (now() < until) {
       const seen = await within(host.timers, until - now(), Promise.race([removed, look().catch(ignoreOperational)]));
       if (seen !== undefined && seen.cost === undefined) return;
-      if (seen !== undefined) until = Math.min(limit, now() + SILENCE_MS_MAX);
+      if (seen !== undefined) {
+        allAskedLimit = seen.areAllAsked ? Math.min(allAskedLimit, now() + ALL_ASKED_MS_MAX) : Infinity;
+        until = Math.min(limit, allAskedLimit, now() + SILENCE_MS_MAX);
+      }
       reason = seen?.cost ?? "the cluster does not respond";
       waiting.holds(() => ({
         message: "Waiting to stop until the cluster can spare this node",
