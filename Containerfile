@@ -19,9 +19,9 @@ RUN if [ -z "$TARBALL" ]; then npm ci --no-audit --no-fund && npm run dist -- --
   && install -m 755 /src/container/bin/* bin/
 
 FROM ${BASE} AS root
-# Compose files check Kafka's and ZooKeeper's health with nc, ps, pgrep and netstat. The purged packages are a third of
-# the base, and dpkg's list stays true for vulnerability scanners.
-RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends netcat-openbsd net-tools procps \
+# Compose files check Kafka's and ZooKeeper's health with nc, ps, pgrep, netstat and wget, which is BusyBox's. The purged
+# packages are a third of the base, and dpkg's list stays true for vulnerability scanners.
+RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends busybox netcat-openbsd net-tools procps \
   && dpkg --purge --force-depends --force-remove-essential --force-remove-protected \
     apt libapt-pkg6.0 gpgv libgnutls30 libp11-kit0 libunistring2 libidn2-0 libnettle8 libhogweed6 e2fsprogs 2>/dev/null \
   && dpkg --purge --force-depends --force-remove-essential perl-base 2>/dev/null \

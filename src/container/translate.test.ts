@@ -446,3 +446,17 @@ describe("data", () => {
     expect(plan(connect, volume(0)).dataDirectories).toEqual(["/bitnami/kafka/data"]);
   });
 });
+
+test("a member that stands in for a ZooKeeper image has the AdminServer on loopback, unless that could do harm", () => {
+  const member = { ZOO_SERVER_ID: "1" };
+  const admin = (environment: Values, container?: Container) =>
+    Object.entries(plan(environment, container).memberKeys ?? {}).filter(([key]) => key.startsWith("admin."));
+  expect(Object.fromEntries(admin(member))).toEqual({
+    "admin.enableServer": "true",
+    "admin.serverAddress": "127.0.0.1",
+  });
+  expect(admin({ ...member, ZOO_ADMINSERVER_ENABLED: "false" })).toEqual([["admin.enableServer", "false"]]);
+  expect(admin(member, { hasHostNetwork: true })).toEqual([]);
+  for (const environment of [{}, { ODRADEK_ROLES: "member" }, { ...member, ZOO_PORT: "8080" }])
+    expect(admin(environment)).toEqual([]);
+});

@@ -59,7 +59,7 @@ export interface BrokerPlan extends ServerPlan {
   readonly isAlone: boolean;
   /** Whether the settings name no other node. */
   readonly mayBeAlone: boolean;
-  /** Whether it is unhealthy until there are enough brokers for groups. */
+  /** Whether its health check waits a while for enough brokers for groups. */
   readonly checksGroups: boolean;
   /** How long a stop may wait until the cluster can spare this node. */
   readonly stopWaitMs: number | undefined;
@@ -181,6 +181,10 @@ function planMember(context: Context): MemberPlan {
   const isPrivate = shouldHide && roles.hasBroker && roles.servers.length === 0 && !broker.has("zookeeper.connect");
   for (const port of isPrivate ? ["clientPort", "secureClientPort"] : [])
     if (member.has(port)) member.setDefault(`${port}Address`, "127.0.0.1");
+  if (expectsAdminServer(context)) {
+    member.setDefault("admin.enableServer", "true");
+    member.setDefault("admin.serverAddress", "127.0.0.1");
+  }
   return {
     path: `${directory}/zookeeper.properties`,
     properties: member.properties,
@@ -188,6 +192,13 @@ function planMember(context: Context): MemberPlan {
     id: roles.memberId,
     voters: checkGrowth(context, roles),
   };
+}
+
+/** The ZooKeeper images serve it by default, and health checks ask it. Its port must be free. */
+function expectsAdminServer({ variables, member, roles, security }: Context): boolean {
+  if (roles.hasBroker || security !== undefined || variables.machine.hasHostNetwork) return false;
+  if (variables.has(/^ODRADEK_(ROLES|SERVERS)$/) && !variables.has(MEMBER_VARIABLE)) return false;
+  return ![...member.properties.values()].some(({ key, value }) => /\badmin\./.test(key) || /\b8080\b/.test(value));
 }
 
 function planBroker(context: Context): BrokerPlan {

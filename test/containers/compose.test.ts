@@ -41,6 +41,11 @@ describe.runIf(await Engine.isAvailable("compose files"))("a compose file", () =
     await client.produce("orders", "one");
     expect(await engine.serverUsers("test-zookeeper-1")).toEqual([1000]);
     expect(await engine.serverUsers(KAFKA)).toEqual([1001]);
+    const ruok = await engine.docker("exec", "test-zookeeper-1", "wget", "-qO-", "http://localhost:8080/commands/ruok");
+    expect(JSON.parse(ruok)).toEqual({ command: "ruok", error: null });
+    const waitFor = (words: string) => engine.run(["docker", "exec", KAFKA, "cub", "kafka-ready", ...words.split(" ")]);
+    expect(await waitFor("-z zookeeper:2181 1 30")).toMatchObject({ code: 0 });
+    expect(await waitFor("-z zookeeper:2181 2 2")).toMatchObject({ code: 1 });
 
     await engine.stopCleanly(KAFKA);
     await engine.compose(file("host-folders"), ["down", "--volumes"], env);

@@ -1,7 +1,8 @@
-import { chmodSync, chownSync, lstatSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { chmodSync, lchownSync, lstatSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import process from "node:process";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { hasForeignLink } from "../../src/cli/container/server-user.ts";
 import { ServerNetwork } from "../nemesis/server-network.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { eventually, run, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
@@ -129,32 +130,41 @@ describe.runIf(noNetwork === undefined)("the image's entry point", () => {
     expect((await quorum("--bootstrap-controller localhost:9093")).code).toBe(1);
   });
 
-  test("a broker is healthy only once there are enough brokers for groups", async () => {
+  test("a broker waits for enough brokers for groups, but not for those that wait until it is healthy", async () => {
     const { publish, start } = await containers();
     publish({ a: 1, b: 2 });
     const variables = { ODRADEK_SERVERS: "a", KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: "2" };
-    const { reports } = start("a", 1, variables);
+    const { node, reports } = start("a", 1, variables);
     await reports("not ready: groups need 2 brokers, and the cluster has 1");
-    start("b", 2, { ...variables, ODRADEK_NODE_ID: "2" });
     await reports("ready");
+    await eventually("it warns", () => node.output.includes("groups cannot work yet"));
+    const second = start("b", 2, { ...variables, ODRADEK_NODE_ID: "2" });
+    await second.reports("ready");
+    expect(second.node.output).not.toContain("groups cannot work yet");
   });
 });
 
 describe.runIf(process.getuid?.() === 0 && process.platform === "linux")("claim-data", () => {
-  /** Creates the files, of these owners, and claims the directories. */
-  async function claim(files: Readonly<Record<string, number>>, ...directories: readonly string[]) {
+  /** Creates the files, of these owners and modes, and claims the directories. */
+  async function claim(
+    files: Readonly<Record<string, number | readonly [number, number]>>,
+    ...directories: readonly string[]
+  ) {
     const root = temporaryDirectory();
     onTestFinished(() => root.remove());
     const path = (name: string) => join(root.path, name);
     chmodSync(root.path, 0o755);
-    for (const [name, owner] of Object.entries(files)) {
+    for (const [name, given] of Object.entries(files)) {
+      const [owner, mode] = typeof given === "number" ? [given] : given;
       mkdirSync(name.endsWith("/") ? path(name) : dirname(path(name)), { recursive: true });
       if (name.endsWith("link")) symlinkSync(path("outside"), path(name));
       else if (!name.endsWith("/")) writeFileSync(path(name), "");
-      chownSync(path(name), owner, 0);
+      lchownSync(path(name), owner, owner);
+      if (mode !== undefined) chmodSync(path(name), mode);
     }
     const { stdout } = await run(join(packageRoot, "container/bin/claim-data"), directories.map(path));
     return {
+      path,
       user: Number(stdout),
       owners: (...names: readonly string[]) => names.map((name) => lstatSync(path(name)).uid),
     };
@@ -173,5 +183,36 @@ describe.runIf(process.getuid?.() === 0 && process.platform === "linux")("claim-
     const { user, owners } = await claim({ "data/meta.properties": 1001, "data/t-0/0.log": 0 }, "data");
     expect([user, ...owners("data/t-0/0.log")]).toEqual([1001, 1001]);
     expect((await claim({ "empty/": 501 }, "empty/kafka")).user).toBe(501);
+  });
+
+  test.each([
+    [0o750, [0, 0o755]],
+    [0o700, [1234, 0o777]],
+    [0o700, [0, 0o777]],
+  ] as const)("runs as the owner of a closed folder above the data (%#)", async (mode, data) => {
+    const { user, owners } = await claim({ "project/": [1234, mode], "project/data/": data }, "project/data/kafka");
+    expect([user, ...owners("project", "project/data/kafka")]).toEqual([1234, 1234, 1234]);
+    expect(owners("project/data")).toEqual([data[0]]);
+  });
+
+  test("takes nothing from another user", async () => {
+    const files = { "a/meta.properties": 1001, "a/t-0/0.log": 1002, "b/": [1003, 0o700], "b/c/": 1004 } as const;
+    const { user, owners } = await claim(files, "a", "b/c");
+    expect([user, ...owners("a/t-0/0.log", "b", "b/c")]).toEqual([1001, 1002, 1003, 1004]);
+  });
+
+  test("takes a closed folder of root only if it holds nothing but the data", async () => {
+    const files = { "volume/": [0, 0o700], "volume/lost+found/": 0, "home/": [0, 0o700], "home/notes": 0 } as const;
+    const { owners } = await claim(files, "volume/kafka", "volume/zookeeper", "home/kafka");
+    expect(owners("volume", "volume/zookeeper", "volume/lost+found", "home")).toEqual([1000, 1000, 0, 0]);
+  });
+
+  test("follows only the links of root, as does the copying of secrets", async () => {
+    const files = { "outside/": 0, "outside/myid": 0, "volume/": 1000, "volume/link": 1000, "own/link": 0 };
+    const foreign = await claim(files, "volume/link", "volume/link/below", "volume/link/../outside");
+    expect(foreign.owners("outside", "outside/myid")).toEqual([0, 0]);
+    expect(() => foreign.owners("outside/below")).toThrow("ENOENT");
+    expect(["volume", "own"].map((name) => hasForeignLink(foreign.path(`${name}/link/myid`)))).toEqual([true, false]);
+    expect((await claim(files, "own/link")).owners("outside", "outside/myid")).toEqual([1000, 1000]);
   });
 });

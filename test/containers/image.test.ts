@@ -2,6 +2,7 @@ import { chmodSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { packageRoot } from "../support/harness/package-root.ts";
+import { eventually } from "../support/harness/processes.ts";
 import { Client, NETWORK } from "./clients.ts";
 import { Engine, IMAGE } from "./engine.ts";
 import { engineWithImage } from "./fixture.ts";
@@ -72,6 +73,75 @@ describe.runIf(await Engine.isAvailable("the container image"))("the container i
       "bootstrap.servers=localhost:19092",
     ]);
     await engine.stopCleanly("kafka");
+  });
+
+  test("with no rights but to change its user, it uses what is open to root's group, and its commands work", async () => {
+    const secrets = engine.path("secrets");
+    mkdirSync(secrets, { mode: 0o750 });
+    writeFileSync(join(secrets, "partitions"), "3", { mode: 0o640 });
+    await start(
+      ..."--cap-drop all --cap-add setuid --cap-add setgid --tmpfs /run/o:mode=775 -e ODRADEK_RUN_DIR=/run/o".split(
+        " ",
+      ),
+      "-v",
+      `${secrets}:/secrets:ro`,
+      "-e",
+      "KAFKA_NUM_PARTITIONS=${dir:/secrets:partitions}",
+      ..."-e KAFKA_CONFIG_PROVIDERS=dir -e".split(" "),
+      "KAFKA_CONFIG_PROVIDERS_DIR_CLASS=org.apache.kafka.common.config.provider.DirectoryConfigProvider",
+    );
+    expect(await engine.serverUsers("kafka")).toEqual([1000]);
+    await engine.docker("exec", "kafka", "odradek", "status");
+    expect(await engine.docker("exec", "kafka", "cat", "/run/o/console.token")).not.toBe("");
+    const writable = "find /etc/kafka /etc/confluent /opt -writable ! -type l ! -perm -o+w";
+    expect(await engine.docker("exec", "--user", "1000:0", "kafka", ...writable.split(" "))).toBe("");
+  });
+
+  test("is not healthy before a server that its variables or its script announce, unlike one for tools", async () => {
+    const script = engine.path("start.sh");
+    writeFileSync(script, "#!/bin/sh\nsleep 600\nexec odradek-container\n", { mode: 0o755 });
+    for (const [variable, command, code] of [
+      ["A=b", "/start.sh", 1],
+      ["KAFKA_BROKER_ID=1", "sleep 600", 1],
+      ["ZOOKEEPER_CLIENT_PORT=2181", "sleep 600", 1],
+      ["KAFKA_BROKER_ID=ignored", "sleep 600", 0],
+      ["KAFKA_BROKER_ID=1", "sleep infinity", 0],
+    ] as const) {
+      const id = await engine.docker(
+        "run",
+        "-d",
+        "-v",
+        `${script}:/start.sh`,
+        "-e",
+        variable,
+        IMAGE,
+        ...command.split(" "),
+      );
+      expect(await engine.run(["docker", "exec", id, "odradek-health"]), `${variable} ${command}`).toMatchObject({
+        code,
+      });
+    }
+  });
+
+  test("leaves root for the console, and for a member whose config only root can read", async () => {
+    const config = engine.path("zoo.cfg");
+    writeFileSync(config, "dataDir=/data\nclientPort=2181\n", { mode: 0o600 });
+    const member = ["-v", `${config}:/zoo.cfg`, "-e", "ZOO_MY_ID=1", IMAGE, "zookeeper-server-start", "/zoo.cfg"];
+    await engine.docker("run", "-d", "--name", "member", ...member);
+    await engine.docker(
+      "run",
+      "-d",
+      "--name",
+      "console",
+      IMAGE,
+      "odradek",
+      "console",
+      "--bootstrap-server=localhost:9092",
+    );
+    await engine.whenHealthy("member");
+    await engine.docker("exec", "member", "cub", "zk-ready", "localhost:2181", "10");
+    await eventually("the console serves", async () => (await engine.logs("console")).includes(":8080"));
+    expect([await engine.serverUsers("member"), await engine.serverUsers("console")]).toEqual([[1000], [1000]]);
   });
 
   test("refuses data from KRaft mode and leaves it untouched, and names a variable with a wrong value", async () => {

@@ -19,10 +19,12 @@ export function prepareDirectory(path: string, mode?: number): void {
     let existing = path;
     while (!fs.existsSync(existing)) existing = dirname(existing);
     const { uid, gid } = fs.statSync(existing);
+    const remedy =
+      uid === 0 ? "or give it to that user" : `change its owner, or run the container with user: "${uid}:${gid}"`;
     throw new OperationalError(
       "ERR_CONFIG",
       `user ${process.getuid?.()} cannot write to ${path} (${toError(cause).message}), and ${existing} belongs to ` +
-        `${uid}:${gid}. Mount a writable volume there, change its owner, or run the container with user: "${uid}:${gid}"`,
+        `${uid}:${gid}. Mount a writable volume there, ${remedy}`,
       { cause },
     );
   }
@@ -45,7 +47,7 @@ export function linkConfig(runDirectory: string): void {
   const link = join(installationDirectory(), "config");
   if (fs.existsSync(link) || fs.lstatSync(link, { throwIfNoEntry: false }) === undefined) return;
   const usual = fs.readlinkSync(link);
-  fs.mkdirSync(dirname(usual), { recursive: true, mode: 0o700 });
+  fs.mkdirSync(dirname(usual), { recursive: true, mode: 0o750 });
   fs.symlinkSync(resolve(runDirectory, "config"), usual);
 }
 

@@ -10,8 +10,8 @@ import { ignoreOperational } from "../../lib/error.ts";
 import { printable } from "../../lib/printable.ts";
 
 const REQUEST_MS_MAX = 1500;
-/** After 30 s of the image's checks, brokers that start together have all registered. */
-const WARN_AT_CHECK = 7;
+/** Long enough for brokers that start together, and well within the start period of the image's check. */
+const BROKERS_WAIT_MS = 15_000;
 
 /** Answers container/bin/odradek-health on a Unix socket, which needs no port, no login and no second Node.js. */
 export async function serveHealth(path: string, unready: () => Promise<string | undefined>): Promise<void> {
@@ -23,7 +23,10 @@ export async function serveHealth(path: string, unready: () => Promise<string | 
   await once(server.listen(path).unref(), "listening");
 }
 
-/** Says why no group can work yet. A broker that this process cannot ask gets the benefit of the doubt. */
+/**
+ * Says why no group can work yet, but only for a while: the other brokers may be waiting until this one is healthy.
+ * A broker that this process cannot ask gets the benefit of the doubt.
+ */
 export function groupCheck(
   host: Host,
   replicas: number,
@@ -39,15 +42,14 @@ export function groupCheck(
     const brokers = (await probes.ask(own)).metadata?.brokers.length ?? replicas;
     const topics = brokers < replicas ? await probes.topics(own, { withConfigs: false }) : undefined;
     if (topics === undefined || topics.some(({ name }) => name === GROUP_METADATA_TOPIC)) return undefined;
-    return `groups need ${replicas} brokers, and the cluster has ${brokers}: start the others, or set KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=${brokers}. If they wait until this one is healthy, set ODRADEK_BROKERS=${replicas}`;
+    return `groups need ${replicas} brokers, and the cluster has ${brokers}: start the others, or set KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=${brokers}`;
   };
-  let refusals = 0;
+  const deadline = host.clock.monotonicMs() + BROKERS_WAIT_MS;
   return async () => {
     const reason = isMet ? undefined : await check().catch(ignoreOperational);
-    // Compose reports only that the container is unhealthy.
-    if (reason !== undefined && ++refusals === WARN_AT_CHECK)
-      host.log.child("container").warn(`Not healthy: ${reason}`);
-    isMet = reason === undefined;
-    return reason;
+    if (reason !== undefined && host.clock.monotonicMs() < deadline) return reason;
+    if (reason !== undefined) host.log.child("container").warn(`Healthy, but groups cannot work yet: ${reason}`);
+    isMet = true;
+    return undefined;
   };
 }

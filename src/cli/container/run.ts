@@ -31,7 +31,7 @@ import { linkConfig, loadConfig, prepareDirectory, withVariableNames, writeConfi
 import { groupCheck, serveHealth } from "./health.ts";
 import { coreLimit, inspectContainer } from "./machine.ts";
 import { waitUntilSpare } from "./safe-stop.ts";
-import { leaveRoot } from "./server-user.ts";
+import { leaveRoot, shareWithRoot } from "./server-user.ts";
 import { announceStart, holdControllerPorts, nameProcess } from "./stand-ins.ts";
 import { createTopics } from "./topics.ts";
 import { storeScramUsers } from "./users.ts";
@@ -39,7 +39,11 @@ import { storeScramUsers } from "./users.ts";
 /** Starts what the container's environment asks for. `signal` aborts when the container is asked to stop. */
 export async function runContainer(signal: AbortSignal): Promise<Running> {
   const { machine, network } = await inspectContainer();
+  const user = process.getuid?.();
   const plan = leaveRoot(translate(machine));
+  const shareFiles = (): void => {
+    if (process.getuid?.() !== user) shareWithRoot(plan.runDirectory);
+  };
   // The servers take no redirects from the file.
   Object.assign(process.env, plan.environment, { [REDIRECTS_VARIABLE]: "" });
   nameProcess(plan);
@@ -67,6 +71,7 @@ export async function runContainer(signal: AbortSignal): Promise<Running> {
     }
     return signal.aborted ? "it is stopping" : isStarted ? undefined : "it is starting";
   });
+  shareFiles();
   const stops: Parts["stops"] = [];
   const { broker } = plan;
   const brokerHost = broker?.mayBeAlone === true && loaded !== undefined ? reachingItself(host, loaded.config) : host;
@@ -114,6 +119,7 @@ export async function runContainer(signal: AbortSignal): Promise<Running> {
       }
       announceStart(plan, running.brokerId);
     }
+    shareFiles();
   } catch (error) {
     await stop();
     throw error;

@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
-import { dirname, join } from "node:path";
+import { dirname, isAbsolute, join } from "node:path";
 import process from "node:process";
 import { withFilePaths } from "../../container/named-files.ts";
 import type { ContainerPlan } from "../../container/translate.ts";
@@ -9,8 +9,9 @@ import { ignoreOperational, OperationalError, toError } from "../../lib/error.ts
 import { installationDirectory } from "../../node/installed/files.ts";
 import { prepareDirectory } from "./files.ts";
 
-/** Not root's, which may change the start scripts that root runs. */
-const GROUP = 1000;
+/** Mounts of secrets and of the run directory are often open only to root's group. */
+const GROUP = 0;
+const LINKS_MAX = 40;
 
 /**
  * The image starts as root, so that it can use a host's folder of any owner. This gives the data to the servers' user,
@@ -23,7 +24,7 @@ export function leaveRoot(plan: ContainerPlan): ContainerPlan {
   const user = Number(execFileSync(claimData, plan.dataDirectories, { encoding: "utf8" }));
   const contents = new Map<string, Buffer | undefined>();
   withFilePaths(plan, (path) => {
-    contents.set(path, readSmallFile(path));
+    if (!hasForeignLink(path)) contents.set(path, readSmallFile(path));
     return path;
   });
   become(user);
@@ -42,9 +43,43 @@ export function leaveRoot(plan: ContainerPlan): ContainerPlan {
   return { ...result, notices: [...plan.notices, ...notices] };
 }
 
+/** Root without CAP_DAC_OVERRIDE runs the health check and the commands, and reaches the servers' files as their group. */
+export function shareWithRoot(runDirectory: string): void {
+  const share = (path: string): void => {
+    const file = fs.lstatSync(path, { throwIfNoEntry: false });
+    if (file?.gid !== GROUP || file.uid !== process.getuid?.() || file.isSymbolicLink()) return;
+    fs.chmodSync(path, file.mode | (file.isDirectory() ? 0o050 : file.isSocket() ? 0o060 : 0o040));
+  };
+  const configs = fs.readdirSync(join(runDirectory, "config")).map((name) => join("config", name));
+  for (const name of [".", "broker.sock", "member.sock", "console.token", "config", ...configs])
+    share(join(runDirectory, name));
+}
+
+/** Whether the path leads through a link that is not root's, by which a user could have root read any file. */
+export function hasForeignLink(path: string): boolean {
+  const names = path.split("/");
+  let [directory, links] = ["/", 0];
+  try {
+    for (let name = names.shift(); name !== undefined; name = names.shift()) {
+      const next = join(directory, name);
+      const file = fs.lstatSync(next);
+      if (!file.isSymbolicLink()) {
+        directory = next;
+        continue;
+      }
+      if (file.uid !== 0 || ++links > LINKS_MAX) return true;
+      const target = fs.readlinkSync(next);
+      if (isAbsolute(target)) directory = "/";
+      names.unshift(...target.split("/"));
+    }
+  } catch (error) {
+    ignoreOperational(error);
+  }
+  return false;
+}
+
 function become(user: number): void {
   try {
-    process.setgroups?.(process.getgroups?.().filter((group) => group !== 0) ?? []);
     process.setgid?.(GROUP);
     process.setuid?.(user);
   } catch (cause) {
