@@ -1,8 +1,12 @@
 import type { Contestant, ContestantName } from "./contestants/contestant.ts";
+import type { ClusterOptions } from "./contestants/deployment.ts";
 import type { Topology } from "./settings.ts";
 import type { Better } from "./statistics.ts";
 
-/** What a run of a case measured, by figure. */
+/**
+ * What a run of a case measured, by figure. A load that does not wait for responses adds `backlogShare`: the fraction of
+ * its records that had not arrived when the last one was sent.
+ */
 export type Measured = Readonly<Record<string, number>>;
 
 /** A row of the table. Without a goal or a limit, it is informational. */
@@ -15,7 +19,7 @@ export interface Figure {
   readonly better: Better;
   /** The goal for the ratio Odradek ÷ peer. */
   readonly goal?: number;
-  /** The goal for Odradek's own value. */
+  /** The limit for Odradek's own value. A run that misses it fails. */
   readonly limit?: number;
   /** Measured for Odradek only. */
   readonly alone?: true;
@@ -24,15 +28,16 @@ export interface Figure {
 }
 
 /**
- * Runs the measured work and adds to its result: `clientShare` and `compilerShare` (the fractions of the machine that
- * the drivers and the JVMs' compilers used), `memory` (peak MB of all servers) if the case has that figure, and `cpu`,
- * `userCpu`, `kernelCpu` and `mainCpu` (of all servers, per unit of `workOf`). `cluster` is for a case that starts its own.
+ * Runs the measured work and adds to its result: `meteredSeconds`; `clientShare`, `compilerShare` and `otherShare` (the
+ * fractions of the machine used by the drivers, by the JVMs' compilers, and by anything outside the side and its drivers);
+ * and `cpu`, `userCpu`, `kernelCpu` and `mainCpu` (of all servers, per unit of `workOf`). `cluster` is for a case that
+ * starts its own.
  */
 export type Meter = (driven: () => Promise<Measured>, cluster?: Contestant) => Promise<Measured>;
 
 export type Load = (contestant: Contestant) => Promise<unknown>;
 
-export const CORE_ROUNDS = 5;
+export const ROUNDS = 3;
 
 /** One benchmark: what each contestant runs in a round. */
 export interface Case {
@@ -40,18 +45,24 @@ export interface Case {
   readonly title: string;
   /** `none`: the case gets `plain` clusters that are not started, and nothing else runs meanwhile. */
   readonly topology: Topology | "none";
-  /** Part of `npm run bench` and of the published table, with at least `CORE_ROUNDS` rounds. */
+  /** With this, the case shares its clusters with no other. */
+  readonly cluster?: ClusterOptions;
+  /** Part of `npm run bench` and of the published table. */
   readonly core?: boolean;
   /** By default Apache 2.7.1 and the newest Kafka. */
   readonly peers?: readonly ContestantName[];
-  readonly rounds: number;
-  /** The run uses up what was prepared, so `--rounds` does not apply. */
+  /** By default `ROUNDS`. */
+  readonly rounds?: number;
+  /** One round, whatever `--rounds` says. */
   readonly once?: true;
-  /** The peers in a core run, if it has no time for all. */
-  readonly corePeers?: readonly ContestantName[];
-  /** A step of the case may take this long, instead of a minute. */
+  /**
+   * A round repeats `run` until it has metered `roundSeconds()`. Rounds that are not counted come first, until the side's
+   * JVMs have compiled what the case needs.
+   */
+  readonly timed?: true;
+  /** A step of the case may take this long, instead of three minutes. */
   readonly stepSecondsMax?: number;
-  /** Rounds that run first and are not counted. */
+  /** Rounds that run first and are not counted, in a case that is not timed. */
   readonly warmups?: number;
   /** Short loads that use the same server code as the case. They are repeated to warm up a new cluster. */
   readonly warmWith?: readonly Load[];
@@ -59,9 +70,10 @@ export interface Case {
   /** Before the first round and after the last. Odradek is prepared first. */
   readonly prepare?: (contestant: Contestant) => Promise<void>;
   readonly clean?: (contestant: Contestant) => Promise<void>;
-  readonly run: (contestant: Contestant, meter: Meter) => Promise<Measured>;
+  /** `note` prints a detail that is no figure. */
+  readonly run: (contestant: Contestant, meter: Meter, note: (line: string) => void) => Promise<Measured>;
   /** The GB of memory that all brokers fill in a run. That much is touched beforehand (bench/README.md). */
-  readonly fillsGigabytes?: number;
+  readonly fillsGigabytes?: () => number;
 }
 
 export function throughput(goal?: number): Figure {
@@ -78,8 +90,8 @@ export function cpuPerGigabyte(goal?: number): Figure {
   return { key: "cpu", title: "CPU", unit: "s/GB", better: "less", ...(goal === undefined ? {} : { goal }) };
 }
 
-export function cpuPerRecord(goal?: number): Figure {
-  return { ...cpuPerGigabyte(goal), unit: "µs/record" };
+export function perSecond(key: string, goal?: number): Figure {
+  return { ...throughput(goal), key, unit: "/s" };
 }
 
 export function milliseconds(key: string, title: string, limit?: number): Figure {

@@ -1,6 +1,7 @@
 import type { Case } from "./case.ts";
 import type { Contestant, ContestantName } from "./contestants/contestant.ts";
 import { plan } from "./contestants/plan.ts";
+import type { Topology } from "./settings.ts";
 import { warmUp } from "./warm-up.ts";
 
 export interface ClustersOptions {
@@ -10,15 +11,25 @@ export interface ClustersOptions {
   readonly say: (line: string) => void;
 }
 
-/** The clusters of one topology. Each is started and warmed up when it is first needed, and then serves every case. */
+/** Groups the cases that share their clusters, in the order of each group's first. */
+export function byClusters(cases: readonly Case[]): [Case, ...Case[]][] {
+  const groups = new Map<Case | Topology, [Case, ...Case[]]>();
+  for (const each of cases) {
+    const key = each.topology === "none" || each.cluster !== undefined ? each : each.topology;
+    groups.set(key, [...(groups.get(key) ?? []), each] as [Case, ...Case[]]);
+  }
+  return [...groups.values()];
+}
+
+/** The clusters of one such group. Each is started and warmed up when it is first needed, and then serves every case. */
 export class Clusters {
-  readonly #topology: Case["topology"];
+  readonly #first: Case;
   readonly #options: ClustersOptions;
   readonly #started = new Map<ContestantName, Promise<Contestant>>();
   readonly #discarded: ContestantName[] = [];
 
-  constructor(topology: Case["topology"], options: ClustersOptions) {
-    this.#topology = topology;
+  constructor(first: Case, options: ClustersOptions) {
+    this.#first = first;
     this.#options = options;
   }
 
@@ -39,11 +50,12 @@ export class Clusters {
   async #start(name: ContestantName): Promise<Contestant> {
     if (name !== "odradek" && this.#discarded.filter((each) => each === name).length > 1)
       throw new Error("left out after two failures");
-    if (this.#topology === "none") return plan(name, "plain");
+    const { topology, cluster: own } = this.#first;
+    if (topology === "none") return plan(name, "plain", own);
     const { casesOf, warmUpSecondsMax, say } = this.#options;
     const began = performance.now();
     const seconds = (): string => ((performance.now() - began) / 1000).toFixed(0);
-    const cluster = await plan(name, this.#topology);
+    const cluster = await plan(name, topology, own);
     try {
       cluster.launch();
       await cluster.serving();
@@ -51,7 +63,7 @@ export class Clusters {
       await cluster.discard();
       throw error;
     }
-    say(`  ${name} (${this.#topology}) serves after ${seconds()} s`);
+    say(`  ${name} (${topology}) serves after ${seconds()} s`);
     const loads = [...new Set(casesOf(name).flatMap(({ warmWith = [] }) => warmWith))];
     if (loads.length === 0) return cluster;
     // If the failure matters, it shows again in a case, and fails only that one.

@@ -1,25 +1,26 @@
 import { availableParallelism } from "node:os";
+import { must } from "../src/lib/assert.ts";
 import type { Case, Measured, Meter } from "./case.ts";
 import type { Contestant } from "./contestants/contestant.ts";
 import { drive } from "./drivers/run.ts";
-import { compilerTimes, cpuSecondsBetween, cpuUse, MemoryWatch, ownCpuSeconds } from "./processes.ts";
+import { compilerTimes, cpuSecondsBetween, cpuUse, idleSeconds, ownCpuSeconds } from "./processes.ts";
 import { profiled, type Profile } from "./profile.ts";
-import { scaled } from "./scale.ts";
 
 /** A cluster counts as warm while its JIT compilers use less than this fraction of the machine. */
 export const COMPILER_SHARE_MAX = 0.05;
+
+/** With a larger backlog, a latency is that of a growing queue, and a rate cannot be sustained. */
+export const BACKLOG_SHARE_MAX = 0.01;
 
 /** With `onProfile`, the work is also profiled. */
 export function meterOf(what: Case, side: Contestant, onProfile?: (profile: Profile) => void): Meter {
   return async (driven, cluster = side) => {
     // A page that a virtual machine has returned to its host costs four times as much as the write that needs it.
-    if (what.fillsGigabytes !== undefined) await drive("touch", { bytes: scaled(what.fillsGigabytes * 1e9) });
-    // Only on demand: reading the memory use of large processes takes 25 ms of a core, which shows in a p99.
-    const watched = what.figures.some(({ key }) => key === "memory") ? () => withMemory(cluster, driven) : driven;
-    if (onProfile === undefined) return withCosts(cluster, watched);
+    if (what.fillsGigabytes !== undefined) await drive("touch", { bytes: Math.round(what.fillsGigabytes() * 1e9) });
+    if (onProfile === undefined) return withCosts(cluster, driven);
     const [measured, profile] = await profiled(
       () => cluster.roots,
-      () => withCosts(cluster, watched),
+      () => withCosts(cluster, driven),
     );
     onProfile(profile);
     return measured;
@@ -28,9 +29,12 @@ export function meterOf(what: Case, side: Contestant, onProfile?: (profile: Prof
 
 export async function withCosts(cluster: Contestant, driven: () => Promise<Measured>): Promise<Measured> {
   const before = { servers: cpuUse(cluster.roots), compilers: compilerTimes(cluster.roots), own: ownCpuSeconds() };
+  const idleBefore = idleSeconds();
   const began = performance.now();
   const measured = await driven();
-  const machineSeconds = ((performance.now() - began) / 1000) * availableParallelism();
+  const meteredSeconds = (performance.now() - began) / 1000;
+  const machineSeconds = meteredSeconds * availableParallelism();
+  const busySeconds = machineSeconds - (idleSeconds() - idleBefore);
   const clientSeconds = ownCpuSeconds() - before.own;
   const after = cpuUse(cluster.roots);
   const total = cpuSecondsBetween(before.servers.total, after.total);
@@ -38,7 +42,9 @@ export async function withCosts(cluster: Contestant, driven: () => Promise<Measu
   const { amount } = workOf(measured);
   return {
     ...measured,
+    meteredSeconds,
     clientShare: clientSeconds / machineSeconds,
+    otherShare: Math.max(0, busySeconds - total - clientSeconds) / machineSeconds,
     compilerShare: cpuSecondsBetween(before.compilers, compilerTimes(cluster.roots)) / machineSeconds,
     cpu: total / amount,
     userCpu: (total - kernel) / amount,
@@ -54,15 +60,23 @@ export function workOf({ bytes, records, count }: Measured): { readonly amount: 
   return count === undefined ? { amount: 1, unit: "s" } : { amount: count / 1e6, unit: "µs/request" };
 }
 
-async function withMemory(cluster: Contestant, driven: () => Promise<Measured>): Promise<Measured> {
-  const watch = new MemoryWatch(() => cluster.roots);
-  try {
-    return { ...(await driven()), memory: watch.end() };
-  } finally {
-    watch.end();
+/** Repeats `pass` until it has metered `seconds`. Each figure is the mean of the passes, weighted by their times. */
+export async function repeatFor(seconds: number, pass: () => Promise<Measured>): Promise<Measured> {
+  const sums: Record<string, number> = {};
+  let total = 0;
+  while (total < seconds) {
+    const { meteredSeconds, ...figures } = await pass();
+    const weight = must(meteredSeconds, "the meter's result in a timed case");
+    for (const [key, value] of Object.entries(figures)) sums[key] = (sums[key] ?? 0) + value * weight;
+    total += weight;
   }
+  return { ...Object.fromEntries(Object.entries(sums).map(([key, sum]) => [key, sum / total])), meteredSeconds: total };
 }
 
 export function isWarm({ compilerShare = 0 }: Measured): boolean {
   return compilerShare < COMPILER_SHARE_MAX;
+}
+
+export function keepsUp({ backlogShare = 0 }: Measured): boolean {
+  return backlogShare < BACKLOG_SHARE_MAX;
 }

@@ -123,6 +123,12 @@ export function ownCpuSeconds(): number {
   return cpuSeconds + childCpuSeconds;
 }
 
+/** The time for which the machine's cores have been idle, or have waited for the disk. */
+export function idleSeconds(): number {
+  const [idle = 0, ioWait = 0] = readFileSync("/proc/stat", "utf8").split(/\s+/).slice(4, 6).map(Number);
+  return (idle + ioWait) / TICKS_PER_SECOND;
+}
+
 /** CPU time used between two samples. A process that exited in between counts only up to the first. */
 export function cpuSecondsBetween(before: CpuTimes, after: CpuTimes): number {
   let sum = 0;
@@ -164,28 +170,4 @@ export function cpuMs(pid: number): number {
 /** The one-minute load average. */
 export function loadAverage(): string {
   return readFileSync("/proc/loadavg", "utf8").split(" ")[0] ?? "";
-}
-
-const SAMPLE_MS = 1000;
-
-/** Tracks peak memory from construction until `end`, sampling every second. */
-export class MemoryWatch {
-  readonly #roots: () => readonly number[];
-  readonly #timer: NodeJS.Timeout;
-  #highest = 0;
-
-  constructor(roots: () => readonly number[]) {
-    this.#roots = roots;
-    this.#timer = setInterval(() => this.#look(), SAMPLE_MS);
-  }
-
-  end(): number {
-    clearInterval(this.#timer);
-    this.#look();
-    return this.#highest;
-  }
-
-  #look(): void {
-    this.#highest = Math.max(this.#highest, memoryMegabytes(this.#roots()));
-  }
 }

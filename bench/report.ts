@@ -1,35 +1,12 @@
-import { availableParallelism, cpus, totalmem } from "node:os";
-import process from "node:process";
-import { packageRoot } from "../test/support/harness/package-root.ts";
-import { run as runCommand } from "../test/support/harness/processes.ts";
 import { PARTS } from "./profile.ts";
-import type { Result, Row, Value } from "./rows.ts";
+import type { Doubt, Row, Value } from "./rows.ts";
+import type { Run } from "./saved-run.ts";
 import { versions } from "./settings.ts";
 
-/** What a run saves. */
-export interface Run {
-  /** ISO 8601. */
-  readonly time: string;
-  readonly commit: string;
-  readonly machine: string;
-  readonly minutes: number;
-  readonly results: readonly Result[];
-}
-
-export async function aboutThisRun(
-  nodeVersion = process.versions.node,
-): Promise<Pick<Run, "time" | "commit" | "machine">> {
-  const git = async (...args: readonly string[]): Promise<string> =>
-    (await runCommand("git", ["-C", packageRoot, ...args])).stdout.trim();
-  const commit = (await git("rev-parse", "--short", "HEAD")) || "unknown";
-  // Documentation cannot affect a measurement.
-  const changed = (await git("status", "--porcelain", "--untracked-files=no", "--", ".", ":!docs", ":!*.md")) !== "";
-  return {
-    time: new Date().toISOString(),
-    commit: changed ? `${commit} with changes` : commit,
-    machine: `${availableParallelism()} cores (${cpus()[0]?.model}), ${Math.round(totalmem() / 1e9)} GB and Node.js ${nodeVersion}`,
-  };
-}
+const DOUBTS: Readonly<Record<Doubt, { readonly mark: string; readonly text: string }>> = {
+  compiling: { mark: "†", text: "The JVMs were still compiling" },
+  overloaded: { mark: "‡", text: "The load was more than the side could take, and a queue grew," },
+};
 
 const COLUMNS = ["Case", "Unit", "Odradek", "Best peer", "Ratio", "Goal", "Goal's result", "Other peer", "Client"];
 
@@ -40,6 +17,10 @@ const PEER_NAMES: Readonly<Record<string, string>> = {
   open: "no authorizer",
 };
 
+export function peerName(side: string): string {
+  return PEER_NAMES[side] ?? side;
+}
+
 /** The results in Markdown, including failed cases. The manual leaves out the goals. */
 export function table({ commit, machine, minutes, results }: Run, { goals = true } = {}): string {
   const row = (cells: readonly string[]): string =>
@@ -48,14 +29,20 @@ export function table({ commit, machine, minutes, results }: Run, { goals = true
     ...rows.map((one) => row(cellsOf(one, id.startsWith("zookeeper-")))),
     ...failures.map((failure) => row([title, "", `**failed**: ${cell(failure)}`, ...COLUMNS.slice(3).map(() => "")])),
   ]);
-  const compiling = results.some(({ rows }) => rows.some(({ peers }) => peers.some((peer) => peer.compiling)));
+  const values = results.flatMap(({ rows }) => rows.flatMap(({ ours, peers }) => [ours, ...peers]));
+  const notes = Object.entries(DOUBTS)
+    .filter(([name]) => values.some(({ doubt }) => doubt === name))
+    .flatMap(([, { mark, text }]) => [
+      "",
+      `${mark} ${text} in half of the rounds or more. No ratio uses such a value.`,
+    ]);
   return [
     `Commit ${commit}, on ${machine}. The run took ${digits(minutes)} minutes.`,
     "",
     row(COLUMNS),
     row(COLUMNS.map(() => "---")),
     ...lines,
-    ...(compiling ? ["", "† The JVMs were still compiling in half of the rounds or more."] : []),
+    ...notes,
     "",
   ].join("\n");
 }
@@ -65,7 +52,7 @@ function cellsOf({ title, figure, ours, peers, ratio, met, clientShare }: Row, i
   const peer = (value: Value | undefined): string => {
     if (value === undefined) return "";
     const side = isZooKeeper && value.side === "apache" ? "zookeeper" : value.side;
-    return `${PEER_NAMES[side] ?? side}: ${valueText(value)}`;
+    return `${peerName(side)}: ${valueText(value)}`;
   };
   const target = limit === undefined ? (goal === undefined ? undefined : `${goal}×`) : `${limit} ${unit}`;
   return [
@@ -81,9 +68,9 @@ function cellsOf({ title, figure, ours, peers, ratio, met, clientShare }: Row, i
   ];
 }
 
-function valueText({ median, min, max, rounds, compiling, kernel }: Value): string {
+function valueText({ median, min, max, rounds, doubt }: Value): string {
   const range = rounds > 1 ? ` (${digits(min)}–${digits(max)})` : "";
-  return `${digits(median)}${range}${kernel === undefined ? "" : `, kernel ${digits(kernel)}`}${compiling ? " †" : ""}`;
+  return `${digits(median)}${range}${doubt === undefined ? "" : ` ${DOUBTS[doubt].mark}`}`;
 }
 
 /** Where the time went, one line per case and side; empty if nothing was profiled. */
@@ -103,6 +90,11 @@ libraries. "rest" is kernel threads and the idle sides.
 | case | side | ${PARTS.join(" | ")} | the servers' costliest native functions |
 |---|---|${"---|".repeat(PARTS.length)}---|
 ${lines.join("")}`;
+}
+
+/** Empty without rows. */
+export function markdownTable(headings: readonly string[], rows: readonly (readonly (string | number)[])[]): string {
+  return rows.length === 0 ? "" : `${[headings, headings.map(() => "---"), ...rows].map(tableRow).join("\n")}\n`;
 }
 
 /** A line of a Markdown table. */

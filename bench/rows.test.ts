@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
-import { cpuPerGigabyte, throughput, type Case, type Figure } from "./case.ts";
-import { digits, profileTable, table, type Run } from "./report.ts";
+import { cpuPerGigabyte, milliseconds, throughput, type Case, type Figure } from "./case.ts";
+import { digits, profileTable, table } from "./report.ts";
+import type { Run } from "./saved-run.ts";
 import { rowsOf, type Result, type Rounds } from "./rows.ts";
 
 function rows(figures: readonly Figure[], rounds: Rounds): Result["rows"] {
@@ -12,7 +13,7 @@ function runOf(result: Partial<Result>): Run {
   const results = [
     { id: "example", title: "Example", seconds: 1, rows: [], failures: [], rounds: {}, profiles: {}, ...result },
   ];
-  return { time: "2026-11-22T20:00:00.000Z", commit: "abc1234", machine: "2 cores", minutes: 13, results };
+  return { time: "2026-11-22T20:00:00.000Z", commit: "abc1234", machine: "2 cores", changes: "", minutes: 13, results };
 }
 
 const odradek = [300, 200, 100].map((megabytesPerSecond) => ({ megabytesPerSecond, cpu: 2, clientShare: 0.08 }));
@@ -40,20 +41,37 @@ test("replaces the rounds in which a JVM compiled most by its additional ones", 
     compilerShare,
   }));
   expect(rows([throughput(2)], { odradek, apache })).toMatchObject([
-    { met: false, peers: [{ median: 150, min: 30, rounds: 3, compiling: false }] },
+    { met: false, peers: [{ median: 150, min: 30, rounds: 3, doubt: undefined }] },
   ]);
 });
 
-test("marks the value if the JVMs compiled in most rounds", () => {
+test("gives no ratio and no verdict against JVMs that compiled in most rounds", () => {
   const apache = [0.2, 0.2, 0].map((compilerShare) => ({ megabytesPerSecond: 50, compilerShare }));
   const text = table(runOf({ rows: rows([throughput(2)], { odradek, apache }) }));
-  expect(text).toContain("| 2.7.1: 50 (50–50) † |");
+  expect(text).toContain("| 2.7.1: 50 (50–50) † |  | ≥ 2× |  |");
   expect(text).toContain("† The JVMs were still compiling");
 });
 
-test("shows the kernel's part of CPU time", () => {
-  const found = rows([cpuPerGigabyte()], { odradek: [{ cpu: 2, kernelCpu: 0.75 }] });
-  expect(table(runOf({ rows: found }))).toContain("| 2, kernel 0.75 |");
+test("never takes the ratio from the second peer", () => {
+  const [cold, warm] = [{ compilerShare: 0.2 }, { compilerShare: 0 }];
+  const ratio = (best: object, second: object) =>
+    rows([throughput()], {
+      odradek,
+      apache: [{ megabytesPerSecond: 100, ...best }],
+      kraft: [{ megabytesPerSecond: 50, ...second }],
+    })[0]?.ratio;
+  expect([ratio(cold, warm), ratio(warm, cold)]).toEqual([undefined, 2]);
+});
+
+test.each(["odradek", "apache"])("gives no ratio if %s is overloaded in most rounds", (side) => {
+  const withBacklogs = (...shares: number[]) => {
+    const rounds = (name: string) => shares.map((share) => ({ p99Ms: 5, backlogShare: name === side ? share : 0 }));
+    return rows([milliseconds("p99Ms", "p99")], { odradek: rounds("odradek"), apache: rounds("apache") });
+  };
+  expect(withBacklogs(0.5, 0, 0.001)[0]?.ratio).toBe(1);
+  const overloaded = withBacklogs(0.5, 0, 0.02);
+  expect(overloaded[0]?.ratio).toBeUndefined();
+  expect(table(runOf({ rows: overloaded }))).toMatch(/5 \(5–5\) ‡ \|[^]*‡ The load was more/);
 });
 
 test("judges a limit without a peer, and a ratio with another of Odradek's own values", () => {

@@ -1,6 +1,6 @@
 import type { Case, Figure, Measured } from "./case.ts";
 import type { ContestantName } from "./contestants/contestant.ts";
-import { isWarm } from "./meter.ts";
+import { isWarm, keepsUp } from "./meter.ts";
 import type { Profile } from "./profile.ts";
 import { quantile, reaches, spread, type Spread } from "./statistics.ts";
 
@@ -17,15 +17,15 @@ export interface Result {
   readonly profiles: Partial<Record<ContestantName, Profile>>;
 }
 
+/** Why a value says little about a server: it applied in half of the rounds or more. */
+export type Doubt = "compiling" | "overloaded";
+
 /** One side's figure. */
 export interface Value extends Spread {
   /** A contestant's name, or the title of a figure's `against`. */
   readonly side: string;
   readonly rounds: number;
-  /** Whether its JVMs were compiling in half of the rounds or more. */
-  readonly compiling: boolean;
-  /** For CPU time: the median of the part that was spent in the kernel. */
-  readonly kernel: number | undefined;
+  readonly doubt: Doubt | undefined;
 }
 
 export interface Row {
@@ -34,7 +34,7 @@ export interface Row {
   readonly ours: Value;
   /** The best first. */
   readonly peers: readonly Value[];
-  /** Odradek's median ÷ the best peer's. */
+  /** Odradek's median ÷ the best peer's, unless either is in doubt. */
   readonly ratio: number | undefined;
   readonly met: boolean | undefined;
   /** The drivers' fraction of the machine in Odradek's rounds. */
@@ -51,14 +51,9 @@ export function rowsOf(what: Case, { odradek = [], ...others }: Rounds): Row[] {
       .slice(0, odradek.length);
     const values = counted.map((measured) => measured[key] ?? Number.NaN);
     if (!values.every(Number.isFinite)) throw new RangeError(`${what.id} gives no ${key} for ${side}`);
-    const kernel = key === "cpu" ? counted.flatMap(({ kernelCpu }) => kernelCpu ?? []) : [];
-    return {
-      side,
-      ...spread(values),
-      rounds: counted.length,
-      compiling: 2 * counted.filter(isWarm).length <= counted.length,
-      kernel: kernel.length === 0 ? undefined : quantile(kernel, 0.5),
-    };
+    const mostly = (holds: (round: Measured) => boolean): boolean => 2 * counted.filter(holds).length > counted.length;
+    const doubt = !mostly(isWarm) ? "compiling" : !mostly(keepsUp) ? "overloaded" : undefined;
+    return { side, ...spread(values), rounds: counted.length, doubt };
   };
   const shares = odradek.flatMap(({ clientShare }) => clientShare ?? []);
   return what.figures.map((figure) => {
@@ -71,7 +66,10 @@ export function rowsOf(what: Case, { odradek = [], ...others }: Rounds): Row[] {
           )
         : [valueOf(against.title, against.key, odradek)];
     peers.sort((a, b) => (better === "more" ? b.median - a.median : a.median - b.median));
-    const ratio = peers[0] === undefined ? undefined : ours.median / peers[0].median;
+    const [best] = peers;
+    // The second peer is no substitute for the best: that ratio would flatter Odradek.
+    const isFair = best !== undefined && best.doubt === undefined && ours.doubt === undefined;
+    const ratio = isFair ? ours.median / best.median : undefined;
     return {
       title: figure.title === "" ? what.title : `${what.title}: ${figure.title}`,
       figure,

@@ -3,25 +3,20 @@
 export type Settings = Readonly<Record<string, string | number | boolean>>;
 
 /**
- * `one`, `plain`, `five`: one, three or five brokers, each with a member. `three`: like `plain`, with a second listener
- * for TLS clients. `acls`: like `plain`, with the ACL authorizer. `ensemble`: three members without brokers. `apart`:
- * like `plain`, but with broker and member in separate processes on every side, as in docs/operate/servers.md. `tls`: like
- * `apart`, with TLS for clients and between brokers.
+ * `one`, `plain`: one or three brokers, each with a member. `three`: like `plain`, with a second listener for TLS clients.
+ * `acls`: like `plain`, with the ACL authorizer. `ensemble`: three members without brokers. `one-apart`, `apart`: like
+ * `one` and `plain`, but with broker and member in separate processes on every side, as in docs/operate/servers.md. `tls`:
+ * like `apart`, with TLS for clients and between brokers.
  */
-export type Topology = "three" | "plain" | "one" | "five" | "ensemble" | "apart" | "tls" | "acls";
+export type Topology = "three" | "plain" | "one" | "ensemble" | "one-apart" | "apart" | "tls" | "acls";
 
 export function nodesOf(topology: Topology): number {
-  if (topology === "five") return 5;
-  return topology === "one" ? 1 : 3;
-}
-
-export function replicasOf(topology: Topology): number {
-  return Math.min(3, nodesOf(topology));
+  return topology === "one" || topology === "one-apart" ? 1 : 3;
 }
 
 /** Every broker's server.properties. Other keys keep Kafka's defaults. */
 export function brokerSettings(topology: Topology): Settings {
-  const replicas = replicasOf(topology);
+  const replicas = nodesOf(topology);
   const inSync = replicas === 1 ? 1 : 2;
   return {
     "default.replication.factor": replicas,
@@ -32,6 +27,8 @@ export function brokerSettings(topology: Topology): Settings {
     "group.initial.rebalance.delay.ms": 0,
     // Deleted topics must be gone from the disk before the next case begins.
     "log.segment.delete.delay.ms": 100,
+    // At full speed, the default of five minutes would fill the disk before retention applies.
+    ...(topology === "three" ? { "log.retention.check.interval.ms": 5000 } : {}),
     // Followers must start fetching a new topic quickly. The topologies that measure restarts and failover
     // keep the default.
     ...(topology === "plain" || topology === "apart" ? {} : { "replica.fetch.backoff.ms": 100 }),

@@ -2,11 +2,12 @@ import { readdirSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { realHost } from "../src/host/real/host.ts";
 import { BrokerConnection } from "../src/kafka/client/broker-connection.ts";
+import type { NewTopic } from "../src/kafka/client/cluster-admin.ts";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { metadata } from "../src/kafka/protocol/messages/metadata.ts";
 import type { Contestant } from "./contestants/contestant.ts";
 import { drive } from "./drivers/run.ts";
-import { replicasOf } from "./settings.ts";
+import { nodesOf } from "./settings.ts";
 
 /** Thousands of partitions, on a slow disk. */
 const TOPIC_MS_MAX = 300_000;
@@ -18,14 +19,17 @@ const METADATA_VERSION = 9;
 
 const host = realHost({ logLevel: "silent" });
 
+/** By default, every broker has a replica of each partition. */
+export type TopicOptions = Pick<NewTopic, "replicationFactor" | "assignment" | "configs">;
+
 /** Resolves when all replicas are in sync and every partition has taken one acks=all record. */
 export async function createTopic(
   contestant: Contestant,
   name: string,
   partitions: number,
-  replicas = replicasOf(contestant.topology),
+  options: TopicOptions = {},
 ): Promise<void> {
-  await requestTopic(contestant, name, partitions, replicas);
+  const replicas = await requestTopic(contestant, name, partitions, options);
   const brokers = contestant.bootstrap.split(",");
   await untilEveryPartition(
     brokers,
@@ -43,8 +47,9 @@ export async function createPartitionsEverywhere(
   contestant: Contestant,
   name: string,
   partitions: number,
+  options: TopicOptions = {},
 ): Promise<void> {
-  await requestTopic(contestant, name, partitions, replicasOf(contestant.topology));
+  await requestTopic(contestant, name, partitions, options);
   await untilEveryPartition(
     contestant.bootstrap.split(","),
     name,
@@ -54,15 +59,19 @@ export async function createPartitionsEverywhere(
   );
 }
 
+/** Returns the replication factor. */
 async function requestTopic(
   contestant: Contestant,
   name: string,
   partitions: number,
-  replicationFactor: number,
-): Promise<void> {
-  const configs = new Map(replicationFactor === 1 ? [["min.insync.replicas", "1"]] : []);
-  const { code, message } = await contestant.admin.createTopic({ name, partitions, replicationFactor, configs });
+  { replicationFactor = nodesOf(contestant.topology), assignment, configs: given = new Map() }: TopicOptions,
+): Promise<number> {
+  const configs = new Map(given);
+  if (replicationFactor === 1) configs.set("min.insync.replicas", "1");
+  const topic = { name, partitions, replicationFactor, assignment, configs };
+  const { code, message } = await contestant.admin.createTopic(topic);
   if (code !== 0) throw new Error(`${contestant.name} refuses topic ${name}: error ${code} ${message ?? ""}`);
+  return replicationFactor;
 }
 
 interface PartitionState {
@@ -148,9 +157,10 @@ export async function withTopic<T>(
   contestant: Contestant,
   partitions: number,
   use: (topic: string) => Promise<T>,
+  options: TopicOptions = {},
 ): Promise<T> {
   const name = `${ROUND_TOPIC_PREFIX}${++roundTopics}`;
-  await createTopic(contestant, name, partitions);
+  await createTopic(contestant, name, partitions, options);
   const used = await use(name);
   await deleteTopic(contestant, name);
   return used;

@@ -16,35 +16,38 @@ export const WARM_TOPIC = "warm";
 const STANDING_TOPIC = "standing";
 
 /** V8's compiler has no threads of its own to watch, and needs about this long. */
-const MS_MIN = 45_000;
+const SECONDS_MIN = 45;
 const COMPILER_NICENESS = -15;
 
-/** Repeats the loads until the JVMs' compilers are nearly idle, or for `secondsMax`. Returns their last share. */
+/** Warms up a new cluster with these loads. Returns the last share of the JVMs' compilers. */
 export async function warmUp(cluster: Contestant, loads: readonly Load[], secondsMax: number): Promise<number> {
-  const repeat = async (): Promise<number> => {
-    const began = performance.now();
-    const elapsed = (): number => performance.now() - began;
-    const isOver = (): boolean => elapsed() > scaled(secondsMax * 1000);
-    let first = true;
-    let pass: Measured;
-    do {
-      pass = await withCosts(cluster, async () => {
-        for (const load of loads) if (first || !isOver()) await load(cluster);
-        return {};
-      });
-      first = false;
-    } while (!isOver() && (elapsed() < scaled(Math.min(MS_MIN, (secondsMax * 1000) / 3)) || !isWarm(pass)));
-    return pass["compilerShare"] ?? 0;
+  const hasBrokers = cluster.topology !== "ensemble";
+  if (hasBrokers) await createTopic(cluster, STANDING_TOPIC, 3);
+  if (hasBrokers) await createTopic(cluster, WARM_TOPIC, 12);
+  const pass = async (): Promise<Measured> => {
+    for (const load of loads) await load(cluster);
+    return {};
   };
+  const seconds = { min: Math.min(SECONDS_MIN, secondsMax / 3), max: secondsMax };
+  const { compilerShare = 0 } = await untilWarm(cluster, seconds, () => withCosts(cluster, pass));
+  if (hasBrokers) await deleteTopic(cluster, WARM_TOPIC);
+  return compilerShare;
+}
+
+/** Repeats `pass` until the JVMs' compilers are nearly idle in it, and returns the last one's result. */
+export async function untilWarm(
+  cluster: Contestant,
+  seconds: { readonly min: number; readonly max: number },
+  pass: () => Promise<Measured>,
+): Promise<Measured> {
+  const began = performance.now();
   // On few cores, the compilers otherwise get a small share beside the many threads that serve the load.
   setCompilerPriority(cluster, COMPILER_NICENESS);
   try {
-    if (cluster.topology === "ensemble") return await repeat();
-    await createTopic(cluster, STANDING_TOPIC, 3);
-    await createTopic(cluster, WARM_TOPIC, 12);
-    const share = await repeat();
-    await deleteTopic(cluster, WARM_TOPIC);
-    return share;
+    for (;;) {
+      const measured = await pass();
+      if (performance.now() - began >= scaled(1000 * (isWarm(measured) ? seconds.min : seconds.max))) return measured;
+    }
   } finally {
     setCompilerPriority(cluster, 0);
   }

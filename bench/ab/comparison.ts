@@ -1,6 +1,6 @@
 import type { Figure, Measured } from "../case.ts";
 import { workOf } from "../meter.ts";
-import { digits, tableRow } from "../report.ts";
+import { digits, markdownTable } from "../report.ts";
 import { quantile } from "../statistics.ts";
 import { pairedRatio } from "./paired.ts";
 
@@ -33,7 +33,7 @@ export function comparison(figures: readonly Figure[], pairs: readonly Pair[]): 
     const interval = high === Infinity ? "too few pairs" : `${percent(low)} to ${percent(high)}`;
     return [[title || "Result", own, digits(ours), digits(other), percent(estimate), interval, verdict]];
   });
-  return [columns, columns.map(() => "---"), ...rows].map(tableRow).join("\n");
+  return markdownTable(columns, rows).trimEnd();
 }
 
 function percent(ratio: number): string {

@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
 import { parseArgs } from "node:util";
-import { OperationalError, toError } from "../../src/lib/error.ts";
+import { toError } from "../../src/lib/error.ts";
 import { packageRoot } from "../../test/support/harness/package-root.ts";
 import { run } from "../../test/support/harness/processes.ts";
 import type { Case, Measured } from "../case.ts";
@@ -14,6 +14,7 @@ import { configure, isSetting, settingsOf } from "../contestants/plan.ts";
 import { shippedNode } from "../../test/support/harness/shipped-node.ts";
 import { buildDrivers, whatIsMissing } from "../drivers/build.ts";
 import { meterOf } from "../meter.ts";
+import { invalid, numberOf } from "../options.ts";
 import { loadAverage } from "../processes.ts";
 import { setScale } from "../scale.ts";
 import { builtCheckout } from "./builds.ts";
@@ -31,6 +32,9 @@ The pairs are saved in .cache/bench/ab.json.`;
 
 /** The first pairs of a start do not count, because V8 is still compiling. */
 const WARM_UP_SHARE = 0.3;
+
+/** Before --scale. Many short pairs cancel a drift better than a few long ones. */
+const ROUND_SECONDS = 1;
 
 const say = (line: string): void => console.log(line);
 
@@ -66,7 +70,7 @@ async function main(): Promise<void> {
   const seconds = numberOf("seconds", values.seconds, 1, 3600);
   const starts = Math.round(numberOf("starts", values.starts, 1, 100));
   const plant = values.plant === undefined ? undefined : numberOf("plant", values.plant, 0, 100);
-  setScale(numberOf("scale", values.scale, 0.01, 10));
+  setScale(numberOf("scale", values.scale, 0.01, 10), ROUND_SECONDS);
   const obstacle = whatIsMissing() ?? leftBehind();
   if (obstacle !== undefined) throw invalid(obstacle);
 
@@ -102,14 +106,16 @@ async function main(): Promise<void> {
 
 /** Starts both clusters anew, because two processes of the same build differ in what V8 has made of their code. */
 async function measurePairs(what: Case, withinMs: number, start: number): Promise<Pair[]> {
-  const clusters = new Clusters(what.topology, { casesOf: () => [], warmUpSecondsMax: 0, say: () => undefined });
+  const clusters = new Clusters(what, { casesOf: () => [], warmUpSecondsMax: 0, say: () => undefined });
   const [ours, other] = await Promise.all([clusters.get("odradek"), clusters.get("other")]);
   for (const cluster of [ours, other]) await what.prepare?.(cluster);
   if (what.prepare !== undefined) await run("sync", [], { timeoutMs: 600_000 });
   const round = (cluster: Contestant): Promise<Measured> =>
-    what.run(cluster, meterOf(what, cluster)).catch((error: unknown) => {
-      throw new Error(`${cluster.name}: ${String(error)}\n${cluster.recentOutput()}`, { cause: error });
-    });
+    what
+      .run(cluster, meterOf(what, cluster), () => undefined)
+      .catch((error: unknown) => {
+        throw new Error(`${cluster.name}: ${String(error)}\n${cluster.recentOutput()}`, { cause: error });
+      });
   const pairs: Pair[] = [];
   const deadline = performance.now() + withinMs;
   do {
@@ -121,14 +127,4 @@ async function measurePairs(what: Case, withinMs: number, start: number): Promis
   } while (performance.now() < deadline);
   // A case that starts its own processes has nothing to warm up.
   return what.topology === "none" ? pairs : pairs.slice(Math.round(WARM_UP_SHARE * pairs.length));
-}
-
-function numberOf(option: string, text: string, min: number, max: number): number {
-  const value = text.trim() === "" ? Number.NaN : Number(text);
-  if (!(value >= min && value <= max)) throw invalid(`--${option} must be ${min} to ${max}`);
-  return value;
-}
-
-function invalid(message: string): Error {
-  return new OperationalError("EINVAL", message);
 }

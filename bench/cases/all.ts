@@ -1,41 +1,49 @@
 import type { Case } from "../case.ts";
-import { compactionCases } from "./compaction.ts";
+import { backupCase } from "./backup.ts";
+import { compactionCase } from "./compaction.ts";
 import { consumeCases } from "./consume.ts";
-import { failoverCases } from "./failover.ts";
-import { groupCases } from "./groups.ts";
-import { growthCases } from "./growth.ts";
-import { javaConsumeCase, javaProduceCase } from "./java.ts";
+import { failoverCase } from "./failover.ts";
+import { kitCases } from "./kit.ts";
+import { largeGroupCase } from "./large-group.ts";
 import { latencyCases } from "./latency.ts";
 import { loopCases } from "./loop.ts";
-import { partitionsCase } from "./partitions.ts";
+import { memoryCase } from "./memory.ts";
 import { produceCases } from "./produce.ts";
+import { registryCase } from "./registry.ts";
+import { repairCase } from "./repair.ts";
 import { restartCase } from "./restart.ts";
-import { aclsCase, tlsConsumeCase, tlsProduceCase, tlsReplicationCase } from "./security.ts";
+import { securityCases } from "./security.ts";
 import { sessionCase } from "./sessions.ts";
 import { startCase } from "./start.ts";
-import { transactionCases } from "./transactions.ts";
+import { sustainedCase } from "./sustained.ts";
+import { transactionsCase } from "./transactions.ts";
+import { twoBrokersCases } from "./two-brokers.ts";
+import { upCases } from "./up.ts";
+import { worstRequestsCase } from "./worst-requests.ts";
 import { zookeeperCases } from "./zookeeper.ts";
 
-/** In the order of the table. The cases of one topology also run in this order. */
+/** In the order of the table and of the run. Cases that create thousands of files come late, because they slow ext4. */
 export const allCases: readonly Case[] = [
   ...produceCases,
-  javaProduceCase,
-  tlsProduceCase,
-  tlsReplicationCase,
-  aclsCase,
-  ...transactionCases,
   ...consumeCases,
-  javaConsumeCase,
-  tlsConsumeCase,
-  ...compactionCases,
   ...latencyCases,
-  ...groupCases,
-  partitionsCase,
-  ...growthCases,
-  sessionCase,
+  sustainedCase,
+  ...securityCases,
+  transactionsCase,
+  ...twoBrokersCases,
   ...zookeeperCases,
-  ...failoverCases,
+  failoverCase,
+  repairCase,
+  backupCase,
+  registryCase,
   ...loopCases,
+  memoryCase,
+  ...kitCases,
+  ...upCases,
   startCase,
+  compactionCase,
+  sessionCase,
+  largeGroupCase,
+  worstRequestsCase,
   restartCase,
 ];

@@ -3,19 +3,19 @@ import { join } from "node:path";
 import { run } from "../../test/support/harness/processes.ts";
 import { cpuPerGigabyte, throughput, type Case, type Load } from "../case.ts";
 import type { Contestant } from "../contestants/contestant.ts";
-import { drive, startDriver, type Arguments, type Printed } from "../drivers/run.ts";
-import { scaled, scaledSeconds } from "../scale.ts";
-import { createTopic, withTopic } from "../topics.ts";
+import { drive, type Arguments, type Printed } from "../drivers/run.ts";
+import { roundSeconds, scaled, scaledSeconds } from "../scale.ts";
+import { createTopic } from "../topics.ts";
 import { WARM_TOPIC } from "../warm-up.ts";
 import { prepareLiveTopic, singleRecords, startLiveTraffic } from "./latency.ts";
-import { smallBatches, smallRequests } from "./produce.ts";
+import { smallRequests } from "./produce.ts";
 
 const PARTITIONS = 12;
 const RECORDS = 1_000_000;
 const SIZE = 1024;
 
 /** Holds 1 GB, far more than a broker's own cache. All cases that read from the page cache share it. */
-export const FILLED_TOPIC = "filled";
+const FILLED_TOPIC = "filled";
 
 /** The same fetch sizes as librdkafka, so that the brokers are the bottleneck. */
 const FETCH = {
@@ -30,7 +30,7 @@ const filled = new WeakMap<Contestant, number>();
 async function fill(contestant: Contestant): Promise<void> {
   if (filled.has(contestant)) return;
   // Only leaders are read, so followers would just take time and memory.
-  await createTopic(contestant, FILLED_TOPIC, PARTITIONS, 1);
+  await createTopic(contestant, FILLED_TOPIC, PARTITIONS, { replicationFactor: 1 });
   const { bootstrap } = contestant;
   const given = { op: "produce", bootstrap, topic: FILLED_TOPIC, records: scaled(RECORDS), size: SIZE };
   filled.set(contestant, (await drive("replay", given))["records"] ?? 0);
@@ -50,21 +50,21 @@ async function withSegments(contestant: Contestant, script: string): Promise<voi
 
 /** The kernel may evict pages that are idle for a minute (DAMON). */
 const READ_INTO_CACHE = 'cat "$@" > /dev/null';
-/** It drops only pages that have been synced, which the harness does after the preparation. */
+/** It drops only pages that have been synced, which the harness does before each round. */
 const DROP_FROM_CACHE = 'for file; do dd if="$file" iflag=nocache count=0 status=none; done';
 
-const smallFetches: Load = ({ bootstrap }) =>
+export const smallFetches: Load = ({ bootstrap }) =>
   drive("replay", { op: "fetch", bootstrap, topic: WARM_TOPIC, partitionBytes: 65_536, seconds: 1 });
 
 /** The parts of a case in which `consume` reads the filled topic, which has `records`, from its start. */
 export function fromPageCache(
   consume: (contestant: Contestant, records: number) => Promise<Printed>,
-): Pick<Case, "topology" | "rounds" | "warmups" | "warmWith" | "fillsGigabytes" | "prepare" | "run"> {
+): Pick<Case, "topology" | "timed" | "warmWith" | "fillsGigabytes" | "prepare" | "run"> {
   return {
     topology: "three",
-    rounds: 3,
+    timed: true,
     warmWith: [smallRequests.none, smallFetches],
-    fillsGigabytes: 0.5,
+    fillsGigabytes: () => scaled(500) / 1000,
     prepare: fill,
     run: async (contestant, meter) => {
       await withSegments(contestant, READ_INTO_CACHE);
@@ -77,69 +77,34 @@ export function consumeFilled({ bootstrap }: Contestant, more: Arguments): Promi
   return drive("consume", { bootstrap, topic: FILLED_TOPIC, ...FETCH, ...more });
 }
 
-const informational = [throughput(), cpuPerGigabyte()];
-
 const cached: readonly Case[] = [
   {
     ...fromPageCache((contestant, records) => consumeFilled(contestant, { records })),
     id: "consume-rdkafka",
     title: "Consume from the page cache, librdkafka",
     core: true,
-    figures: [throughput(1.05), cpuPerGigabyte(1)],
+    figures: [throughput(1.05)],
   },
   {
     ...fromPageCache(({ bootstrap }) =>
-      drive("replay", { op: "fetch", bootstrap, topic: FILLED_TOPIC, seconds: scaledSeconds(1) }),
+      drive("replay", { op: "fetch", bootstrap, topic: FILLED_TOPIC, seconds: roundSeconds() }),
     ),
     id: "consume-replay",
     title: "Consume from the page cache, replay",
     core: true,
-    figures: [throughput(1), cpuPerGigabyte(1)],
-  },
-  {
-    ...fromPageCache((contestant, records) => consumeFilled(contestant, { records, consumers: 3 })),
-    id: "consume-rdkafka-3",
-    title: "Consume from the page cache, three librdkafka consumers",
-    figures: informational,
+    figures: [throughput(1.05), cpuPerGigabyte(0.9)],
   },
 ];
-
-/** Consumers at the end of a topic while a producer writes to it as fast as it can. */
-function tail(consumers: number): Case {
-  return {
-    id: `consume-tail-${consumers}`,
-    title: `Consume behind a producer, ${consumers === 1 ? "one consumer" : `${consumers} consumers`}`,
-    topology: "three",
-    rounds: 3,
-    warmWith: [smallBatches, smallFetches],
-    fillsGigabytes: 2,
-    figures: informational,
-    run: (contestant, meter) =>
-      withTopic(contestant, PARTITIONS, async (topic) => {
-        const place = { bootstrap: contestant.bootstrap, topic, records: scaled(RECORDS / 2) };
-        const consumer = await startDriver("consume", { ...place, from: "end", consumers, ...FETCH });
-        try {
-          await consumer.ready;
-          return await meter(async () => {
-            const [consumed] = await Promise.all([consumer.result, drive("produce", { ...place, size: SIZE })]);
-            return consumed;
-          });
-        } finally {
-          await consumer.stop();
-        }
-      }),
-  };
-}
 
 /** One consumer reads the filled topic from the disk, while records arrive in another at a steady rate. */
 const catchUp: Case = {
   id: "consume-catch-up",
   title: "Catch up from the disk beside 500 live records/s",
   topology: "three",
-  core: true,
-  rounds: 3,
+  rounds: 5,
+  warmups: 1,
   warmWith: [smallRequests.none, smallFetches, singleRecords],
-  fillsGigabytes: 1,
+  fillsGigabytes: () => scaled(1000) / 1000,
   figures: [throughput(1), { key: "p99Ms", title: "live p99", unit: "ms", better: "less", goal: 1 }],
   prepare: async (contestant) => {
     await fill(contestant);
@@ -153,11 +118,12 @@ const catchUp: Case = {
       const given = { op: "fetch", bootstrap: contestant.bootstrap, topic: FILLED_TOPIC, once: 1 };
       const read = await meter(() => drive("replay", { ...given, seconds: scaledSeconds(1.5) }));
       live.finish();
-      return { ...read, p99Ms: (await live.result)["p99Ms"] ?? Number.NaN };
+      const { p99Ms = Number.NaN, backlogShare = Number.NaN } = await live.result;
+      return { ...read, p99Ms, backlogShare };
     } finally {
       await live.stop();
     }
   },
 };
 
-export const consumeCases: readonly Case[] = [...cached, catchUp, tail(1), tail(3)];
+export const consumeCases: readonly Case[] = [...cached, catchUp];

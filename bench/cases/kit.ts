@@ -31,6 +31,7 @@ function kitCase(nodes: number, inProcess: boolean, startMsMax: number): Case {
     id: `kit-${nodes}-${inProcess ? "in-process" : "processes"}`,
     title: `startCluster({ nodes: ${nodes}, inProcess: ${inProcess} })`,
     topology: "none",
+    peers: [],
     rounds: 5,
     figures: [
       milliseconds("startMs", "", startMsMax),

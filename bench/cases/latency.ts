@@ -1,7 +1,7 @@
-import { cpuPerRecord, type Case, type Figure, type Load } from "../case.ts";
+import { milliseconds, perSecond, type Case, type Load, type Measured } from "../case.ts";
 import type { Contestant } from "../contestants/contestant.ts";
-import { drive, startDriver, type Running } from "../drivers/run.ts";
-import { scaledSeconds } from "../scale.ts";
+import { drive, startDriver, type Arguments, type Running } from "../drivers/run.ts";
+import { roundSeconds, scaledSeconds } from "../scale.ts";
 import { createTopic } from "../topics.ts";
 import { WARM_TOPIC } from "../warm-up.ts";
 
@@ -21,56 +21,60 @@ export function startLiveTraffic(
   { bootstrap }: Contestant,
   rate: number,
   seconds: number,
-  topic = LIVE_TOPIC,
+  more: Arguments = {},
 ): Promise<Running> {
-  const given = { bootstrap, topic, rate, seconds, warmup: 0.5, size: RECORD_BYTES };
+  const given = { bootstrap, topic: LIVE_TOPIC, rate, seconds, warmup: scaledSeconds(2), size: RECORD_BYTES, ...more };
   return startDriver("latency", { ...given, "set.socket.nagle.disable": "true" });
 }
 
+/** A JVM gets this much of single records before its latency is measured. */
+export const SINGLES_SECONDS_MIN = 200;
+
+const singlesSeconds = new WeakMap<Contestant, number>();
+
+function sendSingles(contestant: Contestant, topic: string, seconds: number, producers = 32): Promise<Measured> {
+  singlesSeconds.set(contestant, (singlesSeconds.get(contestant) ?? 0) + seconds);
+  const { bootstrap } = contestant;
+  return drive("replay", { op: "singles", bootstrap, topic, producers, size: RECORD_BYTES, seconds });
+}
+
 export const singleRecords: Load = async (contestant) => {
-  await drive("replay", { op: "singles", bootstrap: contestant.bootstrap, topic: WARM_TOPIC, seconds: 1 });
-  return (await startLiveTraffic(contestant, 2000, 0.5, WARM_TOPIC)).result;
+  await sendSingles(contestant, WARM_TOPIC, 1);
+  return (await startLiveTraffic(contestant, 1000, 1, { topic: WARM_TOPIC, warmup: 0 })).result;
 };
 
 const usual = {
   topology: "three",
   core: true,
-  rounds: 3,
+  timed: true,
   warmWith: [singleRecords],
   prepare: prepareLiveTopic,
 } as const;
 
-function percentile(key: string, title: string, goal = 1): Figure {
-  return { key, title, unit: "ms", better: "less", goal };
-}
-
-function latency(rate: number, seconds: number, p99Goal: number): Case {
-  return {
-    ...usual,
-    id: `latency-${rate}`,
-    title: `End-to-end latency at ${rate.toLocaleString("en")} records/s`,
-    figures: [percentile("p50Ms", "p50"), percentile("p99Ms", "p99", p99Goal), percentile("p999Ms", "p99.9")],
-    run: (contestant, meter) =>
-      meter(async () => (await startLiveTraffic(contestant, rate, scaledSeconds(seconds))).result),
-  };
-}
+const latency: Case = {
+  ...usual,
+  id: "latency-500",
+  title: "End-to-end latency at 500 records/s",
+  figures: ["p50", "p99"].map((title) => ({ ...milliseconds(`${title}Ms`, title), goal: 1 })),
+  stepSecondsMax: SINGLES_SECONDS_MIN + 100,
+  prepare: async (contestant) => {
+    await prepareLiveTopic(contestant);
+    const lacking = scaledSeconds(SINGLES_SECONDS_MIN) - (singlesSeconds.get(contestant) ?? 0);
+    if (lacking > 0 && ["apache", "kraft"].includes(contestant.name))
+      await sendSingles(contestant, LIVE_TOPIC, lacking);
+  },
+  run: (contestant, meter) => meter(async () => (await startLiveTraffic(contestant, 500, roundSeconds())).result),
+};
 
 function singles(producers: number, goal: number): Case {
   return {
     ...usual,
     id: `singles-${producers}`,
     title: `Single records from ${producers.toLocaleString("en")} producers`,
-    figures: [{ key: "recordsPerSecond", title: "", unit: "/s", better: "more", goal }, cpuPerRecord(1)],
-    run: ({ bootstrap }, meter) => {
-      const given = { op: "singles", bootstrap, topic: LIVE_TOPIC, producers, size: RECORD_BYTES };
-      return meter(() => drive("replay", { ...given, seconds: scaledSeconds(1) }));
-    },
+    figures: [perSecond("recordsPerSecond", goal)],
+    run: (contestant, meter) => meter(() => sendSingles(contestant, LIVE_TOPIC, roundSeconds(), producers)),
   };
 }
 
-export const latencyCases: readonly Case[] = [
-  latency(500, 2, 0.15),
-  latency(10_000, 1, 1),
-  singles(32, 3),
-  singles(1000, 1),
-];
+/** Latency is last, because its own load is too light to warm a JVM up. */
+export const latencyCases: readonly Case[] = [singles(32, 2.5), singles(1000, 1.5), latency];

@@ -2,12 +2,12 @@ import { sampleOf, parseExposition } from "../../test/support/monitoring/exposit
 import { freePort } from "../../test/support/harness/processes.ts";
 import { must } from "../../src/lib/assert.ts";
 import type { Case, Measured } from "../case.ts";
-import { planOdradek } from "../contestants/deployment.ts";
+import { plan } from "../contestants/plan.ts";
 import type { Arguments } from "../drivers/run.ts";
 import { scaled } from "../scale.ts";
 import { nodesOf } from "../settings.ts";
 import { withTopic } from "../topics.ts";
-import { burst, BURST_FILLS_GIGABYTES } from "./produce.ts";
+import { produce, PRODUCING } from "./produce.ts";
 
 const SIZE = 1024;
 const SHARE_OF_PEAK = 0.7;
@@ -19,24 +19,23 @@ function loop(topology: "one" | "three", title: string): Case {
     title: `a single callback on a broker's loop, ${title}, 1 KB, at 70 % of the peak`,
     topology: "none",
     peers: [],
-    rounds: 3,
-    fillsGigabytes: BURST_FILLS_GIGABYTES,
+    fillsGigabytes: PRODUCING.fillsGigabytes,
     figures: [
       { key: "p999Ms", title: "p99.9", unit: "ms", better: "less", limit: 10 },
       { key: "maxMs", title: "longest", unit: "ms", better: "less", limit: 50 },
     ],
-    run: async (_, meter) => {
+    run: async ({ name }, meter) => {
       const ports: number[] = [];
       for (let index = 0; index < nodesOf(topology); index++) ports.push(await freePort());
-      const cluster = await planOdradek(topology, {
+      const cluster = await plan(name, topology, {
         settings: (index) => ({ "odradek.metrics.port": ports[index] ?? 0 }),
       });
       /** Adds the slowest broker's callback times during the load. */
-      const produce = (more: Arguments): Promise<Measured> =>
+      const load = (more: Arguments): Promise<Measured> =>
         withTopic(cluster, 12, (topic) =>
           meter(async () => {
             const before = await Promise.all(ports.map(callbacksOf));
-            const produced = await burst(cluster, topic, SIZE, { seconds: scaled(8), ...more });
+            const produced = await produce(cluster, topic, SIZE, { records: scaled(300_000), ...more });
             const after = await Promise.all(ports.map(callbacksOf));
             const said = after.map((each, index) => timesBetween(must(before[index], "an earlier look"), each));
             return {
@@ -49,8 +48,8 @@ function loop(topology: "one" | "three", title: string): Case {
       try {
         cluster.launch();
         await cluster.serving();
-        const { megabytesPerSecond = Number.NaN } = await produce({});
-        return await produce({ rate: Math.round((SHARE_OF_PEAK * megabytesPerSecond * 1e6) / SIZE) });
+        const { megabytesPerSecond = Number.NaN } = await load({});
+        return await load({ rate: Math.round((SHARE_OF_PEAK * megabytesPerSecond * 1e6) / SIZE) });
       } finally {
         await cluster.discard();
       }

@@ -9,43 +9,38 @@ import { scaled } from "../scale.ts";
 import { connectTo, ROUND_TOPIC_PREFIX, withTopic } from "../topics.ts";
 import { WARM_TOPIC } from "../warm-up.ts";
 import { consumeFilled, fromPageCache } from "./consume.ts";
-import { burst, BURST_FILLS_GIGABYTES, replayedBurst, smallBatches, smallRequests } from "./produce.ts";
+import { produce, PRODUCING, replayProduce, smallBatches, smallRequests } from "./produce.ts";
 
 const smallBatchesOverTls: Load = async (contestant) => {
   const { records = 0 } = await smallBatches(contestant, contestant.overTls);
   await drive("consume", { topic: WARM_TOPIC, records, ...contestant.overTls });
-  await burst(contestant, WARM_TOPIC, 1024, { records: scaled(40_000), ...contestant.overTls });
+  await produce(contestant, WARM_TOPIC, 1024, { records: scaled(40_000), ...contestant.overTls });
 };
 
-export const tlsProduceCase: Case = {
+const tlsProduceCase: Case = {
+  ...PRODUCING,
   id: "tls-produce",
   title: "Produce 1 KB over TLS, librdkafka",
-  topology: "three",
-  core: true,
-  rounds: 3,
   warmWith: [smallBatchesOverTls],
-  fillsGigabytes: BURST_FILLS_GIGABYTES,
   figures: [throughput(1.2), cpuPerGigabyte(1)],
   run: (contestant, meter) =>
-    withTopic(contestant, 12, (topic) => meter(() => burst(contestant, topic, 1024, contestant.overTls))),
+    withTopic(contestant, 12, (topic) => meter(() => produce(contestant, topic, 1024, contestant.overTls))),
 };
 
-export const tlsReplicationCase: Case = {
+const tlsReplicationCase: Case = {
   ...tlsProduceCase,
-  core: false,
   peers: ["apache"],
   id: "tls-replication",
   title: "Produce 1 KB with TLS between brokers too, librdkafka",
   topology: "tls",
 };
 
-export const tlsConsumeCase: Case = {
+const tlsConsumeCase: Case = {
   ...fromPageCache((contestant, records) =>
     consumeFilled(contestant, { records: Math.floor(records / 2), ...contestant.overTls }),
   ),
   id: "tls-consume",
   title: "Consume over TLS, librdkafka",
-  core: true,
   warmWith: [smallBatchesOverTls],
   figures: [throughput(1.2), cpuPerGigabyte(1)],
 };
@@ -83,17 +78,19 @@ async function addAcls(contestant: Contestant): Promise<void> {
   }
 }
 
-export const aclsCase: Case = {
+const aclsCase: Case = {
+  ...PRODUCING,
   id: "acls-produce",
   title: "Produce 1 KB with 10,000 ACLs, replay",
   topology: "acls",
   peers: ["open"],
   rounds: 7,
   warmWith: [smallRequests.none],
-  fillsGigabytes: BURST_FILLS_GIGABYTES,
   figures: [throughput(0.95), cpuPerGigabyte()],
   prepare: async (contestant) => {
     if (contestant.topology === "acls") await addAcls(contestant);
   },
-  run: (contestant, meter) => withTopic(contestant, 12, (topic) => meter(() => replayedBurst(contestant, topic, 1024))),
+  run: (contestant, meter) => withTopic(contestant, 12, (topic) => meter(() => replayProduce(contestant, topic, 1024))),
 };
+
+export const securityCases: readonly Case[] = [tlsProduceCase, tlsConsumeCase, tlsReplicationCase, aclsCase];

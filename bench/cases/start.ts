@@ -7,7 +7,7 @@ import { startDriver } from "../drivers/run.ts";
 import { memoryMegabytes } from "../processes.ts";
 import { scaled } from "../scale.ts";
 
-/** How long Odradek idles before its memory is measured, because V8 shrinks its heaps. A JVM's memory only grows. */
+/** How long a cluster idles before its memory is measured, because V8 shrinks its heaps. */
 const IDLE_MS = 10_000;
 
 /** Seconds from the start command on empty directories to the first acks=all record, and the memory soon after. */
@@ -16,16 +16,14 @@ export const startCase: Case = {
   title: "New cluster",
   topology: "none",
   core: true,
-  corePeers: ["apache"],
-  rounds: 3,
   figures: [
     { key: "seconds", title: "start to first record", unit: "s", better: "less", goal: 0.1 },
     { key: "idle", title: "idle memory", unit: "MB", better: "less", goal: 0.1 },
   ],
-  run: ({ name }) => startOnce(name, name === "apache" || name === "kraft" ? 0 : scaled(IDLE_MS)),
+  run: ({ name }) => startOnce(name),
 };
 
-async function startOnce(name: ContestantName, idleMs: number): Promise<Measured> {
+async function startOnce(name: ContestantName): Promise<Measured> {
   // On the Node.js that made the build's code cache, as `odradek up` runs.
   const contestant = await plan(name, "plain", { env: {} });
   const probe = await startDriver("usable", { bootstrap: contestant.bootstrap, topic: "usable", replicas: 3 });
@@ -34,7 +32,7 @@ async function startOnce(name: ContestantName, idleMs: number): Promise<Measured
     const beganUs = Number(process.hrtime.bigint() / 1000n);
     contestant.launch();
     const { atUs = Number.NaN } = await probe.result;
-    await sleep(idleMs);
+    await sleep(scaled(IDLE_MS));
     return { seconds: (atUs - beganUs) / 1e6, idle: memoryMegabytes(contestant.roots) };
   } catch (error) {
     throw new Error(`${String(error)}\n${contestant.recentOutput()}`, { cause: error });

@@ -1,7 +1,7 @@
-import type { Case, Load, Measured, Meter } from "../case.ts";
+import { milliseconds, perSecond, type Case, type Load, type Measured, type Meter } from "../case.ts";
 import type { Contestant } from "../contestants/contestant.ts";
 import { drive, type Arguments } from "../drivers/run.ts";
-import { scaled } from "../scale.ts";
+import { roundSeconds } from "../scale.ts";
 import { withTopic } from "../topics.ts";
 
 /** Runs transactions on a new topic. A commit is acknowledged before its markers are written, so it also reads them. */
@@ -19,20 +19,12 @@ function transact(contestant: Contestant, meter: Meter, given: Arguments): Promi
 const warming: Load = (contestant) =>
   transact(contestant, (load) => load(), { producers: 48, records: 30, seconds: 3 });
 
-/** With one producer the clients' pauses after CONCURRENT_TRANSACTIONS count in full; with many, the brokers' work does. */
-function transactions(producers: number): Case {
-  return {
-    id: `transactions-${producers}`,
-    title: `Transactions, ${producers} producer${producers === 1 ? "" : "s"}`,
-    topology: "three",
-    rounds: 3,
-    warmWith: [warming],
-    figures: [
-      { key: "transactionsPerSecond", title: "", unit: "/s", better: "more", goal: 1.5 },
-      { key: "p99Ms", title: "p99", unit: "ms", better: "less" },
-    ],
-    run: (contestant, meter) => transact(contestant, meter, { producers, seconds: scaled(3) }),
-  };
-}
-
-export const transactionCases: readonly Case[] = [transactions(16), transactions(1)];
+export const transactionsCase: Case = {
+  id: "transactions-16",
+  title: "Transactions, 16 producers",
+  topology: "three",
+  timed: true,
+  warmWith: [warming],
+  figures: [perSecond("transactionsPerSecond", 1.5), milliseconds("p99Ms", "p99")],
+  run: (contestant, meter) => transact(contestant, meter, { producers: 16, seconds: Math.ceil(roundSeconds()) }),
+};

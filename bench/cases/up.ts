@@ -55,18 +55,23 @@ async function timedStart(cluster: Contestant): Promise<Measured> {
   return { cpuMs, ...Object.fromEntries(PHASES.map(([name, pattern]) => [name, endOf(pattern)])) };
 }
 
+/** On the Node.js that made the build's code cache, as `odradek up` runs. */
+const ALONE = { peers: [], cluster: { env: {} } } as const;
+const IDLE_SECONDS = 20;
+
 const START_FIGURES = [
   ...PHASES.map(([name]) => milliseconds(name, name, name === "brokers serve" ? 1000 : undefined)),
   milliseconds("cpuMs", "CPU of all four processes"),
 ];
 
 const firstStart: Case = {
+  ...ALONE,
   id: "up-first",
   title: "First start",
   topology: "none",
   rounds: 5,
   figures: START_FIGURES,
-  run: async ({ name }) => timedStart(await plan(name, "plain")),
+  run: async ({ name }) => timedStart(await plan(name, "plain", ALONE.cluster)),
 };
 
 const laterStart: Case = { ...firstStart, id: "up-again", title: "Later start", warmups: 1, run: timedStart };
@@ -77,29 +82,27 @@ function nodePids({ roots }: Contestant): number[] {
   return pids.toSorted((a, b) => a - b);
 }
 
-function idle(seconds: number): Case {
-  return {
-    id: "up-idle",
-    title: "Idle, the costliest node",
-    topology: "plain",
-    rounds: 1,
-    once: true,
-    figures: [
-      { key: "percent", title: "CPU", unit: "% of a core", better: "less", limit: 1 },
-      { key: "rss", title: "resident memory", unit: "MB", better: "less", limit: 100 },
-    ],
-    run: async (cluster) => {
-      await sleep(5000);
-      const pids = nodePids(cluster);
-      const before = cpuTimes(pids);
-      await sleep(seconds * 1000);
-      return {
-        percent: Math.max(...pids.map((pid) => (100 * cpuSecondsBetween(before, cpuTimes([pid]))) / seconds)),
-        rss: Math.max(...pids.map((pid) => memoryMb(pid).rss)),
-      };
-    },
-  };
-}
+const idle: Case = {
+  ...ALONE,
+  id: "up-idle",
+  title: "Idle, the costliest node",
+  topology: "plain",
+  once: true,
+  figures: [
+    { key: "percent", title: "CPU", unit: "% of a core", better: "less", limit: 1 },
+    { key: "rss", title: "resident memory", unit: "MB", better: "less", limit: 100 },
+  ],
+  run: async (cluster) => {
+    await sleep(5000);
+    const pids = nodePids(cluster);
+    const before = cpuTimes(pids);
+    await sleep(IDLE_SECONDS * 1000);
+    return {
+      percent: Math.max(...pids.map((pid) => (100 * cpuSecondsBetween(before, cpuTimes([pid]))) / IDLE_SECONDS)),
+      rss: Math.max(...pids.map((pid) => memoryMb(pid).rss)),
+    };
+  },
+};
 
 async function leaders(client: KafkaClient): Promise<{ ids: Set<number>; inSync: boolean }> {
   const partitions = (await client.metadata([TOPIC])).topics.flatMap((topic) => topic.partitions);
@@ -118,6 +121,7 @@ function nodeLoss(
   measure: (pid: number, send: Send, client: KafkaClient) => Promise<Measured>,
 ): Case {
   return {
+    ...ALONE,
     ...about,
     topology: "plain",
     rounds: NODES,
@@ -221,6 +225,4 @@ const shutdown = nodeLoss(
   },
 );
 
-export function upCases(idleSeconds: number): readonly Case[] {
-  return [firstStart, laterStart, idle(idleSeconds), restarted, { ...shutdown, rounds: 1, once: true }];
-}
+export const upCases: readonly Case[] = [firstStart, laterStart, idle, restarted, { ...shutdown, once: true }];

@@ -1,4 +1,5 @@
 import type { ClusterAdmin } from "../../src/kafka/client/cluster-admin.ts";
+import type { ServerProcess } from "../../test/support/harness/processes.ts";
 import type { Topology } from "../settings.ts";
 
 /** `open` is Odradek without an authorizer, and `other` is another checkout of Odradek. */
@@ -34,8 +35,8 @@ export interface Contestant {
   kill(): Promise<void>;
   /** The index of a broker's process. Throws RangeError if the broker has no process of its own. */
   brokerProcess(id: number): number;
-  /** Sends SIGKILL to one process: an ensemble member, or the index that `brokerProcess` returns. */
-  killNode(index: number): Promise<void>;
+  /** The process with that index. Throws if it was not started. */
+  node(index: number): ServerProcess;
   startNode(index: number): void;
   /** The last output of its processes, for failure messages. */
   recentOutput(): string;

@@ -4,9 +4,9 @@ import { tmpdir } from "node:os";
 import { realHost } from "../../src/host/real/host.ts";
 import { ClusterAdmin } from "../../src/kafka/client/cluster-admin.ts";
 import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
+import { must } from "../../src/lib/assert.ts";
 import { eventually, freePort, run, ServerProcess } from "../../test/support/harness/processes.ts";
 import { packageRoot } from "../../test/support/harness/package-root.ts";
-import { modes } from "../members.ts";
 import { isRunning, killIfRunning, processTree } from "../processes.ts";
 import {
   brokerSettings,
@@ -19,6 +19,7 @@ import {
   type Topology,
 } from "../settings.ts";
 import type { Contestant, ContestantName } from "./contestant.ts";
+import { modes } from "./members.ts";
 import { ACL_SETTINGS, authorityFile, tlsSettings } from "./security.ts";
 
 /** Where clusters write their data. It should be on the disk under test. */
@@ -61,7 +62,7 @@ interface Plan {
   readonly topology: Topology;
   readonly directory: string;
   readonly ports: readonly NodePorts[];
-  /** In the order of their start; `killNode(i)` is the i-th. */
+  /** In the order of their start; `node(i)` is the i-th. */
   readonly commands: readonly Command[];
   readonly env?: Readonly<Record<string, string>>;
 }
@@ -76,12 +77,16 @@ interface NodePorts {
 
 const host = realHost({ logLevel: "silent" });
 
-export interface OdradekOptions {
-  readonly name?: ContestantName;
-  readonly checkout?: string;
+export interface ClusterOptions {
   /** Adds to a node's server.properties. */
   readonly settings?: (index: number) => Settings;
+  /** For Odradek's processes. */
   readonly env?: Readonly<Record<string, string>>;
+}
+
+export interface OdradekOptions extends ClusterOptions {
+  readonly name?: ContestantName;
+  readonly checkout?: string;
 }
 
 /** Odradek: `odradek up`, or Kafka's scripts where members and brokers are separate processes. */
@@ -100,23 +105,18 @@ export async function planOdradek(
     args: [brokerFile(directory, index)],
   }));
   const up = { program: join(checkout, "bin/odradek"), args: ["up", "--json", "--dir", directory] };
-  const apart = [...members, ...brokers];
-  const commands = {
-    three: [up],
-    plain: [up],
-    one: [up],
-    five: [up],
-    acls: [up],
-    ensemble: members,
-    apart,
-    tls: apart,
-  };
-  return new Deployment({ name, topology, directory, ports, commands: commands[topology], env });
+  const isApart = topology === "apart" || topology === "one-apart" || topology === "tls";
+  const commands = topology === "ensemble" ? members : isApart ? [...members, ...brokers] : [up];
+  return new Deployment({ name, topology, directory, ports, commands, env });
 }
 
 /** Apache Kafka 2.7.1: one JVM for each member and one for each broker. */
-export async function planApache(topology: Topology, classPath: string): Promise<Contestant> {
-  const { directory, ports } = await layOut("apache", topology);
+export async function planApache(
+  topology: Topology,
+  classPath: string,
+  { settings }: ClusterOptions,
+): Promise<Contestant> {
+  const { directory, ports } = await layOut("apache", topology, settings);
   const jvm = (kind: keyof typeof jvmOptions, main: string, file: string): Command => ({
     program: "java",
     args: [...jvmOptions[kind], "-Dzookeeper.jmx.log4j.disable=true", "-cp", classPath, main, file],
@@ -135,7 +135,11 @@ export async function planApache(topology: Topology, classPath: string): Promise
 }
 
 /** The newest Kafka: one JVM per node, as broker and controller. Formats its directories first. */
-export async function planKraft(topology: Topology, classPath: string): Promise<Contestant> {
+export async function planKraft(
+  topology: Topology,
+  classPath: string,
+  { settings }: ClusterOptions,
+): Promise<Contestant> {
   const { directory, ports, security } = await layOut("kraft", topology);
   const voters = ports.map(({ quorum }, index) => `${index + 1}@127.0.0.1:${quorum}`).join(",");
   const format = async (own: NodePorts, index: number): Promise<void> => {
@@ -154,6 +158,7 @@ export async function planKraft(topology: Topology, classPath: string): Promise<
         "log.initial.task.delay.ms": 100,
         ...brokerSettings(topology),
         ...security,
+        ...settings?.(index),
       }),
     );
     const { code, stdout, stderr } = await run(
@@ -381,8 +386,8 @@ class Deployment implements Contestant {
     return ports.length + id - 1;
   }
 
-  async killNode(index: number): Promise<void> {
-    await this.#processes[index]?.stop("SIGKILL");
+  node(index: number): ServerProcess {
+    return must(this.#processes[index], `process ${index} of ${this.name}`);
   }
 
   recentOutput(): string {

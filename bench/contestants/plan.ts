@@ -1,7 +1,7 @@
 import { apacheKafkaClassPath } from "../../test/support/apache/apache-kafka.ts";
 import { versions, type Settings, type Topology } from "../settings.ts";
 import type { Contestant, ContestantName } from "./contestant.ts";
-import { planApache, planKraft, planOdradek, type OdradekOptions } from "./deployment.ts";
+import { planApache, planKraft, planOdradek, type ClusterOptions, type OdradekOptions } from "./deployment.ts";
 
 type OwnSide = Exclude<ContestantName, "apache" | "kraft">;
 
@@ -23,14 +23,17 @@ export function settingsOf(lines: readonly string[]): () => Settings {
 }
 
 /** Plans a new cluster. Throws if this machine cannot run it. */
-export async function plan(name: ContestantName, topology: Topology, more: OdradekOptions = {}): Promise<Contestant> {
-  if (name !== "apache" && name !== "kraft")
-    return planOdradek(name === "open" ? "three" : topology, { name, ...configured[name], ...more });
+export async function plan(name: ContestantName, topology: Topology, more: ClusterOptions = {}): Promise<Contestant> {
+  if (name !== "apache" && name !== "kraft") {
+    const own = configured[name];
+    const settings = (index: number): Settings => ({ ...more.settings?.(index), ...own?.settings?.(index) });
+    return planOdradek(name === "open" ? "three" : topology, { name, ...own, ...more, settings });
+  }
   const version = versions[name];
   const classPath = await apacheKafkaClassPath(version);
   if (classPath === undefined)
     throw new Error(
       `Apache Kafka ${version} is not available: run apt-get install -y default-jre-headless maven, and check access to Maven Central`,
     );
-  return name === "apache" ? planApache(topology, classPath) : planKraft(topology, classPath);
+  return name === "apache" ? planApache(topology, classPath, more) : planKraft(topology, classPath, more);
 }

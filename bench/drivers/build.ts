@@ -12,11 +12,8 @@ const DRIVERS = {
   produce: KAFKA,
   consume: KAFKA,
   latency: KAFKA,
-  group: KAFKA,
   transactions: KAFKA,
   usable: KAFKA,
-  connections: KAFKA,
-  zookeeper: ["-lzookeeper_st"],
   touch: [],
 } as const;
 
@@ -29,7 +26,6 @@ const BUILT = join(packageRoot, ".cache/bench-drivers");
 const NEEDED: readonly (readonly [path: string, aptPackage: string])[] = [
   ["/usr/bin/gcc", "gcc libc6-dev"],
   ["/usr/include/librdkafka/rdkafka.h", "librdkafka-dev"],
-  [`/usr/lib/${process.arch === "arm64" ? "aarch64" : "x86_64"}-linux-gnu/libzookeeper_st.so`, "libzookeeper-st-dev"],
   ["/usr/include/lz4frame.h", "liblz4-dev"],
   ["/usr/include/zstd.h", "libzstd-dev"],
   ["/usr/bin/java", "default-jre-headless"],

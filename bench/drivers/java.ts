@@ -1,19 +1,15 @@
 import { mavenClassPath } from "../../test/support/apache/apache-kafka.ts";
-import { run } from "../../test/support/harness/processes.ts";
+import type { ServerProcess } from "../../test/support/harness/processes.ts";
 import { versions } from "../settings.ts";
-import type { Printed } from "./run.ts";
+import { startChild } from "./run.ts";
 
 /** The JVM options that kafka-run-class.sh gives to tools. */
-const HEAP = ["-Xmx512M", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20"];
+const JVM = ["-Xmx512M", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"];
 
-const JAVA_MS_MAX = 300_000;
-const MEBIBYTE = 1_048_576;
+/** The tools end after a number of records, not after a time. */
+const ENDLESS = 2_000_000_000;
 
-interface Order {
-  readonly bootstrap: string;
-  readonly topic: string;
-  readonly records: number;
-}
+export const PRODUCER_PROPS = "acks=all linger.ms=5 batch.size=65536";
 
 /** Downloads the jars at first use. */
 export async function toolsClassPath(): Promise<string> {
@@ -28,89 +24,65 @@ export async function toolsClassPath(): Promise<string> {
   return classPath;
 }
 
-async function java(main: string, args: readonly string[]): Promise<string> {
-  const classPath = await toolsClassPath();
-  const { code, stdout, stderr } = await run(
-    "java",
-    [...HEAP, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", classPath, main, ...args],
-    { timeoutMs: JAVA_MS_MAX },
-  );
-  // Both tools print their errors but still exit with 0.
-  const fault = `${stdout}\n${stderr}`.split("\n").find((line) => /Exception|\bERROR\b/.test(line));
-  if (code !== 0 || fault !== undefined)
-    throw new Error(`${main} ended with ${code ?? "a signal"}: ${fault ?? stderr.slice(-1000)}`);
-  return stdout;
-}
-
-/** Runs the class behind kafka-producer-perf-test.sh without throttling. */
-export async function javaProduce({
-  bootstrap,
-  topic,
-  records,
-  size,
-}: Order & { readonly size: number }): Promise<Printed> {
-  const props = [`bootstrap.servers=${bootstrap}`, "acks=all", "linger.ms=5"];
-  return parseProducer(
-    await java("org.apache.kafka.tools.ProducerPerformance", [
-      "--topic",
-      topic,
-      "--num-records",
-      String(records),
-      "--record-size",
-      String(size),
-      "--throughput",
-      "-1",
-      "--producer-props",
-      ...props,
-    ]),
-    { records, size },
-  );
-}
-
-/** Parses the last line: `N records sent, … records/sec (… MB/sec), … ms 99th, …`. Its MB are 2^20 bytes. */
-export function parseProducer(
-  printed: string,
-  { records, size }: { readonly records: number; readonly size: number },
-): Printed {
-  const last = printed.trim().split("\n").at(-1) ?? "";
-  const found = /^(\d+) records sent, .*\(([\d.]+) MB\/sec\).* ([\d.]+) ms 99th/.exec(last);
-  if (found === null || Number(found[1]) !== records)
-    throw new Error(`the producer printed ${last}, but ${records} records were expected`);
-  return {
-    records,
-    bytes: records * size,
-    megabytesPerSecond: (Number(found[2]) * MEBIBYTE) / 1e6,
-    ackP99Ms: Number(found[3]),
-  };
-}
-
-/** Runs the class behind kafka-consumer-perf-test.sh with a new group. */
-export async function javaConsume({ bootstrap, topic, records }: Order): Promise<Printed> {
-  return parseConsumer(
-    await java("kafka.tools.ConsumerPerformance", [
-      "--bootstrap-server",
-      bootstrap,
-      "--topic",
-      topic,
-      "--messages",
-      String(records),
-      "--timeout",
-      "30000",
-      "--hide-header",
-    ]),
-    records,
-  );
+/** Numbers of records since the start. */
+export interface Progress {
+  readonly produced: number;
+  readonly consumed: number;
 }
 
 /**
- * Parses the line: start, end, MB consumed, MB/s, messages, … The fetch-only columns are wrong in 2.7.1, where the
- * rebalance time can be a timestamp.
+ * The progress after a line of either tool. Returns `before` itself for a line that is no report. Throws for an error,
+ * because the tools print those and go on.
  */
-export function parseConsumer(printed: string, records: number): Printed {
-  const last = printed.trim().split("\n").at(-1) ?? "";
-  const fields = last.split(", ");
-  const [mebibytes, rate, got] = [Number(fields[2]), Number(fields[3]), Number(fields[4])];
-  if (fields.length < 10 || !(got >= records) || !(rate > 0))
-    throw new Error(`the consumer printed ${last}, but ${records} records were expected`);
-  return { records: got, bytes: mebibytes * MEBIBYTE, megabytesPerSecond: (rate * MEBIBYTE) / 1e6 };
+export function progressAfter(before: Progress, line: string): Progress {
+  if (/^[\w.]+(Exception|Error)\b|^Exception in thread|\bERROR\b/.test(line))
+    throw new Error(`a perf tool printed: ${line}`);
+  // Since its last report.
+  const sent = /^(\d+) records sent, /.exec(line)?.[1];
+  if (sent !== undefined) return { ...before, produced: before.produced + Number(sent) };
+  // Time, thread, MB in all, MB/s, records in all, …
+  const consumed = /^[\d :-]+, \d+, [^ ]+, [^ ]+, (\d+), /.exec(line)?.[1];
+  return consumed === undefined ? before : { ...before, consumed: Number(consumed) };
+}
+
+/** The classes behind kafka-producer-perf-test.sh and kafka-consumer-perf-test.sh, running until they are stopped. */
+export class PerfTools {
+  readonly #tools: readonly ServerProcess[];
+  #progress: Progress = { produced: 0, consumed: 0 };
+  #onReport: (progress: Progress) => void = () => undefined;
+  readonly #failed: Promise<never>;
+
+  constructor(classPath: string, load: { readonly bootstrap: string; readonly topic: string; readonly size: number }) {
+    const { bootstrap, topic, size } = load;
+    let fail: (error: unknown) => void;
+    this.#failed = new Promise((_, reject) => (fail = reject));
+    // It also rejects when the tools are stopped.
+    this.#failed.catch(() => undefined);
+    const onLine = (line: string): void => {
+      try {
+        const { produced } = this.#progress;
+        this.#progress = progressAfter(this.#progress, line);
+        if (this.#progress.produced > produced) this.#onReport(this.#progress);
+      } catch (error) {
+        fail(error);
+      }
+    };
+    this.#tools = [
+      `kafka.tools.ConsumerPerformance --bootstrap-server ${bootstrap} --topic ${topic} --messages ${ENDLESS} --timeout 60000 --show-detailed-stats --reporting-interval 100`,
+      `org.apache.kafka.tools.ProducerPerformance --topic ${topic} --num-records ${ENDLESS} --record-size ${size} --throughput -1 --producer-props bootstrap.servers=${bootstrap} ${PRODUCER_PROPS}`,
+    ].map((command) => {
+      const tool = startChild("java", [...JVM, "-cp", classPath, ...command.split(" ")], { onLine });
+      tool.ended().then(() => fail(new Error(`${command} has ended:\n${tool.output.slice(-1000)}`)), fail);
+      return tool;
+    });
+  }
+
+  /** Resolves when the producer next reports, which it does every five seconds. */
+  nextReport(): Promise<Progress> {
+    return Promise.race([this.#failed, new Promise<Progress>((resolve) => (this.#onReport = resolve))]);
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all(this.#tools.map((tool) => tool.stop("SIGKILL")));
+  }
 }

@@ -87,10 +87,11 @@ int main(int count, char **values) {
     memcpy(text + 8, &number, 8);
     if (rd_kafka_produce(topic, (int32_t)(number % (unsigned)partitions), RD_KAFKA_MSG_F_COPY, text, size, NULL, 0, NULL) == -1) fail("produce: %s", rd_kafka_err2str(rd_kafka_last_error()));
   }
+  double backlog = (double)(wanted - received) / (double)(wanted - skipped);
   if (rd_kafka_flush(producer, 120000)) fail("not all records were acknowledged");
   pthread_join(thread, NULL);
   sort_samples(&delays);
-  printf("{\"records\":%llu,\"count\":%zu,\"p50Ms\":%.3f,\"p99Ms\":%.3f,\"p999Ms\":%.3f,\"maxMs\":%.3f}\n", (unsigned long long)wanted, delays.count, percentile(&delays, 0.5), percentile(&delays, 0.99), percentile(&delays, 0.999), percentile(&delays, 1));
+  printf("{\"records\":%llu,\"count\":%zu,\"p50Ms\":%.3f,\"p99Ms\":%.3f,\"p999Ms\":%.3f,\"maxMs\":%.3f,\"backlogShare\":%.5f}\n", (unsigned long long)wanted, delays.count, percentile(&delays, 0.5), percentile(&delays, 0.99), percentile(&delays, 0.999), percentile(&delays, 1), backlog);
   fflush(stdout);
   _exit(0);
 }

@@ -205,7 +205,7 @@ static void *read_one_by_one(void *argument) {
 static void run_pipelines(enum operation operation, int readers) {
   int connections = (int)number_within("connections", 3, 1, THREADS_MAX - MEMBERS_MAX);
   window = (int)number_within("inflight", 100, 1, ZNODES);
-  uint64_t duration = (uint64_t)number_within("seconds", 3, 1, 86400) * 1000000;
+  uint64_t duration = duration_us("seconds", 3);
   prepare_tree(ZNODES);
   struct load *loads[THREADS_MAX];
   int count = connections + (readers ? members_count : 0);

@@ -1,7 +1,5 @@
-import { join } from "node:path";
 import process from "node:process";
-import { packageRoot } from "../../test/support/harness/package-root.ts";
-import { ServerProcess } from "../../test/support/harness/processes.ts";
+import { ServerProcess, type ServerOptions } from "../../test/support/harness/processes.ts";
 import { built, type Driver } from "./build.ts";
 
 export type Arguments = Readonly<Record<string, string | number>>;
@@ -38,12 +36,13 @@ export async function drive(driver: Driver, given: Arguments): Promise<Printed> 
   return (await startDriver(driver, given)).result;
 }
 
-/** Runs a driver built on our own client, for cases in which other clients would add delays of their own. */
-export async function driveOurs(program: "rebalance", given: Arguments): Promise<Printed> {
-  const args = Object.entries(given).map(([key, value]) => `${key}=${value}`);
-  return startProgram(process.execPath, [join(packageRoot, `dist/bench/drivers/${program}.js`), ...args], {
-    name: program,
-  }).result;
+/** Starts a process that does not outlive the benchmark, even if its step is abandoned. */
+export function startChild(command: string, args: readonly string[], options: ServerOptions = {}): ServerProcess {
+  const started = new ServerProcess(command, args, options);
+  const kill = (): void => void started.child.kill("SIGKILL");
+  process.on("exit", kill);
+  started.child.on("close", () => process.off("exit", kill));
+  return started;
 }
 
 /** Runs a program that must print a line of JSON and exit with 0. */

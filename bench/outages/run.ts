@@ -9,7 +9,7 @@ import { ThreeServers } from "../../test/support/outages/three-servers.ts";
 import { packageRoot } from "../../test/support/harness/package-root.ts";
 import { shippedNode } from "../../test/support/harness/shipped-node.ts";
 import { built } from "../drivers/build.ts";
-import { aboutThisRun } from "../report.ts";
+import { aboutThisRun } from "../saved-run.ts";
 import { measureTogether } from "./measure.ts";
 import { ROWS, type Row } from "./rows.ts";
 import { incomplete, tables, writeDocs, type Results } from "./tables.ts";

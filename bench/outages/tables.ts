@@ -1,8 +1,6 @@
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { ENGINES, type Engine } from "../../test/support/outages/engines.ts";
-import { packageRoot } from "../../test/support/harness/package-root.ts";
-import { tableRow } from "../report.ts";
+import { writeGenerated } from "../docs/generated.ts";
+import { markdownTable } from "../report.ts";
 import { versions } from "../settings.ts";
 import type { Measured, Round } from "./measure.ts";
 import { ROWS } from "./rows.ts";
@@ -48,11 +46,11 @@ export function tables(results: Results): string {
   });
   return [
     `Commit ${distinct((cell) => cell.commit)}, on ${distinct((cell) => cell.machine)}.\nRounds for each figure: ${distinct((cell) => cell.rounds.length)}. Of ${total("acknowledged")} acknowledged records, ${total("missing")} were lost.\n`,
-    table(
+    markdownTable(
       ["One server", ...HEADINGS],
       faults.map(({ id, title }) => [title, ...ENGINES.map((engine) => outage(results[`${engine} ${id}`]).join(" "))]),
     ),
-    table(["Odradek under stress", "For", "Controller changes", "Leader changes", "ISR changes"], quiet),
+    markdownTable(["Odradek under stress", "For", "Controller changes", "Leader changes", "ISR changes"], quiet),
   ]
     .filter(Boolean)
     .join("\n");
@@ -72,24 +70,16 @@ export function writeDocs(results: Results): void {
   const medians = (id: string): string[] => ENGINES.map((engine) => outage(results[`${engine} ${id}`])[0] ?? "");
   const pages = {
     "docs/reference/benchmarks.md": tables(results),
-    "README.md": table(
+    "README.md": markdownTable(
       ["How long writes stop when one server", ...HEADINGS],
       headlines.map(({ id, title }) => [title, ...medians(id)]),
     ),
-    "README.zh.md": table(
+    "README.zh.md": markdownTable(
       ["一台服务器故障时写入中断的时长", ...HEADINGS],
       headlines.map(({ id }) => [HEADLINES[id] ?? "", ...medians(id)]),
     ).replaceAll("over", "超过"),
   };
-  const generated = /(?<=<!-- outages:begin -->\n)[^]*(?=<!-- outages:end -->)/;
-  for (const [name, text] of Object.entries(pages)) {
-    const page = readFileSync(join(packageRoot, name), "utf8");
-    if (!generated.test(page)) throw new Error(`${name} lacks the comments outages:begin and outages:end`);
-    writeFileSync(
-      join(packageRoot, name),
-      page.replace(generated, () => text),
-    );
-  }
+  writeGenerated(Object.fromEntries(Object.entries(pages).map(([path, outages]) => [path, { outages }])));
 }
 
 function measured(cell: Cell | undefined): Measured[] {
@@ -117,8 +107,4 @@ function outage(cell: Cell | undefined): string[] {
     rounds.some(({ missing }) => missing > 0) && "**records lost**",
   ].filter(Boolean);
   return notes.length === 0 ? [text()] : [text(), `(${notes.join("; ")})`];
-}
-
-function table(headings: readonly string[], rows: readonly (readonly (string | number)[])[]): string {
-  return rows.length === 0 ? "" : `${[headings, headings.map(() => "---"), ...rows].map(tableRow).join("\n")}\n`;
 }

@@ -259,13 +259,8 @@ test("the benchmark imports only clients and test support, and nothing imports i
       /(?:from|import)\s+["'](\.{1,2}\/[^"']+)["']/g,
     )) {
       const imported = relative(root, resolve(root, "bench", dirname(file), match[1] ?? ""));
-      if (
-        !BENCH.some((allowed) => imported.startsWith(allowed)) &&
-        !(file.startsWith("micro/") && imported.startsWith("src/"))
-      )
-        wrong.push(
-          `bench/${file} imports ${imported}: bench may import ${BENCH.join(", ")}, its micro-benchmarks all of src`,
-        );
+      if (!BENCH.some((allowed) => imported.startsWith(allowed)))
+        wrong.push(`bench/${file} imports ${imported}: bench may import ${BENCH.join(", ")}`);
     }
   }
   expect(wrong).toEqual([]);

@@ -1,4 +1,4 @@
-import { fourLetterWord } from "../test/support/apache/apache-zookeeper.ts";
+import { fourLetterWord } from "../../test/support/apache/apache-zookeeper.ts";
 
 /** The mode of each `host:port` (leader, follower or standalone); undefined for one that is not serving. */
 export async function modes(members: readonly string[]): Promise<(string | undefined)[]> {

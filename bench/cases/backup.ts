@@ -2,40 +2,22 @@ import { randomBytes } from "node:crypto";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
-import { parseArgs } from "node:util";
-import { packageRoot } from "../test/support/harness/package-root.ts";
-import { run, ServerProcess, temporaryDirectory } from "../test/support/harness/processes.ts";
-import { runAlone } from "./alone.ts";
-import type { Case, Figure, Measured } from "./case.ts";
-import type { Contestant } from "./contestants/contestant.ts";
-import { ownCpuSeconds } from "./processes.ts";
-import { deleteTopic, untilEveryPartition } from "./topics.ts";
-
-/**
- * Measures `odradek backup` beside kcat's consumer writing to a file, and `odradek restore` beside kcat's producer, on
- * the same records. It needs twice --gigabytes of disk.
- */
-
-const { values } = parseArgs({
-  options: {
-    gigabytes: { type: "string", default: "1" },
-    partitions: { type: "string", default: "6" },
-    "record-bytes": { type: "string", default: "1000" },
-    "batch-bytes": { type: "string", default: "1000000" },
-    codec: { type: "string", default: "none" },
-    rounds: { type: "string", default: "1" },
-  },
-});
+import { packageRoot } from "../../test/support/harness/package-root.ts";
+import { run, ServerProcess, temporaryDirectory } from "../../test/support/harness/processes.ts";
+import type { Case, Figure, Measured } from "../case.ts";
+import type { Contestant } from "../contestants/contestant.ts";
+import { ownCpuSeconds } from "../processes.ts";
+import { scaled } from "../scale.ts";
+import { createPartitionsEverywhere, deleteTopic } from "../topics.ts";
 
 const TOPIC = "archive";
 /** The input is this block of lines, repeated. */
 const BLOCK_BYTES = 20e6;
-const RECORD_BYTES = Number(values["record-bytes"]);
-const BLOCKS = Math.ceil((Number(values.gigabytes) * 1e9) / BLOCK_BYTES);
-const BLOCK_RECORDS = Math.floor(BLOCK_BYTES / RECORD_BYTES);
-const BYTES = BLOCKS * BLOCK_RECORDS * RECORD_BYTES;
+const RECORD_BYTES = 1000;
+const BLOCK_RECORDS = BLOCK_BYTES / RECORD_BYTES;
+const PARTITIONS = 6;
+const blocks = (): number => scaled(1e9 / BLOCK_BYTES);
 const SAMPLE_MS = 50;
-const CREATION_MS_MAX = 120_000;
 
 /** Runs a program, and returns its rate, its CPU time for each GB and its peak memory, with `name` in their keys. */
 async function measure(name: string, command: string, args: readonly string[]): Promise<[Measured, string]> {
@@ -50,9 +32,10 @@ async function measure(name: string, command: string, args: readonly string[]): 
   }, SAMPLE_MS);
   const code = await program.ended().finally(() => clearInterval(timer));
   if (code !== 0) throw new Error(`${name} ended with ${code}: ${program.output.slice(-2000)}`);
+  const bytes = blocks() * BLOCK_BYTES;
   const measured = {
-    [name]: BYTES / 1e3 / (performance.now() - began),
-    [`${name}Cpu`]: (ownCpuSeconds() - cpuBefore) / (BYTES / 1e9),
+    [name]: bytes / 1e3 / (performance.now() - began),
+    [`${name}Cpu`]: (ownCpuSeconds() - cpuBefore) / (bytes / 1e9),
     [`${name}Memory`]: kilobytes / 1000,
   };
   return [measured, program.output];
@@ -71,15 +54,13 @@ async function round(cluster: Contestant, directory: string): Promise<Measured> 
     const args = [join(packageRoot, "bin/odradek"), name, backup, "--bootstrap", cluster.bootstrap, "--json"];
     const [measured, output] = await measure(name, process.execPath, args);
     const records = Number(/"records":(\d+)/.exec(output)?.[1]);
-    if (records !== BLOCKS * BLOCK_RECORDS) throw new Error(`${name} copied only ${records} records`);
+    if (records !== blocks() * BLOCK_RECORDS) throw new Error(`${name} copied only ${records} records`);
     return measured;
   };
 
-  const partitions = Number(values.partitions);
-  await cluster.adminWithin(CREATION_MS_MAX).createTopic({ name: TOPIC, partitions, replicationFactor: 1 });
-  await untilEveryPartition([cluster.bootstrap], TOPIC, partitions, "has a leader", ({ leaderId }) => leaderId >= 0);
-  const producer = `${kcat} -P -z ${values.codec} -X acks=all -X batch.size=${values["batch-bytes"]}`;
-  const produce = await shell("produce", `for _ in $(seq ${BLOCKS}); do cat "$0"; done | ${producer}`, block);
+  await createPartitionsEverywhere(cluster, TOPIC, PARTITIONS);
+  const producer = `${kcat} -P -X acks=all -X batch.size=1000000`;
+  const produce = await shell("produce", `for _ in $(seq ${blocks()}); do cat "$0"; done | ${producer}`, block);
   // By default kcat pauses for a second whenever its queue is full, and waits at each partition's end.
   const prompt = "-X fetch.wait.max.ms=10 -X queued.min.messages=10000000 -X queued.max.messages.kbytes=1000000";
   const consume = await shell("consume", `${kcat} -C -e -o beginning ${prompt} >"$0"`, consumed);
@@ -101,16 +82,18 @@ function figuresOf(name: string, peer: string): Figure[] {
   ];
 }
 
-const backupCase: Case = {
+/** `odradek backup` beside kcat's consumer writing to a file, and `odradek restore` beside kcat's producer. */
+export const backupCase: Case = {
   id: "backup",
-  title: `${BYTES / 1e9} GB in ${values.partitions} partitions, ${RECORD_BYTES} B records, codec ${values.codec}`,
+  title: "1 GB of 1,000 B records in 6 partitions",
   topology: "one",
-  rounds: Number(values.rounds),
+  // It copies every topic.
+  cluster: {},
+  peers: [],
+  rounds: 1,
   figures: [...figuresOf("backup", "consume"), ...figuresOf("restore", "produce")],
   run: (cluster) => {
     const directory = temporaryDirectory();
     return round(cluster, directory.path).finally(() => directory.remove());
   },
 };
-
-process.exit(await runAlone([backupCase]));

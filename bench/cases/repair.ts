@@ -1,21 +1,14 @@
 import { readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
-import process from "node:process";
-import { parseArgs } from "node:util";
-import { must } from "../src/lib/assert.ts";
-import { eventually, run } from "../test/support/harness/processes.ts";
-import { runAlone } from "./alone.ts";
-import type { Case, Figure, Measured } from "./case.ts";
-import type { Contestant } from "./contestants/contestant.ts";
-import { cpuMs } from "./processes.ts";
-import { deleteTopic, untilEveryPartition } from "./topics.ts";
+import { must } from "../../src/lib/assert.ts";
+import { eventually, run } from "../../test/support/harness/processes.ts";
+import type { Case, Figure, Measured } from "../case.ts";
+import type { Contestant } from "../contestants/contestant.ts";
+import { cpuMs } from "../processes.ts";
+import { scaled } from "../scale.ts";
+import { deleteTopic, untilEveryPartition } from "../topics.ts";
 
-/** Measures a broker that starts without the second of a log's five segments, at one size and at ten times that. */
-
-const { values } = parseArgs({
-  options: { megabytes: { type: "string", default: "100" }, rounds: { type: "string", default: "3" } },
-});
-const MEGABYTES = Number(values.megabytes);
+const MEGABYTES = 100;
 const TOPIC = "repaired";
 const STEP_MS_MAX = 600_000;
 
@@ -39,9 +32,7 @@ async function repair(cluster: Contestant, megabytes: number, suffix: string): P
   const directory = join(must(cluster.logDirs[0], "a log directory"), `${TOPIC}-0`);
   const segments = (): string[] => readdirSync(directory).filter((name) => name.endsWith(".log"));
   const size = (): number => segments().reduce((sum, name) => sum + statSync(join(directory, name)).size, 0);
-  const { roots } = cluster;
-  process.kill(must(roots[index], "the broker"), "SIGTERM");
-  await eventually("the broker stops", () => cluster.roots.length < roots.length, STEP_MS_MAX);
+  await cluster.node(index).stop();
   const bytes = size();
   rmSync(join(directory, must(segments().toSorted()[1], "a second segment")));
 
@@ -49,7 +40,7 @@ async function repair(cluster: Contestant, megabytes: number, suffix: string): P
   cluster.startNode(index);
   await eventually("the segment is back", () => size() === bytes, STEP_MS_MAX);
   await inSync();
-  const pid = must(cluster.roots[index], "the broker");
+  const pid = must(cluster.node(index).child.pid, "the broker");
   const io = (key: string): number =>
     Number(new RegExp(`${key}: (\\d+)`).exec(readFileSync(`/proc/${pid}/io`, "utf8"))?.[1]) / 1e6;
   const measured = {
@@ -71,17 +62,17 @@ const figure = (key: string, unit: string): Figure => ({
   against: { key: `${key}Small`, title: `${MEGABYTES} MB` },
 });
 
-const repairCase: Case = {
+/** A broker starts without the second of a log's five segments, at one size and at ten times that. */
+export const repairCase: Case = {
   id: "repair",
   title: `Repair of a log of ${10 * MEGABYTES} MB`,
   topology: "apart",
-  rounds: Number(values.rounds),
+  cluster: {},
+  peers: [],
   stepSecondsMax: STEP_MS_MAX / 1000,
   figures: [figure("time", "s"), figure("cpu", "s"), figure("read", "MB"), figure("written", "MB")],
   run: async (cluster) => ({
-    ...(await repair(cluster, MEGABYTES, "Small")),
-    ...(await repair(cluster, 10 * MEGABYTES, "")),
+    ...(await repair(cluster, scaled(MEGABYTES), "Small")),
+    ...(await repair(cluster, 10 * scaled(MEGABYTES), "")),
   }),
 };
-
-process.exit(await runAlone([repairCase]));
