@@ -67,9 +67,8 @@ export interface Case {
   /** Short loads that use the same server code as the case. They are repeated to warm up a new cluster. */
   readonly warmWith?: readonly Load[];
   readonly figures: readonly Figure[];
-  /** Before the first round and after the last. Odradek is prepared first. */
+  /** Before the first round. Odradek is prepared first. */
   readonly prepare?: (contestant: Contestant) => Promise<void>;
-  readonly clean?: (contestant: Contestant) => Promise<void>;
   /** `note` prints a detail that is no figure. */
   readonly run: (contestant: Contestant, meter: Meter, note: (line: string) => void) => Promise<Measured>;
   /** The GB of memory that all brokers fill in a run. That much is touched beforehand (bench/README.md). */

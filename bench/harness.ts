@@ -95,7 +95,6 @@ export async function runCase(what: Case, clusters: Clusters, options: RunOption
       await step(cluster, at, async () => rounds.push(await round(cluster, at, onProfile)));
     }
   }
-  for (const { cluster } of sides.values()) await step(cluster, "clean-up", () => within(limit, what.clean?.(cluster)));
 
   const rounds = Object.fromEntries(all.map((side) => [side.cluster.name, side.rounds]));
   const result = { id: what.id, title: what.title, seconds: (performance.now() - began) / 1000, rounds, profiles };

@@ -1,6 +1,5 @@
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import type { ConfigResource } from "../../src/kafka/client/cluster-admin.ts";
 import { must } from "../../src/lib/assert.ts";
 import { Prng } from "../../src/lib/prng.ts";
 import { eventually, run } from "../../test/support/harness/processes.ts";
@@ -18,8 +17,6 @@ const RECORDS_PER_KEY = 4;
 const VALUE_BYTES = 100;
 const COMPACTION_MS_MAX = 300_000;
 
-const BROKER_DEFAULTS = { type: "broker", name: "" } as const;
-
 /**
  * Fills a partition, switches it to cleanup.policy=compact, and times until the cleaner's checkpoint reaches the active
  * segment. Keys are random, so nearly every batch is rewritten.
@@ -28,26 +25,24 @@ export const compactionCase: Case = {
   id: "compaction-segments",
   title: "Compaction of 4 MB in segments of 10 KB",
   topology: "one",
+  cluster: { settings: () => ({ "log.cleaner.backoff.ms": 10 }) },
   core: true,
   // The newest Kafka allows no segments below 1 MB.
   peers: ["apache"],
   timed: true,
   fillsGigabytes: () => scaled(500) / 1000,
   figures: [throughput(1)],
-  prepare: (contestant) => configure(contestant, BROKER_DEFAULTS, "log.cleaner.backoff.ms", "10"),
-  clean: (contestant) => configure(contestant, BROKER_DEFAULTS, "log.cleaner.backoff.ms", undefined),
   run: async (contestant, meter) => {
     // Not createTopic, whose record has no key. The last round's topic may still hold the name.
     await retried(() => createPartitionsEverywhere(contestant, TOPIC, 1));
-    const topic = { type: "topic", name: TOPIC } as const;
     const logDir = must(contestant.logDirs[0], "a log directory");
-    await configure(contestant, topic, "segment.bytes", String(SEGMENT_BYTES));
+    await configure(contestant, "segment.bytes", String(SEGMENT_BYTES));
     await fill(contestant);
     await run("sync", [], { timeoutMs: COMPACTION_MS_MAX });
     const { bytes, endOffset } = inactiveSegments(logDir);
     const measured = await meter(async () => {
       const began = performance.now();
-      await configure(contestant, topic, "cleanup.policy", "compact");
+      await configure(contestant, "cleanup.policy", "compact");
       await eventually(`${contestant.name} has compacted`, () => cleanedTo(logDir) >= endOffset, COMPACTION_MS_MAX);
       const seconds = (performance.now() - began) / 1000;
       const bytesLeft = inactiveSegments(logDir).bytes;
@@ -59,14 +54,9 @@ export const compactionCase: Case = {
   },
 };
 
-async function configure(
-  contestant: Contestant,
-  resource: ConfigResource,
-  name: string,
-  value: string | undefined,
-): Promise<void> {
-  const change = value === undefined ? ({ kind: "delete", name } as const) : ({ kind: "set", name, value } as const);
-  const { code, message } = await contestant.admin.alterConfigs(resource, [change]);
+async function configure(contestant: Contestant, name: string, value: string): Promise<void> {
+  const topic = { type: "topic", name: TOPIC } as const;
+  const { code, message } = await contestant.admin.alterConfigs(topic, [{ kind: "set", name, value }]);
   if (code !== 0) throw new Error(`${contestant.name} refuses ${name}: error ${code} ${message ?? ""}`);
 }
 

@@ -43,7 +43,10 @@ export const sustainedCase: Case = {
             const records = last.produced - first.produced;
             const bytes = records * SIZE;
             const backlogShare = Math.max(0, last.produced - last.consumed) / records;
-            return { bytes, megabytesPerSecond: bytes / 1e6 / seconds(), backlogShare };
+            const megabytesPerSecond = bytes / 1e6 / seconds();
+            // The meter sees a client's CPU time only once it has exited.
+            await tools.stop();
+            return { bytes, megabytesPerSecond, backlogShare };
           });
         } finally {
           await tools.stop();
