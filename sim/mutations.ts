@@ -352,8 +352,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "an offset index names a batch by its first offset",
     file: "kafka/log/segments/segment.ts",
-    find: "this.offsetIndex.append(lastOffset, position);",
-    replace: "this.offsetIndex.append(batchBaseOffset(buffer, at), position);",
+    find: "this.offsetIndex.append(lastOffset, position, batchBase);",
+    replace: "this.offsetIndex.append(batchBaseOffset(buffer, at), position, batchBase);",
     by: "nodes",
   },
   {

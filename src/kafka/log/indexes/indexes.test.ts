@@ -39,6 +39,26 @@ describe("offset index", () => {
     );
   });
 
+  test("knows the base offsets of the batches that it has indexed, but not of loaded ones", () => {
+    const old = new OffsetIndex(100, 800, empty);
+    for (const step of [1, 2]) old.append(100 + 10 * step, step, 95 + 10 * step);
+    const index = new OffsetIndex(100, 800, stored(old));
+    const bases = () => [1, 2, 3, 4].map((position) => index.lastEntryWithin(Infinity, position)?.batchBase);
+    index.append(130, 3, 125);
+    index.append(140, 4, 135);
+    expect(bases()).toEqual([undefined, undefined, 125, 135]);
+    index.truncateTo(135);
+    index.append(142, 4, 137);
+    expect(bases()).toEqual([undefined, undefined, 125, 137]);
+    index.truncateTo(115);
+    index.append(121, 2, 116);
+    expect(bases()).toEqual([undefined, 116, 116, 116]);
+    // A message of an old format has no base offset.
+    index.append(131, 3);
+    index.append(141, 4, 136);
+    expect(bases()).toEqual([undefined, undefined, undefined, 136]);
+  });
+
   test("entries are int32 pairs, relative to the base", () => {
     const index = new OffsetIndex(1000, 80, empty);
     index.append(1005, 4711);

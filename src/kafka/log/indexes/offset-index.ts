@@ -2,6 +2,8 @@ import { assert } from "../../../lib/assert.ts";
 import { EntryTable } from "./entry-table.ts";
 
 const ENTRY_BYTES = 8;
+const BASE_BYTES = 4;
+const NO_BYTES = Buffer.alloc(0);
 
 /** Index offsets are relative to the segment's base offset and must fit in an int32. */
 export function fitsSegment(baseOffset: number, offset: number): boolean {
@@ -18,6 +20,8 @@ export class OffsetIndex {
   readonly table: EntryTable;
   /** Whether the loaded file had bytes after its last entry, which means that it was never trimmed. */
   readonly untrimmed: boolean;
+  /** In memory only: the relative base offsets of the last entries' batches, as far back as this process indexed them. */
+  readonly #bases = new EntryTable(BASE_BYTES, NO_BYTES);
 
   /** `loaded` may end in the zeros of a file that was not trimmed. */
   constructor(baseOffset: number, maxBytes: number, loaded: Buffer) {
@@ -33,12 +37,17 @@ export class OffsetIndex {
     return this.table.sizeBytes >= this.maxBytes;
   }
 
+  get memoryBytes(): number {
+    return this.table.sizeBytes + this.#bases.sizeBytes;
+  }
+
   /** The base offset if the index is empty. */
   get lastOffset(): number {
     return this.table.count === 0 ? this.baseOffset : this.#offset(this.table.count - 1);
   }
 
-  append(offset: number, position: number): void {
+  /** `batchBase` is the base offset of the batch, if its format has one. */
+  append(offset: number, position: number, batchBase?: number): void {
     if (this.isFull) assert(false, `the offset index of segment ${this.baseOffset} is full`);
     if (!fitsSegment(this.baseOffset, offset))
       assert(false, `offset ${offset} is out of range for segment ${this.baseOffset}`);
@@ -48,6 +57,9 @@ export class OffsetIndex {
     const at = this.table.append();
     this.table.bytes.writeInt32BE(offset - this.baseOffset, at);
     this.table.bytes.writeInt32BE(position, at + 4);
+    if (batchBase === undefined || !fitsSegment(this.baseOffset, batchBase)) return this.#bases.truncate(0);
+    const baseAt = this.#bases.append();
+    this.#bases.bytes.writeInt32BE(batchBase - this.baseOffset, baseAt);
   }
 
   /** The file position to scan from for `offset`: at or before the batch that contains it. */
@@ -60,15 +72,24 @@ export class OffsetIndex {
     return { offset: this.#offset(slot), position: this.#position(slot) };
   }
 
-  /** The last entry that exceeds neither limit. */
-  lastEntryWithin(offsetMax: number, positionMax: number): ReturnType<OffsetIndex["entry"]> | undefined {
+  /** The last entry that exceeds neither limit. It has no `batchBase` if it was loaded from the file. */
+  lastEntryWithin(
+    offsetMax: number,
+    positionMax: number,
+  ): { readonly offset: number; readonly position: number; readonly batchBase: number | undefined } | undefined {
     const count = this.#slotsWhere((slot) => this.#offset(slot) <= offsetMax && this.#position(slot) <= positionMax);
-    return count === 0 ? undefined : this.entry(count - 1);
+    if (count === 0) return undefined;
+    const slot = count - 1;
+    const baseSlot = slot - (this.table.count - this.#bases.count);
+    const batchBase = baseSlot < 0 ? undefined : this.baseOffset + this.#bases.bytes.readInt32BE(baseSlot * BASE_BYTES);
+    return { offset: this.#offset(slot), position: this.#position(slot), batchBase };
   }
 
   /** Drops entries at and above `offset`. */
   truncateTo(offset: number): void {
-    this.table.truncate(this.#slotsWhere((slot) => this.#offset(slot) < offset));
+    const count = this.#slotsWhere((slot) => this.#offset(slot) < offset);
+    this.#bases.truncate(Math.max(0, this.#bases.count - (this.table.count - count)));
+    this.table.truncate(count);
   }
 
   #offset(slot: number): number {

@@ -70,12 +70,31 @@ test("bytes from before a restart, or older than the period, are verified once b
   expect(await pass()).toEqual([false, true, true]);
 });
 
-test("an index entry that points into a batch does not end a range", async () => {
+test("an entry of the index file that points into a batch does not end a range", async () => {
   const { fixture, rangeAt } = await filled();
-  const { table } = must(fixture.log.segments[0], "a segment").offsetIndex;
-  table.bytes.writeInt32BE(table.bytes.readInt32BE(9 * 8 + 4) - 1, 9 * 8 + 4);
+  await fixture.settle(fixture.log.close());
+  const name = segmentFileName(0, "index");
+  const index = Buffer.from(fixture.content(name));
+  index.writeInt32BE(index.readInt32BE(14 * 8 + 4) - 1, 14 * 8 + 4);
+  fixture.write(name, index);
+  await fixture.reopen({ clean: true, recoveryPoint: 40 });
+  await rangeAt(0, { maxBytes: 1e6 });
   await rangeAt(0);
-  expect(await rangeAt(5)).toBeUndefined();
+  expect(await rangeAt(5)).toBeDefined();
+  expect(await rangeAt(10)).toBeUndefined();
+});
+
+test("a range of batches that this process has indexed takes no read, and ends before a whole batch", async () => {
+  const { fixture, read, rangeAt, offsetsOf } = await filled();
+  await fixture.settle(fixture.log.truncateTo(8));
+  for (let count = 0; count < 10; count++) fixture.append({ count: 3, bytes: 30 });
+  await read(0, { maxOffset: 38 });
+  const { calls } = fixture.node.disk;
+  const first = await read(5, { maxOffset: 38 });
+  const second = await rangeAt(14, { maxOffset: 38 });
+  expect(fixture.node.disk.calls).toBe(calls);
+  expect(first).toMatchObject({ nextOffset: 14 });
+  expect(await offsetsOf(second)).toEqual([14, 17, 20, 23, 26]);
 });
 
 test("a truncation waits for a send in progress, and then voids the range", async () => {

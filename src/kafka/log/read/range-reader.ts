@@ -80,7 +80,8 @@ export class RangeReader {
     const positionMax = Math.min(start + limits.maxBytes, writtenBytes - BATCH_HEADER_BYTES);
     const entry = segment.offsetIndex.lastEntryWithin(limits.maxOffset, positionMax);
     if (entry === undefined || entry.position <= start) return undefined;
-    // No checksum covers the index, so the batch that it points to must agree.
+    if (entry.batchBase !== undefined) return { position: entry.position, offset: entry.batchBase };
+    // No checksum covers the index file, so the batch that an entry from it points to must agree.
     const header = Buffer.allocUnsafe(BATCH_HEADER_BYTES);
     if ((await file.read(header, entry.position)) < header.length) return undefined;
     if (declaredBatchSize(header, 0, header.length) <= 0 || batchMagic(header, 0) < 2) return undefined;

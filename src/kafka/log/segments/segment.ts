@@ -2,7 +2,7 @@ import { assert, AssertionFailure } from "../../../lib/assert.ts";
 import { closeAll } from "../../../lib/close-all.ts";
 import { readFileEagerly, type Disk, type File, type OpenMode } from "../../../host/disk.ts";
 import type { Long } from "../../../lib/long.ts";
-import { batchBaseOffset, batchLastOffset, batchMaxTimestamp, NO_TIMESTAMP } from "../../records/batch.ts";
+import { batchBaseOffset, batchLastOffset, batchMagic, batchMaxTimestamp, NO_TIMESTAMP } from "../../records/batch.ts";
 import { readEntries } from "../indexes/entry-table.ts";
 import type { LogConfig } from "../log-config.ts";
 import { segmentFileName, stageSuffix, type SegmentFileKind, type SegmentStage } from "../files/names.ts";
@@ -146,7 +146,7 @@ export class Segment implements Cached {
   }
 
   get weightBytes(): number {
-    return (this.#indexes?.offsets.table.sizeBytes ?? 0) + (this.#indexes?.times.table.sizeBytes ?? 0);
+    return (this.#indexes?.offsets.memoryBytes ?? 0) + (this.#indexes?.times.table.sizeBytes ?? 0);
   }
 
   /** The open `.log` file. */
@@ -423,7 +423,8 @@ export class Segment implements Cached {
       !this.timeIndex.isFull
     ) {
       if (this.#indexFiles === undefined) this.activate();
-      this.offsetIndex.append(lastOffset, position);
+      const batchBase = batchMagic(buffer, at) >= 2 ? batchBaseOffset(buffer, at) : undefined;
+      this.offsetIndex.append(lastOffset, position, batchBase);
       this.timeIndex.append(this.maxTimestamp, this.#offsetOfMaxTimestamp);
       this.#bytesSinceEntry = 0;
       if (this.offsetIndex.table.count === 1 || this.offsetIndex.table.unpersistedBytes >= INDEX_WRITE_BYTES)
