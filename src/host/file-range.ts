@@ -19,6 +19,11 @@ export interface FileSender {
   /** Whether a range of this size should be sent so. */
   readonly accepts: (bytes: number) => boolean;
   /**
+   * Like `send`, for the bytes just before a range. The system may hold them back until more are sent, so that they
+   * need no packet of their own.
+   */
+  sendPrefix(bytes: Buffer): number;
+  /**
    * Sends as many of the bytes as the socket takes at once, and returns their number. It never waits for the peer. 0
    * means that the socket is full or that the call failed; an ordinary read and write then wait, or report the error.
    * The connection must have no buffered bytes, and must not be written to until this resolves.

@@ -45,11 +45,24 @@ describe.runIf(HAS_PROC)("sendfile", () => {
     expect(await buffer(client)).toEqual(CONTENT.subarray(7, 1007));
   });
 
+  test("a prefix arrives with the file's bytes, or with an ordinary write", async () => {
+    const { client, connection, file, sender } = await served();
+    const chunks: Buffer[] = [];
+    client.on("data", (chunk) => chunks.push(chunk));
+    expect(sender.sendPrefix(CONTENT.subarray(3, 7))).toBe(4);
+    await sender.send(file, 7, 1000);
+    expect(sender.sendPrefix(CONTENT.subarray(1007, 1010))).toBe(3);
+    connection.write(CONTENT.subarray(1010, 1020));
+    await eventually("all bytes", () => Buffer.concat(chunks).length === 1017);
+    expect(Buffer.concat(chunks)).toEqual(CONTENT.subarray(3, 1020));
+  });
+
   test("does not wait for a peer that does not read, and leaks no descriptor", async () => {
     const { file, sender } = await served();
     await sender.send(file, 0, 1);
     const descriptors = readdirSync("/proc/self/fd").length;
     await eventually("a full socket", async () => (await sender.send(file, 0, CONTENT.length)) === 0);
+    await eventually("no room for a prefix", () => sender.sendPrefix(CONTENT) === 0);
     expect(readdirSync("/proc/self/fd").length).toBeLessThanOrEqual(descriptors);
   });
 
@@ -60,12 +73,14 @@ describe.runIf(HAS_PROC)("sendfile", () => {
     connection.destroy();
     const sent = await sending;
     expect(await sender.send(file, 0, 1000)).toBe(0);
+    expect(sender.sendPrefix(CONTENT)).toBe(0);
     expect(await received).toEqual(CONTENT.subarray(0, sent));
   });
 
   test("survives a peer that has reset the connection", async () => {
     const { client, file, sender } = await served();
     await once(client.resetAndDestroy(), "close");
+    expect(sender.sendPrefix(CONTENT)).toBe(0);
     expect(await sender.send(file, 0, 1000)).toBe(0);
   });
 });

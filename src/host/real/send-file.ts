@@ -28,6 +28,10 @@ export class SendFile {
   senderFor(socketOf: () => Socket | undefined): FileSender {
     return {
       accepts: (bytes) => bytes >= RANGE_BYTES_MIN && this.#load() !== undefined,
+      sendPrefix: (bytes) => {
+        const fd = descriptorOf(socketOf());
+        return fd < 0 ? 0 : Math.max(0, this.#load()?.sendMore(fd, bytes) ?? 0);
+      },
       send: (file, position, length) =>
         this.#slots.run(
           async () => (await file.withDescriptor?.((fd) => this.#send(socketOf(), fd, position, length))) ?? 0,

@@ -3,6 +3,9 @@ import type * as Koffi from "koffi";
 import { nativeModule } from "../../lib/native-module.ts";
 
 const F_DUPFD_CLOEXEC = 1030;
+const MSG_DONTWAIT = 0x40;
+const MSG_NOSIGNAL = 0x4000;
+const MSG_MORE = 0x8000;
 
 /** Koffi's binary alone. Its main package has an install script, which some package managers refuse. */
 const koffi = nativeModule<Pick<typeof Koffi, "load">>(`@koromix/koffi-linux-${process.arch}`);
@@ -13,6 +16,8 @@ export const hasSystemCalls: boolean = process.platform === "linux" && ["x64", "
 export interface SystemCalls {
   /** These return -1 on failure. */
   duplicate(fd: number): number;
+  /** Tells the system that more bytes follow. Never waits. */
+  sendMore(socket: number, bytes: Buffer): number;
   /** Runs on the thread pool. */
   sendfile(socket: number, file: number, position: number, length: number): Promise<number>;
   close(fd: number): void;
@@ -23,9 +28,11 @@ export function loadSystemCalls(enter: () => void): SystemCalls {
   const libc = koffi().load(null);
   const fcntl = libc.func("int fcntl(int fd, int command, ...)");
   const sendfile = libc.func("long sendfile(int to, int from, int64_t *position, size_t count)");
+  const send = libc.func("long send(int socket, const void *bytes, size_t count, int flags)");
   const close = libc.func("int close(int fd)");
   return {
     duplicate: (fd) => Number(fcntl(fd, F_DUPFD_CLOEXEC, "int", 0)),
+    sendMore: (socket, bytes) => Number(send(socket, bytes, bytes.length, MSG_MORE | MSG_DONTWAIT | MSG_NOSIGNAL)),
     sendfile: (socket, file, position, length) =>
       new Promise((resolve) => {
         sendfile.async(socket, file, [position], length, (error: unknown, sent: number) => {

@@ -140,21 +140,26 @@ export class SimConnection implements Endpoint, Stalled {
 
   readonly fileSender: FileSender = {
     accepts: (bytes) => bytes >= this.#fabric.options.fileRangeBytesMin,
+    sendPrefix: (bytes) => this.#sendDirectly(bytes.length, (into) => bytes.copy(into)),
     send: (file, position, length) => {
-      assert(this.#queuedBytes === 0, "a file's bytes would overtake the buffered ones");
-      const { cuts, options } = this.#fabric;
-      const room = Math.min(length, options.windowBytes - this.#unackedBytes);
-      const bytes = Buffer.allocUnsafe(cuts.chance(options.splitsPerMille, 1000) ? cuts.between(0, room) : room);
-      const sent = this.#closed || this.#ending || !this.#open ? 0 : file.readSync(bytes, position);
-      return new Promise((resolve) => {
-        // As on a real host, it also resolves if the connection closes, so that nothing waits for the peer.
-        this.#soon(eventKinds.flush, 0, () => resolve(sent));
-        if (sent === 0) return;
-        this.#unackedBytes += sent;
-        this.#send({ kind: "data", bytes: bytes.subarray(0, sent), arrivalUs: this.#nextArrivalUs() });
-      });
+      const sent = this.#sendDirectly(length, (into) => file.readSync(into, position));
+      // As on a real host, it also resolves if the connection closes, so that nothing waits for the peer.
+      return new Promise((resolve) => this.#soon(eventKinds.flush, 0, () => resolve(sent)));
     },
   };
+
+  /** Sends a seeded part of `length` bytes, which `fill` provides, and returns their number. */
+  #sendDirectly(length: number, fill: (into: Buffer) => number): number {
+    assert(this.#queuedBytes === 0, "these bytes would overtake the buffered ones");
+    const { cuts, options } = this.#fabric;
+    const room = Math.min(length, options.windowBytes - this.#unackedBytes);
+    const bytes = Buffer.allocUnsafe(cuts.chance(options.splitsPerMille, 1000) ? cuts.between(0, room) : room);
+    const sent = this.#closed || this.#ending || !this.#open || !this.#life.alive ? 0 : fill(bytes);
+    if (sent === 0) return 0;
+    this.#unackedBytes += sent;
+    this.#send({ kind: "data", bytes: bytes.subarray(0, sent), arrivalUs: this.#nextArrivalUs() });
+    return sent;
+  }
 
   pause(): void {
     if (!this.#ending) this.#paused = true;

@@ -96,7 +96,7 @@ export class ResponseWriter {
       const next = queue[0]?.chunk;
       if (Buffer.isBuffer(chunk) && (next === undefined || Buffer.isBuffer(next))) connection.write(chunk, taken);
       else {
-        if (Buffer.isBuffer(chunk)) await this.#flush(chunk);
+        if (Buffer.isBuffer(chunk)) await this.#sendPrefix(chunk);
         else if (!(await this.#send(chunk))) return this.#abort();
         taken?.();
       }
@@ -107,6 +107,12 @@ export class ResponseWriter {
     if (this.#endTimer === undefined) return onDrain();
     this.#endTimer.cancel();
     connection.end();
+  }
+
+  #sendPrefix(bytes: Buffer): Promise<void> | undefined {
+    const { bufferedBytes, fileSender } = this.#options.connection;
+    const sent = bufferedBytes === 0 ? (fileSender?.sendPrefix(bytes) ?? 0) : 0;
+    return sent > 0 && sent === bytes.length ? undefined : this.#flush(bytes.subarray(sent));
   }
 
   /** Returns false if the connection has closed, or the range is gone. */
