@@ -96,6 +96,8 @@ export interface UnexpectedOffset {
 }
 
 export interface LeaderAppend {
+  /** Lets a small batch wait for the end of the event loop's turn, to share one write with that turn's others. */
+  readonly gathers?: boolean | undefined;
   readonly leaderEpoch: number;
   readonly origin: "client" | "coordinator";
   /** The result of RecordWork's produce job for these records. Without it, they are validated on the event loop. */

@@ -227,7 +227,7 @@ export class PartitionLog {
     const byAppend = config.messageTimestampType === "LogAppendTime";
     setBatchOffsetAndEpoch(batch, 0, this.endOffset, append.leaderEpoch);
     setBatchTimestamp(batch, 0, valid.size, config.messageTimestampType, byAppend ? wallMs : valid.maxTimestamp);
-    return this.#append(batch, wallMs, byAppend ? wallMs : NO_TIMESTAMP, onWritten);
+    return this.#append(batch, wallMs, byAppend ? wallMs : NO_TIMESTAMP, onWritten, append.gathers === true);
   }
 
   /** Appends any number of complete batches fetched from the leader, keeping their offsets and epochs. */
@@ -247,6 +247,7 @@ export class PartitionLog {
       this.#state.context.clock.wallMs(),
       NO_TIMESTAMP,
       onWritten,
+      false,
     );
   }
 
@@ -269,10 +270,16 @@ export class PartitionLog {
     };
   }
 
-  #append(bytes: Buffer, wallMs: number, logAppendTime: number, onWritten: WriteDone): Appended | Refusal {
+  #append(
+    bytes: Buffer,
+    wallMs: number,
+    logAppendTime: number,
+    onWritten: WriteDone,
+    gathers: boolean,
+  ): Appended | Refusal {
     const firstOffset = batchBaseOffset(bytes, 0);
     try {
-      this.#appender.append(bytes, wallMs, onWritten);
+      this.#appender.append(bytes, wallMs, onWritten, gathers);
     } catch (thrown) {
       this.#access.changeFailed(thrown);
       return refused(ErrorCode.KAFKA_STORAGE_ERROR, `Disk error while writing to ${this.#state.directory.path}.`);

@@ -271,7 +271,7 @@ export class Partition implements FollowedReplica, IsrSubject {
    */
   append(
     records: Buffer,
-    options: Pick<LeaderAppend, "origin" | "validated"> & { readonly inSyncMin: number },
+    options: Pick<LeaderAppend, "origin" | "validated" | "gathers"> & { readonly inSyncMin: number },
     onWritten: (error: ErrorCode) => void,
   ): Appended | Refusal {
     const state = this.#leaderState();
@@ -294,13 +294,17 @@ export class Partition implements FollowedReplica, IsrSubject {
         `${this.log.name} has ${state.inSyncCount} in-sync replicas, and min.insync.replicas is ${options.inSyncMin}.`,
       );
     }
-    const { origin, validated } = options;
-    return this.log.appendAsLeader(records, { leaderEpoch: this.#leaderEpoch, origin, validated }, (failure) => {
-      if (failure === undefined) this.onWritten();
-      // Deleting a replica also fails its pending writes, which is no disk failure.
-      const error = this.#role.kind === "stopped" ? this.#role.error : ErrorCode.KAFKA_STORAGE_ERROR;
-      onWritten(failure === undefined ? ErrorCode.NONE : error);
-    });
+    const { origin, validated, gathers } = options;
+    return this.log.appendAsLeader(
+      records,
+      { leaderEpoch: this.#leaderEpoch, origin, validated, gathers },
+      (failure) => {
+        if (failure === undefined) this.onWritten();
+        // Deleting a replica also fails its pending writes, which is no disk failure.
+        const error = this.#role.kind === "stopped" ? this.#role.error : ErrorCode.KAFKA_STORAGE_ERROR;
+        onWritten(failure === undefined ? ErrorCode.NONE : error);
+      },
+    );
   }
 
   /**

@@ -10,6 +10,8 @@ export interface ProduceOptions {
   readonly acks: -1 | 0 | 1;
   readonly timeoutMs: number;
   readonly origin: "client" | "coordinator";
+  /** See `LeaderAppend`. */
+  readonly gathers?: boolean;
 }
 
 /** The result for one partition. */
@@ -72,7 +74,8 @@ export function produceTo(
   let settle: ((written: ErrorCode) => void) | undefined;
   let written: ErrorCode | undefined;
   const minimum = options.acks === -1 ? inSyncMin(partition) : 0;
-  const appended = partition.append(records, { origin: options.origin, inSyncMin: minimum, validated }, (error) => {
+  const { origin, gathers } = options;
+  const appended = partition.append(records, { origin, inSyncMin: minimum, validated, gathers }, (error) => {
     written = error;
     settle?.(error);
   });

@@ -291,7 +291,12 @@ class Appends {
   #append(partition: Partition, records: Buffer, validated: Validated | undefined): void {
     const { inSyncMin, timers } = this.#services;
     const { acks, timeoutMs } = this.#request;
-    const options: ProduceOptions = { acks: acks as ProduceOptions["acks"], timeoutMs, origin: "client" };
+    const options: ProduceOptions = {
+      acks: acks as ProduceOptions["acks"],
+      timeoutMs,
+      origin: "client",
+      gathers: true,
+    };
     const refusal =
       validated?.kind === "batch"
         ? (this.#transaction?.refusalOf(partition, records) ?? this.#refuseProducer(partition, records))

@@ -85,6 +85,7 @@ export class LogAppender {
     this.queue = new WriteQueue({
       writtenOffset: parts.endOffset,
       clock: context.clock,
+      timers: context.timers,
       times: context.times,
       tasks: context.tasks,
       onFailure: (error) => hooks.onFailure(error),
@@ -105,7 +106,7 @@ export class LogAppender {
    * Appends complete, validated batches whose offsets are assigned. `done` is called once, when the last byte is
    * written, or flushed if flush.messages requires it.
    */
-  append(bytes: Buffer, wallMs: number, done: WriteDone): void {
+  append(bytes: Buffer, wallMs: number, done: WriteDone, gathers: boolean): void {
     let chunkAt = 0;
     for (let at = 0; at < bytes.length;) {
       const size = wholeBatchSize(bytes, at, bytes.length);
@@ -118,7 +119,7 @@ export class LogAppender {
           this.config,
         )
       ) {
-        if (at > chunkAt) this.#write(bytes.subarray(chunkAt, at), ignore);
+        if (at > chunkAt) this.#write(bytes.subarray(chunkAt, at), ignore, false);
         chunkAt = at;
         this.roll(rollBase(bytes, at, this.offset));
       }
@@ -128,7 +129,7 @@ export class LogAppender {
     // After an election every log gets a new epoch, and thousands of syncs would hold up all other file I/O.
     this.saveEpochs(this.epochs.entries.length > 1 ? this.#context.epochWrites : undefined);
     const durable = !this.defersFlushes && this.offset - this.flusher.recoveryPoint >= this.config.flushMessages;
-    this.#write(chunkAt === 0 ? bytes : bytes.subarray(chunkAt), durable ? this.#afterFlush(done) : done);
+    this.#write(chunkAt === 0 ? bytes : bytes.subarray(chunkAt), durable ? this.#afterFlush(done) : done, gathers);
   }
 
   #applyBatch(bytes: Buffer, at: number, size: number, wallMs: number): void {
@@ -154,15 +155,22 @@ export class LogAppender {
   /**
    * Writes the bytes of batches already applied to the in-memory state. They are the last ones in the active segment.
    */
-  #write(bytes: Buffer, done: WriteDone): void {
+  #write(bytes: Buffer, done: WriteDone, gathers: boolean): void {
     const segment = this.segments.active;
     const written = this.tail.add(bytes, this.offset - 1);
     this.reserve.writing(bytes.length);
-    this.queue.write(segment, bytes, segment.sizeBytes - bytes.length, this.offset, (error) => {
-      this.reserve.written(bytes.length);
-      if (error === undefined) written();
-      done(error);
-    });
+    this.queue.write(
+      segment,
+      bytes,
+      segment.sizeBytes - bytes.length,
+      this.offset,
+      (error) => {
+        this.reserve.written(bytes.length);
+        if (error === undefined) written();
+        done(error);
+      },
+      gathers,
+    );
   }
 
   #afterFlush(done: WriteDone): WriteDone {

@@ -1,4 +1,4 @@
-import type { Clock } from "../../../host/clock.ts";
+import type { Clock, Timers } from "../../../host/clock.ts";
 import { toError } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import type { LogLatencies } from "../log-latencies.ts";
@@ -12,6 +12,8 @@ const SYNC_BYTES_MAX = 64 * 1024;
  */
 const SLOW_WRITE_MS = 2;
 const COPIED_BYTES_PER_MS = 500_000;
+/** Below this size the system call costs more than the bytes, so it is worth sharing. */
+const GATHERED_BYTES_MAX = 4096;
 /** Maximum size of one vectored write. */
 const COALESCED_BYTES_MAX = 4 * 1024 * 1024;
 
@@ -30,7 +32,8 @@ interface Queued {
 /**
  * Writes a log's bytes in order. A write is synchronous if the queue is empty, the batch is small and the previous
  * write was fast. Otherwise writes are queued, coalesced and issued asynchronously, one at a time. Nothing is written
- * after a failure.
+ * after a failure. A write that `gathers` may wait for the end of the event loop's turn, and shares one synchronous write
+ * with those that follow. Any other call ends that wait, so they are all in one segment.
  */
 export class WriteQueue {
   /** Everything below this offset is written to the files. */
@@ -38,9 +41,11 @@ export class WriteQueue {
   failure: Error | undefined;
 
   readonly #clock: Clock;
+  readonly #timers: Timers;
   readonly #times: LogLatencies;
   readonly #tasks: TaskGroup;
   readonly #onFailure: (error: Error) => void;
+  /** Unless they are being drained, these wait for the end of the turn. */
   #queue: Queued[] = [];
   #queuedBytes = 0;
   #draining: Promise<void> | undefined;
@@ -49,12 +54,14 @@ export class WriteQueue {
   constructor(options: {
     writtenOffset: number;
     clock: Clock;
+    timers: Timers;
     times: LogLatencies;
     tasks: TaskGroup;
     onFailure: (error: Error) => void;
   }) {
     this.writtenOffset = options.writtenOffset;
     this.#clock = options.clock;
+    this.#timers = options.timers;
     this.#times = options.times;
     this.#tasks = options.tasks;
     this.#onFailure = options.onFailure;
@@ -65,19 +72,25 @@ export class WriteQueue {
     return this.#queuedBytes;
   }
 
-  /** `done` is called once, possibly before this returns. On success the records below `endOffset` are in the file. */
-  write(segment: Segment, bytes: Buffer, position: number, endOffset: number, done: WriteDone): void {
-    if (this.failure !== undefined) {
-      done(this.failure);
-    } else if (this.#draining === undefined && !this.#slow && bytes.length <= SYNC_BYTES_MAX) {
-      this.#writeNow(segment, bytes, position, endOffset, done);
-    } else {
-      this.#enqueue({ segment, bytes, position, endOffset, done });
-    }
+  /**
+   * `done` is called once, possibly before this returns, and must not write to this log. On success the records below
+   * `endOffset` are in the file.
+   */
+  write(segment: Segment, bytes: Buffer, position: number, endOffset: number, done: WriteDone, gathers: boolean): void {
+    const waits = gathers && bytes.length <= GATHERED_BYTES_MAX && this.#queuedBytes + bytes.length <= SYNC_BYTES_MAX;
+    if (!waits) this.#writeGathered();
+    if (this.failure !== undefined) return done(this.failure);
+    const queued = { segment, bytes, position, endOffset, done };
+    if (this.#draining !== undefined || this.#slow || bytes.length > SYNC_BYTES_MAX) return this.#enqueue(queued);
+    this.#queue.push(queued);
+    this.#queuedBytes += bytes.length;
+    if (!waits) this.#writeGathered();
+    else if (this.#queue.length === 1) this.#timers.soon(this.#writeGathered);
   }
 
   /** Calls `done` after all earlier writes have completed and before any later one does. */
   afterWritten(segment: Segment, done: WriteDone): void {
+    this.#writeGathered();
     if (this.#draining === undefined) done(this.failure);
     else this.#enqueue({ segment, bytes: EMPTY, position: segment.sizeBytes, endOffset: this.writtenOffset, done });
   }
@@ -89,25 +102,29 @@ export class WriteQueue {
 
   /** Resolves when the queue is empty. The caller must prevent new writes in the meantime. */
   async settled(): Promise<void> {
+    this.#writeGathered();
     while (this.#draining !== undefined) await this.#draining;
   }
 
-  #writeNow(segment: Segment, bytes: Buffer, position: number, endOffset: number, done: WriteDone): void {
+  readonly #writeGathered = (): void => {
+    const run = this.#queue;
+    const [first] = run;
+    if (first === undefined || this.#draining !== undefined) return;
     const startMs = this.#clock.monotonicMs();
     try {
-      segment.file.writeSync([bytes], position);
+      first.segment.file.writeSync(
+        run.map((queued) => queued.bytes),
+        first.position,
+      );
     } catch (thrown) {
-      this.#fail(toError(thrown));
-      done(this.failure);
-      return;
+      return this.#fail(toError(thrown));
     }
     const elapsedMs = this.#clock.monotonicMs() - startMs;
     this.#times.written.observe(elapsedMs);
-    this.#slow = wasSlow(elapsedMs, bytes.length);
-    segment.markWritten(position + bytes.length);
-    this.writtenOffset = endOffset;
-    done(undefined);
-  }
+    this.#slow = wasSlow(elapsedMs, this.#queuedBytes);
+    this.#queue = [];
+    this.#settle(run);
+  };
 
   #enqueue(queued: Queued): void {
     this.#queue.push(queued);
