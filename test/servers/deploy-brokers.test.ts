@@ -36,11 +36,11 @@ async function expectHealthy(site: Deployment, ids = SIX): Promise<void> {
   expect(await site.status()).toMatchObject({ healthy: true, brokers: ids.map((id) => ({ id })) });
 }
 
-describe.runIf(missing === undefined)("two brokers on each server", { timeout: 400_000 }, () => {
+describe.runIf(missing === undefined)("a new cluster with second brokers added", { timeout: 400_000 }, () => {
   const deployment = Deployment.forSuite([...ADDRESSES, SPARE]);
   const used = () => [1, 2, 4].map((number) => deployment().server(number));
 
-  test("are added to a running cluster, and get partitions", async () => {
+  test("gives them partitions under clients", async () => {
     const site = deployment();
     await site.init();
     setBrokers(site, undefined);
@@ -59,7 +59,7 @@ describe.runIf(missing === undefined)("two brokers on each server", { timeout: 4
     await site.expectClientProgress();
   });
 
-  test("go on when a server is lost, and when it is replaced", async () => {
+  test("goes on when a server is lost, and when it is replaced", async () => {
     const site = deployment();
     await site.server(3).kill();
     await site.expectClientProgress();
@@ -76,7 +76,7 @@ describe.runIf(missing === undefined)("two brokers on each server", { timeout: 4
     await site.expectClientProgress();
   });
 
-  test("are swapped to Apache Kafka, which keeps new replicas apart too", async () => {
+  test("is swapped to Apache Kafka, which keeps new replicas apart too", async () => {
     const site = deployment();
     const [tarball] = await Promise.all([writeApacheTarball(site.path), installJava(used())]);
     const environment = { kafka: SMALL_JVM, zookeeper: SMALL_JVM };
@@ -90,7 +90,7 @@ describe.runIf(missing === undefined)("two brokers on each server", { timeout: 4
     await site.expectClientProgress();
   });
 
-  test("are drained back to one, with no acknowledged record lost", async () => {
+  test("is drained back to one broker on each server, with no acknowledged record lost", async () => {
     const site = deployment();
     setBrokers(site, undefined);
     expect((await site.deploy()).steps[0]).toEqual({ kind: "drain", brokers: [2001, 2002, 2003] });
@@ -102,7 +102,7 @@ describe.runIf(missing === undefined)("two brokers on each server", { timeout: 4
   });
 });
 
-describe.runIf(missing === undefined)("a new cluster with two brokers on each server", { timeout: 400_000 }, () => {
+describe.runIf(missing === undefined)("two brokers on each server from the start", { timeout: 400_000 }, () => {
   const deployment = Deployment.forSuite(ADDRESSES);
   const admin = (line: string) =>
     deployment().succeed(...line.split(" "), "--command-config", "cluster-secrets/admin.properties");
@@ -124,7 +124,7 @@ describe.runIf(missing === undefined)("a new cluster with two brokers on each se
     acknowledged.push(...producer.acknowledged);
   }
 
-  test("is secured in stages under a producer", async () => {
+  test("are secured in stages under a producer", async () => {
     const site = deployment();
     await site.init();
     setBrokers(site, 2);
@@ -141,7 +141,7 @@ describe.runIf(missing === undefined)("a new cluster with two brokers on each se
     await expectHealthy(site);
   });
 
-  test("gets new secrets, and restarts", async () => {
+  test("get new secrets, and restart", async () => {
     const site = deployment();
     await site.succeed("deploy", "--rotate-secrets", "--yes");
     await produce();
@@ -153,7 +153,7 @@ describe.runIf(missing === undefined)("a new cluster with two brokers on each se
     await expectEveryRecord();
   });
 
-  test("is recovered from one server", async () => {
+  test("are recovered from one server", async () => {
     const site = deployment();
     const wipe = `systemctl kill -s KILL kafka kafka-2 zookeeper; systemctl disable --now kafka kafka-2 zookeeper
       rm -r /opt/kafka /etc/systemd/system/kafka*.service /etc/systemd/system/zookeeper.service; systemctl daemon-reload`;
@@ -166,7 +166,7 @@ describe.runIf(missing === undefined)("a new cluster with two brokers on each se
     await expectEveryRecord();
   });
 
-  test("is destroyed whole", async () => {
+  test("are all destroyed", async () => {
     const site = deployment();
     await site.succeed("destroy", "--data", "--yes");
     expect(await site.server(1).succeed("ls /opt /etc/systemd/system")).not.toContain("kafka");
