@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { PrintedToolIo } from "../../../test/support/commands/tool-io.ts";
+import { apis } from "../../kafka/protocol/apis.ts";
 import { ProduceStats } from "../perf/produce-stats.ts";
 import { dateFormat } from "../print/date-format.ts";
 import { consoleConsumer } from "./console-consumer.ts";
@@ -14,6 +15,9 @@ const PROPS = "--producer-props bootstrap.servers=kafka1:9092";
 
 async function setUp(count = 2, settings: readonly string[] = []) {
   const brokers = await SimulatedBrokers.start(count, settings);
+  // The tools create their topics through broker 1, which learns of the others a moment after their start.
+  while ((await brokers.send(1, apis.metadata, 1, { topics: [] })).brokers.length < count)
+    await brokers.world.run({ forMs: 10 });
   const { host } = brokers.clientNode;
   const run = async (tool: typeof producerPerfTest, line: string, io = new PrintedToolIo(host)) => {
     const code = await brokers.world.settle(tool(line.split(" "), io));
