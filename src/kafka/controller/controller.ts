@@ -293,7 +293,7 @@ export class Controller {
     let result = step.next();
     this.#applyEffects();
     while (result.done !== true) {
-      // With thousands of partitions, encoding the requests takes as long again.
+      // Encoding the requests of a long step is slow too, so other work runs in between.
       if (clock.monotonicMs() - sinceMs > LONG_STEP_MS) await nextTurn(timers);
       const replies = session === this.#session ? await this.#request(result.value) : new SessionLostError();
       sinceMs = clock.monotonicMs();
