@@ -35,41 +35,42 @@ test("a broker whose event loop stays saturated beside idle cores is reported", 
   ]);
 });
 
-/** `hosts` is like "a/rack a/rack b", for brokers 1 to 3. */
+/** `hosts` is like "1=a 2001=a 2=b": each broker's id, and the host that it advertises. */
 function factsOf(hosts: string, replicas: number[], adding: number[] = []) {
   const brokers = hosts.split(" ").map((entry, index) => {
-    const [host, rack] = entry.split("/");
+    const [id, host] = entry.split("=");
     const advertised = { address: { host, port: 9092 + index }, error: undefined };
-    return { id: index + 1, registered: true, advertised, rack, settings: {} };
+    return { id: Number(id), registered: true, advertised, settings: {} };
   });
   const partitions = [{ index: 0, leader: 1, replicas, isr: replicas, adding }];
   return { nodes: [], cluster: { brokers, topics: [{ name: "t", partitions }] } };
 }
 
 test.each([
-  ["a a b", [1, 2], "odradek rebalance --execute"],
-  ["a/1 a/1 b/2 b/2", [1, 3, 4], "odradek topics alter TOPIC --replication-factor 2"],
-  ["a/host-1 a/host-1", [1, 2], "odradek topics alter TOPIC --replication-factor 1"],
-])("brokers on %s with the replicas %j are reported", (hosts, replicas, command) => {
+  ["1=a 2001=a 2=b", [1, 2001], "odradek rebalance --execute"],
+  ["1=a 2001=a 3001=a 2=b", [2001, 3001], "odradek rebalance --execute"],
+  ["1=a 2001=a 2=b 2002=b", [1, 2, 2002], "odradek topics alter TOPIC --replication-factor 2"],
+  ["1=a 2001=a", [1, 2001], "odradek topics alter TOPIC --replication-factor 1"],
+])("the brokers %s with the replicas %j are reported", (hosts, replicas, command) => {
   expect(checkSharedMachines(factsOf(hosts, replicas))).toMatchObject([
     { code: "replicas-share-machine", message: expect.stringContaining("t-0"), commands: [command] },
   ]);
 });
 
 test.each([
-  ["replicas on different machines", factsOf("a a b b", [1, 4])],
-  ["a replica that moves within its machine", factsOf("a a b", [1, 2, 3], [2])],
-  ["a local cluster", factsOf("localhost/1 localhost/1 localhost/1", [1, 2, 3])],
-  ["a cluster behind one proxy", factsOf("proxy proxy proxy", [1, 2, 3])],
-  ["one rack behind one proxy", factsOf("proxy/1 proxy/1 proxy/1", [1, 2, 3])],
-  ["racks behind one proxy", factsOf("proxy/1 proxy/2 proxy/3", [1, 2, 3])],
+  ["replicas on different machines", factsOf("1=a 2001=a 2=b 2002=b", [1, 2002])],
+  ["a replica that moves within its machine", factsOf("1=a 2001=a 2=b", [1, 2001, 2], [2001])],
+  ["a local cluster", factsOf("1=localhost 2=localhost 3=localhost", [1, 2, 3])],
+  ["a proxy for each zone", factsOf("1=a 2=a 3=b 4=b", [1, 2, 3])],
+  ["ids by zone behind one proxy", factsOf("1001=proxy 2001=proxy 3001=proxy", [1001, 2001, 3001])],
+  ["such ids on different hosts", factsOf("1=a 2001=b", [1, 2001])],
 ])("%s: nothing is reported", (_, facts) => {
   expect(checkSharedMachines(facts)).toEqual([]);
 });
 
 test("the brokers of a single machine are not told to add replicas", () => {
-  expect(checkReplication(factsOf("a/host-1 a/host-1 a/host-1", [1]))).toEqual([]);
-  expect(checkReplication(factsOf("a/1 a/1 b/2", [1]))).toMatchObject([
+  expect(checkReplication(factsOf("1=a 2001=a 3001=a", [1]))).toEqual([]);
+  expect(checkReplication(factsOf("1=a 2001=a 2=b", [1]))).toMatchObject([
     { commands: ["odradek topics alter t --replication-factor 2"] },
   ]);
 });

@@ -8,8 +8,8 @@ import type { Facts } from "./facts.ts";
 
 export function machinesIn({ cluster }: Facts): ReadonlyMap<number, string> {
   return sharedMachines(
-    (cluster?.brokers ?? []).flatMap(({ id, advertised, rack = null }) =>
-      advertised === undefined ? [] : { id, host: advertised.address.host, rack },
+    (cluster?.brokers ?? []).flatMap(({ id, advertised }) =>
+      advertised === undefined ? [] : { id, host: advertised.address.host },
     ),
   );
 }

@@ -1,25 +1,23 @@
-import { isLoopback } from "../../lib/address.ts";
-
-/** Followed by the host's id. */
-export const HOST_RACK = "host-";
+/** `odradek deploy` gives a host's Nth broker the host's id plus N times this. KRaft's controllers take the first step. */
+export const BROKER_ID_STEP = 1000;
 
 export interface AdvertisedBroker {
   readonly id: number;
   readonly host: string;
-  readonly rack: string | null;
 }
 
 /**
- * By broker id, a name for the machine of each broker that shares it with another. Kafka does not say which do, so they are
- * those that advertise one host and have the same rack, or none. A whole cluster at one host is a local one or is
- * behind a proxy, unless it has the rack that `odradek deploy` gives a host. A loopback address says nothing.
+ * By broker id, a name for the machine of each broker that shares it with another. Kafka does not say which do, and one
+ * advertised host may be a proxy's. So they must also have the ids that `odradek deploy` gives a host's brokers.
  */
 export function sharedMachines(brokers: readonly AdvertisedBroker[]): Map<number, string> {
-  const isOneHost = brokers.every(({ host }) => host === brokers[0]?.host);
-  const nameOf = ({ host, rack }: AdvertisedBroker): string => (rack === null ? host : `${host} in rack ${rack}`);
-  const known = brokers.filter(({ host, rack }) => !isLoopback(host) && (!isOneHost || rack?.startsWith(HOST_RACK)));
-  const shared = known.filter((one) => known.some((other) => other !== one && nameOf(other) === nameOf(one)));
-  return new Map(shared.map((broker) => [broker.id, nameOf(broker)]));
+  const shared = new Map<number, string>();
+  for (const { id, host } of brokers) {
+    const first = id % BROKER_ID_STEP;
+    if (id < 2 * BROKER_ID_STEP || !brokers.some((other) => other.id === first && other.host === host)) continue;
+    for (const one of [first, id]) shared.set(one, `host ${first}`);
+  }
+  return shared;
 }
 
 /** On how many machines these brokers are. */

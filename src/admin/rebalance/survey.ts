@@ -28,7 +28,7 @@ const METADATA_DELAY_MS = 250;
 /** The brokers and partitions, with all sizes 0. */
 export async function readLayout(client: KafkaClient): Promise<LiveLayout> {
   const { brokers, topics } = await client.metadata(null);
-  const machines = sharedMachines(brokers.map(({ nodeId: id, host, rack }) => ({ id, host, rack })));
+  const machines = sharedMachines(brokers.map(({ nodeId: id, host }) => ({ id, host })));
   return {
     brokers: brokers.map(({ nodeId: id, rack }) => {
       const machine = machines.get(id);

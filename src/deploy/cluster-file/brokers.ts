@@ -1,4 +1,4 @@
-import { HOST_RACK } from "../../admin/health/machines.ts";
+import { BROKER_ID_STEP } from "../../admin/health/machines.ts";
 import type { Address } from "../../lib/address.ts";
 import type { BaseService, BrokerService, ClusterSpec, FurtherBroker, HostSpec, MemberSpec, Service } from "./spec.ts";
 
@@ -8,8 +8,6 @@ import type { BaseService, BrokerService, ClusterSpec, FurtherBroker, HostSpec, 
  */
 
 export const BROKERS_MAX = 16;
-/** KRaft's controllers have the ids from 1001, and a further broker's number is at least 2. */
-const ID_STEP = 1000;
 const PORT_STEP = 100;
 
 /** A broker with its own id, at its host's address. */
@@ -46,7 +44,9 @@ export function numberOf(service: BrokerService): number {
 }
 
 export function brokerAt(host: MemberSpec, service: BrokerService): Broker {
-  return isFurther(service) ? { id: numberOf(service) * ID_STEP + host.id, address: host.address, service } : host;
+  return isFurther(service)
+    ? { id: numberOf(service) * BROKER_ID_STEP + host.id, address: host.address, service }
+    : host;
 }
 
 export function brokersAmong(host: MemberSpec, services: Iterable<Service>): Broker[] {
@@ -58,11 +58,11 @@ export function brokersOf({ nodes }: ClusterSpec): Broker[] {
 }
 
 export function serviceOfBroker(id: number): BrokerService {
-  return FURTHER_BROKERS[Math.floor(id / ID_STEP) - 2] ?? "kafka";
+  return FURTHER_BROKERS[Math.floor(id / BROKER_ID_STEP) - 2] ?? "kafka";
 }
 
 export function hostOfBroker(id: number): number {
-  return isFurther(serviceOfBroker(id)) ? id % ID_STEP : id;
+  return isFurther(serviceOfBroker(id)) ? id % BROKER_ID_STEP : id;
 }
 
 /** A broker's port, given that of its host's first broker. */
@@ -76,5 +76,5 @@ export function brokerAddresses(spec: ClusterSpec, port: number = spec.ports.kaf
 
 /** Kafka keeps a partition's replicas in different racks, so hosts with several brokers count as racks. */
 export function rackOf({ sharesHosts }: ClusterSpec, { id, rack }: HostSpec): string | undefined {
-  return rack ?? (sharesHosts === true ? `${HOST_RACK}${id}` : undefined);
+  return rack ?? (sharesHosts === true ? `host-${id}` : undefined);
 }
