@@ -93,7 +93,17 @@ describe.runIf(missing === undefined)("a new cluster with second brokers added",
   test("is drained back to one broker on each server, with no acknowledged record lost", async () => {
     const site = deployment();
     setBrokers(site, undefined);
-    expect((await site.deploy()).steps[0]).toEqual({ kind: "drain", brokers: [2001, 2002, 2003] });
+    // Holds the first broker that is removed between its drain and its stop.
+    await site.server(1).succeed(`mkdir -p /run/systemd/system/kafka-2.service.d; cd $_
+      printf '[Service]\\nExecStop=+sh -c "touch /run/stopping; until [ -e /run/go ]; do sleep 0.1; done"\\n' >hold.conf
+      systemctl daemon-reload`);
+    const createLate = async () => {
+      await site.server(1).succeed("until [ -e /run/stopping ]; do sleep 0.1; done");
+      await site.succeed("topics", "create", "late", "--replica-assignment", "2:2001:2003", ...AT_FIRST);
+      await site.server(1).succeed("touch /run/go");
+    };
+    const [{ steps }] = await Promise.all([site.deploy(), createLate()]);
+    expect(steps[0]).toEqual({ kind: "drain", brokers: [2001, 2002, 2003] });
     expect(await expectReplicasApart(site)).toEqual([1, 2, 3]);
     await expectHealthy(site, [1, 2, 3]);
     await site.expectNoChange();

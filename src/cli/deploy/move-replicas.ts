@@ -57,11 +57,8 @@ export function moveReplicas(
         );
       }
     } else {
-      const { partitions, brokers: live } = await readLayout(admin.client);
-      // A broker that is down and holds nothing is unknown to the cluster.
-      const brokers = step.brokers.filter(
-        (id) => live.some((one) => one.id === id) || partitions.some(({ replicas }) => replicas.includes(id)),
-      );
+      const { partitions } = await readLayout(admin.client);
+      const brokers = step.brokers.filter((id) => partitions.some(({ replicas }) => replicas.includes(id)));
       const goal = { kind: "drain", brokers, factorMax: spec.nodes.length } as const;
       if (brokers.length > 0) await reachGoal(admin, goal, moveOptions, tunnelled);
     }

@@ -57,6 +57,7 @@ const AFTER_FULL_STOP =
 export class Executor {
   #site: Site;
   readonly #options: ExecuteOptions;
+  #drained: readonly number[] = [];
 
   constructor(site: Site, options: ExecuteOptions) {
     this.#site = site;
@@ -73,6 +74,13 @@ export class Executor {
         throw isOutage && error instanceof OperationalError ? deployError([error.text, AFTER_FULL_STOP]) : error;
       });
     }
+  }
+
+  /** Until a drained broker stops, new topics get replicas there. */
+  async #drainAgain(stopped: readonly Broker[]): Promise<void> {
+    const brokers = this.#drained;
+    if (stopped.some(({ id }) => brokers.includes(id)))
+      await this.#options.moveReplicas(this.#site, { kind: "drain", brokers });
   }
 
   async #step(step: Step): Promise<void> {
@@ -98,12 +106,15 @@ export class Executor {
       case "roll":
         return this.#roll(step.updates);
       case "drain":
+        this.#drained = step.brokers;
+        return this.#options.moveReplicas(this.#site, step);
       case "replicate":
       case "abandon":
         return this.#options.moveReplicas(this.#site, step);
       case "retire":
         if (step.gate !== undefined) await this.#pass(step.gate);
-        return this.#change(step.place, "stopping", dismissScript(spec, step.services));
+        await this.#change(step.place, "stopping", dismissScript(spec, step.services));
+        return this.#drainAgain(brokersAmong(step.place, step.services));
       case "quorum":
         return this.#askControllers(step);
       case "stage-registry":
