@@ -150,7 +150,7 @@ function addsBrokers(spec: ClusterSpec, { servers, departed, cluster }: Survey):
 /** Turns the problems that a flag accepts into warnings. */
 function accepting({ acceptDataLoss, allowDowntime }: PlanOptions, checks: readonly CheckResult[]): CheckResult[] {
   const codes = [
-    acceptDataLoss === true && "only-replica",
+    ...(acceptDataLoss === true ? ["only-replica", "unclean-election"] : []),
     ...(allowDowntime === true ? ["skip-downtime", "full-stop"] : []),
   ];
   return checks.map((check) => ({

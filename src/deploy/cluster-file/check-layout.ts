@@ -74,13 +74,19 @@ function checkDirectories(spec: ClusterSpec, source: YamlSource): void {
   ];
   if (kraft !== undefined) directories.push([["paths", "controllerData"], paths.controllerData]);
   const exclusive = [...logDirs.entries(), ...(kraft ? [[directories.length - 1, paths.controllerData] as const] : [])];
+  const isDerived = (at: number): boolean => at >= paths.logDirs.length && at < logDirs.length;
   for (const [index, [key, path]] of directories.entries()) {
     // A broker takes every directory in a log directory for a partition.
-    const logDir = exclusive.find(([at, other]) => at !== index && contains(other, path))?.[1];
+    const [outerAt = 0, logDir] = exclusive.find(([at, other]) => at !== index && contains(other, path)) ?? [];
     const inProgram = contains(paths.install, path) && PROGRAM_FOLDERS.test(path.slice(paths.install.length));
     if (contains(path, paths.install) || inProgram)
       source.addProblem(key, `${path} would mix data with the program in ${paths.install}: choose another directory`);
-    else if (logDir !== undefined)
+    else if (logDir !== undefined && isDerived(outerAt))
+      source.addProblem(
+        key,
+        `${path} is in ${logDir}, where broker ${Math.floor(outerAt / paths.logDirs.length) + 1} of a host keeps its logs: choose another directory`,
+      );
+    else if (logDir !== undefined && !(isDerived(index) && logDir === path))
       source.addProblem(key, `${path} is in the log directory ${logDir}, which can hold nothing else`);
   }
 }

@@ -52,9 +52,12 @@ export function listenerProblem({ ports, security }: ClusterSpec, all: Propertie
 }
 
 /** Without keys to check them against, a broker accepts any token, and so anyone as the administrator. */
-export function acceptsUnsignedTokens(all: Properties): boolean {
+export function acceptsUnsignedTokens(all: Properties, listener?: string): boolean {
   const values = (name: string): string[] =>
-    [...all.values()].filter(({ key }) => (parseListenerKey(key)?.key ?? key) === name).map(({ value }) => value);
+    [...all.values()].flatMap(({ key: written, value }) => {
+      const { key = written, listenerName = listener } = parseListenerKey(written) ?? {};
+      return key === name && (listener === undefined || listenerName === listener) ? value : [];
+    });
   const checkers = [...values("sasl.oauthbearer.jwks.endpoint.url"), ...values("sasl.server.callback.handler.class")];
   return (
     values("sasl.enabled.mechanisms").some((list) => list.includes("OAUTHBEARER")) &&

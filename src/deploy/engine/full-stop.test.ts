@@ -115,6 +115,32 @@ test("a cluster that is stopped needs no flag, but can't keep Odradek's topic id
   expect(findings(world, apache("3.9.2"))).toEqual([expect.stringMatching(/^warning new-topic-ids/)]);
 });
 
+describe.each([
+  ["an adoption", apache("3.9.2"), odradek()],
+  ["a return", odradek(), apache("3.9.2")],
+])("%s names the topics that allow unclean elections", (_, from, to) => {
+  const UNCLEAN = "unclean.leader.election.enable";
+  test.each([
+    [{}, ""],
+    [{ topic: "true" }, "own"],
+    [{ file: "true" }, "own, plain"],
+    [{ file: "true", topic: "false" }, "plain"],
+    [{ cluster: "true" }, "own, plain"],
+    [{ file: "true", cluster: "false" }, ""],
+  ])("with %j", ({ topic, file, cluster }, names) => {
+    const world = running(from);
+    if (file !== undefined) editSettings(world, (text) => `${text}${UNCLEAN}=${file}\n`);
+    const configOf = (value) => (value === undefined ? {} : { [UNCLEAN]: value });
+    const topics = [
+      { name: "own", replicationFactor: 3, config: configOf(topic) },
+      { name: "plain", replicationFactor: 3, config: {} },
+    ];
+    const stored = { topics, brokers: new Map([["<default>", configOf(cluster)]]) };
+    const found = findings(world, to, { ...world.survey(to.spec), stored }).join("\n");
+    expect(/problem unclean-election: .* true for (.*?)\. /.exec(found)?.[1] ?? "").toBe(names);
+  });
+});
+
 test("a later release at protocol 2.7 is still swapped by a roll", () => {
   const world = running(apache("3.9.2", "2.7"));
   expect(findings(world, odradek())).toEqual([]);
@@ -128,6 +154,19 @@ describe("preflight of an adoption", () => {
     ["create.topic.policy.class.name=a.B", /^warning engine: .*can't come along/],
     ["listener.name.x.sasl.enabled.mechanisms=GSSAPI,PLAIN", /^warning engine: .*Kerberos/],
     ["authorizer.class.name=kafka.security.authorizer.AclAuthorizer", /^warning engine: .*ACLs would no longer apply/],
+    ...[
+      "principal.builder.class",
+      "listener.name.x.principal.builder.class",
+      "listener.name.x.ssl.engine.factory.class",
+      "listener.name.x.plain.sasl.server.callback.handler.class",
+      "listener.name.x.oauthbearer.sasl.login.callback.handler.class",
+      "client.quota.callback.class",
+      "replica.selector.class",
+      "security.providers",
+      "metric.reporters",
+      "kafka.metrics.reporters",
+    ].map((key) => [`${key}=a.B`, RegExp(`^warning engine: .*${key}: this can't come along`)]),
+    ["listener.name.x.ssl.client.auth=required", /^warning engine: .*no certificate/],
     ["zookeeper.metadata.migration.enable=true", /^problem no-way-back: .*is moving to KRaft.*revert the migration/],
     ["process.roles=broker", /^problem no-way-back: The cluster uses KRaft/],
   ])("names %s in the servers' files", (line, pattern) => {
@@ -139,7 +178,33 @@ describe("preflight of an adoption", () => {
   test("passes over features that are turned off", () => {
     const world = running(apache("3.9.2"));
     editSettings(world, (text) => `${text}remote.log.storage.system.enable=false\nauthorizer.class.name=\n`);
+    editSettings(world, (text) => `${text}metric.reporters=org.apache.kafka.common.metrics.JmxReporter\n`);
     expect(findings(world, odradek())).toEqual([expect.stringMatching(/^problem full-stop:/)]);
+  });
+
+  const JWKS = "sasl.oauthbearer.jwks.endpoint.url";
+  test.each([
+    ["listener.name.sasl_plaintext.oauthbearer.sasl.server.callback.handler.class=a.B", "", 3],
+    [`${JWKS}=https://a/keys`, "", 3],
+    ["listener.name.sasl_plaintext.oauthbearer.sasl.server.callback.handler.class=a.B", `${JWKS}: https://a/keys`, 0],
+    ["listener.name.sasl_plaintext.plain.sasl.server.callback.handler.class=a.B", "", 0],
+  ])("stops if tokens would go unchecked: %s, and '%s' in the cluster file", (line, setting, count) => {
+    const world = running(apache("3.9.2"));
+    editSettings(world, (text) => `${text}${line}\n`);
+    const wish = odradek(`settings:
+  listeners: PLAINTEXT://:9092,SASL_PLAINTEXT://:9093
+  sasl.enabled.mechanisms: OAUTHBEARER
+  ${setting}`);
+    expect(findings(world, wish).filter((one) => /^problem .*unsigned tokens/.test(one))).toHaveLength(count);
+  });
+
+  test("names the dynamic configs that Odradek does not know", () => {
+    const [world, wish] = [running(apache("3.9.2")), odradek()];
+    const known = { "leader.replication.throttled.rate": "1", "listener.name.x.max.connections": "9" };
+    const stored = { topics: [], brokers: new Map([["<default>", { ...known, "log.local.retention.ms": "1" }]]) };
+    expect(findings(world, wish, { ...world.survey(wish.spec), stored }).slice(0, -1)).toEqual([
+      expect.stringMatching(/^warning engine: .*log.local.retention.ms.*--delete-config/),
+    ]);
   });
 
   test.each([

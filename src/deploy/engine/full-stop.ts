@@ -3,7 +3,7 @@ import { isLaterApiVersion } from "../../kafka/config/api-version.ts";
 import { someOf } from "../../lib/wording.ts";
 import { isBroker } from "../cluster-file/brokers.ts";
 import { membersOf, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
-import { progressOf, protocolIn } from "../kraft/progress.ts";
+import { progressOf, protocolIn, settingOf } from "../kraft/progress.ts";
 import { PROTOCOL } from "../kraft/settings.ts";
 import { SHARED_PROTOCOL } from "../kraft/versions.ts";
 import { ALL_SERVICES } from "../layout.ts";
@@ -17,6 +17,8 @@ import { isServing, isStarted, skippedIds, unitOf, type Release, type Survey } f
  * Odradek can't share a cluster with Apache's brokers that speak a protocol above 2.7, but each reads the other's data.
  * So a swap between the two, either way, stops all servers first. They then start as after a power failure.
  */
+
+const UNCLEAN = "unclean.leader.election.enable";
 
 export function needsFullStop(spec: ClusterSpec, survey: Survey): boolean {
   const { brokers, protocol, usesQuorum } = progressOf(spec, survey);
@@ -97,7 +99,33 @@ export function checkFullStop(
     "ZooKeeper has no quorum, so the topics that were created under Odradek will get new ids.",
     'To keep their ids, first run "systemctl start zookeeper" on the servers.',
   );
-  return [...(stopped.length > 0 ? [outage] : []), ...(isAdoption || hasQuorum(survey) ? [] : [newIds])];
+  return [
+    ...(stopped.length > 0 ? [outage, ...checkElections(spec, survey)] : []),
+    ...(isAdoption || hasQuorum(survey) ? [] : [newIds]),
+  ];
+}
+
+/** Brokers stop and start in no fixed order, so a replica that is behind may be the only live one for a moment. */
+function checkElections(spec: ClusterSpec, { servers, stored }: Survey): Finding[] {
+  const inFiles = [
+    ...spec.nodes.map(({ settings }) => settings.get(UNCLEAN)?.value),
+    ...servers.map(({ facts }) => facts && settingOf(spec, facts, "kafka", UNCLEAN)),
+  ];
+  const dynamic = Array.from(stored?.brokers.values() ?? [], (config) => config[UNCLEAN]);
+  const defaults = stored?.brokers.get("<default>")?.[UNCLEAN] === undefined ? [...dynamic, ...inFiles] : dynamic;
+  const isOn = (value: string | undefined): boolean => value?.trim().toLowerCase() === "true";
+  const names = (stored?.topics ?? [])
+    .filter(({ replicationFactor }) => replicationFactor > 1)
+    .filter(({ config }) => (config[UNCLEAN] === undefined ? defaults.some(isOn) : isOn(config[UNCLEAN])))
+    .map(({ name }) => name);
+  if (names.length === 0) return [];
+  return [
+    problem(
+      "unclean-election",
+      `${UNCLEAN} is true for ${someOf(names)}. A replica that is behind could lead after the full stop, and acknowledged records would be lost.`,
+      `Until the swap is done, set it to false with kafka-configs.sh: for the topics that have it, and for --entity-type brokers --entity-default. To take the risk, add --accept-data-loss.`,
+    ),
+  ];
 }
 
 /** For a restart, which would start both kinds of broker. */

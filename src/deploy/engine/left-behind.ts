@@ -1,13 +1,17 @@
 import { brokerKeys } from "../../kafka/config/broker-keys.ts";
-import { isBrokerKey } from "../../kafka/config/listener-keys.ts";
-import { NO_KERBEROS } from "../../kafka/security/sasl/login-keys.ts";
+import { isBrokerKey, parseListenerKey } from "../../kafka/config/listener-keys.ts";
+import { splitList } from "../../kafka/config/listeners.ts";
+import { NO_JAVA, NO_KERBEROS } from "../../kafka/security/sasl/login-keys.ts";
 import { refusalOf } from "../../lib/config/key.ts";
 import { decodeProperties, placeOf, type Properties, type Property } from "../../lib/properties.ts";
+import { acceptsUnsignedTokens } from "../cluster-file/check-security.ts";
 import { membersOf, type ClusterSpec, type HostSpec } from "../cluster-file/spec.ts";
 import { settingsPath } from "../layout.ts";
 import { brokerSettings } from "../node-files/settings.ts";
 import type { ServerFacts } from "../survey/facts.ts";
 import { error, warning, type EngineProblem } from "./problem.ts";
+
+const TOKEN_CHECKS = ["sasl.server.callback.handler.class", "sasl.oauthbearer.jwks.endpoint.url"];
 
 /** What a server uses under Apache's engine and can't take to Odradek. The cluster file need not mention it. */
 export function leftBehind(spec: ClusterSpec, node: HostSpec, facts: ServerFacts): EngineProblem[] {
@@ -21,13 +25,29 @@ export function leftBehind(spec: ClusterSpec, node: HostSpec, facts: ServerFacts
   return [...settings, ...judgeSnapshot(spec, facts)];
 }
 
-function judgeSetting({ key, value }: Property, wanted: Properties): EngineProblem | undefined {
+/** Whether the setting names a Java class that does not come with Kafka. */
+export function namesPlugIn(key: string, value: string): boolean {
+  const namesClass = /^(?:kafka\.metrics|metric)\.reporters$|^security\.providers$|\.class(?:\.name)?$/.test(key);
+  return namesClass && splitList(value).some((name) => !/^(?:org\.apache\.)?kafka\./.test(name));
+}
+
+function judgeSetting({ key: written, value }: Property, wanted: Properties): EngineProblem | undefined {
   if (value.trim() === "") return undefined;
+  const { key = written, listenerName, mechanism = "oauthbearer" } = parseListenerKey(written) ?? {};
+  const checksTokens = TOKEN_CHECKS.includes(key) && mechanism === "oauthbearer" && !value.includes("Unsecured");
+  if (checksTokens && acceptsUnsignedTokens(wanted, listenerName))
+    return error(
+      "without this, OAUTHBEARER would accept unsigned tokens, so that anyone could be any user: " +
+        "set sasl.oauthbearer.jwks.endpoint.url under settings, or remove that mechanism",
+    );
+  const isPlugIn = namesPlugIn(written, value);
   if (key === "authorizer.class.name" && !wanted.has(key))
     return warning("the cluster file names no authorizer, so the ACLs would no longer apply: add it under settings");
-  const isKerberos = key.endsWith("sasl.enabled.mechanisms") && value.includes("GSSAPI");
+  if (key === "ssl.client.auth" && value.trim() === "required" && !wanted.has(written))
+    return warning("the cluster file lacks this, so clients might need no certificate: add it under settings");
+  const isKerberos = key === "sasl.enabled.mechanisms" && value.includes("GSSAPI");
   const isRefused = isBrokerKey(key) && refusalOf(brokerKeys[key], value) !== undefined;
-  const refusal = isKerberos ? NO_KERBEROS : isRefused ? brokerKeys[key].reason : undefined;
+  const refusal = isKerberos ? NO_KERBEROS : isRefused ? brokerKeys[key].reason : isPlugIn ? NO_JAVA : undefined;
   if (refusal === undefined) return undefined;
   return key === "remote.log.storage.system.enable"
     ? error(

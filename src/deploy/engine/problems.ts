@@ -5,7 +5,8 @@ import {
   recordVersion,
 } from "../../kafka/config/api-version.ts";
 import { brokerKeys } from "../../kafka/config/broker-keys.ts";
-import { LEADER_SELECTOR, RACK_AWARE_SELECTOR } from "../../kafka/config/keys/log.ts";
+import { isDynamicOnly } from "../../kafka/config/dynamic.ts";
+import { isBrokerKey, parseListenerKey } from "../../kafka/config/listener-keys.ts";
 import { splitList } from "../../kafka/config/listeners.ts";
 import type { ConfigTable } from "../../lib/config/key.ts";
 import { mergeProperties, placeOf, quoteProperty, type Properties, type Property } from "../../lib/properties.ts";
@@ -17,6 +18,7 @@ import { brokerSettings, memberSettings } from "../node-files/settings.ts";
 import { consumerProtocolProblems, type ConsumerProtocolGroups } from "./consumer-protocol.ts";
 import type { TarballFacts } from "./inspect-tarball.ts";
 import { laterTopicConfig, newerThanApache } from "./later-keys.ts";
+import { namesPlugIn } from "./left-behind.ts";
 import { error, warning, type EngineProblem } from "./problem.ts";
 import { apacheBrokerSecurity, apacheMemberSecurity, odradekSecurity } from "./security-problems.ts";
 
@@ -115,8 +117,11 @@ export function engineProblems(spec: ClusterSpec, stored?: StoredSettings, versi
     const file = brokerSettings(spec, node, members);
     judgeBroker(node.settings, file);
     for (const [broker, config] of stored?.brokers ?? [])
-      if (broker === "<default>" || hostOfBroker(Number(broker)) === node.id)
-        judgeBroker(storedProperties(`dynamic config of broker ${broker}`, config), file);
+      if (broker === "<default>" || hostOfBroker(Number(broker)) === node.id) {
+        const dynamic = storedProperties(`dynamic config of broker ${broker}`, config);
+        judgeBroker(dynamic, file);
+        if (engine === "odradek") for (const property of dynamic.values()) add(property, unknownToOdradek(property));
+      }
     const listeners = node.settings.get("listeners");
     if (changing && listeners?.value.includes("://:") === true && !node.settings.has("advertised.listeners"))
       add(
@@ -183,13 +188,19 @@ function storedProperties(origin: string, config: Readonly<Record<string, string
   return new Map(Object.entries(config).map(([key, value]) => [key, { key, value, origin, line: undefined }]));
 }
 
+/** A broker hides the value of a config that it does not know, as if it were a password. */
+function unknownToOdradek({ key }: Property): EngineProblem | undefined {
+  if (isBrokerKey(key) || isDynamicOnly(key) || parseListenerKey(key) !== undefined) return undefined;
+  return warning(
+    "Odradek does not know this, and kafka-configs.sh would refuse to change other broker configs: remove it with --delete-config",
+  );
+}
+
 function unusableByApache({ key, value }: Property, version: string): EngineProblem | undefined {
   if (key.startsWith("odradek.")) return warning("Apache ignores this setting");
   if (isOlder(version, "3.5") && key.startsWith("config.providers.") && value.trim().endsWith(".EnvVarConfigProvider"))
     return error(`Apache Kafka ${lineOf(version)} lacks this provider and would not start: use FileConfigProvider`);
-  const namesClass = /^(?:kafka\.metrics|metric)\.reporters$|\.class(?:\.name)?$/.test(key);
-  const own = [LEADER_SELECTOR, RACK_AWARE_SELECTOR];
-  if (namesClass && splitList(value).some((name) => !own.includes(name) && !/^(?:org\.apache\.)?kafka\./.test(name)))
+  if (namesPlugIn(key, value))
     return warning(
       "Apache does not start unless this class is in the tarball's libs, or in CLASSPATH under environment",
     );

@@ -107,7 +107,7 @@ test.each([
   [`${TWO}ports: { metrics: 9192 }`, "broker 2 of this host would need port 9192, which is taken by broker 1"],
   [`${TWO}security: true\nports: { zookeeper: 9193 }`, "port 9193, which is taken by ports.zookeeper"],
   [`${TWO}ports: { kafka: 65500 }`, "a port above 65535"],
-  [`${TWO}paths: { logDirs: [/data/k, /data/k-2] }`, "/data/k-2 is in the log directory /data/k-2"],
+  [`${TWO}paths: { logDirs: [/data/k, /data/k-2] }`, "/data/k-2 is in /data/k-2, where broker 2 of a host keeps"],
   [`${TWO}${APACHE}kraft: true`, "with KRaft, a host runs one broker: remove this line"],
   [
     `hosts:
