@@ -5,7 +5,7 @@ import type { Better } from "./statistics.ts";
 
 /**
  * What a run of a case measured, by figure. A load that does not wait for responses adds `backlogShare`: the fraction of
- * its records that had not arrived when the last one was sent.
+ * its records that had not arrived when the last one was sent. One at a fixed rate adds its `busyShare` as `pacedShare`.
  */
 export type Measured = Readonly<Record<string, number>>;
 
@@ -28,10 +28,10 @@ export interface Figure {
 }
 
 /**
- * Runs the measured work and adds to its result: `meteredSeconds`; `clientShare`, `compilerShare` and `otherShare` (the
- * fractions of the machine used by the drivers, by the JVMs' compilers, and by anything outside the side and its drivers);
- * and `cpu`, `userCpu`, `kernelCpu` and `mainCpu` (of all servers, per unit of `workOf`). `cluster` is for a case that
- * starts its own.
+ * Runs the measured work and adds to its result: `meteredSeconds`; `busyShare`, `clientShare`, `compilerShare` and
+ * `otherShare` (the fractions of the machine used in all, by the drivers, by the JVMs' compilers, and by anything outside the
+ * side and its drivers); and `cpu`, `userCpu`, `kernelCpu` and `mainCpu` (of all servers, per unit of `workOf`). `cluster` is
+ * for a case that starts its own.
  */
 export type Meter = (driven: () => Promise<Measured>, cluster?: Contestant) => Promise<Measured>;
 

@@ -111,7 +111,7 @@ function summaryOf({ figures }: Case, measured: Measured): string {
     return value === undefined ? [] : [`${name} ${(100 * value).toFixed(1)} %`];
   };
   const values = figures.map(({ key, unit }) => `${digits(measured[key] ?? Number.NaN)} ${unit}`);
-  return [...values, ...["client", "compiler", "other", "backlog"].flatMap(share)].join(", ");
+  return [...values, ...["busy", "client", "compiler", "other", "backlog"].flatMap(share)].join(", ");
 }
 
 async function within<T>(seconds: number, task: Promise<T> | T): Promise<T> {

@@ -12,6 +12,9 @@ export const COMPILER_SHARE_MAX = 0.05;
 /** With a larger backlog, a latency is that of a growing queue, and a rate cannot be sustained. */
 export const BACKLOG_SHARE_MAX = 0.01;
 
+/** On a busier machine, a latency is mostly the wait for a core, which any other work multiplies. */
+export const PACED_SHARE_MAX = 0.6;
+
 /** With `onProfile`, the work is also profiled. */
 export function meterOf(what: Case, side: Contestant, onProfile?: (profile: Profile) => void): Meter {
   return async (driven, cluster = side) => {
@@ -43,6 +46,7 @@ export async function withCosts(cluster: Contestant, driven: () => Promise<Measu
   return {
     ...measured,
     meteredSeconds,
+    busyShare: busySeconds / machineSeconds,
     clientShare: clientSeconds / machineSeconds,
     otherShare: Math.max(0, busySeconds - total - clientSeconds) / machineSeconds,
     compilerShare: cpuSecondsBetween(before.compilers, compilerTimes(cluster.roots)) / machineSeconds,
@@ -77,6 +81,6 @@ export function isWarm({ compilerShare = 0 }: Measured): boolean {
   return compilerShare < COMPILER_SHARE_MAX;
 }
 
-export function keepsUp({ backlogShare = 0 }: Measured): boolean {
-  return backlogShare < BACKLOG_SHARE_MAX;
+export function keepsUp({ backlogShare = 0, pacedShare = 0 }: Measured): boolean {
+  return backlogShare < BACKLOG_SHARE_MAX && pacedShare < PACED_SHARE_MAX;
 }

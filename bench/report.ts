@@ -5,7 +5,7 @@ import { versions } from "./settings.ts";
 
 const DOUBTS: Readonly<Record<Doubt, { readonly mark: string; readonly text: string }>> = {
   compiling: { mark: "†", text: "The JVMs were still compiling" },
-  overloaded: { mark: "‡", text: "The load was more than the side could take, and a queue grew," },
+  overloaded: { mark: "‡", text: "The load was more than the side could take without a queue" },
 };
 
 const COLUMNS = ["Case", "Unit", "Odradek", "Best peer", "Ratio", "Goal", "Goal's result", "Other peer", "Client"];

@@ -63,13 +63,17 @@ test("never takes the ratio from the second peer", () => {
   expect([ratio(cold, warm), ratio(warm, cold)]).toEqual([undefined, 2]);
 });
 
-test.each(["odradek", "apache"])("gives no ratio if %s is overloaded in most rounds", (side) => {
-  const withBacklogs = (...shares: number[]) => {
-    const rounds = (name: string) => shares.map((share) => ({ p99Ms: 5, backlogShare: name === side ? share : 0 }));
+test.each([
+  ["odradek", "backlogShare", 0.001, 0.02],
+  ["apache", "backlogShare", 0.001, 0.02],
+  ["apache", "pacedShare", 0.5, 0.7],
+])("gives no ratio if %s has too high a %s in most rounds", (side, key, low, high) => {
+  const withShares = (...shares: number[]) => {
+    const rounds = (name: string) => shares.map((share) => ({ p99Ms: 5, [key]: name === side ? share : 0 }));
     return rows([milliseconds("p99Ms", "p99")], { odradek: rounds("odradek"), apache: rounds("apache") });
   };
-  expect(withBacklogs(0.5, 0, 0.001)[0]?.ratio).toBe(1);
-  const overloaded = withBacklogs(0.5, 0, 0.02);
+  expect(withShares(0.9, 0, low)[0]?.ratio).toBe(1);
+  const overloaded = withShares(0.9, 0, high);
   expect(overloaded[0]?.ratio).toBeUndefined();
   expect(table(runOf({ rows: overloaded }))).toMatch(/5 \(5–5\) ‡ \|[^]*‡ The load was more/);
 });

@@ -88,6 +88,6 @@ test.each([{ compilerShare: 1 }, { backlogShare: 1 }])(
       return texts.map((text) => text.includes("p99"));
     };
     expect(shown(complete)).toEqual([true, true, true]);
-    expect(shown(changed(resultOf("latency-500", doubt)))).toEqual([false, false, false]);
+    expect(shown(changed(resultOf("latency-100", doubt)))).toEqual([false, false, false]);
   },
 );

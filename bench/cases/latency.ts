@@ -51,20 +51,27 @@ const usual = {
   prepare: prepareLiveTopic,
 } as const;
 
-const latency: Case = {
-  ...usual,
-  id: "latency-500",
-  title: "End-to-end latency at 500 records/s",
-  figures: ["p50", "p99"].map((title) => ({ ...milliseconds(`${title}Ms`, title), goal: 1 })),
-  stepSecondsMax: SINGLES_SECONDS_MIN + 100,
-  prepare: async (contestant) => {
-    await prepareLiveTopic(contestant);
-    const lacking = scaledSeconds(SINGLES_SECONDS_MIN) - (singlesSeconds.get(contestant) ?? 0);
-    if (lacking > 0 && ["apache", "kraft"].includes(contestant.name))
-      await sendSingles(contestant, LIVE_TOPIC, lacking);
-  },
-  run: (contestant, meter) => meter(async () => (await startLiveTraffic(contestant, 500, roundSeconds())).result),
-};
+/** A round has at least 2,000 records, so that 20 are above its p99. */
+function latency(rate: number): Case {
+  return {
+    ...usual,
+    id: `latency-${rate}`,
+    title: `End-to-end latency at ${rate} records/s`,
+    figures: ["p50", "p99"].map((title) => ({ ...milliseconds(`${title}Ms`, title), goal: 1 })),
+    stepSecondsMax: SINGLES_SECONDS_MIN + 100,
+    prepare: async (contestant) => {
+      await prepareLiveTopic(contestant);
+      const lacking = scaledSeconds(SINGLES_SECONDS_MIN) - (singlesSeconds.get(contestant) ?? 0);
+      if (lacking > 0 && ["apache", "kraft"].includes(contestant.name))
+        await sendSingles(contestant, LIVE_TOPIC, lacking);
+    },
+    run: async (contestant, meter) => {
+      const seconds = roundSeconds() * Math.max(1, 200 / rate);
+      const measured = await meter(async () => (await startLiveTraffic(contestant, rate, seconds)).result);
+      return { ...measured, pacedShare: measured["busyShare"] ?? 0 };
+    },
+  };
+}
 
 function singles(producers: number, goal: number): Case {
   return {
@@ -77,4 +84,10 @@ function singles(producers: number, goal: number): Case {
 }
 
 /** Latency is last, because its own load is too light to warm a JVM up. */
-export const latencyCases: readonly Case[] = [singles(32, 2.5), singles(1000, 1.5), latency];
+export const latencyCases: readonly Case[] = [
+  singles(32, 2.5),
+  singles(1000, 1.5),
+  latency(100),
+  // At this rate, Apache's servers alone can take two thirds of two cores.
+  { ...latency(500), core: false },
+];

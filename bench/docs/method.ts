@@ -2,7 +2,7 @@ import { ROUNDS } from "../case.ts";
 import { SINGLES_SECONDS_MIN } from "../cases/latency.ts";
 import { SUSTAINED_MINUTES } from "../cases/sustained.ts";
 import { PRODUCER_PROPS } from "../drivers/java.ts";
-import { BACKLOG_SHARE_MAX, COMPILER_SHARE_MAX } from "../meter.ts";
+import { BACKLOG_SHARE_MAX, COMPILER_SHARE_MAX, PACED_SHARE_MAX } from "../meter.ts";
 import { ROUND_SECONDS } from "../scale.ts";
 import { versions } from "../settings.ts";
 
@@ -22,7 +22,8 @@ export const METHOD = `- **Same terms.** All sides get the same clients and conf
   and memory is read 10 s after the first record.
 - **The ratio** is Odradek ÷ the peer that did better in that row, Kafka ${versions.apache} or ${versions.kraft}: higher is better for MB/s
   and /s, lower for everything else. A row has no ratio if, in half of the rounds, that peer was compiling, or if it or
-  Odradek was overloaded: ${100 * BACKLOG_SHARE_MAX} % of the records had not reached the consumer when the last one was sent.
+  Odradek was overloaded: ${100 * BACKLOG_SHARE_MAX} % of the records had not reached the consumer when the last one was sent, or a latency
+  was measured with the machine ${100 * PACED_SHARE_MAX} % busy or more.
 - **The sustained run** is one round of ${SUSTAINED_MINUTES} minutes. \`kafka-producer-perf-test\` of ${versions.apache} sends 1 KB records at full speed
   (\`${PRODUCER_PROPS}\`), \`kafka-consumer-perf-test\` reads them, and retention keeps 200 MB
   of each partition. Every segment is written to the disk, which all three replicas share.
