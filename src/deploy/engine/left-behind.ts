@@ -1,6 +1,5 @@
 import { brokerKeys } from "../../kafka/config/broker-keys.ts";
 import { isBrokerKey, parseListenerKey } from "../../kafka/config/listener-keys.ts";
-import { splitList } from "../../kafka/config/listeners.ts";
 import { NO_JAVA, NO_KERBEROS } from "../../kafka/security/sasl/login-keys.ts";
 import { refusalOf } from "../../lib/config/key.ts";
 import { decodeProperties, placeOf, type Properties, type Property } from "../../lib/properties.ts";
@@ -10,6 +9,7 @@ import { settingsPath } from "../layout.ts";
 import { brokerSettings } from "../node-files/settings.ts";
 import type { ServerFacts } from "../survey/facts.ts";
 import { error, warning, type EngineProblem } from "./problem.ts";
+import { namesPlugIn } from "./problems.ts";
 
 const TOKEN_CHECKS = ["sasl.server.callback.handler.class", "sasl.oauthbearer.jwks.endpoint.url"];
 
@@ -23,12 +23,6 @@ export function leftBehind(spec: ClusterSpec, node: HostSpec, facts: ServerFacts
     return found === undefined ? [] : { ...found, message: `${placeOf(property)}: ${property.key}: ${found.message}` };
   });
   return [...settings, ...judgeSnapshot(spec, facts)];
-}
-
-/** Whether the setting names a Java class that does not come with Kafka. */
-export function namesPlugIn(key: string, value: string): boolean {
-  const namesClass = /^(?:kafka\.metrics|metric)\.reporters$|^security\.providers$|\.class(?:\.name)?$/.test(key);
-  return namesClass && splitList(value).some((name) => !/^(?:org\.apache\.)?kafka\./.test(name));
 }
 
 function judgeSetting({ key: written, value }: Property, wanted: Properties): EngineProblem | undefined {

@@ -18,7 +18,6 @@ import { brokerSettings, memberSettings } from "../node-files/settings.ts";
 import { consumerProtocolProblems, type ConsumerProtocolGroups } from "./consumer-protocol.ts";
 import type { TarballFacts } from "./inspect-tarball.ts";
 import { laterTopicConfig, newerThanApache } from "./later-keys.ts";
-import { namesPlugIn } from "./left-behind.ts";
 import { error, warning, type EngineProblem } from "./problem.ts";
 import { apacheBrokerSecurity, apacheMemberSecurity, odradekSecurity } from "./security-problems.ts";
 
@@ -194,6 +193,12 @@ function unknownToOdradek({ key }: Property): EngineProblem | undefined {
   return warning(
     "Odradek does not know this, and kafka-configs.sh would refuse to change other broker configs: remove it with --delete-config",
   );
+}
+
+/** Whether the setting names a Java class that does not come with Kafka. */
+export function namesPlugIn(key: string, value: string): boolean {
+  const namesClass = /^(?:kafka\.metrics|metric)\.reporters$|^security\.providers$|\.class(?:\.name)?$/.test(key);
+  return namesClass && splitList(value).some((name) => !/^(?:org\.apache\.)?kafka\./.test(name));
 }
 
 function unusableByApache({ key, value }: Property, version: string): EngineProblem | undefined {
