@@ -26,7 +26,7 @@ export function reportLines(facts: Facts, checks: readonly CheckResult[]): strin
   }
   if (lines.length > 0) lines.push("");
   for (const { title, skipped, findings } of checks) {
-    const [worst] = findings;
+    const worst = findings.find(({ severity }) => severity === "problem") ?? findings[0];
     if (skipped !== undefined) lines.push(labelled("skipped", `${title}: ${skipped}`));
     else lines.push(labelled(worst === undefined ? "ok" : LABELS[worst.severity], title));
     lines.push(...findings.flatMap((finding) => findingLines(finding, worst?.severity)));
