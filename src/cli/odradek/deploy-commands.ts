@@ -83,7 +83,7 @@ export function addDeployCommands(program: Command, run: RunAdmin): void {
     .option("--rotate-secrets", "add a new authority and passwords beside the old ones, or beside lost ones")
     .option("--finish-rotation", "use the new authority and passwords, and drop the old ones")
     .option("--accept-irreversible", "do not ask before a stage on the way to Kafka 4 that can't be undone")
-    .option("--accept-data-loss", "give up the partitions whose only copy is on a lost or replaced server")
+    .option("--accept-data-loss", "give up only copies on lost servers, or risk unclean elections in a full stop")
     .option("-y, --yes", "do not ask")
     .action((options: PlanOptions) => run((io) => withDeployer(({ deploy }) => deploy(options, io))));
   planning("restart [node]", "restart the servers' nodes one at a time, or one node")
