@@ -10,6 +10,7 @@ import type { ConfigTable } from "../../lib/config/key.ts";
 import { isProviderKey } from "../../lib/config/providers.ts";
 import { ConfigError, nearest, type ConfigNote } from "../../lib/config/read.ts";
 import { placeOf, type Properties, type Property } from "../../lib/properties.ts";
+import { SECURE_LISTENER } from "../../node/security/settings.ts";
 import { readMemberConfig } from "../../zookeeper/config/member-config.ts";
 import { memberKeys } from "../../zookeeper/config/member-keys.ts";
 import { isAuthProviderKey } from "../../zookeeper/config/security-keys.ts";
@@ -158,7 +159,7 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
       advertisers.set(address, node.id);
     }
     const mechanisms = broker.get("sasl.enabled.mechanisms");
-    if (spec.security && mechanisms !== undefined && acceptsUnsignedTokens(broker))
+    if (spec.security && mechanisms !== undefined && acceptsUnsignedTokens(broker, SECURE_LISTENER))
       problems.add(
         about(mechanisms, "OAUTHBEARER would accept unsigned tokens: set sasl.oauthbearer.jwks.endpoint.url"),
       );

@@ -128,6 +128,10 @@ test.each([
   ["settings: { listener.name.sasl_ssl.ssl.truststore.location: /x }", "follows from security: true"],
   ["settings: { listeners: 'SASL_SSL://:9092,PLAINTEXT://:9093' }", "the only listener is SASL_SSL"],
   ["settings: { sasl.enabled.mechanisms: OAUTHBEARER }", "would accept unsigned tokens"],
+  [
+    "settings: { sasl.enabled.mechanisms: OAUTHBEARER, listener.name.other.sasl.oauthbearer.jwks.endpoint.url: 'https://idp/keys' }",
+    "would accept unsigned tokens",
+  ],
   ["zookeeperSettings: { ssl.clientAuth: none }", "follows from security: true"],
 ])("%s can't undo it", (text, message) => {
   expect(() => secured("1=a", text)).toThrow(message);
