@@ -238,3 +238,28 @@ test("an only replica ends at a sector that a power cut left unwritten, and sets
     expect([s.logLines(LOST).length, s.logLines("Set records aside; they are not served").length]).toEqual([0, 1]);
   });
 });
+
+test("a kill while a roll waits for the old segment's write leaves no gap", async () => {
+  await Scenario.play({ topics: ["t"] }, async (s) => {
+    await s.topic("t", { assignments: [[1]], settings: { "segment.bytes": "250000" } });
+    expect(await s.write(1, "t", ["first"])).toBe(NONE);
+    const isRolling = () =>
+      s
+        .replica(1, "t")
+        .log.segments.slice(0, -1)
+        .some(({ writtenBytes, sizeBytes }) => writtenBytes < sizeBytes);
+    const clients = Array.from({ length: 8 }, () => s.newClient());
+    const writes = clients.map((client, index) => s.writing(1, "t", [`${index}`.repeat(100_000)], { client }));
+    await s.world.run({ until: isRolling, withinMs: 1000 });
+    expect(isRolling()).toBe(true);
+    s.kill(1);
+    await s.world.settle(Promise.all(writes));
+    await s.world.settle(Promise.all(clients.map((client) => client.close())));
+    s.start(1);
+    await s.until("it leads again", () => s.leader("t") === 1);
+    expect(await s.write(1, "t", ["last"])).toBe(NONE);
+    const { endOffset } = s.replica(1, "t").log;
+    expect((await s.finish()).get("t-0")).toHaveLength(endOffset);
+    expect(s.logLines(DAMAGE_FOUND)).toEqual([]);
+  });
+});

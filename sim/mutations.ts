@@ -296,8 +296,7 @@ export const MUTATIONS: readonly Mutation[] = [
       find: "clean ? [] : await this.#unflushedGaps(judgement)",
       replace: "[] as Hole[]",
     },
-    by: "nodes",
-    firstSeed: 123,
+    by: { file: "damage-scenarios", title: "a kill while a roll waits" },
   },
   {
     name: "a repair cuts out a marker, and lets the next one decide its transaction",
