@@ -107,6 +107,7 @@ describe.runIf(missing === undefined).each(["2.8.2", "3.9.2"] as const)(
       const asAlice = (topic: string) => kcat(["-C", "-b", `${ADDRESSES[0]}:9093`, ...AS_ALICE, "-t", topic, "-e"]);
       expect(await asAlice("prices")).toMatchObject({ code: 0, stdout: expect.stringContaining("xxx") });
       expect((await asAlice("ledger")).stderr).toMatch(/authorization failed/i);
+      if (program === "java") await deployment().restartConsumer();
       await deployment().expectClientProgress();
     }
 

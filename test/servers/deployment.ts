@@ -151,6 +151,12 @@ export class Deployment {
     await this.#clients.consumer.catchUp(this.#clients.producer);
   }
 
+  /** An Apache broker reports no topics until a controller has reached it, and kcat exits if it hears that. */
+  async restartConsumer(): Promise<void> {
+    if (this.#clients === undefined) throw new Error("no clients have been started");
+    this.#clients = { ...this.#clients, consumer: await this.#clients.consumer.handOver(this.network, "orders") };
+  }
+
   async expectNothingLost(): Promise<void> {
     if (this.#clients === undefined) throw new Error("no clients have been started");
     await this.#clients.producer.expectNothingLost();
