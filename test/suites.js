@@ -25,7 +25,6 @@ const PEERS = ["kcat", "zookeeper", "python3-confluent-kafka", "maven", "default
 const OTHER_CLIENTS = ["kazoo", "kafka", "snappy", "lz4", "zstandard", "xxhash", "pip"].map((one) => `python3-${one}`);
 const BARE_SERVERS = ["iproute2", "debootstrap", "debian-archive-keyring", "xz-utils"];
 const ARM64_EMULATOR = ["qemu-user", "libc6-arm64-cross", "libstdc++6-arm64-cross"];
-const ON_SERVERS = { testTimeout: 180_000, hookTimeout: 600_000 };
 const SWEEP = 'node dist/sim/main.js --stop --jobs "$(nproc)"';
 
 /**
@@ -153,7 +152,7 @@ export const SUITES = [
     name: "servers",
     about: "the guide and odradek deploy on bare servers, from upgrades to the way to Kafka 4",
     files: ["test/servers/**/*.test.ts"],
-    vitest: ON_SERVERS,
+    vitest: { testTimeout: 900_000, hookTimeout: 600_000 },
     minutes: 240,
     root: true,
     packages: [...PEERS, ...OTHER_CLIENTS, ...BARE_SERVERS, "git", "curl", "systemd-container", "openssh-client"],
@@ -163,7 +162,7 @@ export const SUITES = [
     name: "containers",
     about: "the image under Docker and Podman, compose files, Testcontainers, and the Helm chart",
     files: ["test/containers/**/*.test.ts"],
-    vitest: ON_SERVERS,
+    vitest: { testTimeout: 180_000, hookTimeout: 600_000 },
     minutes: 90,
     root: true,
     packages: [

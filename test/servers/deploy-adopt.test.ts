@@ -7,7 +7,7 @@ import { reportSkipped } from "../support/harness/skipped.ts";
 import { CONFLUENT_KAFKA, Driver } from "../support/transactions/driver.ts";
 import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
 import { BOOTSTRAP, FAILOVER_MS_MAX } from "./clients.ts";
-import { Deployment, FATAL_ENVIRONMENT } from "./deployment.ts";
+import { COMMAND_MS_MAX, Deployment, FATAL_ENVIRONMENT } from "./deployment.ts";
 import { ADDRESSES, TestNetwork } from "./test-network.ts";
 
 const missing = hasConfluentKafka ? await TestNetwork.missingRequirement(["kcat", "jlink"]) : "confluent-kafka";
@@ -42,7 +42,6 @@ const FILLER = `filler:${"x".repeat(300)}`;
 
 describe.runIf(missing === undefined).each(["2.8.2", "3.9.2"] as const)(
   "Apache Kafka %s at its own protocol",
-  { timeout: 400_000 },
   (version) => {
     const deployment = Deployment.forSuite(ADDRESSES);
     let tarball: string;
@@ -189,7 +188,7 @@ describe.runIf(missing === undefined).each(["2.8.2", "3.9.2"] as const)(
       await begin("open-at-the-adoption", 3);
       const interrupted = site.start(...WITH_DOWNTIME);
       const isStopped = () => !interrupted.running || /\] Stop zookeeper/.test(interrupted.output);
-      await eventually("the brokers are stopped", isStopped, 240_000);
+      await eventually("the brokers are stopped", isStopped, COMMAND_MS_MAX);
       expect(interrupted.running ? "running" : interrupted.output).toBe("running");
       await interrupted.stop("SIGKILL");
       await site.succeed(...WITH_DOWNTIME);

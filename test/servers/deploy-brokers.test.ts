@@ -36,7 +36,7 @@ async function expectHealthy(site: Deployment, ids = SIX): Promise<void> {
   expect(await site.status()).toMatchObject({ healthy: true, brokers: ids.map((id) => ({ id })) });
 }
 
-describe.runIf(missing === undefined)("a new cluster with second brokers added", { timeout: 400_000 }, () => {
+describe.runIf(missing === undefined)("a new cluster with second brokers added", () => {
   const deployment = Deployment.forSuite([...ADDRESSES, SPARE]);
   const used = () => [1, 2, 4].map((number) => deployment().server(number));
 
@@ -112,7 +112,7 @@ describe.runIf(missing === undefined)("a new cluster with second brokers added",
   });
 });
 
-describe.runIf(missing === undefined)("two brokers on each server from the start", { timeout: 400_000 }, () => {
+describe.runIf(missing === undefined)("two brokers on each server from the start", () => {
   const deployment = Deployment.forSuite(ADDRESSES);
   const admin = (line: string) =>
     deployment().succeed(...line.split(" "), "--command-config", "cluster-secrets/admin.properties");

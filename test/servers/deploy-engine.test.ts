@@ -11,7 +11,7 @@ import { ADDRESSES, TestNetwork } from "./test-network.ts";
 const missing = await TestNetwork.missingRequirement(["kcat", "jlink"]);
 if (missing !== undefined) reportSkipped(`changing the engine of bare servers: it needs ${missing}`);
 
-describe.runIf(missing === undefined)("a cluster that was set up by hand", { timeout: 300_000 }, () => {
+describe.runIf(missing === undefined)("a cluster that was set up by hand", () => {
   const deployment = Deployment.forSuite(ADDRESSES);
 
   /** The programs that the two units run on each server. */

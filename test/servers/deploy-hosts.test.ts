@@ -14,7 +14,7 @@ if (missing !== undefined) reportSkipped(`changing the hosts of bare servers: it
 
 const PASSWORD = "s3cr'et $(id) \\n";
 
-describe.runIf(missing === undefined)("editing hosts", { timeout: 300_000 }, () => {
+describe.runIf(missing === undefined)("editing hosts", () => {
   const deployment = Deployment.forSuite([...ADDRESSES, ...SPARE_ADDRESSES]);
   const [fourth, fifth] = SPARE_ADDRESSES;
 

@@ -14,7 +14,7 @@ const AS_ADMIN = ["--command-config", "cluster-secrets/admin.properties"];
 const CONSENT = ["deploy", "--yes", "--accept-irreversible"];
 const ALICE = "sasl.mechanisms=SCRAM-SHA-512\nsasl.username=alice\nsasl.password=wonderland\n";
 
-describe.runIf(missing === undefined)("a secured cluster on its way to Kafka 4", { timeout: 600_000 }, () => {
+describe.runIf(missing === undefined)("a secured cluster on its way to Kafka 4", () => {
   const [first, second] = ADDRESSES;
   const deployment = Deployment.forSuite([first, second]);
 

@@ -15,7 +15,7 @@ const AS_ADMIN = ["--command-config", "cluster-secrets/admin.properties"];
 const KCAT = "kcat -F cluster-secrets/admin.librdkafka.properties -q";
 const RECOVER = ["recover", "-f", "cluster.yaml"];
 
-describe.runIf(missing === undefined)("a secured cluster", { timeout: 300_000 }, () => {
+describe.runIf(missing === undefined)("a secured cluster", () => {
   const deployment = Deployment.forSuite([...ADDRESSES, SPARE]);
   const acknowledged: string[] = [];
   const admin = (line: string) => deployment().succeed(...line.split(" "), ...AS_ADMIN);

@@ -20,7 +20,7 @@ async function curl(site: Deployment, url: string, ...more: readonly string[]): 
 const kinds = ({ steps }: { steps: { kind: string }[] }): string[] => steps.map(({ kind }) => kind);
 const body = (schema: string): string[] => ["-d", JSON.stringify({ schema })];
 
-describe.runIf(missing === undefined)("a cluster with registry: true", { timeout: 400_000 }, () => {
+describe.runIf(missing === undefined)("a cluster with registry: true", () => {
   const deployment = Deployment.forSuite(ADDRESSES);
   const request = (address: string, path: string, ...more: readonly string[]): Promise<string> =>
     curl(deployment(), `http://${address}:8081${path}`, ...more);
@@ -85,7 +85,7 @@ describe.runIf(missing === undefined)("a cluster with registry: true", { timeout
   });
 });
 
-describe.runIf(missing === undefined)("a secured Kafka 4 with registry: true", { timeout: 400_000 }, () => {
+describe.runIf(missing === undefined)("a secured Kafka 4 with registry: true", () => {
   const [address] = ADDRESSES;
   const deployment = Deployment.forSuite([address]);
 

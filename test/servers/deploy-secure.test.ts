@@ -16,7 +16,7 @@ const KEYS = "/opt/kafka/config/security";
 const AS_ADMIN = ["--command-config", "cluster-secrets/admin.properties"];
 const KCAT = "kcat -F cluster-secrets/admin.librdkafka.properties";
 
-describe.runIf(missing === undefined)("a cluster with security: true", { timeout: 300_000 }, () => {
+describe.runIf(missing === undefined)("a cluster with security: true", () => {
   const deployment = Deployment.forSuite(ADDRESSES);
   const vault = (name = ""): string => join(deployment().path, "cluster-secrets", name);
 

@@ -10,7 +10,8 @@ import { GroupConsumer, PARTITIONS, Producer, waitForHealth } from "./clients.ts
 import { KAFKA_UNIT, SERVER_PROPERTIES, ZOOKEEPER_PROPERTIES, ZOOKEEPER_UNIT } from "./guide-files.ts";
 import { ADDRESSES, TestNetwork } from "./test-network.ts";
 
-const COMMAND_MS_MAX = 240_000;
+/** Only a hang should reach this: one command may roll six JVMs several times, all on two slow cores. */
+export const COMMAND_MS_MAX = 600_000;
 /** Passes every preflight check, but makes Odradek's broker exit at startup. */
 export const FATAL_ENVIRONMENT = { kafka: { NODE_OPTIONS: "--no-such-option" } };
 

@@ -26,7 +26,7 @@ describe.runIf(missing === undefined)("a deployed cluster", () => {
     return offsets;
   }
 
-  test("is backed up under load, and its group goes on in an empty one", { timeout: 400_000 }, async () => {
+  test("is backed up under load, and its group goes on in an empty one", async () => {
     const site = deployment();
     await site.init();
     await site.deploy();

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { eventually } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
 import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
-import { Deployment } from "./deployment.ts";
+import { COMMAND_MS_MAX, Deployment } from "./deployment.ts";
 import { ADDRESSES, SPARE_ADDRESSES, TestNetwork } from "./test-network.ts";
 
 const missing = await TestNetwork.missingRequirement(["kcat", "jlink"]);
@@ -11,7 +11,7 @@ if (missing !== undefined) reportSkipped(`the way to Kafka 4 on bare servers: it
 const SET_ASIDE = "/opt/kafka/logs/@set-aside-7";
 const environment = { kafka: SMALL_JVM, zookeeper: SMALL_JVM, controller: SMALL_JVM };
 
-describe.runIf(missing === undefined)("the way to Kafka 4, under load", { timeout: 600_000 }, () => {
+describe.runIf(missing === undefined)("the way to Kafka 4, under load", () => {
   const [fourth] = SPARE_ADDRESSES;
   const deployment = Deployment.forSuite([...ADDRESSES, fourth]);
   const CONSENT = ["deploy", "--yes", "--accept-irreversible"];
@@ -76,7 +76,7 @@ describe.runIf(missing === undefined)("the way to Kafka 4, under load", { timeou
     const interrupted = site.start(...CONSENT, "--timeout", "120000");
     const isHalfway = () =>
       !interrupted.running || /\] Wait until the controllers have copied.*: restart kafka/s.test(interrupted.output);
-    await eventually("the brokers begin to leave ZooKeeper", isHalfway, 400_000);
+    await eventually("the brokers begin to leave ZooKeeper", isHalfway, COMMAND_MS_MAX);
     expect(interrupted.running ? "running" : interrupted.output).toBe("running");
     await interrupted.stop("SIGKILL");
     await site.succeed(...CONSENT);

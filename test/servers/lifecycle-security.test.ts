@@ -4,7 +4,7 @@ import { afterAll, describe, expect, test } from "vitest";
 import { eventually, run } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
 import { BOOTSTRAP, GroupConsumer, PARTITIONS, Producer } from "./clients.ts";
-import { Deployment } from "./deployment.ts";
+import { COMMAND_MS_MAX, Deployment } from "./deployment.ts";
 import { ADDRESSES, TestNetwork } from "./test-network.ts";
 
 const missing = await TestNetwork.missingRequirement(["kcat"]);
@@ -13,7 +13,7 @@ if (missing !== undefined) reportSkipped(`turning security on for bare servers: 
 const SECURE = BOOTSTRAP.replaceAll(":9092", ":9093");
 const AS_ADMIN = ["--command-config", "cluster-secrets/admin.properties"];
 
-describe.runIf(missing === undefined)("security is turned on under clients", { timeout: 300_000 }, () => {
+describe.runIf(missing === undefined)("security is turned on under clients", () => {
   const deployment = Deployment.forSuite(ADDRESSES);
   const producers: Producer[] = [];
   let consumer: GroupConsumer;
@@ -47,7 +47,7 @@ describe.runIf(missing === undefined)("security is turned on under clients", { t
     site.edit((file) => (file.security = true));
     const first = site.start("deploy", "--yes");
     const isMoving = () => /Stage: move[^]*Stage: move[^]*: up\n/.test(first.output);
-    await eventually("one node has moved to TLS", () => isMoving() || !first.running, 200_000);
+    await eventually("one node has moved to TLS", () => isMoving() || !first.running, COMMAND_MS_MAX);
     if (!first.running) throw new Error(`the deploy has ended:\n${first.output}`);
     await first.stop("SIGKILL");
     await expectProgress();

@@ -69,8 +69,12 @@ export function run(
       stdio: "pipe",
       ...(options.cwd === undefined ? {} : { cwd: options.cwd }),
     });
-    const timer = setTimeout(() => child.kill("SIGKILL"), options.timeoutMs ?? 30_000);
+    const { timeoutMs = 30_000 } = options;
     const output = { stdout: "", stderr: "" };
+    const timer = setTimeout(() => {
+      output.stderr += `\nThe test killed ${command} after ${timeoutMs / 1000} s.\n`;
+      child.kill("SIGKILL");
+    }, timeoutMs);
     child.stdout.setEncoding("utf8").on("data", (text: string) => (output.stdout += text));
     child.stderr.setEncoding("utf8").on("data", (text: string) => (output.stderr += text));
     child.on("error", reject);
