@@ -107,7 +107,7 @@ export const SUITES = [
     about: "other clients, and Apache's servers and tools beside ours and on our directories",
     files: ["test/interop/**/*.test.ts"],
     // Half of their time is spent waiting for sessions to expire.
-    vitest: { maxWorkers: 2 },
+    vitest: { maxWorkers: 2, testTimeout: 300_000 },
     minutes: 150,
     packages: [...PEERS, ...OTHER_CLIENTS, "git", "curl"],
     setup: ["find_node24", "find_chromium"],

@@ -156,6 +156,12 @@ describe.runIf(able)("groups on two brokers of ours and one of Apache's", () => 
 
   test("Apache's decoder finds the same groups and offsets in all replicas of the offsets topic", SLOW, async () => {
     for (const { tested } of groups) await tested.close();
+    await cluster.inSync(OFFSETS_TOPIC);
+    for (const { tested } of groups) {
+      await eventually("the sessions have expired", async () => (await observer.group(tested.group)).state === "Empty");
+      // Its response shows that every replica has the group's last record.
+      await observer.commit(tested.group, tested.topic, await tested.committed());
+    }
     // Stop the controller last, so that the others can shut down in a controlled way.
     for (const id of [THEIRS, OURS, 1]) await cluster.broker(id).stop();
     const [first, ...others] = await Promise.all(

@@ -121,7 +121,8 @@ async function observe(kind: "odradek" | "apache") {
   const readOnlyClients = await stage("read-only");
   const words: Record<string, string[]> = {};
   for (const word of ["isro", "srvr", "mntr", "conf"])
-    words[word] = normalizeResponse(await fourLetterWord(port, word));
+    // After some seconds, ours also says why it has no quorum.
+    words[word] = normalizeResponse(await fourLetterWord(port, word)).filter((line) => !line.startsWith("Problem: "));
   const readOnly = await responses(url);
 
   other.start();

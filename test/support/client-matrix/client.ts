@@ -17,7 +17,7 @@ export interface Seen {
 }
 
 export interface MemberOptions {
-  /** The group.instance.id of a static member. */
+  /** The group.instance.id of a static member. Its session lasts two minutes, so that a slow restart fits in it. */
   readonly instanceId?: string;
   /** Uses cooperative rebalancing (KIP-429). */
   readonly cooperative?: boolean;

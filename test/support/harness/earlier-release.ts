@@ -10,8 +10,17 @@ const BUILD = `
   npm run build
   npm prune --omit=dev --ignore-scripts --no-audit --no-fund`;
 
+/** A build goes on after its test has timed out, and the next test must not start another in the same directory. */
+const builds = new Map<string, Promise<string>>();
+
 /** The directory of an earlier commit of this repository, built and ready to run. The first call builds it. */
-export async function earlierRelease(commit: string): Promise<string> {
+export function earlierRelease(commit: string): Promise<string> {
+  const built = builds.get(commit) ?? build(commit);
+  builds.set(commit, built);
+  return built;
+}
+
+async function build(commit: string): Promise<string> {
   const path = resolve(CACHE, `release-${commit}`);
   if (existsSync(path)) return path;
   // Renamed when complete, so that an interrupted build is never used.

@@ -71,7 +71,7 @@ def consume():
 
     instance = {"group.instance.id": OPTIONS["instanceId"]} if "instanceId" in OPTIONS else {}
     cooperative = OPTIONS.get("cooperative", False)
-    protocol = {"partition.assignment.strategy": "cooperative-sticky" if cooperative else "range,roundrobin", "session.timeout.ms": 6000, "heartbeat.interval.ms": 500}
+    protocol = {"partition.assignment.strategy": "cooperative-sticky" if cooperative else "range,roundrobin", "session.timeout.ms": 120000 if instance else 6000, "heartbeat.interval.ms": 500}
     if OPTIONS.get("consumerProtocol"):
         cooperative, protocol = True, {"group.protocol": "consumer"}
     consumer = Consumer({

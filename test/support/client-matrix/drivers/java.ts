@@ -171,7 +171,7 @@ export function javaClient(tools: JavaTools, bootstrap: string): ClientUnderTest
         ...instance,
         ...assignor,
         "--session-timeout",
-        "6000",
+        instanceId === undefined ? "6000" : "120000",
         "--verbose",
         "--consumer.config",
         CONFIG,

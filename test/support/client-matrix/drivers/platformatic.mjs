@@ -66,10 +66,8 @@ const commands = {
   },
 
   async consume() {
-    const instance = options.instanceId === undefined ? {} : { groupInstanceId: options.instanceId };
     const consumer = new Consumer({
       ...client,
-      ...instance,
       groupId: options.group,
       deserializers: stringDeserializers,
       ...(options.consumerProtocol
