@@ -159,8 +159,9 @@ describe.runIf(able)("groups on two brokers of ours and one of Apache's", () => 
     await cluster.inSync(OFFSETS_TOPIC);
     for (const { tested } of groups) {
       await eventually("the sessions have expired", async () => (await observer.group(tested.group)).state === "Empty");
+      const offsets = await observer.committed(tested.group, tested.topic, tested.partitions);
       // Its response shows that every replica has the group's last record.
-      await observer.commit(tested.group, tested.topic, await tested.committed());
+      await observer.commit(tested.group, tested.topic, offsets);
     }
     // Stop the controller last, so that the others can shut down in a controlled way.
     for (const id of [THEIRS, OURS, 1]) await cluster.broker(id).stop();
