@@ -54,9 +54,12 @@ export class TailBudget {
     return bytes.length < Math.min(this.buffers.bytesMin, SLAB_BYTES);
   }
 
-  /** Whether to keep all of a request or response. Its other batches are usually cached too, and evicted together. */
+  /**
+   * Whether to keep all of a request or response. Its other batches are usually cached too, and evicted together.
+   * Node's shared pool is neither, and what is in it depends on everything else that the process has done.
+   */
   keepsFrame(frame: ArrayBufferLike): boolean {
-    return 2 * frame.byteLength <= this.#bytesMax;
+    return frame.byteLength !== Buffer.poolSize && 2 * frame.byteLength <= this.#bytesMax;
   }
 
   /**
