@@ -74,14 +74,15 @@ export class GroupUnderTest {
     await this.#until("all records are seen", () => new Set(this.#seen()).size === this.sent.length);
     const once = (values: readonly string[]): string[] =>
       values.filter((value) => !this.#repeatable.has(value)).toSorted();
-    const seen = this.#seen();
+    const seen = once(this.#seen());
     // The offsets tell a producer's retry from a second delivery.
     const repeats = this.#everyone.flatMap(({ records }, member) =>
       records
         .filter(({ value }) => seen.indexOf(value) !== seen.lastIndexOf(value))
         .map(({ partition, offset }) => `${partition}/${offset} to member ${member}`),
     );
-    expect(once(seen), repeats.join(", ")).toEqual(once(this.sent.map(({ value }) => value)));
+    expect(repeats).toEqual([]);
+    expect(seen).toEqual(once(this.sent.map(({ value }) => value)));
   }
 
   /** Waits until the group has committed the end of every partition. */
