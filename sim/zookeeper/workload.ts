@@ -59,7 +59,9 @@ export class Worker {
     this.name = name;
     this.draws = draws;
     this.#options = options;
-    this.client = new ZooKeeperClient(host, { connect: options.connect, sessionTimeoutMs: options.sessionTimeoutMs });
+    const { connect, sessionTimeoutMs } = options;
+    // A reconnect resends all that is in flight. With a whole burst, a slow ensemble would never catch up.
+    this.client = new ZooKeeperClient(host, { connect, sessionTimeoutMs, requestsInFlightMax: 20 });
     this.client.listen({ expired: () => (this.expired += 1) });
   }
 
