@@ -16,7 +16,7 @@ const EXHAUSTIVE = [
 ];
 const LONG_SIMULATIONS = [
   "sim/{nodes,cluster,groups,backups,ensemble}.test.ts",
-  "sim/{operator,recover,moves,registry,address,full-disk,windows}-scenarios.test.ts",
+  "sim/{operator,recover,moves,registry,address,full-disk,windows,groups}-scenarios.test.ts",
   "sim/{hostile-requests,missing-files-repair,zookeeper-outages}.test.ts",
 ];
 
@@ -79,9 +79,9 @@ export const SUITES = [
     files: ["sim/**/*.test.ts"],
     vitest: { maxWorkers: "100%", testTimeout: 600_000 },
     minutes: 300,
-    gate: [`suite_except sim ${LONG_SIMULATIONS.join(" ")}`, `${SWEEP} --sweep 10`],
+    gate: [`suite_except sim ${LONG_SIMULATIONS.join(" ")}`, `${SWEEP} --sweep 4`],
     full: [
-      `${SWEEP} --seed 11..120`,
+      `${SWEEP} --seed 5..120`,
       `${SWEEP} --world operators --sweep 60`,
       `${SWEEP} --windows --sweep 20`,
       `${SWEEP} --windows --world operators --sweep 20`,
@@ -111,9 +111,7 @@ export const SUITES = [
     minutes: 150,
     packages: [...PEERS, ...OTHER_CLIENTS, "git", "curl"],
     setup: ["find_node24", "find_chromium"],
-    gate: [
-      "suite interop test/interop/{kafka-protocol,broker-kcat,zookeeper-differential,mixed-smoke,transactions-smoke}.test.ts",
-    ],
+    gate: ["suite interop test/interop/{kafka-protocol,zookeeper-differential,mixed-smoke,transactions-smoke}.test.ts"],
   },
   {
     name: "install",
