@@ -56,7 +56,7 @@ export class TailBudget {
 
   /**
    * Whether to keep all of a request or response. Its other batches are usually cached too, and evicted together.
-   * Node's shared pool is neither, and what is in it depends on everything else that the process has done.
+   * A buffer of the size of Node's shared pool is never kept: it may hold unrelated data from anywhere in the process.
    */
   keepsFrame(frame: ArrayBufferLike): boolean {
     return frame.byteLength !== Buffer.poolSize && 2 * frame.byteLength <= this.#bytesMax;
