@@ -5,7 +5,12 @@ import { CACHE } from "../support/harness/cache.ts";
 import type { Step } from "./history.ts";
 import type { Outcome } from "./outcome.ts";
 
-const SUPPORT = ["apache-zookeeper", "brokers-view", "jvm", "kafka-cluster"].map((name) => `../support/${name}.ts`);
+const SUPPORT = [
+  "../support/apache/apache-zookeeper.ts",
+  "../support/apache/jvm.ts",
+  "../support/clusters/kafka-cluster.ts",
+  "../support/commands/brokers-view.ts",
+];
 const SOURCE = [...readdirSync(import.meta.dirname).toSorted(), ...SUPPORT]
   .map((name) => readFileSync(join(import.meta.dirname, name), "utf8"))
   .join("");
