@@ -103,6 +103,17 @@ export async function expectAccessible(page: Page): Promise<void> {
   ).toEqual([]);
 }
 
+/** A new controller announces the live brokers before the new leaders, so a sample may see the partitions offline. */
+export async function expectFailoverInTimeline(page: Page, broker: number): Promise<void> {
+  const event = (text: string) => page.getByRole("list", { name: "Timeline" }).getByText(text);
+  const moved = event(`moved from broker ${broker}`);
+  await moved
+    .or(event(`of broker ${broker} went offline`))
+    .first()
+    .waitFor({ timeout: 40_000 });
+  await moved.or(event("came online on broker")).first().waitFor();
+}
+
 /** Uses the sidebar's switches, which also work behind a dialog this way. */
 export async function switchThemeAndLanguage(page: Page): Promise<void> {
   for (const at of [0, -1]) await page.locator(".sidebar-tools > button").nth(at).dispatchEvent("click");

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from "vitest";
 import { createTopic, evenly, produce } from "./cluster-fixtures.ts";
-import { expectAccessible, screenshot, useConsole } from "./harness.ts";
+import { expectAccessible, expectFailoverInTimeline, screenshot, useConsole } from "./harness.ts";
 
 const subject = useConsole();
 
@@ -29,10 +29,7 @@ test("a node is killed, its leaders move, and it comes back", async () => {
   await page.getByRole("button", { name: `Kill node ${victim}` }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Kill" }).click();
   const timeline = page.getByRole("list", { name: "Timeline" });
-  await timeline
-    .getByText(new RegExp(`leaders? moved from broker ${victim}`))
-    .first()
-    .waitFor({ timeout: 40_000 });
+  await expectFailoverInTimeline(page, victim);
   await timeline.getByText(/became the controller/).waitFor();
   await verdict("Degraded");
   await node(victim).getByRole("img", { name: "Leads 0 of its 42 partitions" }).waitFor();

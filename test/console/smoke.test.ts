@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { expectAccessible, useConsole } from "./harness.ts";
+import { expectAccessible, expectFailoverInTimeline, useConsole } from "./harness.ts";
 
 const MARKUP = "<script>window.ran=1</script><img src=x onerror=window.ran=1>";
 const subject = useConsole();
@@ -48,10 +48,6 @@ test("create a topic, produce, tail, reset a group, kill a node and see its lead
   await press("Kill node 2");
   await confirm("Kill");
   await expectAccessible(page);
-  await page
-    .getByRole("list", { name: "Timeline" })
-    .getByText(/leaders? moved from broker 2/)
-    .first()
-    .waitFor();
+  await expectFailoverInTimeline(page, 2);
   await page.getByRole("button", { name: "Start node 2" }).waitFor();
 });
