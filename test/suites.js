@@ -46,7 +46,8 @@ export const SUITES = [
     except: EXHAUSTIVE,
     // They use this machine or replace modules.
     isolated: [
-      "{src/{host,cli,cluster},bench}/**/*.test.ts",
+      "{src/{host,cluster},bench}/**/*.test.ts",
+      "src/cli/{deploy/sudo-password,io/output,odradek/{init,subject},server/process}.test.ts",
       "src/kafka/{log/real-disk,log/work/record-work,network/server}.test.ts",
     ],
     vitest: { maxWorkers: "100%" },
@@ -77,6 +78,7 @@ export const SUITES = [
     name: "simulation",
     about: "scripted incidents, random faults and deliberate bugs in the simulation",
     files: ["sim/**/*.test.ts"],
+    isolated: ["sim/windows-scenarios.test.ts"],
     vitest: { maxWorkers: "100%", testTimeout: 600_000 },
     minutes: 300,
     gate: [`suite_except sim ${LONG_SIMULATIONS.join(" ")}`, `${SWEEP} --sweep 4`],
@@ -122,10 +124,7 @@ export const SUITES = [
     packages: [...PEERS, "git", "xz-utils", "python3-venv", ...ARM64_EMULATOR],
     // The example needs Go 1.21, which Debian 12 lacks.
     conda: ["go go-nocgo", "linters actionlint shellcheck"],
-    gate: [
-      "suite install test/install/install.test.ts --testNamePattern='^the packed file'",
-      "on_node24 suite install test/install/install.test.ts --testNamePattern='^the packed file runs a cluster'",
-    ],
+    gate: ["suite install test/install/install.test.ts --testNamePattern='^the packed file'"],
     full: ["actionlint", "shellcheck .ci/{common,run,full}"],
   },
   {
@@ -182,6 +181,7 @@ export const SUITES = [
     minutes: 60,
     packages: ["git"],
     setup: ["find_node24"],
+    gate: ["on_node24 suite e2e test/e2e/start-cluster.test.ts"],
     full: [
       "on_node24 suite unit src/{host,lib,codec,cli,node,cluster} src/kafka/{records,protocol,client}",
       "on_node24 suite e2e test/e2e/{start-cluster,bundle}.test.ts",
