@@ -9,6 +9,8 @@ import { scaled } from "../scale.ts";
 import { deleteTopic, untilEveryPartition } from "../topics.ts";
 
 const MEGABYTES = 100;
+/** A fifth of the log is a segment, which must hold one of kcat's batches of 1 MB. */
+const MEGABYTES_MIN = 10;
 const TOPIC = "repaired";
 const STEP_MS_MAX = 600_000;
 
@@ -71,8 +73,8 @@ export const repairCase: Case = {
   peers: [],
   stepSecondsMax: STEP_MS_MAX / 1000,
   figures: [figure("time", "s"), figure("cpu", "s"), figure("read", "MB"), figure("written", "MB")],
-  run: async (cluster) => ({
-    ...(await repair(cluster, scaled(MEGABYTES), "Small")),
-    ...(await repair(cluster, 10 * scaled(MEGABYTES), "")),
-  }),
+  run: async (cluster) => {
+    const megabytes = Math.max(MEGABYTES_MIN, scaled(MEGABYTES));
+    return { ...(await repair(cluster, megabytes, "Small")), ...(await repair(cluster, 10 * megabytes, "")) };
+  },
 };
