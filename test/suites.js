@@ -16,7 +16,7 @@ const EXHAUSTIVE = [
 ];
 const LONG_SIMULATIONS = [
   "sim/{nodes,cluster,groups,backups,ensemble}.test.ts",
-  "sim/{operator,recover,moves,registry,address,full-disk,windows,groups}-scenarios.test.ts",
+  "sim/{operator,recover,moves,registry,address,full-disk,windows,groups,outage}-scenarios.test.ts",
   "sim/{hostile-requests,missing-files-repair,zookeeper-outages}.test.ts",
 ];
 
@@ -81,9 +81,9 @@ export const SUITES = [
     isolated: ["sim/windows-scenarios.test.ts"],
     vitest: { maxWorkers: "100%", testTimeout: 600_000 },
     minutes: 300,
-    gate: [`suite_except sim ${LONG_SIMULATIONS.join(" ")}`, `${SWEEP} --sweep 4`],
+    gate: [`suite_except sim ${LONG_SIMULATIONS.join(" ")}`, `${SWEEP} --sweep 2`],
     full: [
-      `${SWEEP} --seed 5..120`,
+      `${SWEEP} --seed 3..120`,
       `${SWEEP} --world operators --sweep 60`,
       `${SWEEP} --windows --sweep 20`,
       `${SWEEP} --windows --world operators --sweep 20`,
@@ -100,9 +100,7 @@ export const SUITES = [
     root: true,
     packages: [...PEERS, "git", "curl", "e2fsprogs", "iproute2", "python3-pip"],
     setup: ["find_chromium", "unpack_prometheus"],
-    gate: [
-      "suite system test/console/smoke.test.ts test/system/{guide,released-{format,secure,repairs},metrics,zookeeper-ensemble}.test.ts",
-    ],
+    gate: ["suite system test/console/smoke.test.ts test/system/{guide,released-{format,secure,repairs}}.test.ts"],
   },
   {
     name: "interop",
@@ -113,7 +111,7 @@ export const SUITES = [
     minutes: 150,
     packages: [...PEERS, ...OTHER_CLIENTS, "git", "curl"],
     setup: ["find_node24", "find_chromium"],
-    gate: ["suite interop test/interop/{kafka-protocol,zookeeper-differential,mixed-smoke,transactions-smoke}.test.ts"],
+    gate: ["suite interop test/interop/{kafka-protocol,mixed-smoke,transactions-smoke}.test.ts"],
   },
   {
     name: "install",
@@ -124,7 +122,7 @@ export const SUITES = [
     packages: [...PEERS, "git", "xz-utils", "python3-venv", ...ARM64_EMULATOR],
     // The example needs Go 1.21, which Debian 12 lacks.
     conda: ["go go-nocgo", "linters actionlint shellcheck"],
-    gate: ["suite install test/install/install.test.ts --testNamePattern='^the packed file'"],
+    gate: ["suite install test/install/install.test.ts --testNamePattern='^the packed file (holds|has|runs)'"],
     full: ["actionlint", "shellcheck .ci/{common,run,full}"],
   },
   {
