@@ -21,7 +21,7 @@ import { ZnodesWorkload } from "./znodes.ts";
  * Invariants:
  * 1. After each round the cluster converges and every client makes progress.
  * 2. No client in this process detects a violation while it runs.
- * 3. The invariants of records.ts, znodes.ts and fault-workload.ts hold at the end.
+ * 3. The invariants of records.ts, znodes.ts and ../support/clusters/fault-workload.ts hold at the end.
  *
  * NEMESIS_SEED=N repeats a fault schedule (its effects still depend on timing). NEMESIS_ROUNDS=N sets the
  * number of rounds. NEMESIS_KEEP=1 keeps the servers' data and logs.
