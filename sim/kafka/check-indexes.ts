@@ -3,8 +3,7 @@ import { segmentFileName } from "../../src/kafka/log/files/names.ts";
 import { batchLastOffset, batchMaxTimestamp, NO_TIMESTAMP, wholeBatchSize } from "../../src/kafka/records/batch.ts";
 import type { StoredFiles } from "../stored-files.ts";
 import { Violation } from "../zookeeper/violation.ts";
-import { LOG_DIRECTORY } from "./cluster-world.ts";
-import { partitionDirectories, segmentsIn } from "./stored-logs.ts";
+import { partitionDirectories, segmentsIn, logDirectoryOf } from "./stored-logs.ts";
 
 // Checks the index files of a broker that has stopped cleanly. Invariants:
 // 1. Every segment has an offset index and a time index.
@@ -21,7 +20,7 @@ export function checkIndexes(files: StoredFiles): void {
   for (const name of partitionDirectories(files).filter((one) => !one.endsWith("-delete"))) {
     for (const baseOffset of segmentsIn(files, name)) {
       const pathOf = (kind: "log" | "index" | "timeindex"): string =>
-        `${LOG_DIRECTORY}/${name}/${segmentFileName(baseOffset, kind)}`;
+        `${logDirectoryOf(files, name)}/${name}/${segmentFileName(baseOffset, kind)}`;
       const check = (
         kind: "index" | "timeindex",
         entryBytes: number,

@@ -26,6 +26,8 @@ export interface ClusterShape {
   /** The size of the initial ensemble, by default all members. The others start switched off. */
   readonly initialMembers?: number;
   readonly brokers: number;
+  /** The number of log directories of each broker, by default one. */
+  readonly logDirectories?: number;
   /** Whether each machine runs a member and a broker in one process. `members` must then equal `brokers`. */
   readonly combined?: boolean;
   readonly clients: number;
@@ -53,6 +55,8 @@ export type DiskFailure = "fullDisk" | "readOnlyDisk" | "badDisk" | "deadDisk" |
 
 export const BROKER_PORT = 9092;
 export const LOG_DIRECTORY = "/kafka-logs";
+/** A broker has the first few of these. */
+export const LOG_DIRECTORIES = [LOG_DIRECTORY, "/second-logs", "/third-logs"];
 /** Tail cache sizes, one per broker in rotation, so that entries are evicted at once, soon or rarely. */
 const TAILS_BYTES_MAX = [2000, 30_000, 1_000_000];
 /** File cache sizes, one per seed. With a small cache, brokers close and reopen files often. */
@@ -143,6 +147,10 @@ export class ClusterWorld {
     return this.brokers.map((_, index) => index + 1);
   }
 
+  get logDirectories(): readonly string[] {
+    return LOG_DIRECTORIES.slice(0, this.shape.logDirectories ?? 1);
+  }
+
   node(brokerId: number): SimNode {
     return must(this.brokers[brokerId - 1], "broker of that id");
   }
@@ -227,7 +235,9 @@ export class ClusterWorld {
     });
     await broker.stop();
     limit.cancel();
-    const files = node.resources.files.filter((path) => path.startsWith(LOG_DIRECTORY));
+    const files = node.resources.files.filter((path) =>
+      LOG_DIRECTORIES.some((directory) => path.startsWith(directory)),
+    );
     if (!isOver() && files.length > 0)
       throw new Violation("shutdown leaks nothing", `${node.name} has the files [${files.join()}]`);
   }
@@ -366,7 +376,7 @@ export class ClusterWorld {
       `broker.id=${brokerId ?? id}`,
       `listeners=${shape.secured === true ? "SASL_PLAINTEXT" : "PLAINTEXT"}://${node.name}:${BROKER_PORT}`,
       ...(shape.secured === true ? SECURED_SETTINGS : []),
-      `log.dirs=${LOG_DIRECTORY}`,
+      `log.dirs=${this.logDirectories.join()}`,
       `zookeeper.connect=${this.members.map((member) => `${member.name}:${CLIENT_PORT}`).join(",")}${shape.chroot}`,
       ...(shape.scrubPeriodMs === undefined ? [] : [`odradek.scrubber.period.ms=${shape.scrubPeriodMs}`]),
       ...(rack === undefined ? [] : [`broker.rack=${rack}`]),

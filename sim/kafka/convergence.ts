@@ -7,7 +7,7 @@ import { Violation } from "../zookeeper/violation.ts";
 import { checkIndexes } from "./check-indexes.ts";
 import type { FinalLog } from "./check-records.ts";
 import { orUndefined, type ClusterClient, type ClusterMetadata } from "./client.ts";
-import { LOG_DIRECTORY, type ClusterWorld } from "./cluster-world.ts";
+import type { ClusterWorld } from "./cluster-world.ts";
 import {
   checkEqual,
   endOf,
@@ -270,8 +270,9 @@ export class Convergence {
     const { cluster } = this.#options;
     await cluster.stopBrokers(CONVERGE_MS_MAX);
     for (const node of cluster.brokers) {
-      if (node.disk.peek(`${LOG_DIRECTORY}/${CLEAN_SHUTDOWN_FILE}`) === undefined)
-        throw new Violation("shutdown is clean", `${node.name} has no ${CLEAN_SHUTDOWN_FILE}`);
+      for (const directory of cluster.logDirectories)
+        if (node.disk.peek(`${directory}/${CLEAN_SHUTDOWN_FILE}`) === undefined)
+          throw new Violation("shutdown is clean", `${node.name} has no ${directory}/${CLEAN_SHUTDOWN_FILE}`);
       checkIndexes(filesOfNode(node));
     }
   }

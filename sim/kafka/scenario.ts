@@ -3,17 +3,24 @@ import { withTripwires } from "../../src/host/sim/tripwires.ts";
 import { World } from "../../src/host/sim/world.ts";
 import { must } from "../../src/lib/assert.ts";
 import { isOperational } from "../../src/lib/error.ts";
+import { partitionName } from "../../src/kafka/log/files/names.ts";
 import { produce } from "../../src/kafka/protocol/messages/produce.ts";
 import { buildBatch } from "../../src/kafka/records/build.ts";
 import type { Partition } from "../../src/kafka/replication/partition.ts";
+import { filesOfNode } from "../stored-files.ts";
 import { ClusterClient } from "./client.ts";
 import { ClusterWorld, type BrokerLogLine } from "./cluster-world.ts";
 import { Convergence } from "./convergence.ts";
 import { Invariants } from "./invariants.ts";
+import { logDirectoryOf } from "./stored-logs.ts";
 import { ensureTopic, type TopicSpec } from "./topic-churn.ts";
 
 export interface ScenarioOptions {
   readonly members?: number;
+  /** Three by default. */
+  readonly brokers?: number;
+  /** One to three for each broker. `disk.leaveFree` gives one a capacity of its own. */
+  readonly logDirectories?: number;
   /** Lines of server.properties, which override the defaults below. */
   readonly settings?: readonly string[];
   /** Topics that allow unclean leader election. */
@@ -58,7 +65,7 @@ const DEFAULT_SETTINGS = [
   "auto.create.topics.enable=false",
 ];
 
-/** The harness for scripted Kafka scenarios: three brokers, one or more members and a client node. */
+/** The harness for scripted Kafka scenarios: some brokers, one or more members and a client node. */
 export class Scenario {
   readonly world: World;
   readonly cluster: ClusterWorld;
@@ -70,6 +77,8 @@ export class Scenario {
 
   private constructor({
     members = 1,
+    brokers = 3,
+    logDirectories = 1,
     settings = [],
     unclean = [],
     unsynced = false,
@@ -83,7 +92,8 @@ export class Scenario {
     this.world = new World({ seed, onEvent, eventsMax: 4_000_000, ...(print && { print }), expected: () => false });
     this.cluster = new ClusterWorld(this.world, {
       members,
-      brokers: 3,
+      brokers,
+      logDirectories,
       clients: 1,
       chroot: "",
       memberSettings: [
@@ -114,7 +124,7 @@ export class Scenario {
     return withTripwires(async () => {
       const scenario = new Scenario(options);
       await scenario.convergence.until("brokers serve", () =>
-        scenario.convergence.running.length === 3 ? undefined : "brokers",
+        scenario.convergence.running.length === scenario.cluster.brokers.length ? undefined : "brokers",
       );
       await script(scenario);
     });
@@ -138,18 +148,18 @@ export class Scenario {
     return this.client.controllerId;
   }
 
-  /** The other two brokers. */
+  /** Two other brokers. */
   others(broker: number): readonly [number, number] {
     const [one, two] = this.cluster.brokerIds.filter((id) => id !== broker);
     return [must(one, "another broker"), must(two, "a third broker")];
   }
 
-  /** Creates a topic, by default with one partition on brokers 1, 2 and 3. */
+  /** Creates a topic, by default with one partition on the first three brokers. */
   async topic(name: string, topic: Partial<Omit<TopicSpec, "name">> = {}): Promise<void> {
     const {
       partitions = 1,
-      replicas = 3,
-      assignments = topic.partitions === undefined ? [[1, 2, 3]] : undefined,
+      replicas = Math.min(3, this.cluster.brokers.length),
+      assignments = topic.partitions === undefined ? [this.cluster.brokerIds.slice(0, 3)] : undefined,
       settings,
     } = topic;
     await this.world.settle(
@@ -209,6 +219,11 @@ export class Scenario {
     for (const one of this.cluster.running(broker)?.partitions ?? [])
       if (one.topic === topic && one.partition === partition) return one;
     return undefined;
+  }
+
+  /** The log directory in which the broker keeps its replica. */
+  directoryOf(broker: number, topic: string, partition = 0): string {
+    return logDirectoryOf(filesOfNode(this.cluster.node(broker)), partitionName(topic, partition));
   }
 
   /** Of the running brokers that consider themselves the leader, the one with the highest epoch. */

@@ -22,7 +22,7 @@ import {
 import { RecordCursor } from "../../src/kafka/records/record-cursor.ts";
 import type { StoredFiles } from "../stored-files.ts";
 import { Violation } from "../zookeeper/violation.ts";
-import { LOG_DIRECTORY } from "./cluster-world.ts";
+import { LOG_DIRECTORIES, LOG_DIRECTORY } from "./cluster-world.ts";
 import { identityOf } from "./producers.ts";
 
 // Reads partition logs from a broker's disk and compares replicas. Invariants:
@@ -54,10 +54,16 @@ export interface StoredLog {
 
 /** The names of partition directories, including those that end in `-delete`. */
 export function partitionDirectories(files: StoredFiles): string[] {
-  return files
-    .list(LOG_DIRECTORY)
+  return LOG_DIRECTORIES.flatMap((directory) => files.list(directory))
     .filter(({ name, isDirectory }) => isDirectory && !isSetAsideDirectory(name))
     .map(({ name }) => name);
+}
+
+/** The log directory that has the partition directory `name`, or the first if none does. */
+export function logDirectoryOf(files: StoredFiles, name: string): string {
+  return (
+    LOG_DIRECTORIES.find((directory) => files.list(directory).some((entry) => entry.name === name)) ?? LOG_DIRECTORY
+  );
 }
 
 /** The name that workloads and scenarios give to a compacted topic. */
@@ -79,7 +85,9 @@ export function isOffsetsLog(name: string): boolean {
 /** Names a partition in which the cleaner is swapping segments, so that its .log files may be incomplete. */
 export function swapInProgress(files: StoredFiles): string | undefined {
   return partitionDirectories(files).find(
-    (name) => isCompacted(name) && files.list(`${LOG_DIRECTORY}/${name}`).some((file) => file.name.endsWith(".swap")),
+    (name) =>
+      isCompacted(name) &&
+      files.list(`${logDirectoryOf(files, name)}/${name}`).some((file) => file.name.endsWith(".swap")),
   );
 }
 
@@ -98,14 +106,16 @@ export function storedLogs(
 
 /** The base offsets of a partition's segments, in ascending order. */
 export function segmentsIn(files: StoredFiles, name: string): number[] {
-  const found = files.list(`${LOG_DIRECTORY}/${name}`).flatMap((file) => parseSegmentFile(file.name) ?? []);
+  const found = files
+    .list(`${logDirectoryOf(files, name)}/${name}`)
+    .flatMap((file) => parseSegmentFile(file.name) ?? []);
   return found
     .flatMap(({ kind, stage, offset }) => (kind === "log" && stage === "live" ? [offset] : []))
     .toSorted((a, b) => a - b);
 }
 
 function readLog(files: StoredFiles, name: string): StoredLog {
-  const path = `${LOG_DIRECTORY}/${name}`;
+  const path = `${logDirectoryOf(files, name)}/${name}`;
   const segments = segmentsIn(files, name);
   const bytes = Buffer.concat(
     segments.map((baseOffset) =>
@@ -146,7 +156,10 @@ function readLog(files: StoredFiles, name: string): StoredLog {
       `${files.name} has ${bytes.length - at} bytes after the last batch of ${name}`,
     );
   const epochs = parseLeaderEpochs(files.read(`${path}/${LEADER_EPOCH_FILE}`)?.toString() ?? "", path);
-  const starts = parseOffsets(files.read(`${LOG_DIRECTORY}/${LOG_START_FILE}`)?.toString() ?? "", LOG_START_FILE);
+  const starts = parseOffsets(
+    files.read(`${logDirectoryOf(files, name)}/${LOG_START_FILE}`)?.toString() ?? "",
+    LOG_START_FILE,
+  );
   const startOffset = Math.max(segments[0] ?? 0, starts.get(name) ?? 0);
   return { name, broker: files.name, startOffset, bytes, batches, epochs };
 }

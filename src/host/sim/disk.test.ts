@@ -264,6 +264,19 @@ describe("disk faults", () => {
     file.writeSync([Buffer.alloc(60_000, 1)], 0);
   });
 
+  test("a volume fills independently of the rest of the disk", async () => {
+    const { world, node } = machine({ disk: { capacityBytes: 40_960 } });
+    const { disk } = node.host;
+    const write = (path: string) => disk.openSync(path, "write").writeSync([Buffer.alloc(8192, 1)], 0);
+    for (const directory of ["/a", "/a2"]) disk.makeDirectorySync(directory);
+    write("/a/old");
+    node.disk.leaveFree("/a", 4096);
+    expect(() => write("/a/new")).toThrow(expect.objectContaining({ code: "ENOSPC" }));
+    write("/a2/new");
+    expect(await world.settle(disk.space("/a"))).toEqual({ totalBytes: 12_288, usableBytes: 0 });
+    expect(await world.settle(disk.space("/a2"))).toEqual({ totalBytes: 40_960, usableBytes: 32_768 });
+  });
+
   test("a read-only disk refuses every change, and still reads", async () => {
     const { world, node } = machine();
     const { disk } = node.host;

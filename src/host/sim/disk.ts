@@ -76,6 +76,8 @@ export class SimDisk {
   calls = 0;
   /** Whether a power loss or a flipped bit may ever have changed what was written. */
   isHarmed = false;
+  /** The capacities of directories that are mounted separately, by path. `options.capacityBytes` limits the rest. */
+  readonly volumes = new Map<string, number>();
   readonly locks = new Map<string, Life>();
   readonly works = new Set<PendingOperation>();
   readonly latencies: Prng;
@@ -103,6 +105,21 @@ export class SimDisk {
   peek(path: string): Buffer | undefined {
     const node = this.files.find(path);
     return node?.kind === "file" ? contentOf(node) : undefined;
+  }
+
+  /** Makes `directory` a volume that has `bytes` left. */
+  leaveFree(directory: string, bytes: number): void {
+    this.volumes.set(directory, this.files.bytesUnder(directory) + bytes);
+  }
+
+  volumeOf(path: string): { readonly capacityBytes: number; readonly usedBytes: number } {
+    let mountedBytes = 0;
+    for (const [directory, capacityBytes] of this.volumes) {
+      const usedBytes = this.files.bytesUnder(directory);
+      if (`${path}/`.startsWith(`${directory}/`)) return { capacityBytes, usedBytes };
+      mountedBytes += usedBytes;
+    }
+    return { capacityBytes: this.options.capacityBytes, usedBytes: this.files.usedBytes - mountedBytes };
   }
 
   /** Flips one bit at `position` (random by default) and returns the position. A sync does not repair it. */
@@ -229,9 +246,9 @@ export class LifeDisk implements Disk {
 
   space(path: string): Promise<DiskSpace> {
     return this.later("stat", path, () => {
-      const { options, files } = this.#disk;
-      const totalBytes = Math.min(options.capacityBytes, 2 ** 40);
-      return { totalBytes, usableBytes: Math.max(0, totalBytes - files.usedBytes) };
+      const { capacityBytes, usedBytes } = this.#disk.volumeOf(path);
+      const totalBytes = Math.min(capacityBytes, 2 ** 40);
+      return { totalBytes, usableBytes: Math.max(0, totalBytes - usedBytes) };
     });
   }
 
@@ -580,11 +597,9 @@ class SimFile implements File {
       if (!options.readOnly) files.write(this.#node, [Buffer.concat(chunks).subarray(0, length)], position);
     };
     const effect = (): void => {
-      if (
-        options.capacityBytes < Infinity &&
-        files.usedBytes + this.#node.content.growth(position, size) > options.capacityBytes
-      ) {
-        const room = Math.max(0, options.capacityBytes - files.usedBytes);
+      const { capacityBytes, usedBytes } = this.#disk.volumeOf(this.path);
+      if (capacityBytes < Infinity && usedBytes + this.#node.content.growth(position, size) > capacityBytes) {
+        const room = Math.max(0, capacityBytes - usedBytes);
         files.write(this.#node, [Buffer.concat(chunks).subarray(0, room)], position);
         throw diskError("ENOSPC", this.path);
       }

@@ -241,6 +241,12 @@ export class FileSystem {
     this.usedBytes = 0;
   }
 
+  /** The space that the files under `path` take. */
+  bytesUnder(path: string): number {
+    const node = this.find(path);
+    return node === undefined ? 0 : allocated(node);
+  }
+
   /** Recomputes `usedBytes` after a rollback. */
   recount(): void {
     this.usedBytes = allocated(this.root);
