@@ -10,7 +10,8 @@ const USAGE = `npm run sim -- [--world ${[...WORLDS.keys()].join("|")}] [--seed 
 npm run sim -- --mutations [PART_OF_A_NAME…]   check that each deliberate fault is caught
 
   --world    nodes: members and brokers on the same machines, with clients of both kinds (default);
-             cluster, groups: three brokers, with members on other machines; ensemble: members only
+             cluster, groups: three brokers, with members on other machines; ensemble: members only;
+             twins: the same faults with and without the safeguards
   --seed     the seed, or a range of seeds (default: 1)
   --sweep    the number of seeds to run, starting at --seed
   --jobs     the number of processes (default: 1)

@@ -15,7 +15,7 @@ export interface Mutation {
   /** A change in another file, for a fault that two defenses would each stop. */
   readonly also?: Edit;
   /** What must catch it: one of a world's first seeds, or a scenario if it needs a history that seeds rarely have. */
-  readonly by: "nodes" | "cluster" | "groups" | "backups" | "ensemble" | "operators" | "outages" | Scenario;
+  readonly by: "nodes" | "cluster" | "groups" | "backups" | "ensemble" | "operators" | "outages" | "twins" | Scenario;
   /** Where the search starts, to save time: a seed that has caught it. Default: 1. */
   readonly firstSeed?: number;
 }

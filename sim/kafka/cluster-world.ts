@@ -412,7 +412,7 @@ export class ClusterWorld {
 }
 
 /** The errors with which members and brokers exit when their only disk fails. */
-function isDiskError(error: unknown): boolean {
+export function isDiskError(error: unknown): boolean {
   const code = errorCode(error);
   if (code === "EIO" || code === "ENOSPC" || code === "EROFS" || code === "ERR_NO_LOG_DIRECTORY") return true;
   return error instanceof AggregateError

@@ -21,6 +21,8 @@ export interface ScenarioOptions {
   readonly brokers?: number;
   /** One to three for each broker. `disk.leaveFree` gives one a capacity of its own. */
   readonly logDirectories?: number;
+  /** The broker that starts before the others, and so becomes the controller. */
+  readonly controller?: number;
   /** Lines of server.properties, which override the defaults below. */
   readonly settings?: readonly string[];
   /** Topics that allow unclean leader election. */
@@ -34,6 +36,7 @@ export interface ScenarioOptions {
   /** Whether members and brokers have the timeouts that Odradek ships, instead of short ones. */
   readonly shipped?: boolean;
   readonly onEvent?: WorldOptions["onEvent"];
+  readonly expected?: WorldOptions["expected"];
   readonly seed?: string;
   readonly print?: (line: string) => void;
 }
@@ -86,10 +89,11 @@ export class Scenario {
     topics,
     shipped = false,
     onEvent,
+    expected = () => false,
     seed = "1",
     print,
   }: ScenarioOptions) {
-    this.world = new World({ seed, onEvent, eventsMax: 4_000_000, ...(print && { print }), expected: () => false });
+    this.world = new World({ seed, onEvent, eventsMax: 4_000_000, ...(print && { print }), expected });
     this.cluster = new ClusterWorld(this.world, {
       members,
       brokers,
@@ -123,11 +127,19 @@ export class Scenario {
   static play(options: ScenarioOptions, script: (scenario: Scenario) => Promise<void>): Promise<void> {
     return withTripwires(async () => {
       const scenario = new Scenario(options);
+      if (options.controller !== undefined) await scenario.#startFirst(options.controller);
       await scenario.convergence.until("brokers serve", () =>
         scenario.convergence.running.length === scenario.cluster.brokers.length ? undefined : "brokers",
       );
       await script(scenario);
     });
+  }
+
+  async #startFirst(first: number): Promise<void> {
+    const others = this.cluster.brokerIds.filter((id) => id !== first);
+    for (const id of others) this.kill(id);
+    await this.until("a controller is elected", () => this.logLines("Elected as controller").length > 0);
+    for (const id of others) this.start(id);
   }
 
   /** Another client on the same node. */

@@ -17,36 +17,44 @@ export interface FaultSite {
   readonly draws: Prng;
 }
 
-const both = ({ broker, member }: Server): SimNode[] => [broker, member];
+type Machine = Pick<Server, "broker"> & Partial<Server>;
 
-function cut({ world, draws }: FaultSite, one: readonly SimNode[], other: readonly SimNode[]): void {
+/** Enough for the faults that need no member on the brokers' servers. */
+export interface BrokerSite extends Pick<FaultSite, "world" | "draws"> {
+  readonly victim: Machine;
+  readonly others: readonly Machine[];
+}
+
+const both = ({ broker, member }: Machine): SimNode[] => (member === undefined ? [broker] : [broker, member]);
+
+function cut({ world, draws }: BrokerSite, one: readonly SimNode[], other: readonly SimNode[]): void {
   const [from, to] = draws.chance(1, 2) ? [one, other] : [other, one];
   world.net.partition(from, to, { oneWay: draws.chance(1, 2) });
 }
 
 /** What can happen to one server. Each lasts until everything is healed. */
 export const OUTAGES = {
-  silent({ world, victim }): void {
+  silent({ world, victim }: BrokerSite): void {
     for (const node of both(victim)) {
       node.pause();
       world.net.isolate(node);
     }
   },
-  frozenDisk({ victim, draws }): void {
+  frozenDisk({ victim, draws }: BrokerSite): void {
     const blocks = draws.chance(1, 2);
     for (const { disk } of both(victim)) disk.hang({ of: ["write", "sync"], blocks });
   },
-  hungSyncs({ victim }): void {
+  hungSyncs({ victim }: BrokerSite): void {
     for (const { disk } of both(victim)) disk.hang({ of: ["sync"], blocks: false });
   },
-  hungReads({ victim }): void {
+  hungReads({ victim }: BrokerSite): void {
     for (const { disk } of both(victim)) disk.hang({ of: ["read"], blocks: false });
   },
-  slowDisk({ victim, draws }): void {
+  slowDisk({ victim, draws }: BrokerSite): void {
     const ms = draws.between(2500, 9000);
     for (const { disk } of both(victim)) disk.hang({ ms, blocks: false });
   },
-  cutFromBrokers: (site) =>
+  cutFromBrokers: (site: BrokerSite) =>
     cut(
       site,
       [site.victim.broker],
@@ -67,19 +75,19 @@ export const OUTAGES = {
       [site.victim.member],
       site.others.map(({ member }) => member),
     ),
-  unreachable: ({ world, victim, others }) =>
+  unreachable: ({ world, victim, others }: BrokerSite) =>
     world.net.drop(
       others.map(({ broker }) => broker),
       victim.broker,
       BROKER_PORT,
     ),
-  rejecting: ({ world, victim, others }) =>
+  rejecting: ({ world, victim, others }: BrokerSite) =>
     world.net.reject(
       others.map(({ broker }) => broker),
       victim.broker,
       BROKER_PORT,
     ),
-  reachesNobody({ world, victim, others }): void {
+  reachesNobody({ world, victim, others }: BrokerSite): void {
     for (const { broker } of others) world.net.drop([victim.broker], broker, BROKER_PORT);
   },
 } satisfies Record<string, (site: FaultSite) => void>;
@@ -96,7 +104,7 @@ export const NUISANCES = {
   delay({ world }): void {
     world.net.options.latencyMs = [90, 110];
   },
-  allDisksSlow({ victim, others, draws }): void {
+  allDisksSlow({ victim, others, draws }: BrokerSite): void {
     for (const { broker } of [victim, ...others]) broker.disk.hang({ ms: draws.between(2500, 4000), blocks: false });
   },
   zooKeeperDown({ victim, others }): void {

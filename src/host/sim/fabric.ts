@@ -67,6 +67,7 @@ export class Fabric {
   readonly #blocked = new Set<number>();
   readonly #rejected = new Set<string>();
   readonly #dropped = new Set<string>();
+  readonly #droppedNew = new Set<string>();
   readonly #cloggedUntilUs = new Map<number, number>();
   readonly #stalled = new Set<Stalled>();
 
@@ -166,6 +167,15 @@ export class Fabric {
     for (const source of from) this.#dropped.add(portKey(this.#machine(source), this.#machine(to), port));
   }
 
+  /** As a full connection table: new connections from `from` to a port of `to` time out, and open ones keep working. */
+  dropNew(from: readonly Named[], to: Named, port: number): void {
+    for (const source of from) this.#droppedNew.add(portKey(this.#machine(source), this.#machine(to), port));
+  }
+
+  dropsNew(from: Machine, to: Machine, port: number): boolean {
+    return this.drops(from, to, port) || this.#droppedNew.has(portKey(from, to, port));
+  }
+
   drops(from: Machine, to: Machine, port: number): boolean {
     return this.#dropped.size > 0 && this.#dropped.has(portKey(from, to, port));
   }
@@ -195,6 +205,7 @@ export class Fabric {
     this.#blocked.clear();
     this.#rejected.clear();
     this.#dropped.clear();
+    this.#droppedNew.clear();
     this.#cloggedUntilUs.clear();
     this.retryStalled();
   }

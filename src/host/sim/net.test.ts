@@ -349,6 +349,17 @@ describe("network faults", () => {
     expect([client.text(), server.text(), connected]).toEqual(["2", "13", "10.0.0.2"]);
   });
 
+  test("dropNew() blocks handshakes until heal(), and leaves open connections alone", async () => {
+    const { world, a, client, server } = await pair();
+    const connect = async () => watch(world, await a.host.net.connect({ host: "b", port: 9092, timeoutMs: 1000 }));
+    world.net.dropNew(["a"], "b", 9092);
+    client.connection.write(text("1"));
+    await expect(world.settle(connect())).rejects.toMatchObject({ code: "ETIMEDOUT" });
+    expect(server.text()).toBe("1");
+    world.net.heal();
+    expect((await world.settle(connect())).connection.remoteHost).toBe("10.0.0.2");
+  });
+
   test("a one-way partition lets the other direction through, but not its acknowledgements", async () => {
     const { world, client, server } = await pair({ net: { windowBytes: 1000 } });
     world.net.partition(["a"], ["b"], { oneWay: true });

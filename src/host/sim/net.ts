@@ -156,7 +156,7 @@ class Attempt implements Stalled {
     fabric.schedule.at(clearUs + fabric.delayUs(this.#machine, to), eventKinds.syn, to.index, undefined, () => {
       if (this.#settled || !this.#life.alive) return;
       const isLinked = fabric.reachable(this.#machine, to) && fabric.reachable(to, this.#machine);
-      if (isLinked && !fabric.drops(this.#machine, to, this.#target.port)) this.#onSyn(to, address);
+      if (isLinked && !fabric.dropsNew(this.#machine, to, this.#target.port)) this.#onSyn(to, address);
       else fabric.stall(this);
     });
   }
