@@ -33,7 +33,7 @@ export const OUTAGE_MUTATIONS = [
   {
     name: "demotion strikes when all disks are slow",
     file: "kafka/znodes/demotion-policy.ts",
-    find: "2 * (isDemoted ? failing : troubled).length <= reports.length",
+    find: "2 * reports.filter((other) => troubled.includes(other.disk)).length <= reports.length",
     replace: "true",
     by: "outages",
   },
@@ -42,7 +42,7 @@ export const OUTAGE_MUTATIONS = [
     file: "kafka/controller/preferred-election.ts",
     find: "if (context.latelyDemoted.has(broker)) continue;",
     replace: "",
-    by: scenario("a flapping link"),
+    by: scenario("flapping links"),
   },
   {
     name: "demotion comes after the leader has evicted its followers",

@@ -52,18 +52,18 @@ test.each([
   }),
 );
 
-test("a demoted broker keeps its only copies and the ISRs that need it, and rejoins idle partitions", () =>
+test("a demoted broker keeps its only copies and the ISRs that need it or are idle, and hands over new topics", () =>
   Trial.play({ topics: [TOPIC, "only", "all", "idle", "late"] }, async (trial) => {
     const { scenario: s } = trial;
     await s.topic("only", { assignments: [[2]] });
     await s.topic("all", { settings: { "min.insync.replicas": "3" } });
     await s.topic("idle");
-    await trial.survive("reachesNobody", trial.siteOf(2), 0);
-    expect([s.isr("only"), s.isr("all"), s.isr("idle")]).toEqual([[2], [1, 2, 3], [1, 3]]);
+    await trial.survive("cutFromBrokers", trial.siteOf(2), 0);
+    expect([s.isr("only"), s.isr("all"), s.isr("idle")]).toEqual([[2], [1, 2, 3], [1, 2, 3]]);
     await s.topic("late", { assignments: [[2, 3, 1]] });
     expect([await s.write(2, "only", ["a"]), await s.write(3, "late", ["a"])]).toEqual([NONE, NONE]);
     trial.heal();
-    await s.until("it rejoins", () => s.isr("idle").length === 3, 3000);
+    await s.until("it rejoins", () => s.isr("late").length === 3);
   }));
 
 test("a demoted follower that keeps up stays in sync, and takes over from a leader that stops", () =>
@@ -149,19 +149,14 @@ test("longer timeouts that the operator has set are honoured", () =>
     expect([s.leader(TOPIC, 1), s.isr(TOPIC, 0)]).toEqual([3, [1, 2, 3]]);
   }));
 
-test("a flapping link moves each leader once, and it returns when the link is stable", () =>
+test("flapping links move each leader once, and it returns when they are stable", () =>
   Trial.play(
     { settings: ["auto.leader.rebalance.enable=true", "leader.imbalance.check.interval.seconds=13"] },
     async (trial) => {
       const { scenario: s } = trial;
       const before = s.logLines("Partition is online").length;
-      for (const [from, to] of [
-        [1, 2],
-        [2, 1],
-        [1, 2],
-        [2, 1],
-      ] as const) {
-        s.world.net.drop([s.cluster.node(from)], s.cluster.node(to), BROKER_PORT);
+      for (let flap = 0; flap < 4; flap++) {
+        OUTAGES.unreachable(trial.siteOf(2));
         await s.run(7000);
         trial.heal();
         await s.run(4000);

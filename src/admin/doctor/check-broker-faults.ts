@@ -1,4 +1,4 @@
-import { brokersToDemote, cutLinks, faultsOf } from "../../kafka/znodes/demotion-policy.ts";
+import { describeFaults, findFaults, type Faults } from "../../kafka/znodes/demotion-policy.ts";
 import { formatAddress } from "../../lib/address.ts";
 import { problem, type Finding } from "../finding.ts";
 import type { BrokerFacts, ClusterFacts } from "../health/facts.ts";
@@ -12,27 +12,29 @@ const LINK_FIX =
 
 /** What the brokers report about their disks and each other. */
 export function checkHealthReports({ reports = [] }: ClusterFacts): Finding[] {
-  const demoted = brokersToDemote(reports);
-  const links = cutLinks(reports);
+  const faults = findFaults(reports);
+  const { cutOff, links, demoted } = faults;
   return reports.flatMap(({ id, disk }) => {
-    const isOut = demoted.includes(id);
-    const isCut = links.some(({ from, to }) =>
-      isOut ? from === id || to === id : to === id && !demoted.includes(from),
-    );
+    const isCut = cutOff.includes(id) || links.some(({ from, to }) => to === id && !cutOff.includes(from));
     if (disk !== "stalled" && !isCut) return [];
-    const message = `Broker ${id} ${isOut ? "is demoted" : "has a fault"}: ${faultsOf(reports, id).join(", and ")}.`;
-    const outlook = isOut
-      ? "The other brokers take over what they can, and it rejoins by itself."
-      : "It keeps its roles, because too few brokers are healthy.";
+    const message = `Broker ${id} ${demoted.includes(id) ? "is demoted" : "has a fault"}: ${describeFaults(faults, id)}.`;
+    const outlook = outlookOf(faults, id);
     return disk === "stalled"
       ? problem("disk-stalled", message, `${DISK_FIX} ${outlook}`)
       : problem("broker-link-cut", message, `${LINK_FIX} ${outlook}`);
   });
 }
 
+function outlookOf({ cutOff, stalled, demoted }: Faults, id: number): string {
+  if (cutOff.includes(id) || stalled.includes(id))
+    return "The other brokers take over what it cannot serve, and it rejoins by itself.";
+  if (demoted.includes(id)) return "It keeps its partitions, and leaders go on without the followers behind the cut.";
+  return "It keeps its roles, because too few brokers are healthy.";
+}
+
 /** Such a broker runs, although it disconnects clients until the controller has reached it. */
 export function isDemoted(cluster: ClusterFacts | undefined, id: number | undefined): boolean {
-  return brokersToDemote(cluster?.reports ?? []).some((demoted) => demoted === id);
+  return findFaults(cluster?.reports ?? []).demoted.some((demoted) => demoted === id);
 }
 
 /** Why a broker is not registered, if its address shows more than that its process is not running. */

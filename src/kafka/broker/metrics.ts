@@ -13,6 +13,7 @@ import type { Partition } from "../replication/partition.ts";
 import type { ReplicaManager } from "../replication/replica-manager.ts";
 import type { InSyncMin } from "../replication/produce.ts";
 import type { TopicTraffic } from "../replication/traffic.ts";
+import { brokersWithFaults } from "../znodes/demotion-policy.ts";
 import { isBeingReassigned } from "../znodes/topic.ts";
 
 /** The components that a broker's metrics are read from. */
@@ -302,8 +303,8 @@ function controllerFamilies({ controller }: BrokerSources): Family[] {
     single(
       "gauge",
       "odradek_demoted_brokers",
-      "Brokers that have given up their roles because of a cut link, or a stalled or full disk",
-      () => controller.context.demoted.size,
+      "Brokers that give up the roles that they cannot serve, because of a cut link, or a stalled or full disk",
+      () => brokersWithFaults(controller.context.faults).length,
     ),
     gauge("offlinepartitionscount", "Partitions without a leader; 0 unless this broker is the controller", (context) =>
       countUndeleted(context, (partition) => partition.state === "offline"),

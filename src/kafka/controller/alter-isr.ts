@@ -75,7 +75,9 @@ function validate(partition: Partition, brokerId: number, requested: PartitionRe
     requested.newIsr.every((broker) => assignment.replicas.includes(broker));
   if (requested.leaderEpoch > leadership.leaderEpoch || leadership.leader !== brokerId || !valid)
     return ErrorCode.INVALID_REQUEST;
-  if (sameIsr(requested.newIsr, leadership.isr)) return leadership;
+  // The leader may have written an ISR itself, whose notification is still in the queue.
+  const isUpToDate = leadership.zkVersion >= requested.currentIsrVersion;
+  if (isUpToDate && sameIsr(requested.newIsr, leadership.isr)) return leadership;
   return { partition, leadership: { ...leadership, isr: requested.newIsr, zkVersion: requested.currentIsrVersion } };
 }
 

@@ -1,4 +1,5 @@
 import type { BrokerRegistration, VersionRange } from "../znodes/broker.ts";
+import { NO_FAULTS, type Faults } from "../znodes/demotion-policy.ts";
 import { isBeingReassigned, type LeaderAndIsr, type ReplicaAssignment } from "../znodes/topic.ts";
 
 /** Source of the states and their transitions: PartitionStateMachine.scala, ReplicaStateMachine.scala. */
@@ -57,9 +58,9 @@ export class ControllerContext {
   readonly deletionStarted = new Set<string>();
   readonly deletionIneligible = new Set<string>();
   finalizedFeatures: ReadonlyMap<string, VersionRange> = new Map();
-  /** The brokers that should hold no role that another can take. Every broker tracks these, so `reset` keeps them. */
-  demoted: ReadonlySet<number> = new Set();
-  /** Those that have been demoted at any time since this broker last checked the balance of leaders. */
+  /** Every broker tracks these, so `reset` keeps them. */
+  faults: Faults = NO_FAULTS;
+  /** The brokers that have been demoted at any time since this broker last checked the balance of leaders. */
   latelyDemoted = new Set<number>();
 
   reset(): void {

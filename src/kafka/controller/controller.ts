@@ -11,6 +11,7 @@ import type {
   controlledShutdownResponse,
 } from "../protocol/messages/controlled-shutdown.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
+import type { Faults } from "../znodes/demotion-policy.ts";
 import type { Step, ZkReply, ZkRequest } from "../znodes/requests.ts";
 import { BrokerChannel } from "./channel.ts";
 import { ControllerConditions, explainDeletion } from "./conditions.ts";
@@ -164,10 +165,10 @@ export class Controller {
   }
 
   /** Not an event of its own, because the end of a session drops the queue. */
-  setDemoted(brokers: ReadonlySet<number>): void {
+  setFaults(faults: Faults): void {
     const { context, sessionId } = this.#state;
-    context.demoted = brokers;
-    for (const broker of brokers) context.latelyDemoted.add(broker);
+    context.faults = faults;
+    for (const broker of faults.demoted) context.latelyDemoted.add(broker);
     // In a new session, the broker must register before it runs for controller.
     if (sessionId === this.#options.zookeeper.sessionId) this.enqueue({ kind: "controllerChange" });
   }

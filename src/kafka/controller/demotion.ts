@@ -1,26 +1,28 @@
+import { brokersWithFaults, mayHandOver } from "../znodes/demotion-policy.ts";
 import type { Step } from "../znodes/requests.ts";
 import { elections } from "./leader-election.ts";
 import { changePartitionStates } from "./partition-states.ts";
 import type { ControllerState } from "./state.ts";
 
 /**
- * Moves the leaderships of demoted brokers to other in-sync replicas. It runs after every event, because a partition
- * may get such a leader, or such a replica, at any time. See docs/internals/failover.md.
+ * Moves the partitions that a broker with a fault does not keep to other in-sync replicas. It runs after every event,
+ * because a partition may get such a leader, or such a replica, at any time. See docs/internals/failover.md.
  */
 export function* handOverFromDemoted(state: ControllerState): Step<void> {
   const { context } = state;
-  if (!state.active || context.demoted.size === 0) return;
+  const brokers = brokersWithFaults(context.faults).filter((id) => mayHandOver(context.faults, id));
+  if (!state.active || brokers.length === 0) return;
   const partitions = context.partitionsWhere(
     (partition) =>
       partition.state === "online" &&
       partition.leadership !== undefined &&
-      context.demoted.has(partition.leadership.leader) &&
+      brokers.includes(partition.leadership.leader) &&
       !context.deletionQueued.has(partition.topic) &&
       elections.demotion(context, partition, partition.leadership, false).leadership !== undefined,
   );
   if (partitions.length > 0)
     state.log("warn", "Moving leaders away from demoted brokers", {
-      brokers: [...context.demoted],
+      brokers,
       partitions: partitions.length,
     });
   yield* changePartitionStates(state, partitions, "online", "demotion");

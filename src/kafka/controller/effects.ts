@@ -71,7 +71,7 @@ export type ControllerResponse =
 export type ControllerEvent =
   /** The broker has registered and looks for the controller. The session it registered in may already have ended. */
   | { readonly kind: "start"; readonly sessionId: bigint }
-  /** /controller was created, changed or deleted, or other brokers are demoted than before. */
+  /** /controller was created, changed or deleted, or the brokers' faults have changed. */
   | { readonly kind: "controllerChange" }
   /** The session has ended; handled before any request of the next one. */
   | { readonly kind: "expire" }

@@ -45,7 +45,7 @@ export function* elect(state: ControllerState, nowMs: number): Step<void> {
     const removal = remove(paths.controller);
     expectCode(removal, yield* sendOne(removal), ZkCode.NO_NODE);
   }
-  if (state.context.demoted.has(state.config.brokerId)) return;
+  if (state.context.faults.demoted.includes(state.config.brokerId)) return;
   yield* register(state, nowMs);
   yield* failOver(state);
 }
@@ -53,11 +53,11 @@ export function* elect(state: ControllerState, nowMs: number): Step<void> {
 /** Any broker deletes the /controller of a demoted one, which may be unable to. That is safe at any time. */
 export function* deposeIfDemoted(state: ControllerState): Step<void> {
   const { context } = state;
-  if (context.demoted.size === 0) return;
+  if (context.faults.demoted.length === 0) return;
   // Every new controller changes the epoch, so the check spares a successor.
   const epoch = yield* readEpoch();
   yield* readController(state);
-  if (epoch === undefined || !context.demoted.has(state.controllerId)) return;
+  if (epoch === undefined || !context.faults.demoted.includes(state.controllerId)) return;
   const multi: ZkRequest = {
     op: "multi",
     ops: [{ op: "check", path: paths.controllerEpoch, version: epoch.zkVersion }, remove(paths.controller)],

@@ -1,3 +1,5 @@
+import { cannotReach, faultOf, isFitToLead, successorOf } from "../znodes/demotion-policy.ts";
+import { hasPartition } from "../znodes/partition-set.ts";
 import type { LeaderAndIsr } from "../znodes/topic.ts";
 import type { ControllerContext, Partition } from "./context.ts";
 
@@ -6,7 +8,7 @@ import type { ControllerContext, Partition } from "./context.ts";
  * - unclean: the same, but always allows an out-of-sync replica; requested by an administrator.
  * - preferred: picks the first replica of the assignment.
  * - controlledShutdown: picks a replica whose broker is not shutting down.
- * - demotion: picks a replica whose broker is not demoted, and leaves the ISR to the new leader.
+ * - demotion: replaces a leader that has a fault, unless it keeps the partition. Leaves the ISR to the new leader.
  */
 export type ElectionStrategy = "offline" | "unclean" | "preferred" | "controlledShutdown" | "demotion";
 
@@ -49,6 +51,21 @@ function electOffline(
   };
 }
 
+function replacementOf(
+  context: ControllerContext,
+  partition: Partition,
+  { leader, isr }: LeaderAndIsr,
+): number | undefined {
+  const { faults } = context;
+  const named = { topic: partition.topic, partition: partition.index };
+  if (faultOf(faults, leader, named) === undefined) return undefined;
+  if (faults.reports.some(({ id, keeps }) => id === leader && hasPartition(keeps, named))) return undefined;
+  const followers = partition.assignment.replicas.filter(
+    (replica) => replica !== leader && isr.includes(replica) && context.isOnline(partition, replica),
+  );
+  return successorOf(faults, named, leader, followers);
+}
+
 /** Source: PartitionStateMachine.scala (PartitionLeaderElectionAlgorithms), Election.scala. */
 export const elections: Readonly<Record<ElectionStrategy, Election>> = {
   offline: electOffline,
@@ -59,15 +76,15 @@ export const elections: Readonly<Record<ElectionStrategy, Election>> = {
       preferred !== undefined &&
       context.isOnline(partition, preferred) &&
       current.isr.includes(preferred) &&
-      !context.demoted.has(preferred);
+      isFitToLead(context.faults, preferred, { topic: partition.topic, partition: partition.index }) &&
+      !cannotReach(context.faults, preferred, current.leader);
     return {
       leadership: eligible ? nextLeadership(current, preferred, current.isr) : undefined,
       recipients: partition.assignment.replicas,
     };
   },
   demotion: (context, partition, current) => {
-    const online = partition.assignment.replicas.filter((replica) => context.isOnline(partition, replica));
-    const leader = online.find((replica) => current.isr.includes(replica) && !context.demoted.has(replica));
+    const leader = replacementOf(context, partition, current);
     return {
       leadership: leader === undefined ? undefined : nextLeadership(current, leader, current.isr),
       recipients: partition.assignment.replicas,

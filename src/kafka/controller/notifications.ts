@@ -10,8 +10,8 @@ import { fencedRemove, readPartitionStates } from "./zookeeper.ts";
 
 /**
  * Notification znodes from brokers, which the controller reads, handles and deletes. Brokers before 2.7-IV2 write ISRs
- * themselves and announce them this way; later ones send AlterIsr. Source: KafkaController.scala
- * (processIsrChangeNotification, processLogDirEventNotification).
+ * themselves and announce them this way; so do ours when AlterIsr cannot reach the controller.
+ * Source: KafkaController.scala (processIsrChangeNotification, processLogDirEventNotification).
  */
 
 /** Handles a child change of /isr_change_notification by sending the new ISRs to all brokers. */

@@ -45,7 +45,7 @@ export function* onRebalance(state: ControllerState): Step<void> {
   const { config, context, effects } = state;
   effects.push({ kind: "startTimer", delayMs: config.leaderImbalanceCheckIntervalMs, event: { kind: "rebalance" } });
   const partitions = rebalanceCandidates(context, config.leaderImbalancePerBrokerPercentage);
-  context.latelyDemoted = new Set(context.demoted);
+  context.latelyDemoted = new Set(context.faults.demoted);
   if (partitions.length > 0)
     state.log("info", "Moving leaders back to their preferred replicas", { partitions: partitions.length });
   yield* changePartitionStates(state, partitions, "online", "preferred");
@@ -60,6 +60,8 @@ export function rebalanceCandidates(context: ControllerContext, percentage: numb
   const byPreferred = new Map<number, Partition[]>();
   for (const partition of context.partitions()) {
     if (isBeingReassigned(partition.assignment)) continue;
+    // Such a leader may have acks=1 records that the preferred replica lacks.
+    if (context.faults.demoted.some((id) => id === partition.leadership?.leader)) continue;
     const preferred = partition.assignment.replicas[0];
     if (preferred === undefined || context.deletionQueued.has(partition.topic)) continue;
     const partitions = byPreferred.get(preferred) ?? [];

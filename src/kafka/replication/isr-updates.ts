@@ -25,7 +25,7 @@ export interface IsrUpdatesOptions {
   readonly controller: ControllerSender;
 }
 
-interface Item {
+export interface PendingIsr {
   readonly subject: IsrSubject;
   readonly proposal: IsrProposal;
 }
@@ -63,6 +63,10 @@ export class IsrUpdates implements IsrPort {
     this.#timer?.cancel();
   }
 
+  get pending(): PendingIsr[] {
+    return [...this.#pending].map(([subject, proposal]) => ({ subject, proposal }));
+  }
+
   #sendSoon(): void {
     if (this.#timer !== undefined || this.#sending || this.#closed || this.#pending.size === 0) return;
     const { timers, tasks } = this.#options;
@@ -77,7 +81,7 @@ export class IsrUpdates implements IsrPort {
   async #send(): Promise<void> {
     const { brokerId, controller } = this.#options;
     const brokerEpoch = this.#options.brokerEpoch();
-    const items = [...this.#pending].map(([subject, proposal]) => ({ subject, proposal }));
+    const items = this.pending;
     try {
       const response = await controller.send(
         alterIsr,
@@ -94,7 +98,7 @@ export class IsrUpdates implements IsrPort {
     this.#sendSoon();
   }
 
-  #onResponse(items: readonly Item[], response: Response): void {
+  #onResponse(items: readonly PendingIsr[], response: Response): void {
     const { log } = this.#options;
     if (response.errorCode !== ErrorCode.NONE) {
       log.warn("Retrying ISR change", { partitions: items.length, error: errorName(response.errorCode) });
@@ -111,15 +115,21 @@ export class IsrUpdates implements IsrPort {
         });
         continue;
       }
-      this.#pending.delete(subject);
-      const outcome = subject.isrDecided(proposal, result);
-      // A newer proposal takes precedence.
-      if (outcome === "again" && !this.#pending.has(subject)) this.#pending.set(subject, proposal);
+      this.decide({ subject, proposal }, result);
     }
+  }
+
+  /** Applies the result, unless the proposal has been decided or withdrawn meanwhile. */
+  decide({ subject, proposal }: PendingIsr, result: IsrResult): void {
+    if (this.#pending.get(subject) !== proposal) return;
+    this.#pending.delete(subject);
+    const outcome = subject.isrDecided(proposal, result);
+    // A newer proposal takes precedence.
+    if (outcome === "again" && !this.#pending.has(subject)) this.#pending.set(subject, proposal);
   }
 }
 
-function topicsOf(items: readonly Item[]): TopicData[] {
+function topicsOf(items: readonly PendingIsr[]): TopicData[] {
   const topics = new Map<string, { name: string; partitions: TopicData["partitions"][number][] }>();
   for (const { subject, proposal } of items) {
     let topic = topics.get(subject.topic);

@@ -1,5 +1,6 @@
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { LeaderEpoch } from "../protocol/ids.ts";
+import type { FollowerStatus } from "./leader-status.ts";
 import type { IsrResult, IsrProposal } from "./ports.ts";
 
 /**
@@ -252,11 +253,14 @@ export class LeaderState {
     return (this.#pending = this.#proposal(this.#isr.filter((one) => one !== broker)));
   }
 
-  /** The followers that have not fetched from this leader, or have not been caught up within `ms`. */
-  lagging(nowMs: number, ms: number): number[] {
-    return [...this.#followers]
-      .filter(([, follower]) => follower.logEndOffset < 0 || nowMs - caughtUpOf(follower) > ms)
-      .map(([id]) => id);
+  followers(nowMs: number): FollowerStatus[] {
+    return [...this.#followers].map(([id, follower]) => ({
+      id,
+      isInSync: !this.mayJoin(id),
+      endOffset: follower.logEndOffset,
+      lagMs: nowMs - caughtUpOf(follower),
+      silentMs: nowMs - follower.clock.ms,
+    }));
   }
 
   /** Proposes removing these followers, unless fewer than `sizeMin` replicas would remain. */

@@ -11,6 +11,7 @@ import { toLeaderEpoch, type LeaderEpoch } from "../protocol/ids.ts";
 import { refused, type Refusal } from "../records/validate.ts";
 import { Acknowledgements } from "./acknowledgements.ts";
 import { LeaderState, type FetchClock, type FollowerPosition } from "./leader-state.ts";
+import type { LeaderStatus } from "./leader-status.ts";
 import { BrokerTraffic, PartitionTraffic } from "./traffic.ts";
 import type {
   FollowedReplica,
@@ -22,6 +23,7 @@ import type {
   IsrSubject,
   PartitionChange,
 } from "./ports.ts";
+import { WriteProgress } from "./write-progress.ts";
 
 /** The controller's decision for a partition (one entry of LeaderAndIsr). */
 export interface Leadership {
@@ -36,11 +38,10 @@ export interface Leadership {
   readonly zkVersion: number;
 }
 
-/** What a leader needs to know about demoted brokers (docs/internals/failover.md). */
+/** What a leader needs to know about the other brokers' faults (docs/internals/failover.md). */
 export interface Demotions {
-  /** Whether the follower may lag only for `lagMsMax`. */
-  isDemoted(broker: number): boolean;
-  readonly lagMsMax: number;
+  /** The followers that lag because of a reported fault. */
+  followersToDrop(partition: Partition): readonly number[];
   /** How long it may take until a leader that its followers cannot reach is replaced. */
   readonly handOverMs: number;
   /** A follower that was evicted before its session ended can still fetch, because the leader epoch has not changed. */
@@ -90,6 +91,8 @@ export class Partition implements FollowedReplica, IsrSubject {
   wasInSync = false;
   /** Whether this follower had to drop the records of its last fetch. */
   isOutOfRoom = false;
+  /** Since this broker became the leader. */
+  writes = new WriteProgress();
   readonly traffic: PartitionTraffic;
   /** The number of assigned replicas, without those that a reassignment is adding. Infinity before the first role. */
   replicationFactor = Infinity;
@@ -209,9 +212,10 @@ export class Partition implements FollowedReplica, IsrSubject {
         nowMs: clock.monotonicMs(),
         previous,
       });
+      if (!this.isLeader) this.writes = new WriteProgress();
       this.#role = { kind: "leader", state };
       this.#advance();
-      this.evictDemoted();
+      this.dropLostFollowers();
     } else {
       this.#role = { kind: "follower", leader: leadership.leader };
       this.failWaitingWrites();
@@ -295,16 +299,22 @@ export class Partition implements FollowedReplica, IsrSubject {
       );
     }
     const { origin, validated, gathers } = options;
-    return this.log.appendAsLeader(
+    const { writes } = this;
+    const { clock } = this.#options;
+    writes.appending(clock.monotonicMs());
+    const appended = this.log.appendAsLeader(
       records,
       { leaderEpoch: this.#leaderEpoch, origin, validated, gathers },
       (failure) => {
+        writes.written(clock.monotonicMs());
         if (failure === undefined) this.onWritten();
         // Deleting a replica also fails its pending writes, which is no disk failure.
         const error = this.#role.kind === "stopped" ? this.#role.error : ErrorCode.KAFKA_STORAGE_ERROR;
         onWritten(failure === undefined ? ErrorCode.NONE : error);
       },
     );
+    if (appended.kind === "refused") writes.refused();
+    return appended;
   }
 
   /**
@@ -383,15 +393,31 @@ export class Partition implements FollowedReplica, IsrSubject {
     this.#propose(state.shrink(this.log.writtenOffset, clock.monotonicMs(), lagMsMax, lastMsMin));
   }
 
+  /** Undefined unless this broker is the leader. */
+  status(): LeaderStatus | undefined {
+    const state = this.#leaderState();
+    if (state === undefined) return undefined;
+    const { topic, partition, log } = this;
+    const nowMs = this.#options.clock.monotonicMs();
+    return {
+      topic,
+      partition,
+      leader: this.#options.localId,
+      followers: state.followers(nowMs),
+      endOffset: log.writtenOffset,
+      ...this.writes.status(log.highWatermark, nowMs),
+    };
+  }
+
   /**
-   * Proposes removing demoted followers that lag from the ISR, as far as min.insync.replicas allows, and stops waiting for
-   * those outside it. Call this often while a broker is demoted.
+   * Proposes removing the followers that lag because of a reported fault from the ISR, as far as min.insync.replicas
+   * allows, and stops waiting for those outside it. Call this often while there is a fault.
    */
-  evictDemoted(): void {
-    const { demotions, clock } = this.#options;
+  dropLostFollowers(): void {
+    const { demotions } = this.#options;
     const state = this.#leaderState();
     if (state === undefined || demotions === undefined) return;
-    const late = state.lagging(clock.monotonicMs(), demotions.lagMsMax).filter((id) => demotions.isDemoted(id));
+    const late = demotions.followersToDrop(this);
     if (late.length === 0) return;
     for (const broker of late) if (!state.isr.includes(broker)) state.disregard(broker);
     const eviction = state.eviction(late, demotions.inSyncMin(this));
@@ -429,7 +455,7 @@ export class Partition implements FollowedReplica, IsrSubject {
     if (grows) broker.isrExpands++;
     else broker.isrShrinks++;
     this.#advance();
-    this.evictDemoted();
+    this.dropLostFollowers();
     this.#propose(state.expansions(this.log.highWatermark, this.#options.clock.monotonicMs(), this.#options.lagMsMax));
     return "done";
   }

@@ -111,12 +111,17 @@ function afterWrite(
     logAppendTime: appended.logAppendTime,
     logStartOffset: appended.logStartOffset,
   };
-  if (options.acks !== -1) return done;
+  const requiredOffset = appended.lastOffset + 1;
+  const { writes } = partition;
+  if (options.acks !== -1) {
+    writes.leaderOnlyEnd = Math.max(writes.leaderOnlyEnd, requiredOffset);
+    return done;
+  }
+  writes.awaitedEnd = Math.max(writes.awaitedEnd, requiredOffset);
   const replicated = (): Produced =>
     partition.maximalIsrSize >= inSyncMin(partition)
       ? done
       : failedProduce(ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND, null, appended.logStartOffset);
-  const requiredOffset = appended.lastOffset + 1;
   if (partition.isLeader && partition.log.highWatermark >= requiredOffset) return replicated();
   return new Promise((resolve) => {
     const timer = timers.after(options.timeoutMs, () => {

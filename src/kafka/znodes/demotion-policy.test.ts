@@ -1,66 +1,69 @@
 import { expect, test } from "vitest";
-import { brokersToDemote } from "./demotion-policy.ts";
-import { decodeObservations, encodeObservations, type DiskState, type HealthReport } from "./health.ts";
-
-/** `links`: "1>2" means that broker 1 cannot reach broker 2. */
-function reports(disks: string, links: string, wasDemoted = 0): HealthReport[] {
-  return disks.split(" ").map((disk, index) => ({
-    id: index + 1,
-    epoch: 7,
-    disk: disk as DiskState,
-    isDemoted: wasDemoted === index + 1,
-    wasDemoted: wasDemoted === index + 1,
-    unreachable: Array.from(links.matchAll(new RegExp(`${index + 1}>(\\d)`, "g")), ([, id]) => ({
-      id: Number(id),
-      epoch: 7,
-    })),
-  }));
-}
+import { healthReports as reports } from "../../../test/support/simulated/health-reports.ts";
+import { findFaults } from "./demotion-policy.ts";
+import { decodeObservations, encodeObservations } from "./health.ts";
+import { NO_PARTITIONS, partitionSetOf } from "./partition-set.ts";
 
 test.each([
-  ["ok ok ok", "", []],
-  ["ok ok ok", "2>1 3>1", [1]],
-  ["ok ok ok", "1>2 1>3", [1]],
-  ["ok ok ok", "2>1", [1]],
-  ["ok ok ok", "1>2 2>1", [2]],
-  ["ok ok ok", "1>2 2>3 3>1", []],
-  ["ok ok", "1>2 2>1", []],
-  ["ok ok ok ok", "1>3 1>4 2>3 2>4", []],
-  ["ok ok ok ok ok", "1>3 1>4 1>5 2>3 2>4 2>5", [1, 2]],
-  ["stalled ok ok", "", [1]],
-  ["full ok", "", [1]],
-  ["stalled", "", []],
-  ["slow ok ok", "", []],
-  ["stalled slow ok", "", []],
-  ["full full ok", "", []],
-  ["stalled ok ok", "1>2", [1]],
-  ["stalled ok ok", "2>3", [1]],
-])("disks [%s] and cut links [%s] demote %j", (disks, links, demoted) => {
-  expect(brokersToDemote(reports(disks, links))).toEqual(demoted);
-  expect(brokersToDemote(reports(disks, links).toReversed())).toEqual(demoted);
+  ["ok ok ok", "", [], []],
+  ["ok ok ok", "2>1 3>1", [1], [1]],
+  ["ok ok ok", "1>2 1>3", [1], [1]],
+  ["ok ok ok", "2>1", [1, 2], []],
+  ["ok ok ok", "1>2 2>1", [1, 2], []],
+  ["ok ok ok", "1>2 2>3 3>1", [], []],
+  ["ok ok", "1>2 2>1", [], []],
+  ["ok ok ok ok", "1>3 1>4 2>3 2>4", [], []],
+  ["ok ok ok ok", "2>1 3>1", [1, 2, 3], [1]],
+  ["ok ok ok ok ok", "1>3 1>4 1>5 2>3 2>4 2>5", [1, 2], [1, 2]],
+  ["stalled ok ok", "", [1], []],
+  ["full ok", "", [], []],
+  ["stalled", "", [], []],
+  ["slow ok ok", "", [], []],
+  ["stalled slow ok", "", [], []],
+  ["stalled full ok", "", [1], []],
+  ["stalled ok ok", "1>2", [1, 2], []],
+  ["stalled ok ok", "2>3", [1], []],
+])("disks [%s] and cut links [%s] demote %j, of which %j are cut off", (disks, links, demoted, cutOff) => {
+  expect(findFaults(reports(disks, links))).toMatchObject({ demoted, cutOff });
+  expect(findFaults(reports(disks, links).toReversed())).toMatchObject({ demoted, cutOff });
 });
 
-test("blames the end of a link that was demoted before, unless the other end has more cut links", () => {
-  expect(brokersToDemote(reports("ok ok ok", "1>2", 1))).toEqual([1]);
-  expect(brokersToDemote(reports("ok ok ok", "1>2 3>2", 1))).toEqual([2]);
+test("some broker may be the controller, whichever links are cut", () => {
+  const links = ["1>2", "1>3", "1>4", "2>3", "2>4", "3>4"];
+  for (const disks of ["ok ok ok ok", "stalled stalled ok ok", "stalled stalled stalled stalled"])
+    for (let cut = 0; cut < 2 ** links.length; cut++) {
+      const chosen = links.filter((_, bit) => (cut >> bit) & 1).join(" ");
+      expect(findFaults(reports(disks, chosen)).demoted.length).toBeLessThan(4);
+    }
 });
 
 test("a demotion for a disk outlasts slow disks elsewhere, but not stalled ones", () => {
-  expect(brokersToDemote(reports("stalled slow slow", "", 1))).toEqual([1]);
-  expect(brokersToDemote(reports("stalled stalled ok", "", 1))).toEqual([]);
+  expect(findFaults(reports("stalled slow slow", "", 1)).demoted).toEqual([1]);
+  expect(findFaults(reports("stalled stalled ok", "", 1)).demoted).toEqual([]);
 });
 
 test("ignores reports about an earlier registration", () => {
   const [first, ...rest] = reports("ok ok ok", "2>1 3>1");
-  expect(brokersToDemote([{ ...first!, epoch: 8 }, ...rest])).toEqual([]);
+  expect(findFaults([{ ...first!, epoch: 8 }, ...rest]).demoted).toEqual([]);
 });
 
-test("a report keeps an epoch beyond 32 bits", () => {
+test("a report keeps an epoch beyond 32 bits, and any topic's name", () => {
   const observed = {
     disk: "stalled",
     unreachable: [{ id: 2, epoch: 2 ** 40 }],
     isDemoted: false,
-    wasDemoted: true,
+    full: "all",
+    keeps: partitionSetOf(["__proto__", "all", "all"].map((topic, partition) => ({ topic, partition }))),
   } as const;
   expect(decodeObservations("/p", encodeObservations(observed))).toEqual(observed);
+});
+
+test("a list that would not fit into a znode stands for all partitions", () => {
+  const partitions = Array.from({ length: 2000 }, (_, n) => ({ topic: String(n).padEnd(249, "x"), partition: 0 }));
+  expect(partitionSetOf(partitions)).toBe("all");
+});
+
+test("a full broker of 0.6.0 is full for all its partitions, and keeps none", () => {
+  const data = Buffer.from('{"version":1,"disk":"full","unreachable":[],"isDemoted":true,"wasDemoted":true}');
+  expect(decodeObservations("/p", data)).toMatchObject({ full: "all", keeps: NO_PARTITIONS });
 });

@@ -1,4 +1,7 @@
+import { isInternalTopic } from "../protocol/internal-topics.ts";
+import type { TopicPartition } from "../protocol/topic-partition.ts";
 import type { HealthReport } from "./health.ts";
+import { hasPartition, isEmpty } from "./partition-set.ts";
 
 /** Broker `from` gets no answer from broker `to`. */
 export interface CutLink {
@@ -6,8 +9,46 @@ export interface CutLink {
   readonly to: number;
 }
 
+/** What the health reports show. Every broker, and the doctor, derives this from the same reports. */
+export interface Faults {
+  readonly reports: readonly HealthReport[];
+  readonly links: readonly CutLink[];
+  /** The brokers that must not be the controller: they are stalled, or have more cut links than another broker. */
+  readonly demoted: readonly number[];
+  /** The brokers that are demoted for being cut from several others. One link does not show which end is at fault. */
+  readonly cutOff: readonly number[];
+  /** The brokers whose disk hangs, unless most brokers' disks are slow. */
+  readonly stalled: readonly number[];
+  /** The brokers that have a full log directory. */
+  readonly full: readonly number[];
+  /** The brokers that report a hung disk or are cut off, for however short a time. Nothing is handed over to them. */
+  readonly suspects: readonly number[];
+}
+
+export const NO_FAULTS: Faults = findFaults([]);
+
+export function findFaults(reports: readonly HealthReport[]): Faults {
+  const brokers = (test: (report: HealthReport) => boolean): number[] =>
+    reports.flatMap((report) => (test(report) ? [report.id] : [])).toSorted((a, b) => a - b);
+  const links = cutLinks(reports);
+  const stalled = brokers((report) => stallsAlone(report, reports));
+  const fewestCuts = brokers(({ id }) => !stalled.includes(id))
+    .map((id) => cutCount(links, id))
+    .reduce((a, b) => Math.min(a, b), Infinity);
+  const cutOff = brokers(({ id }) => cutCount(links, id) > Math.max(fewestCuts, 1));
+  return {
+    reports,
+    links,
+    demoted: brokers(({ id }) => stalled.includes(id) || cutCount(links, id) > fewestCuts),
+    cutOff,
+    stalled,
+    full: brokers(({ full }) => !isEmpty(full)),
+    suspects: brokers(({ id, disk }) => disk === "stalled" || cutOff.includes(id)),
+  };
+}
+
 /** A report about an earlier registration of a broker says nothing about its present one. */
-export function cutLinks(reports: readonly HealthReport[]): CutLink[] {
+function cutLinks(reports: readonly HealthReport[]): CutLink[] {
   return reports.flatMap(({ id: from, unreachable }) =>
     unreachable
       .filter((peer) => reports.some(({ id, epoch }) => id === peer.id && epoch === peer.epoch))
@@ -15,49 +56,76 @@ export function cutLinks(reports: readonly HealthReport[]): CutLink[] {
   );
 }
 
-/**
- * The brokers that should give up their roles, by ascending id. Every broker, and the doctor, derives them from the same
- * reports. A fault that most brokers have demotes nobody.
- */
-export function brokersToDemote(reports: readonly HealthReport[]): number[] {
-  const troubled = reports.filter(({ disk }) => disk !== "ok");
-  const failing = troubled.filter(({ disk }) => disk !== "slow");
+/** The number of brokers from which this one is cut, in either direction. */
+export function cutCount(links: readonly CutLink[], broker: number): number {
+  const own = links.filter(({ from, to }) => from === broker || to === broker);
+  return new Set(own.map(({ from, to }) => (from === broker ? to : from))).size;
+}
+
+/** Whether the broker's disk hangs while at least half of the disks work. */
+function stallsAlone({ disk, isDemoted }: HealthReport, reports: readonly HealthReport[]): boolean {
+  if (disk !== "stalled") return false;
   // One slow operation elsewhere must not bring a hung disk back into the ISRs.
-  const forDisks = failing
-    .filter(({ isDemoted }) => 2 * (isDemoted ? failing : troubled).length <= reports.length)
-    .map(({ id }) => id);
-  const demoted = [...forDisks];
-  for (let links = cutLinks(reports); ;) {
-    links = links.filter(({ from, to }) => !demoted.includes(from) && !demoted.includes(to));
-    const suspect = chiefSuspect(reports, links);
-    if (suspect === undefined) break;
-    demoted.push(suspect);
-  }
-  // Only a majority that can reach each other shows at which end of a link the fault is.
-  return (2 * demoted.length < reports.length ? demoted : forDisks).toSorted((a, b) => a - b);
+  const troubled = isDemoted ? ["stalled"] : ["stalled", "slow"];
+  return 2 * reports.filter((other) => troubled.includes(other.disk)).length <= reports.length;
+}
+
+export function hasFaults({ links, demoted, full }: Faults): boolean {
+  return links.length + demoted.length + full.length > 0;
+}
+
+export function cannotReach({ links }: Faults, from: number, to: number): boolean {
+  return links.some((link) => link.from === from && link.to === to);
+}
+
+export function isCutBetween(faults: Faults, one: number, other: number): boolean {
+  return cannotReach(faults, one, other) || cannotReach(faults, other, one);
+}
+
+/** Whether the replica's log directory takes no records. Internal topics go on in the reserve. */
+export function isFullFor({ reports }: Faults, broker: number, partition: TopicPartition): boolean {
+  if (isInternalTopic(partition.topic)) return false;
+  return reports.some(({ id, full }) => id === broker && hasPartition(full, partition));
+}
+
+/** Whether the broker has a fault for which it may have to hand over partitions. */
+export function mayHandOver({ cutOff, stalled, full }: Faults, broker: number): boolean {
+  return [cutOff, stalled, full].some((brokers) => brokers.includes(broker));
+}
+
+/** The brokers that give up any role. */
+export function brokersWithFaults({ demoted, full }: Faults): number[] {
+  return [...new Set([...demoted, ...full])].toSorted((a, b) => a - b);
+}
+
+export type ReplicaFault = "full" | "stalled" | "cutOff";
+
+export function faultOf(faults: Faults, broker: number, partition: TopicPartition): ReplicaFault | undefined {
+  if (faults.full.includes(broker) && isFullFor(faults, broker, partition)) return "full";
+  if (faults.stalled.includes(broker)) return "stalled";
+  return faults.cutOff.includes(broker) ? "cutOff" : undefined;
+}
+
+export function isFitToLead(faults: Faults, broker: number, partition: TopicPartition): boolean {
+  return !faults.suspects.includes(broker) && !isFullFor(faults, broker, partition);
 }
 
 /**
- * The broker that is cut from the most others. Between the two ends of one link, it is the one that was demoted before,
- * so that a link that flaps or heals in parts does not demote each in turn.
+ * The replica that would take over, of the in-sync followers in the order of the assignment. The leader judges this one,
+ * and the controller elects it.
  */
-function chiefSuspect(reports: readonly HealthReport[], links: readonly CutLink[]): number | undefined {
-  const suspects = reports.map(({ id, wasDemoted }) => {
-    const accusers = links.filter(({ to }) => to === id).map(({ from }) => from);
-    const accused = links.filter(({ from }) => from === id).map(({ to }) => to);
-    return { id, wasDemoted, accusers: accusers.length, peers: new Set([...accusers, ...accused]).size };
-  });
-  return suspects
-    .filter(({ peers }) => peers > 0)
-    .toSorted(
-      (a, b) =>
-        b.peers - a.peers || Number(b.wasDemoted) - Number(a.wasDemoted) || b.accusers - a.accusers || b.id - a.id,
-    )[0]?.id;
+export function successorOf(
+  faults: Faults,
+  partition: TopicPartition,
+  leader: number,
+  followers: readonly number[],
+): number | undefined {
+  const fit = followers.filter((id) => isFitToLead(faults, id, partition));
+  return fit.find((id) => !cannotReach(faults, id, leader)) ?? fit[0];
 }
 
-/** What is wrong with a broker, as clauses for a log line or a finding. */
-export function faultsOf(reports: readonly HealthReport[], broker: number): string[] {
-  const links = cutLinks(reports);
+/** What is wrong with a broker, for a log line or a finding. */
+export function describeFaults({ reports, links, full }: Faults, broker: number): string {
   const named = (ids: number[]): string =>
     `${ids.length === 1 ? "broker" : "brokers"} ${ids.toSorted((a, b) => a - b).join(", ")}`;
   const accusers = links.filter(({ to }) => to === broker).map(({ from }) => from);
@@ -65,8 +133,8 @@ export function faultsOf(reports: readonly HealthReport[], broker: number): stri
   const disk = reports.find(({ id }) => id === broker)?.disk;
   return [
     ...(disk === "stalled" ? ["its disk hangs or is very slow"] : []),
-    ...(disk === "full" ? ["its disk is full"] : []),
+    ...(full.includes(broker) ? ["its disk is full"] : []),
     ...(accusers.length > 0 ? [`${named(accusers)} cannot reach it`] : []),
     ...(accused.length > 0 ? [`it cannot reach ${named(accused)}`] : []),
-  ];
+  ].join(", and ");
 }

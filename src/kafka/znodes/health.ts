@@ -1,6 +1,7 @@
 import { must } from "../../lib/assert.ts";
 import { errorCode } from "../../lib/error.ts";
 import { decodeJson, encodeJson } from "./json.ts";
+import { decodePartitionSet, encodePartitionSet, NO_PARTITIONS, type PartitionSet } from "./partition-set.ts";
 import { paths } from "./paths.ts";
 import { readBrokersWith, type Incarnation, type ProbedBroker } from "./probes.ts";
 import { create, expectCode, getData, remove, sendAll, sendOne, setData, ZkCode, type Step } from "./requests.ts";
@@ -16,31 +17,37 @@ export interface Observations {
   /** The brokers that have stopped answering this one. */
   readonly unreachable: readonly Incarnation[];
   readonly isDemoted: boolean;
-  /** Whether this broker is demoted, or was until lately. */
-  readonly wasDemoted: boolean;
+  /** The replicas that are in a full log directory. */
+  readonly full: PartitionSet;
+  /** The partitions that this broker should go on leading in spite of its fault. */
+  readonly keeps: PartitionSet;
 }
 
 export interface HealthReport extends Incarnation, Observations {}
 
 const healthPath = ({ id, epoch }: Incarnation): string => paths.health(id, epoch);
 
-export function encodeObservations({ disk, unreachable, isDemoted, wasDemoted }: Observations): Buffer {
+export function encodeObservations({ disk, unreachable, isDemoted, full, keeps }: Observations): Buffer {
   return encodeJson({
     version: 1,
     disk,
     unreachable: unreachable.map(({ id, epoch }) => ({ id, epoch: String(epoch) })),
     isDemoted,
-    wasDemoted,
+    full: encodePartitionSet(full),
+    keeps: encodePartitionSet(keeps),
   });
 }
 
 export function decodeObservations(path: string, data: Buffer | null): Observations {
   const json = decodeJson(path, data);
+  const disk = DISK_STATES.find((state) => state === json.text("disk")) ?? "ok";
   return {
-    disk: DISK_STATES.find((state) => state === json.text("disk")) ?? "ok",
+    disk,
     unreachable: json.objects("unreachable").map((peer) => ({ id: peer.int("id"), epoch: Number(peer.text("epoch")) })),
     isDemoted: json.value["isDemoted"] === true,
-    wasDemoted: json.value["wasDemoted"] === true,
+    // The reports of 0.6.0 have neither list.
+    full: decodePartitionSet(json, "full") ?? (disk === "full" ? "all" : NO_PARTITIONS),
+    keeps: decodePartitionSet(json, "keeps") ?? NO_PARTITIONS,
   };
 }
 

@@ -9,6 +9,7 @@ export interface FullBrokerView {
   readonly partitions: readonly Partition[];
   readonly reports: readonly HealthReport[];
   readonly metadata: MetadataCache;
+  handsOver(partition: Partition): boolean;
 }
 
 /**
@@ -27,22 +28,18 @@ export class FullBroker {
   /** `view` is undefined unless a disk is full. Returns true if it is time. */
   tick(elapsedMs: number, view: FullBrokerView | undefined): boolean {
     this.#pauseMs -= elapsedMs;
-    this.#stuckMs = view !== undefined && (hasSuccessor(view) || holdsUpLeader(view)) ? this.#stuckMs + elapsedMs : 0;
+    this.#stuckMs = view !== undefined && (awaitsHandOver(view) || holdsUpLeader(view)) ? this.#stuckMs + elapsedMs : 0;
     if (this.#stuckMs < this.#waitMs || this.#pauseMs > 0) return false;
     this.#pauseMs = PAUSE_MS;
     return true;
   }
 }
 
-/** A broker without a report keeps no reserve, so it has room for as long as it is in sync. */
-function hasSuccessor({ brokerId, partitions, reports, metadata }: FullBrokerView): boolean {
-  const liveBrokers = metadata.brokers.length;
-  const troubled = new Set([brokerId, ...reports.filter(({ disk }) => disk !== "ok").map(({ id }) => id)]);
-  return (
-    reports.length < liveBrokers &&
-    2 * troubled.size <= liveBrokers &&
-    partitions.some(({ log, inSync }) => log.reserve.isFull && inSync.some((id) => !troubled.has(id)))
-  );
+/** A controller without a report is Apache's, or that of an early release, and ignores the others' reports. */
+function awaitsHandOver(view: FullBrokerView): boolean {
+  const { partitions, reports, metadata } = view;
+  if (reports.some(({ id }) => id === metadata.controllerId)) return false;
+  return partitions.some((partition) => partition.log.reserve.isFull && view.handsOver(partition));
 }
 
 /** Apache's leader would evict this follower and admit it again and again. A new epoch starts beyond its end. */

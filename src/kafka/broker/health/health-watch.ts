@@ -6,23 +6,31 @@ import { formatAddress, type Address } from "../../../lib/address.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import type { PeerLink } from "../../client/peer-link.ts";
-import { brokersToDemote, faultsOf } from "../../znodes/demotion-policy.ts";
+import {
+  brokersWithFaults,
+  cutCount,
+  describeFaults,
+  findFaults,
+  hasFaults,
+  mayHandOver,
+  NO_FAULTS,
+  type Faults,
+} from "../../znodes/demotion-policy.ts";
 import {
   encodeObservations,
   readHealthReports,
   removeHealthReport,
   writeHealthReport,
-  type DiskState,
   type HealthReport,
+  type Observations,
 } from "../../znodes/health.ts";
+import { NO_PARTITIONS, type PartitionSet } from "../../znodes/partition-set.ts";
 import { brokerOfPath, incarnationOfPath, paths } from "../../znodes/paths.ts";
 import type { Incarnation, ProbedBroker } from "../../znodes/probes.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+import { LastingFaults } from "./lasting-faults.ts";
 import { Pinger } from "./pinger.ts";
 import type { HealthTiming } from "./timing.ts";
-
-/** For how long a broker that was demoted takes the blame for a link that fails between it and another. */
-const BLAMED_MS = 600_000;
 
 export interface HealthWatchOptions {
   readonly host: Pick<Host, "clock" | "timers">;
@@ -34,32 +42,37 @@ export interface HealthWatchOptions {
   readonly timing: HealthTiming;
   readonly pings: boolean;
   open(address: Address): PeerLink;
-  onDemoted(brokers: ReadonlySet<number>): void;
+  /** The partitions that this broker leads, and should not hand over. */
+  kept(reported: Faults): PartitionSet;
+  /** Called whenever the reports change while they show a fault, and when the last one ends. */
+  onFaults(lasting: Faults, reported: Faults): void;
 }
 
 /**
- * Reports this broker's disk and the brokers that do not answer it, and derives from all brokers' reports which of them
- * are demoted. See docs/internals/failover.md.
+ * Reports this broker's disk and the brokers that do not answer it, and derives the cluster's faults from all
+ * brokers' reports. See docs/internals/failover.md.
  */
 export class HealthWatch {
   readonly #options: HealthWatchOptions;
   /** By broker epoch and address. */
   readonly #peers = new Map<string, { readonly broker: Incarnation; readonly pinger: Pinger }>();
+  readonly #lasting: LastingFaults;
   readonly #settled: Alarm;
   readonly #condition: Condition;
   readonly #unlisten: () => void;
   #self: (Incarnation & { readonly sessionId: bigint; written?: Buffer }) | undefined;
   #reports: readonly HealthReport[] = [];
-  /** When each broker that the reports blame is due to be demoted. */
-  #dueMs = new Map<number, number>();
-  #demoted: readonly number[] = [];
-  #blamedUntilMs = -Infinity;
+  #faults = NO_FAULTS;
+  #hadFaults = false;
+  #observed: Pick<Observations, "disk" | "full" | "unreachable"> | undefined;
+  #keepsAllUntilMs = -Infinity;
   #mustRead = false;
   #isReading = false;
   #isWriting = false;
 
   constructor(options: HealthWatchOptions) {
     this.#options = options;
+    this.#lasting = new LastingFaults(options.timing.settleMs);
     this.#settled = new Alarm(options.host, () => this.#decide());
     this.#condition = new Condition(options.host, options.log, { lasting: true });
     this.#unlisten = options.zookeeper.listen({
@@ -73,10 +86,6 @@ export class HealthWatch {
     });
   }
 
-  get reports(): readonly HealthReport[] {
-    return this.#reports;
-  }
-
   /** Call after every registration. */
   join(sessionId: bigint, epoch: number): void {
     if (this.#self?.epoch !== epoch) this.#leave();
@@ -84,17 +93,15 @@ export class HealthWatch {
     this.#read();
   }
 
-  tick(elapsedMs: number, disk: DiskState): void {
-    const { host, brokerId, timing } = this.#options;
-    const nowMs = host.clock.monotonicMs();
+  tick(elapsedMs: number, disks: Pick<Observations, "disk" | "full">): void {
+    const { timing } = this.#options;
     const unreachable: Incarnation[] = [];
     for (const { broker, pinger } of this.#peers.values()) {
       pinger.tick(elapsedMs);
       if (pinger.silentMs >= timing.silentMs) unreachable.push(broker);
     }
-    const isDemoted = this.#demoted.includes(brokerId);
-    if (isDemoted) this.#blamedUntilMs = nowMs + BLAMED_MS;
-    this.#write(encodeObservations({ disk, unreachable, isDemoted, wasDemoted: nowMs < this.#blamedUntilMs }));
+    this.#observed = { ...disks, unreachable };
+    this.#report();
     if (this.#mustRead) this.#read();
   }
 
@@ -112,6 +119,28 @@ export class HealthWatch {
     const self = this.#self;
     if (self !== undefined) tasks.run(() => zookeeper.run(removeHealthReport(self)).catch(ignoreOperational));
     this.#self = undefined;
+  }
+
+  #report(): void {
+    const { brokerId } = this.#options;
+    if (this.#observed === undefined) return;
+    const own = { ...this.#observed, isDemoted: this.#faults.demoted.includes(brokerId) };
+    // The report that shows a fault must already say what this broker keeps.
+    const faults = findFaults(this.#reports.map((report) => (report.id === brokerId ? { ...report, ...own } : report)));
+    this.#write(encodeObservations({ ...own, keeps: this.#keeps(faults) }));
+  }
+
+  /**
+   * The controller may see a fault a little sooner or longer than this broker does. So the broker keeps everything from
+   * its first cut link on, and for a moment after a fault has ended.
+   */
+  #keeps(faults: Faults): PartitionSet {
+    const { host, brokerId, timing } = this.#options;
+    const nowMs = host.clock.monotonicMs();
+    const hasFault = mayHandOver(faults, brokerId);
+    if (hasFault || cutCount(faults.links, brokerId) > 0) this.#keepsAllUntilMs = nowMs + 2 * timing.settleMs;
+    if (hasFault) return this.#options.kept(faults);
+    return nowMs < this.#keepsAllUntilMs ? "all" : NO_PARTITIONS;
   }
 
   /** The next tick repeats a write or a read that has failed. */
@@ -164,26 +193,30 @@ export class HealthWatch {
   }
 
   #decide(): void {
-    const { host, timing } = this.#options;
-    const nowMs = host.clock.monotonicMs();
-    const blamed = brokersToDemote(this.#reports);
-    this.#dueMs = new Map(blamed.map((id) => [id, this.#dueMs.get(id) ?? nowMs + timing.settleMs]));
-    const later = [...this.#dueMs.values()].filter((dueMs) => dueMs > nowMs);
-    this.#settled.set(later.length === 0 ? undefined : Math.min(...later));
-    const demoted = [...this.#dueMs].filter(([, dueMs]) => dueMs <= nowMs).map(([id]) => id);
-    if (demoted.join() === this.#demoted.join()) return;
-    this.#demoted = demoted;
-    if (demoted.length === 0) this.#condition.end("No broker is demoted any more");
-    else
-      this.#condition.holds(
-        () => ({
-          message: "Broker is demoted; the other brokers take over its roles",
-          reason: demoted.map((id) => `broker ${id}: ${faultsOf(this.#reports, id).join(", and ")}`).join("; "),
-          action: "Run odradek doctor. The broker rejoins by itself when the fault ends",
-          fields: { brokers: demoted },
-        }),
-        demoted.join(),
-      );
-    this.#options.onDemoted(new Set(demoted));
+    const reported = findFaults(this.#reports);
+    const { faults, nextMs } = this.#lasting.update(reported, this.#options.host.clock.monotonicMs());
+    this.#faults = faults;
+    this.#settled.set(nextMs);
+    // A new fault leaves this broker only `settleMs` to say what it keeps.
+    if (nextMs !== undefined) this.#report();
+    const hasNews = hasFaults(reported) || reported.suspects.length > 0;
+    if (!hasNews && !this.#hadFaults) return;
+    this.#hadFaults = hasNews;
+    this.#log(faults);
+    this.#options.onFaults(faults, reported);
+  }
+
+  #log(faults: Faults): void {
+    const brokers = brokersWithFaults(faults);
+    if (brokers.length === 0) return this.#condition.end("No broker is demoted any more");
+    this.#condition.holds(
+      () => ({
+        message: "Broker is demoted; the other brokers take over what it cannot serve",
+        reason: brokers.map((id) => `broker ${id}: ${describeFaults(faults, id)}`).join("; "),
+        action: "Run odradek doctor. The broker rejoins by itself when the fault ends",
+        fields: { brokers },
+      }),
+      brokers.join(),
+    );
   }
 }

@@ -15,6 +15,8 @@ export interface ReplacementWatchOptions extends Omit<PeerLeadersOptions & Store
   readonly log: Logger;
   readonly replicas: ReplicaManager;
   readonly timing: HealthTiming;
+  /** replica.fetch.wait.max.ms */
+  readonly fetchWaitMs: number;
   /** According to ZooKeeper; -1 if there is none. */
   controllerId(): number;
   closeConnections(): void;
@@ -32,15 +34,16 @@ export class ReplacementWatch {
   #peers: PeerLeaders | undefined;
   /** While the disk is stalled, the number of partitions that this broker led at the last tick. */
   #led = 0;
+  #isIsolated = false;
 
   constructor(options: ReplacementWatchOptions) {
     this.#options = options;
     this.#outside = new Condition(options.host, options.log);
   }
 
-  /** Whether the broker reaches neither ZooKeeper nor another broker. */
+  /** Whether the broker reaches neither ZooKeeper nor another broker, and no follower fetches from it. */
   get isIsolated(): boolean {
-    return (this.#peers?.silentMs ?? 0) >= (2 * this.#options.timing.silentMs) / 3;
+    return this.#isIsolated;
   }
 
   /** Call after every registration. */
@@ -86,6 +89,9 @@ export class ReplacementWatch {
     const wasIsolated = this.isIsolated;
     this.#peers ??= new PeerLeaders({ ...this.#options, learn: (news, controller) => this.#learn(news, controller) });
     this.#peers.tick(elapsedMs);
+    const silentMsMax = (2 * this.#options.timing.silentMs) / 3;
+    // Open connections may work although new ones fail, as when DNS is down or a certificate has expired.
+    this.#isIsolated = this.#peers.silentMs >= silentMsMax && !this.#wasFetchedWithin(silentMsMax);
     if (this.isIsolated && !wasIsolated)
       for (const partition of this.#options.replicas.partitions)
         if (partition.inSyncCount > 1) partition.failWaitingWrites();
@@ -100,7 +106,15 @@ export class ReplacementWatch {
     );
   }
 
+  #wasFetchedWithin(ms: number): boolean {
+    const { replicas, fetchWaitMs } = this.#options;
+    return replicas.partitions.some((partition) =>
+      partition.status()?.followers.some(({ silentMs }) => silentMs < ms + fetchWaitMs),
+    );
+  }
+
   #stopAsking(): void {
+    this.#isIsolated = false;
     this.#peers?.close();
     this.#peers = undefined;
     this.#outside.end("Broker is part of the cluster again");

@@ -6,8 +6,10 @@ export interface HealthTiming {
   readonly tickMs: number;
   /** How long a peer must be silent before it is reported. */
   readonly silentMs: number;
-  /** How long the reports must blame a broker. The reports of one fault arrive up to a tick apart. */
+  /** How long the reports must show a fault. The reports of one fault arrive up to a tick apart. */
   readonly settleMs: number;
+  /** How long it may take until a leader that its followers cannot reach is replaced. */
+  readonly handOverMs: number;
   readonly disk: DiskWatchLimits;
 }
 
@@ -20,6 +22,7 @@ export function healthTiming(sessionTimeoutMs: number): HealthTiming {
     tickMs,
     silentMs: stalledMs - tickMs,
     settleMs,
+    handOverMs: 1.5 * timeoutMs,
     disk: { slowMs: timeoutMs / 3, stalledMs, holdMs: 2 * timeoutMs },
   };
 }

@@ -17,7 +17,8 @@ export interface Peers {
   readonly listenerName: string;
   readonly security?: ClientSecurity;
   readonly requestTimeoutMs: number;
-  isDemoted(brokerId: number): boolean;
+  /** Whether the broker cannot be reached from here, or its disk hangs. */
+  isUnresponsive(brokerId: number): boolean;
 }
 
 export interface PeerProtocol<Item, Result> {
@@ -62,12 +63,12 @@ export class PeerRequests<Item, Result> {
     this.#peers = peers;
     this.#protocol = protocol;
     this.#tasks = new TaskGroup((error) => peers.host.fail(error));
-    // A broker that has left the cluster or is demoted may never respond, and its work has moved to others.
+    // Such a broker may never respond, and its work may have moved to others.
     peers.metadata.watch(() => {
       for (const peer of this.#known.values()) {
         const now = endpointOf(peers.metadata, peers.listenerName, peer.endpoint.id);
         const isGone = now?.host !== peer.endpoint.host || now.port !== peer.endpoint.port;
-        if (isGone || peers.isDemoted(peer.endpoint.id)) this.#drop(peer);
+        if (isGone || peers.isUnresponsive(peer.endpoint.id)) this.#drop(peer);
       }
       return this.#closed;
     });

@@ -8,6 +8,7 @@ import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { Controller } from "../../controller/controller.ts";
 import type { Authorizer } from "../../network/authorizer.ts";
 import type { AclStore } from "../../security/acl/acl-store.ts";
+import type { Faults } from "../../znodes/demotion-policy.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
@@ -60,7 +61,9 @@ export interface Membership {
   /** -1 until the broker has registered. Changes whenever it registers again in a new ZooKeeper session. */
   brokerEpoch: number;
   controller: Controller | undefined;
-  demoted: ReadonlySet<number>;
+  /** The faults that have lasted long enough to act on, and all that are reported. */
+  faults: Faults;
+  reportedFaults: Faults;
   /** Whether the broker reaches neither ZooKeeper nor another broker. */
   isIsolated: boolean;
 }

@@ -3,7 +3,9 @@ import type { DiskWatch } from "../../../host/disk-watch.ts";
 import type { Address } from "../../../lib/address.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
-import type { ReplicaManager } from "../../replication/replica-manager.ts";
+import { cannotReach, hasFaults } from "../../znodes/demotion-policy.ts";
+import { isEmpty, NO_PARTITIONS, partitionSetOf, type PartitionSet } from "../../znodes/partition-set.ts";
+import { DirectIsrWriter } from "../health/direct-isr-writer.ts";
 import { FullBroker, type FullBrokerView } from "../health/full-broker.ts";
 import { HealthWatch } from "../health/health-watch.ts";
 import { ReplacementWatch } from "../health/replacement-watch.ts";
@@ -12,10 +14,11 @@ import type { ListenerSet } from "../lifecycle/listener-set.ts";
 import { removeRegistration } from "../lifecycle/registration.ts";
 import type { Membership, StartupContext } from "./context.ts";
 import { openControlLink } from "./links.ts";
+import type { Replication } from "./replication.ts";
 
 export interface HealthInputs {
   readonly membership: Membership;
-  readonly replicas: ReplicaManager;
+  readonly replication: Replication;
   readonly listeners: Pick<ListenerSet, "bound">;
   readonly logs: Pick<LogManager, "directories">;
   readonly diskWatch: DiskWatch;
@@ -30,7 +33,8 @@ export interface Health {
 /** Watches for the faults that end no ZooKeeper session. Without odradek.fast.failover.enable, only for a full disk. */
 export function createHealth(context: StartupContext, inputs: HealthInputs): Health {
   const { host, log, brokerId, config, metadata, zookeeper, zookeeperTasks } = context;
-  const { membership, replicas, listeners, logs, diskWatch } = inputs;
+  const { membership, replication, listeners, diskWatch } = inputs;
+  const { replicas, leaders } = replication;
   const timing = healthTiming(config.zookeeperSessionTimeoutMs);
   const shared = {
     ...context,
@@ -42,21 +46,33 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
   const replacement = new ReplacementWatch({
     ...shared,
     replicas,
+    fetchWaitMs: config.replicaFetchWaitMaxMs,
     controllerId: () => membership.controller?.controllerId ?? -1,
     closeConnections: () => {
       for (const { server } of listeners.bound) server.closeConnections();
     },
   });
+  const directIsr = new DirectIsrWriter({ ...shared, updates: replication.isr });
   const evict = (): void => {
-    if (membership.demoted.size > 0) for (const partition of replicas.partitions) partition.evictDemoted();
+    const { faults, controller } = membership;
+    if (!hasFaults(faults)) return;
+    for (const partition of replicas.partitions) partition.dropLostFollowers();
+    const controllerId = controller?.controllerId ?? -1;
+    const controllerStays = !faults.demoted.includes(controllerId);
+    if (controllerStays && cannotReach(faults, brokerId, controllerId)) directIsr.writePending();
   };
   const health = new HealthWatch({
     ...shared,
     pings: config.fastFailoverEnable,
-    onDemoted: (brokers) => {
-      membership.demoted = brokers;
-      membership.controller?.setDemoted(brokers);
-      replacement.setDemoted(brokers.has(brokerId));
+    kept: (faults) =>
+      partitionSetOf(
+        replicas.partitions.filter((partition) => partition.replicaCount > 1 && !leaders.handsOver(partition, faults)),
+      ),
+    onFaults: (faults, reported) => {
+      membership.faults = faults;
+      membership.reportedFaults = reported;
+      membership.controller?.setFaults(faults);
+      replacement.setDemoted(faults.cutOff.includes(brokerId) || faults.stalled.includes(brokerId));
       evict();
     },
   });
@@ -64,8 +80,9 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
   const view = (): FullBrokerView => ({
     brokerId,
     partitions: replicas.partitions,
-    reports: health.reports,
+    reports: membership.faults.reports,
     metadata,
+    handsOver: (partition) => leaders.handsOver(partition, membership.reportedFaults),
   });
   const registerAgain = (): void => {
     log.warn("The disk is full; registering again, so that the controller moves its roles");
@@ -79,9 +96,10 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
     const elapsedMs = Math.min(nowMs - tickedMs, 1.5 * timing.tickMs);
     tickedMs = nowMs;
     const pace = config.fastFailoverEnable ? diskWatch.advance(elapsedMs) : "ok";
-    const isFull = logs.directories.some(({ failure, reserve }) => failure === undefined && reserve.isFull);
-    const disk = isFull && pace !== "stalled" ? "full" : pace;
-    health.tick(elapsedMs, disk);
+    const full = fullReplicas(inputs);
+    const disk = pace === "ok" && !isEmpty(full) ? "full" : pace;
+    health.tick(elapsedMs, { disk, full });
+    const isFull = membership.reportedFaults.full.includes(brokerId);
     if (config.fastFailoverEnable) replacement.tick(elapsedMs, disk);
     if (fullBroker.tick(elapsedMs, isFull ? view() : undefined)) registerAgain();
     evict();
@@ -104,4 +122,12 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
       replacement.close();
     },
   };
+}
+
+function fullReplicas({ logs, replication }: HealthInputs): PartitionSet {
+  const online = logs.directories.filter(({ failure }) => failure === undefined);
+  const full = online.filter(({ reserve }) => reserve.isFull);
+  if (full.length === 0) return NO_PARTITIONS;
+  if (full.length === online.length) return "all";
+  return partitionSetOf(replication.replicas.partitions.filter(({ log }) => log.reserve.isFull));
 }

@@ -2,6 +2,7 @@ import type { Address } from "../../../lib/address.ts";
 import { BrokerConnection } from "../../client/broker-connection.ts";
 import type { BrokerEndpoint } from "../../client/controller-link.ts";
 import { PeerLink } from "../../client/peer-link.ts";
+import { cannotReach } from "../../znodes/demotion-policy.ts";
 import { controllerEndpoint } from "../metadata/endpoints.ts";
 import type { Peers } from "../producers/peer-requests.ts";
 import type { StartupContext } from "./context.ts";
@@ -19,7 +20,7 @@ export function peersOf({ host, brokerId, metadata, config, interBrokerSecurity,
     listenerName: config.interBrokerListenerName,
     requestTimeoutMs: config.requestTimeoutMs,
     security: interBrokerSecurity,
-    isDemoted: (id) => membership.demoted.has(id),
+    isUnresponsive: (id) => membership.faults.stalled.includes(id) || cannotReach(membership.faults, brokerId, id),
   };
 }
 

@@ -10,6 +10,8 @@ import type { Partition } from "../../replication/partition.ts";
 import { ReplicaFetchers } from "../../replication/replica-fetchers.ts";
 import { ReplicaManager } from "../../replication/replica-manager.ts";
 import { readTopicIdentities } from "../../znodes/operations.ts";
+import { LeaderWatch } from "../health/leader-watch.ts";
+import { healthTiming } from "../health/timing.ts";
 import { addressOf } from "../metadata/endpoints.ts";
 import { moveFamilies } from "../move-metrics.ts";
 import type { StartupContext } from "./context.ts";
@@ -18,14 +20,13 @@ import { createRepairCluster } from "./repair-cluster.ts";
 import type { Storage } from "./storage.ts";
 import { createThrottles, type Throttles } from "./throttles.ts";
 
-/** How long a demoted follower may lag, beyond the wait of an idle fetch. */
-const DEMOTED_LAG_MS = 500;
-
 /** `leaderEpoch` is undefined if this broker does not lead the partition. */
 type LeadershipListener = (partition: number, leaderEpoch: number | undefined) => void;
 
 export interface Replication {
   readonly replicas: ReplicaManager;
+  readonly leaders: LeaderWatch;
+  readonly isr: IsrUpdates;
   readonly moves: LogMoves;
   /** The metrics of the throttles and of moves between log directories. */
   readonly families: readonly Family[];
@@ -59,6 +60,7 @@ export function createReplication(context: StartupContext, storage: Storage): Re
     brokerEpoch: () => membership.brokerEpoch,
     controller: toController,
   });
+  const leaders = new LeaderWatch(config, metadata, inSyncMin);
   const listeners = new Map<string, LeadershipListener>();
   const throttles = createThrottles(context);
   const replicas = new ReplicaManager({
@@ -69,10 +71,9 @@ export function createReplication(context: StartupContext, storage: Storage): Re
     isr,
     demotions: {
       inSyncMin,
-      lagMsMax: config.replicaFetchWaitMaxMs + DEMOTED_LAG_MS,
-      isDemoted: (id) => config.evictsDemoted && membership.demoted.has(id) && !membership.demoted.has(brokerId),
+      followersToDrop: (partition) => leaders.followersToDrop(partition, membership.faults, membership.reportedFaults),
       isUnregistered: (id) => config.fastFailoverEnable && metadata.broker(id) === undefined,
-      handOverMs: config.fastFailoverEnable ? 1.5 * config.zookeeperSessionTimeoutMs : 0,
+      handOverMs: config.fastFailoverEnable ? healthTiming(config.zookeeperSessionTimeoutMs).handOverMs : 0,
     },
     followers: createFetchers(context, tasks, throttles),
     throttle: throttles.leader,
@@ -93,6 +94,8 @@ export function createReplication(context: StartupContext, storage: Storage): Re
   const moves = new LogMoves({ host, logs: storage.logs, replicas, throttle: throttles.log_dirs });
   return {
     replicas,
+    leaders,
+    isr,
     moves,
     families: moveFamilies(throttles, storage.logs),
     inSyncMin,

@@ -195,7 +195,7 @@ function dataRoutes(context: StartupContext, services: RouteServices, topicIds: 
       clusterId,
       metadata,
       topicIds,
-      isDemoted: () => context.membership.demoted.has(context.brokerId),
+      isDemoted: () => context.membership.faults.demoted.includes(context.brokerId),
       autoCreateTopics: config.autoCreateTopicsEnable,
       createTopic: (topic, pace, client) => topics.createWithDefaults(topic, pace, client),
       offsetsTopic,

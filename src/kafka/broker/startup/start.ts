@@ -17,6 +17,7 @@ import type { TransactionCoordinator } from "../../coordinators/transaction/tran
 import type { Authorizer } from "../../network/authorizer.ts";
 import type { Route } from "../../network/request.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
+import { NO_FAULTS } from "../../znodes/demotion-policy.ts";
 import { healthTiming } from "../health/timing.ts";
 import { Advertiser } from "../lifecycle/advertiser.ts";
 import type { ListenerSet } from "../lifecycle/listener-set.ts";
@@ -98,7 +99,13 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   const zookeeper = await openSession(options.config, connection.client);
 
   const { brokerId, clusterId, owners, failedDirectories } = await resolveIdentity(host, options.config, zookeeper);
-  const membership: Membership = { brokerEpoch: -1, controller: undefined, demoted: new Set(), isIsolated: false };
+  const membership: Membership = {
+    brokerEpoch: -1,
+    controller: undefined,
+    faults: NO_FAULTS,
+    reportedFaults: NO_FAULTS,
+    isIsolated: false,
+  };
   const configs = await loadConfigs(brokerId, options, zookeeper, log, host.random);
   const context: StartupContext = {
     ...notingPeers(host),
@@ -170,7 +177,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     registerAgain: (sessionId) => membership.controller?.enqueue({ kind: "newSession", sessionId }),
   });
   const fastFailover = createFastFailover(context);
-  const health = createHealth(context, { membership, replicas, listeners, logs, diskWatch });
+  const health = createHealth(context, { membership, replication, listeners, logs, diskWatch });
   const onRegistered = (sessionId: bigint, epoch: number): void => {
     registrationWatch.watch(sessionId, epoch);
     fastFailover?.join(epoch);

@@ -1,0 +1,44 @@
+import type { BrokerConfig } from "../../config/broker-config.ts";
+import type { Partition } from "../../replication/partition.ts";
+import type { InSyncMin } from "../../replication/produce.ts";
+import { hasFaults, type Faults } from "../../znodes/demotion-policy.ts";
+import type { MetadataCache } from "../metadata/metadata-cache.ts";
+import { followersToDrop, shouldHandOver, type LeaderRules } from "./leader-policy.ts";
+import { healthTiming } from "./timing.ts";
+
+/** How long a follower with a fault may lag, beyond the wait of an idle fetch. */
+const LAG_MS = 500;
+
+/** Applies the leader's policy to this broker's partitions. */
+export class LeaderWatch {
+  readonly #inSyncMin: InSyncMin;
+  readonly #evictsEarly: boolean;
+  readonly #rules: Omit<LeaderRules, "inSyncMin">;
+
+  constructor(config: BrokerConfig, metadata: MetadataCache, inSyncMin: InSyncMin) {
+    this.#inSyncMin = inSyncMin;
+    this.#evictsEarly = config.evictsDemoted;
+    this.#rules = {
+      lagMsMax: config.replicaFetchWaitMaxMs + LAG_MS,
+      handOverMs: healthTiming(config.zookeeperSessionTimeoutMs).handOverMs,
+      isRegistered: (id) => metadata.broker(id) !== undefined,
+    };
+  }
+
+  handsOver(partition: Partition, faults: Faults): boolean {
+    const status = partition.status();
+    return status !== undefined && shouldHandOver(faults, status, this.#rulesOf(partition));
+  }
+
+  /** A partition that is about to be handed over keeps its followers, because one of them is to take over. */
+  followersToDrop(partition: Partition, lasting: Faults, reported: Faults): number[] {
+    const status = this.#evictsEarly && hasFaults(lasting) ? partition.status() : undefined;
+    if (status === undefined) return [];
+    const rules = this.#rulesOf(partition);
+    return shouldHandOver(reported, status, rules) ? [] : followersToDrop(lasting, status, rules);
+  }
+
+  #rulesOf(partition: Partition): LeaderRules {
+    return { ...this.#rules, inSyncMin: this.#inSyncMin(partition) };
+  }
+}

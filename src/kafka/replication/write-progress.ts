@@ -1,0 +1,55 @@
+import type { WriteStatus } from "./leader-status.ts";
+
+/** A log that completes no write for this long is idle or stuck. */
+const PAUSE_MS = 2000;
+/** Longer than a transactional producer's request waits for a coordinator that cannot be reached. */
+const TRANSACTIONS_MS = 60_000;
+
+/** How the writes to a leader fare, which decides whether a hand-over would help. Times are monotonic. */
+export class WriteProgress {
+  /** The end offset of the last write with acks=0 or acks=1. A successor with a shorter log loses records. */
+  leaderOnlyEnd = -1;
+  /** The end offset of the last write with acks=all. */
+  awaitedEnd = -1;
+  #unwritten = 0;
+  /** Since when the unwritten batches have waited without any write completing. */
+  #waitingSinceMs = -Infinity;
+  #writtenMs = -Infinity;
+  /** The first write after the last pause. */
+  #steadySinceMs = Infinity;
+  #verifyingMs = -Infinity;
+
+  /** Either `refused` or `written` must follow. */
+  appending(nowMs: number): void {
+    if (this.#unwritten++ === 0) this.#waitingSinceMs = nowMs;
+  }
+
+  refused(): void {
+    this.#unwritten--;
+  }
+
+  written(nowMs: number): void {
+    this.#unwritten--;
+    if (nowMs - this.#writtenMs >= PAUSE_MS) this.#steadySinceMs = nowMs;
+    this.#writtenMs = this.#waitingSinceMs = nowMs;
+  }
+
+  verifying(nowMs: number): void {
+    this.#verifyingMs = nowMs;
+  }
+
+  status(highWatermark: number, nowMs: number): WriteStatus {
+    return {
+      leaderOnlyEnd: this.leaderOnlyEnd > highWatermark ? this.leaderOnlyEnd : -1,
+      awaitsFollowers: this.awaitedEnd > highWatermark,
+      hasTransactions: nowMs - this.#verifyingMs < TRANSACTIONS_MS,
+      progress: this.#progress(nowMs),
+    };
+  }
+
+  #progress(nowMs: number): WriteStatus["progress"] {
+    if (this.#unwritten > 0 && nowMs - this.#waitingSinceMs >= PAUSE_MS) return "stuck";
+    const isWriting = nowMs - this.#writtenMs < PAUSE_MS;
+    return isWriting && nowMs - this.#steadySinceMs >= 2 * PAUSE_MS ? "steady" : "unknown";
+  }
+}
