@@ -47,6 +47,11 @@ export class ServerNetwork {
     return network;
   }
 
+  /** The address at which the servers reach this process. */
+  get bridgeAddress(): string {
+    return `${this.#net}.1`;
+  }
+
   /** The command prefix that runs a command on this server, without a wrapper process. */
   on(server: number): readonly [string, string] {
     return ["nsenter", `--net=/run/netns/${this.#namespace(server)}`];
@@ -70,8 +75,18 @@ export class ServerNetwork {
 
   /** Silently drops the packets that `from` sends to `to`, or only those for one TCP port. Requires nft(8). */
   async drop(from: number, to: number, port?: number): Promise<void> {
-    const nft = (script: string): Promise<void> => ip("netns", "exec", this.#namespace(to), "nft", script);
     const match = `ip saddr ${this.addresses[from - 1]}${port === undefined ? "" : ` tcp dport ${port}`}`;
+    await this.#dropMatching(to, match);
+  }
+
+  /** Servers can open no connection to each other, but the open ones work. Requires nft(8). */
+  async dropNewConnections(): Promise<void> {
+    for (const index of this.addresses.keys())
+      await this.#dropMatching(index + 1, `iif eth0 ip saddr != ${this.bridgeAddress} tcp flags == syn`);
+  }
+
+  async #dropMatching(to: number, match: string): Promise<void> {
+    const nft = (script: string): Promise<void> => ip("netns", "exec", this.#namespace(to), "nft", script);
     await nft(`table ip faults { chain input { type filter hook input priority 0; ${match} drop; }; }`);
     this.#undo.set(`drop ${to}`, () => nft("delete table ip faults"));
   }
@@ -100,7 +115,7 @@ export class ServerNetwork {
 
   async #make(): Promise<void> {
     await ip("link", "add", this.#id, "type", "bridge");
-    await ip("addr", "add", `${this.#net}.1/24`, "dev", this.#id);
+    await ip("addr", "add", `${this.bridgeAddress}/24`, "dev", this.#id);
     await ip("link", "set", this.#id, "up");
     for (const [index, address] of this.addresses.entries()) {
       const [namespace, link] = [this.#namespace(index + 1), this.#link(index + 1)];

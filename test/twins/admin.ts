@@ -2,6 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { ClusterAdmin, outcomeText, type Outcome } from "../../src/kafka/client/cluster-admin.ts";
 import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { alterReassignments } from "../../src/kafka/client/reassignments.ts";
+import { alterReplicaLogDirs } from "../../src/kafka/protocol/messages/alter-replica-log-dirs.ts";
 import { deleteRecords } from "../../src/kafka/protocol/messages/delete-records.ts";
 import { electLeaders } from "../../src/kafka/protocol/messages/elect-leaders.ts";
 import { must } from "../../src/lib/assert.ts";
@@ -25,6 +26,14 @@ export class Admin {
   create(name: Topic, replicas: number[], configs: Configs): Promise<void> {
     const topic = { name, assignment: [replicas], configs: new Map(Object.entries(configs)) };
     return this.#retry(async (client) => succeed(await new ClusterAdmin(client).createTopic(topic)));
+  }
+
+  /** For a topic that does not exist yet. The broker responds with an error, but remembers the directory. */
+  preferDirectory(name: Topic, broker: number, path: string): Promise<void> {
+    return this.#retry(async (client) => {
+      await client.metadata([]);
+      await client.send(broker, alterReplicaLogDirs, () => ({ dirs: [{ path, topics: [{ name, partitions: [0] }] }] }));
+    });
   }
 
   configure(topic: Topic, configs: Configs): Promise<void> {

@@ -5,8 +5,10 @@ Usage: clients.py <host:port,...> <bytes in a value>
 Reads one JSON array a line: a function's name and its arguments. Prints its result, or the error that ended a client.
 """
 
+import itertools
 import json
 import sys
+import threading
 import time
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
@@ -21,6 +23,7 @@ COMMON = {
     "socket.nagle.disable": True,
 }
 producers, in_transaction, acknowledged = {}, set(), {}
+writers, writer_ids = {}, itertools.count()
 
 
 def producer(name):
@@ -45,12 +48,12 @@ def delivered(error, message):
         acknowledged[int(message.value())] = -1 if offset is None else offset
 
 
-def produce(client, record):
+def produce(client, record, on_delivery=delivered):
     value = str(record["id"]).rjust(VALUE_BYTES)
     deadline = time.monotonic() + TIMEOUT_S
     while True:
         try:
-            return client.produce(record["topic"], value, record["key"], partition=0, on_delivery=delivered)
+            return client.produce(record["topic"], value, record["key"], partition=0, on_delivery=on_delivery)
         except KafkaException as error:
             # An Apache broker that has just started knows no topics, and the client believes it until its next refresh.
             unknown = error.args[0].code() in (KafkaError._UNKNOWN_TOPIC, KafkaError._UNKNOWN_PARTITION)
@@ -97,6 +100,59 @@ def forget_producers():
     producers.clear()
 
 
+class Writer(threading.Thread):
+    """Writes to one topic at a steady rate. It has its own connections, so that a stuck topic holds up no other."""
+
+    def __init__(self, topic, acks, rate):
+        super().__init__(daemon=True)
+        self.topic, self.rate, self.acknowledged, self.stopping = topic, rate, [], threading.Event()
+        self.client = Producer({
+            **COMMON,
+            "acks": acks,
+            "max.in.flight": 1,
+            "request.timeout.ms": 2000,
+            "message.timeout.ms": 5000,
+            "retry.backoff.ms": 500,
+        })
+
+    def run(self):
+        while not self.stopping.wait(1 / self.rate):
+            produce(self.client, {"id": next(writer_ids), "topic": self.topic, "key": "key"}, self.delivered)
+            self.client.poll(0)
+        self.client.flush(TIMEOUT_S)
+
+    def delivered(self, error, message):
+        if error is None:
+            self.acknowledged.append(int(message.value()))
+
+
+def start_writers(streams, rate):
+    for stream in streams:
+        writers[stream["topic"]] = Writer(stream["topic"], stream["acks"], rate)
+        writers[stream["topic"]].start()
+
+
+def stuck_writers(topics, count, seconds):
+    first, deadline = next(writer_ids), time.monotonic() + seconds
+    while topics and time.monotonic() < deadline:
+        time.sleep(0.1)
+        topics = [topic for topic in topics if sum(one > first for one in writers[topic].acknowledged) < count]
+    return topics
+
+
+def stop_writers():
+    for writer in writers.values():
+        writer.stopping.set()
+    # A last record with acks=all takes the high watermark past those with acks=1.
+    client = Producer({**COMMON, "acks": "all"})
+    for topic, writer in writers.items():
+        writer.join()
+        produce(client, {"id": next(writer_ids), "topic": topic, "key": "key"}, writer.delivered)
+    if client.flush(TIMEOUT_S) > 0:
+        raise KafkaException("the last records were not acknowledged")
+    return {topic: writers.pop(topic).acknowledged for topic in list(writers)}
+
+
 def read(ends):
     consumer = Consumer({
         **COMMON,
@@ -127,7 +183,10 @@ def read(ends):
     return topics
 
 
-COMMANDS = {command.__name__: command for command in (send, flush, end, forget_producers, read)}
+COMMANDS = {
+    command.__name__: command
+    for command in (send, flush, end, forget_producers, start_writers, stuck_writers, stop_writers, read)
+}
 for line in sys.stdin:
     command, *arguments = json.loads(line)
     try:

@@ -3,7 +3,14 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { installConfluentKafka, PYTHON } from "../support/client-matrix/drivers/python.ts";
-import { VALUE_BYTES, type PlannedRecord, type Producer, type Topic } from "./history.ts";
+import {
+  RECORDS_PER_SECOND,
+  VALUE_BYTES,
+  type PlannedRecord,
+  type Producer,
+  type Stream,
+  type Topic,
+} from "./history.ts";
 import type { Fate, ServedRecord } from "./model.ts";
 
 /** Longer than the script's own timeouts. */
@@ -57,6 +64,20 @@ export class Clients {
   /** Reads the committed records of each topic from its start, at least up to the given offset. */
   read(ends: Record<Topic, number>): Promise<Record<Topic, { records: ServedRecord[]; reachedEnd: boolean }>> {
     return this.#call("read", ends);
+  }
+
+  startWriters(streams: readonly Stream[]): Promise<void> {
+    return this.#call("start_writers", streams, RECORDS_PER_SECOND);
+  }
+
+  /** Waits until each topic has acknowledged a second's worth of new records. Returns those that have not in time. */
+  stuckWriters(topics: readonly Topic[], withinMs: number): Promise<Topic[]> {
+    return this.#call("stuck_writers", topics, RECORDS_PER_SECOND, withinMs / 1000);
+  }
+
+  /** Returns the ids that were acknowledged since the start, once the in-sync replicas have all that their leader has. */
+  stopWriters(): Promise<Record<Topic, number[]>> {
+    return this.#call("stop_writers");
   }
 
   pause(): void {

@@ -1,7 +1,9 @@
 import { must } from "../../src/lib/assert.ts";
 import { Prng } from "../../src/lib/prng.ts";
-import { SERVERS, type PlannedRecord, type Signal, type Step, type Topic, type Write } from "./history.ts";
+import { generateOutage } from "./generate-outage.ts";
+import type { History, PlannedRecord, Signal, Step, Topic, Write } from "./history.ts";
 
+const SERVERS = [1, 2, 3];
 const REPLICATION_FACTORS = { orders: 3, stock: 3, pair: 2, single: 1 };
 const TOPICS = Object.keys(REPLICATION_FACTORS);
 const ROUNDS = 2;
@@ -10,11 +12,17 @@ const ROUNDS = 2;
 const HELD = { "min.compaction.lag.ms": "3600000", "retention.bytes": "-1", "retention.ms": "-1" };
 const CLEANING = { "cleanup.policy": "compact", "min.compaction.lag.ms": "0" };
 
-/** An operator's history: rounds of writes, changes to topics, one fault and a check. Depends only on the seed. */
-export function generateHistory(seed: number): Step[] {
-  return new HistoryGenerator(seed).generate();
+/** Few seeds that have every kind of fault between them, as generate.test.ts checks. */
+export const DEFAULT_SEEDS = [1, 2, 3, 49, 62, 130, 190, 224, 378];
+
+/** An even seed gives an outage, and an odd one an operator's history. Depends only on the seed. */
+export function generateHistory(seed: number): History {
+  if (seed % 2 === 0) return generateOutage(seed);
+  const controller = new Prng(seed).fork("controller").pick(SERVERS);
+  return { layout: { servers: SERVERS, directories: 1, controller }, steps: new HistoryGenerator(seed).generate() };
 }
 
+/** An operator's history: rounds of writes, changes to topics, one fault and a check. */
 class HistoryGenerator {
   readonly #random: Prng;
   readonly #steps: Step[] = [];
@@ -215,13 +223,13 @@ class HistoryGenerator {
     this.#steps.push({ kind: "configure", topic, configs, until: { workingOn: server } });
   }
 
-  /** A partition whose replicas have all lost power needs half of them. Any other needs one. */
+  /** A partition whose replicas have all lost power needs more than half of them. Any other needs one. */
   #availableWithout(down: number | undefined): Topic[] {
     const cut = this.#steps.findLast((step) => step.kind === "powerCut")?.servers ?? [];
     return TOPICS.filter((topic) => {
       const replicas = this.#replicasOf(topic);
       const running = replicas.filter((server) => server !== down);
-      return running.some((server) => !cut.includes(server)) || running.length >= replicas.length / 2;
+      return running.some((server) => !cut.includes(server)) || running.length > replicas.length / 2;
     });
   }
 

@@ -1,5 +1,6 @@
-export const SERVERS = [1, 2, 3];
 export const VALUE_BYTES = 200;
+/** The most that the producer of a `Stream` sends. */
+export const RECORDS_PER_SECOND = 5;
 
 /** Every topic has one partition. */
 export type Topic = string;
@@ -22,7 +23,51 @@ export interface Write {
   readonly end?: "commit" | "abort";
 }
 
+export interface Layout {
+  /** 1, 2, … */
+  readonly servers: number[];
+  /** The number of log directories of each broker. */
+  readonly directories: number;
+  /** The first one. */
+  readonly controller: number;
+}
+
+export interface History {
+  readonly layout: Layout;
+  readonly steps: readonly Step[];
+}
+
+/** A topic with a producer of its own, which keeps writing during a fault. */
+export interface Stream {
+  readonly topic: Topic;
+  /** The first is the leader. */
+  readonly replicas: number[];
+  /** The index of each replica's log directory. */
+  readonly directories: number[];
+  readonly minIsr: number;
+  readonly acks: "1" | "all";
+}
+
+export type OutageStep =
+  | ({ kind: "place" } & Stream)
+  | { kind: "startWriters" }
+  | { kind: "cutLink"; ends: [number, number] }
+  /** Another program takes all the space in the first log directory of each server. */
+  | { kind: "fill"; servers: number[] }
+  /** The brokers cannot open connections to each other either. */
+  | { kind: "stopZooKeeper" }
+  /** All servers lose power, and all but the `flushed` ones their last records. The `exposed` topics may lose those. */
+  | { kind: "blackout"; flushed: number[]; exposed: Topic[] }
+  | { kind: "resumeWriters" }
+  /** Lets the fault last, and then reports which of these topics take no writes. */
+  | { kind: "probe"; topics: Topic[] }
+  /** Undoes `cutLink`, `fill` and `stopZooKeeper`. */
+  | { kind: "heal" }
+  /** Stops the writers, and looks for their acknowledged records. The `handedOver` topics needed a new leader. */
+  | { kind: "audit"; handedOver: Topic[] };
+
 export type Step =
+  | OutageStep
   | { kind: "create"; topic: Topic; replicas: number[]; configs: Configs }
   | { kind: "write"; writes: Write[] }
   /** `until` waits for the cleaner's whole pass, or only for a server to replace or delete its first segments. */

@@ -5,16 +5,16 @@ import type { Topic } from "./history.ts";
 
 /** Shows how far a broker's background work is, from the files that both engines write. */
 
-export function checkpointedOffset(broker: ClusterBroker, of: "cleaner" | "replication", topic: Topic): number {
-  const path = join(broker.logDir, `${of}-offset-checkpoint`);
+export function checkpointedOffset(logDir: string, of: "cleaner" | "replication", topic: Topic): number {
+  const path = join(logDir, `${of}-offset-checkpoint`);
   const text = existsSync(path) ? readFileSync(path, "utf8") : "";
   return Number(new RegExp(`^${topic} 0 (\\d+)$`, "m").exec(text)?.[1] ?? 0);
 }
 
 /** Returns a condition: the cleaner has finished a pass since this call. */
 export function watchCleaner(broker: ClusterBroker, topic: Topic): () => boolean {
-  const before = checkpointedOffset(broker, "cleaner", topic);
-  return () => checkpointedOffset(broker, "cleaner", topic) > before;
+  const before = checkpointedOffset(broker.logDir, "cleaner", topic);
+  return () => checkpointedOffset(broker.logDir, "cleaner", topic) > before;
 }
 
 /** Returns a condition: a third of the present segments have been replaced or deleted. */

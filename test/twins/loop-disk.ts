@@ -1,7 +1,9 @@
-import { existsSync, renameSync, rmdirSync } from "node:fs";
+import { existsSync, renameSync, rmdirSync, rmSync, statfsSync } from "node:fs";
 import { join } from "node:path";
 import { eventually, run } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
+
+const FILLER = "filler";
 
 export function canMountLoopDisk(): boolean {
   const can = process.getuid?.() === 0 && existsSync("/dev/loop-control");
@@ -29,6 +31,25 @@ export class LoopDisk {
 
   sync(): Promise<void> {
     return succeed("sync", "-f", this.#path);
+  }
+
+  /** Makes the renames in the top directory durable, but no file's content. */
+  syncNames(): Promise<void> {
+    return succeed("sync", this.#path);
+  }
+
+  async fill(): Promise<void> {
+    const filler = join(this.#path, FILLER);
+    const { bavail, bsize } = statfsSync(this.#path);
+    await succeed("fallocate", "-l", String(bavail * bsize), filler);
+    // This takes the blocks that are reserved for root.
+    const args = ["if=/dev/zero", `of=${filler}`, "bs=4096", "oflag=append", "conv=notrunc"];
+    const { stderr } = await run("dd", args);
+    if (statfsSync(this.#path).bavail > 0) throw new Error(`dd did not fill ${this.#path}: ${stderr}`);
+  }
+
+  free(): void {
+    rmSync(join(this.#path, FILLER));
   }
 
   /** Loses whatever the kernel has not written to the device. No process may be using the disk. */

@@ -1,4 +1,11 @@
-import { VALUE_BYTES, type Configs, type PlannedRecord, type Producer } from "./history.ts";
+import {
+  RECORDS_PER_SECOND,
+  VALUE_BYTES,
+  type Configs,
+  type PlannedRecord,
+  type Producer,
+  type Stream,
+} from "./history.ts";
 
 /** More than a record takes in a log, even with a batch and a transaction marker of its own. */
 const STORED_BYTES_MAX = VALUE_BYTES + 200;
@@ -90,6 +97,11 @@ export class PartitionModel {
       if (bytes > 0) release(this.#entries.slice(0, -Math.floor(bytes / STORED_BYTES_MAX)));
     }
   }
+}
+
+/** How many acknowledged records a topic may lose when its leader must be replaced: those of a second, with acks=1. */
+export function inFlightMax({ acks, replicas }: Stream): number {
+  return acks === "1" && replicas.length > 1 ? RECORDS_PER_SECOND : 0;
 }
 
 function release(entries: readonly Entry[]): void {

@@ -5,6 +5,7 @@ import { Admin } from "./admin.ts";
 import type { Clients } from "./clients.ts";
 import type { Step, Topic } from "./history.ts";
 import { checkpointedOffset, watchCleaner, watchSegments } from "./log-files.ts";
+import { Outage } from "./outage.ts";
 import type { Servers } from "./servers.ts";
 import { Workload, type Report } from "./workload.ts";
 
@@ -16,6 +17,7 @@ export class Operator {
   readonly #clients: Clients;
   readonly #admin: Admin;
   readonly #workload: Workload;
+  readonly #outage: Outage;
   readonly #replicas = new Map<Topic, number[]>();
 
   constructor(servers: Servers, clients: Clients, report: Report) {
@@ -23,6 +25,7 @@ export class Operator {
     this.#clients = clients;
     this.#admin = new Admin(servers.cluster);
     this.#workload = new Workload(clients, this.#admin, report);
+    this.#outage = new Outage(servers, clients, this.#admin, report);
   }
 
   async perform(step: Step): Promise<void> {
@@ -56,6 +59,8 @@ export class Operator {
         return this.#admin.awaitFullIsrs();
       case "check":
         return this.#check(step);
+      default:
+        return this.#outage.perform(step);
     }
   }
 
@@ -113,7 +118,7 @@ export class Operator {
       for (const broker of this.#brokersOf(topic).filter(isCut))
         await eventually(
           `${broker.name} saves its high watermarks`,
-          () => checkpointedOffset(broker, "replication", topic) >= end,
+          () => checkpointedOffset(broker.logDir, "replication", topic) >= end,
         );
     }
     const exposed = this.#topics.filter((topic) => this.#brokersOf(topic).every(isCut));

@@ -2,10 +2,11 @@ import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { CACHE } from "../support/harness/cache.ts";
-import type { Step } from "./history.ts";
+import type { History } from "./history.ts";
 import type { Outcome } from "./outcome.ts";
 
 const SUPPORT = [
+  "../nemesis/server-network.ts",
   "../support/apache/apache-zookeeper.ts",
   "../support/apache/jvm.ts",
   "../support/clusters/kafka-cluster.ts",
@@ -16,12 +17,12 @@ const SOURCE = [...readdirSync(import.meta.dirname).toSorted(), ...SUPPORT]
   .join("");
 
 /** Apache's outcome for this history and this harness. A run that ended early is not stored. */
-export async function cachedOutcome(history: readonly Step[], run: () => Promise<Outcome>): Promise<Outcome> {
+export async function cachedOutcome(history: History, run: () => Promise<Outcome>): Promise<Outcome> {
   const key = createHash("sha256").update(SOURCE).update(JSON.stringify(history)).digest("hex");
   const path = join(CACHE, "twins", `${key}.json`);
   if (existsSync(path)) return JSON.parse(readFileSync(path, "utf8"));
   const outcome = await run();
-  if (outcome.seconds.length === history.length) {
+  if (outcome.seconds.length === history.steps.length) {
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(`${path}.${process.pid}`, JSON.stringify(outcome));
     renameSync(`${path}.${process.pid}`, path);

@@ -1,4 +1,4 @@
-import { describeStep, type Step } from "./history.ts";
+import { describeStep, type History } from "./history.ts";
 
 export interface Finding {
   readonly step: number;
@@ -6,6 +6,8 @@ export interface Finding {
   readonly problem: string;
   readonly ids?: readonly number[];
   readonly detail?: string;
+  /** Set if the same finding under Apache is no excuse. */
+  readonly isInexcusable?: true;
 }
 
 export interface Outcome {
@@ -14,14 +16,11 @@ export interface Outcome {
   readonly seconds: number[];
 }
 
-/** Apache failing as well is no excuse for this, since the harness may be the cause. */
-export const STEP_FAILED = "the step failed";
-
 /** Our findings, without the problems and records that Apache has at the same step. */
 export function worseThanApache(ours: Outcome, apache: Outcome): Finding[] {
   return ours.findings.flatMap((finding) => {
     const shared = apache.findings.find(({ step, problem }) => step === finding.step && problem === finding.problem);
-    if (shared === undefined || finding.problem === STEP_FAILED) return [finding];
+    if (shared === undefined || finding.isInexcusable) return [finding];
     const ids = finding.ids?.filter((id) => !shared.ids?.includes(id)) ?? [];
     return ids.length > 0 ? [{ ...finding, ids }] : [];
   });
@@ -35,10 +34,10 @@ export function describeFindings(findings: readonly Finding[]): string {
   return lines.join("\n") || "  none";
 }
 
-export function describeSteps(history: readonly Step[], { seconds }: Outcome): string {
-  const lines = history.map((step, at) => {
+export function describeSteps({ layout, steps }: History, { seconds }: Outcome): string {
+  const lines = steps.map((step, at) => {
     const duration = seconds[at] === undefined ? "-" : `${seconds[at].toFixed(1)} s`;
     return `${String(at).padStart(4)} ${duration.padStart(7)}  ${describeStep(step)}`;
   });
-  return lines.join("\n");
+  return [JSON.stringify(layout), ...lines].join("\n");
 }

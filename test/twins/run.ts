@@ -1,9 +1,9 @@
 import { cpSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { ClientError, Clients } from "./clients.ts";
-import { SERVERS, type Step } from "./history.ts";
+import type { History } from "./history.ts";
 import { Operator } from "./operator.ts";
-import { describeFindings, describeSteps, STEP_FAILED, type Outcome } from "./outcome.ts";
+import { describeFindings, describeSteps, type Outcome } from "./outcome.ts";
 import { Servers, type Engine } from "./servers.ts";
 import { Unavailable, type Report } from "./workload.ts";
 
@@ -12,19 +12,19 @@ const ALARMS =
   /Found damage in a log|Segments of a log are missing|Repaired a damaged replica|Damaged replica is waiting|Records are lost|Aborted a transaction|Read a corrupt batch|Scrubber found a damaged/;
 
 /** Runs a history on a new cluster, until a step fails. `keep` is a directory for the logs and the data. */
-export async function runHistory(history: readonly Step[], engine: Engine, keep?: string): Promise<Outcome> {
+export async function runHistory(history: History, engine: Engine, keep?: string): Promise<Outcome> {
   const outcome: Outcome = { findings: [], seconds: [] };
   const report: Report = (finding) => outcome.findings.push({ step: outcome.seconds.length, ...finding });
   const reportOnce: Report = (finding) => {
     if (!outcome.findings.some(({ problem }) => problem === finding.problem)) report(finding);
   };
-  const servers = await Servers.plan(engine);
+  const servers = await Servers.plan(engine, history.layout);
   const clients = new Clients(servers.cluster.bootstrap);
   try {
     await servers.boot();
     const operator = new Operator(servers, clients, report);
     try {
-      for (const step of history) {
+      for (const step of history.steps) {
         const began = performance.now();
         await operator.perform(step).finally(() => inspectBrokers(servers, reportOnce));
         outcome.seconds.push((performance.now() - began) / 1000);
@@ -61,15 +61,16 @@ function inspectBrokers({ cluster, exited }: Servers, report: Report): void {
 function reportFailure(error: unknown, report: Report): void {
   if (error instanceof Unavailable) for (const topic of error.topics) report({ problem: `${topic} ${error.message}` });
   else if (error instanceof ClientError) report({ problem: "a client failed", detail: error.message });
-  else report({ problem: STEP_FAILED, detail: String(error).slice(-2000) });
+  // The harness may be the cause, and then fails on both sides.
+  else report({ problem: "the step failed", detail: String(error).slice(-2000), isInexcusable: true });
 }
 
 async function keepFiles(servers: Servers, directory: string): Promise<void> {
-  await servers.stop(SERVERS, "SIGKILL");
+  await servers.stop(servers.layout.servers, "SIGKILL");
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });
-  for (const { id, logDir, history } of servers.cluster.brokers) {
+  for (const { id, history } of servers.cluster.brokers) {
     writeFileSync(join(directory, `broker-${id}.log`), history);
-    cpSync(logDir, join(directory, `broker-${id}`), { recursive: true });
+    for (const logDir of servers.logDirs(id)) cpSync(logDir, join(directory, basename(logDir)), { recursive: true });
   }
 }

@@ -1,11 +1,12 @@
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { mkdirSync } from "node:fs";
 import { must } from "../../src/lib/assert.ts";
-import { fourLetterWord } from "../support/apache/apache-zookeeper.ts";
-import { KafkaCluster, type BrokerKind, type SharedZooKeeper } from "../support/clusters/kafka-cluster.ts";
-import { eventually, freePort, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
-import { SERVERS, type Signal } from "./history.ts";
+import { ServerNetwork } from "../nemesis/server-network.ts";
+import { startApacheZooKeeper } from "../support/apache/apache-zookeeper.ts";
+import { KafkaCluster, type BrokerKind } from "../support/clusters/kafka-cluster.ts";
+import { eventually } from "../support/harness/processes.ts";
+import type { Layout, Signal } from "./history.ts";
 import { LoopDisk } from "./loop-disk.ts";
+import { startMember, type Member } from "./member.ts";
 
 const SETTINGS = {
   "zookeeper.session.timeout.ms": 4000,
@@ -40,23 +41,43 @@ export interface Engine {
   readonly javaOptions: readonly string[];
 }
 
-/** Three brokers, each on a disk of its own, and a ZooKeeper server of the same engine that stays up. */
+/**
+ * Brokers in network namespaces, with a disk for each log directory, and outside them one ZooKeeper server of the same
+ * engine.
+ */
 export class Servers {
   readonly cluster: KafkaCluster;
-  readonly #kind: BrokerKind;
-  readonly #disks: Map<number, LoopDisk>;
+  readonly kind: BrokerKind;
+  readonly layout: Layout;
+  readonly network: ServerNetwork;
+  readonly member: Member;
+  readonly #disks = new Map<string, LoopDisk>();
   readonly #started = new Set<number>();
 
-  private constructor(cluster: KafkaCluster, kind: BrokerKind) {
-    this.cluster = cluster;
-    this.#kind = kind;
-    this.#disks = new Map(cluster.brokers.map(({ id, logDir }) => [id, new LoopDisk(logDir)]));
+  private constructor(parts: Pick<Servers, "cluster" | "kind" | "layout" | "network" | "member">) {
+    this.cluster = parts.cluster;
+    this.kind = parts.kind;
+    this.layout = parts.layout;
+    this.network = parts.network;
+    this.member = parts.member;
   }
 
-  static async plan({ kind, installation, classPath, javaOptions }: Engine): Promise<Servers> {
-    const ours = kind === "odradek" ? { zookeeper: await startMember(installation), installation } : {};
-    const kinds = SERVERS.map(() => kind);
-    return new Servers(await KafkaCluster.plan(kinds, classPath, { settings: SETTINGS, javaOptions, ...ours }), kind);
+  static async plan({ kind, installation, classPath, javaOptions }: Engine, layout: Layout): Promise<Servers> {
+    const member = await (kind === "odradek" ? startMember(installation) : startApacheZooKeeper({ classPath }));
+    const network = await ServerNetwork.create(layout.servers.length);
+    const zookeeper = { connect: `${network.bridgeAddress}:${member.port}`, stop: () => member.stop() };
+    const kinds = layout.servers.map(() => kind);
+    const options = { settings: SETTINGS, javaOptions, installation, zookeeper, network };
+    return new Servers({ cluster: await KafkaCluster.plan(kinds, classPath, options), kind, layout, network, member });
+  }
+
+  logDirs(id: number): string[] {
+    const { logDir } = this.cluster.broker(id);
+    return Array.from({ length: this.layout.directories }, (_, at) => (at === 0 ? logDir : `${logDir}.${at}`));
+  }
+
+  disks(id: number): LoopDisk[] {
+    return this.logDirs(id).map((path) => must(this.#disks.get(path), path));
   }
 
   /** The brokers that have exited although no step stopped them. */
@@ -65,8 +86,16 @@ export class Servers {
   }
 
   async boot(): Promise<void> {
-    for (const disk of this.#disks.values()) await disk.create();
-    await this.start(SERVERS);
+    const { servers, controller } = this.layout;
+    for (const path of servers.flatMap((id) => this.logDirs(id))) {
+      mkdirSync(path, { recursive: true });
+      const disk = new LoopDisk(path);
+      this.#disks.set(path, disk);
+      await disk.create();
+    }
+    await this.start([controller]);
+    await eventually("a controller", () => this.cluster.controller());
+    await this.start(servers.filter((id) => id !== controller));
     await this.cluster.waitForAllBrokers();
   }
 
@@ -75,9 +104,13 @@ export class Servers {
     for (const broker of brokers) {
       // Only our broker takes over a registration, and only its own.
       if (swapped || broker.kind === "apache") await this.cluster.waitForDeregistration(broker.id);
-      broker.switchTo(swapped ? "apache" : this.#kind);
+      broker.switchTo(swapped ? "apache" : this.kind);
     }
-    await Promise.all(brokers.map((broker) => broker.start(swapped ? SLOW_CLEANER : {})));
+    await Promise.all(
+      brokers.map((broker) =>
+        broker.start({ "log.dirs": this.logDirs(broker.id).join(), ...(swapped && SLOW_CLEANER) }),
+      ),
+    );
     for (const id of ids) this.#started.add(id);
   }
 
@@ -99,30 +132,18 @@ export class Servers {
     // No broker may live to see that another has died.
     for (const id of ids) this.cluster.broker(id).pause();
     await this.stop(ids, "SIGKILL");
-    for (const id of ids) await must(this.#disks.get(id), "disk").cutPower();
+    for (const disk of ids.flatMap((id) => this.disks(id))) await disk.cutPower();
     // A server takes longer to boot than its session takes to expire.
     for (const id of ids) await this.cluster.waitForDeregistration(id);
   }
 
   async close(): Promise<void> {
     try {
-      await this.stop(SERVERS, "SIGKILL");
+      await this.stop(this.layout.servers, "SIGKILL");
       await Promise.all([...this.#disks.values()].map((disk) => disk.unmount()));
     } finally {
       await this.cluster.close();
+      await this.network.remove();
     }
   }
-}
-
-async function startMember(installation: string): Promise<SharedZooKeeper> {
-  const [directory, port] = [temporaryDirectory(), await freePort()];
-  const config = join(directory.path, "zoo.cfg");
-  const lines = [`dataDir=${directory.path}/data`, `clientPort=${port}`, "clientPortAddress=127.0.0.1", "tickTime=500"];
-  writeFileSync(config, [...lines, "admin.enableServer=false\n"].join("\n"));
-  const member = new ServerProcess(join(installation, "bin/zookeeper-server-start.sh"), [config]);
-  await eventually("our ZooKeeper member serves", async () => {
-    if (!member.running) throw new Error(`our ZooKeeper member exited:\n${member.output}`);
-    return (await fourLetterWord(port, "srvr")).includes("Mode");
-  });
-  return { connect: `127.0.0.1:${port}`, stop: () => member.stop("SIGKILL").then(() => directory.remove()) };
 }

@@ -1,20 +1,24 @@
 import { join, resolve } from "node:path";
 import { beforeAll, test } from "vitest";
+import { ServerNetwork } from "../nemesis/server-network.ts";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import type { BrokerKind } from "../support/clusters/kafka-cluster.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
 import { clientPackages } from "./clients.ts";
-import { generateHistory } from "./generate.ts";
+import { DEFAULT_SEEDS, generateHistory } from "./generate.ts";
 import { fastJavaOptions } from "./java-options.ts";
 import { canMountLoopDisk } from "./loop-disk.ts";
 import { cachedOutcome } from "./outcome-cache.ts";
 import { describeFindings, describeSteps, worseThanApache } from "./outcome.ts";
 import { runHistory } from "./run.ts";
 
-const { TWINS_SEEDS = "1..20", TWINS_KEEP, TWINS_OURS = packageRoot } = process.env;
+const { TWINS_SEEDS = DEFAULT_SEEDS.join(), TWINS_KEEP, TWINS_OURS = packageRoot } = process.env;
 const installation = resolve(TWINS_OURS);
 const classPath = (await apacheKafkaClassPath("2.7.1")) ?? "";
-const canRun = classPath !== "" && clientPackages !== undefined && canMountLoopDisk();
+const noNetwork = await ServerNetwork.unavailableReason();
+if (noNetwork !== undefined) reportSkipped(`the twin runs: ${noNetwork}`);
+const canRun = noNetwork === undefined && classPath !== "" && clientPackages !== undefined && canMountLoopDisk();
 
 const seeds = TWINS_SEEDS.split(",").flatMap((range) => {
   const [first = 0, last = first] = range.split("..").map(Number);

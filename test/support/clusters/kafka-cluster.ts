@@ -14,10 +14,17 @@ import { connectClient } from "../zookeeper/zookeeper-clients.ts";
 /** The implementation that runs on a broker's directory: ours from dist/, or Apache's. */
 export type BrokerKind = "odradek" | "apache";
 
+/** A network namespace for each broker. */
+interface BrokerNetwork {
+  readonly addresses: readonly string[];
+  on(broker: number): readonly [string, string];
+}
+
 interface BrokerPlace {
   readonly id: number;
   readonly kind: BrokerKind;
   readonly port: number;
+  readonly network: BrokerNetwork | undefined;
   readonly directory: string;
   readonly classPath: string;
   readonly installation: string;
@@ -43,6 +50,8 @@ export interface ClusterOptions {
   readonly installation?: string;
   /** For Apache's brokers. */
   readonly javaOptions?: readonly string[];
+  /** Defaults to loopback. */
+  readonly network?: BrokerNetwork;
 }
 
 /** Apache's broker starts in 3 s, but takes many times longer on a busy machine. */
@@ -66,6 +75,7 @@ const SETTINGS = {
 /** One broker. Its directory and port stay the same across restarts. */
 export class ClusterBroker implements BrokerAt {
   readonly id: number;
+  readonly address: string;
   readonly port: number;
   readonly logDir: string;
   readonly #place: BrokerPlace;
@@ -77,6 +87,7 @@ export class ClusterBroker implements BrokerAt {
   constructor(place: BrokerPlace, zookeeper: string) {
     this.#place = place;
     this.id = place.id;
+    this.address = place.network?.addresses[place.id - 1] ?? "127.0.0.1";
     this.port = place.port;
     this.logDir = join(place.directory, `broker-${place.id}`);
     this.#config = join(place.directory, `broker-${place.id}.properties`);
@@ -84,7 +95,7 @@ export class ClusterBroker implements BrokerAt {
     mkdirSync(this.logDir);
     const settings = {
       "broker.id": place.id,
-      listeners: `${place.settings["security.inter.broker.protocol"] ?? "PLAINTEXT"}://127.0.0.1:${place.port}`,
+      listeners: `${place.settings["security.inter.broker.protocol"] ?? "PLAINTEXT"}://${this.bootstrap}`,
       "log.dirs": this.logDir,
       "zookeeper.connect": zookeeper,
       ...SETTINGS,
@@ -107,7 +118,7 @@ export class ClusterBroker implements BrokerAt {
   }
 
   get bootstrap(): string {
-    return `127.0.0.1:${this.port}`;
+    return `${this.address}:${this.port}`;
   }
 
   get running(): boolean {
@@ -133,8 +144,8 @@ export class ClusterBroker implements BrokerAt {
     this.#said += `${this.output}\n`;
     const started =
       this.kind === "odradek"
-        ? new ServerProcess(join(this.#place.installation, "bin/kafka-server-start.sh"), args)
-        : new ServerProcess("java", [...jvm(this.#place.classPath, "kafka.Kafka", this.#place.javaOptions), ...args]);
+        ? this.#spawn(join(this.#place.installation, "bin/kafka-server-start.sh"), args)
+        : this.#spawn("java", [...jvm(this.#place.classPath, "kafka.Kafka", this.#place.javaOptions), ...args]);
     this.#process = started;
     const ready = this.kind === "odradek" ? "Broker started" : `[KafkaServer id=${this.id}] started`;
     const serves = (): boolean => {
@@ -142,6 +153,12 @@ export class ClusterBroker implements BrokerAt {
       return started.output.includes(ready);
     };
     await eventually(`${this.name} serves`, serves, this.kind === "apache" ? JVM_START_MS_MAX : undefined);
+  }
+
+  #spawn(command: string, args: readonly string[]): ServerProcess {
+    if (this.#place.network === undefined) return new ServerProcess(command, args);
+    const [enter, namespace] = this.#place.network.on(this.id);
+    return new ServerProcess(enter, [namespace, command, ...args]);
   }
 
   /** Resolves with the exit code, or null if a signal killed the process. */
@@ -229,6 +246,7 @@ export class KafkaCluster extends BrokersView<ClusterBroker> {
             id: index + 1,
             kind,
             port: await freePort(),
+            network: options.network,
             directory: directory.path,
             classPath,
             installation,

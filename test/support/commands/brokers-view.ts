@@ -18,6 +18,8 @@ export interface BrokerAt {
   /** Its log output, if available. */
   readonly output?: string;
   readonly id: number;
+  /** Defaults to 127.0.0.1. */
+  readonly address?: string;
   readonly port: number;
   /** `host:port` */
   readonly bootstrap: string;
@@ -51,7 +53,7 @@ export class BrokersView<B extends BrokerAt = BrokerAt> {
 
   async connect(broker: BrokerAt): Promise<BrokerConnection> {
     return BrokerConnection.connect(host, {
-      host: "127.0.0.1",
+      host: broker.address ?? "127.0.0.1",
       port: broker.port,
       clientId: "test",
       connectTimeoutMs: 1000,
