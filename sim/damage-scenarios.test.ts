@@ -204,6 +204,70 @@ test.each([2, 3])(
   },
 );
 
+/** The last broker has no replica and returns first. Broker 1 keeps the fewest records, and the last replica all. */
+async function cutPowerOf(s: Scenario, replicas: number, settings = {}): Promise<void> {
+  const ids = s.cluster.brokerIds.slice(0, replicas);
+  await s.topic("t", { assignments: [ids.toReversed()], settings });
+  expect(await s.write(replicas, "t", VALUES)).toBe(NONE);
+  await s.run(6000);
+  for (const id of s.cluster.brokerIds) s.kill(id);
+  for (const id of ids.slice(0, Math.max(1, replicas - 1))) {
+    const { content } = s.cluster.node(id).disk.files.file(SEGMENT);
+    content.resize((content.size / VALUES.length) * 5 * id);
+  }
+  await s.run(5000);
+  s.start(replicas + 1);
+  await s.run(1000);
+}
+
+const UNCLEAN = { "unclean.leader.election.enable": "true" };
+
+test.each([
+  [1, [1], {}, 5],
+  [2, [1, 2], {}, 20],
+  [2, [2], {}, 20],
+  [2, [1], UNCLEAN, 5],
+  [3, [1, 2], UNCLEAN, 10],
+  [4, [1, 2, 3], {}, 15],
+  [4, [3, 2, 4], {}, 20],
+])("after a power cut, %i replicas go on only when %j are back (%j)", async (replicas, returning, settings, kept) => {
+  await Scenario.play({ topics: ["t"], unsynced: true, brokers: replicas + 1 }, async (s) => {
+    await cutPowerOf(s, replicas, settings);
+    for (const id of returning) {
+      expect(s.leader("t")).toBeUndefined();
+      s.start(id);
+      await s.run(8000);
+    }
+    await s.until("they are in sync", () => s.isr("t").length === returning.length);
+    expect((await s.finish()).get("t-0")).toEqual(VALUES.slice(0, kept));
+  });
+});
+
+test("one of two replicas waits for the other if a power cut left a hole in its log", async () => {
+  await Scenario.play({ topics: ["t"], unsynced: true }, async (s) => {
+    await s.topic("t", { assignments: [[1, 2]] });
+    expect(await s.write(1, "t", VALUES)).toBe(NONE);
+    await s.run(6000);
+    for (const id of [1, 2]) s.kill(id);
+    s.cluster.node(1).disk.files.file(SEGMENT).content.zero(512, 1024);
+    s.start(1);
+    await s.run(20_000);
+    expect(s.leader("t")).toBeUndefined();
+    expect((await s.finish()).get("t-0")).toEqual(VALUES);
+  });
+});
+
+test("a short replica goes on when the other of two returns with an empty disk", async () => {
+  await Scenario.play({ topics: ["t"], unsynced: true }, async (s) => {
+    await cutPowerOf(s, 2);
+    s.start(1);
+    await s.run(8000);
+    expect(s.leader("t")).toBeUndefined();
+    s.cluster.node(2).replace();
+    expect((await s.finish()).get("t-0")).toEqual(VALUES.slice(0, 5));
+  });
+});
+
 test("with odradek.recovery.wait.ms=-1, a partition waits for all its replicas after a power cut", async () => {
   await Scenario.play({ topics: ["t"], unsynced: true, settings: ["odradek.recovery.wait.ms=-1"] }, async (s) => {
     await cutPower(s, [5, 12, 16]);

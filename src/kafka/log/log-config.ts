@@ -35,6 +35,7 @@ export interface LogConfig {
   readonly maxCompactionLagMs: number;
   readonly minCleanableDirtyRatio: number;
   readonly deleteRetentionMs: number;
+  readonly uncleanLeaderElectionEnable: boolean;
 }
 
 /** The defaults of Kafka 2.7.1 (kafka.server.Defaults). */
@@ -64,6 +65,7 @@ export const defaultLogConfig: LogConfig = {
   maxCompactionLagMs: longMax,
   minCleanableDirtyRatio: 0.5,
   deleteRetentionMs: 24 * 3600_000,
+  uncleanLeaderElectionEnable: false,
 };
 
 export function produceRules(config: LogConfig, origin: ProduceRules["origin"]): ProduceRules {

@@ -48,7 +48,7 @@ export const ownKeys = {
   }),
   "odradek.recovery.wait.ms": long(5000, {
     min: -1,
-    doc: "After a power cut, how long a partition that lacks unflushed records waits for its other replicas once half of them are back; -1 waits for all",
+    doc: "After a power cut, how long a partition that lacks unflushed records waits for its other replicas once a majority of them is back; -1 waits for all",
   }),
   "odradek.repair.io.max.bytes.per.second": long(100 * 1024 * 1024, {
     min: 1024,

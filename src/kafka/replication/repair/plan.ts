@@ -84,9 +84,16 @@ export function isLeading({ broker, leaderEpoch }: PeerState, assignment: Leader
   return broker === assignment.leader && leaderEpoch === assignment.leaderEpoch;
 }
 
-/** A log that has lost its end needs half of the replicas, so that one of two is enough, as it is for Apache Kafka. */
-export function hasQuorum(damage: Damage, responding: number, replicas: number): boolean {
-  return 2 * (1 + responding) >= replicas || !damage.holes.some(isOpenEnded);
+/**
+ * Whether enough replicas are `present`, this one included, to give up what a power cut took. Half of them are enough
+ * only if the topic allows unclean elections, and so prefers a loss to an outage.
+ */
+export function hasQuorum(
+  { holes, knownOffset }: Damage,
+  { present, replicas, allowsUnclean }: { present: number; replicas: number; allowsUnclean: boolean },
+): boolean {
+  const lacksRecords = holes.some((hole) => isOpenEnded(hole) || hole.from < knownOffset);
+  return !lacksRecords || (allowsUnclean ? 2 * present >= replicas : 2 * present > replicas);
 }
 
 /** As in Raft, the log with the latest epoch, and of those the longest, is the most complete. */

@@ -151,7 +151,13 @@ export class Repair {
     const peers = await probe((id) => id === assignment.leader);
     if (!mayCopy || !peers.some((peer) => isLeading(peer, assignment)))
       peers.push(...(await probe((id) => id !== assignment.leader)));
-    const isQuorum = config.recoveryWaitMs >= 0 && hasQuorum(damage, peers.length, assignment.replicas.length);
+    const isQuorum =
+      config.recoveryWaitMs >= 0 &&
+      hasQuorum(damage, {
+        present: 1 + peers.length,
+        replicas: assignment.replicas.length,
+        allowsUnclean: log.config.uncleanLeaderElectionEnable,
+      });
     this.#quorumSinceMs = isQuorum ? Math.min(this.#quorumSinceMs, this.#nowMs) : Infinity;
     const epoch = epochOf(damage.isSalvaged ? await localBatchAt(log, log.endOffset - 1) : undefined);
     return planRepair({
@@ -290,7 +296,8 @@ function explanationOf(wait: Wait, acceptLossPath: string): Pick<ConditionReport
 const EXPLANATIONS = {
   leader: {
     reason: "the partition has no working leader",
-    action: "Start the brokers in its ISR, and check their logs",
+    action:
+      'Start the brokers in its ISR, and check their logs. If they are lost for good, run "odradek recover --lost ID"',
   },
   controller: { reason: "the controller has not acted", action: "Check that ZooKeeper is up and has a controller" },
   disk: { reason: "the log is corrupt again after each repair", action: "Replace the disk" },
