@@ -130,7 +130,8 @@ function sameParams(a: FetchParams, b: FetchParams): boolean {
 
 /**
  * The state machine for the partitions replicated from one leader. It returns one step at a time, and the driver must
- * report each step's result before requesting the next. It truncates by leader epoch (KIP-101, KIP-279), then fetches
+ * report each request's result before it asks for the next step. A truncation or a restart may be reported later, and
+ * its partition is in no request until then. It truncates by leader epoch (KIP-101, KIP-279), then fetches
  * in a session (KIP-227). A changed assignment creates a new `Followed`, and responses for the old one are ignored.
  * Like Kafka 2.7.1, it neither sends `lastFetchedEpoch` nor reads `divergingEpoch`. Unlike 2.7.1, it sends a single
  * ListOffsets for all out-of-range partitions, backs off once rather than twice after a failed fetch, and retries
@@ -148,7 +149,7 @@ export class FetcherCore {
   readonly #byName = new Map<string, Followed>();
   readonly #unwatch = new Map<Followed, () => void>();
 
-  // Each partition in #byName is in one of these sets, is queued in #truncations or #restarts, or is being fetched.
+  // Each partition in #byName is in one of these sets, awaits its truncation or restart, or is being fetched.
   readonly #truncating = new Set<Followed>();
   readonly #outOfRange = new Set<Followed>();
   readonly #delayed = new Set<Followed>();
@@ -223,7 +224,7 @@ export class FetcherCore {
 
   // ---- next step
 
-  /** In order of priority: local work, epochs, offsets, fetch. Report the step's result before calling this again. */
+  /** In order of priority: local work, epochs, offsets, fetch. */
   next(nowMs: number): FetcherStep {
     this.#endDelays(nowMs);
     return (

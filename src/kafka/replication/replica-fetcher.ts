@@ -5,6 +5,8 @@ import type { Logger } from "../../host/log.ts";
 import { Sleeper } from "../../host/wait.ts";
 import { AssertionFailure, assertNever } from "../../lib/assert.ts";
 import { isOperational, toError } from "../../lib/error.ts";
+import { Slots } from "../../lib/slots.ts";
+import { TaskGroup } from "../../lib/task-group.ts";
 import type { Link, PeerLink } from "../client/peer-link.ts";
 import type { Api } from "../protocol/api.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
@@ -27,6 +29,10 @@ const versions = { fetch: 12, listOffsets: 5, offsetForLeaderEpoch: 3 } as const
 
 /** A follower may learn of a leader before its address, and lose a leader before it learns of the next. */
 const UNREACHABLE_GRACE_MS = 1000;
+/** Enough to share checkpoint writes. More would make other disk I/O, and the next LeaderAndIsr, wait behind them. */
+const REMOVALS_AT_ONCE = 32;
+/** A partition whose removal has ended joins the next fetch, so the current one must not wait for long. */
+const FETCH_WAIT_MS_DURING_REMOVALS = 50;
 
 export interface ReplicaFetcherOptions {
   readonly host: Host;
@@ -38,6 +44,7 @@ export interface ReplicaFetcherOptions {
 /**
  * Replicates partitions from one leader by executing the steps of `FetcherCore` in sequence. A fetch offset
  * acknowledges everything before it, so the next fetch is sent only after the previous response has been written.
+ * Steps that remove records wait for fsyncs, so they run in the background while the other partitions are fetched.
  * Source: AbstractFetcherThread.doWork, ReplicaFetcherBlockingSend.
  */
 export class ReplicaFetcher {
@@ -48,6 +55,8 @@ export class ReplicaFetcher {
   readonly #core: FetcherCore;
   /** Truncations and appends in progress, by partition. */
   readonly #busy = new Map<string, Promise<void>>();
+  readonly #removals: TaskGroup;
+  readonly #removalTurns = new Slots(REMOVALS_AT_ONCE);
   readonly #unreachable: Condition;
   readonly #sleeper: Sleeper;
   #closed = false;
@@ -58,6 +67,7 @@ export class ReplicaFetcher {
     this.#sleeper = new Sleeper(options.host.timers);
     this.#log = options.host.log.child("replica-fetcher");
     this.#unreachable = new Condition(options.host, this.#log, { graceMs: UNREACHABLE_GRACE_MS });
+    this.#removals = new TaskGroup((error) => options.host.fail(error));
     this.#core = new FetcherCore(options.rules);
     this.ended = new Promise((resolve) => {
       this.#end = resolve;
@@ -116,6 +126,7 @@ export class ReplicaFetcher {
         if (this.#core.shouldReconnect) this.#options.link.disconnect();
         this.#core.shouldReconnect = false;
       }
+      await this.#removals.settled();
     } finally {
       this.#end();
     }
@@ -130,9 +141,10 @@ export class ReplicaFetcher {
       case "idle":
         return this.#sleeper.sleep(Math.max(0, step.untilMs - this.#nowMs()));
       case "truncate":
-        return Promise.all(step.truncations.map((truncation) => this.#truncate(truncation)));
+        return this.#truncateAll(step.truncations);
       case "restart":
-        return this.#restart(step.followed, step.offset);
+        this.#removeLater(step.followed, () => this.#restart(step.followed, step.offset));
+        return Promise.resolve();
       case "epochs":
         return this.#exchange(offsetForLeaderEpoch, versions.offsetForLeaderEpoch, step.request, (response) =>
           this.#core.onEpochsResponse(step.requested, response, this.#nowMs()),
@@ -142,13 +154,19 @@ export class ReplicaFetcher {
           this.#core.onOffsetsResponse(step.requested, response, this.#nowMs()),
         );
       case "fetch":
-        return this.#exchange(fetch, versions.fetch, step.request, (response) => this.#append(response));
+        return this.#fetch(step.request);
       default:
         return assertNever(step);
     }
   }
 
   // ---- requests to the leader
+
+  #fetch(request: Input<typeof fetch.request>): Promise<void> {
+    const isShortened = this.#removals.size > 0 && request.maxWaitMs > FETCH_WAIT_MS_DURING_REMOVALS;
+    const sent = isShortened ? { ...request, maxWaitMs: FETCH_WAIT_MS_DURING_REMOVALS } : request;
+    return this.#exchange(fetch, versions.fetch, sent, (response) => this.#append(response));
+  }
 
   /** After a failure, the next request reconnects to the leader's latest known address. */
   async #exchange<A extends Api>(
@@ -182,6 +200,27 @@ export class ReplicaFetcher {
   }
 
   // ---- local work
+
+  /** Waits only for the truncations that remove no record, which is most of them. */
+  #truncateAll(truncations: readonly Truncation[]): Promise<unknown> {
+    const immediate: Promise<void>[] = [];
+    for (const truncation of truncations) {
+      if (truncation.offset >= truncation.endOffset) immediate.push(this.#truncate(truncation));
+      else this.#removeLater(truncation.followed, () => this.#truncate(truncation));
+    }
+    return Promise.all(immediate);
+  }
+
+  #removeLater(followed: Followed, remove: () => Promise<void>): void {
+    this.#removals.run(() =>
+      this.#removalTurns.run(async () => {
+        if (!this.#core.isCurrent(followed)) return;
+        await remove();
+        this.#flushLog();
+        this.#sleeper.wake();
+      }),
+    );
+  }
 
   #truncate(truncation: Truncation): Promise<void> {
     const { followed, offset } = truncation;
@@ -296,8 +335,10 @@ export class ReplicaFetcher {
   }
 
   #work(followed: Followed, task: () => Promise<void>): Promise<void> {
-    // Steps run sequentially, so a partition has at most one task at a time.
-    const work = task().finally(() => this.#busy.delete(followed.name));
+    const work = task().finally(() => {
+      // The partition's next task may start as soon as this one has reported to the core.
+      if (this.#busy.get(followed.name) === work) this.#busy.delete(followed.name);
+    });
     this.#busy.set(followed.name, work);
     return work;
   }

@@ -32,20 +32,24 @@ async function setAsideFrom(log: LogState, offset: number, isDamaged: boolean): 
   const partial = log.appender.segments.floor(offset);
   const cut = partial === undefined ? { position: 0, offset } : await cutIn(partial, offset);
   const copyBytes = (partial?.sizeBytes ?? 0) - cut.position;
+  // A failover leaves such ends on many logs at once. A power cut could have taken them from the log as well.
+  const isVolatile = reason === "uncommitted" && whole.length === 0 && cut.offset >= log.appender.flusher.recoveryPoint;
   await setAside.addTail(log.logDirectory, note, {
     sizeBytes: whole.reduce((sum, { sizeBytes }) => sum + sizeBytes, copyBytes),
     copyBytes,
+    isDurable: !isVolatile,
     copy: async (keptIn) => {
       log.access.checkOpen();
       if (partial === undefined || copyBytes === 0) return;
       const source = new SegmentFiles(disk, log.directory.path).empty(partial.baseOffset);
-      await new SegmentFiles(disk, keptIn).copy(source, { start: cut.position, end: partial.sizeBytes }, cut.offset);
+      const span = { start: cut.position, end: partial.sizeBytes };
+      await new SegmentFiles(disk, keptIn).copy(source, span, cut.offset, { syncs: !isVolatile });
     },
     run: async (keptIn) => {
       if (keptIn !== undefined) for (const segment of whole) if (segment.unsynced) await segment.sync();
       log.access.checkOpen();
       // A delayed deletion keeps the files open, and their space may be needed at once.
-      await truncate(log, truncateLog, offset, { keptIn, delayMs: 0 });
+      await truncate(log, truncateLog, offset, { keptIn: whole.length > 0 ? keptIn : undefined, delayMs: 0 });
     },
   });
 }

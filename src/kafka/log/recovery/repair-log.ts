@@ -152,7 +152,7 @@ async function clear(
   const { topic, partition, highWatermark } = log;
   const endOffset = Math.min(ranges.at(-1)?.to ?? 0, must(log.damage, "damage").knownOffset);
   const offsets = { startOffset: gone[0]?.baseOffset ?? 0, endOffset, highWatermark };
-  const removal = { sizeBytes, copyBytes: 0, copy: () => Promise.resolve(), run: remove };
+  const removal = { sizeBytes, copyBytes: 0, isDurable: true, copy: () => Promise.resolve(), run: remove };
   await setAside.addTail(log.logDirectory, { topic, partition, reason: "damaged", ...offsets }, removal);
 }
 

@@ -58,11 +58,16 @@ export class SegmentFiles {
   }
 
   /** Creates a segment from a span of one in another directory. */
-  copy(source: StoredSegment, span: Span, baseOffset: number): Promise<void> {
-    return this.copyTo(this.empty(baseOffset).path, source, span);
+  copy(source: StoredSegment, span: Span, baseOffset: number, options?: { syncs: boolean }): Promise<void> {
+    return this.copyTo(this.empty(baseOffset).path, source, span, options);
   }
 
-  async copyTo(path: string, segment: StoredSegment, { start, end }: Span): Promise<void> {
+  async copyTo(
+    path: string,
+    segment: StoredSegment,
+    { start, end }: Span,
+    { syncs }: { syncs: boolean } = { syncs: true },
+  ): Promise<void> {
     const source = await this.disk.open(segment.path, "read");
     let target: File | undefined;
     try {
@@ -71,11 +76,11 @@ export class SegmentFiles {
         const chunk = Buffer.allocUnsafe(Math.min(COPY_BYTES, end - position));
         await target.write([chunk.subarray(0, await source.read(chunk, position))], position - start);
       }
-      await target.sync();
+      if (syncs) await target.sync();
     } finally {
       await closeAll([source, target]);
     }
-    await this.disk.syncDirectory(this.directory);
+    if (syncs) await this.disk.syncDirectory(this.directory);
   }
 
   /** Gives a staged file the segment's name. */

@@ -1,5 +1,5 @@
 import type { Disk } from "../../../host/disk.ts";
-import { replaceTextFile } from "../../../host/durable-file.ts";
+import { replaceTextFile, writeFileSync } from "../../../host/durable-file.ts";
 import { errorCode } from "../../../lib/error.ts";
 import { javaAbs, javaHash } from "../../../lib/java-hash.ts";
 import { readTextFile } from "../files/checkpoint.ts";
@@ -66,10 +66,16 @@ export function entryPath(logDirectory: string, id: string): string {
 export async function createEntry(disk: Disk, logDirectory: string, id: string, note: SetAsideNote): Promise<string> {
   const path = entryPath(logDirectory, id);
   await disk.makeDirectory(path);
-  await replaceTextFile(disk, path, NOTE_FILE, `${JSON.stringify({ version: 1, ...note })}\n`);
+  await replaceTextFile(disk, path, NOTE_FILE, formatNote(note));
   await disk.syncDirectory(path.slice(0, path.lastIndexOf("/")));
   await disk.syncDirectory(logDirectory);
   return path;
+}
+
+/** Creates an entry and the directory for its records, which survive a kill but perhaps not a power cut. */
+export async function createUnsyncedEntry(disk: Disk, path: string, note: SetAsideNote): Promise<void> {
+  await disk.makeDirectory(`${path}/${partitionName(note.topic, note.partition)}`);
+  writeFileSync(disk, `${path}/${NOTE_FILE}`, Buffer.from(formatNote(note)));
 }
 
 /** Undefined unless `path` has a valid note. */
@@ -110,6 +116,10 @@ async function namesIn(disk: Disk, directory: string, kind: "file" | "directory"
     if (errorCode(error) === "ENOENT") return [];
     throw error;
   }
+}
+
+function formatNote(note: SetAsideNote): string {
+  return `${JSON.stringify({ version: 1, ...note })}\n`;
 }
 
 function parseNote(text: string): SetAsideNote | undefined {

@@ -1,5 +1,4 @@
 import { Condition } from "../../../host/condition.ts";
-import { makeDirectoryDurably } from "../../../host/durable-directory.ts";
 import type { Host } from "../../../host/host.ts";
 import { isDiskFull } from "../../../lib/error.ts";
 import { Slots } from "../../../lib/slots.ts";
@@ -9,6 +8,7 @@ import { overBudget, type Tail } from "./budget.ts";
 import {
   SET_ASIDE_REASONS,
   createEntry,
+  createUnsyncedEntry,
   entryPath,
   isWholeLog,
   needsOperator,
@@ -20,6 +20,8 @@ import {
 /** A follower's high watermark lags, so uncommitted records are kept too, in case the new leader should have had them. */
 const UNCOMMITTED_KEPT_MS = 24 * 3_600_000;
 const ID_BYTES = 4;
+/** Ends the id of an entry that is written without fsyncs, and whose note a crash may therefore take. */
+const UNSYNCED = "-unsynced";
 const NO_ROOM = "the disk is nearly full, or they exceed odradek.set.aside.max.bytes";
 
 type StoreHost = Pick<Host, "clock" | "timers" | "disk" | "random" | "log">;
@@ -28,6 +30,8 @@ export interface Truncation {
   readonly sizeBytes: number;
   /** The end of the segment that stays in the log, which `copy` must copy. */
   readonly copyBytes: number;
+  /** Whether the entry must survive a power cut. */
+  readonly isDurable: boolean;
   copy(directory: string): Promise<void>;
   /** Truncates the log, and moves whole segments to `directory` if there is one. */
   run(directory: string | undefined): Promise<void>;
@@ -71,7 +75,8 @@ export class SetAsideStore {
       if (kind !== "directory") continue;
       const entry = await readEntry(disk, `${parent}/${name}`);
       // A crash came before the records were moved, or after they were moved back.
-      if (entry?.sizeBytes === 0) await disk.removeDirectory(entry.path);
+      const isLeftOver = entry === undefined ? name.endsWith(UNSYNCED) : entry.sizeBytes === 0;
+      if (isLeftOver) await disk.removeDirectory(`${parent}/${name}`);
       else kept++;
       if (entry !== undefined && entry.sizeBytes > 0) this.#entries.set(entry.path, entry);
     }
@@ -95,13 +100,16 @@ export class SetAsideStore {
   async addTail(logDirectory: string, what: Omit<SetAsideNote, "setAsideMs">, truncation: Truncation): Promise<void> {
     const { disk, log } = this.#host;
     const { id, note } = this.#stamp(what);
-    const path = entryPath(logDirectory, id);
+    const path = entryPath(logDirectory, truncation.isDurable ? id : id + UNSYNCED);
     const directory = `${path}/${partitionName(note.topic, note.partition)}`;
     const tail = { ...note, sizeBytes: truncation.sizeBytes, copyBytes: truncation.copyBytes };
     const prepare = async (): Promise<boolean> => {
       try {
-        await createEntry(disk, logDirectory, id, note);
-        await makeDirectoryDurably(disk, directory);
+        if (truncation.isDurable) {
+          await createEntry(disk, logDirectory, id, note);
+          await disk.makeDirectory(directory);
+          await disk.syncDirectory(path);
+        } else await createUnsyncedEntry(disk, path, note);
         await truncation.copy(directory);
         tail.copyBytes = 0;
         return true;

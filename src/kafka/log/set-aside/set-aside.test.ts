@@ -81,6 +81,40 @@ test.each([
   }
 });
 
+test.each([
+  [8, "flushed"],
+  [4, "committed"],
+])("a power cut after a truncation to %i loses no %s record", async (offset) => {
+  for (let seed = 0; seed < 5; seed++) {
+    const { node, settle, log, open, offsetsAt, entries } = await machine(seed);
+    await settle(log.truncateTo(9, { setsAside: true }));
+    await settle(log.truncateTo(offset, { setsAside: true }));
+    node.powerLoss();
+    node.start();
+    await open();
+    expect(new Set((await entries()).flatMap(({ directory }) => offsetsAt(directory)))).toEqual(
+      new Set(ALL.slice(offset)),
+    );
+  }
+});
+
+test("an unflushed end is kept across a kill, and its entry is removed if a power cut took the note", async () => {
+  const { node, settle, log, open, offsetsAt, entries } = await machine();
+  const restart = () => {
+    node.kill();
+    node.start();
+    return open();
+  };
+  log.appendAsLeader(testBatch(), { leaderEpoch: 0, origin: "client" }, () => undefined);
+  await settle(log.truncateTo(10, { setsAside: true }));
+  await restart();
+  const [{ path, directory }] = await entries();
+  expect(offsetsAt(directory)).toEqual([10]);
+  node.disk.files.file(`${path}/note.json`).content.resize(0);
+  await restart();
+  expect(node.host.disk.statSync(path)).toBeUndefined();
+});
+
 test("a log comes back after a restart only for its own topic", async () => {
   const { settle, logs, open, entries } = await machine();
   await settle(logs.assignments.setAside("t-0", "unknown"));
